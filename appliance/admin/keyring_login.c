@@ -24,6 +24,10 @@ static void finish(void *arg, enum err e, const struct outcome *outcome)
         l->next(r);
         return;
     }
+    if (l->fail != NULL) {
+        l->fail(r, e);
+        return;
+    }
     (void)snprintf(text, sizeof text,
                    "the %s login to the keyring failed: %s; nothing was changed; see ringkeep role "
                    "list",
@@ -90,6 +94,7 @@ static void on_compared(void *arg, enum err e, const struct core_reply *core)
     if (e == ERR_OK && core != NULL) {
         e = wire_copy(wire_data(core->section[CORE_OUT(LOGIN, ticket)]), l->ticket,
                       sizeof l->ticket);
+        e = e == ERR_OK && l->take != NULL ? l->take(r, core) : e;
     }
     resolve(r, e, compared);
 }
@@ -121,6 +126,9 @@ static void compare(void *arg, enum err e, uint64_t index)
     q.section[CORE_IN(LOGIN, client)] = bytes_of(l->client, sizeof l->client);
     q.section[CORE_IN(LOGIN, request_id)] = bytes_of(l->attempt_id, ID_SIZE);
     q.section[CORE_IN(LOGIN, reserved_at)] = bytes_of(start, sizeof start);
+    if (l->ask != NULL) {
+        l->ask(r, &q, store_count(view, STORE_KEYRINGS));
+    }
     task_extend(&r->task, 1000u * LIMIT_LOGIN_AGE_S + LIMIT_CALL_MS);
     task_core(&r->task, &q, on_compared);
 }

@@ -22,6 +22,10 @@ struct admin_keyring_login {
     bool change; /* the caller asks to change the password instead, and drops the state */
     bool right;  /* the password */
     struct new_record record;
+    /* Optional: another core operation that includes the login, and the caller's own error text. */
+    void (*ask)(struct admin_request *r, struct core_request *login, uint64_t keyrings);
+    enum err (*take)(struct admin_request *r, const struct core_reply *core);
+    void (*fail)(struct admin_request *r, enum err e);
 };
 void admin_keyring_login_drop(void *state);
 /* A tail call: next runs only on success. */

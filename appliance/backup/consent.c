@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The KRCO of a live keyring consents to a restore by logging in to the core. The attempt is
- * reserved and resolved in the log like an application's (docs/internals/replication.md 3), so this
- * gives nobody extra guesses. Loop thread. */
+/* The KRCO of a live keyring consents to a restore by logging in to the core. Loop thread. */
 #include "appliance/backup/restore.h"
 
 #include <stdio.h>
@@ -14,18 +12,16 @@
 
 #include "appliance/task/wire.h"
 
-static const uint8_t no_client[32]; /* the SPKI hash that stands for the admin socket */
-
-static enum err read_live(const struct restore *x, Ringkeep__KeyringRow **out, uint64_t *keyrings)
+static enum err read_live(const struct restore *x, Ringkeep__KeyringRow **out)
 {
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(x->b->a->store, &view));
-    *keyrings = store_count(view, STORE_KEYRINGS);
     return query_keyring(view, x->source_id, out);
 }
 
-static void fail(struct restore *x, enum err e)
+static void fail(struct admin_request *r, enum err e)
 {
+    struct restore *x = restore_of(r);
     char text[200];
     if (e == ERR_POLICY && x->kind == RESTORE_COPY) {
         restore_fail(
@@ -74,54 +70,45 @@ static void on_session(struct admin_request *r, const struct core_reply *core)
 
 static void open_session(struct restore *x, unsigned i, struct bytes record)
 {
+    const struct admin_keyring_login *l = x->request->state;
     const struct core_request q = {
         .command = CORE_OPEN,
-        .section = { buf_bytes(&x->consent.ticket[i]), record,
-                     bytes_of(no_client, sizeof no_client) },
+        .section = { bytes_of(i == 0 ? l->ticket : x->consent.copy_ticket, BLOB_TICKET_SIZE),
+                     record, bytes_of(l->client, sizeof l->client) },
     };
     admin_core(x->request, &q, "opening the keyring", on_session);
 }
 
-/* -- resolve ----------------------------------------------------------------------------------- */
-
-static void on_resolved(void *arg, enum err e, const struct outcome *outcome)
+static void on_login(struct admin_request *r)
 {
-    struct restore *x = restore_of(arg);
     ROW_SCOPED Ringkeep__KeyringRow *live = NULL;
-    uint64_t keyrings = 0;
-    (void)outcome;
-    e = x->consent.result != ERR_OK ? x->consent.result : e;
-    e = e == ERR_OK ? read_live(x, &live, &keyrings) : e;
+    const enum err e = read_live(restore_of(r), &live);
     if (e != ERR_OK) {
-        fail(x, e);
+        fail(r, e);
         return;
     }
-    open_session(x, 0, wire_bytes(live->record));
+    open_session(restore_of(r), 0, wire_bytes(live->record));
 }
 
-static void resolve(struct restore *x, enum err result)
+/* -- the login --------------------------------------------------------------------------------- */
+
+static void ask_copy(struct admin_request *r, struct core_request *login, uint64_t keyrings)
 {
-    struct restore_consent *c = &x->consent;
-    Ringkeep__LoginResolve m = RINGKEEP__LOGIN_RESOLVE__INIT;
-    c->result = result;
-    m.keyring_id = wire_array(x->source_id, ID_SIZE);
-    m.role = ROLE_KRCO;
-    m.attempt_id = wire_array(c->attempt_id, ID_SIZE);
-    m.ok = c->right;
-    m.has_not_compared = m.not_compared = c->not_compared;
-    task_extend(&x->request->task, LIMIT_CALL_MS);
-    task_propose(&x->request->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, on_resolved);
+    struct restore_consent *c = &restore_of(r)->consent;
+    put_u64(c->keyring_count, keyrings);
+    login->command = CORE_KEYRING_COPY;
+    login->handle = r->handle;
+    login->section[CORE_IN(KEYRING_COPY, keyring_count)] =
+        bytes_of(c->keyring_count, sizeof c->keyring_count);
 }
-
-/* -- compare ----------------------------------------------------------------------------------- */
 
 /* The copy's row mirrors the policies in its record, which are the live keyring's. */
-static enum err take_copy(struct restore *x, const struct core_reply *core)
+static enum err take_copy(struct admin_request *r, const struct core_reply *core)
 {
     Ringkeep__KeyringRow *row = NULL;
-    uint64_t keyrings = 0;
+    struct restore *x = restore_of(r);
     TRY(core->section[CORE_OUT(KEYRING_COPY, kk_id)].size == ID_SIZE ? ERR_OK : ERR_PROTOCOL);
-    TRY(read_live(x, &row, &keyrings));
+    TRY(read_live(x, &row));
     row->next_handle = x->keyring->next_handle;
     rows_drop(x->keyring);
     x->keyring = row;
@@ -129,89 +116,21 @@ static enum err take_copy(struct restore *x, const struct core_reply *core)
         memcpy(row->kk_id.data, core->section[CORE_OUT(KEYRING_COPY, kk_id)].data, ID_SIZE);
     }
     TRY(restore_take_record(x, core->section[CORE_OUT(KEYRING_COPY, record)]));
-    return buf_append(&x->consent.ticket[1], core->section[CORE_OUT(KEYRING_COPY, copy_ticket)],
-                      BLOB_TICKET_SIZE);
-}
-
-static void on_compared(void *arg, enum err e, const struct core_reply *core)
-{
-    struct admin_request *r = arg;
-    struct restore *x = restore_of(r);
-    struct restore_consent *c = &x->consent;
-    c->right = e == ERR_OK;
-    c->not_compared = !r->task.asked || (core != NULL && e != ERR_OK && e != ERR_PIN_INCORRECT);
-    if (e == ERR_OK && core != NULL) {
-        e = buf_append(&c->ticket[0], core->section[CORE_OUT(LOGIN, ticket)], BLOB_TICKET_SIZE);
-        e = e == ERR_OK && x->kind == RESTORE_COPY ? take_copy(x, core) : e;
-    }
-    resolve(x, e);
-}
-
-static void compare(void *arg, enum err e, uint64_t index)
-{
-    struct admin_request *r = arg;
-    struct restore *x = restore_of(r);
-    ROW_SCOPED Ringkeep__KeyringRow *live = NULL;
-    struct core_request q = { .command = CORE_LOGIN, .number = ROLE_KRCO };
-    uint8_t start[8], count[8];
-    uint64_t keyrings = 0;
-    (void)index;
-    e = e == ERR_OK ? read_live(x, &live, &keyrings) : e;
-    e = e == ERR_OK ? admin_envelope(r, "password", &q.section[CORE_IN(LOGIN, challenge)],
-                                     &q.section[CORE_IN(LOGIN, envelope)])
-                    : e;
-    if (e != ERR_OK) {
-        x->consent.not_compared = true;
-        resolve(x, e);
-        return;
-    }
-    put_u64(start, x->consent.start_ms);
-    put_u64(count, keyrings);
-    q.section[CORE_IN(LOGIN, record)] = wire_bytes(live->record);
-    q.section[CORE_IN(LOGIN, client)] = bytes_of(no_client, sizeof no_client);
-    q.section[CORE_IN(LOGIN, request_id)] = bytes_of(x->consent.attempt_id, ID_SIZE);
-    q.section[CORE_IN(LOGIN, reserved_at)] = bytes_of(start, sizeof start);
-    if (x->kind == RESTORE_COPY) {
-        q.command = CORE_KEYRING_COPY;
-        q.handle = r->handle;
-        q.section[CORE_IN(KEYRING_COPY, keyring_count)] = bytes_of(count, sizeof count);
-    }
-    task_extend(&r->task, 1000u * LIMIT_LOGIN_AGE_S + LIMIT_CALL_MS);
-    task_core(&r->task, &q, on_compared);
-}
-
-/* -- reserve ----------------------------------------------------------------------------------- */
-
-static void on_reserved(void *arg, enum err e, const struct outcome *outcome)
-{
-    struct admin_request *r = arg;
-    struct restore *x = restore_of(r);
-    if (outcome == NULL) { /* it may stand: withdraw it */
-        x->consent.not_compared = true;
-        resolve(x, e);
-    } else if (e != ERR_OK) {
-        fail(x, e);
-    } else {
-        task_visible(&r->task, outcome->index, LIMIT_RESERVED_MS, compare);
-    }
+    return wire_copy(wire_data(core->section[CORE_OUT(KEYRING_COPY, copy_ticket)]),
+                     x->consent.copy_ticket, BLOB_TICKET_SIZE);
 }
 
 void restore_consent_begin(struct restore *x)
 {
     struct admin_request *r = x->request;
-    struct restore_consent *c = &x->consent;
-    Ringkeep__LoginReserve m = RINGKEEP__LOGIN_RESERVE__INIT;
-    uint8_t member[ID_SIZE];
+    struct admin_keyring_login *l = r->state;
     memcpy(x->source_id, x->keyring->keyring_id.data, ID_SIZE);
-    random_fill(r->a->random, c->attempt_id, ID_SIZE);
-    memcpy(c->attempt_id, r->a->run, APPLIANCE_RUN);
-    c->start_ms = clock_boot_ms(r->a->clock);
-    cluster_member_id(r->a->cluster, member);
-    m.keyring_id = wire_array(x->source_id, ID_SIZE);
-    m.role = ROLE_KRCO;
-    m.attempt_id = wire_array(c->attempt_id, ID_SIZE);
-    m.member_id = wire_array(member, ID_SIZE);
+    memcpy(l->keyring_id, x->source_id, ID_SIZE);
+    if (x->kind == RESTORE_COPY) {
+        l->ask = ask_copy;
+        l->take = take_copy;
+    }
+    l->fail = fail;
     r->doing = "the KRCO login";
-    task_extend(&r->task, LIMIT_CALL_MS);
-    task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESERVE, &m, on_reserved);
+    admin_keyring_login(r, ROLE_KRCO, on_login);
 }

@@ -31,7 +31,6 @@ static void drop(struct restore *x)
     rows_drop(x->cluster);
     rows_drop(x->keyring);
     for (unsigned i = 0; i < 2; i++) {
-        buf_drop(&x->consent.ticket[i]);
         if (x->consent.handle[i] != 0) {
             sessions_close_handle(x->b->a->sessions, x->consent.handle[i]);
         }
@@ -67,6 +66,7 @@ void restore_end(struct restore *x, enum err e, const char *text)
 
 /* What a request holds while it is not answered: where it ends before, so does the job. */
 struct holder {
+    struct admin_keyring_login login; /* for consent.c */
     struct restore *x;
 };
 

@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_APPLIANCE_BACKUP_RESTORE_H
 #define RINGKEEP_APPLIANCE_BACKUP_RESTORE_H
 
-#include "appliance/admin/request.h"
+#include "appliance/admin/keyring_login.h"
 #include "appliance/backup/internal.h"
 #include "keyring/store/export.h"
 #include "keyring/store/rows.h"
@@ -34,12 +34,9 @@ enum restore_part {
 
 /* The KRCO's login: consent.c. */
 struct restore_consent {
-    uint8_t attempt_id[ID_SIZE];
-    uint64_t start_ms;
-    enum err result;
-    bool right, not_compared;
-    struct buf ticket[2]; /* of the live keyring, and of its copy */
-    uint64_t handle[2];
+    uint8_t keyring_count[8];
+    uint8_t copy_ticket[BLOB_TICKET_SIZE];
+    uint64_t handle[2]; /* of the live keyring, and of its copy */
 };
 
 /* Objects on their way through the core: reseal.c. */
