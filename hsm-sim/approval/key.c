@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "hsm-sim/approval/text.h"
+#include "proto/envelope.h"
 #include "proto/key/container.h"
 #include "proto/key/mechanism.h"
 
@@ -42,6 +43,9 @@ static bool describe(const struct key_use_row *row,
 {
     const struct mechanism_row *mechanism = mechanism_find(r->mechanism);
     approval_text_line(t, "Operation: %s", row->text);
+    if (r->command == CORE_KEY_AUTH) {
+        return true; /* the data is secret, and the numbers are no mechanism or kind */
+    }
     if (r->mechanism != 0) {
         approval_text_line(t, "Mechanism: %s (0x%" PRIx64 ")",
                            mechanism != NULL ? mechanism->name : "unknown", r->mechanism);
@@ -95,6 +99,13 @@ static enum err ask(struct worker *w,
     return ERR_OK;
 }
 
+/* Presenting authorization data is free. Setting it is not: that can lock the key for good. */
+static bool is_free(const struct key_use_row *row, const struct core_request *r, bool is_private)
+{
+    return row->text == NULL || (r->command == CORE_VERIFY && is_private) ||
+           (r->command == CORE_KEY_AUTH && r->number == ENVELOPE_KEY_USE);
+}
+
 enum err worker_approval_key(const struct key_use *u, struct bytes blob)
 {
     const struct core_request *r = u->worker->request;
@@ -104,7 +115,7 @@ enum err worker_approval_key(const struct key_use *u, struct bytes blob)
     if (!is_private && u->info->class != SEAL_CLASS_SECRET) {
         return ERR_OK;
     }
-    if (row != NULL && (row->text == NULL || (is_private && r->command == CORE_VERIFY))) {
+    if (row != NULL && is_free(row, r, is_private)) {
         return ERR_OK;
     }
     if (row == NULL || blob.data != r->section[CORE_IN(SIGN, blob)].data ||
