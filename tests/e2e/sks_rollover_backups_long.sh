@@ -44,7 +44,18 @@ t "a backup follows" backup second
 t "without passwords the CUK stays" is "$(second cuk "$DIR/resealing" "$DIR/second")" kept
 for n in 3 4; do t "rollover $n" roll; done
 version=$(member_field m1 login_key_version)
-t "rollover 5 is for cause" roll --for-cause
+coproc app { foreign "$BUILD/tests/standalone/p11_stays" "$BUILD/libringkeep-pkcs11.so" demo "$(pin demo)"; }
+exec {calls}>&"${app[1]}" {answers}<&"${app[0]}"
+returns() { local said && echo "$1" >&"$calls" && read -r -t 60 said <&"$answers" && is "$said" "$2"; }
+t "an application logs in" read -r -t 60 -u "$answers" _
+t "and signs" returns sign 0x0
+t "rollover 5 is for cause" start --for-cause
+t "its start ends the login" wait_ok 10 "CKR_USER_NOT_LOGGED_IN" returns sign 0x101
+t "it ends" finish
+t "the key's handle ended with the login" returns sign 0x60
+t "the application logs in again" returns login 0x0
+input=${app[1]}
+exec {calls}>&- {answers}<&- {input}>&-
 t "it replaced the login key" test "$(member_field m1 login_key_version)" -gt "$version"
 t "and the ticket key" refused_text 4 'delegation token' rollover start "${tokens[@]}"
 t "status says what the deleted keyring needs" refused_text 0 'deleted .*undelete or destroy' rollover status
