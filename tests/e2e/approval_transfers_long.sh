@@ -35,6 +35,10 @@ t "its end needs approval" approved user keyring rollover end users
 t "the keys are guarded" rule key users
 t "a guarded key is not extracted" refused_text 1 'guarded key' user key extract users two --out blob2
 t "nor cloned" refused_text 1 'guarded key' clone two
+(umask 077 && echo the-owners-secret >owner)
+t "nor locked away by one person" approved user key assign users one --new-key-secret-file owner
+t "which the approvers were told" shows "^Operation: set or remove the key's authorization data"
+t "its owner needs one approval per use" approved user sign users one --key-secret-file owner --in alice.pub --out sig
 t "removing a domain" approved admin m1 domain remove users europe --co-pin-file "$(pin co)"
 t "a backup with rules can be restored" drill
 
