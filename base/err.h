@@ -139,8 +139,8 @@
       "the partition's objects need more than this size; see ringkeep partition show")             \
     X(141, NOT_PARTITION, CALLER, "this keyring is not a partition; see ringkeep partition list")  \
     X(116, CLONE_LOOSER, CALLER,                                                                   \
-      "the target keyring's policies are more permissive than the source's; compare ringkeep "     \
-      "policy list --keyring for both")                                                            \
+      "the target keyring's policies are more permissive than the source's, or for a masking "     \
+      "key differ; compare ringkeep policy list --keyring for both")                               \
     X(80, LAST_VOTER, CALLER, "no other member is a voter")                                        \
     X(81, STALE, RETRY,                                                                            \
       "this member has been without a quorum for longer than keyring policy 53 (max_stale) "       \

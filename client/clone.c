@@ -95,11 +95,18 @@ static void name_looser(const struct round *x)
     char name[LIMIT_NAME];
     const bool known = read_policies(&x->from, &from) && read_policies(&x->to, &to);
     const struct policy_row *row = known ? policy_looser(from, to) : NULL;
+    const struct policy_row *back = known && x->objects == NULL ? policy_looser(to, from) : NULL;
     if (row != NULL) {
         policy_name(row, name);
         client_text_set("the target is more permissive than the source in keyring policy %u (%s); "
                         "give it the source's value with ringkeep policy set",
                         (unsigned)row->number, name);
+    } else if (back != NULL) {
+        policy_name(back, name);
+        client_text_set(
+            "the source could open the target's blobs, and is more permissive in keyring "
+            "policy %u (%s); give it the target's value with ringkeep policy set",
+            (unsigned)back->number, name);
     }
 }
 

@@ -104,6 +104,13 @@ enum err domain_offer_read(struct bytes encoded, struct domain_offer *offer)
     return encoded.size <= domain_offer_size(offer, LIMIT_DOMAINS) ? ERR_OK : ERR_MALFORMED;
 }
 
+uint64_t domain_transfer_policies(const struct domain_transfer *t)
+{
+    struct domain_offer offer;
+    read_head(t->head, &offer);
+    return offer.policies;
+}
+
 enum err domain_offer_check(struct bytes encoded,
                             const struct domains *d,
                             struct domain_offer *offer,

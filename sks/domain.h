@@ -75,5 +75,7 @@ enum err domain_receive(const struct domains *d,
                         struct hybrid_private own,
                         struct domain_transfer *t,
                         struct domain_offer *offer) MUST_USE;
+/* The policies in its head: the target's when it made the offer, or an archive's source's. */
+uint64_t domain_transfer_policies(const struct domain_transfer *t);
 
 #endif

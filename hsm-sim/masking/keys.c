@@ -137,6 +137,15 @@ static enum err may_clone(struct keymgr *k, const struct keymgr_handle *h)
     return keymgr_cloning_require(k, h, POLICY_SECRET_CLONING);
 }
 
+/* A shared masking key works both ways: the source also opens what the target extracts. */
+static enum err check_way_back(uint64_t source, uint64_t target)
+{
+    const bool extracts =
+        policy_on(target, POLICY_PRIVATE_MASKING) || policy_on(target, POLICY_SECRET_MASKING);
+    const uint64_t from = target, to = source;
+    return extracts && policy_looser(from, to) != NULL ? ERR_CLONE_LOOSER : ERR_OK;
+}
+
 enum err keymgr_masking_send(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr_handle *h = NULL;
@@ -146,6 +155,7 @@ enum err keymgr_masking_send(struct keymgr_call *call, struct keymgr_out *out)
     TRY(load(call, &h, &keys));
     TRY(may_clone(call->k, h));
     TRY(keymgr_cloning_send(call->k, h, call->request->section[CORE_IN(MASKING_SEND, offer)], &t));
+    TRY(check_way_back(h->policies, domain_transfer_policies(&t)));
     if (keys.count == 0) {
         return ERR_MASKING_STATE;
     }
@@ -189,6 +199,7 @@ static enum err receive(struct keymgr_call *call,
     TRY(container_open(&key, NULL, &header, sealed, (uint8_t *)sent.key));
     sent.count = header.count;
     if (keys->count == 0 || (keys->count < sent.count && same_key(&keys->key[0], &sent.key[1]))) {
+        TRY(check_way_back(domain_transfer_policies(&t), h->policies));
         *keys = sent;
     }
     return same_key(&keys->key[0], &sent.key[0]) ? ERR_OK : ERR_EXISTS;

@@ -53,8 +53,13 @@ t "with their ids, and each once" is "$(there objects_of bc)" "$(objects_of ab)"
 
 t "a blob is extracted" as_user key extract ab ca --out blob
 t "the target cannot open it" refused_text 1 'masking key' there as_user key insert bc blob
-t "until it has the masking key" clone bc --masking-key
-t "then it can" there as_user key insert bc blob
+t "a stricter keyring that extracts" there new_keyring strict "${policies[@]}" secret_wrap=0
+t "with B" there add_domain strict "$DIR/B"
+t "gets no masking key that the source holds" refused_text 1 "open the target's blobs.*policy 5 " clone strict --masking-key
+t "once it cannot extract" there as_user policy set --keyring strict --policy private_masking=0
+t "it does" clone strict --masking-key
+t "the first target gets the masking key" clone bc --masking-key
+t "and opens the blob" there as_user key insert bc blob
 t "the source starts a rollover" as_user keyring rollover start ab
 t "and the target follows" clone bc --masking-key
 t "to the same keys" is "$(there as_user keyring rollover status bc)" "$(as_user keyring rollover status ab)"
