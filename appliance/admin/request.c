@@ -440,7 +440,8 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
         return;
     }
     char denial[LIMIT_ERROR_TEXT];
-    if (e == ERR_POLICY && reply != NULL && policy_denial_text(reply->number, denial)) {
+    if (e == ERR_POLICY && reply != NULL && admin_error_text(r->row->command, e) == NULL &&
+        policy_denial_text(reply->number, denial)) {
         admin_fail(r, e, denial);
         return;
     }
