@@ -53,6 +53,7 @@ uint64_t keymgr_policies_number(const struct keymgr *k)
     set.value[POLICY_HSM_QUORUM_AUTH] ^= 1;
     set.value[POLICY_HSM_REMOTE_PED] ^= 1;
     set.value[POLICY_HSM_M_OF_N] ^= 1;
+    set.value[POLICY_HSM_BROWSER_PASSWORDS] ^= 1;
     policy_change_encode_set(&set, values);
     const struct bytes chunk = bytes_of(values, sizeof values);
     digest_sha256(&chunk, 1, hash);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/keymgr/test.h"
+#include "hsm-sim/state/policy.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
 
@@ -244,6 +245,18 @@ Test(keymgr_policies, a_template_counts_from_the_initialisation_on)
 }
 
 /* policy HSM 33 */
+/* Otherwise `status` reports differing policies throughout a rolling upgrade. */
+Test(keymgr_policies, the_defaults_have_the_digest_of_release_0_3_0)
+{
+    const uint64_t released = UINT64_C(0xded9e38e2cba8365);
+    struct fixture c;
+    fixture_must_found(&c);
+    cr_expect_eq(keymgr_policies_number(c.keymgr), released);
+    cr_assert_eq(set_core(&c, "61=0"), ERR_OK);
+    cr_expect_neq(keymgr_policies_number(c.keymgr), released);
+    fixture_drop(&c);
+}
+
 Test(keymgr_policies, no_keyring_is_made_past_the_number_of_policy_33)
 {
     struct fixture c;
