@@ -1,19 +1,31 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The PO's key holders rotate the CA, and an activated role stays activated.
+# The PO's key holders rotate the CA, while an activated role and its STC session keep working.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/ped.sh
 . "$here/tests/lib/ped.sh"
+# shellcheck source=tests/lib/stc.sh
+. "$here/tests/lib/stc.sh"
 MEMBERS=1 t "a cluster of one is up" up
+t "with an STC client" register_secure
 t "holders have keys" token_holders alice bob carol
 t "the PO is enrolled" enroll po --po-pin-file "$(pin po)"
 t "and so is the KRCO" enroll krco --keyring demo --pin-file "$(pin demo)"
 t "which is activated" quorum "alice bob" role activate demo krco --out challenge.pin
+cp challenge.pin "$(pin demo)"
+application secure marker-of-the-rotation
+t "an application signs through STC" gives OK key label sign
+# The application moves its login to the next ticket key five seconds after the start.
+follows() { gives OK sign && [ $SECONDS -gt $((started + 7)) ] && cmp secure/ca.crt m1/tls/ca.crt; }
 for n in 1 2; do
     t "rotation $n starts" quorum "alice bob" ca rotate start --ped po
+    started=$SECONDS
+    t "the application follows" wait_ok 30 "its new CA" follows
     t "the role logs in" client key list demo --pin-file challenge.pin
     t "it ends" quorum "alice bob" ca rotate end --force --ped po
     t "the role still logs in" client key list demo --pin-file challenge.pin
+    t "the application keeps its login" gives OK sign verify list
+    t "and a new channel opens" secure key list demo
 done
 e2e_finish

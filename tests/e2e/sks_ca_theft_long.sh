@@ -52,6 +52,7 @@ for row in '.cluster. +po password' '.cluster. +co password' 'demo +krco passwor
     'deleted +domain europe +keyring undelete' 'deleted +masking key' 'deleted +krso password'; do
     t "status lists $row" lists "$row"
 done
+t "plain status points to them" status_has m2 'replace the passwords, domain secrets and masking keys'
 t "the end waits for them" refused_text 1 'exposed secrets remain' rotate end
 t "a later keyring has secrets too" furnish later fresh
 t "which are not listed" omits later

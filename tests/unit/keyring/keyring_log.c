@@ -14,7 +14,9 @@
 
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
+#include "proto/ca.h"
 #include "proto/frame.h"
+#include "sks/blob.h"
 #include "tests/lib/command_samples_rollover.h"
 #include "tests/lib/keyring_fixture.h"
 
@@ -359,6 +361,42 @@ ENTRY(record_created, RECOVERED(sample_objects_create(o, s, 63, 1, 1)))
 ENTRY(record_replaced, RECOVERED(EDIT(edit_replace, sample_objects_create(o, s, 63, 1, 1))))
 ENTRY(record_deleted, RECOVERED(EDIT(edit_destroy_if, sample_object_destroy(o, s, 63, 1))))
 
+static void ca_change(struct buf *o, struct sample *s, uint64_t version, enum ca_phase phase)
+{
+    static uint8_t old[] = "old CA", next[] = "next CA", link[] = "link";
+    Ringkeep__ClusterRecordPut m = RINGKEEP__CLUSTER_RECORD_PUT__INIT;
+    Ringkeep__CaChange change = RINGKEEP__CA_CHANGE__INIT;
+    Ringkeep__CaRow row = RINGKEEP__CA_ROW__INIT;
+    ProtobufCBinaryData earlier = { sizeof old, old };
+    BUF_SCOPED sealed = { 0 }, blob = { 0 };
+    sample_cluster_record(&sealed, version, 0);
+    if (phase != CA_IDLE) {
+        sample_blob(&blob, BLOB_SYSTEM, 0, 2, 1, 40);
+        change.blob = (ProtobufCBinaryData){ blob.size, blob.data };
+        change.certificate = (ProtobufCBinaryData){ sizeof next, next };
+        row.link = (ProtobufCBinaryData){ sizeof link, link };
+    }
+    row.generation = 1;
+    row.phase = phase;
+    row.n_earlier = 1;
+    row.earlier = &earlier;
+    change.row = &row;
+    m.record = (ProtobufCBinaryData){ sealed.size, sealed.data };
+    m.version = version;
+    m.ca = &change;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_CLUSTER_RECORD_PUT, &m);
+}
+static void edit_ca_generation(void *op)
+{
+    Ringkeep__ClientPut *put = op;
+    put->has_ca_generation = 1;
+    put->ca_generation = 1;
+}
+ENTRY(ca_started, ca_change(o, s, 3, CA_OVERLAP))
+ENTRY(ca_started_twice, ca_change(o, s, 4, CA_OVERLAP))
+ENTRY(ca_installed, RECOVERED(EDIT(edit_ca_generation, sample_client_put(o, s, 3, "east client"))))
+ENTRY(ca_ended, ca_change(o, s, 4, CA_IDLE))
+
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,
     reset,
@@ -459,6 +497,10 @@ static void (*const more[])(struct buf *, struct sample *) = {
     tamper_marked,
     tamper_not_replaced,
     tamper_lifted,
+    ca_started,
+    ca_started_twice,
+    ca_installed,
+    ca_ended,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 
