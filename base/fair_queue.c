@@ -50,7 +50,8 @@ static bool goes_before(enum fair_queue_kind kind,
     if (a->share == FAIR_QUEUE_OWN || b->share == FAIR_QUEUE_OWN) {
         return a->share == FAIR_QUEUE_OWN;
     }
-    if (kind >= FAIR_QUEUE_MODULE && a->working_of[kind] != b->working_of[kind]) {
+    const bool module = kind == FAIR_QUEUE_MODULE || kind == FAIR_QUEUE_MODULE_LARGE;
+    if (module && a->working_of[kind] != b->working_of[kind]) {
         return a->working_of[kind] < b->working_of[kind];
     }
     return kind == FAIR_QUEUE_SLOW ? a->slow_turn < b->slow_turn : a->served_ns < b->served_ns;

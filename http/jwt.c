@@ -86,10 +86,10 @@ static enum err read_jwk(const json_t *jwk, struct keyfile_public *out)
         return append_member(jwk, "e", &out->exponent);
     }
     for (size_t i = 0; i < sizeof(curves) / sizeof(curves[0]); i++) {
-        if (has(jwk, "kty", curves[i].type) && has(jwk, "crv", curves[i].name)) {
-            TRY(buf_append(&out->params, bytes_of(curves[i].oid, 2u + curves[i].oid[1]),
-                           LIMIT_JWT));
+        if (!has(jwk, "kty", curves[i].type) || !has(jwk, "crv", curves[i].name)) {
+            continue;
         }
+        TRY(buf_append(&out->params, bytes_of(curves[i].oid, 2u + curves[i].oid[1]), LIMIT_JWT));
     }
     if (out->params.size == 0) {
         return ERR_KEY_TYPE;

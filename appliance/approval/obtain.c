@@ -118,10 +118,11 @@ static enum err list_signatures(const Ringkeep__ApprovalRow *row, struct buf *ou
     for (size_t i = 0; i < row->n_votes; i++) {
         uint8_t size[2];
         put_u16(size, (uint16_t)row->votes[i]->signature.len);
-        if (row->votes[i]->approves) {
-            TRY(buf_append(out, bytes_of(size, sizeof size), LIMIT_APPROVAL_SIGNATURES));
-            TRY(buf_append(out, wire_bytes(row->votes[i]->signature), LIMIT_APPROVAL_SIGNATURES));
+        if (!row->votes[i]->approves) {
+            continue;
         }
+        TRY(buf_append(out, bytes_of(size, sizeof size), LIMIT_APPROVAL_SIGNATURES));
+        TRY(buf_append(out, wire_bytes(row->votes[i]->signature), LIMIT_APPROVAL_SIGNATURES));
     }
     return ERR_OK;
 }

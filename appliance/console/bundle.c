@@ -51,11 +51,12 @@ static enum err add_config(json_t *files, const json_t *from)
     TRY(buf_append(&text, bytes_of_text(head), LIMIT_FRAME_ADMIN));
     for (size_t i = 0; i < json_array_size(members); i++) {
         const char *address = console_text(json_array_get(members, i), "address");
-        if (strchr(address, ':') != NULL && strpbrk(address, "\r\n# ") == NULL) {
-            TRY(buf_append(&text, bytes_of_text("member = "), LIMIT_FRAME_ADMIN));
-            TRY(buf_append(&text, bytes_of_text(address), LIMIT_FRAME_ADMIN));
-            TRY(buf_append(&text, bytes_of_text("\n"), LIMIT_FRAME_ADMIN));
+        if (strchr(address, ':') == NULL || strpbrk(address, "\r\n# ") != NULL) {
+            continue;
         }
+        TRY(buf_append(&text, bytes_of_text("member = "), LIMIT_FRAME_ADMIN));
+        TRY(buf_append(&text, bytes_of_text(address), LIMIT_FRAME_ADMIN));
+        TRY(buf_append(&text, bytes_of_text("\n"), LIMIT_FRAME_ADMIN));
     }
     return add_file(files, "ringkeep.conf", 0644, buf_bytes(&text));
 }

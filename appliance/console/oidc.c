@@ -68,17 +68,23 @@ struct part {
     const char *literal, *value;
 };
 
+static enum err append_escaped(struct buf *out, const char *text)
+{
+    for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
+        char escaped[4];
+        (void)snprintf(escaped, sizeof escaped, "%%%02X", *at);
+        const bool plain = isalnum(*at) || strchr("-._~", *at) != NULL;
+        TRY(buf_append(out, plain ? bytes_of(at, 1) : bytes_of(escaped, 3), TEXT_MOST));
+    }
+    return ERR_OK;
+}
+
 /* Appends each literal, and each value percent-encoded. */
 static enum err compose(struct buf *out, const struct part *parts, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         TRY(buf_append(out, bytes_of_text(parts[i].literal), TEXT_MOST));
-        for (const unsigned char *at = (const unsigned char *)parts[i].value; *at != '\0'; at++) {
-            char escaped[4];
-            (void)snprintf(escaped, sizeof escaped, "%%%02X", *at);
-            const bool plain = isalnum(*at) || strchr("-._~", *at) != NULL;
-            TRY(buf_append(out, plain ? bytes_of(at, 1) : bytes_of(escaped, 3), TEXT_MOST));
-        }
+        TRY(append_escaped(out, parts[i].value));
     }
     return ERR_OK;
 }

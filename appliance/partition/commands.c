@@ -171,10 +171,11 @@ static enum err add_defaults(struct partition *p, const struct policy_set *hsm)
     };
     for (size_t i = 0; i < sizeof defaults / sizeof defaults[0]; i++) {
         const struct policy_change *d = &defaults[i];
-        if (policy_check(POLICY_OF_KEYRING, d->number, d->value, hsm) == ERR_OK) {
-            const enum err e = policy_change_add(&p->changes, d->number, d->value);
-            TRY(e == ERR_EXISTS ? ERR_OK : e);
+        if (policy_check(POLICY_OF_KEYRING, d->number, d->value, hsm) != ERR_OK) {
+            continue;
         }
+        const enum err e = policy_change_add(&p->changes, d->number, d->value);
+        TRY(e == ERR_EXISTS ? ERR_OK : e);
     }
     p->keyring.policies = bytes_of(p->policies, policy_change_encode(&p->changes, p->policies));
     return ERR_OK;

@@ -423,10 +423,11 @@ enum err x509_chain_write(const char *path, const struct bytes *der, size_t coun
     TRY(bio != NULL ? ERR_OK : ERR_NOMEM);
     for (size_t i = 0; i < count; i++) {
         CERT_SCOPED *cert = NULL;
-        if (der[i].size > 0) {
-            TRY(parse_cert(der[i], &cert));
-            TRY(from_ossl(PEM_write_bio_X509(bio, cert)));
+        if (der[i].size == 0) {
+            continue;
         }
+        TRY(parse_cert(der[i], &cert));
+        TRY(from_ossl(PEM_write_bio_X509(bio, cert)));
     }
     const long size = BIO_get_mem_data(bio, &text);
     if (size > 0 && read_file(path, &old) == ERR_OK &&

@@ -146,10 +146,11 @@ enum err ha_open(struct ringkeep_client *c, ha_open_cb open_cluster)
     TRY(ha_file_read(c->config.path, path, &x->file));
     x->base.only = x->file.only;
     for (unsigned i = 0; i < LIMIT_HA_GROUPS; i++) {
-        if (x->file.group[i].count > 0) {
-            describe(&x->file.group[i], i, &x->slot[x->base.count]);
-            TRY(ha_group_open(c, &x->file.group[i], open_cluster, &x->group[x->base.count++]));
+        if (x->file.group[i].count == 0) {
+            continue;
         }
+        describe(&x->file.group[i], i, &x->slot[x->base.count]);
+        TRY(ha_group_open(c, &x->file.group[i], open_cluster, &x->group[x->base.count++]));
     }
     if (x->base.count == 0) {
         c->groups = NULL;

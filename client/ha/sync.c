@@ -212,11 +212,12 @@ static enum err reconcile(struct sync *s, struct ha_member *m, const struct row 
     BUF_SCOPED changes = { 0 };
     TRY(fetch(m, r->id, &own));
     HA_EACH (s->group, other) {
-        if (other != m && (r->at[HA_OBJECT] & other->bit) != 0) {
-            TRY(fetch(other, r->id, &theirs));
-            TRY(collect_changes(buf_bytes(&own), buf_bytes(&theirs),
-                                source_of(r, ha_behind(s->group)) == other->bit, &changes));
+        if (other == m || (r->at[HA_OBJECT] & other->bit) == 0) {
+            continue;
         }
+        TRY(fetch(other, r->id, &theirs));
+        TRY(collect_changes(buf_bytes(&own), buf_bytes(&theirs),
+                            source_of(r, ha_behind(s->group)) == other->bit, &changes));
     }
     if (changes.size > 0) {
         TRY((enum err)ringkeep_set_attributes(m->client, m->id, r->id, changes.data, changes.size,
@@ -266,11 +267,34 @@ static enum err clone_batch(struct sync *s,
             s->report->copied += step;
             at += step;
             step *= 2;
-        } else if (step > 1 && !ha_failed(s->group, m, e)) {
-            step /= 2;
-        } else {
-            TRY(refuse(s, m, source, s->batch[at++].object_id, e));
+            continue;
         }
+        if (step > 1 && !ha_failed(s->group, m, e)) {
+            step /= 2;
+            continue;
+        }
+        TRY(refuse(s, m, source, s->batch[at++].object_id, e));
+    }
+    return ERR_OK;
+}
+
+static enum err fill_from(struct sync *s,
+                          const struct ha_member *source,
+                          struct ha_member *m,
+                          unsigned behind)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < s->count; i++) {
+        const struct row *r = &s->rows[i];
+        if ((r->at[HA_TOMBSTONE] | r->at[HA_FORGED]) == 0 && (r->at[HA_OBJECT] & m->bit) == 0 &&
+            source_of(r, behind) == source->bit) {
+            s->batch[count++].object_id = r->id;
+        }
+        if (count < LIMIT_HA_BATCH && i + 1 < s->count) {
+            continue;
+        }
+        TRY(clone_batch(s, source, m, count));
+        count = 0;
     }
     return ERR_OK;
 }
@@ -279,18 +303,7 @@ static enum err fill_member(struct sync *s, struct ha_member *m)
 {
     const unsigned behind = ha_behind(s->group);
     HA_EACH (s->group, source) {
-        size_t count = 0;
-        for (size_t i = 0; i < s->count; i++) {
-            const struct row *r = &s->rows[i];
-            if ((r->at[HA_TOMBSTONE] | r->at[HA_FORGED]) == 0 && (r->at[HA_OBJECT] & m->bit) == 0 &&
-                source_of(r, behind) == source->bit) {
-                s->batch[count++].object_id = r->id;
-            }
-            if (count == LIMIT_HA_BATCH || i + 1 == s->count) {
-                TRY(clone_batch(s, source, m, count));
-                count = 0;
-            }
-        }
+        TRY(fill_from(s, source, m, behind));
     }
     return ERR_OK;
 }

@@ -83,14 +83,14 @@ static void on_read(void *arg)
     memcpy(name, entry->name, strlen(entry->name) + 1);
     entry->waiters = NULL;
     entry->read.serial = 0;
-    if (value != NULL) {
-        value->references = e == ERR_OK ? 2 : 1;
-    }
     if (e == ERR_OK) {
+        value->references = 2;
         cached_release(entry->value);
         entry->value = value;
         entry->read_ms = entry->read.begun_ms;
         entry->invalid = entry->read.outdated;
+    } else if (value != NULL) {
+        value->references = 1;
     }
     if (e == ERR_NOTFOUND || entry->value == NULL || c->count > LIMIT_GATEWAY_CACHE) {
         remove_entry(slot_of(c, name), entry);

@@ -53,6 +53,15 @@ static enum err add_rule(struct acl *acl, struct bytes pattern, uint8_t set, con
     return buf_append(&acl->rules, bytes_of("", 1), RULES_MAX);
 }
 
+static enum err add_json_capabilities(const json_t *list, uint8_t *set, const char **why)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *name = json_array_get(list, i);
+        TRY(add_capability(bytes_of(json_string_value(name), json_string_length(name)), set, why));
+    }
+    return ERR_OK;
+}
+
 static enum err add_json(struct acl *acl, const char *policy, const char **why)
 {
     json_auto_t *document = json_loads(policy, JSON_REJECT_DUPLICATES, NULL);
@@ -68,11 +77,7 @@ static enum err add_json(struct acl *acl, const char *policy, const char **why)
         if (!json_is_array(list) || json_object_size(rule) != 1) {
             return ERR_MALFORMED;
         }
-        for (size_t i = 0; i < json_array_size(list); i++) {
-            const json_t *name = json_array_get(list, i);
-            TRY(add_capability(bytes_of(json_string_value(name), json_string_length(name)), &set,
-                               why));
-        }
+        TRY(add_json_capabilities(list, &set, why));
         TRY(add_rule(acl, bytes_of_text(json_object_iter_key(at)), set, why));
     }
     return ERR_OK;

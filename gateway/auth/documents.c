@@ -128,10 +128,11 @@ enum err document_read(struct call *c)
     TRY(e == ERR_NOTFOUND ? call_not_found(c) : e);
     for (const struct setting *s = kinds[c->route->variant].settings; s->name != NULL; s++) {
         json_t *value = json_object_get(document, s->name);
-        if (value != NULL && s->other != NULL && s->kind != SETTING_CHOICE &&
-            strcmp(s->name, "name") != 0) {
-            TRY(set_value(document, s->other, json_incref(value)));
+        if (value == NULL || s->other == NULL || s->kind == SETTING_CHOICE ||
+            strcmp(s->name, "name") == 0) {
+            continue;
         }
+        TRY(set_value(document, s->other, json_incref(value)));
     }
     (void)json_object_del(document, "role_id"); /* it has its own path, and thus its own policy */
     (void)json_object_del(document, "instance");

@@ -16,10 +16,11 @@ static enum err take_template(struct kmip_call *c, uint32_t tag, struct kmip_obj
     TRY(kmip_only(c, given, (const uint32_t[]){ TAG_ATTRIBUTE, 0 }));
     for (struct kmip_attribute a; kmip_attribute_next(&given.value, &a);) {
         TRY(kmip_attribute_check(c, &a, KMIP_AT_CREATION));
-        if (tag != TAG_COMMON_TEMPLATE || (a.rules & KMIP_MULTIPLE) != 0 ||
-            kmip_value(&o->list, a.kind).tag == 0) {
-            TRY(kmip_attribute_add(c, &o->list, &a));
+        if (tag == TAG_COMMON_TEMPLATE && (a.rules & KMIP_MULTIPLE) == 0 &&
+            kmip_value(&o->list, a.kind).tag != 0) {
+            continue;
         }
+        TRY(kmip_attribute_add(c, &o->list, &a));
     }
     return ERR_OK;
 }

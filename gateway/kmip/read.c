@@ -277,10 +277,11 @@ static enum err search(struct kmip_call *c, struct buf *found)
                          LIMIT_KMIP_FILTERS);
     }
     for (struct kmip_attribute a; kmip_attribute_next(&filters, &a);) {
-        if (kmip_unique_name(&a, name)) {
-            TRY(search_name(c, name, 0, found));
-            return found->size > 0 ? ERR_OK : search_name(c, name, RINGKEEP_LINEARIZABLE, found);
+        if (!kmip_unique_name(&a, name)) {
+            continue;
         }
+        TRY(search_name(c, name, 0, found));
+        return found->size > 0 ? ERR_OK : search_name(c, name, RINGKEEP_LINEARIZABLE, found);
     }
     return search_all(c, found);
 }

@@ -141,11 +141,11 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
         struct ringkeep_named_version version;
         TRY((enum err)ringkeep_named_select(key, number, RINGKEEP_DECRYPT, &version));
         writer_format(w, "%s\"%u\":", number == s->min_decryption_version ? "" : ",", number);
-        if (pair) {
-            TRY(write_pair(c, key, &version));
-        } else {
+        if (!pair) {
             writer_number(w, version.created_s);
+            continue;
         }
+        TRY(write_pair(c, key, &version));
     }
     writer_text(w, "}}");
     call_end_data(c);

@@ -20,6 +20,11 @@ static void move(struct module_calls *from, struct module_calls *to, struct modu
     TAILQ_INSERT_TAIL(to, c, link);
 }
 
+static void move_all(struct module_calls *from, struct module_calls *to)
+{
+    TAILQ_CONCAT(to, from, link);
+}
+
 static void fail(struct module_pool *pool,
                  struct module_calls *from,
                  struct module_call *c,
@@ -56,7 +61,7 @@ static void abandon(struct module_pool *pool, struct module_process *p, const ch
     for (c = TAILQ_FIRST(&p->batch); c != NULL; c = TAILQ_NEXT(c, link)) {
         c->alone = true;
     }
-    TAILQ_CONCAT(&pool->waiting, &p->batch, link);
+    move_all(&p->batch, &pool->waiting);
     stop(pool, p);
 }
 
@@ -189,7 +194,7 @@ static void send_batch(struct module_pool *pool,
     }
     p->began_ms = clock_mono_ms(pool->worker->clock);
     if (!send_packet(pool, p)) { /* it died while idle, so no call is to blame */
-        TAILQ_CONCAT(&pool->waiting, &p->batch, link);
+        move_all(&p->batch, &pool->waiting);
         stop(pool, p);
     }
 }
@@ -266,9 +271,9 @@ static bool take_packet(struct module_pool *pool, struct module_process *p, stru
     } while (rest.size > 0);
     c->cost_ns += module_now_ns(pool) - p->sent_ns; /* the entire batch has one client */
     if (p->loading) { /* its call goes first, or another could evict the process unused */
-        TAILQ_CONCAT(&p->batch, &pool->waiting, link);
+        move_all(&pool->waiting, &p->batch);
     }
-    TAILQ_CONCAT(&pool->waiting, &p->batch, link);
+    move_all(&p->batch, &pool->waiting);
     p->loading = false;
     return true;
 }

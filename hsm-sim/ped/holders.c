@@ -78,9 +78,10 @@ enum err ped_holders_put(struct keymgr *k,
         const struct bytes from = left;
         struct ped_quorum other;
         TRY(take_entry(&left, &other));
-        if (from.data[0] != role) {
-            TRY(buf_append(&all, bytes_of(from.data, from.size - left.size), LIMIT_ANNEX_SECTION));
+        if (from.data[0] == role) {
+            continue;
         }
+        TRY(buf_append(&all, bytes_of(from.data, from.size - left.size), LIMIT_ANNEX_SECTION));
     }
     if (q != NULL && row != NULL) {
         TRY(buf_append(&all, bytes_of(&row->role, 1), LIMIT_ANNEX_SECTION));

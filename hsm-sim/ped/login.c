@@ -191,13 +191,14 @@ static enum err use_file(struct keymgr *k,
     }
     for (unsigned i = 0; i < LIMIT_PED_LOADED; i++) {
         q.quorum = k->ped.loaded[i];
-        if (q.quorum.count > 0 && q.quorum.role == role &&
-            ped_credential_names(&q.credential, &q.quorum)) {
-            TRY(describe_use(k->ped.running, role, &q));
-            approval_text_hex(&q.text, "Quorum id",
-                              bytes_of(q.credential.digest, sizeof q.credential.digest));
-            return ped_obtain(k, &q, password, size);
+        if (q.quorum.count == 0 || q.quorum.role != role ||
+            !ped_credential_names(&q.credential, &q.quorum)) {
+            continue;
         }
+        TRY(describe_use(k->ped.running, role, &q));
+        approval_text_hex(&q.text, "Quorum id",
+                          bytes_of(q.credential.digest, sizeof q.credential.digest));
+        return ped_obtain(k, &q, password, size);
     }
     return ERR_PED_NOT_ENROLLED;
 }

@@ -118,10 +118,11 @@ enum err worker_uses_note_each(struct worker *w, const struct core_request *r, s
     }
     for (size_t at = 0; at < ids.size; at += ID_SIZE) {
         memcpy(use.object, ids.data + at, ID_SIZE);
-        if (audit_uses_add(w->audit.uses, &use) == ERR_FULL) {
-            TRY(report(w, how));
-            TRY(audit_uses_add(w->audit.uses, &use));
+        if (audit_uses_add(w->audit.uses, &use) != ERR_FULL) {
+            continue;
         }
+        TRY(report(w, how));
+        TRY(audit_uses_add(w->audit.uses, &use));
     }
     return report(w, how);
 }

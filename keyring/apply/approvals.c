@@ -30,9 +30,9 @@ static enum err walk(struct apply *a, const Ringkeep__ApprovalOpen *open, struct
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__ApprovalRow *row = NULL;
         TRY(rows_unpack(STORE_APPROVALS, value, &row));
-        if (census == NULL) {
-            TRY(is_over(a, row, crowded) ? store_txn_delete(a->t, STORE_APPROVALS, key) : ERR_OK);
-        } else if (!is_over(a, row, true) && !bytes_equal(key, apply_bytes(open->subject))) {
+        const bool over = is_over(a, row, crowded || census != NULL);
+        TRY(census == NULL && over ? store_txn_delete(a->t, STORE_APPROVALS, key) : ERR_OK);
+        if (census != NULL && !over && !bytes_equal(key, apply_bytes(open->subject))) {
             census->clients += row->client.len > 0 ? 1 : 0;
             census->own += apply_same(row->client, open->row->client) ? 1 : 0;
         }

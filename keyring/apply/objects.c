@@ -269,10 +269,11 @@ enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c
     for (size_t i = 0; i < m->n_objects; i++) {
         bool is_new = false;
         TRY(check_inserted(a, keyring, m, i, &is_new));
-        if (is_new) {
-            TRY(apply_partition_charge(keyring, m->objects[i]->blob.len, 0));
-            added[count++] = m->objects[i];
+        if (!is_new) {
+            continue;
         }
+        TRY(apply_partition_charge(keyring, m->objects[i]->blob.len, 0));
+        added[count++] = m->objects[i];
     }
     if (keyring->object_count + count > LIMIT_OBJECTS_PER_KEYRING) {
         return ERR_FULL;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154 # e2e.sh sets here
 # Partitions for tests. The KRSO has the password `tenant`, and the KRCO that of `demo`.
 # shellcheck source=tests/lib/blobs.sh
 . "$here/tests/lib/blobs.sh"

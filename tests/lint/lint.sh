@@ -43,10 +43,11 @@ clang_tidy() {
             -isystem build/borrowed/raft/usr/include -isystem build/borrowed/llhttp/usr/include -isystem /usr/include/p11-kit-1 "-DRINGKEEP_VERSION=\"0\""' clang_tidy 2>/dev/null
 }
 # With -j it would begin a process for each file, which takes nearly as long as to check it. ctu*: what it finds
-# between files would depend on which ones a process has.
+# between files would depend on which ones a process has. It reads no system header, so -D stands in for sys/queue.h.
 cpp_check() {
     printf '%s\n' "${sources[@]}" | xargs -P "$(nproc)" -n 32 cppcheck --quiet --enable=warning,performance,portability --std=c11 \
         --inline-suppr --error-exitcode=1 --suppress=missingIncludeSystem --suppress=unknownMacro -D_GNU_SOURCE -I. \
+        -D{LIST,TAILQ}'_HEAD(name,type)=struct type' '-D_Noreturn=__attribute__((noreturn))' \
         --suppress=ctu{uninitvar,nullpointer,ArrayIndex,PointerArith}
 }
 formatted() {

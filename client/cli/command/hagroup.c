@@ -104,11 +104,13 @@ static enum err save_and_confirm(struct edit *x)
 static bool is_named(const struct edit *x, const struct ha_keyring *k, const char *name)
 {
     char text[LIMIT_NAME] = "";
-    for (const struct ringkeep_client *c = x->client; c != NULL; c = c->more) {
+    const struct ringkeep_client *c = x->client;
+    do {
         if (memcmp(c->config.cluster_id, k->cluster_id, ID_SIZE) == 0) {
             (void)snprintf(text, sizeof text, "%s@%u", k->label, c->index_of_cluster);
         }
-    }
+        c = c->more;
+    } while (c != NULL);
     return strcmp(name, k->label) == 0 || strcmp(name, text) == 0 ||
            strcmp(name, hex_from(bytes_of(k->id, ID_SIZE), text)) == 0;
 }

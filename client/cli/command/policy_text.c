@@ -313,12 +313,13 @@ static enum err add_profile(struct cli *s, enum policy_scope scope, struct polic
                      { "maximum", 100, 64 },
                      { "unlimited", 0, 0 } };
     for (size_t i = 0; scope == POLICY_OF_HSM && i < sizeof profiles / sizeof profiles[0]; i++) {
-        if (strcmp(s->options.profile, profiles[i].name) == 0) {
-            enum err e = policy_change_add(out, POLICY_HSM_PARTITIONS, profiles[i].partitions);
-            TRY(e == ERR_EXISTS ? ERR_OK : e);
-            e = policy_change_add(out, POLICY_HSM_PARTITION_STORAGE, profiles[i].mib);
-            return e == ERR_EXISTS ? ERR_OK : e;
+        if (strcmp(s->options.profile, profiles[i].name) != 0) {
+            continue;
         }
+        enum err e = policy_change_add(out, POLICY_HSM_PARTITIONS, profiles[i].partitions);
+        TRY(e == ERR_EXISTS ? ERR_OK : e);
+        e = policy_change_add(out, POLICY_HSM_PARTITION_STORAGE, profiles[i].mib);
+        return e == ERR_EXISTS ? ERR_OK : e;
     }
     return cli_error(s, ERR_USAGE,
                      "--profile must be standard, enterprise, maximum or unlimited, and applies to "

@@ -21,6 +21,7 @@ static enum err result(struct cli *s, int error)
 
 struct selection {
     struct buf ids;
+    struct buf storage; /* of `keys` */
     struct ringkeep_key *keys;
     size_t count;
     enum err error;
@@ -29,7 +30,7 @@ struct selection {
 static void selection_drop(struct selection *x)
 {
     buf_drop(&x->ids);
-    free(x->keys);
+    buf_drop(&x->storage);
 }
 #define SELECTION_SCOPED __attribute__((cleanup(selection_drop))) struct selection
 
@@ -58,11 +59,14 @@ static enum err select_objects(struct cli *s,
         TRY(buf_append(&x->ids, bytes_of(m.found, m.count * ID_SIZE), sizeof m.found));
     }
     x->count = x->ids.size / ID_SIZE;
-    x->keys = calloc(x->count + 1, sizeof *x->keys);
-    for (size_t i = 0; x->keys != NULL && i < x->count; i++) {
+    const size_t size = (x->count + 1) * sizeof *x->keys;
+    uint8_t *room = NULL;
+    TRY(buf_reserve(&x->storage, size, size, &room));
+    x->keys = memset(room, 0, size);
+    for (size_t i = 0; i < x->count; i++) {
         x->keys[i].object_id = x->ids.data + i * ID_SIZE;
     }
-    return x->keys == NULL ? ERR_NOMEM : ERR_OK;
+    return ERR_OK;
 }
 
 /* -- passwords -- */

@@ -251,12 +251,12 @@ static enum err describe_usages(struct adoption *a, struct adopt_object *o, unsi
     bool usable = (kind & PUBLIC) != 0;
     for (size_t i = 0; i < ADOPT_COUNT(usages); i++) {
         const bool on = adopt_flag(a, o->handle, usages[i].type);
-        if ((usages[i].kinds & kind) != 0) {
-            TRY(template_put_bool(&o->template, usages[i].type, on));
-            usable = usable || on;
-        } else if (on && (kind & (AES | RSA | RSA_PUBLIC)) != 0) {
-            o->narrowed = true;
+        if ((usages[i].kinds & kind) == 0) {
+            o->narrowed = o->narrowed || (on && (kind & (AES | RSA | RSA_PUBLIC)) != 0);
+            continue;
         }
+        TRY(template_put_bool(&o->template, usages[i].type, on));
+        usable = usable || on;
     }
     if ((kind & PRIVATE) != 0 && adopt_flag(a, o->handle, CKA_ALWAYS_AUTHENTICATE)) {
         TRY(template_put_bool(&o->template, CKA_ALWAYS_AUTHENTICATE, true));
