@@ -147,7 +147,9 @@ static void add_passwords(struct listing *l)
     size_t count = 0;
     const char *fresh = NULL;
     add(l, "pin-file", NULL);
-    if (command_logins(l->command, login, &count) != ERR_OK) {
+    /* Key holders stand in for the passwords of these commands; help.def has their options. */
+    if (strcmp(l->command->logins, "password:6:change") == 0 ||
+        command_logins(l->command, login, &count) != ERR_OK) {
         count = 0;
     }
     for (size_t i = 0; i < count; i++) {

@@ -100,6 +100,8 @@ def check(path, method, operation):
     every = {n: sample(s, n) for n, s in schema["properties"].items()} | ROUTE_VALUES.get(path, {})
     required = schema.get("required", [])
     least = {n: v for n, v in every.items() if n in required or n == "logins"}
+    if path == "/partition/resize":  # it needs either of its optional arguments
+        least["size"] = every["size"]
     assert not errors(schema, every), path
 
     def expect(good, what, answer):
