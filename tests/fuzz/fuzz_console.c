@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/fixture/appliance.h" /* stands in for the cluster, which is not linked */
 
 #include "appliance/console/internal.h"
 #include "appliance/state/load.h"
