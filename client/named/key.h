@@ -42,6 +42,10 @@ enum err named_load(const struct record_store *s,
                     struct named_key *k) MUST_USE;
 /* Whether two attribute lists agree as those of a key pair do. */
 bool named_is_pair(struct bytes private_key, struct bytes public_key);
+/* ERR_BAD_CONTENT unless a version's public key agrees with its private key. Once an officer has
+ * destroyed a public key, any user can store another under its id. */
+enum err named_check_public(const struct record_store *s,
+                            const struct ringkeep_named_version *v) MUST_USE;
 bool named_is_usable(const struct named_key *k);
 /* Moves *k to the heap, unless out is NULL. */
 enum err named_give(struct named_key *k, struct ringkeep_named **out) MUST_USE;

@@ -68,6 +68,16 @@ bool named_is_pair(struct bytes private_key, struct bytes public_key)
     return true;
 }
 
+enum err named_check_public(const struct record_store *s, const struct ringkeep_named_version *v)
+{
+    BUF_SCOPED own = { 0 };
+    BUF_SCOPED other = { 0 };
+    struct ringkeep_object o;
+    TRY(record_find(s, v->key_id, 0, &own, &o));
+    TRY(o.is_private ? record_find(s, v->public_id, 0, &other, &o) : ERR_BAD_CONTENT);
+    return named_is_pair(buf_bytes(&own), buf_bytes(&other)) ? ERR_OK : ERR_BAD_CONTENT;
+}
+
 /* Any user can store a public key under any label, so it must agree with the private key. */
 static bool take_public(void *arg, const struct ringkeep_object *o)
 {

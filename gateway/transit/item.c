@@ -48,6 +48,10 @@ static enum err prepare_oaep(struct item *item)
         if (!item->version.has_public) {
             return refuse(item, "the key", "has no public key object to encrypt with");
         }
+        const struct transit_key *key = item->batch->key;
+        if (key->lost_public && item->version.version == key->named->latest_version) {
+            return refuse(item, "the public key", "was destroyed or replaced: rotate the key");
+        }
         if (item->data.size + OAEP_OVERHEAD > (item->batch->key->bits + 7) / 8) {
             return refuse(item, "plaintext", "is too long for this RSA key: use a data key");
         }

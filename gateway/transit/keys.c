@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Key management: transit's routes on the library's named keys. Everything here blocks. */
 #include "client/base/public_key.h"
+#include "client/named/key.h"
 #include "gateway/transit/transit.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -32,6 +33,9 @@ enum err transit_public_key(struct gateway_mount *m,
     struct public_reading r = { out, ERR_NOTFOUND };
     TRY((enum err)ringkeep_find_object(m->client, m->keyring_id, version->key_id, read_public, &r));
     if (r.error == ERR_OK && out->modulus.size + out->point.size == 0 && version->has_public) {
+        const struct record_store store = { m->client, m->keyring_id };
+        const enum err e = named_check_public(&store, version);
+        TRY(e == ERR_BAD_CONTENT ? ERR_NOTFOUND : e);
         TRY((enum err)ringkeep_find_object(m->client, m->keyring_id, version->public_id,
                                            read_public, &r));
     }
@@ -54,6 +58,12 @@ enum err transit_key_get(struct gateway_mount *m,
     }
     TRY((enum err)ringkeep_named_select(named, 0, RINGKEEP_VERIFY, &latest));
     TRY(transit_public_key(m, &latest, &parts));
+    if (named->key_type == CKK_RSA && named->encrypts && latest.has_public) {
+        const struct record_store store = { m->client, m->keyring_id };
+        const enum err e = named_check_public(&store, &latest);
+        key->lost_public = e == ERR_BAD_CONTENT || e == ERR_NOTFOUND;
+        TRY(key->lost_public ? ERR_OK : e);
+    }
     const struct curve_row *curve = curve_of_params(buf_bytes(&parts.params));
     key->bits = curve != NULL ? curve->bits : 8 * parts.modulus.size;
     for (unsigned bit = 0x80; parts.modulus.size > 0 && bit > parts.modulus.data[0]; bit >>= 1) {

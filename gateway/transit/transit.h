@@ -32,7 +32,8 @@ enum err transit_hash(struct call *c);
 struct transit_key {
     struct cached cached; /* first */
     struct ringkeep_named *named;
-    size_t bits; /* of an RSA modulus or a curve */
+    size_t bits;      /* of an RSA modulus or a curve */
+    bool lost_public; /* RSA: the latest version's public key was destroyed or replaced */
 };
 /* These four block. */
 enum err transit_key_load(struct gateway_mount *m, const char *name, struct cached **out) MUST_USE;

@@ -9,6 +9,22 @@ MEMBERS=1 gateways_up
 checks routes.py
 checks logins.py
 
+user() { client "$@" --pin-file "$(pin demo)"; }
+transit() ( # transit PATH BODY
+    # shellcheck source=/dev/null
+    . "$DIR/gateway/env"
+    curl -sS --fail-with-body --cacert "$VAULT_CACERT" -H "X-Vault-Token: $VAULT_TOKEN" -d "$2" "$VAULT_ADDR/v1/transit/$1"
+)
+forged() { refused_text 1 'does not match its private' user verify demo swapped --in "$here/VERSION" --signature "$DIR/forged"; }
+t "a key gets a foreign public key" "$BUILD/tests/standalone/named_client" "$DIR/client/ringkeep.conf" "$(pin demo)" swap
+t "transit does not encrypt with it" refused_text 22 'destroyed or replaced' transit encrypt/swapped '{"plaintext":"aGk="}'
+t "nor does the command" refused_text 1 'does not match' user encrypt demo swapped --in "$here/VERSION" --out "$DIR/sealed"
+t "the foreign key signs" user sign demo foreign --in "$here/VERSION" --out "$DIR/forged"
+t "its signature is refused" forged
+t "the key is rotated" transit keys/swapped/rotate '{}'
+t "it encrypts again" transit encrypt/swapped '{"plaintext":"aGk="}'
+t "the signature is still refused" forged
+
 metrics() {
     curl -fsS "http://127.0.0.1:$((BASE + 1798))/ready" && curl -fsS "http://127.0.0.1:$((BASE + 1798))/metrics" >"$DIR/metrics" &&
         promtool check metrics <"$DIR/metrics" && grep -x 'ringkeep_gateway_mount_up{mount="transit"} 1' "$DIR/metrics" &&

@@ -4,6 +4,7 @@
  *   named_client CONF PIN-FILE api
  *   named_client CONF PIN-FILE race COUNT   creates the key "raced", rotates it COUNT times, and
  *                                           prints each new version with a ciphertext
+ *   named_client CONF PIN-FILE swap         creates the key "swapped" with a foreign public key
  *   named_client CONF PIN-FILE open         decrypts those lines from standard input */
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@
 #include "base/limits.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
 
 static struct ringkeep_client *c;
 static uint8_t ring[ID_SIZE];
@@ -312,6 +314,32 @@ static void open_lines(void)
     IS(count, key->latest_version);
 }
 
+static void swap_public(void)
+{
+    KEY_SCOPED *key = NULL;
+    BUF_SCOPED own = { 0 };
+    BUF_SCOPED other = { 0 };
+    const struct record_store store = { c, ring };
+    const struct ringkeep_named_params params = { .type = "rsa-2048" };
+    OK(ringkeep_named_create(c, ring, "swapped", &params, &key));
+    const struct ringkeep_named_version v = version_of(key, 0);
+    const struct ringkeep_record guard = { RECORD_SPACE_KEYS, "swapped", key->revision };
+    const uint8_t id[ID_SIZE] = { 1, 2, 3 };
+    OK(named_check_public(&store, &v));
+    OK(ringkeep_destroy(c, ring, v.public_id));
+    OK(template_put(&own, CKA_LABEL, bytes_of_text("foreign")));
+    OK(template_put_bool(&own, CKA_SIGN, true));
+    OK(template_put_bool(&own, CKA_DECRYPT, true));
+    OK(template_put_u64(&other, CKA_MODULUS_BITS, 2048));
+    OK(template_put_bool(&other, CKA_VERIFY, true));
+    OK(template_put_bool(&other, CKA_ENCRYPT, true));
+    const struct ringkeep_keygen_params pair = {
+        CKM_RSA_PKCS_KEY_PAIR_GEN, own.data, own.size, other.data, other.size, true
+    };
+    OK(record_generate(&store, &guard, &pair, id, v.public_id));
+    IS(named_check_public(&store, &v), ERR_BAD_CONTENT);
+}
+
 int main(int argc, char **argv)
 {
     struct ringkeep_slot slot;
@@ -331,6 +359,8 @@ int main(int argc, char **argv)
     OK(ringkeep_login(c, ring, RINGKEEP_ROLE_KRCO, password, strcspn(password, "\n")));
     if (argc > 4) {
         race(strtoul(argv[4], NULL, 10));
+    } else if (strcmp(argv[3], "swap") == 0) {
+        swap_public();
     } else {
         (strcmp(argv[3], "api") == 0 ? api : open_lines)();
     }

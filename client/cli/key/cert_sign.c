@@ -188,6 +188,7 @@ static enum err public_of(struct cli *s,
                          "'ringkeep key list'",
                          m->name);
     }
+    TRY(key_version_check_public(s, c, keyring_id, m));
     TRY(key_version_take(s, c, keyring_id, m->version.public_id, &other));
     return key_public_pem(buf_bytes(&other.attributes), pem);
 }

@@ -11,7 +11,6 @@
 #include "client/cli/key/version.h"
 #include "client/cli/progress.h"
 #include "client/cli/staged_file.h"
-#include "client/named/key.h"
 #include "proto/encrypted_file.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -149,23 +148,6 @@ static enum err use_key(struct job *j,
     return encrypted_begin(&j->stream, secret_bytes(&secret), j->encrypts, h);
 }
 
-/* Public objects are not sealed under the keyring's key, so the private key vouches for this one.
- */
-static enum err check_public(struct cli *s,
-                             struct ringkeep_client *c,
-                             const uint8_t *id,
-                             const struct key_match *m)
-{
-    KEY_MATCH_SCOPED other = { .count = 0 };
-    TRY(key_version_take(s, c, id, m->version.public_id, &other));
-    return named_is_pair(buf_bytes(&m->attributes), buf_bytes(&other.attributes))
-               ? ERR_OK
-               : cli_error(s, ERR_BAD_CONTENT,
-                           "encrypt: the public key of '%s' does not match its private key; rotate "
-                           "the key",
-                           m->name);
-}
-
 static enum err begin_stream(struct job *j)
 {
     CLIENT_SCOPED *c = NULL;
@@ -180,7 +162,7 @@ static enum err begin_stream(struct job *j)
     TRY(j->encrypts ? choose_method(j, &m) : ERR_OK);
     const bool by_public = j->encrypts && m.version.has_public;
     struct key_owned k = { .key = { .object_id = by_public ? m.version.public_id : m.found[0] } };
-    TRY(by_public ? check_public(s, c, id, &m) : key_owner_authorize(s, c, id, &k));
+    TRY(by_public ? key_version_check_public(s, c, id, &m) : key_owner_authorize(s, c, id, &k));
     enum err e = use_key(j, c, id, k.key);
     if (!j->encrypts &&
         (e == ERR_DATA_INVALID || e == ERR_DATA_LENGTH || e == ERR_BAD_TAG || e == ERR_KEY_TYPE)) {

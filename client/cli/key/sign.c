@@ -339,6 +339,9 @@ static enum err verify_versions(struct cli *s,
                                : v->key_id,
                ID_SIZE);
         e = verify(c, u, signature);
+        TRY(e == ERR_OK && !u->hmac && v->has_public
+                ? key_version_check_public(s, c, u->keyring_id, m)
+                : ERR_OK);
     }
     return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
 }

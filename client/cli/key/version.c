@@ -67,6 +67,22 @@ enum err key_version_take(struct cli *s,
     return e == ERR_OK ? e : client_use_fail(s, e, "find");
 }
 
+enum err key_version_check_public(struct cli *s,
+                                  struct ringkeep_client *c,
+                                  const uint8_t id[ID_SIZE],
+                                  const struct key_match *m)
+{
+    const struct record_store store = { c, id };
+    const enum err e = named_check_public(&store, &m->version);
+    if (e == ERR_BAD_CONTENT || e == ERR_NOTFOUND) {
+        return cli_error(s, e,
+                         "%s: the public key of '%s' does not match its private key, or one was "
+                         "destroyed; rotate the key or restore it from a backup",
+                         s->command->name, m->name);
+    }
+    return e == ERR_OK ? e : client_use_fail(s, e, "find");
+}
+
 enum err key_version_find(struct cli *s,
                           struct ringkeep_client *c,
                           const uint8_t id[ID_SIZE],
@@ -85,6 +101,7 @@ enum err key_version_find(struct cli *s,
     m->any_version = number == 0;
     TRY(select_version(s, m, number != 0 ? number : m->version.version));
     const bool is_public = m->class[0] == CKO_PUBLIC_KEY && m->version.has_public;
+    TRY(is_public ? key_version_check_public(s, c, id, m) : ERR_OK);
     return key_version_take(s, c, id, is_public ? m->version.public_id : m->version.key_id, m);
 }
 

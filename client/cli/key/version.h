@@ -39,5 +39,10 @@ enum err key_named_destroy(struct cli *s,
                            struct ringkeep_client *c,
                            const uint8_t id[ID_SIZE],
                            const struct ringkeep_named *key) MUST_USE;
+/* Fails unless the public key of m->version belongs to its private key. */
+enum err key_version_check_public(struct cli *s,
+                                  struct ringkeep_client *c,
+                                  const uint8_t id[ID_SIZE],
+                                  const struct key_match *m) MUST_USE;
 
 #endif
