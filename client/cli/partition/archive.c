@@ -7,6 +7,7 @@
 #include "client/cli/key/match.h"
 #include "client/cli/progress.h"
 #include "client/transfer.h"
+#include "proto/key/pkcs11_numbers.h"
 
 struct job {
     struct cli *s;
@@ -38,6 +39,17 @@ static enum err report(struct cli *s, const char *done, uint64_t objects)
 static bool on_listed(void *arg, const struct ringkeep_object *o)
 {
     struct job *j = arg;
+    struct bytes module = { 0 };
+    char id[2 * ID_SIZE + 1];
+    if (ringkeep_get(o, CKA_RINGKEEP_MODULE, &module.data, &module.size) == ERR_OK &&
+        module.size > 0) {
+        (void)fprintf(
+            j->s->err,
+            "ringkeep: warning: key %s is bound to a module, so only a cluster backup holds it\n",
+            hex_from(bytes_of(o->object_id, ID_SIZE), id));
+        j->s->problem = true;
+        return true;
+    }
     j->error = buf_append(&j->ids, bytes_of(o->object_id, ID_SIZE),
                           (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE);
     return j->error == ERR_OK;
