@@ -368,8 +368,7 @@ int ringkeep_destroy_key(struct ringkeep_client *c,
     m.authorization = client_pb_of(key->authorization, m.has_authorization ? ID_SIZE : 0);
     m.write = &write;
     TRY(client_call_report(c, &r));
-    return (int)(root->groups != NULL ? root->groups->destroyed(root, keyring_id, key->object_id)
-                                      : ERR_OK);
+    return (int)client_note_destroyed(root, keyring_id, key->object_id);
 }
 
 /* -- use ---------------------------------------------------------------------------------- */
@@ -543,11 +542,22 @@ static const uint8_t *any_login(struct ringkeep_client *c)
     return k != NULL ? k->id : NULL;
 }
 
+/* The group that the application uses, or NULL if it uses a real slot. */
+static const uint8_t *random_group(struct ringkeep_client *c)
+{
+    for (size_t i = 0; i < c->groups->count; i++) {
+        if (ringkeep_logged_in(c, c->groups->slot[i].keyring_id)) {
+            return c->groups->slot[i].keyring_id;
+        }
+    }
+    return any_login(c) != NULL ? NULL : c->groups->slot[0].keyring_id;
+}
+
 int ringkeep_random(struct ringkeep_client *c, void *out, size_t size)
 {
-    if (c->groups != NULL) {
-        return VIRTUAL_CALL(c, c->groups->slot[0].keyring_id, VIRTUAL_RANDOM, .out = out,
-                            .number = size);
+    const uint8_t *group = c->groups != NULL ? random_group(c) : NULL;
+    if (group != NULL) {
+        return VIRTUAL_CALL(c, group, VIRTUAL_RANDOM, .out = out, .number = size);
     }
     uint8_t *at = out;
     const uint8_t *keyring_id = c->config.stc ? any_login(c) : NULL;

@@ -30,7 +30,7 @@ RINGKEEP_API int ringkeep_ha_state(struct ringkeep_client *c,
                                    struct ringkeep_ha_state *out);
 
 struct ringkeep_ha_sync {
-    bool prune; /* remove the tombstones if every member is reachable and refuses nothing */
+    bool prune; /* remove the tombstones if every member is reachable and obeys them */
     /* Optional. Receives each object that a member would not store, change or destroy. */
     void (*on_refused)(void *arg,
                        const char *member,

@@ -12,6 +12,7 @@ struct write {
     struct ha_objects made;                     /* by the first member */
     struct buf blob[LIMIT_OBJECTS_PER_COMMAND]; /* virtual */
     unsigned done;
+    bool buried; /* a member has the tombstone */
 };
 
 static void write_drop(struct write *w)
@@ -29,8 +30,12 @@ static enum err finish_at(struct write *w, const struct ha_member *m, const stru
         TRY(x->blob[i].size > 0 ? ha_blob_add(&w->blob[i], m->bit, buf_bytes(&x->blob[i]))
                                 : ERR_OK);
     }
-    TRY(w->call.op == VIRTUAL_DESTROY ? ha_tombstone_put(w->group, m, w->call.key->object_id)
-                                      : ERR_OK);
+    if (w->call.op == VIRTUAL_DESTROY) {
+        /* A tombstone can be larger than its object, and a full member must be able to shrink. */
+        const enum err e = ha_tombstone_put(w->group, m, w->call.key->object_id);
+        TRY(e == ERR_FULL ? ERR_OK : e);
+        w->buried = w->buried || e == ERR_OK;
+    }
     w->done |= m->bit;
     return ERR_OK;
 }
@@ -114,7 +119,13 @@ static enum err replicate_stored(struct write *w)
         client_text_set("%s; nothing was created", text);
         return e;
     }
-    if (mark_missed(w) && e == ERR_OK) {
+    const bool marked = mark_missed(w);
+    if (w->call.op == VIRTUAL_DESTROY && !w->buried && w->done != w->group->all) {
+        client_text_set("no member could store the tombstone, so the object may return; destroy it "
+                        "again when every member is reachable");
+        return e == ERR_OK ? ERR_UNKNOWN_OUTCOME : e;
+    }
+    if (marked && e == ERR_OK) {
         return ERR_OK;
     }
     client_text_set("%s; the members differ: run ringkeep hagroup synchronize", text);

@@ -17,6 +17,7 @@ struct ha_member {
     _Atomic int error;         /* 0: reachable */
     _Atomic unsigned ahead_of; /* the members that its markers name */
     _Atomic unsigned busy;
+    _Atomic bool logging_in;
     _Atomic uint64_t uses;
 };
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Logs in to a group's members, and finds out which of them are reachable and current. */
+#include <stdatomic.h>
+
 #include "client/ha/group.h"
 
 static void forget_password(struct ha_group *g)
@@ -57,7 +59,13 @@ static enum err check_one(struct ha_group *g, struct ha_member *m, uint64_t ms)
     if (g->role == 0 || g->role == RINGKEEP_ROLE_KRSO) {
         return ERR_OK;
     }
-    TRY(ringkeep_logged_in(m->client, m->id) ? ERR_OK : login_again(g, m));
+    if (!ringkeep_logged_in(m->client, m->id)) {
+        /* One thread at a time: several attempts with an outdated password would lock the role. */
+        TRY(atomic_exchange(&m->logging_in, true) ? ERR_LOGIN_REQUIRED : ERR_OK);
+        const enum err login = login_again(g, m);
+        m->logging_in = false;
+        TRY(login);
+    }
     const uint64_t before = client_call_patience(ms);
     const enum err e = ha_markers_read(g, m, &markers);
     (void)client_call_patience(before);

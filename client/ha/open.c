@@ -32,6 +32,12 @@ enum err ha_group_open(struct ringkeep_client *c,
                             c->config.path, k->label, d->label);
             return ERR_CONFIG;
         }
+        if (g->count > 0 && cluster->config.stc != g->member[0].client->config.stc) {
+            client_text_set("%s: HA group '%s' would fail over to a cluster without STC; set stc = "
+                            "yes in [client] and in each [cluster N] of the group",
+                            c->config.path, d->label);
+            return ERR_CONFIG;
+        }
         TRY(open_cluster(c->config.path, cluster->index_of_cluster, &m->client));
         m->client->in_group = true;
         m->id = k->id;

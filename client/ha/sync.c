@@ -34,9 +34,13 @@ static const struct {
     { CKA_DESTROYABLE, FALSE_WINS },
     { CKA_SENSITIVE, TRUE_WINS },
     { CKA_WRAP_WITH_TRUSTED, TRUE_WINS },
+    { CKA_RINGKEEP_MODULE, TRUE_WINS }, /* any name counts as true */
     { CKA_LABEL, CURRENT_WINS },
     { CKA_ID, CURRENT_WINS },
     { CKA_SUBJECT, CURRENT_WINS },
+    { CKA_ISSUER, CURRENT_WINS },
+    { CKA_SERIAL_NUMBER, CURRENT_WINS },
+    { CKA_OBJECT_ID, CURRENT_WINS },
     { CKA_APPLICATION, CURRENT_WINS },
     { CKA_START_DATE, CURRENT_WINS },
     { CKA_END_DATE, CURRENT_WINS },
@@ -56,6 +60,7 @@ struct sync {
     struct ringkeep_ha_sync *report;
     unsigned present;
     unsigned unsafe; /* members that kept an object or a permission which the group has lost */
+    unsigned full;   /* members that lack an object for want of room */
     unsigned listing;
     enum err error;
     struct buf table;
@@ -159,6 +164,7 @@ static enum err refuse(struct sync *s,
                                  .attributes_size = attributes.size };
     memcpy(o.object_id, id, ID_SIZE);
     s->report->refused++;
+    s->full |= e == ERR_FULL ? m->bit : 0;
     if (s->report->on_refused != NULL) {
         s->report->on_refused(s->report->arg, m->name, &o, why);
     }
@@ -175,7 +181,9 @@ static enum err bury(struct sync *s, struct ha_member *m, const struct row *r)
         s->unsafe |= m->bit;
         return refuse(s, m, m, r->id, e);
     }
-    return (r->at[HA_TOMBSTONE] & m->bit) != 0 ? ERR_OK : ha_tombstone_put(s->group, m, r->id);
+    const enum err put =
+        (r->at[HA_TOMBSTONE] & m->bit) != 0 ? ERR_OK : ha_tombstone_put(s->group, m, r->id);
+    return put == ERR_FULL ? ERR_OK : put; /* another member has it */
 }
 
 /* The first holder that has missed nothing, or else the first holder. */
@@ -333,13 +341,14 @@ static enum err bury_late(struct sync *s, struct ha_member *m)
 
 static enum err finish_member(struct sync *s, struct ha_member *m)
 {
-    const bool prune = s->report->prune && s->report->absent == 0 && s->report->refused == 0;
+    const bool prune = s->report->prune && s->report->absent == 0 && s->unsafe == 0;
     for (size_t i = 0; i < s->count && prune; i++) {
         TRY(s->rows[i].at[HA_TOMBSTONE] != 0 ? ha_tombstone_delete(s->group, m, s->rows[i].id)
                                              : ERR_OK);
     }
     TRY(ha_markers_put(s->group, m, ha_behind(s->group) & ~s->present & ~m->ahead_of));
-    return ha_markers_clear(m, &s->markers[m - s->group->member], s->present & ~s->unsafe);
+    return ha_markers_clear(m, &s->markers[m - s->group->member],
+                            s->present & ~(s->unsafe | s->full));
 }
 
 static enum err each_present(struct sync *s, enum err (*step)(struct sync *s, struct ha_member *m))

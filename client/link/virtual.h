@@ -90,6 +90,14 @@ static inline bool client_is_virtual(const struct ringkeep_client *c, const uint
            memcmp(id + ID_SIZE / 2, VIRTUAL_SUFFIX, ID_SIZE / 2) == 0;
 }
 
+/* Leaves a tombstone if the keyring is in a group. */
+static inline enum err client_note_destroyed(struct ringkeep_client *c,
+                                             const uint8_t *keyring_id,
+                                             const uint8_t *object_id)
+{
+    return c->groups != NULL ? c->groups->destroyed(c, keyring_id, object_id) : ERR_OK;
+}
+
 #define VIRTUAL_CALL(c, id, ...)                                                                   \
     (c)->groups->call(c, id, &(const struct virtual_call){ .op = __VA_ARGS__ })
 #define RETURN_IF_VIRTUAL(c, id, ...)                                                              \

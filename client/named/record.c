@@ -198,7 +198,11 @@ enum err record_destroy(const struct record_store *s,
     TRY(begin(s, guard, &g));
     m.object_id = client_pb_of(id, ID_SIZE);
     m.write = &g.write;
-    return client_call_report(g.client, &r);
+    TRY(client_call_report(g.client, &r));
+    /* HA groups copy a named key's objects, but not its record. */
+    return memcmp(id, g.record_id, ID_SIZE) == 0
+               ? ERR_OK
+               : client_note_destroyed(s->client, s->keyring_id, id);
 }
 
 struct putting {

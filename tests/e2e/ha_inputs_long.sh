@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Bad input to HA groups, members that refuse keys, and forged tombstones.
+# Bad input to HA groups, members that refuse keys, forged tombstones, threads, full partitions, STC and bound keys.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/module.sh
+. "$here/tests/lib/module.sh"
+# shellcheck source=tests/lib/partition.sh
+. "$here/tests/lib/partition.sh"
 # shellcheck source=tests/lib/ha.sh
 . "$here/tests/lib/ha.sh"
 trap 'ha_end; e2e_end' EXIT
@@ -71,4 +75,55 @@ t "write its tombstone without the group's secret" grouped key destroy demo vict
 cp "$DIR/saved" "$HA_CONF.ha"
 t "the forgery is reported" refused_text 8 'victim.*tombstone' grouped hagroup synchronize demo-ha
 t "and destroys nothing" second holds victim
+t "destroy the other copy" second as_user key destroy demo victim
+
+synchronizes() { says "$1" grouped hagroup synchronize "${2:-demo-ha}" --prune; }
+same='0 copied, 0 changed, 0 destroyed, 0 refused'
+t "threads wrap, unwrap, derive, change and destroy" driver "$HA_CONF" demo-ha "$HA_PIN" threads 6
+t "and leave the members equal" synchronizes "$same"
+t "forbid signing at the second member" driver "$DIR/second/client/ringkeep.conf" demo "$HA_PIN" forbid fine
+t "the stricter attribute spreads" synchronizes '1 changed'
+t "to the first" rejects 'allow|permit' as_user sign demo fine --in "$HA_CONF" --out "$DIR/signature"
+t "a named key on a real slot" grouped key create demo orders --type aes:256
+t "is copied" synchronizes ' [12] copied'
+t "allow its deletion" grouped key config demo orders --deletion allow
+t "delete it" grouped key destroy demo orders
+t "it does not return" synchronizes '0 copied, 0 changed, [12] destroyed'
+
+(umask 077 && echo the-tenant-password >"$(pin tenant)")
+member_partition() { new_partition "$1" --size "$2" && add_domain "$1" "$HA_DOMAIN" co tenant; }
+t "a large partition" member_partition large 64K
+t "a small one" member_partition small 2K
+t "their group" grouped hagroup create tight large small
+t "a full member still destroys" driver "$HA_CONF" tight "$HA_PIN" brim 100
+t "but creates nothing" rejects 'small@0.*full.*nothing was created' grouped key generate tight --label surplus
+t "the group can be pruned" synchronizes "$same" tight
+t "the small member leaves" grouped hagroup remove tight small
+t "and misses a key" grouped key generate tight --label surplus
+t "for which it has no room" refused_text 8 "small@0 refused 'surplus'" grouped hagroup add tight small
+t "so it stays behind" refused_text 8 'small@0: behind' grouped hagroup list tight --check
+t "until it grows" partition resize small --size 64K
+t "and catches up" synchronizes '[12] copied' tight
+
+cd "$DIR" || exit 1
+install_empty() { set_policy_50 1 && PUBLISHER=$PWD/publisher.pub load "$PWD/empty.rkm"; }
+echo '(module (memory 1) (func (export "rk_main")))' >empty.wat && wat2wasm empty.wat && build_modules && sign_module empty 1 >/dev/null
+t "both members have a module" both install_empty
+t "a bound key cannot be cloned" rejects 'bound to a module.*nothing was created' grouped key generate demo-ha --label bound --module empty
+t "an unbound key" grouped key generate demo-ha --label bound
+t "is bound at one member" second as_user module bind demo empty bound
+t "the binding spreads" synchronizes '1 changed'
+t "so the group refuses direct use" rejects 'bound to a module' grouped sign demo-ha bound --in "$HA_CONF" --out signature
+mkdir vault
+t "an archive names the bound key" refused_text 8 'ringkeep: warning: key .* is bound to a module, so only a cluster backup holds it' as_user partition archive backup demo vault/first
+t "and holds the rest" says 'restored [1-9]' as_user partition archive restore demo vault/first
+
+t "STC identities" both as_user stc register demo self
+sed -i '/^\[client\]/a stc = yes' "$HA_CONF" {.,second}/client/ringkeep.conf
+t "STC for one member only" rejects 'would fail over to a cluster without STC' grouped key list demo-ha
+echo 'stc = yes' >>"$HA_CONF"
+t "both members require STC" both as_user policy set --keyring demo --policy 37=1
+t "threads work through STC" driver "$HA_CONF" demo-ha "$HA_PIN" threads 2
+t "and leave the members equal" synchronizes "$same"
+t "both are current" grouped hagroup list demo-ha --check
 e2e_finish

@@ -3,12 +3,17 @@
  *
  *   ha_client CONF LABEL PIN_FILE sign|queue STOP   signs with a new stored key and a session key
  *                                                   until the file STOP exists
- *   ha_client CONF LABEL PIN_FILE fill COUNT        creates key pairs */
+ *   ha_client CONF LABEL PIN_FILE fill COUNT        creates key pairs
+ *   ha_client CONF LABEL PIN_FILE threads ROUNDS    four threads create, use, change and destroy
+ * keys ha_client CONF LABEL PIN_FILE forbid KEY        clears CKA_SIGN ha_client CONF LABEL
+ * PIN_FILE brim MOST         fills a partition, and destroys a tiny object */
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "client/ha/group.h"
+#include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 
 static struct ringkeep_client *client;
@@ -19,7 +24,8 @@ static void must(int error, int line)
 {
     if (error != 0) {
         (void)printf("line %d: %s; %s\n", line, ringkeep_error_text(error), ringkeep_last_text());
-        exit(1);
+        (void)fflush(stdout);
+        _exit(1); /* other threads may be inside OpenSSL */
     }
 }
 
@@ -115,6 +121,145 @@ static void load(bool queued, const char *stop)
                  (unsigned)state.member[0].uses, (unsigned)state.member[1].uses);
 }
 
+static struct ringkeep_key key_of(const struct ha_objects *x)
+{
+    MUST(x->count != 1);
+    return (struct ringkeep_key){ x->object[0].object_id, x->object[0].blob, x->object[0].blob_size,
+                                  NULL };
+}
+
+static struct ringkeep_data aes(uint32_t flag, uint32_t other_flag)
+{
+    struct ringkeep_data list = { 0 };
+    MUST(ringkeep_put_number(&list, CKA_CLASS, CKO_SECRET_KEY));
+    MUST(ringkeep_put_number(&list, CKA_KEY_TYPE, CKK_AES));
+    MUST(ringkeep_put_number(&list, CKA_VALUE_LEN, 32));
+    MUST(ringkeep_put_flag(&list, flag, true));
+    MUST(ringkeep_put_flag(&list, other_flag, true));
+    return list;
+}
+
+static struct ringkeep_key generate(uint64_t mechanism,
+                                    struct ringkeep_data list,
+                                    bool token,
+                                    struct ha_objects *out)
+{
+    MUST(ringkeep_generate(client, slot, mechanism, list.data, list.size, NULL, 0, token,
+                           ha_objects_keep, out));
+    ringkeep_data_free(&list);
+    return key_of(out);
+}
+
+static int encrypt_block(struct ringkeep_key key, uint8_t out[16])
+{
+    size_t size = 16;
+    return ringkeep_operate(client, slot, RINGKEEP_ENCRYPT, &key, CKM_AES_ECB, NULL, 0,
+                            "sixteen letters.", 16, NULL, 0, out, &size);
+}
+
+static void forbid(struct ringkeep_key key, uint32_t usage, struct ha_objects *out)
+{
+    struct ringkeep_data list = { 0 };
+    MUST(ringkeep_put_flag(&list, usage, false));
+    MUST(ringkeep_change(client, slot, &key, list.data, list.size, ha_objects_keep, out));
+    ringkeep_data_free(&list);
+}
+
+static void one_round(bool token)
+{
+    enum { WRAPPER, ORIGINAL, UNWRAPPED, BASE, DERIVED, CHANGED, KEYS };
+    struct ha_objects k[KEYS] = { 0 };
+    struct ringkeep_data list = aes(CKA_ENCRYPT, CKA_SENSITIVE);
+    struct ringkeep_data original = aes(CKA_ENCRYPT, CKA_DECRYPT);
+    MUST(ringkeep_put_flag(&original, CKA_EXTRACTABLE, true));
+    uint8_t wrapped[64], block[2][16];
+    size_t size = sizeof wrapped;
+    const struct ringkeep_wrapping w = {
+        generate(CKM_AES_KEY_GEN, aes(CKA_WRAP, CKA_UNWRAP), token, &k[WRAPPER]),
+        generate(CKM_AES_KEY_GEN, original, token, &k[ORIGINAL]), CKM_AES_KEY_WRAP, NULL, 0
+    };
+    MUST(ringkeep_wrap_with(client, slot, &w, wrapped, &size));
+    const struct ringkeep_unwrapping u = { w.by, w.mechanism, NULL,      0,    wrapped,
+                                           size, list.data,   list.size, token };
+    MUST(ringkeep_unwrap_with(client, slot, &u, ha_objects_keep, &k[UNWRAPPED]));
+    MUST(encrypt_block(w.key, block[0]));
+    MUST(encrypt_block(key_of(&k[UNWRAPPED]), block[1]));
+    MUST(memcmp(block[0], block[1], 16) != 0);
+    BUF_SCOPED parameter = { 0 };
+    struct ringkeep_data base = aes(CKA_DERIVE, CKA_SENSITIVE);
+    const struct mechanism_hkdf hkdf = { .extract = true, .expand = true, .hash = CKM_SHA256 };
+    MUST((int)mechanism_hkdf_append(&parameter, &hkdf));
+    MUST(ringkeep_put_number(&base, CKA_KEY_TYPE, CKK_GENERIC_SECRET));
+    const struct ringkeep_derivation d = { generate(CKM_GENERIC_SECRET_KEY_GEN, base, token,
+                                                    &k[BASE]),
+                                           CKM_HKDF_DERIVE,
+                                           parameter.data,
+                                           parameter.size,
+                                           list.data,
+                                           list.size,
+                                           token };
+    MUST(ringkeep_derive_with(client, slot, &d, ha_objects_keep, &k[DERIVED]));
+    MUST(encrypt_block(key_of(&k[DERIVED]), block[0]));
+    forbid(key_of(&k[DERIVED]), CKA_ENCRYPT, &k[CHANGED]);
+    MUST(encrypt_block(key_of(&k[CHANGED]), block[0]) == ERR_OK);
+    if (token) {
+        MUST(ringkeep_destroy_key(client, slot, &w.key));
+        MUST(encrypt_block(w.key, block[0]) != ERR_NOTFOUND);
+    }
+    MUST(ringkeep_random(client, wrapped, sizeof wrapped));
+    for (unsigned i = 0; i < KEYS; i++) {
+        ha_objects_drop(&k[i]);
+    }
+    ringkeep_data_free(&list);
+}
+
+static void *run_rounds(void *count)
+{
+    for (unsigned long i = strtoul(count, NULL, 10); i > 0; i--) {
+        one_round(i % 2 == 0);
+    }
+    return NULL;
+}
+
+static void run_threads(char *rounds)
+{
+    pthread_t thread[4];
+    for (unsigned i = 0; i < 4; i++) {
+        MUST(pthread_create(&thread[i], NULL, run_rounds, rounds));
+    }
+    for (unsigned i = 0; i < 4; i++) {
+        MUST(pthread_join(thread[i], NULL));
+    }
+}
+
+static void forbid_signing(const char *label)
+{
+    HA_OBJECTS_SCOPED found = { 0 };
+    HA_OBJECTS_SCOPED changed = { 0 };
+    struct ringkeep_data list = { 0 };
+    MUST(ringkeep_put(&list, CKA_LABEL, label, strlen(label)));
+    MUST(ringkeep_put_number(&list, CKA_CLASS, CKO_PRIVATE_KEY));
+    MUST(ringkeep_find_matching(client, slot, list.data, list.size, ha_objects_keep, &found));
+    forbid(key_of(&found), CKA_SIGN, &changed);
+    ringkeep_data_free(&list);
+}
+
+static void brim(unsigned long most)
+{
+    HA_OBJECTS_SCOPED first = { 0 };
+    struct ringkeep_data list = { 0 };
+    int e = ERR_OK;
+    MUST(ringkeep_put_number(&list, CKA_CLASS, CKO_DATA));
+    MUST(ringkeep_put_flag(&list, CKA_PRIVATE, false));
+    for (unsigned long i = 0; i < most && e == ERR_OK; i++) {
+        e = ringkeep_create_public(client, slot, list.data, list.size,
+                                   i == 0 ? ha_objects_keep : NULL, &first);
+    }
+    MUST(e != ERR_FULL);
+    MUST(ringkeep_destroy(client, slot, key_of(&first).object_id));
+    ringkeep_data_free(&list);
+}
+
 int main(int argc, char **argv)
 {
     if (argc != 6) {
@@ -124,6 +269,12 @@ int main(int argc, char **argv)
     log_in(argv);
     if (strcmp(argv[4], "fill") == 0) {
         create(strtoul(argv[5], NULL, 10), true, NULL);
+    } else if (strcmp(argv[4], "threads") == 0) {
+        run_threads(argv[5]);
+    } else if (strcmp(argv[4], "forbid") == 0) {
+        forbid_signing(argv[5]);
+    } else if (strcmp(argv[4], "brim") == 0) {
+        brim(strtoul(argv[5], NULL, 10));
     } else {
         load(strcmp(argv[4], "queue") == 0, argv[5]);
     }
