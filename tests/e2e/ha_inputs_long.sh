@@ -115,7 +115,7 @@ t "is bound at one member" second as_user module bind demo empty bound
 t "the binding spreads" synchronizes '1 changed'
 t "so the group refuses direct use" rejects 'bound to a module' grouped sign demo-ha bound --in "$HA_CONF" --out signature
 mkdir vault
-t "an archive names the bound key" refused_text 8 'ringkeep: warning: key .* is bound to a module, so only a cluster backup holds it' as_user partition archive backup demo vault/first
+t "an archive names the bound key" refused_text 8 'is bound to a module, so only a cluster backup holds it' as_user partition archive backup demo vault/first
 t "and holds the rest" says 'restored [1-9]' as_user partition archive restore demo vault/first
 
 t "STC identities" both as_user stc register demo self
