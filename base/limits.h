@@ -441,8 +441,10 @@
 #define LIMIT_ROLLOVER_KEYRINGS 64u       /* keyrings per such command */
 #define LIMIT_ROLLOVER_RECORDS 16u        /* records being resealed at once */
 #define LIMIT_ROLLOVER_BATCH 98304u       /* bytes of objects per core call and command */
-#define LIMIT_ROLLOVER_BATCHES 4u /* batches under way per member; one while clients are busy */
-#define LIMIT_ROLLOVER_NAMES 8u   /* waiting keyrings that `status` names */
+#define LIMIT_ROLLOVER_BATCHES 12u        /* under way per member; one while clients are busy */
+#define LIMIT_ROLLOVER_SLOW_MS 250u       /* a batch that takes longer lowers that number */
+#define LIMIT_ROLLOVER_REST_MS 3000u      /* between batches while clients are busy */
+#define LIMIT_ROLLOVER_NAMES 8u           /* waiting keyrings that `status` names */
 
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_SHARES 16u       /* shares of a recovery key */

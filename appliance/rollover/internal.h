@@ -55,6 +55,7 @@ struct rollover {
     struct rollover_pass *pass; /* ROLLOVER_ROWS of them; owned */
     size_t turn;                /* where the search for the next one begins */
     size_t passes;              /* none is used from here on */
+    unsigned window;            /* batches that may be under way, beyond the first */
     unsigned batches, since_mark, requests, opening;
     bool clients_busy;
     uint64_t batch_ms, mark_index, next_mark_index, mark_ms;

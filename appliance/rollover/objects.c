@@ -15,7 +15,7 @@
 
 #define SCAN 2048u          /* objects that one batch examines */
 #define MARK_OBJECTS 16384u /* between two looks at the slowest member */
-#define REST 2u /* while clients are busy, a batch is followed by this many times its duration */
+#define REST 8u             /* see rest_after */
 
 /* -- passes ----------------------------------------------------------------------------------- */
 
@@ -114,21 +114,42 @@ struct batch {
     uint8_t blobs[LIMIT_ROLLOVER_BATCH];
 };
 
+/* While clients are busy, resealing takes about one part in REST of the time. Every member may be
+ * resealing, and each applies the batches of all. */
+static uint64_t rest_after(const struct rollover *s, uint64_t batch_ms)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    return s->clients_busy
+               ? batch_ms * REST * cluster_members(s->a->cluster, members, LIMIT_MEMBERS)
+               : 0;
+}
+
 /* A pass outlasts a passing failure, since its login may not come again. */
 static void end_batch(struct batch *b, enum err e)
 {
     struct rollover_pass *p = b->pass;
     struct rollover *s = p->s;
-    const uint64_t now = rollover_now(s),
-                   rest_ms = s->clients_busy ? REST * (now - b->begun_ms) : 0;
+    const uint64_t now = rollover_now(s), rest_ms = rest_after(s, now - b->begun_ms);
     const bool again = e != ERR_OK && (err_class_of(e) == ERR_CLASS_RETRY || e == ERR_FULL);
-    s->batch_ms =
-        now + (again || rest_ms > LIMIT_RESEAL_RETRY_MS ? LIMIT_RESEAL_RETRY_MS : rest_ms);
+    s->batch_ms = now + (again                              ? LIMIT_RESEAL_RETRY_MS
+                         : rest_ms < LIMIT_ROLLOVER_REST_MS ? rest_ms
+                                                            : LIMIT_ROLLOVER_REST_MS);
     p->failed = p->failed || again;
     p->done = p->done || (e != ERR_OK && !again);
     p->running--;
     s->batches--;
     free(b);
+}
+
+/* Applications' writes queue behind the batches of all members, whose dirty pages also take memory.
+ * A batch's duration shows the length of that queue. */
+static void adapt_window(struct rollover *s, uint64_t batch_ms)
+{
+    if (batch_ms > LIMIT_ROLLOVER_SLOW_MS) {
+        s->window -= s->window > 0 ? 1 : 0;
+    } else if (s->batches > s->window && s->window + 1 < LIMIT_ROLLOVER_BATCHES) {
+        s->window++;
+    }
 }
 
 static void on_committed(void *arg, enum err e, const struct outcome *outcome)
@@ -144,6 +165,7 @@ static void on_committed(void *arg, enum err e, const struct outcome *outcome)
     if (e == ERR_OK && outcome->number < b->count / 2) {
         p->expires_ms = rollover_now(s) + ROLLOVER_PAUSE_MS;
     }
+    adapt_window(s, rollover_now(s) - b->begun_ms);
     s->since_mark += (unsigned)b->count;
     if (e == ERR_OK && s->since_mark >= MARK_OBJECTS) {
         s->since_mark = 0;
@@ -308,7 +330,7 @@ void rollover_objects_round(struct rollover *s)
     while (s->passes > 0 && !s->pass[s->passes - 1].used) {
         s->passes--;
     }
-    if (next == NULL || s->batches >= (s->clients_busy ? 1 : LIMIT_ROLLOVER_BATCHES) ||
+    if (next == NULL || s->batches > (s->clients_busy ? 0 : s->window) ||
         s->opening >= LIMIT_ROLLOVER_BATCHES || !members_keep_up(s)) {
         return;
     }
