@@ -113,7 +113,7 @@ static enum err open_state(struct bytes blob)
 Test(module_rules, state_is_not_forged_read_destroyed_or_occupied)
 {
     BUF_SCOPED data = { 0 };
-    uint8_t id[ID_SIZE], other[ID_SIZE], room[512];
+    uint8_t id[ID_SIZE] = { 0 }, other[ID_SIZE], room[512];
     struct key_info info = { .class = SEAL_CLASS_DATA, .type = SEAL_KEY_NONE, .material = name };
     const struct bytes reserved = bytes_of(id, ID_SIZE);
     module_state_id(name, none, id);
