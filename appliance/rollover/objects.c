@@ -15,7 +15,7 @@
 
 #define SCAN 2048u          /* objects that one batch examines */
 #define MARK_OBJECTS 16384u /* between two looks at the slowest member */
-#define REST 14u             /* see rest_after */
+#define REST 14u            /* see rest_after */
 
 /* -- passes ----------------------------------------------------------------------------------- */
 

@@ -17,7 +17,7 @@ new_pin() { (umask 077 && head -c 12 /dev/urandom | base64 >"$DIR/secrets/$1"); 
 
 # -- of a core -----------------------------------------------------------------------
 t "the list of a core has bounds" is "$(value_of most 33 admin m1 policy list)" 3500
-t "what is not supported is listed so" is "$(value_of supported 50 admin m1 policy list)" "not supported"
+t "what is not supported is listed so" is "$(value_of supported 56 admin m1 policy list)" "not supported"
 t "the HSM SO sets two at once" so m1 --policy 16,33 --value 1,1
 t "the list shows it" is "$(value_of value 33 admin m1 policy list)" 1
 create() { admin "$1" keyring create "$2" --co-pin-file "$(pin co)" --password-pin-file "$(pin demo-first)" "${@:3}"; }
@@ -27,7 +27,7 @@ t "m2, whose policy 33 is as it was, makes it" create m2 second
 differs() { admin m2 --json status | json "[r['policies'] for r in d['rows'] if r['name'] == 'm1'][0]" | grep -qx differ; }
 t "status of m2 shows that m1 differs" wait_ok 10 "m1 to differ" differs
 t "m1 takes it back" so m1 --policy 33=3500
-t "what no core can is refused, and why" refused_text 1 "not supported" so m1 --policy 50=1
+t "what no core can is refused, and why" refused_text 1 "not supported" so m1 --policy 56=1
 t "a value out of its bounds is refused, and which are possible" refused_text 1 "1..3500" so m1 --policy 33=0
 t "an unknown policy is refused" refused_text 2 "is not a policy" so m1 --policy noise=1
 t "the wrong password sets nothing" refused 4 admin m1 policy set --so-pin-file "$(pin po)" --policy 33=5
