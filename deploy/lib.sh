@@ -10,6 +10,9 @@ case $BUILD in /*) ;; *) BUILD=$repo/$BUILD ;; esac
 BIN=${BIN:-$BUILD} # where the launcher finds daemon and core
 export DIR BUILD BIN
 
+# A core requires the launcher of its own release.
+launcher() { if [ -x "$BIN/ringkeep-run" ]; then echo "$BIN/ringkeep-run"; else echo "$BUILD/ringkeep-run"; fi; }
+
 say() { printf '%s\n' "$*"; }
 fail() { printf 'error: %s\n' "$*" >&2; exit 1; }
 

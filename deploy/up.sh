@@ -52,7 +52,7 @@ add_console() { # add_console m1 1
 start_member() {
     member_pid "$1" >/dev/null && return 0
     rm -f "$DIR/$1/run.pid"
-    setsid "$BUILD/ringkeep-run" --dir "$DIR/$1" --bin "$BIN" --workers "${WORKERS:-2}" --multi-buffer "${CORE_MULTIBUF:-yes}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
+    setsid "$(launcher)" --dir "$DIR/$1" --bin "$BIN" --workers "${WORKERS:-2}" --multi-buffer "${CORE_MULTIBUF:-yes}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
     disown
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Tests a rolling upgrade from the previous release. RINGKEEP_TEST_RELEASED names a directory with that release's
-# ringkeepd and ringkeep-hsm; by default, this build stands in with its command version lowered by one. Both releases
+# three server programs; by default, this build stands in with its command version lowered by one. Both releases
 # work in one cluster, and no key creation fails. The cluster version rises only when the last member is upgraded.
 # The old release then refuses the store and says what to do, instead of restarting in a loop.
 [ -z "${RINGKEEP_TEST_RELEASED:-}" ] || CORE=shipped

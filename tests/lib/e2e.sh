@@ -123,7 +123,7 @@ stop_member() {
 start_member() {
     local m=$1
     shift
-    setsid "$BUILD/ringkeep-run" --dir "$DIR/$m" --bin "$BIN" --workers 2 --lanes "${CORE_MULTIBUF:-yes}" "$@" </dev/null >>"$DIR/$m/start.log" 2>&1 &
+    setsid "$(launcher)" --dir "$DIR/$m" --bin "$BIN" --workers 2 --lanes "${CORE_MULTIBUF:-yes}" "$@" </dev/null >>"$DIR/$m/start.log" 2>&1 &
     disown
 }
 # A program that nobody here wrote and that loads the module: under ASan the runtime
