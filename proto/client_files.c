@@ -13,7 +13,7 @@ static const uint8_t pins_head[8] = { 'R', 'K', 'L', 'S', 1, 0, 0, 0 };
 size_t client_pins_encode(const struct envelope_pinned *p, uint8_t out[CLIENT_PINS_MAX])
 {
     memcpy(out, pins_head, sizeof(pins_head));
-    out[AT_SUITE] = p->suite;
+    out[AT_SUITE - 1] = out[AT_SUITE] = p->suite; /* twice, so that damage cannot lower it */
     memcpy(out + 8, p->lk_pub, sizeof(p->lk_pub));
     put_u64(out + 40, p->lk_version);
     return CLIENT_PINS_HEAD + envelope_identities_encode(&p->identities, out + CLIENT_PINS_HEAD);
@@ -23,7 +23,8 @@ enum err client_pins_decode(struct bytes in, struct envelope_pinned *out)
 {
     struct envelope_pinned p = { 0 };
     if (in.size <= CLIENT_PINS_HEAD || in.size > CLIENT_PINS_MAX ||
-        memcmp(in.data, pins_head, AT_SUITE) != 0 || in.data[AT_SUITE] > SUITE_REQUIRED) {
+        memcmp(in.data, pins_head, AT_SUITE - 1) != 0 ||
+        in.data[AT_SUITE - 1] != in.data[AT_SUITE] || in.data[AT_SUITE] > SUITE_REQUIRED) {
         return ERR_MALFORMED;
     }
     memcpy(p.lk_pub, in.data + 8, sizeof(p.lk_pub));

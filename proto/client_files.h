@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The files of a client directory, which the command line and the web console write. login.state:
  *
- *   "RKLS" u8 format=1, 2 zero, u8 suite level, LKpub 32, lk_version u64, I (16 + 48 n) */
+ *   "RKLS" u8 format=1, 1 zero, u8 suite level twice, LKpub 32, lk_version u64, I (16 + 48 n) */
 #ifndef RINGKEEP_PROTO_CLIENT_FILES_H
 #define RINGKEEP_PROTO_CLIENT_FILES_H
 
