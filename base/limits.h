@@ -358,6 +358,7 @@
 #define LIMIT_MODULE_BATCH 32u        /* calls per wakeup of a process */
 #define LIMIT_MODULE_BATCH_MS 3u      /* it then starts no more of them */
 #define LIMIT_MODULE_PAUSE_US 100u    /* least time for a busy ring between two rounds */
+#define LIMIT_MODULE_NICE 4           /* added to the niceness of a module process */
 #define LIMIT_MODULE_PACKET 131072u
 #define LIMIT_MODULE_LOOKUPS 256u /* manifests that a worker caches */
 #define LIMIT_MODULE_CACHE 128u   /* chunks that the key manager caches */

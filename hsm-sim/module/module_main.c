@@ -2,6 +2,7 @@
 /* ringkeep-module runs one module for one keyring. Its only descriptor is a socket to a worker. It
  * holds no keys, and confines itself before it reads any code. */
 #include <stdio.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -90,6 +91,8 @@ int main(void)
         (void)fputs("ringkeep-module: only ringkeep-run starts this program\n", stderr);
         return HSM_CONFIG;
     }
+    /* A module that loops must not take the processor from the workers and the daemon. */
+    (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + LIMIT_MODULE_NICE);
     if (!module_confine(WORKER_FD)) {
         perror("ringkeep-module: cannot lock its memory or confine itself");
         return HSM_CONFIG;
