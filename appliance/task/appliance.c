@@ -144,6 +144,8 @@ static const struct advice advices[] = {
     { ERR_STC_CHANNEL, "if this repeats, treat the member's daemon as compromised" },
     { ERR_SELF_TEST,
       "see the ringkeep-hsm log on this member, then check its OpenSSL library and hardware" },
+    { ERR_MODULE_RETRY, "repeat the call" },
+    { ERR_MODULE_PROCESS, "see the launcher's log on this member" },
     { ERR_IO, "check this member's log and disk" },
     { ERR_CORRUPT, "stop this member and run ringkeep check on its directory" },
     { ERR_VERSION, "install a newer release on that member (make install)" },

@@ -13,7 +13,7 @@ t "there is nothing to end" refused_text 1 'no rotation of the CA is in progress
 t "the CO starts nothing" refused 4 ca start --po-pin-file "$(pin co)"
 old=$(fingerprint client/ca.crt) version=$(member_field m1 login_key_version)
 
-application_begin "$BUILD/libringkeep-pkcs11.so"
+application_begin "$BUILD/libringkeep-pkcs11.so" echo between # a login that stays idle ends with the rotation
 AT=m2 t "a rotation starts" refused_text 0 'phase +overlap' rotate start
 t "but no second one" refused_text 1 'is in progress' rotate start
 t "every member renews its certificate" members_renew m1 m2 m3
@@ -24,6 +24,10 @@ follows() { as short slots && ca_is clients_waiting 1; }
 t "so does a short command" wait_ok 20 "its report" follows
 t "status names the idle client" status_has m1 'clients without the new CA (1): idle'
 t "for which the end waits" refused_text 1 'clients without the new CA remain' rotate end
+# A login moves to the new ticket key LIMIT_CA_SPREAD_S after its client learns of it. Calls are 20 ms apart or more.
+calls() { grep -c 0x "application.$1"; }
+have_called() { [ "$(calls signs)" -gt "$1" ] && [ "$(calls parts)" -gt "$2" ]; }
+t "the logins are used during the overlap" wait_ok 90 "400 calls" have_called $(($(calls signs) + 400)) $(($(calls parts) + 400))
 t "unless it is forced" refused_text 0 'phase +ended' rotate end --force
 has_ended() { is "$(member_field "$1" login_key_version)" $((version + 1)) && holds "$1/tls/server.crt" 1; }
 for m in m1 m2 m3; do t "$m has the new login key, and no link" wait_ok 20 "$m" has_ended $m; done

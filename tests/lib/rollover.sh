@@ -24,10 +24,10 @@ add_keyring() {
 # keeps multi-part operations open.
 stays() { foreign "$BUILD/tests/standalone/p11_stays" "$1" demo "$(pin demo)" >"$DIR/application.$2" 2>&1; }
 until_end() { while [ -d "$DIR" ] && [ ! -e "$DIR/end" ]; do "$@" && nap 0.02; done; }
-application_begin() {
+application_begin() { # MODULE [COMMAND that is repeated between the parts]
     until_end echo sign | stays "$1" signs &
     signer=$!
-    { printf 'begin\nmore\n' && until_end true; printf 'more\nend\n'; } | stays "$1" parts &
+    { printf 'begin\nmore\n' && until_end "${@:2}"; printf 'more\nend\n'; } | stays "$1" parts &
     application=$!
     for part in signs parts; do t "an application runs: $part" wait_ok 20 "its first calls" awk 'END { exit NR < 3 }' "$DIR/application.$part"; done
 }

@@ -50,14 +50,19 @@ static CK_RV make_key(void)
     return p11->C_GenerateKeyPair(session, &m, of_public, 2, of_private, 2, &public_key, &key);
 }
 
-static CK_RV sign(void)
+static CK_RV sign_in(CK_SESSION_HANDLE s)
 {
     static CK_BYTE hash[32] = { 1, 2, 3 };
     CK_BYTE signature[128];
     CK_ULONG size = sizeof signature;
     CK_MECHANISM m = { CKM_ECDSA, NULL, 0 };
-    const CK_RV rv = p11->C_SignInit(session, &m, key);
-    return rv != CKR_OK ? rv : p11->C_Sign(session, hash, sizeof hash, signature, &size);
+    const CK_RV rv = p11->C_SignInit(s, &m, key);
+    return rv != CKR_OK ? rv : p11->C_Sign(s, hash, sizeof hash, signature, &size);
+}
+
+static CK_RV sign(void)
+{
+    return sign_in(session);
 }
 
 /* -- in parts ----------------------------------------------------------------------- */
@@ -78,6 +83,12 @@ static CK_ULONG part, sealed_size, tagged_size;
 static CK_RV first(CK_RV before, CK_RV rv)
 {
     return before != CKR_OK ? before : rv;
+}
+
+/* Uses the login without advancing the operations. */
+static CK_RV between(void)
+{
+    return sign_in(other);
 }
 
 static CK_RV more(void)
@@ -188,11 +199,8 @@ static CK_RV answer(const char *line)
     static const struct {
         const char *name;
         CK_RV (*call)(void);
-    } calls[] = { { "sign", sign },
-                  { "login", login },
-                  { "begin", begin_parts },
-                  { "more", more },
-                  { "end", end_parts } };
+    } calls[] = { { "sign", sign }, { "login", login },     { "begin", begin_parts },
+                  { "more", more }, { "between", between }, { "end", end_parts } };
     for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
         if (strcmp(line, calls[i].name) == 0) {
             return calls[i].call();

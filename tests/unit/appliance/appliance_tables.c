@@ -56,8 +56,11 @@ Test(dispatch, what_uses_a_private_key_needs_a_ticket, .timeout = 60)
 Test(admin_table, each_command_once_with_help_unless_internal, .timeout = 60)
 {
     static const char *const asked_by_itself[] = {
-        "challenge",  "member arrival", "keyring batch",  "backup progress", "backup read",
-        "backup put", "backup open",    "backup drilled", "audit read",      "backup try",
+        "challenge",        "member arrival",    "keyring batch", "backup progress",
+        "backup read",      "backup put",        "backup open",   "backup drilled",
+        "audit read",       "backup try",        "ped load",      "console sign-in",
+        "console sign-out", "console passwords", "console login", "console passwd",
+        "console keys",
     };
     size_t count = 0;
     const struct admin_row *rows = admin_listener_rows(&count);
