@@ -136,7 +136,7 @@ Test(cli_policies, a_template_that_does_not_fit_says_every_line)
     const char *text = "# all wrong but one\n"
                        "[hsm]\n"
                        "33 = 0\n"
-                       "50 = 1  # modules\n"
+                       "56 = 1  # own curves\n"
                        "16 = 1\n"
                        "[keyring]\n"
                        "raw_rsa = 2\n"
@@ -144,7 +144,7 @@ Test(cli_policies, a_template_that_does_not_fit_says_every_line)
                        "18\n"
                        "[other]\n";
     static const char *const lines[] = { ":3: 33 = 0: the allowed range is 1..3500",
-                                         ":4: 50 = 1: not supported",
+                                         ":4: 56 = 1: not supported",
                                          ":7: raw_rsa = 2: the allowed range is 0..1",
                                          ":8: ",
                                          ":9: ",

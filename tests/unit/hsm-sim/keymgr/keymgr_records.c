@@ -102,7 +102,7 @@ static enum err ask(struct world *w, const struct core_command_row *row, struct 
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
         switch (row->limit[i]) {
             case LIMIT_RECORD: s[i] = record; break;
-            case 593: s[i] = bytes_of(e.envelope, 593); break;
+            case LIMIT_PIN_ENVELOPE: s[i] = bytes_of(e.envelope, 593); break;
             case 264: s[i] = bytes_of(w->ticket, 264); break;
             case 32: s[i] = bytes_of(fixture_spki, 32); break;
             case 16: s[i] = bytes_of(i == 0 ? e.challenge : w->kr.id, 16); break;
