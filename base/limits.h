@@ -109,6 +109,7 @@
 #define LIMIT_JOIN_CONNECTIONS 8u
 #define LIMIT_PEER_CONNECTIONS 128u
 #define LIMIT_REQUESTS_PER_CONNECTION 64u
+#define LIMIT_TLS_BUSY_READS 16u       /* then a connection keeps its buffers until trimmed */
 #define LIMIT_SEND_TOGETHER 8u         /* requests of an application's threads per write */
 #define LIMIT_SEND_TOGETHER_MS 2u      /* how long the first of them may wait */
 #define LIMIT_FAIR_QUEUE_CREDIT_MS 10u /* head start of a client that was idle */
@@ -370,20 +371,24 @@
 #define LIMIT_RING_LARGE_SLOTS 8u
 #define LIMIT_RING_LARGE 131072u
 #define LIMIT_RING_WAIT_MS 50u
-#define LIMIT_RING_GATHERED 32u    /* requests of one loop iteration per wakeup */
-#define LIMIT_RING_DEFERRED 8u     /* replies of a busy worker per wakeup */
-#define LIMIT_RING_DEFER_US 150u   /* or more, until they add up to this much work */
-#define LIMIT_RING_DEFER_MS 4u     /* longest delay of such a reply, plus one operation */
-#define LIMIT_RING_LINGER_US 150u  /* how long a worker spins for the next call */
-#define LIMIT_RING_LINGER_CALLS 8u /* it spins after at most this many such quick calls */
-#define LIMIT_CORE_WAITING 4096u   /* queued per client; 1/n of it if n clients wait */
-#define LIMIT_KEYGEN_WAITING 8u    /* of those, long RSA keys, generated one at a time */
-#define LIMIT_CORE_AHEAD_US 1000u  /* client work in one worker's ring; the rest is queued */
-#define LIMIT_CORE_ALONE_US 10000u /* the same with a single client, to save wakeups */
-#define LIMIT_CORE_MIDDLE_US 200u  /* longer calls, such as RSA, may occupy all workers */
-#define LIMIT_CORE_PAUSE_US 3000u  /* only if others made no short call for this long */
-#define LIMIT_CORE_HEAVY_MS 20u    /* longer calls leave one worker for other clients */
-#define LIMIT_RING_OWN_SMALL 32u   /* ring slots reserved for the member's own calls */
+#define LIMIT_RING_GATHERED 32u          /* requests of one loop iteration per wakeup */
+#define LIMIT_RING_DEFERRED 8u           /* replies of a busy worker per wakeup */
+#define LIMIT_RING_DEFER_US 150u         /* or more, until they add up to this much work */
+#define LIMIT_RING_DEFER_MS 4u           /* longest delay of such a reply, plus one operation */
+#define LIMIT_RING_POLL_US 100u          /* the daemon spins at most so long for a reply */
+#define LIMIT_RING_TAKE_US 4u            /* if the worker takes the request within this time */
+#define LIMIT_RING_LINGER_US 150u        /* how long a worker spins for the next call */
+#define LIMIT_RING_LINGER_CALLS 8u       /* it spins after at most this many such quick calls */
+#define LIMIT_CORE_WAITING 4096u         /* queued per client; 1/n of it if n clients wait */
+#define LIMIT_KEYGEN_WAITING 8u          /* of those, long RSA keys, generated one at a time */
+#define LIMIT_CORE_AHEAD_US 1000u        /* client work in one worker's ring; the rest is queued */
+#define LIMIT_CORE_ALONE_US 10000u       /* the same with a single client, to save wakeups */
+#define LIMIT_CORE_MIDDLE_US 200u        /* longer calls, such as RSA, may occupy all workers */
+#define LIMIT_CORE_PAUSE_US 3000u        /* only if others made no short call for this long */
+#define LIMIT_CORE_PROMPT_US 500u        /* a client that calls again this soon is interactive */
+#define LIMIT_CORE_RESERVE_PERIOD_MS 20u /* a worker awaits it for a share of this */
+#define LIMIT_CORE_HEAVY_MS 20u          /* longer calls leave one worker for other clients */
+#define LIMIT_RING_OWN_SMALL 32u         /* ring slots reserved for the member's own calls */
 #define LIMIT_RING_OWN_LARGE 2u
 #define LIMIT_QUARANTINE_MS 60000u /* how long a request that killed a worker is refused */
 

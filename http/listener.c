@@ -166,8 +166,7 @@ static void on_sweep(uv_timer_t *timer)
     for (struct net_stream *s = LIST_FIRST(&l->streams); s != NULL; s = LIST_NEXT(s, link)) {
         if (s->deadline_ms <= now_ms) {
             expire(s, now_ms);
-        } else if (s->grown && s->shaken) {
-            s->grown = false;
+        } else if (s->tls != NULL) {
             tls_trim(s->tls);
         }
     }

@@ -10,8 +10,7 @@
 #include "base/limits.h"
 #include "http/stream_state.h"
 
-#define READS 8u    /* per turn of the loop */
-#define GROWN 1024u /* bytes through TLS at once, after which its buffers are trimmed */
+#define READS 8u /* per turn of the loop */
 
 void *net_state(struct net_stream *s)
 {
@@ -76,7 +75,6 @@ static void put_pending(struct net_stream *s)
 {
     const struct bytes pending = tls_pending(s->tls);
     if (pending.size > 0) {
-        s->grown = s->grown || pending.size > GROWN;
         put(s, pending);
         tls_sent(s->tls, pending.size);
     }
@@ -153,7 +151,6 @@ static void deliver(struct net_stream *s, size_t size)
 
 static enum err decrypt(struct net_stream *s, size_t size)
 {
-    s->grown = s->grown || size > GROWN;
     TRY(tls_feed(s->tls, bytes_of(s->listener->input, size)));
     if (!s->shaken) {
         TRY(tls_handshake(s->tls, &s->shaken));

@@ -16,7 +16,6 @@ struct net_stream {
     bool paused, finishing, closing;
     bool stalled; /* input arrived while paused, so the socket is not watched */
     bool shaken;  /* the handshake is complete */
-    bool grown;   /* the TLS buffers are worth trimming */
     bool ended;   /* the peer sent close_notify */
     struct net_listener *listener;
     struct tls_conn *tls;

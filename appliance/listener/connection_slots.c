@@ -116,6 +116,8 @@ void server_sweep(struct server *s)
             if (why != NULL) {
                 server_log(s, why, ERR_TIMEOUT);
                 server_drop(c);
+            } else {
+                server_stream_trim(c);
             }
         }
     }

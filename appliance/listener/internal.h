@@ -9,7 +9,7 @@
 #include "proto/stream.h"
 
 #define SERVER_CHUNK 65536u
-#define SERVER_CLEAR 16384u
+#define SERVER_CLEAR SERVER_CHUNK
 #define SERVER_SWEEP_MS 500u
 
 /* A connection's state. An unknown connection has not presented a known key. A leaving one has no
@@ -56,7 +56,7 @@ struct server {
     uint64_t log_s; /* second that log_lines counts */
     unsigned log_lines;
     uint8_t chunk[SERVER_CHUNK];
-    uint8_t clear[SERVER_CLEAR]; /* one TLS record, decrypted; wiped after use */
+    uint8_t clear[SERVER_CLEAR]; /* the chunk, decrypted; wiped after use */
 };
 
 struct server_conn {
@@ -89,7 +89,7 @@ void server_list_add(struct server_conn *c, enum server_connection_slot place);
 void server_list_remove(struct server_conn *c);
 /* Closes the oldest unknown connection if a new one needs its slot. */
 void server_make_space(struct server *s);
-/* Drops connections that have timed out. */
+/* Drops connections that have timed out, and frees the empty buffers of the others. */
 void server_sweep(struct server *s);
 /* A line of the security log, LIMIT_REFUSALS_LOGGED a second at most. */
 void server_log(struct server *s, const char *what, enum err e);
@@ -107,6 +107,7 @@ void server_turn_begin(struct server *s);
 void server_stream_go_on(struct server_conn *c);
 void server_stream_start(struct server_conn *c);
 void server_stream_dirty(struct server_conn *c);
+void server_stream_trim(struct server_conn *c);
 void server_stream_flush(struct server_conn *c);
 /* Handshake over: tells the owner. */
 void server_became_ready(struct server_conn *c);

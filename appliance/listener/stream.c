@@ -8,7 +8,7 @@
 
 #include "base/limits.h"
 
-#define KEPT_OUT ((size_t)65536) /* of a queue that is kept while requests are under way */
+#define KEPT_OUT ((size_t)262144) /* largest queue that is kept until the next sweep */
 /* What was sealed at once: the queue and what TLS adds. */
 #define SENDING_LIMIT ((size_t)2 * (size_t)LIMIT_SEND_QUEUE)
 
@@ -50,14 +50,26 @@ static enum err take_plain(struct server_conn *c, struct bytes chunk)
     return take_frames(c);
 }
 
+/* Decrypts consecutive records into one buffer, so that frames which span them need no copy. */
+static enum err decrypt(struct server_conn *c, size_t *size, bool *closed)
+{
+    size_t got = 1;
+    *size = 0;
+    while (got > 0 && !*closed && *size < SERVER_CLEAR && tls_has_part(c->tls)) {
+        TRY(tls_read(c->tls, c->server->clear + *size, SERVER_CLEAR - *size, &got, closed));
+        *size += got;
+    }
+    return ERR_OK;
+}
+
 static enum err take_clear(struct server_conn *c)
 {
     uint8_t *clear = c->server->clear;
     bool closed = false;
     size_t got = 1;
     while (got > 0 && !closed && !c->closing && !c->ending && tls_has_part(c->tls)) {
-        TRY(tls_read(c->tls, clear, SERVER_CLEAR, &got, &closed));
-        const enum err e = got > 0 ? take_plain(c, bytes_of(clear, got)) : ERR_OK;
+        enum err e = decrypt(c, &got, &closed);
+        e = e == ERR_OK && got > 0 ? take_plain(c, bytes_of(clear, got)) : e;
         bytes_wipe(clear, got);
         TRY(e);
     }
@@ -165,10 +177,19 @@ static void on_written(uv_write_t *write, int status)
     server_release(c);
 }
 
-/* A connection with requests under way answers again soon. */
+void server_stream_trim(struct server_conn *c)
+{
+    if (c->out.size == 0) {
+        buf_drop(&c->out);
+    }
+    if (c->tls != NULL) {
+        tls_trim(c->tls);
+    }
+}
+
 static void empty_out(struct server_conn *c)
 {
-    if (c->held == 0 || c->out.capacity > KEPT_OUT) {
+    if (c->out.capacity > KEPT_OUT) {
         buf_drop(&c->out);
         return;
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TLS 1.3 through memory BIOs. A connection holds its own reference to the context's SSL_CTX, so
+/* TLS 1.3 in memory. A connection holds its own reference to the context's SSL_CTX, so
  * the context may be closed first.
  *
  * A failure is permanent: every later call on the connection returns ERR_TLS, and only the pending
@@ -22,6 +22,7 @@
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
 #include "base/crypt/tls_identity.h"
+#include "base/crypt/tls_pipe.h"
 #include "base/limits.h"
 
 #define CIPHERSUITES "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256"
@@ -42,8 +43,9 @@ struct tls_context {
 
 struct tls_conn {
     SSL *ssl;             /* owned, owns both BIOs */
-    BIO *from;            /* borrowed: input from the network */
-    BIO *to;              /* borrowed: output for the network */
+    struct tls_pipe from; /* input from the network */
+    struct tls_pipe to;   /* output for the network */
+    unsigned reads;       /* since the last tls_trim, up to LIMIT_TLS_BUSY_READS */
     SSL_SESSION *session; /* owned: the newest ticket */
     bool dated;           /* may be resumed, so we check the dates ourselves */
     bool checked;         /* the handshake is done, and so are our own checks */
@@ -231,15 +233,14 @@ void tls_context_close(struct tls_context *c)
 
 static enum err connect_bios(struct tls_conn *c)
 {
-    c->from = BIO_new(BIO_s_mem());
-    c->to = BIO_new(BIO_s_mem());
-    if (c->from == NULL || c->to == NULL) {
-        BIO_free(c->from);
-        BIO_free(c->to);
+    BIO *from = tls_pipe_bio(&c->from);
+    BIO *to = tls_pipe_bio(&c->to);
+    if (from == NULL || to == NULL) {
+        BIO_free(from);
+        BIO_free(to);
         return ERR_NOMEM;
     }
-    (void)BIO_set_mem_eof_return(c->from, -1); /* empty means "retry", not EOF */
-    SSL_set_bio(c->ssl, c->from, c->to);
+    SSL_set_bio(c->ssl, from, to);
     return ERR_OK;
 }
 
@@ -304,6 +305,8 @@ void tls_conn_close(struct tls_conn *c)
     if (c != NULL) {
         CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
         SSL_free(c->ssl);
+        buf_drop(&c->from.data);
+        buf_drop(&c->to.data);
         SSL_SESSION_free(c->session);
         free(c);
     }
@@ -392,17 +395,16 @@ static enum err begin(const struct tls_conn *c)
 
 enum err tls_feed(struct tls_conn *c, struct bytes cipher)
 {
-    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     TRY(begin(c));
-    const size_t waiting = BIO_ctrl_pending(c->from);
+    const size_t waiting = tls_pipe_bytes(&c->from).size;
     if (cipher.size > FED_LIMIT || waiting > FED_LIMIT - cipher.size) {
         return ERR_FULL;
     }
-    if (cipher.size == 0) {
-        return ERR_OK;
+    if (tls_pipe_append(&c->from, cipher) != ERR_OK) {
+        CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+        return breaks(c, "feed");
     }
-    const int n = BIO_write(c->from, cipher.data, (int)cipher.size);
-    return n == (int)cipher.size ? ERR_OK : breaks(c, "feed");
+    return ERR_OK;
 }
 
 /* For a resumed session: the chain may have expired since it was verified. */
@@ -444,6 +446,11 @@ enum err tls_read(struct tls_conn *c, void *out, size_t size, size_t *got, bool 
     if (SSL_is_init_finished(c->ssl) != 1) {
         return ERR_WRONG_STATE;
     }
+    /* Releasing the record buffer wipes all 16 KiB of it, so a busy connection keeps it. Plaintext
+     * is still wiped as it is read. */
+    if (c->reads < LIMIT_TLS_BUSY_READS && ++c->reads == LIMIT_TLS_BUSY_READS) {
+        (void)SSL_clear_mode(c->ssl, SSL_MODE_RELEASE_BUFFERS);
+    }
     const int rc = SSL_read_ex(c->ssl, out, size, &n);
     const int why = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(c->ssl, rc);
     if (why != SSL_ERROR_NONE && why != SSL_ERROR_WANT_READ && why != SSL_ERROR_ZERO_RETURN) {
@@ -456,7 +463,7 @@ enum err tls_read(struct tls_conn *c, void *out, size_t size, size_t *got, bool 
 
 bool tls_has_part(const struct tls_conn *c)
 {
-    return SSL_has_pending(c->ssl) == 1 || BIO_ctrl_pending(c->from) > 0;
+    return tls_pipe_bytes(&c->from).size > 0 || SSL_has_pending(c->ssl) == 1;
 }
 
 enum err tls_write(struct tls_conn *c, struct bytes data)
@@ -470,7 +477,7 @@ enum err tls_write(struct tls_conn *c, struct bytes data)
     if (data.size == 0) {
         return ERR_OK;
     }
-    /* A memory BIO takes all or fails: there is no partial write to finish. */
+    /* The pipe takes all or fails: there is no partial write to finish. */
     if (SSL_write_ex(c->ssl, data.data, data.size, &n) != 1 || n != data.size) {
         return breaks(c, "write");
     }
@@ -479,36 +486,27 @@ enum err tls_write(struct tls_conn *c, struct bytes data)
 
 struct bytes tls_pending(struct tls_conn *c)
 {
-    char *data = NULL;
-    const long size = BIO_get_mem_data(c->to, &data);
-    return size > 0 ? bytes_of(data, (size_t)size) : bytes_of(NULL, 0);
+    return tls_pipe_bytes(&c->to);
 }
 
 void tls_sent(struct tls_conn *c, size_t size)
 {
-    char scratch[16384];
-    assert(size <= BIO_ctrl_pending(c->to));
-    while (size > 0) {
-        const size_t part = size < sizeof(scratch) ? size : sizeof(scratch);
-        const int n = BIO_read(c->to, scratch, (int)part);
-        assert(n > 0);
-        size -= (size_t)n;
-    }
-}
-
-static void trim(BIO *bio)
-{
-    BUF_MEM *empty = BIO_ctrl_pending(bio) == 0 ? BUF_MEM_new() : NULL;
-    if (empty != NULL) {
-        (void)BIO_set_mem_buf(bio, empty, BIO_CLOSE);
-    }
+    tls_pipe_consume(&c->to, size);
 }
 
 void tls_trim(struct tls_conn *c)
 {
-    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    trim(c->from);
-    trim(c->to);
+    tls_pipe_trim(&c->from);
+    tls_pipe_trim(&c->to);
+    if (c->reads == LIMIT_TLS_BUSY_READS) {
+        CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+        (void)SSL_set_mode(c->ssl, SSL_MODE_RELEASE_BUFFERS);
+        /* Only between records: early releases of OpenSSL 3.0 would free a buffer in use. */
+        if (!tls_has_part(c) && strcmp(SSL_rstate_string(c->ssl), "RH") == 0) {
+            (void)SSL_free_buffers(c->ssl);
+        }
+    }
+    c->reads = 0;
 }
 
 void tls_shutdown(struct tls_conn *c)

@@ -74,7 +74,7 @@ enum err tls_write(struct tls_conn *c, struct bytes data) MUST_USE;
 /* Returns the ciphertext to send, valid until the next call on c. Call tls_sent afterward. */
 struct bytes tls_pending(struct tls_conn *c);
 void tls_sent(struct tls_conn *c, size_t size);
-/* Frees empty buffers, which otherwise keep their largest size. */
+/* Frees empty buffers, which otherwise keep their largest size. Listeners call it periodically. */
 void tls_trim(struct tls_conn *c);
 /* Queues close_notify. */
 void tls_shutdown(struct tls_conn *c);

@@ -286,6 +286,29 @@ Test(tls, a_megabyte_goes_through, .timeout = 20)
     close_pair(&p);
 }
 
+Test(tls, a_busy_connection_may_be_trimmed_anywhere_in_a_record, .timeout = 20)
+{
+    struct pair p;
+    open_pinned(&p);
+    cr_assert_eq(shake(&p), ERR_OK);
+    for (size_t cut = 0; cut < 27; cut++) { /* header 5, text 5, type 1, tag 16 */
+        for (unsigned i = 0; i <= LIMIT_TLS_BUSY_READS; i++) {
+            cr_assert_eq(tls_write(p.client, bytes_of_text("busy")), ERR_OK);
+            carry(p.client, p.server);
+            expect_text(p.server, "busy");
+        }
+        cr_assert_eq(tls_write(p.client, bytes_of_text("split")), ERR_OK);
+        cr_assert_eq(tls_feed(p.server, bytes_of(tls_pending(p.client).data, cut)), ERR_OK);
+        tls_sent(p.client, cut);
+        expect_text(p.server, "");
+        tls_trim(p.server);
+        tls_trim(p.client);
+        carry(p.client, p.server);
+        expect_text(p.server, "split");
+    }
+    close_pair(&p);
+}
+
 Test(tls, what_is_fed_and_not_read_is_bounded, .timeout = 20)
 {
     struct pair p;
