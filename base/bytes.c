@@ -156,9 +156,9 @@ static struct head *take_block(size_t total)
     return h;
 }
 
-static void give_block(struct head *h)
+static void give_block(struct head *h, size_t written)
 {
-    bytes_wipe(h, h->total);
+    bytes_wipe(h, sizeof(*h) + written);
     free(h);
 }
 
@@ -248,11 +248,11 @@ static struct head *take_block(size_t total)
     return h;
 }
 
-static void give_block(struct head *h)
+static void give_block(struct head *h, size_t written)
 {
     const uint32_t index = h->class_index;
     const size_t total = h->total;
-    bytes_wipe(h, total);
+    bytes_wipe(h, sizeof(*h) + written);
     if (index == CLASS_MAPPED) {
         (void)munmap(h, total);
         return;
@@ -310,10 +310,16 @@ struct secret secret_take(struct secret *s)
 
 void secret_drop(struct secret *s)
 {
+    secret_drop_written(s, SIZE_MAX);
+}
+
+void secret_drop_written(struct secret *s, size_t written)
+{
     if (s->data != NULL) {
         struct head *h = (void *)(s->data - sizeof(struct head));
-        assert(h->magic == BLOCK_MAGIC && s->size <= h->total - sizeof(struct head));
-        give_block(h);
+        const size_t capacity = h->total - sizeof(struct head);
+        assert(h->magic == BLOCK_MAGIC && s->size <= capacity);
+        give_block(h, written < capacity ? written : capacity);
     }
     *s = (struct secret){ 0 };
 }

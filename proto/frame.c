@@ -4,7 +4,6 @@
 #include "proto/frame.h"
 
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <protobuf-c/protobuf-c.h>
@@ -123,12 +122,13 @@ enum err message_pack(struct buf *out, const void *message, size_t limit)
 /* -- unpacking -------------------------------------------------------------- */
 
 /* The arena holds a message's structs and a copy of its bytes. Most messages are a few byte fields.
- * One with many tiny submessages needs a small multiple of its payload, which the second attempt
- * provides. */
-static const size_t arena_factors[] = { 2, 24 };
-#define ARENA_SPARE 1024u
+ * One with many tiny submessages needs a small multiple of its payload, which later attempts
+ * provide. */
+static const size_t arena_factors[] = { 1, 3, 24 };
+#define ARENA_SPARE 1536u
 #define ARENA_ALIGN 16u
 
+/* Stored at the start of its own memory. */
 struct message_arena {
     struct secret memory;
     size_t used;
@@ -233,22 +233,19 @@ static enum err unpack_into(const void *descriptor,
                             struct message_arena **arena,
                             void **out)
 {
-    struct message_arena *a = calloc(1, sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
+    struct secret memory = { 0 };
+    TRY(secret_alloc(&memory, room));
+    struct message_arena *a = (void *)memory.data;
+    *a = (struct message_arena){ .memory = memory, .used = sizeof(*a) };
+    ProtobufCAllocator allocator = { arena_alloc, arena_free, a };
+    ProtobufCMessage *message =
+        protobuf_c_message_unpack(descriptor, &allocator, payload.size, payload.data);
+    if (message != NULL && (hears || !has_unknown(message))) {
+        *arena = a;
+        *out = message;
+        return ERR_OK;
     }
-    enum err e = secret_alloc(&a->memory, room);
-    if (e == ERR_OK) {
-        ProtobufCAllocator allocator = { arena_alloc, arena_free, a };
-        ProtobufCMessage *message =
-            protobuf_c_message_unpack(descriptor, &allocator, payload.size, payload.data);
-        if (message != NULL && (hears || !has_unknown(message))) {
-            *arena = a;
-            *out = message;
-            return ERR_OK;
-        }
-        e = a->full ? ERR_NOMEM : ERR_MALFORMED;
-    }
+    const enum err e = a->full ? ERR_NOMEM : ERR_MALFORMED;
     message_drop(&a);
     return e;
 }
@@ -265,7 +262,7 @@ static enum err unpack(const void *descriptor,
         const size_t room = payload.size * arena_factors[i] + ARENA_SPARE;
         e = unpack_into(descriptor, payload, hears, room, arena, out);
     }
-    /* A message that does not fit the larger arena cannot be valid. */
+    /* A message that does not fit the largest arena cannot be valid. */
     return e == ERR_NOMEM ? ERR_MALFORMED : e;
 }
 
@@ -288,8 +285,8 @@ enum err message_hear(const void *descriptor,
 void message_drop(struct message_arena **arena)
 {
     if (*arena != NULL) {
-        secret_drop(&(*arena)->memory);
-        free(*arena);
+        struct secret memory = (*arena)->memory;
+        secret_drop_written(&memory, (*arena)->used);
         *arena = NULL;
     }
 }

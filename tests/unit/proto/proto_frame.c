@@ -97,6 +97,29 @@ Test(frame, what_a_newer_release_reports_besides_is_left_out, .timeout = 10)
                  ERR_MALFORMED, "what is required is missing");
 }
 
+Test(frame, a_dropped_message_leaves_nothing_in_the_pool, .timeout = 10)
+{
+    uint8_t data[3000];
+    memset(data, 0xa5, sizeof(data));
+    for (size_t size = 1; size < sizeof(data); size += 97) {
+        Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+        BUF_SCOPED packed = { 0 };
+        struct message_arena *arena = NULL;
+        void *message = NULL;
+        reply.has_data = 1;
+        reply.data = (ProtobufCBinaryData){ size, data };
+        cr_assert_eq(message_pack(&packed, &reply, LIMIT_FRAME_CLIENT), ERR_OK);
+        cr_assert_eq(message_unpack(reply.base.descriptor, buf_bytes(&packed), &arena, &message),
+                     ERR_OK);
+        message_drop(&arena);
+        for (size_t block = 1024; block <= 16384; block *= 2) { /* one of these was the arena */
+            SECRET_SCOPED reused = { 0 };
+            cr_assert_eq(secret_alloc(&reused, block - 16), ERR_OK);
+            cr_assert(bytes_all_zero(bytes_of(reused.data, reused.size)));
+        }
+    }
+}
+
 Test(frame, a_message_of_many_small_fields_is_bounded, .timeout = 10)
 {
     BUF_SCOPED many = { 0 };
