@@ -9,6 +9,7 @@
 #include "appliance/listener/server.h"
 #include "appliance/request/ahead.h"
 #include "appliance/state/sessions.h"
+#include "keyring/store/query.h"
 
 /* One connected client. Owned by its connection. */
 struct client {
@@ -28,6 +29,11 @@ struct client {
     struct store_view
         *view;      /* for its requests that came together (dispatch.h); NULL: none is open */
     uint64_t shown; /* what was visible before that was opened */
+    struct {        /* what that view says of the keyring last used, to save repeated lookups */
+        uint8_t keyring_id[ID_SIZE];
+        bool assigned, has_uses;
+        struct query_uses uses;
+    } viewed;
     struct session_table sessions;
     uint64_t log_s; /* second that log_lines counts */
     unsigned log_lines;

@@ -163,11 +163,45 @@ static enum err check_session(struct request *r)
     return ERR_OK;
 }
 
+static bool is_viewed(const struct client *c,
+                      const struct store_view *view,
+                      const uint8_t keyring_id[ID_SIZE])
+{
+    return view == c->view && c->viewed.assigned &&
+           memcmp(c->viewed.keyring_id, keyring_id, ID_SIZE) == 0;
+}
+
 static enum err check_assignment(const struct request *r,
                                  const struct store_view *view,
                                  const uint8_t keyring_id[ID_SIZE])
 {
-    return query_assigned(view, r->client->spki_hash, keyring_id);
+    struct client *c = r->client;
+    if (is_viewed(c, view, keyring_id)) {
+        return ERR_OK;
+    }
+    TRY(query_assigned(view, c->spki_hash, keyring_id));
+    if (view == c->view) {
+        memcpy(c->viewed.keyring_id, keyring_id, ID_SIZE);
+        c->viewed.assigned = true;
+        c->viewed.has_uses = false;
+    }
+    return ERR_OK;
+}
+
+enum err dispatch_uses(const struct request *r,
+                       const struct store_view *view,
+                       struct query_uses *out)
+{
+    struct client *c = r->client;
+    if (!is_viewed(c, view, r->session.keyring_id)) {
+        return query_uses(view, r->session.keyring_id, out);
+    }
+    if (!c->viewed.has_uses) {
+        TRY(query_uses(view, r->session.keyring_id, &c->viewed.uses));
+        c->viewed.has_uses = true;
+    }
+    *out = c->viewed.uses;
+    return ERR_OK;
 }
 
 /* The keyring that the request is about: its session's, or the one it names. */
@@ -337,6 +371,7 @@ void dispatch_frames_end(struct server_conn *conn)
     if (c != NULL) {
         store_view_close(c->view);
         c->view = NULL;
+        c->viewed.assigned = false;
     }
 }
 

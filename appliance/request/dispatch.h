@@ -36,5 +36,9 @@ void dispatch_frames_end(struct server_conn *conn);
 void dispatch_again(struct request *r);
 /* The same, in a view that contains every write acknowledged before this call. */
 void dispatch_confirm(struct request *r);
+/* query_uses for the session's keyring. */
+enum err dispatch_uses(const struct request *r,
+                       const struct store_view *view,
+                       struct query_uses *out) MUST_USE;
 
 #endif

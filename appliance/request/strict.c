@@ -109,7 +109,7 @@ bool strict_passes(struct request *r, const struct store_view *view)
     if (r->session.id == 0 || r->row->state != CORE_AUTHORIZED) {
         return true;
     }
-    const enum err e = query_uses(view, r->session.keyring_id, &uses);
+    const enum err e = dispatch_uses(r, view, &uses);
     if (e != ERR_OK) {
         request_fail(r, e);
         return false;
