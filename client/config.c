@@ -257,6 +257,9 @@ static enum err find_section(struct file *f,
     }
     TRY(take_section(s, path, error, error_size));
     *out = s->config;
+    for (unsigned i = 0; i < LIMIT_CLUSTERS; i++) {
+        out->clusters |= is_there(&f->cluster[i], i) ? 1u << i : 0;
+    }
     return ERR_OK;
 }
 

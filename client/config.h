@@ -22,7 +22,8 @@ struct client_config {
     uint8_t cluster_id[ID_SIZE];
     char members[LIMIT_MEMBERS][LIMIT_ADDRESS];
     size_t member_count;
-    bool stc; /* every login uses a Secure Trusted Channel */
+    unsigned clusters; /* a bit for each index that the file has */
+    bool stc;          /* every login uses a Secure Trusted Channel */
 };
 
 /* Finds the configuration: path if given, else RINGKEEP_CONF, the user's directory, then /etc.

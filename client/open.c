@@ -123,7 +123,8 @@ static enum err open_more(const char *where, struct ringkeep_client *c)
 {
     struct ringkeep_client **at = &c->more;
     for (unsigned i = 1; i < LIMIT_CLUSTERS; i++) {
-        const enum err e = client_open_cluster(where, i, at);
+        const enum err e =
+            (c->config.clusters >> i & 1) != 0 ? client_open_cluster(where, i, at) : ERR_NOTFOUND;
         if (e != ERR_OK && e != ERR_NOTFOUND) {
             return e;
         }

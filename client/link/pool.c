@@ -19,8 +19,7 @@
 #define STALL_TIMES 20u    /* a slow failed lookup rests this many times its duration */
 #define FAILED_ONCE_MS 50u /* connections of one member that break together count once */
 #define EVEN_US 1000u      /* latencies below it are alike */
-#define TOGETHER                                                                                   \
-    16u /* calls that a member takes before the next one: its core computes many at once */
+#define TOGETHER 32u       /* calls for one member before the next, since they share wakeups */
 #define SLOW_MOST 8u       /* a slow member gets at least so many times fewer requests */
 #define LATENCY_PART 8u    /* a new latency's part of the mean */
 #define FADE_MS 1000u      /* halves what is remembered of one that is not asked */
