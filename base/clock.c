@@ -32,6 +32,11 @@ static uint64_t read_wall(void *impl)
     return read_ns(CLOCK_REALTIME) / 1000000000u;
 }
 
+uint64_t clock_thread_cpu_ns(void)
+{
+    return read_ns(CLOCK_THREAD_CPUTIME_ID);
+}
+
 const struct clock *clock_system(void)
 {
     static const struct clock system_clock = { read_mono, read_boot, read_wall, NULL };

@@ -28,5 +28,7 @@ static inline uint64_t clock_wall_s(const struct clock *c)
 
 /* Returns the system's clocks. Thread-safe. */
 const struct clock *clock_system(void);
+/* The calling thread's CPU time. Costs a system call. */
+uint64_t clock_thread_cpu_ns(void);
 
 #endif

@@ -388,3 +388,13 @@ unsigned fair_queue_waiting(const struct fair_queue *t)
 {
     return t->waiting;
 }
+
+unsigned fair_queue_outstanding(const struct fair_queue_call *call)
+{
+    return call->client->waiting + call->client->working;
+}
+
+unsigned fair_queue_waiting_clients(const struct fair_queue *t)
+{
+    return t->busy;
+}

@@ -70,5 +70,8 @@ bool fair_queue_shared(const struct fair_queue *t);
 /* Call periodically to free idle clients whose history no longer affects scheduling. `all` frees
  * every client, and requires that no calls remain. */
 void fair_queue_sweep(struct fair_queue *t, bool all);
+/* All waiting and running calls of that call's client. */
+unsigned fair_queue_outstanding(const struct fair_queue_call *call);
+unsigned fair_queue_waiting_clients(const struct fair_queue *t);
 
 #endif

@@ -21,6 +21,7 @@
 #include "hsm-sim/boundary/core_blamed.h"
 #include "hsm-sim/boundary/core_costs.h"
 #include "hsm-sim/boundary/core_deaths.h"
+#include "hsm-sim/boundary/core_reserve.h"
 #include "hsm-sim/boundary/ring.h"
 #include "proto/key/mechanism.h"
 
@@ -42,10 +43,11 @@ struct call {
     unsigned class; /* of its cost */
     bool own;       /* the member's, not a client's */
     bool is_large;
-    bool in_worker; /* the operation runs in the worker, not the key manager */
-    bool repeats;   /* may be done twice */
-    bool tried;     /* a worker ended that had perhaps begun it */
-    bool rides;     /* its like may be computed with it, at the price of one */
+    bool interactive; /* counted in the reservation */
+    bool in_worker;   /* the operation runs in the worker, not the key manager */
+    bool repeats;     /* may be done twice */
+    bool tried;       /* a worker ended that had perhaps begun it */
+    bool rides;       /* its like may be computed with it, at the price of one */
     uint8_t request[];
 };
 
@@ -72,8 +74,9 @@ struct core_rings {
     struct core_costs costs;
     unsigned working[FAIR_QUEUE_KINDS];
     uint64_t short_ns; /* when a client's short call ended last, while clients share the core */
-    uv_timer_t timer;
-    uv_idle_t kick; /* runs before the loop sleeps */
+    struct core_reserve reserve; /* of the first worker */
+    uv_timer_t timer, release;   /* release: checks whether the reservation has ended */
+    uv_idle_t kick;              /* runs before the loop sleeps */
     struct core_blamed blamed;
     uint64_t order;
     struct core_rings_stats stats;
@@ -169,13 +172,43 @@ static enum err call_make(struct core_rings *r,
 
 /* -- worker queues -- */
 
+static void channel_collect(struct channel *l);
+
+/* The channel of the only call in flight, if its reply will come sooner than this thread can sleep
+ * and wake. */
+static struct channel *channel_to_poll(struct core_rings *r)
+{
+    struct channel *l = NULL;
+    unsigned calls = 0;
+    for (unsigned i = 0; i < r->channels; i++) {
+        calls += r->channel[i].in_flight;
+        l = r->channel[i].in_flight > 0 ? &r->channel[i] : l;
+    }
+    return l != NULL && calls == 1 && !fair_queue_shared(r->fair_queue) &&
+                   l->load_ns < UINT64_C(1000) * LIMIT_RING_POLL_US && ring_worker_awake(l->ring)
+               ? l
+               : NULL;
+}
+
 static void on_kick(uv_idle_t *kick)
 {
     struct core_rings *r = kick->data;
+    struct channel *polled = channel_to_poll(r);
     for (unsigned i = 0; i < r->channels; i++) {
         ring_kick(r->channel[i].ring);
     }
     (void)uv_idle_stop(kick);
+    if (polled != NULL) {
+        ring_poll(polled->ring, clock_system());
+        channel_collect(polled);
+    }
+}
+
+/* Its client has more work outstanding than a worker takes at once. */
+static bool is_backlogged(const struct call *c)
+{
+    return !c->own && (uint64_t)fair_queue_outstanding(&c->turn) * c->turn.cost_ns >=
+                          UINT64_C(1000) * LIMIT_CORE_AHEAD_US;
 }
 
 /* A worker that was woken for the first call of a turn would sleep again before the second. */
@@ -197,6 +230,11 @@ static enum err channel_submit(struct channel *l, struct call *c)
     l->load_ns += c->turn.cost_ns;
     l->alike[c->class] += c->rides ? 1 : 0;
     l->owner->working[c->turn.kind]++;
+    c->interactive = fair_queue_shared(l->owner->fair_queue) && c->turn.kind == FAIR_QUEUE_SMALL &&
+                     c->in_worker && !c->own && !is_backlogged(c);
+    if (c->interactive) {
+        core_reserve_begin(&l->owner->reserve, now_ns());
+    }
     return ERR_OK;
 }
 
@@ -252,10 +290,28 @@ static bool is_held_back(const struct core_rings *r, enum fair_queue_kind kind)
             has_short_calls(r));
 }
 
+static void on_release(uv_timer_t *timer)
+{
+    struct core_rings *r = timer->data;
+    channel_collect(&r->channel[0]);
+}
+
+/* True if the first worker is reserved for others. Schedules another attempt. */
+static bool waits_for_reservation(struct core_rings *r, const struct call *c)
+{
+    const bool waits = fair_queue_shared(r->fair_queue) && is_backlogged(c) &&
+                       core_reserve_holds(&r->reserve, r->channels,
+                                          fair_queue_waiting_clients(r->fair_queue), now_ns());
+    if (waits && !r->closing) {
+        (void)uv_timer_start(&r->release, on_release, LIMIT_CORE_PAUSE_US / 1000, 0);
+    }
+    return waits;
+}
+
 /* Submits to the least loaded worker that has a free slot. */
 static enum err submit_somewhere(struct core_rings *r, struct call *c)
 {
-    uint32_t tried = 0;
+    uint32_t tried = waits_for_reservation(r, c) ? 1 : 0;
     if (is_held_back(r, c->turn.kind)) {
         return ERR_BUSY;
     }
@@ -338,6 +394,9 @@ static struct call *channel_release(struct channel *l, unsigned slot, uint32_t c
     l->load_ns -= c->turn.cost_ns;
     l->alike[c->class] -= c->rides ? 1 : 0;
     r->working[c->turn.kind]--;
+    if (c->interactive) {
+        core_reserve_end(&r->reserve, now_ns());
+    }
     if (c->turn.kind == FAIR_QUEUE_SMALL && c->in_worker && !c->own &&
         fair_queue_shared(r->fair_queue)) {
         r->short_ns = now_ns();
@@ -542,15 +601,20 @@ static void channel_check(struct channel *l)
     }
 }
 
+static void channel_collect(struct channel *l)
+{
+    channel_check(l);
+    pump(l->owner);
+    finish_refused(l->owner, ERR_QUARANTINED);
+}
+
 static void on_event(uv_poll_t *poll, int status, int events)
 {
     struct channel *l = poll->data;
     (void)status;
     (void)events;
     ring_clear_event(l->ring);
-    channel_check(l);
-    pump(l->owner);
-    finish_refused(l->owner, ERR_QUARANTINED);
+    channel_collect(l);
 }
 
 /* -- time ---------------------------------------------------------------------------------- */
@@ -731,8 +795,9 @@ enum err core_rings_open(struct uv_loop_s *loop,
     r->stats.workers = workers;
     (void)uv_timer_init(loop, &r->timer);
     (void)uv_idle_init(loop, &r->kick);
-    r->timer.data = r->kick.data = r;
-    r->open_handles = 2;
+    (void)uv_timer_init(loop, &r->release);
+    r->timer.data = r->release.data = r->kick.data = r;
+    r->open_handles = 3;
     e = channels_open(r, loop, fds, workers);
     if (e == ERR_OK) {
         e = buf_reserve(&r->reply, LIMIT_RING_LARGE, LIMIT_RING_LARGE, &room);
@@ -767,6 +832,7 @@ void core_rings_close(struct core_rings *c)
     finish_waiting(c, UINT64_MAX, ERR_CANCELLED);
     finish_refused(c, ERR_CANCELLED);
     uv_close((uv_handle_t *)&c->timer, on_closed);
+    uv_close((uv_handle_t *)&c->release, on_closed);
     uv_close((uv_handle_t *)&c->kick, on_closed);
 }
 

@@ -169,6 +169,19 @@ static bool queue_empty(struct ring_queue *q, uint32_t head)
     return atomic_load_explicit(&q->tail, memory_order_acquire) == head;
 }
 
+/* The other side wrote the next entry's slot on another processor. Entries tend to be of one size.
+ */
+static void prefetch_next(struct ring *r, struct ring_queue *q, size_t size)
+{
+    const unsigned slot =
+        atomic_load_explicit(&q->entry[r->head & QUEUE_MASK], memory_order_relaxed) & 0xffffu;
+    if (slot < SLOTS && size <= LIMIT_RING_SMALL && !queue_empty(q, r->head)) {
+        for (size_t at = 0; at < size; at += LINE) {
+            __builtin_prefetch(slot_at(r, slot) + at);
+        }
+    }
+}
+
 static void wake(_Atomic uint32_t *flag, int fd)
 {
     atomic_thread_fence(memory_order_seq_cst);
@@ -453,11 +466,34 @@ enum err ring_complete(struct ring *r, unsigned *slot, struct buf *reply)
     }
     TRY(buf_reserve(reply, size, LIMIT_RING_LARGE, &to));
     ring_slot_copy_out(r, done, to, size);
+    prefetch_next(r, &r->shared->completion, size);
     r->cost = atomic_load_explicit(&r->shared->cost[done], memory_order_relaxed);
     reply->size = size;
     slot_release(r, done);
     *slot = done;
     return ERR_OK;
+}
+
+bool ring_worker_awake(const struct ring *r)
+{
+    return atomic_load_explicit(&r->shared->worker_sleeps, memory_order_relaxed) == 0;
+}
+
+/* A worker that does not take the request at once is not running, perhaps because it needs this
+ * processor. */
+void ring_poll(struct ring *r, const struct clock *clock)
+{
+    struct ring_shared *s = r->shared;
+    const uint64_t began_ns = clock->mono_ns(clock->impl);
+    atomic_store_explicit(&s->daemon_sleeps, 0, memory_order_relaxed);
+    while (queue_empty(&s->completion, r->head)) {
+        const bool taken =
+            atomic_load_explicit(&s->submission.head, memory_order_relaxed) == r->tail;
+        if (clock->mono_ns(clock->impl) - began_ns >=
+            UINT64_C(1000) * (taken ? LIMIT_RING_POLL_US : LIMIT_RING_TAKE_US)) {
+            return;
+        }
+    }
 }
 
 uint32_t ring_last_cost(const struct ring *r)
@@ -581,6 +617,7 @@ enum err ring_take(struct ring *r, uint8_t *buffer, size_t *size, unsigned *slot
             return ERR_PROTOCOL;
         }
         ring_slot_copy_out(r, taken, buffer, *size);
+        prefetch_next(r, &r->shared->submission, *size);
         r->busy[taken] = true;
         r->busy_for[taken] = from;
         *slot = taken | (unsigned)from << TOKEN_SHIFT;

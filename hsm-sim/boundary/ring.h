@@ -16,6 +16,7 @@
 #define RINGKEEP_HSM_SIM_BOUNDARY_RING_H
 
 #include "base/bytes.h"
+#include "base/clock.h"
 
 struct ring;
 
@@ -57,6 +58,10 @@ enum err ring_submit_sized(struct ring *r,
 /* Next finished slot; the reply is copied to out (cleared first), the slot is free
  * again. ERR_NOTFOUND: none. ERR_PROTOCOL: the worker's side is broken. */
 enum err ring_complete(struct ring *r, unsigned *slot, struct buf *reply) MUST_USE;
+bool ring_worker_awake(const struct ring *r); /* an untrusted hint */
+/* Spins until a reply is ready, for at most LIMIT_RING_POLL_US. The worker then sends no wakeup
+ * until ring_complete has returned ERR_NOTFOUND. */
+void ring_poll(struct ring *r, const struct clock *clock);
 /* The worker's time for that reply in ns, or 0 if not reported. An untrusted hint. */
 uint32_t ring_last_cost(const struct ring *r);
 /* The worker's multi-buffer batch size, or 0 if not reported. */

@@ -5,7 +5,9 @@
 #include "base/limits.h"
 
 #define LINGER_NS (UINT64_C(1000) * LIMIT_RING_LINGER_US)
-#define CROWDED_TIMES 50u /* so at most a fiftieth of the time is lost to others that way */
+#define SLICE_NS UINT64_C(1000000) /* a longer delay means that a time slice was lost */
+#define QUIET_NS (50 * SLICE_NS)   /* after so long without a loss, the next one is isolated */
+#define CROWDED_TIMES 50u          /* so repeated losses cost at most a fiftieth of the time */
 
 void linger_count(struct lingering *l, unsigned calls, uint64_t now_ns)
 {
@@ -24,13 +26,14 @@ bool linger_begin(struct lingering *l, uint64_t now_ns)
     return calls <= LIMIT_RING_LINGER_CALLS && l->soon && now_ns >= l->crowded_ns;
 }
 
-/* Who lets others have the processor gets it back late where they keep it; who sleeps is woken at
- * once. */
+/* A worker that yields to a busy process loses a time slice, whereas a sleeping one is woken at
+ * once. Each such loss suspends spinning, for longer if it recurs. */
 bool linger_on(struct lingering *l, uint64_t now_ns)
 {
     const uint64_t waited = now_ns - l->idle_ns, most = UINT64_C(1000000) * LIMIT_RING_WAIT_MS;
-    if (waited >= 2 * LINGER_NS) {
-        l->crowded_ns = now_ns + CROWDED_TIMES * (waited < most ? waited : most);
+    if (waited >= SLICE_NS) {
+        const uint64_t times = l->idle_ns - l->crowded_ns < QUIET_NS ? CROWDED_TIMES : 1;
+        l->crowded_ns = now_ns + times * (waited < most ? waited : most);
     }
     return waited < LINGER_NS;
 }

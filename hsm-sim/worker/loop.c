@@ -27,6 +27,7 @@
 #define ASK_MS LIMIT_REQUEST_MS
 #define RELAY_MS LIMIT_ADMIN_MS
 #define OWN_FDS 3u /* that an idle worker polls */
+#define CPU_READ_NS 500000u
 #define HEAD CORE_FRAME_HEAD
 
 /* An operation that was relayed to the key manager. */
@@ -61,9 +62,10 @@ struct worker_loop {
     uint64_t sequence;
     struct pending pending[PENDING];
     unsigned pending_count;
-    uint64_t began_ns;    /* the work of now: when the last was done, or a wait was over */
-    uint32_t share_ns;    /* of what was done for several at once */
-    uint64_t deferred_ns; /* when the oldest reply that waits for a wake-up was begun */
+    uint64_t began_ns;            /* the work of now: when the last was done, or a wait was over */
+    uint32_t share_ns;            /* of what was done for several at once */
+    uint64_t deferred_ns;         /* when the oldest reply that waits for a wake-up was begun */
+    uint64_t cpu_ns, cpu_read_ns; /* CPU time so far, and when it was read */
     bool keymgr_gone;
     atomic_bool stop;
     struct secret reply, frame; /* LIMIT_RING_LARGE, LIMIT_KEYMGR_FRAME */
@@ -295,12 +297,20 @@ static void expire_pending(struct worker_loop *l)
 
 /* -- the ring ---------------------------------------------------------------------------- */
 
-/* From here on time is the next request's. Returns what the last took. */
+/* From here on time is the next request's. Returns what the last took. Time lost to other processes
+ * must not count, or calls would seem too expensive to batch. CPU time is slow to read, so it only
+ * caps the elapsed time. */
 static uint32_t lap(struct worker_loop *l)
 {
     const uint64_t now = l->clock->mono_ns(l->clock->impl);
-    const uint64_t took = now - l->began_ns;
+    uint64_t took = now - l->began_ns;
     l->began_ns = now;
+    if (now - l->cpu_read_ns >= CPU_READ_NS) {
+        const uint64_t cpu = clock_thread_cpu_ns();
+        took = cpu - l->cpu_ns < took ? cpu - l->cpu_ns : took;
+        l->cpu_ns = cpu;
+        l->cpu_read_ns = now;
+    }
     return took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;
 }
 

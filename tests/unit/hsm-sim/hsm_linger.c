@@ -44,6 +44,11 @@ Test(hsm_linger, not_for_a_while_where_others_kept_the_processor)
     cr_expect_not(linger_on(&l, now + 3000 * US));
     (void)stays_after(3000 * US, 1);
     cr_expect_not(stays_after(US, 1));
+    (void)stays_after(3000 * US, 1);
+    cr_assert(stays_after(US, 1), "one loss suspends spinning briefly");
+    cr_expect_not(linger_on(&l, now + 3000 * US));
+    (void)stays_after(100000 * US, 1);
+    cr_expect_not(stays_after(US, 1));
     (void)stays_after(1000000 * US, 1);
     cr_expect(stays_after(US, 1));
 }

@@ -275,6 +275,23 @@ Test(hsm_ring, sleeper_is_woken_and_nobody_else)
     cr_expect_eq(ring_lost_wakeups(listener), 0);
 }
 
+Test(hsm_ring, a_poll_ends_by_itself_and_loses_no_wake_up)
+{
+    unsigned slot = 0, token = 0;
+    size_t size = 0;
+    for (unsigned late = 0; late < 2; late++) {
+        ring_clear_event(listener);
+        cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
+        ring_poll(listener, clock_system());
+        cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+        ring_poll(listener, clock_system());
+        cr_assert(late == 0 || ring_complete(listener, &slot, &reply) == ERR_NOTFOUND);
+        cr_assert_eq(ring_reply(worker, token, filled(64, 1)), ERR_OK);
+        cr_expect_eq(readable(ring_event_fd(listener)), late == 1);
+        cr_expect_eq(ring_complete(listener, &slot, &reply), ERR_OK);
+    }
+}
+
 Test(hsm_ring, deferred_replies_lie_there_and_share_a_wake_up)
 {
     unsigned slot = 0, token[3] = { 0 }, done = 0;

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tests how much of a worker's time is reserved for an interactive client, using simulated time. */
+#include <criterion/criterion.h>
+
+#include "base/limits.h"
+#include "hsm-sim/boundary/core_reserve.h"
+
+#define US UINT64_C(1000)
+
+static struct core_reserve r;
+static uint64_t now = 10000000 * US;
+
+/* The percentage of a client's pauses in which others are held back. */
+static unsigned reserved(uint64_t pause_us, unsigned workers, unsigned backlogged)
+{
+    unsigned held = 0;
+    for (unsigned i = 0; i < 10000; i++) {
+        core_reserve_begin(&r, now);
+        now += 50 * US;
+        core_reserve_end(&r, now);
+        held += core_reserve_holds(&r, workers, backlogged, now) ? 1 : 0;
+        now += pause_us * US;
+    }
+    return (held + 50) / 100;
+}
+
+Test(hsm_reserve, an_interactive_client_gets_one_share)
+{
+    cr_expect_eq(reserved(50, 1, 1), 50);
+    cr_expect_eq(reserved(50, 1, 9), 10);
+    cr_expect_eq(reserved(50, 2, 1), 100);
+}
+
+Test(hsm_reserve, occasional_calls_reserve_nothing)
+{
+    cr_expect_eq(reserved(LIMIT_CORE_PROMPT_US, 2, 1), 0);
+}
+
+Test(hsm_reserve, the_reservation_ends_when_the_client_stops)
+{
+    cr_assert_eq(reserved(0, 2, 1), 100);
+    cr_expect(core_reserve_holds(&r, 2, 1, now + LIMIT_CORE_PAUSE_US * US - 1));
+    cr_expect_not(core_reserve_holds(&r, 2, 1, now + LIMIT_CORE_PAUSE_US * US));
+}
