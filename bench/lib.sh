@@ -16,6 +16,11 @@ export BUILD DIR BASE
 . "$here/bench/base.sh"
 
 bench_pids=() # more that a script started
+stop_started() {
+    kill -TERM "${bench_pids[@]}" 2>/dev/null || true
+    wait "${bench_pids[@]}" 2>/dev/null || true
+    bench_pids=()
+}
 bench_end() {
     local code=$?
     trap - EXIT INT TERM
@@ -56,18 +61,24 @@ line() {
         printf " base=%.0f goal=%s\n", base, goal }' <<<"$4"
 }
 
+# load WORK: the load generator's line.
+load() {
+    "$BUILD/ringkeep-bench" "$1" "$DIR/client/ringkeep.conf" demo "$DIR/secrets/demo.pin" "$SECONDS_EACH" "$DEPTH" "$SPREAD" "$(daemon_pids)" "$(core_pids)" || fail "$1 was not measured"
+}
+# figure WORK [SUFFIX GOAL]
 figure() { # the base is measured before and after: others may use the machine, too
     local before after out
     before=$(base_of "$1")
-    out=$("$BUILD/ringkeep-bench" "$1" "$DIR/client/ringkeep.conf" demo "$DIR/secrets/demo.pin" "$SECONDS_EACH" "$DEPTH" "$SPREAD" "$(daemon_pids)" "$(core_pids)") || fail "$1 was not measured"
+    out=$(load "$1")
     after=$(base_of "$1")
-    line "$1" "$(mean "$before" "$after")" "$(base_cpu_of "$1")" "$out" "$(of_work "$1" 3)"
+    line "$1${2:-}" "$(mean "$before" "$after")" "$(base_cpu_of "$1")" "$out" "${3:-$(of_work "$1" 3)}"
 }
 
 # A loop of P-256 signatures through a PKCS#11 module: this one over TLS, SoftHSM in its own
-# process, one after the other. p11_loop THREADS
+# process, one after the other. p11_loop THREADS GOAL [SUFFIX]
 softhsm=/usr/lib/softhsm/libsofthsm2.so
 soft_setup() {
+    [ ! -d "$DIR/softhsm" ] || return 0
     mkdir -p "$DIR/softhsm/tokens"
     printf 'directories.tokendir = %s/softhsm/tokens\nlog.level = ERROR\n' "$DIR" >"$DIR/softhsm/softhsm2.conf"
     SOFTHSM2_CONF=$DIR/softhsm/softhsm2.conf softhsm2-util --init-token --free --label peer --so-pin so-pin-of-peer --pin user-pin-of-peer >/dev/null
@@ -75,7 +86,8 @@ soft_setup() {
 }
 p11_loop() {
     local ours theirs
+    soft_setup
     ours=$(RINGKEEP_CONF=$DIR/client/ringkeep.conf "$BUILD/ringkeep-bench-p11" "$BUILD/libringkeep-pkcs11.so" demo "$DIR/secrets/demo.pin" "$1" "$SECONDS_EACH") || fail "the loop with $1 threads was not measured"
     theirs=$(SOFTHSM2_CONF=$DIR/softhsm/softhsm2.conf "$BUILD/ringkeep-bench-p11" "$softhsm" peer "$DIR/softhsm/pin" "$1" "$SECONDS_EACH") || fail "SoftHSM was not measured"
-    awk -v n="$1" '{ printf "bench p11_p256_sign_%d ratio=%.3f ops=%d p50_us=%d p99_us=%d errors=0 softhsm_ops=%d softhsm_p50_us=%d\n", n, $1 / $4, $1, $2, $3, $4, $5 }' <<<"$ours $theirs"
+    awk -v n="$1${3:-}" -v goal="$2" '{ printf "bench p11_p256_sign_%s ratio=%.3f ops=%d p50_us=%d p99_us=%d errors=0 softhsm_ops=%d softhsm_p50_us=%d goal=%s\n", n, $1 / $4, $1, $2, $3, $4, $5, goal }' <<<"$ours $theirs"
 }

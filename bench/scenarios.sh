@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Figures of bench/quick.sh that need more than one load generator: other processes, another client, a new process or
+# another release. Each function uses the running cluster of bench/lib.sh.
+
+# busy_figure LOOPS GOAL: the PKCS#11 loop of one thread while other processes occupy the processors.
+busy_figure() {
+    for _ in $(seq "$1"); do
+        timeout $((2 * SECONDS_EACH + 60)) sh -c 'while :; do :; done' &
+        bench_pids+=($!)
+    done
+    p11_loop 1 "$2" "_beside_$1_loops"
+    stop_started
+}
+
+# A client with 8 P-256 calls in flight, beside one with 540 RSA-2048 calls and alone.
+fairness_figure() {
+    local alone beside
+    admin m1 client register greedy --out "$DIR/greedy" --po-pin-file "$DIR/secrets/po.pin" >/dev/null
+    admin m1 keyring assign demo greedy --po-pin-file "$DIR/secrets/po.pin" >/dev/null
+    alone=$(DEPTH=8 load p256_sign)
+    # It generates its keys first, then runs until after the measurement.
+    "$BUILD/ringkeep-bench" rsa2048_sign "$DIR/greedy/ringkeep.conf" demo "$DIR/secrets/demo.pin" $((SECONDS_EACH + 6)) 540 0 $$ $$ >"$DIR/greedy.out" &
+    bench_pids+=($!)
+    sleep 4
+    beside=$(DEPTH=8 load p256_sign)
+    kill -0 $! || fail "the RSA client ended before the measurement did"
+    wait $! || fail "the RSA client failed"
+    bench_pids=()
+    awk -v alone="$(cut -d' ' -f3 <<<"$alone")" -v other="$(cut -d' ' -f3 "$DIR/greedy.out")" '{
+        printf "bench p256_beside_rsa ratio=%.3f ops=%.0f p50_us=%d p99_us=%d errors=%d base=%.0f rsa_ops=%.0f goal=ratio:0.35\n", $3 / alone, $3, $4, $5, $6, alone, other }' <<<"$beside"
+}
+
+# A new process that logs in and signs once, beside the password hash alone.
+login_figure() {
+    local user=("$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" --pin-file "$DIR/secrets/demo.pin")
+    "${user[@]}" key generate demo --type ec:P-256 --label once >/dev/null
+    "$here/bench/first_signature.py" "${user[@]}" sign demo once --in "$here/VERSION" --out "$DIR/once.sig"
+}
+
+# AES-256-GCM beside a build of an earlier release, which runs its own benchmark on its own cluster.
+release_figure() {
+    local release=4db5461 theirs
+    local tree=$here/build/release-$release
+    if [ ! -x "$tree/build/dev/ringkeep-bench" ]; then
+        git -C "$here" cat-file -e "$release" 2>/dev/null || { say "skip aes_gcm_1k_release: this checkout lacks commit $release"; return; }
+        say "building $release"
+        mkdir -p "$tree" && git -C "$here" archive "$release" | tar -x -C "$tree"
+        make -s -C "$tree" -j"$(nproc)" programs >&2
+        make -s -C "$tree" -j"$(nproc)" build/dev/ringkeep-bench >&2
+    fi
+    theirs=$(BUILD=build/dev BASE=$((BASE + 100)) SECONDS_EACH=$SECONDS_EACH SPEED_SECONDS=1 FIGURES=aes_gcm_1k P11_THREADS='' "$tree/bench/quick.sh" |
+        sed -n 's/^bench aes_gcm_1k .* ops=\([0-9]*\) .*/\1/p')
+    line aes_gcm_1k_release "$theirs" 0 "$(load aes_gcm_1k)" ratio:1.5
+}
