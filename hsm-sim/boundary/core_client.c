@@ -21,6 +21,7 @@
 #include "hsm-sim/boundary/core_blamed.h"
 #include "hsm-sim/boundary/core_costs.h"
 #include "hsm-sim/boundary/core_deaths.h"
+#include "hsm-sim/boundary/core_poll.h"
 #include "hsm-sim/boundary/core_reserve.h"
 #include "hsm-sim/boundary/ring.h"
 #include "proto/key/mechanism.h"
@@ -74,9 +75,10 @@ struct core_rings {
     struct core_costs costs;
     unsigned working[FAIR_QUEUE_KINDS];
     uint64_t short_ns; /* when a client's short call ended last, while clients share the core */
-    struct core_reserve reserve; /* of the first worker */
+    struct core_reserve reserve; /* of the last worker */
     uv_timer_t timer, release;   /* release: checks whether the reservation has ended */
     uv_idle_t kick;              /* runs before the loop sleeps */
+    struct core_poll poll;
     struct core_blamed blamed;
     uint64_t order;
     struct core_rings_stats stats;
@@ -199,7 +201,7 @@ static void on_kick(uv_idle_t *kick)
     }
     (void)uv_idle_stop(kick);
     if (polled != NULL) {
-        ring_poll(polled->ring, clock_system());
+        core_poll(&r->poll, polled->ring);
         channel_collect(polled);
     }
 }
@@ -296,7 +298,7 @@ static void on_release(uv_timer_t *timer)
     channel_collect(&r->channel[0]);
 }
 
-/* True if the first worker is reserved for others. Schedules another attempt. */
+/* True if the last worker is reserved for others. Schedules another attempt. */
 static bool waits_for_reservation(struct core_rings *r, const struct call *c)
 {
     const bool waits = fair_queue_shared(r->fair_queue) && is_backlogged(c) &&
@@ -311,7 +313,7 @@ static bool waits_for_reservation(struct core_rings *r, const struct call *c)
 /* Submits to the least loaded worker that has a free slot. */
 static enum err submit_somewhere(struct core_rings *r, struct call *c)
 {
-    uint32_t tried = waits_for_reservation(r, c) ? 1 : 0;
+    uint32_t tried = waits_for_reservation(r, c) ? 1u << (r->channels - 1) : 0;
     if (is_held_back(r, c->turn.kind)) {
         return ERR_BUSY;
     }

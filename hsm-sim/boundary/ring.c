@@ -481,7 +481,7 @@ bool ring_worker_awake(const struct ring *r)
 
 /* A worker that does not take the request at once is not running, perhaps because it needs this
  * processor. */
-void ring_poll(struct ring *r, const struct clock *clock)
+bool ring_poll(struct ring *r, const struct clock *clock)
 {
     struct ring_shared *s = r->shared;
     const uint64_t began_ns = clock->mono_ns(clock->impl);
@@ -491,9 +491,10 @@ void ring_poll(struct ring *r, const struct clock *clock)
             atomic_load_explicit(&s->submission.head, memory_order_relaxed) == r->tail;
         if (clock->mono_ns(clock->impl) - began_ns >=
             UINT64_C(1000) * (taken ? LIMIT_RING_POLL_US : LIMIT_RING_TAKE_US)) {
-            return;
+            return taken;
         }
     }
+    return true;
 }
 
 uint32_t ring_last_cost(const struct ring *r)

@@ -60,8 +60,8 @@ enum err ring_submit_sized(struct ring *r,
 enum err ring_complete(struct ring *r, unsigned *slot, struct buf *reply) MUST_USE;
 bool ring_worker_awake(const struct ring *r); /* an untrusted hint */
 /* Spins until a reply is ready, for at most LIMIT_RING_POLL_US. The worker then sends no wakeup
- * until ring_complete has returned ERR_NOTFOUND. */
-void ring_poll(struct ring *r, const struct clock *clock);
+ * until ring_complete has returned ERR_NOTFOUND. False: it did not take the request in time. */
+bool ring_poll(struct ring *r, const struct clock *clock);
 /* The worker's time for that reply in ns, or 0 if not reported. An untrusted hint. */
 uint32_t ring_last_cost(const struct ring *r);
 /* The worker's multi-buffer batch size, or 0 if not reported. */

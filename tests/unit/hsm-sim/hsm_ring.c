@@ -282,9 +282,9 @@ Test(hsm_ring, a_poll_ends_by_itself_and_loses_no_wake_up)
     for (unsigned late = 0; late < 2; late++) {
         ring_clear_event(listener);
         cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
-        ring_poll(listener, clock_system());
+        cr_expect_not(ring_poll(listener, clock_system()));
         cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
-        ring_poll(listener, clock_system());
+        cr_expect(ring_poll(listener, clock_system()));
         cr_assert(late == 0 || ring_complete(listener, &slot, &reply) == ERR_NOTFOUND);
         cr_assert_eq(ring_reply(worker, token, filled(64, 1)), ERR_OK);
         cr_expect_eq(readable(ring_event_fd(listener)), late == 1);
