@@ -1,16 +1,31 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `make bench-quick`: measures a three-member cluster end to end (libringkeep, TLS, daemon, ring, core). Each result
-# is shown beside a baseline from the same minute: openssl speed on two processes, or fdatasync. It then compares a
-# PKCS#11 loop of 1, 4 and 16 threads with in-process SoftHSM. The script fails on any error or wrong result, never
-# on a missed goal. Variables: those of bench/lib.sh, FIGURES and P11_THREADS.
+# is shown beside a baseline from the same minute. The script fails on any error or wrong result, never on a missed
+# goal. Variables: those of bench/lib.sh, FIGURES, P11_THREADS and SCENARIOS. Setting FIGURES turns off the scenarios
+# that SCENARIOS does not name.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
+# shellcheck source=bench/scenarios.sh
+. "$here/bench/scenarios.sh"
+# shellcheck source=bench/stream.sh
+. "$here/bench/stream.sh"
+# shellcheck source=bench/writes.sh
+. "$here/bench/writes.sh"
+[ -n "${FIGURES:-}" ] || SCENARIOS=${SCENARIOS-stream release busy fairness login writes unbatched}
 FIGURES=${FIGURES:-$(works | cut -d" " -f1)}
+p11_goals=([1]=ratio:1.0 [4]=ratio:1.5 [16]=ratio:3.0)
 
 say "starting three members"
 cluster_up
 say "machine: $(machine); $(date -u +%F); $DEPTH calls in flight, $SECONDS_EACH s each"
+for threads in ${P11_THREADS-1 4 16}; do p11_loop "$threads" "${p11_goals[threads]:--}"; done
 for name in $FIGURES; do figure "$name"; done
-[ -n "${P11_THREADS-1 4 16}" ] && soft_setup
-for threads in ${P11_THREADS-1 4 16}; do p11_loop "$threads"; done
+for scenario in ${SCENARIOS:-}; do
+    case $scenario in
+    stream | release | fairness | login | unbatched) "${scenario}_figure" ;;
+    busy) busy_figure 2 ratio:0.7; busy_figure 8 ratio:0.5 ;;
+    writes) write_figures ;;
+    *) fail "unknown scenario '$scenario'; use stream, release, busy, fairness, login, writes or unbatched" ;;
+    esac
+done

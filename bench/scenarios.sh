@@ -53,3 +53,12 @@ release_figure() {
         sed -n 's/^bench aes_gcm_1k .* ops=\([0-9]*\) .*/\1/p')
     line aes_gcm_1k_release "$theirs" 0 "$(load aes_gcm_1k)" ratio:1.5
 }
+
+# Signatures as on a processor without AVX-512 IFMA. The cluster stays without multi-buffer batches.
+unbatched_figure() {
+    "$here/deploy/down.sh" >/dev/null
+    CORE_MULTIBUF=no cluster_up
+    [ "$(member_field m1 lanes)" = 1 ] || fail "the cores still use multi-buffer batches"
+    figure p256_sign _unbatched ratio:0.6
+    figure rsa2048_sign _unbatched ratio:0.8
+}
