@@ -5,7 +5,6 @@
 #include "base/crypt/crypt.h"
 
 #include <assert.h>
-#include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -17,6 +16,7 @@
 #include <openssl/params.h>
 #include <openssl/provider.h>
 
+#include "base/crypt/oneshot.h"
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
 
@@ -28,7 +28,6 @@
 
 struct fetched {
     OSSL_LIB_CTX *library;
-    EVP_CIPHER *gcm;
     EVP_CIPHER *ecb;
     EVP_MD *sha256;
     EVP_MAC *hmac;
@@ -39,7 +38,6 @@ struct fetched {
 
 struct xaes {
     EVP_CIPHER_CTX *ecb; /* owned; holds the key's schedule */
-    EVP_CIPHER_CTX *gcm; /* owned; rekeyed with each Kx */
     uint8_t k1[16];
 };
 
@@ -79,18 +77,20 @@ static enum err fetch_all(struct fetched *f)
 {
     OSSL_PARAM params[] = { word(OSSL_MAC_PARAM_DIGEST, "SHA256"), OSSL_PARAM_construct_end() };
     f->library = OSSL_LIB_CTX_new();
-    if (f->library == NULL || OSSL_PROVIDER_load(f->library, "default") == NULL) {
+    const OSSL_PROVIDER *provider =
+        f->library == NULL ? NULL : OSSL_PROVIDER_load(f->library, "default");
+    if (provider == NULL) {
         return ERR_CRYPTO;
     }
-    f->gcm = EVP_CIPHER_fetch(f->library, "AES-256-GCM", NULL);
+    TRY(oneshot_init(provider));
     f->ecb = EVP_CIPHER_fetch(f->library, "AES-256-ECB", NULL);
     f->sha256 = EVP_MD_fetch(f->library, "SHA256", NULL);
     f->hmac = EVP_MAC_fetch(f->library, "HMAC", NULL);
     f->hkdf = EVP_KDF_fetch(f->library, "HKDF", NULL);
     f->scrypt = EVP_KDF_fetch(f->library, "SCRYPT", NULL);
     f->hmac_sha256 = f->hmac == NULL ? NULL : EVP_MAC_CTX_new(f->hmac);
-    if (f->gcm == NULL || f->ecb == NULL || f->sha256 == NULL || f->hkdf == NULL ||
-        f->scrypt == NULL || f->hmac_sha256 == NULL) {
+    if (f->ecb == NULL || f->sha256 == NULL || f->hkdf == NULL || f->scrypt == NULL ||
+        f->hmac_sha256 == NULL) {
         return ERR_CRYPTO;
     }
     return from_ossl(EVP_MAC_CTX_set_params(f->hmac_sha256, params));
@@ -221,61 +221,6 @@ enum err crypt_hmac_sha256(struct bytes key, struct bytes data, uint8_t out[32])
     return got == 32 ? ERR_OK : ERR_CRYPTO;
 }
 
-/* One GCM pass with a context whose cipher is set. Tag is read or written. */
-static enum err run_gcm(EVP_CIPHER_CTX *ctx,
-                        bool seal,
-                        const struct xaes_seal_key *k,
-                        struct bytes aad,
-                        struct bytes in,
-                        uint8_t *out,
-                        uint8_t tag[CRYPT_TAG])
-{
-    uint8_t rest[16];
-    int n = 0;
-    if (aad.size > INT_MAX || in.size > INT_MAX) {
-        return ERR_TOO_LARGE;
-    }
-    TRY(from_ossl(EVP_CipherInit_ex2(ctx, NULL, k->kx, k->iv, seal ? 1 : 0, NULL)));
-    if (aad.size > 0) {
-        TRY(from_ossl(EVP_CipherUpdate(ctx, NULL, &n, aad.data, (int)aad.size)));
-    }
-    if (in.size > 0) {
-        TRY(from_ossl(EVP_CipherUpdate(ctx, out, &n, in.data, (int)in.size)));
-    }
-    if (!seal) {
-        TRY(from_ossl(EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_AEAD_SET_TAG, CRYPT_TAG, tag)));
-        return EVP_CipherFinal_ex(ctx, rest, &n) == 1 ? ERR_OK : ERR_BAD_TAG;
-    }
-    TRY(from_ossl(EVP_CipherFinal_ex(ctx, rest, &n)));
-    return from_ossl(EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_AEAD_GET_TAG, CRYPT_TAG, tag));
-}
-
-/* As run_gcm, with the tag apart; what was decrypted under a wrong tag is wiped. */
-static enum err open_gcm(EVP_CIPHER_CTX *ctx,
-                         const struct xaes_seal_key *k,
-                         struct bytes aad,
-                         struct bytes sealed,
-                         const uint8_t tag[CRYPT_TAG],
-                         uint8_t *out)
-{
-    uint8_t expected[CRYPT_TAG];
-    memcpy(expected, tag, sizeof(expected));
-    const enum err e = run_gcm(ctx, false, k, aad, sealed, out, expected);
-    if (e != ERR_OK) {
-        bytes_wipe(out, sealed.size);
-    }
-    return e;
-}
-
-static enum err new_gcm(EVP_CIPHER_CTX **out)
-{
-    *out = EVP_CIPHER_CTX_new();
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
-    return from_ossl(EVP_CipherInit_ex2(*out, ossl.gcm, NULL, NULL, 1, NULL));
-}
-
 /* K1 of C2SP XAES-256-GCM: the CMAC subkey. */
 static enum err make_k1(struct xaes *x)
 {
@@ -301,14 +246,12 @@ static enum err set_up(struct xaes *x, const uint8_t key[CRYPT_KEY])
     }
     TRY(from_ossl(EVP_EncryptInit_ex2(x->ecb, ossl.ecb, key, NULL, NULL)));
     TRY(from_ossl(EVP_CIPHER_CTX_set_padding(x->ecb, 0)));
-    TRY(new_gcm(&x->gcm));
     return make_k1(x);
 }
 
 static void tear_down(struct xaes *x)
 {
     EVP_CIPHER_CTX_free(x->ecb);
-    EVP_CIPHER_CTX_free(x->gcm);
     bytes_wipe(x, sizeof(*x));
 }
 #define XAES_SCOPED __attribute__((cleanup(tear_down))) struct xaes
@@ -358,28 +301,6 @@ enum err xaes_derive(struct xaes *x, const uint8_t nonce[CRYPT_NONCE], struct xa
     return rc == 1 && n == 32 ? ERR_OK : ERR_CRYPTO;
 }
 
-enum err xaes_section_seal(struct xaes *x,
-                           const struct xaes_seal_key *k,
-                           struct bytes aad,
-                           struct bytes plain,
-                           uint8_t *out,
-                           uint8_t tag[CRYPT_TAG])
-{
-    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    return run_gcm(x->gcm, true, k, aad, plain, out, tag);
-}
-
-enum err xaes_section_unseal(struct xaes *x,
-                             const struct xaes_seal_key *k,
-                             struct bytes aad,
-                             struct bytes sealed,
-                             const uint8_t tag[CRYPT_TAG],
-                             uint8_t *out)
-{
-    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    return open_gcm(x->gcm, k, aad, sealed, tag, out);
-}
-
 enum err xaes_seal(struct xaes *x,
                    const uint8_t nonce[CRYPT_NONCE],
                    struct bytes aad,
@@ -389,7 +310,7 @@ enum err xaes_seal(struct xaes *x,
 {
     SEAL_KEY_SCOPED k = { 0 };
     TRY(xaes_derive(x, nonce, &k));
-    return xaes_section_seal(x, &k, aad, plain, out, tag);
+    return gcm_seal(k.kx, k.iv, aad, plain, out, tag);
 }
 
 enum err xaes_unseal(struct xaes *x,
@@ -401,7 +322,7 @@ enum err xaes_unseal(struct xaes *x,
 {
     SEAL_KEY_SCOPED k = { 0 };
     TRY(xaes_derive(x, nonce, &k));
-    return xaes_section_unseal(x, &k, aad, sealed, tag, out);
+    return gcm_unseal(k.kx, k.iv, aad, sealed, tag, out);
 }
 
 enum err xaes_seal_once(const uint8_t key[CRYPT_KEY],
@@ -432,13 +353,6 @@ enum err xaes_unseal_once(const uint8_t key[CRYPT_KEY],
     return xaes_unseal(&x, nonce, aad, sealed, tag, out);
 }
 
-/* Copies the key and IV into the struct that run_gcm expects. */
-static void pair_up(struct xaes_seal_key *k, const uint8_t key[CRYPT_KEY], const uint8_t iv[12])
-{
-    memcpy(k->kx, key, CRYPT_KEY);
-    memcpy(k->iv, iv, 12);
-}
-
 enum err gcm_seal(const uint8_t key[CRYPT_KEY],
                   const uint8_t iv[12],
                   struct bytes aad,
@@ -446,13 +360,11 @@ enum err gcm_seal(const uint8_t key[CRYPT_KEY],
                   uint8_t *out,
                   uint8_t tag[CRYPT_TAG])
 {
-    CIPHER_SCOPED *ctx = NULL;
-    SEAL_KEY_SCOPED k = { 0 };
+    const struct oneshot o = { ONESHOT_AES256_GCM, bytes_of(key, CRYPT_KEY), bytes_of(iv, 12),
+                               aad };
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    TRY(new_gcm(&ctx));
-    pair_up(&k, key, iv);
-    return run_gcm(ctx, true, &k, aad, plain, out, tag);
+    return oneshot_seal(&o, plain, out, tag, CRYPT_TAG);
 }
 
 enum err gcm_unseal(const uint8_t key[CRYPT_KEY],
@@ -462,13 +374,11 @@ enum err gcm_unseal(const uint8_t key[CRYPT_KEY],
                     const uint8_t tag[CRYPT_TAG],
                     uint8_t *out)
 {
-    CIPHER_SCOPED *ctx = NULL;
-    SEAL_KEY_SCOPED k = { 0 };
+    const struct oneshot o = { ONESHOT_AES256_GCM, bytes_of(key, CRYPT_KEY), bytes_of(iv, 12),
+                               aad };
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    TRY(new_gcm(&ctx));
-    pair_up(&k, key, iv);
-    return open_gcm(ctx, &k, aad, sealed, tag, out);
+    return oneshot_unseal(&o, sealed, out, bytes_of(tag, CRYPT_TAG));
 }
 
 static EVP_PKEY *private_key(const char *type, const uint8_t priv[32])

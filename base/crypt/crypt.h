@@ -45,7 +45,8 @@ struct xaes;
 enum err xaes_open(const uint8_t key[CRYPT_KEY], struct xaes **out) MUST_USE;
 void xaes_close(struct xaes *x); /* wipes; NULL is fine */
 /* The subkey Kx and the 12-byte GCM IV, nonce[12:24], that xaes_derive computes for a nonce. They
- * encrypt or decrypt the sections of one sealed object, each with its own AAD. */
+ * encrypt or decrypt the sections of one sealed object with gcm_seal and gcm_unseal. The sections
+ * differ in the last byte of the IV. */
 struct xaes_seal_key {
     uint8_t kx[CRYPT_KEY];
     uint8_t iv[12];
@@ -53,20 +54,6 @@ struct xaes_seal_key {
 enum err xaes_derive(struct xaes *x,
                      const uint8_t nonce[CRYPT_NONCE],
                      struct xaes_seal_key *out) MUST_USE;
-/* Seals or unseals one section under a derived key, using the cipher context of x. The sections of
- * one object differ in the last byte of k->iv. On ERR_BAD_TAG, out is wiped. */
-enum err xaes_section_seal(struct xaes *x,
-                           const struct xaes_seal_key *k,
-                           struct bytes aad,
-                           struct bytes plain,
-                           uint8_t *out,
-                           uint8_t tag[CRYPT_TAG]) MUST_USE;
-enum err xaes_section_unseal(struct xaes *x,
-                             const struct xaes_seal_key *k,
-                             struct bytes aad,
-                             struct bytes sealed,
-                             const uint8_t tag[CRYPT_TAG],
-                             uint8_t *out) MUST_USE;
 /* Derives the subkey and seals or unseals in one call. out receives as many bytes as the input and
  * must not overlap it; the tag is separate. On ERR_BAD_TAG, out is wiped. */
 enum err xaes_seal(struct xaes *x,
@@ -95,7 +82,7 @@ enum err xaes_unseal_once(const uint8_t key[CRYPT_KEY],
                           const uint8_t tag[CRYPT_TAG],
                           uint8_t *out) MUST_USE;
 
-/* AES-256-GCM with a 12-byte iv (SP 800-38D). */
+/* AES-256-GCM with a 12-byte iv (SP 800-38D). On ERR_BAD_TAG, out is wiped. */
 enum err gcm_seal(const uint8_t key[CRYPT_KEY],
                   const uint8_t iv[12],
                   struct bytes aad,

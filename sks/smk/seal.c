@@ -145,7 +145,6 @@ enum err seal_source_check(const struct blob_header *h,
 
 /* The derived key of one seal; both sections use it. */
 struct seal_pass {
-    struct xaes *xaes; /* borrowed */
     struct bytes blob;
     struct blob_header header;
     struct xaes_seal_key derived;
@@ -171,8 +170,8 @@ static enum err open_section(struct seal_pass *p, unsigned section, uint8_t *out
     const size_t at = BLOB_HEADER + (section == SEAL_K ? p->header.len_a + BLOB_TAG : 0u);
     const size_t size = section == SEAL_K ? p->header.len_k : p->header.len_a;
     p->derived.iv[11] = section == SEAL_K ? 'K' : 'A';
-    return xaes_section_unseal(p->xaes, &p->derived, bytes_of(p->blob.data, BLOB_HEADER),
-                               bytes_of(p->blob.data + at, size), p->blob.data + at + size, out);
+    return gcm_unseal(p->derived.kx, p->derived.iv, bytes_of(p->blob.data, BLOB_HEADER),
+                      bytes_of(p->blob.data + at, size), p->blob.data + at + size, out);
 }
 
 /* Opens the wanted sections into buffer: A first, K behind it. */
@@ -225,7 +224,6 @@ enum err seal_open(struct bytes blob,
     TRY(seal_ring_find(ring, &p.header, &o.key));
     TRY(seal_source_check(&p.header, o.key, source));
     TRY(derive(o.key, p.header.nonce, &p.derived));
-    p.xaes = o.key->xaes;
     const enum err e = open_sections(&p, sections, buffer, &o);
     if (e != ERR_OK) {
         seal_opened_wipe(&o, buffer, blob.size - BLOB_OVERHEAD);
@@ -296,12 +294,12 @@ static enum err seal_sections(const struct seal_key *key,
     TRY(derive(key, h->nonce, &p.derived));
     const struct bytes aad = bytes_of(out, BLOB_HEADER);
     p.derived.iv[11] = 'A';
-    TRY(xaes_section_seal(key->xaes, &p.derived, aad, d->a, a, a + h->len_a));
+    TRY(gcm_seal(p.derived.kx, p.derived.iv, aad, d->a, a, a + h->len_a));
     if (d->info != NULL) {
         TRY(seal_k_encode(d->info, plain, h->len_k, &size));
     }
     p.derived.iv[11] = 'K';
-    return xaes_section_seal(key->xaes, &p.derived, aad, bytes_of(plain, size), k, k + size);
+    return gcm_seal(p.derived.kx, p.derived.iv, aad, bytes_of(plain, size), k, k + size);
 }
 
 enum err seal_make_with(const struct seal_ring *ring,

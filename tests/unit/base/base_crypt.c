@@ -170,14 +170,14 @@ Test(xaes, sections_of_one_seal_share_a_derived_key, .timeout = 20)
     cr_assert_eq(xaes_derive(x, nonce, &k), ERR_OK);
     nonce[23] = 'K';
     k.iv[11] = 'K';
-    cr_assert_eq(xaes_section_seal(x, &k, aad, text, sealed, tag), ERR_OK);
+    cr_assert_eq(gcm_seal(k.kx, k.iv, aad, text, sealed, tag), ERR_OK);
     cr_assert_eq(xaes_seal(x, nonce, aad, text, expected, expected_tag), ERR_OK);
     cr_expect_eq(memcmp(sealed, expected, 3), 0);
     cr_expect_eq(memcmp(tag, expected_tag, CRYPT_TAG), 0);
-    cr_expect_eq(xaes_section_unseal(x, &k, aad, bytes_of(sealed, 3), tag, out), ERR_OK);
+    cr_expect_eq(gcm_unseal(k.kx, k.iv, aad, bytes_of(sealed, 3), tag, out), ERR_OK);
     cr_expect_eq(memcmp(out, "abc", 3), 0);
     k.iv[11] = 'A';
-    cr_expect_eq(xaes_section_unseal(x, &k, aad, bytes_of(sealed, 3), tag, out), ERR_BAD_TAG);
+    cr_expect_eq(gcm_unseal(k.kx, k.iv, aad, bytes_of(sealed, 3), tag, out), ERR_BAD_TAG);
     xaes_close(x);
 }
 
