@@ -41,8 +41,8 @@ static const struct {
 static enum form form_of(uint32_t type)
 {
     for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
-        if (type >= forms[i].first && type <= forms[i].last) {
-            return forms[i].form;
+        if (type <= forms[i].last) {
+            return type >= forms[i].first ? forms[i].form : FORM_RAW;
         }
     }
     return FORM_RAW;
@@ -66,7 +66,7 @@ unsigned attributes_usage_bit(uint32_t type)
     return bit;
 }
 
-bool attributes_next(struct bytes list, size_t *at, struct attributes_entry *out)
+inline bool attributes_next(struct bytes list, size_t *at, struct attributes_entry *out)
 {
     const size_t left = list.size - *at;
     uint32_t size;

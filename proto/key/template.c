@@ -8,7 +8,7 @@
 
 #define ENTRY_HEAD 8u
 
-enum err template_next(struct bytes list, size_t *at, struct template_entry *out)
+inline enum err template_next(struct bytes list, size_t *at, struct template_entry *out)
 {
     if (*at == list.size) {
         return ERR_NOTFOUND;

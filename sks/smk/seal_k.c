@@ -218,17 +218,16 @@ enum err seal_k_encode(const struct key_info *k, uint8_t *out, size_t capacity, 
 
 /* ---- A against its kind, and against K ---- */
 
-/* types NULL: those of usages. */
-static bool same_bits(struct bytes a, uint32_t word, const uint32_t *types, unsigned n)
+/* Whether an attribute agrees with the usage or flag of K that it stands for, if any. */
+static bool same_bit(uint32_t type, bool said, const struct key_info *k)
 {
-    for (unsigned i = 0; i < n; i++) {
-        bool said = false;
-        const uint32_t type = types != NULL ? types[i] : attributes_usage_type(i);
-        if (attributes_find_bool(a, type, &said) && said != ((word >> i & 1u) != 0)) {
-            return false;
+    for (unsigned i = 0; i < sizeof(flag_attribute) / sizeof(flag_attribute[0]); i++) {
+        if (flag_attribute[i] == type) {
+            return said == ((k->flags >> i & 1u) != 0);
         }
     }
-    return true;
+    const unsigned bit = attributes_usage_bit(type);
+    return bit == ATTRIBUTES_USAGES || said == ((k->usage >> bit & 1u) != 0);
 }
 
 static bool same_mechanisms(struct bytes a, const struct key_info *k)
@@ -248,14 +247,24 @@ static bool same_mechanisms(struct bytes a, const struct key_info *k)
     return true;
 }
 
-static bool has_template(struct bytes a)
+static bool is_template(uint32_t type)
 {
-    struct bytes v = { 0 };
-    return attributes_find(a, ATTRIBUTES_WRAP_TEMPLATE, &v) ||
-           attributes_find(a, ATTRIBUTES_UNWRAP_TEMPLATE, &v) ||
-           attributes_find(a, ATTRIBUTES_DERIVE_TEMPLATE, &v) ||
-           attributes_find(a, ATTRIBUTES_ENCAPSULATE_TEMPLATE, &v) ||
-           attributes_find(a, ATTRIBUTES_DECAPSULATE_TEMPLATE, &v);
+    return type == ATTRIBUTES_WRAP_TEMPLATE || type == ATTRIBUTES_UNWRAP_TEMPLATE ||
+           type == ATTRIBUTES_DERIVE_TEMPLATE || type == ATTRIBUTES_ENCAPSULATE_TEMPLATE ||
+           type == ATTRIBUTES_DECAPSULATE_TEMPLATE;
+}
+
+static bool same_bits(struct bytes a, const struct key_info *k)
+{
+    struct attributes_entry e = { 0 };
+    bool has_template = false;
+    for (size_t at = 0; attributes_next(a, &at, &e);) {
+        if (e.value.size == 1 && !same_bit(e.type, e.value.data[0] != 0, k)) {
+            return false;
+        }
+        has_template = has_template || is_template(e.type);
+    }
+    return has_template == ((k->flags & SEAL_HAS_TEMPLATE) != 0);
 }
 
 static enum err same_as_k(struct bytes a, uint64_t class, const struct key_info *k)
@@ -265,17 +274,10 @@ static enum err same_as_k(struct bytes a, uint64_t class, const struct key_info 
     if (class != k->class || type != k->type || !same_mechanisms(a, k)) {
         return ERR_BAD_CONTENT;
     }
-    if (!same_bits(a, k->usage, NULL, ATTRIBUTES_USAGES)) {
-        return ERR_BAD_CONTENT;
-    }
-    if (!same_bits(a, k->flags, flag_attribute,
-                   sizeof(flag_attribute) / sizeof(flag_attribute[0]))) {
-        return ERR_BAD_CONTENT;
-    }
     if (class != SEAL_CLASS_DATA && attributes_name_module(a) != ((k->flags & SEAL_MODULE) != 0)) {
         return ERR_BAD_CONTENT;
     }
-    return has_template(a) == ((k->flags & SEAL_HAS_TEMPLATE) != 0) ? ERR_OK : ERR_BAD_CONTENT;
+    return same_bits(a, k) ? ERR_OK : ERR_BAD_CONTENT;
 }
 
 static bool class_fits(unsigned kind, uint64_t class)
