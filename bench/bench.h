@@ -66,7 +66,7 @@ void bench_work_run(const struct bench_options *o);
 /* -- bench_verify.c: checking results with OpenSSL -- */
 /* A public key, parsed from the attributes of a ringkeep_object. */
 struct bench_public {
-    uint8_t bytes[1024]; /* EC: the point, RSA: n and e */
+    uint8_t bytes[2048]; /* EC: the point, RSA: n and e, ML-DSA: the value */
     size_t size, n_size;
     bool rsa;
 };
@@ -81,6 +81,17 @@ bool bench_verify_rsa(const struct bench_public *key,
                       size_t data_size,
                       const uint8_t *signature,
                       size_t size);
+/* For algorithms that sign the message itself. type: OpenSSL's name, such as "ED25519". */
+bool bench_verify_pure(const char *type,
+                       const struct bench_public *key,
+                       const uint8_t data[32],
+                       const uint8_t *signature,
+                       size_t size);
+/* RSA-OAEP with SHA-256. *size: the capacity of out, then the size of the ciphertext. */
+bool bench_encrypt_oaep(const struct bench_public *key,
+                        const uint8_t data[32],
+                        uint8_t *out,
+                        size_t *size);
 /* Generates and keeps a P-256 key, and returns its public point. */
 bool bench_ecdh_point(uint8_t point[65]);
 /* Checks that `sealed` is `block` encrypted with AES-256 under the ECDH secret of `key` and the

@@ -6,6 +6,7 @@
 #include <openssl/ecdsa.h>
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
+#include <openssl/rsa.h>
 #include <p11-kit/pkcs11.h>
 
 #include "bench/bench.h"
@@ -44,7 +45,7 @@ bool bench_public_read(const uint8_t *attributes, size_t size, struct bench_publ
         out->rsa = true;
     } else if (template_get(list, CKA_EC_POINT, &a) == ERR_OK && a.size > 2) {
         a = bytes_of(a.data + 2, a.size - 2); /* the OCTET STRING's head */
-    } else {
+    } else if (template_get(list, CKA_VALUE, &a) != ERR_OK) {
         return false;
     }
     if (a.size + b.size > sizeof(out->bytes)) {
@@ -135,6 +136,32 @@ bool bench_verify_rsa(const struct bench_public *p,
     return key != NULL && ctx != NULL &&
            EVP_DigestVerifyInit_ex(ctx, NULL, "SHA256", NULL, NULL, key, NULL) == 1 &&
            EVP_DigestVerify(ctx, signature, size, data, data_size) == 1;
+}
+
+bool bench_verify_pure(const char *type,
+                       const struct bench_public *p,
+                       const uint8_t data[32],
+                       const uint8_t *signature,
+                       size_t size)
+{
+    KEY_SCOPED *key = EVP_PKEY_new_raw_public_key_ex(NULL, type, NULL, p->bytes, p->size);
+    DIGEST_SCOPED *ctx = EVP_MD_CTX_new();
+    return key != NULL && ctx != NULL &&
+           EVP_DigestVerifyInit_ex(ctx, NULL, NULL, NULL, NULL, key, NULL) == 1 &&
+           EVP_DigestVerify(ctx, signature, size, data, 32) == 1;
+}
+
+bool bench_encrypt_oaep(const struct bench_public *p,
+                        const uint8_t data[32],
+                        uint8_t *out,
+                        size_t *size)
+{
+    KEY_SCOPED *key = make_rsa(p);
+    CONTEXT_SCOPED *ctx = key == NULL ? NULL : EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
+    return ctx != NULL && EVP_PKEY_encrypt_init(ctx) == 1 &&
+           EVP_PKEY_CTX_set_rsa_padding(ctx, RSA_PKCS1_OAEP_PADDING) == 1 &&
+           EVP_PKEY_CTX_set_rsa_oaep_md(ctx, EVP_sha256()) == 1 &&
+           EVP_PKEY_encrypt(ctx, out, size, data, 32) == 1;
 }
 
 static EVP_PKEY *own; /* of one run */

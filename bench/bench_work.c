@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <p11-kit/pkcs11.h>
-
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/limits.h"
@@ -15,6 +13,7 @@
 #include "bench/bench.h"
 #include "client/link/internal.h"
 #include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
 #define KEYS 64u
@@ -23,17 +22,20 @@
 #define SAMPLES 512u
 #define SAMPLE_EVERY 61u
 #define DATA 1024u
+#define RESULT 4096u /* holds an ML-DSA-65 signature */
 #define WARM_US 500000.0
 #define GCM_IV_AT 8u /* in the parameter: behind two u32 */
 
 struct key {
-    uint8_t id[ID_SIZE];
+    uint8_t id[ID_SIZE], public_id[ID_SIZE];
     struct bench_public public;
-    uint8_t bytes[32]; /* AES: made here and imported */
+    uint8_t bytes[32];  /* an imported AES key, or the message of `input` */
+    uint8_t input[256]; /* the signature to verify, or the ciphertext to decrypt */
+    size_t input_size;
 };
 struct sample {
     unsigned key;
-    uint8_t data[DATA], out[DATA + 64];
+    uint8_t data[DATA], out[RESULT];
     uint8_t iv[12];
     size_t out_size;
 };
@@ -53,6 +55,7 @@ struct work {
     enum ringkeep_operation operation;
     unsigned keys;
     size_t data_size;
+    uint64_t generator; /* the mechanism that generates the key pair */
     struct bytes curve; /* CKA_EC_PARAMS */
     unsigned bits;      /* of an RSA key */
     void (*make_key)(struct run *run, struct key *key);
@@ -89,15 +92,17 @@ static void pair_templates(struct run *r)
 {
     static const uint8_t exponent[] = { 1, 0, 1 };
     const struct work *w = r->work;
-    unsigned bad =
-        template_put_bool(&r->public_list, CKA_TOKEN, true) |
-        template_put_bool(&r->private_list, CKA_TOKEN, true) |
-        template_put_bool(&r->private_list,
-                          w->mechanism == CKM_ECDH1_DERIVE ? CKA_DERIVE : CKA_SIGN, true);
+    const uint32_t usage = w->operation == RINGKEEP_DECRYPT ? CKA_DECRYPT : CKA_SIGN;
+    unsigned bad = template_put_bool(&r->public_list, CKA_TOKEN, true) |
+                   template_put_bool(&r->private_list, CKA_TOKEN, true) |
+                   template_put_bool(&r->private_list,
+                                     w->mechanism == CKM_ECDH1_DERIVE ? CKA_DERIVE : usage, true);
     if (w->bits != 0) {
         bad |= template_put_u64(&r->public_list, CKA_MODULUS_BITS, w->bits) |
                template_put(&r->public_list, CKA_PUBLIC_EXPONENT,
                             bytes_of(exponent, sizeof(exponent)));
+    } else if (w->generator == CKM_ML_DSA_KEY_PAIR_GEN) {
+        bad |= template_put_u64(&r->public_list, CKA_PARAMETER_SET, CKP_ML_DSA_65);
     } else {
         bad |= template_put(&r->public_list, CKA_EC_PARAMS, w->curve);
     }
@@ -107,9 +112,8 @@ static void pair_templates(struct run *r)
 static bool take_object(void *arg, const struct ringkeep_object *o)
 {
     struct key *k = arg;
-    if (o->is_private) {
-        memcpy(k->id, o->object_id, ID_SIZE);
-    } else if (!bench_public_read(o->attributes, o->attributes_size, &k->public)) {
+    memcpy(o->is_private ? k->id : k->public_id, o->object_id, ID_SIZE);
+    if (!o->is_private && !bench_public_read(o->attributes, o->attributes_size, &k->public)) {
         bench_fail("a public key without its numbers");
     }
     return true;
@@ -120,11 +124,31 @@ static void make_pair(struct run *r, struct key *k)
     if (r->public_list.size == 0) {
         pair_templates(r);
     }
-    need(ringkeep_generate(r->client, r->keyring_id,
-                           r->work->bits != 0 ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN,
-                           r->private_list.data, r->private_list.size, r->public_list.data,
-                           r->public_list.size, true, take_object, k),
+    need(ringkeep_generate(r->client, r->keyring_id, r->work->generator, r->private_list.data,
+                           r->private_list.size, r->public_list.data, r->public_list.size, true,
+                           take_object, k),
          "making a key pair");
+}
+
+static void make_signed(struct run *r, struct key *k)
+{
+    const struct ringkeep_key key = { .object_id = k->id };
+    make_pair(r, k);
+    random_fill(random_system(), k->bytes, sizeof(k->bytes));
+    k->input_size = sizeof(k->input);
+    need(ringkeep_operate(r->client, r->keyring_id, RINGKEEP_SIGN, &key, r->work->mechanism, NULL,
+                          0, k->bytes, sizeof(k->bytes), NULL, 0, k->input, &k->input_size),
+         "signing");
+}
+
+static void make_encrypted(struct run *r, struct key *k)
+{
+    make_pair(r, k);
+    random_fill(random_system(), k->bytes, sizeof(k->bytes));
+    k->input_size = sizeof(k->input);
+    if (!bench_encrypt_oaep(&k->public, k->bytes, k->input, &k->input_size)) {
+        bench_fail("OpenSSL cannot encrypt with the public key");
+    }
 }
 
 static void make_aes(struct run *r, struct key *k)
@@ -155,6 +179,31 @@ static bool evaluate_gcm(const struct run *r, const struct sample *s)
 {
     return bench_verify_gcm(r->keys[s->key].bytes, s->iv, s->data, DATA, s->out, s->out_size);
 }
+static bool evaluate_ed25519(const struct run *r, const struct sample *s)
+{
+    return bench_verify_pure("ED25519", &r->keys[s->key].public, s->data, s->out, s->out_size);
+}
+static bool evaluate_mldsa(const struct run *r, const struct sample *s)
+{
+    return bench_verify_pure("ML-DSA-65", &r->keys[s->key].public, s->data, s->out, s->out_size);
+}
+static bool evaluate_plaintext(const struct run *r, const struct sample *s)
+{
+    return bytes_equal(bytes_of(r->keys[s->key].bytes, 32), bytes_of(s->out, s->out_size));
+}
+
+/* OpenSSL must accept the signature too, and the cluster must reject it for another digest. */
+static bool evaluate_accepted(const struct run *r, const struct sample *s)
+{
+    static const uint8_t other[32] = { 1, 2, 3 };
+    const struct key *k = &r->keys[s->key];
+    const struct ringkeep_key key = { .object_id = k->public_id };
+    size_t size = 0;
+    return bench_verify_ec(&k->public, k->bytes, k->input, k->input_size) &&
+           ringkeep_operate(r->client, r->keyring_id, RINGKEEP_VERIFY, &key, CKM_ECDSA, NULL, 0,
+                            other, sizeof(other), k->input, k->input_size, NULL,
+                            &size) == ERR_SIGNATURE_INVALID;
+}
 
 /* out: the secret, sealed. It is an AES key, judged by what it makes of a block. */
 static bool evaluate_secret(const struct run *r, const struct sample *s)
@@ -184,10 +233,13 @@ static bool evaluate_made(const struct run *r, const struct sample *s)
 
 static const uint8_t p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
 static const uint8_t p384[] = { 0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x22 };
-#define P256 { p256, sizeof(p256) }, 0
-#define P384 { p384, sizeof(p384) }, 0
-#define RSA(bits) { NULL, 0 }, bits
-#define AES { NULL, 0 }, 0
+static const uint8_t ed25519[] = { 0x06, 0x03, 0x2b, 0x65, 0x70 };
+#define P256 CKM_EC_KEY_PAIR_GEN, { p256, sizeof(p256) }, 0
+#define P384 CKM_EC_KEY_PAIR_GEN, { p384, sizeof(p384) }, 0
+#define ED25519 CKM_EC_EDWARDS_KEY_PAIR_GEN, { ed25519, sizeof(ed25519) }, 0
+#define MLDSA65 CKM_ML_DSA_KEY_PAIR_GEN, { NULL, 0 }, 0
+#define RSA(bits) CKM_RSA_PKCS_KEY_PAIR_GEN, { NULL, 0 }, bits
+#define AES 0, { NULL, 0 }, 0
 static const struct work works[] = {
     { "p256_sign", CKM_ECDSA, RINGKEEP_SIGN, KEYS, 32, P256, make_pair, evaluate_ec },
     { "p384_sign", CKM_ECDSA, RINGKEEP_SIGN, KEYS, 32, P384, make_pair, evaluate_ec },
@@ -197,6 +249,11 @@ static const struct work works[] = {
       evaluate_rsa },
     { "rsa4096_sign", CKM_SHA256_RSA_PKCS, RINGKEEP_SIGN, KEYS_LONG, 32, RSA(4096), make_pair,
       evaluate_rsa },
+    { "ed25519_sign", CKM_EDDSA, RINGKEEP_SIGN, KEYS, 32, ED25519, make_pair, evaluate_ed25519 },
+    { "mldsa65_sign", CKM_ML_DSA, RINGKEEP_SIGN, KEYS, 32, MLDSA65, make_pair, evaluate_mldsa },
+    { "p256_verify", CKM_ECDSA, RINGKEEP_VERIFY, KEYS, 32, P256, make_signed, evaluate_accepted },
+    { "rsa2048_decrypt", CKM_RSA_PKCS_OAEP, RINGKEEP_DECRYPT, KEYS_RSA, 256, RSA(2048),
+      make_encrypted, evaluate_plaintext },
     { "aes_gcm_1k", CKM_AES_GCM, RINGKEEP_ENCRYPT, KEYS, DATA, AES, make_aes, evaluate_gcm },
     { "ecdh_p256", CKM_ECDH1_DERIVE, RINGKEEP_SIGN, KEYS, 32, P256, make_pair, evaluate_secret },
     { "create_p256", CKM_EC_KEY_PAIR_GEN, RINGKEEP_SIGN, 1, 32, P256, make_pair, evaluate_made },
@@ -229,7 +286,9 @@ static void keep_result(struct run *r, const struct slot *s, const struct ringke
     memcpy(x->data, s->data, r->work->data_size);
     memcpy(x->iv, s->parameter + GCM_IV_AT, sizeof(x->iv));
     x->out_size = out.size < sizeof(x->out) ? out.size : sizeof(x->out);
-    memcpy(x->out, out.data, x->out_size);
+    if (x->out_size > 0) {
+        memcpy(x->out, out.data, x->out_size);
+    }
 }
 
 /* A created key is judged by a signature that it makes afterwards. */
@@ -250,8 +309,9 @@ static void on_done(void *arg, const struct ringkeep_result *result)
     struct slot *s = arg;
     struct run *r = s->run;
     const size_t objects = creates(r) ? 2 : derives(r->work) ? 1 : 0;
-    const bool good = result->error == ERR_OK &&
-                      (objects > 0 ? result->object_count == objects : result->size > 0);
+    const bool complete = result->size > 0 || r->work->operation == RINGKEEP_VERIFY;
+    const bool good =
+        result->error == ERR_OK && (objects > 0 ? result->object_count == objects : complete);
     r->done++;
     if (!good && r->first_error == ERR_OK) {
         r->first_error = result->error == ERR_OK ? ERR_PROTOCOL : result->error;
@@ -292,14 +352,24 @@ static int submit(struct run *r, struct slot *s)
         return ringkeep_queue_derive(r->queue, &with, on_done, s);
     }
     memcpy(s->data, &r->submitted, sizeof(r->submitted)); /* no two alike */
-    memcpy(s->parameter + GCM_IV_AT, &r->submitted, sizeof(r->submitted));
-    const struct ringkeep_use use = { .operation = w->operation,
-                                      .key = { .object_id = r->keys[s->key].id },
-                                      .mechanism = w->mechanism,
-                                      .parameter = s->parameter,
-                                      .parameter_size = s->parameter_size,
-                                      .data = s->data,
-                                      .data_size = w->data_size };
+    const struct key *k = &r->keys[s->key];
+    struct ringkeep_use use = { .operation = w->operation,
+                                .key = { .object_id = k->id },
+                                .mechanism = w->mechanism,
+                                .parameter = s->parameter,
+                                .parameter_size = s->parameter_size,
+                                .data = s->data,
+                                .data_size = w->data_size };
+    if (w->mechanism == CKM_AES_GCM) {
+        memcpy(s->parameter + GCM_IV_AT, &r->submitted, sizeof(r->submitted));
+    } else if (w->operation == RINGKEEP_DECRYPT) {
+        use.data = k->input;
+    } else if (w->operation == RINGKEEP_VERIFY) {
+        use.key.object_id = k->public_id;
+        use.data = k->bytes;
+        use.signature = k->input;
+        use.signature_size = k->input_size;
+    }
     return ringkeep_queue_operate(r->queue, &use, on_done, s);
 }
 
@@ -416,13 +486,22 @@ static void prepare_ecdh(struct run *r)
     need(bad == 0 ? ERR_OK : ERR_NOMEM, "templates");
 }
 
+static enum err parameter_of(const struct work *w, struct buf *out)
+{
+    static const uint8_t iv[12];
+    const struct mechanism_gcm gcm = { 128, bytes_of(iv, sizeof(iv)), { NULL, 0 } };
+    const struct mechanism_oaep oaep = { CKM_SHA256, CKG_MGF1_SHA256, { NULL, 0 } };
+    switch (w->mechanism) {
+        case CKM_AES_GCM: return mechanism_gcm_append(out, &gcm);
+        case CKM_RSA_PKCS_OAEP: return mechanism_oaep_append(out, &oaep);
+        default: return ERR_OK;
+    }
+}
+
 static void set_up(struct run *r)
 {
-    struct mechanism_gcm gcm = { 128, { NULL, 0 }, { NULL, 0 } };
-    static const uint8_t iv[12];
     BUF_SCOPED parameter = { 0 };
-    gcm.iv = bytes_of(iv, sizeof(iv));
-    need(mechanism_gcm_append(&parameter, &gcm), "parameter");
+    need(parameter_of(r->work, &parameter), "parameter");
     r->samples = calloc(SAMPLES, sizeof(*r->samples));
     r->slots = calloc(r->o->depth, sizeof(*r->slots));
     if (r->samples == NULL || r->slots == NULL || parameter.size > sizeof(r->slots->parameter)) {
@@ -431,7 +510,7 @@ static void set_up(struct run *r)
     for (unsigned i = 0; i < r->o->depth; i++) {
         struct slot *s = &r->slots[i];
         s->run = r;
-        if (r->work->mechanism == CKM_AES_GCM) {
+        if (parameter.size > 0) {
             memcpy(s->parameter, parameter.data, parameter.size);
             s->parameter_size = parameter.size;
         }
