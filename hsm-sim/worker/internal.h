@@ -5,6 +5,7 @@
 
 #include "hsm-sim/audit/uses.h"
 #include "hsm-sim/mechanism/mechanism.h"
+#include "hsm-sim/multibuf/multibuf.h"
 #include "hsm-sim/object/object.h"
 #include "hsm-sim/stc/tunnel.h"
 #include "hsm-sim/worker/worker.h"
@@ -18,6 +19,7 @@
 struct session_keys {
     uint64_t handle; /* 0: free */
     uint64_t checked_ms, used;
+    uint64_t request_s;              /* worker_now_s at the last worker_keys_get */
     struct keymgr_keys session_info; /* bk, pub and ck are zero here */
     struct seal_ring ring;
     struct xaes *ck; /* owned */
@@ -46,8 +48,18 @@ struct worker_audit {
     uint64_t *first;         /* owned: uses that were seen */
     uint64_t run;            /* random, chosen at startup */
     uint64_t reported_ns;
-    bool noted; /* the handler has recorded the current request's success */
-    bool holds; /* the key manager knows that uses may be pending */
+    bool noted;  /* the handler has recorded the current request's success */
+    bool holds;  /* the key manager knows that uses may be pending */
+    bool defers; /* key management events wait for worker_uses_flush, and so do their replies */
+    bool owes;   /* there is such an event */
+};
+
+/* A request of the current multi-buffer batch (multibuf.c). */
+#define WORKER_BATCH_REPLY ((size_t)4 * LIMIT_RING_SMALL)
+struct worker_batched {
+    const struct core_request *request; /* borrowed */
+    bool answered;                      /* `reply` is final */
+    struct core_reply reply;
 };
 
 struct worker {
@@ -75,6 +87,9 @@ struct worker {
     struct secret scratch;  /* LIMIT_KEYMGR_FRAME: key manager replies; a key being unwrapped */
     /* LIMIT_BLOB: a body being packed or unpacked */
     struct secret container;
+    struct worker_batched batched[MULTIBUF_WIDTH];
+    unsigned job_index;          /* of `job` */
+    struct secret batch_replies; /* WORKER_BATCH_REPLY for each job */
     struct guesses guesses[WORKER_GUESSERS];
     /* Keys with a result that failed its own check: not used again by this worker. */
     uint8_t faulty[LIMIT_FAULTY_KEYS][ID_SIZE];
@@ -126,11 +141,13 @@ enum err worker_uses_note(struct worker *w, const struct core_request *r, enum e
 enum err worker_uses_note_each(struct worker *w,
                                const struct core_request *r,
                                struct bytes ids) MUST_USE;
+/* Ends audit.defers. If this fails, no deferred operation may succeed. */
+enum err worker_uses_flush(struct worker *w) MUST_USE;
 enum err worker_uses_open(struct worker *w) MUST_USE;
 void worker_uses_close(struct worker *w);
 
-/* hsm-sim/worker/multibuf.c: true if the batch result is the complete reply. */
-bool worker_multibuf_answer(const struct worker *w, const struct core_request *r, struct answer *a);
+/* hsm-sim/worker/multibuf.c: true if the batch has completed and audited the reply. */
+bool worker_multibuf_answer(struct worker *w, const struct core_request *r, struct answer *a);
 
 /* hsm-sim/worker/use.c: a blob opened for one use, wiped at the end of its scope. */
 struct key_use {

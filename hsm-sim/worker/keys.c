@@ -211,12 +211,16 @@ static enum err renew(struct worker *w, uint64_t handle, struct session_keys **e
     return ERR_OK;
 }
 
-uint64_t worker_now_s(const struct worker *w, const struct session_keys *k)
+static uint64_t time_at(const struct worker *w, const struct session_keys *k, uint64_t mono_ms)
 {
     const uint64_t wall = clock_wall_s(w->clock);
-    const uint64_t reported =
-        k->session_info.now_s + (clock_mono_ms(w->clock) - k->checked_ms) / 1000;
+    const uint64_t reported = k->session_info.now_s + (mono_ms - k->checked_ms) / 1000;
     return wall > reported ? wall : reported;
+}
+
+uint64_t worker_now_s(const struct worker *w, const struct session_keys *k)
+{
+    return time_at(w, k, clock_mono_ms(w->clock));
 }
 
 enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys **out)
@@ -226,10 +230,13 @@ enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys 
         return ERR_LOGIN_REQUIRED;
     }
     k = find(w, handle);
-    if (k == NULL || clock_mono_ms(w->clock) - k->checked_ms >= LIMIT_KEY_CHECK_MS) {
+    uint64_t mono_ms = clock_mono_ms(w->clock);
+    if (k == NULL || mono_ms - k->checked_ms >= LIMIT_KEY_CHECK_MS) {
         TRY(renew(w, handle, &k));
+        mono_ms = k->checked_ms;
     }
-    if (k->session_info.expires != 0 && worker_now_s(w, k) >= k->session_info.expires) {
+    k->request_s = time_at(w, k, mono_ms);
+    if (k->session_info.expires != 0 && k->request_s >= k->session_info.expires) {
         entry_drop(k);
         return ERR_TICKET_EXPIRED;
     }

@@ -165,7 +165,7 @@ enum err key_use_open(
     }
     source.from_client = header.kind == BLOB_SESSION || header.kind == BLOB_OFFBOARD;
     memcpy(source.family, session_info->family, ID_SIZE);
-    source.now = worker_now_s(w, u->keys);
+    source.now = u->keys->request_s;
     if ((sections & SEAL_K) != 0 && is_faulty(w, header.object_id)) {
         return ERR_FAULT;
     }
@@ -273,8 +273,7 @@ enum err key_use_rules(struct key_use *u, const struct key_act *act)
         .key = u->info,
         .other = act->other,
     };
-    return worker_policy_check(policies, &asked, worker_now_s(u->worker, u->keys),
-                               &u->worker->denial);
+    return worker_policy_check(policies, &asked, u->keys->request_s, &u->worker->denial);
 }
 
 enum err key_use_check(struct key_use *u, const struct key_act *act)

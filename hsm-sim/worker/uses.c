@@ -97,9 +97,16 @@ enum err worker_uses_note(struct worker *w, const struct core_request *r, enum e
         TRY(report(w, AUDIT_REPORT_HOLDS));
         TRY(audit_uses_add(w->audit.uses, &use));
     }
-    return act->class == AUDIT_KEYMANAGE
-               ? report(w, AUDIT_REPORT_EVENTS | (w->audit.holds ? AUDIT_REPORT_HOLDS : 0u))
-               : ERR_OK;
+    w->audit.owes = w->audit.owes || act->class == AUDIT_KEYMANAGE;
+    return w->audit.defers ? ERR_OK : worker_uses_flush(w);
+}
+
+enum err worker_uses_flush(struct worker *w)
+{
+    const bool owes = w->audit.owes;
+    w->audit.defers = w->audit.owes = false;
+    return owes ? report(w, AUDIT_REPORT_EVENTS | (w->audit.holds ? AUDIT_REPORT_HOLDS : 0u))
+                : ERR_OK;
 }
 
 enum err worker_uses_note_each(struct worker *w, const struct core_request *r, struct bytes ids)

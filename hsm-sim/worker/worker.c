@@ -92,6 +92,7 @@ static enum err open_parts(struct worker *w)
     TRY(secret_alloc(&w->container, LIMIT_BLOB));
     TRY(secret_alloc(&w->material, MATERIAL_SIZE));
     TRY(secret_alloc(&w->scratch, LIMIT_KEYMGR_FRAME));
+    TRY(secret_alloc(&w->batch_replies, MULTIBUF_WIDTH * WORKER_BATCH_REPLY));
     TRY(warm_up(w));
     if (selftest_run(&w->mech, SELFTEST_NONE, &what) != ERR_OK) {
         log_error("self-test %s failed; this worker is out of service", what);
@@ -137,6 +138,7 @@ void worker_close(struct worker *w)
     secret_drop(&w->container);
     secret_drop(&w->material);
     secret_drop(&w->scratch);
+    secret_drop(&w->batch_replies);
     free(w);
 }
 
@@ -188,10 +190,6 @@ void worker_answer(struct worker *w,
     w->origin = request->origin;
     w->denial = 0;
     if (worker_multibuf_answer(w, request, &a)) {
-        const enum err noted = worker_uses_note(w, request, ERR_OK);
-        if (noted != ERR_OK) {
-            *reply = (struct core_reply){ .error = noted };
-        }
         return;
     }
     if (handler != NULL && row != NULL) {

@@ -45,7 +45,7 @@ void worker_use_generator(struct worker *w, struct worker_generator *generator);
 /* Multi-buffer batches (hsm-sim/worker/multibuf.c). Begin each request in a job and pass it to
  * worker_answer. If worker_multibuf_waits is then true, there is no reply yet: after
  * worker_multibuf_compute, resume the request and pass it to worker_answer again.
- * worker_multibuf_end wipes its job. */
+ * worker_multibuf_end wipes its job. The request is borrowed until then. */
 struct multibuf;
 void worker_use_multibuf(struct worker *w, struct multibuf *multibuf); /* borrowed */
 void worker_multibuf_begin(struct worker *w, unsigned job, const struct core_request *r);
