@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/crypt/fresh.h"
+#include "hsm-sim/mechanism/sodium.h"
 
 enum kind { ED25519, ED448, X25519, X448, KINDS };
 
@@ -28,6 +29,7 @@ static const struct kind_row {
 struct fastkey_ecx {
     EVP_PKEY_CTX *from[KINDS];
     EVP_MD_CTX *md;
+    struct sodium *sodium; /* NULL: not installed */
 };
 
 static void free_key(EVP_PKEY **k)
@@ -56,6 +58,7 @@ enum err fastkey_ecx_open(struct fastkey_ecx **out)
     if (f == NULL) {
         return ERR_NOMEM;
     }
+    f->sodium = sodium_library_open();
     f->md = EVP_MD_CTX_new();
     good = f->md != NULL;
     for (unsigned i = 0; i < KINDS && good; i++) {
@@ -79,6 +82,7 @@ void fastkey_ecx_close(struct fastkey_ecx *f)
         EVP_PKEY_CTX_free(f->from[i]);
     }
     EVP_MD_CTX_free(f->md);
+    sodium_library_close(f->sodium);
     free(f);
 }
 
@@ -179,6 +183,11 @@ enum err fastkey_ecx_check_point(struct fastkey_ecx *f, unsigned curve, struct b
     return key_from(f, k, bytes_of(NULL, 0), point, &key);
 }
 
+static bool is_pure(const struct fastkey_ed_message *m)
+{
+    return !m->prehash && m->context.size == 0;
+}
+
 /* OpenSSL before 3.2 ignores the parameters and would compute pure EdDSA, so its support is
  * checked each time. Its headers lack the names, too. */
 static enum err begin(
@@ -187,7 +196,7 @@ static enum err begin(
     static const char *const instances[2][2] = {
         [ED25519] = { "Ed25519ctx", "Ed25519ph" }, [ED448] = { "Ed448", "Ed448ph" }
     };
-    const bool pure = !m->prehash && m->context.size == 0;
+    const bool pure = is_pure(m);
     OSSL_PARAM params[3] = { OSSL_PARAM_END, OSSL_PARAM_END, OSSL_PARAM_END };
     EVP_PKEY_CTX *ctx = NULL; /* belongs to md */
     if (!pure) {
@@ -246,6 +255,12 @@ enum err fastkey_ecx_sign(struct fastkey_ecx *f,
         return ERR_CURVE;
     }
     made = kinds[k].signature_size;
+    if (k == ED25519 && f->sodium != NULL && is_pure(message)) {
+        assert(material.size == kinds[k].private_size + kinds[k].public_size);
+        TRY(sodium_library_sign(f->sodium, material.data, message->data, out));
+        *size = made;
+        return ERR_OK;
+    }
     TRY(pair_from(f, k, material, &key));
     TRY(sign_with(f, key, k, message, out, &made));
     fastkey_fault(out, made);
