@@ -2,19 +2,17 @@
 /* AES-GCM (SP 800-38D), AES-CCM (SP 800-38C) and ChaCha20-Poly1305 (RFC 8439). The output is the
  * ciphertext, the tag, and the IV if the core generated it. No plaintext is released before the tag
  * is verified; unauthenticated plaintext is wiped. */
-#include <assert.h>
 #include <openssl/evp.h>
 #include <string.h>
 
 #include "base/crypt/fresh.h"
-#include "base/crypt/scoped.h"
+#include "base/crypt/oneshot.h"
 #include "hsm-sim/mechanism/internal.h"
 #include "proto/key/mechanism.h"
 
 #define GCM_TAG_BITS_MIN 96u
 #define CCM_TAG_BITS_MIN 64u
 #define TAG_BITS_MAX 128u
-#define IV_USUAL 12
 #define CORE_IV 12u
 #define CHACHA_KEY 32u
 #define CCM_NONCE_MIN 7u
@@ -42,30 +40,20 @@ static enum err parse(struct bytes parameter, unsigned least, struct aead *a)
 
 /* -- GCM ------------------------------------------------------------------------- */
 
-static void gcm_forget(EVP_CIPHER_CTX **ctx)
+static enum err gcm_cipher(const struct mech_call *c, enum oneshot_cipher *out)
 {
-    if (*ctx != NULL) {
-        (void)EVP_CIPHER_CTX_ctrl(*ctx, EVP_CTRL_AEAD_SET_IVLEN, IV_USUAL, NULL);
-        mech_aes_forget(ctx);
+    switch (mech_aes_size(c->key->material.size)) {
+        case MECH_AES128: *out = ONESHOT_AES128_GCM; return ERR_OK;
+        case MECH_AES192: *out = ONESHOT_AES192_GCM; return ERR_OK;
+        case MECH_AES256: *out = ONESHOT_AES256_GCM; return ERR_OK;
+        case MECH_AES_SIZES:
+        default: return ERR_KEY_SIZE;
     }
 }
-#define GCM_SCOPED __attribute__((cleanup(gcm_forget))) EVP_CIPHER_CTX
 
-static enum err gcm_begin(EVP_CIPHER_CTX *ctx,
-                          const struct mech_call *c,
-                          int encrypt,
-                          const struct mechanism_gcm *p)
+static enum err mechanism_error(enum err e)
 {
-    int n = 0;
-    if (EVP_CIPHER_CTX_get_iv_length(ctx) != (int)p->iv.size &&
-        EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_AEAD_SET_IVLEN, (int)p->iv.size, NULL) != 1) {
-        return ERR_MECHANISM_PARAM;
-    }
-    if (EVP_CipherInit_ex2(ctx, NULL, c->key->material.data, p->iv.data, encrypt, NULL) != 1 ||
-        (p->aad.size > 0 && EVP_CipherUpdate(ctx, NULL, &n, p->aad.data, (int)p->aad.size) != 1)) {
-        return ERR_CRYPTO;
-    }
-    return ERR_OK;
+    return e == ERR_UNSUPPORTED ? ERR_MECHANISM_PARAM : e == ERR_BAD_TAG ? ERR_DATA_INVALID : e;
 }
 
 /* The caller's IV, or one of our own. */
@@ -80,23 +68,16 @@ static enum err gcm_iv(struct aead *a)
     return ERR_OK;
 }
 
-static enum err encrypt_with(EVP_CIPHER_CTX *ctx, struct mech_call *c)
+static enum err encrypt_with(enum oneshot_cipher cipher, struct mech_call *c)
 {
     struct aead a;
-    int n = 0, more = 0;
     TRY(parse(c->parameter, GCM_TAG_BITS_MIN, &a));
     if (c->capacity < c->data.size + a.tag + CORE_IV) {
         return ERR_TOO_LARGE;
     }
     TRY(gcm_iv(&a));
-    TRY(gcm_begin(ctx, c, 1, &a.p));
-    if ((c->data.size > 0 &&
-         EVP_EncryptUpdate(ctx, c->out, &n, c->data.data, (int)c->data.size) != 1) ||
-        EVP_EncryptFinal_ex(ctx, c->out + n, &more) != 1 ||
-        EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_AEAD_GET_TAG, (int)a.tag, c->out + c->data.size) != 1) {
-        return ERR_CRYPTO;
-    }
-    assert((size_t)n + (size_t)more == c->data.size);
+    const struct oneshot o = { cipher, c->key->material, a.p.iv, a.p.aad };
+    TRY(mechanism_error(oneshot_seal(&o, c->data, c->out, c->out + c->data.size, a.tag)));
     memcpy(c->out + c->data.size + a.tag, a.iv, a.iv_added);
     c->size = c->data.size + a.tag + a.iv_added;
     return ERR_OK;
@@ -116,43 +97,38 @@ static enum err gcm_split(const struct mech_call *c, struct aead *a, size_t *siz
     return c->capacity < *size ? ERR_TOO_LARGE : ERR_OK;
 }
 
-static enum err decrypt_with(EVP_CIPHER_CTX *ctx, struct mech_call *c)
+static enum err decrypt_with(enum oneshot_cipher cipher, struct mech_call *c)
 {
     struct aead a;
-    uint8_t tag[MECH_BLOCK];
     size_t size = 0;
-    int n = 0, more = 0;
     TRY(parse(c->parameter, GCM_TAG_BITS_MIN, &a));
     TRY(gcm_split(c, &a, &size));
-    TRY(gcm_begin(ctx, c, 0, &a.p));
-    memcpy(tag, c->data.data + size, a.tag);
-    if ((size > 0 && EVP_DecryptUpdate(ctx, c->out, &n, c->data.data, (int)size) != 1) ||
-        EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_AEAD_SET_TAG, (int)a.tag, tag) != 1 ||
-        EVP_DecryptFinal_ex(ctx, c->out + n, &more) != 1) {
-        bytes_wipe(c->out, size);
-        return ERR_DATA_INVALID;
-    }
+    const struct oneshot o = { cipher, c->key->material, a.p.iv, a.p.aad };
+    TRY(mechanism_error(oneshot_unseal(&o, bytes_of(c->data.data, size), c->out,
+                                       bytes_of(c->data.data + size, a.tag))));
     c->size = size;
     return ERR_OK;
 }
 
 enum err mech_gcm_encrypt(struct mech *m, struct mech_call *c)
 {
-    GCM_SCOPED *ctx = NULL;
-    TRY(mech_aes_context(m, c, MECH_GCM, 1, &ctx));
-    return encrypt_with(ctx, c);
+    enum oneshot_cipher cipher;
+    (void)m;
+    TRY(gcm_cipher(c, &cipher));
+    return encrypt_with(cipher, c);
 }
 
 enum err mech_gcm_decrypt(struct mech *m, struct mech_call *c)
 {
-    GCM_SCOPED *ctx = NULL;
-    TRY(mech_aes_context(m, c, MECH_GCM, 0, &ctx));
-    return decrypt_with(ctx, c);
+    enum oneshot_cipher cipher;
+    (void)m;
+    TRY(gcm_cipher(c, &cipher));
+    return decrypt_with(cipher, c);
 }
 
 /* -- ChaCha20-Poly1305: the steps of GCM, with fixed sizes ------------------------- */
 
-static enum err chacha(const struct mech *m, struct mech_call *c, int encrypt)
+static enum err chacha_check(const struct mech_call *c)
 {
     struct aead a;
     TRY(parse(c->parameter, TAG_BITS_MAX, &a));
@@ -162,21 +138,21 @@ static enum err chacha(const struct mech *m, struct mech_call *c, int encrypt)
     if (c->key->material.size != CHACHA_KEY) {
         return ERR_KEY_SIZE;
     }
-    CIPHER_SCOPED *ctx = EVP_CIPHER_CTX_new(); /* freeing it wipes the key */
-    if (ctx == NULL || EVP_CipherInit_ex2(ctx, m->chacha, NULL, NULL, encrypt, NULL) != 1) {
-        return ERR_CRYPTO;
-    }
-    return encrypt == 1 ? encrypt_with(ctx, c) : decrypt_with(ctx, c);
+    return ERR_OK;
 }
 
 enum err mech_chacha_encrypt(struct mech *m, struct mech_call *c)
 {
-    return chacha(m, c, 1);
+    (void)m;
+    TRY(chacha_check(c));
+    return encrypt_with(ONESHOT_CHACHA20_POLY1305, c);
 }
 
 enum err mech_chacha_decrypt(struct mech *m, struct mech_call *c)
 {
-    return chacha(m, c, 0);
+    (void)m;
+    TRY(chacha_check(c));
+    return decrypt_with(ONESHOT_CHACHA20_POLY1305, c);
 }
 
 /* -- CCM ------------------------------------------------------------------------- */
