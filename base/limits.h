@@ -213,6 +213,7 @@
 #define LIMIT_CONTROL_CORE_MS 15000u /* for the key manager's reply */
 #define LIMIT_CONTROL_MS 120000u     /* for the launcher's reply */
 #define LIMIT_TPM_MS 20000u          /* for one run of tpm2-tools */
+#define LIMIT_RSA_BLINDINGS 64u      /* public keys whose blinding state a worker keeps */
 #define LIMIT_FAULTY_KEYS 64u        /* keys that a worker has disabled after a fault */
 #define LIMIT_KEY_CACHE 256u         /* keyring contexts per worker */
 #define LIMIT_USE_LEASE_MS 2000u     /* lease to use strict keyrings, from its request */

@@ -84,18 +84,17 @@ static struct bytes point_of(const struct key_info *k, struct bytes value)
     return value.size == seal_curve_public_size(k->bits) ? value : object_point_of(value);
 }
 
-/* The multi-buffer code does not validate the point. */
+/* The multi-buffer code does not validate the point, so it is checked before it is recorded. */
 static enum err agree_in_job(struct mech *m,
                              const struct mech_call *c,
                              struct bytes point,
                              uint8_t *z)
 {
     const struct multibuf_request q = { MULTIBUF_AGREE, c->key, point, { 0 }, false };
-    if (c->job == NULL) {
-        return ERR_NOTFOUND;
+    if (multibuf_job_records(c->job)) {
+        TRY(c->key->type == SEAL_KEY_EC ? fastkey_ec_check_point(m->ec, c->key->bits, point)
+                                        : fastkey_ecx_check_point(m->ecx, c->key->bits, point));
     }
-    TRY(c->key->type == SEAL_KEY_EC ? fastkey_ec_check_point(m->ec, c->key->bits, point)
-                                    : fastkey_ecx_check_point(m->ecx, c->key->bits, point));
     return multibuf_job_run(c->job, &q, z);
 }
 

@@ -7,6 +7,7 @@
 
 #include <openssl/types.h>
 
+#include "hsm-sim/mechanism/blinding.h"
 #include "proto/key/pqc.h"
 #include "sks/smk/seal.h"
 
@@ -30,7 +31,7 @@ static inline void fastkey_fault(uint8_t *signature, size_t size)
 #define FASTKEY_RSA_MATERIAL (2u * FASTKEY_RSA_BYTES + 8u + 5u * FASTKEY_RSA_BYTES / 2u)
 
 #define FASTKEY_RSA_SCOPED __attribute__((cleanup(fastkey_rsa_close))) struct rsa_st
-/* From the material of a class PRIVATE or PUBLIC key. */
+/* Loads the public part of a class PRIVATE or PUBLIC key. */
 enum err fastkey_rsa_open(const struct key_info *key, struct rsa_st **out) MUST_USE;
 void fastkey_rsa_close(struct rsa_st **rsa); /* wipes; NULL is fine */
 size_t fastkey_rsa_size(const struct rsa_st *rsa);
@@ -40,8 +41,14 @@ size_t fastkey_rsa_size(const struct rsa_st *rsa);
  * _decrypt leaves that to OpenSSL's own check, which works on the blinded value: a
  * plaintext goes through no operation whose time depends on it. */
 enum err fastkey_rsa_public(struct rsa_st *rsa, const uint8_t *in, uint8_t *out) MUST_USE;
-enum err fastkey_rsa_private(struct rsa_st *rsa, const uint8_t *in, uint8_t *out) MUST_USE;
-enum err fastkey_rsa_decrypt(struct rsa_st *rsa, const uint8_t *in, uint8_t *out) MUST_USE;
+enum err fastkey_rsa_private(struct blinding *b,
+                             const struct key_info *key,
+                             const uint8_t *in,
+                             uint8_t *out) MUST_USE;
+enum err fastkey_rsa_decrypt(struct blinding *b,
+                             const struct key_info *key,
+                             const uint8_t *in,
+                             uint8_t *out) MUST_USE;
 /* Paddings, over `size` bytes. unpad: ERR_DATA_INVALID, ERR_SIGNATURE_INVALID. */
 struct fastkey_rsa_padding {
     const EVP_MD *hash, *mgf;

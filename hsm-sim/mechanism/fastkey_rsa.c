@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* RSA operations on keys built from raw numbers with RSA_set0_*, with OpenSSL's standard blinding.
+/* RSA operations on keys built from raw numbers with RSA_set0_*, blinded by blinding.c.
  * Both the primes and d are needed, because OpenSSL 3.0 ignores the primes if d is absent. */
 #define OPENSSL_API_COMPAT 10101
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
@@ -78,20 +78,20 @@ static bool set_private(RSA *rsa, const uint8_t *at, size_t k, size_t h)
     return true;
 }
 
-enum err fastkey_rsa_open(const struct key_info *key, struct rsa_st **out)
+static enum err load(const struct key_info *key, bool private, struct rsa_st **out)
 {
     size_t k = (key->bits + 7u) / 8u, h = (key->bits + 15u) / 16u;
     const uint8_t *at = key->material.data;
     FASTKEY_RSA_SCOPED *rsa = RSA_new();
     bool good = rsa != NULL && key->type == SEAL_KEY_RSA && key->bits <= FASTKEY_RSA_MAX;
-    if (good && key->class == SEAL_CLASS_PRIVATE) {
-        assert(key->material.size == 2 * k + E_SIZE + 5 * h);
+    if (good && private) {
+        assert(key->class == SEAL_CLASS_PRIVATE && key->material.size == 2 * k + E_SIZE + 5 * h);
         good = set_private(rsa, at, k, h);
     } else if (good) {
         BN_SCOPED *n = take(&at, k);
         BN_SCOPED *e = take(&at, E_SIZE);
         BN_SCOPED *d = NULL;
-        assert(key->material.size == k + E_SIZE);
+        assert(key->material.size >= k + E_SIZE);
         good = set_public(rsa, &n, &e, &d);
     }
     if (!good || (size_t)RSA_size(rsa) != k) {
@@ -102,34 +102,65 @@ enum err fastkey_rsa_open(const struct key_info *key, struct rsa_st **out)
     return ERR_OK;
 }
 
+enum err fastkey_rsa_open(const struct key_info *key, struct rsa_st **out)
+{
+    return load(key, false, out);
+}
+
 enum err fastkey_rsa_public(struct rsa_st *rsa, const uint8_t *in, uint8_t *out)
 {
     int k = RSA_size(rsa);
     return RSA_public_decrypt(k, in, out, rsa, RSA_NO_PADDING) == k ? ERR_OK : ERR_DATA_INVALID;
 }
 
-enum err fastkey_rsa_private(struct rsa_st *rsa, const uint8_t *in, uint8_t *out)
+/* The only private-key operation. OpenSSL need not blind an input that is blinded already. */
+static enum err exponentiate(
+    struct blinding *b, const struct key_info *key, RSA *rsa, const uint8_t *in, uint8_t *out)
 {
-    EM_SCOPED back[FASTKEY_RSA_BYTES] = { 0 };
-    int k = RSA_size(rsa);
-    enum err e;
-    if (RSA_private_encrypt(k, in, out, rsa, RSA_NO_PADDING) != k) {
+    EM_SCOPED blinded[FASTKEY_RSA_BYTES] = { 0 };
+    EM_SCOPED inverse[FASTKEY_RSA_BYTES] = { 0 };
+    const int k = RSA_size(rsa);
+    const struct bytes public = bytes_of(key->material.data, (size_t)k + E_SIZE);
+    memcpy(blinded, in, (size_t)k);
+    TRY(blinding_apply(b, public, blinded, inverse));
+    RSA_set_flags(rsa, RSA_FLAG_NO_BLINDING);
+    const enum err e = RSA_private_encrypt(k, blinded, out, rsa, RSA_NO_PADDING) == k
+                           ? blinding_remove(b, public, out, inverse)
+                           : ERR_DATA_INVALID;
+    if (e != ERR_OK) {
         bytes_wipe(out, (size_t)k);
-        return ERR_DATA_INVALID;
     }
-    fastkey_fault(out, (size_t)k);
-    e = fastkey_rsa_public(rsa, out, back);
-    if (e != ERR_OK || !secret_equal(bytes_of(in, (size_t)k), bytes_of(back, (size_t)k))) {
-        bytes_wipe(out, (size_t)k);
+    return e;
+}
+
+enum err fastkey_rsa_private(struct blinding *b,
+                             const struct key_info *key,
+                             const uint8_t *in,
+                             uint8_t *out)
+{
+    FASTKEY_RSA_SCOPED *rsa = NULL;
+    EM_SCOPED back[FASTKEY_RSA_BYTES] = { 0 };
+    TRY(load(key, true, &rsa));
+    const size_t k = fastkey_rsa_size(rsa);
+    TRY(exponentiate(b, key, rsa, in, out));
+    fastkey_fault(out, k);
+    if (fastkey_rsa_public(rsa, out, back) != ERR_OK ||
+        !secret_equal(bytes_of(in, k), bytes_of(back, k))) {
+        bytes_wipe(out, k);
+        blinding_forget(b); /* the fault may be there */
         return ERR_FAULT;
     }
     return ERR_OK;
 }
 
-enum err fastkey_rsa_decrypt(struct rsa_st *rsa, const uint8_t *in, uint8_t *out)
+enum err fastkey_rsa_decrypt(struct blinding *b,
+                             const struct key_info *key,
+                             const uint8_t *in,
+                             uint8_t *out)
 {
-    int k = RSA_size(rsa);
-    return RSA_private_decrypt(k, in, out, rsa, RSA_NO_PADDING) == k ? ERR_OK : ERR_DATA_INVALID;
+    FASTKEY_RSA_SCOPED *rsa = NULL;
+    TRY(load(key, true, &rsa));
+    return exponentiate(b, key, rsa, in, out);
 }
 
 /* -- paddings ------------------------------------------------------------------- */
@@ -301,7 +332,7 @@ enum err fastkey_rsa_check(const struct key_info *key)
 {
     FASTKEY_RSA_SCOPED *rsa = NULL;
     TRY(fastkey_rsa_check_public(bytes_of(key->material.data, (key->bits + 7u) / 8u)));
-    if (fastkey_rsa_open(key, &rsa) != ERR_OK || RSA_bits(rsa) != (int)key->bits ||
+    if (load(key, true, &rsa) != ERR_OK || RSA_bits(rsa) != (int)key->bits ||
         !numbers_are_far(rsa, key->bits) || RSA_check_key_ex(rsa, NULL) != 1) {
         return ERR_ATTRIBUTE;
     }

@@ -52,8 +52,7 @@ static enum err open_ciphers(struct mech *m)
     for (unsigned i = 0; i < MECH_AES_SIZES * MECH_AES_MODES; i++) {
         TRY(open_cipher(m, i / MECH_AES_MODES, i % MECH_AES_MODES));
     }
-    m->chacha = EVP_CIPHER_fetch(NULL, "ChaCha20-Poly1305", NULL);
-    return m->chacha != NULL ? ERR_OK : ERR_CRYPTO;
+    return crypt_init(); /* for base/crypt/oneshot.h */
 }
 
 static enum err open_mac(const EVP_MAC *mac, const char *key, const char *value, EVP_MAC_CTX **out)
@@ -125,6 +124,7 @@ enum err mech_open(struct mech *m)
     TRY(open_ciphers(m));
     TRY(open_macs(m));
     TRY(open_kdfs(m));
+    TRY(blinding_open(&m->blinding));
     TRY(fastkey_ec_open(&m->ec));
     TRY(fastkey_ecx_open(&m->ecx));
     return fastkey_pqc_open(&m->pqc);
@@ -153,10 +153,10 @@ void mech_close(struct mech *m)
     EVP_MD_CTX_free(m->md_ctx);
     fastkey_digest_close(m->digest);
     close_ciphers(m);
-    EVP_CIPHER_free(m->chacha);
     for (unsigned i = 0; i < MECH_KDFS; i++) {
         EVP_KDF_free(m->kdf[i]);
     }
+    blinding_close(m->blinding);
     fastkey_ec_close(m->ec);
     fastkey_ecx_close(m->ecx);
     fastkey_pqc_close(m->pqc);

@@ -30,6 +30,7 @@ enum mech_aes_mode {
 enum mech_kdf { MECH_X963, MECH_HKDF, MECH_KBKDF, MECH_KDFS };
 
 struct mech {
+    struct blinding *blinding;
     struct fastkey_ec *ec;
     struct fastkey_ecx *ecx;
     struct fastkey_pqc *pqc;
@@ -39,7 +40,6 @@ struct mech {
     struct fastkey_digest *digest; /* of a multi-part operation */
     EVP_CIPHER *cipher[MECH_AES_SIZES][MECH_AES_MODES];
     EVP_CIPHER_CTX *cipher_ctx[MECH_AES_SIZES][MECH_AES_MODES][2]; /* decrypt, encrypt */
-    EVP_CIPHER *chacha;
     EVP_MAC_CTX *hmac[HASH_COUNT];
     EVP_MAC_CTX *cmac[MECH_AES_SIZES];
     EVP_KDF *kdf[MECH_KDFS];

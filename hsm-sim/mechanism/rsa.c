@@ -34,7 +34,10 @@ static enum err digest_info(
     return ERR_OK;
 }
 
-static enum err sign_em(struct rsa_st *rsa, struct mech_call *c, const struct em *em)
+static enum err sign_em(struct mech *m,
+                        struct rsa_st *rsa,
+                        struct mech_call *c,
+                        const struct em *em)
 {
     size_t k = fastkey_rsa_size(rsa);
     if (c->capacity < k) {
@@ -42,7 +45,7 @@ static enum err sign_em(struct rsa_st *rsa, struct mech_call *c, const struct em
     }
     const struct multibuf_request q = { MULTIBUF_SIGN, c->key, bytes_of(em->b, k), { 0 }, true };
     const enum err e = multibuf_job_run(c->job, &q, c->out);
-    TRY(e == ERR_NOTFOUND ? fastkey_rsa_private(rsa, em->b, c->out) : e);
+    TRY(e == ERR_NOTFOUND ? fastkey_rsa_private(m->blinding, c->key, em->b, c->out) : e);
     c->size = k;
     return ERR_OK;
 }
@@ -73,7 +76,7 @@ enum err mech_rsa_pkcs_sign(struct mech *m, struct mech_call *c)
     TRY(fastkey_rsa_open(c->key, &rsa));
     TRY(digest_info(m, c, fastkey_rsa_size(rsa), room, &info));
     TRY(fastkey_rsa_pad_type1(rsa, info, em.b));
-    return sign_em(rsa, c, &em);
+    return sign_em(m, rsa, c, &em);
 }
 
 /* Compares whole representatives: nothing of a signature is parsed. */
@@ -137,7 +140,7 @@ enum err mech_rsa_pss_sign(struct mech *m, struct mech_call *c)
     }
     TRY(mech_digest(m, c, MECH_DIGEST_MAX, room, &digest));
     TRY(fastkey_rsa_pad_pss(rsa, &padding, digest.data, em.b));
-    return sign_em(rsa, c, &em);
+    return sign_em(m, rsa, c, &em);
 }
 
 enum err mech_rsa_pss_verify(struct mech *m, struct mech_call *c)
@@ -160,10 +163,9 @@ enum err mech_rsa_raw_sign(struct mech *m, struct mech_call *c)
 {
     FASTKEY_RSA_SCOPED *rsa = NULL;
     EM_SCOPED em = { { 0 } };
-    (void)m;
     TRY(fastkey_rsa_open(c->key, &rsa));
     TRY(mech_rsa_number(c->data, fastkey_rsa_size(rsa), em.b));
-    return sign_em(rsa, c, &em);
+    return sign_em(m, rsa, c, &em);
 }
 
 enum err mech_rsa_raw_verify(struct mech *m, struct mech_call *c)

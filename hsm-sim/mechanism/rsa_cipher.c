@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "hsm-sim/mechanism/internal.h"
+#include "hsm-sim/multibuf/multibuf.h"
 #include "proto/key/mechanism.h"
 
 struct em {
@@ -37,7 +38,10 @@ static enum err encrypt_em(struct rsa_st *rsa, struct mech_call *c, const struct
 
 /* Decrypts to the encoded message. Errors reveal only public facts: whether the ciphertext has the
  * right size and is below n. */
-static enum err decrypt_em(struct rsa_st *rsa, const struct mech_call *c, struct em *em)
+static enum err decrypt_em(struct mech *m,
+                           struct rsa_st *rsa,
+                           const struct mech_call *c,
+                           struct em *em)
 {
     if (c->data.size != fastkey_rsa_size(rsa)) {
         return ERR_DATA_LENGTH;
@@ -45,7 +49,9 @@ static enum err decrypt_em(struct rsa_st *rsa, const struct mech_call *c, struct
     if (c->capacity < fastkey_rsa_size(rsa)) {
         return ERR_TOO_LARGE;
     }
-    return fastkey_rsa_decrypt(rsa, c->data.data, em->b);
+    const struct multibuf_request q = { .op = MULTIBUF_DECRYPT, .key = c->key, .input = c->data };
+    const enum err e = multibuf_job_run(c->job, &q, em->b);
+    return e == ERR_NOTFOUND ? fastkey_rsa_decrypt(m->blinding, c->key, c->data.data, em->b) : e;
 }
 
 enum err mech_rsa_pkcs_encrypt(struct mech *m, struct mech_call *c)
@@ -65,9 +71,8 @@ enum err mech_rsa_pkcs_decrypt(struct mech *m, struct mech_call *c)
 {
     FASTKEY_RSA_SCOPED *rsa = NULL;
     EM_SCOPED em = { { 0 } };
-    (void)m;
     TRY(fastkey_rsa_open(c->key, &rsa));
-    TRY(decrypt_em(rsa, c, &em));
+    TRY(decrypt_em(m, rsa, c, &em));
     return fastkey_rsa_unpad_type2(c->key, c->data.data, em.b, c->out, &c->size);
 }
 
@@ -113,7 +118,7 @@ enum err mech_rsa_oaep_decrypt(struct mech *m, struct mech_call *c)
     EM_SCOPED em = { { 0 } };
     TRY(oaep_padding(m, c, &padding));
     TRY(fastkey_rsa_open(c->key, &rsa));
-    TRY(decrypt_em(rsa, c, &em));
+    TRY(decrypt_em(m, rsa, c, &em));
     return fastkey_rsa_unpad_oaep(rsa, &padding, em.b, c->out, &c->size);
 }
 
@@ -201,9 +206,8 @@ enum err mech_rsa_raw_decrypt(struct mech *m, struct mech_call *c)
     FASTKEY_RSA_SCOPED *rsa = NULL;
     EM_SCOPED em = { { 0 } };
     size_t k;
-    (void)m;
     TRY(fastkey_rsa_open(c->key, &rsa));
-    TRY(decrypt_em(rsa, c, &em));
+    TRY(decrypt_em(m, rsa, c, &em));
     k = fastkey_rsa_size(rsa);
     memcpy(c->out, em.b, k);
     c->size = k;

@@ -25,6 +25,7 @@ struct job_rsa {
     uint64_t n[MULTIBUF_RSA_WORDS];
     uint64_t half[5][MULTIBUF_RSA_WORDS / 2]; /* p, q, dp, dq, qi */
     uint8_t in[MULTIBUF_RSA_BYTES], out[MULTIBUF_RSA_BYTES], back[MULTIBUF_RSA_BYTES];
+    uint8_t public[MULTIBUF_RSA_BYTES + 8u], inverse[MULTIBUF_RSA_BYTES]; /* for blinding */
 };
 
 enum job_step { JOB_ALONE, JOB_OPEN, JOB_NOTED, JOB_KNOWN };
@@ -60,6 +61,7 @@ struct multibuf_kind {
 struct multibuf {
     struct multibuf_library library;
     struct fastkey_digest *digest;
+    struct blinding *blinding;
     struct secret memory;
     struct job *job;  /* MULTIBUF_WIDTH */
     uint8_t *scratch; /* MULTIBUF_SCRATCH */
@@ -95,6 +97,7 @@ void multibuf_ec_pair(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH
 
 bool job_rsa_note(struct job *l, const struct multibuf_request *q);
 void multibuf_rsa_sign(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH]);
+void multibuf_rsa_decrypt(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH]);
 void multibuf_rsa_recover(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH]);
 
 #endif

@@ -33,27 +33,22 @@
 #name " agreement", MULTIBUF_AGREE, SEAL_KEY_EC, SEAL_CURVE_##name, agree,                 \
             MULTIBUF_##name, job_ec_note, NULL, multibuf_ec_agree                                  \
     }
-#define MODULUS(size)                                                                              \
-    { "RSA-" #size " signature",                                                                   \
-      MULTIBUF_SIGN,                                                                               \
-      SEAL_KEY_RSA,                                                                                \
-      size,                                                                                        \
-      2,                                                                                           \
-      MULTIBUF_RSA##size,                                                                          \
-      job_rsa_note,                                                                                \
-      NULL,                                                                                        \
-      multibuf_rsa_sign },                                                                         \
+#define RSA_KIND(size, name, op, least, compute)                                                   \
     {                                                                                              \
-        "RSA-" #size " verification", MULTIBUF_RECOVER, SEAL_KEY_RSA, size, 3, MULTIBUF_RSA##size, \
-            job_rsa_note, NULL, multibuf_rsa_recover                                               \
+        "RSA-" #size " " name, op, SEAL_KEY_RSA, size, least, MULTIBUF_RSA##size, job_rsa_note,    \
+            NULL, compute                                                                          \
     }
+#define MODULUS(size, least)                                                                       \
+    RSA_KIND(size, "signature", MULTIBUF_SIGN, least, multibuf_rsa_sign),                          \
+        RSA_KIND(size, "verification", MULTIBUF_RECOVER, 3, multibuf_rsa_recover),                 \
+        RSA_KIND(size, "decryption", MULTIBUF_DECRYPT, least, multibuf_rsa_decrypt)
 
 /* Curve25519 is left to OpenSSL. crypto-mb 2021.12 computes wrong X25519 secrets for some peer
  * keys (u = p - 17) and accepts the low-order point p - 1. Its Ed25519 accepts signatures whose
  * second half is not below the order, and Debian's build of it computes wrong ones. */
 static const struct multibuf_kind kinds[] = {
     CURVE(P256, 3, 4, 3), CURVE(P384, 2, 2, 2), CURVE(P521, 2, 2, 4),
-    MODULUS(2048),        MODULUS(3072),        MODULUS(4096),
+    MODULUS(2048, 3),     MODULUS(3072, 2),     MODULUS(4096, 2),
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
 _Static_assert(KINDS == MULTIBUF_KINDS && KINDS <= 32, "a bit each");
@@ -144,6 +139,11 @@ enum err multibuf_job_run(struct job *l, const struct multibuf_request *q, uint8
     return l->error;
 }
 
+bool multibuf_job_records(const struct job *l)
+{
+    return l != NULL && l->step == JOB_OPEN;
+}
+
 bool multibuf_job_waits(const struct job *l)
 {
     return l->step == JOB_NOTED;
@@ -194,6 +194,7 @@ static enum err open_parts(struct multibuf *l, int library)
 {
     TRY(multibuf_library_open(library, &l->library));
     TRY(fastkey_digest_open(&l->digest));
+    TRY(blinding_open(&l->blinding));
     TRY(secret_alloc(&l->memory, MULTIBUF_WIDTH * sizeof *l->job + MULTIBUF_SCRATCH + ALIGN));
     l->scratch = l->memory.data + (ALIGN - (uintptr_t)l->memory.data % ALIGN) % ALIGN;
     l->job = (void *)(l->scratch + MULTIBUF_SCRATCH);
@@ -225,6 +226,7 @@ void multibuf_close(struct multibuf *l)
     }
     multibuf_library_close(&l->library);
     fastkey_digest_close(l->digest);
+    blinding_close(l->blinding);
     secret_drop(&l->memory);
     free(l);
 }

@@ -36,12 +36,14 @@ void multibuf_job_end(struct job *l);
  *         checked, others where `check` says so: ERR_FAULT
  * VERIFY  the digest and the signature; of curves only
  * RECOVER the signature -> the message with its padding; of RSA only
+ * DECRYPT the ciphertext -> the message with its padding; of RSA only
  * AGREE   the other's public key, which was checked -> the shared number
  * PAIR    nothing but type and bits -> K material of a new pair */
 enum multibuf_op {
     MULTIBUF_SIGN,
     MULTIBUF_VERIFY,
     MULTIBUF_RECOVER,
+    MULTIBUF_DECRYPT,
     MULTIBUF_AGREE,
     MULTIBUF_PAIR
 };
@@ -54,6 +56,8 @@ struct multibuf_request {
 /* l: NULL for a request that is not batched. ERR_NOTFOUND: compute it individually. ERR_BUSY: it
  * was recorded for the batch. Otherwise returns the result, once. */
 enum err multibuf_job_run(struct job *l, const struct multibuf_request *q, uint8_t *out) MUST_USE;
+/* True if multibuf_job_run would take its inputs now, as in the first run. NULL is fine. */
+bool multibuf_job_records(const struct job *l);
 
 /* -- the batch -- */
 /* Computes the recorded jobs, kind by kind. A kind with too few jobs is left to be computed
@@ -67,7 +71,7 @@ bool multibuf_job_result(const struct job *l, enum multibuf_op op, struct bytes 
 /* Runs edge-case known-answer tests for each kind. A kind that fails is logged and disabled.
  * `spoiled`: a kind whose answer is corrupted first, for tests, or MULTIBUF_KINDS for none. Returns
  * the number of failures. */
-#define MULTIBUF_KINDS 18u
+#define MULTIBUF_KINDS 21u
 unsigned multibuf_selftest(struct multibuf *l, unsigned spoiled);
 
 #endif

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* RSA with 2048, 3072 and 4096 bits in multi-buffer batches. Signing uses the Chinese remainder
  * theorem in constant time, without blinding. Each signature is verified with the public key before
- * it is released, because a fault in one half would reveal a prime. */
+ * it is released, because a fault in one half would reveal a prime.
+ *
+ * Decryption is the same computation and check on a blinded ciphertext, so the library never sees
+ * a plaintext or a number that the sender chose. */
 #include <string.h>
 
 #include "hsm-sim/multibuf/internal.h"
@@ -31,15 +34,16 @@ bool job_rsa_note(struct job *l, const struct multibuf_request *q)
     struct job_rsa *r = &l->of.rsa;
     const size_t k = l->kind->bits / 8u, half = k / 2;
     const uint8_t *key = q->key->material.data;
-    const struct bytes in = q->op == MULTIBUF_SIGN ? q->input : q->signature;
+    const struct bytes in = q->op == MULTIBUF_RECOVER ? q->signature : q->input;
     l->used = sizeof *r;
     l->out = bytes_of(r->out, k);
     if (in.size != k || !has_usual_exponent(key + k) || !is_below(in.data, key, k)) {
         return false;
     }
+    memcpy(r->public, key, k + E_SIZE);
     memcpy(r->in, in.data, k);
     multibuf_words(bytes_of(key, k), r->n);
-    for (unsigned i = 0; i < 5 && q->op == MULTIBUF_SIGN; i++) {
+    for (unsigned i = 0; i < 5 && q->op != MULTIBUF_RECOVER; i++) {
         multibuf_words(bytes_of(key + 2 * k + E_SIZE + i * half, half), r->half[i]);
     }
     return true;
@@ -86,6 +90,26 @@ void multibuf_rsa_sign(struct multibuf *all, struct job *const job[MULTIBUF_WIDT
         const bool right = multibuf_status_good(opened, i) &&
                            secret_equal(bytes_of(r->in, k), bytes_of(r->back, k));
         job[i]->error = !multibuf_status_good(made, i) ? ERR_NOTFOUND : right ? ERR_OK : ERR_FAULT;
+    }
+}
+
+/* A result that fails its check is discarded and computed again individually. */
+void multibuf_rsa_decrypt(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH])
+{
+    const size_t size = job[0]->kind->bits / 8u + E_SIZE;
+    for (unsigned i = 0; i < MULTIBUF_WIDTH && !multibuf_repeats(job, i); i++) {
+        struct job_rsa *r = &job[i]->of.rsa;
+        if (blinding_apply(all->blinding, bytes_of(r->public, size), r->in, r->inverse) != ERR_OK) {
+            return;
+        }
+    }
+    multibuf_rsa_sign(all, job);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH && !multibuf_repeats(job, i); i++) {
+        struct job_rsa *r = &job[i]->of.rsa;
+        if (job[i]->error != ERR_OK || blinding_remove(all->blinding, bytes_of(r->public, size),
+                                                       r->out, r->inverse) != ERR_OK) {
+            job[i]->error = ERR_NOTFOUND;
+        }
     }
 }
 

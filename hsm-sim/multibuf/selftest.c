@@ -178,10 +178,13 @@ static const char *const answers[MULTIBUF_KINDS] = {
     "4bef6aefba482fee119730df447b49f5b191a1bb6c46418386d5040d380f0a2d", /* agreement */
     "4a01fa260dc4f119f77980d7a566a53ee0e7052b15b6c52fc65bf0ae73e8d53f", /* RSA-2048 signature */
     "3d7a65480f98e7cd9b8920018fca567ffcfdb83b959fbb5d960f0f3c4e70d2e4", /* verification */
+    "4a01fa260dc4f119f77980d7a566a53ee0e7052b15b6c52fc65bf0ae73e8d53f", /* decryption */
     "eec5e574b7c7214b54373e0cdf125888c0a2c0fcbafcf5b7b0013464fbe36c33", /* RSA-3072 signature */
     "b96c23cff53c1d08a89b5d4f3ecd1ec869b0767524a225beb066b63d373154d1", /* verification */
+    "eec5e574b7c7214b54373e0cdf125888c0a2c0fcbafcf5b7b0013464fbe36c33", /* decryption */
     "c476792613466220147f2b0314fc14b6df5beceab5377b03243326131d6a75dd", /* RSA-4096 signature */
     "1be99966d4f21442f7810e3d3efabde3b0178e3b093e61dd504bc5db371869d5", /* verification */
+    "c476792613466220147f2b0314fc14b6df5beceab5377b03243326131d6a75dd", /* decryption */
 };
 
 static bool passes(struct multibuf *all,

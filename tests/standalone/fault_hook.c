@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "hsm-sim/mechanism/fastkey.h"
+#include "hsm-sim/mechanism/selftest_key.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/policy.h"
@@ -118,6 +119,42 @@ static void faults_in_multibuf(const char *name,
     say(good, name);
 }
 
+/* A faulty raw decryption would reveal a prime too. The batch must leave it to be computed again.
+ */
+static void decryption_faults(const char *name, unsigned runs)
+{
+    static const uint8_t cipher[256] = { 1, 2, 3 };
+    const struct key_info key = { .class = SEAL_CLASS_PRIVATE,
+                                  .type = SEAL_KEY_RSA,
+                                  .bits = 2048,
+                                  .material = { selftest_rsa, sizeof selftest_rsa } };
+    const struct multibuf_request q = { .op = MULTIBUF_DECRYPT,
+                                        .key = &key,
+                                        .input = { cipher, sizeof cipher } };
+    struct multibuf *multibuf = multibuf_fixture_open();
+    bool good = true;
+    if (multibuf == NULL) {
+        printf("skip %s: no crypto-mb here, or not for this processor\n", name);
+        return;
+    }
+    for (unsigned run = 0; run < runs; run++) {
+        for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+            multibuf_job_begin(multibuf_job_at(multibuf, i));
+            good &= multibuf_job_run(multibuf_job_at(multibuf, i), &q, NULL) == ERR_BUSY;
+        }
+        fastkey_fault_plant(1);
+        multibuf_compute(multibuf);
+        for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+            uint8_t out[256] = { 0 };
+            const enum err e = multibuf_job_run(multibuf_job_at(multibuf, i), &q, out);
+            good &= i > 0 ? e == ERR_OK : e == ERR_NOTFOUND && bytes_all_zero(bytes_of(out, 256));
+            multibuf_job_end(multibuf_job_at(multibuf, i));
+        }
+    }
+    multibuf_close(multibuf);
+    say(good, name);
+}
+
 enum { RSA_PUBLIC = 256 + 8, RSA_ALL = RSA_PUBLIC + 256 + 5 * 128 };
 
 /* What comes out, if anything, is the right signature: OpenSSL may do without the part. */
@@ -189,6 +226,7 @@ int main(int argc, char **argv)
            runs);
     faults_in_multibuf("no_faulty_rsa_signature_comes_out_of_a_lane", &blob[1], CKM_SHA256_RSA_PKCS,
                        runs);
+    decryption_faults("no_faulty_rsa_decryption_comes_out_of_a_batch", runs);
     broken_keys(blob, runs);
     worker_fixture_drop(blob, 2);
     worker_fixture_drop(a, 2);

@@ -5,7 +5,8 @@
  *
  * With PKCS#1 v1.5, a corrupted ciphertext yields ERR_OK and a deterministic, ordinary-looking
  * message, logs nothing, and takes as long as a valid one. With OAEP, it yields a single error code
- * and no data, and takes as long as any other kind of invalid ciphertext. */
+ * and no data, and takes as long as any other kind of invalid ciphertext. The times are
+ * also compared in multi-buffer batches. */
 #define OPENSSL_API_COMPAT 10101
 #include <math.h>
 #include <openssl/evp.h>
@@ -22,6 +23,7 @@
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/timing.h"
+#include "tests/lib/fixture/multibuf.h"
 #include "tests/lib/fixture/worker.h"
 
 #define K 256u
@@ -42,6 +44,7 @@ static const struct key_info key = {
 };
 static struct worker_fixture fixture;
 static struct rsa_st *rsa;
+static struct multibuf *multibuf; /* NULL: requests run alone */
 static EVP_MD *sha256;
 static struct buf blob, parameter;
 static uint8_t em[K], unmasked[K], cipher[K];
@@ -78,6 +81,35 @@ static void seal_em(void)
     must(fastkey_rsa_public(rsa, em, cipher) == ERR_OK, "em is below n");
 }
 
+static enum err decrypt_once(uint64_t mechanism, struct bytes p)
+{
+    return worker_fixture_operate(&fixture, CORE_DECRYPT, mechanism, &blob, p, bytes_of(cipher, K),
+                                  none);
+}
+
+/* A batch holds the same ciphertext eight times, which would amplify a leak. */
+static enum err decrypt(uint64_t mechanism, struct bytes p)
+{
+    enum err e = ERR_OK;
+    struct bytes result;
+    if (multibuf == NULL) {
+        return decrypt_once(mechanism, p);
+    }
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        worker_multibuf_begin(fixture.worker, i, &fixture.request);
+        must(decrypt_once(mechanism, p) == ERR_BUSY, "recorded for the batch");
+    }
+    worker_multibuf_compute(fixture.worker);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        must(multibuf_job_result(multibuf_job_at(multibuf, i), MULTIBUF_DECRYPT, &result),
+             "computed in the batch");
+        worker_multibuf_resume(fixture.worker, i);
+        e = decrypt_once(mechanism, p);
+        worker_multibuf_end(fixture.worker);
+    }
+    return e;
+}
+
 /* -- PKCS#1 v1.5 -------------------------------------------------------------------------- */
 
 static void maul_type2(void)
@@ -111,15 +143,9 @@ static void prepare_type2(unsigned class)
     seal_em();
 }
 
-static enum err decrypt_type2(void)
-{
-    return worker_fixture_operate(&fixture, CORE_DECRYPT, CKM_RSA_PKCS, &blob, none,
-                                  bytes_of(cipher, K), none);
-}
-
 static void run_type2(void)
 {
-    must(decrypt_type2() == ERR_OK, "PKCS#1 tells that a block was wrong");
+    must(decrypt(CKM_RSA_PKCS, none) == ERR_OK, "PKCS#1 tells that a block was wrong");
 }
 
 static void run_leaky(void)
@@ -266,8 +292,7 @@ static void prepare_oaep(unsigned class)
 
 static void run_oaep(void)
 {
-    const enum err e = worker_fixture_operate(&fixture, CORE_DECRYPT, CKM_RSA_PKCS_OAEP, &blob,
-                                              buf_bytes(&parameter), bytes_of(cipher, K), none);
+    const enum err e = decrypt(CKM_RSA_PKCS_OAEP, buf_bytes(&parameter));
     must(e == (kind == 0 ? ERR_OK : ERR_DATA_INVALID), "OAEP tells more than one thing");
 }
 
@@ -304,6 +329,25 @@ static int row_35(size_t samples)
     return failed;
 }
 
+static int in_batches(size_t samples)
+{
+    static const struct timing_case cases[] = {
+        { "row_33_nor_does_a_batch", prepare_type2, run_type2, NULL, false },
+        { "row_35_nor_does_a_batch", prepare_oaep, run_oaep, evaluate_oaep, false },
+    };
+    multibuf = multibuf_fixture_open();
+    if (multibuf == NULL) {
+        printf("skip row_33_35_in_batches: no crypto-mb here, or not for this processor\n");
+        return 0;
+    }
+    worker_use_multibuf(fixture.worker, multibuf);
+    int failed = timing_check(&cases[0], samples);
+    failed |= timing_check(&cases[1], samples);
+    worker_use_multibuf(fixture.worker, NULL);
+    multibuf_close(multibuf);
+    return failed;
+}
+
 int main(int argc, char **argv)
 {
     const size_t samples = argc > 1 ? strtoull(argv[1], NULL, 10) : 1000;
@@ -319,6 +363,7 @@ int main(int argc, char **argv)
     leak = (unsigned)(LEAK / sqrt((double)twin_samples(samples)));
     failed = row_33(samples);
     failed |= row_35(samples);
+    failed |= in_batches((samples + 3) / 4);
     buf_drop(&blob);
     buf_drop(&parameter);
     fastkey_rsa_close(&rsa);

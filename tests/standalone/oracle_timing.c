@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks that the time of unpadding alone does not distinguish a valid block from an invalid one
  * (attacks 33, 35). oracle_decrypt.c measures the complete operation, where noise hides a
- * difference more easily.
+ * difference more easily. Also checks that unblinding does not reveal leading zeros of the block.
  *
  *     oracle_timing [samples] */
 #include <openssl/evp.h>
@@ -77,7 +77,53 @@ static void run_leaky(void)
     timing_spin(em[1] == 2 ? 900 : 0);
 }
 
+/* -- unblinding: class 1 yields a block whose first two words are zero -- */
+
+static const struct bytes public = { selftest_rsa, K + 8 };
+static struct blinding *blinding;
+static uint8_t blinded[K], inverse[K];
+
+/* With e = 1, a blinded input is also the blinded result, which saves the exponentiation. Blinding
+ * a short input takes another path in OpenSSL, so both classes are prepared each time. */
+static void make_blinded(unsigned class)
+{
+    uint8_t identity[K + 8] = { [K + 7] = 1 }, block[2][K], number[2][K], factor[2][K];
+    const uint8_t first = (uint8_t)(class - 1);
+    memcpy(identity, selftest_rsa, K);
+    (void)!crypt_random(block, sizeof block);
+    block[0][0] &= 0x7f;
+    memset(block[1], 0, 16);
+    memcpy(number, block, sizeof number);
+    for (unsigned i = 0; i < 2; i++) {
+        if (blinding_apply(blinding, bytes_of(identity, sizeof identity), number[i], factor[i]) !=
+            ERR_OK) {
+            abort();
+        }
+    }
+    for (unsigned i = 0; i < K; i++) {
+        em[i] = (uint8_t)((block[0][i] & first) | (block[1][i] & ~first));
+        blinded[i] = (uint8_t)((number[0][i] & first) | (number[1][i] & ~first));
+        inverse[i] = (uint8_t)((factor[0][i] & first) | (factor[1][i] & ~first));
+    }
+}
+
+static void run_unblind(void)
+{
+    if (blinding_remove(blinding, public, blinded, inverse) != ERR_OK) {
+        abort();
+    }
+}
+
+static void evaluate_unblinded(void)
+{
+    if (memcmp(blinded, em, K) != 0) {
+        abort();
+    }
+}
+
 static const struct timing_case cases[] = {
+    { "row_33_35_unblinding_tells_nothing_by_its_time", make_blinded, run_unblind,
+      evaluate_unblinded, false },
     { "row_33_unpadding_pkcs1_tells_nothing_by_its_time", make_type2, run_type2, NULL, false },
     { "row_35_unpadding_oaep_tells_nothing_by_its_time", make_oaep, run_oaep, NULL, false },
     { "the_measure_sees_a_leak_of_some_hundred_steps", make_type2, run_leaky, NULL, true },
@@ -93,7 +139,7 @@ int main(int argc, char **argv)
 #endif
     sha256 = EVP_MD_fetch(NULL, "SHA2-256", NULL);
     if (crypt_init() != ERR_OK || fastkey_rsa_open(&key, &rsa) != ERR_OK || sha256 == NULL ||
-        samples == 0) {
+        blinding_open(&blinding) != ERR_OK || samples == 0) {
         printf("not ok set up\n");
         return 1;
     }
@@ -101,6 +147,7 @@ int main(int argc, char **argv)
         failed |= timing_check(&cases[i], samples);
     }
     fastkey_rsa_close(&rsa);
+    blinding_close(blinding);
     EVP_MD_free(sha256);
     return failed;
 }

@@ -89,8 +89,10 @@ def rsa(bits, below):
     n = primes[0] * primes[1]
     d = pow(65537, -1, (primes[0] - 1) * (primes[1] - 1))
     data = [edge(5 * i + 2, bits // 8) for i in range(LANES)]
-    answer(f"RSA-{bits} signature", [pow(number(m), d, n).to_bytes(bits // 8, "big") for m in data])
+    results = [pow(number(m), d, n).to_bytes(bits // 8, "big") for m in data]
+    answer(f"RSA-{bits} signature", results)
     answer("verification", data)
+    answer("decryption", results)
 
 
 for curve in CURVES:

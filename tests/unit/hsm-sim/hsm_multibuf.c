@@ -261,7 +261,8 @@ static bool goes_on(void *arg)
     return true;
 }
 
-/* The signatures of eight messages are OpenSSL's, and give the messages back. */
+/* The signatures of eight messages are OpenSSL's, and give the messages back. Decryption is the
+ * same function, also in a batch that is not full. */
 Test(hsm_multibuf, rsa_gives_what_openssl_gives)
 {
     static uint8_t material[FASTKEY_RSA_MATERIAL], message[MULTIBUF_WIDTH][256],
@@ -271,10 +272,8 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
                                   .type = SEAL_KEY_RSA,
                                   .bits = 2048,
                                   .material = bytes_of(material, 2 * 256 + 8 + 5 * 128) };
-    FASTKEY_RSA_SCOPED *rsa = NULL;
     struct multibuf_request q[MULTIBUF_WIDTH];
     cr_assert_eq(fastkey_rsa_generate(2048, 65537, &patience, material), ERR_OK);
-    cr_assert_eq(fastkey_rsa_open(&key, &rsa), ERR_OK);
     for (unsigned round = 0; round < ROUNDS; round++) {
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             number((i + round) % 16, bytes_of(material, 256), message[i]);
@@ -284,7 +283,7 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
         ask(q, MULTIBUF_WIDTH);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             cr_assert_eq(error[i], ERR_OK);
-            cr_assert_eq(fastkey_rsa_private(rsa, message[i], alone), ERR_OK);
+            cr_assert_eq(fastkey_rsa_private(m.blinding, &key, message[i], alone), ERR_OK);
             cr_assert(bytes_equal(bytes_of(alone, 256), bytes_of(out[i], 256)), "round %u, lane %u",
                       round, i);
             memcpy(signature[i], alone, 256);
@@ -295,6 +294,14 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             cr_assert_eq(error[i], ERR_OK);
             cr_assert(bytes_equal(bytes_of(message[i], 256), bytes_of(out[i], 256)));
+            q[i] = (struct multibuf_request){ MULTIBUF_DECRYPT, &key, bytes_of(message[i], 256),
+                                              none, false };
+        }
+        const unsigned count = 3 + round % (MULTIBUF_WIDTH - 2);
+        ask(q, count);
+        for (unsigned i = 0; i < count; i++) {
+            cr_assert_eq(error[i], ERR_OK);
+            cr_assert(bytes_equal(bytes_of(signature[i], 256), bytes_of(out[i], 256)));
         }
     }
 }

@@ -384,10 +384,10 @@ static void add_rsa(unsigned bits,
     const size_t size = bits / 8;
     OK(BN_set_word(e, 65537) && BN_mod_exp(message, signature, e, n, ctx));
     memcpy(x->material, material, sizeof x->material);
-    put(op == MULTIBUF_SIGN ? message : signature, x->input, size);
-    put(op == MULTIBUF_SIGN ? signature : message, x->expected, x->expected_size = size);
-    x->question.input = op == MULTIBUF_SIGN ? bytes_of(x->input, size) : none;
-    x->question.signature = op == MULTIBUF_SIGN ? none : bytes_of(x->input, size);
+    put(op != MULTIBUF_RECOVER ? message : signature, x->input, size);
+    put(op != MULTIBUF_RECOVER ? signature : message, x->expected, x->expected_size = size);
+    x->question.input = op != MULTIBUF_RECOVER ? bytes_of(x->input, size) : none;
+    x->question.signature = op != MULTIBUF_RECOVER ? none : bytes_of(x->input, size);
 }
 
 /* The primes lie just below a power of two, so their limbs are nearly all ones. */
@@ -417,12 +417,14 @@ Test(batch_edges, rsa)
     static const unsigned below[][3] = { { 2048, 105, 179 },
                                          { 3072, 3453, 4977 },
                                          { 4096, 1557, 2543 } };
-    for (unsigned i = 0; i < 6; i++) {
-        const unsigned *k = below[i / 2];
-        const enum multibuf_op op = i % 2 == 0 ? MULTIBUF_SIGN : MULTIBUF_RECOVER;
+    static const enum multibuf_op ops[] = { MULTIBUF_SIGN, MULTIBUF_RECOVER, MULTIBUF_DECRYPT };
+    static const char *const names[] = { "RSA signature", "RSA verification", "RSA decryption" };
+    for (unsigned i = 0; i < 9; i++) {
+        const unsigned *k = below[i / 3];
+        const enum multibuf_op op = ops[i % 3];
         rsa(k[0], k[1], k[2], op);
         rsa(k[0], k[2], k[1], op);
-        finish(op == MULTIBUF_SIGN ? "RSA signature" : "RSA verification", 0);
+        finish(names[i % 3], 0);
     }
 }
 
@@ -432,7 +434,7 @@ Test(batch_edges, every_kind_is_tested_here_and_none_is_curve25519)
 {
     size_t count = 0;
     const struct multibuf_kind *kinds = multibuf_kinds(&count);
-    cr_expect_eq(count, 3 * 4 + 3 * 2, "a new kind needs its edge values in this file");
+    cr_expect_eq(count, 3 * 4 + 3 * 3, "a new kind needs its edge values in this file");
     for (size_t i = 0; i < count; i++) {
         cr_expect(kinds[i].type == SEAL_KEY_EC || kinds[i].type == SEAL_KEY_RSA, "%s",
                   kinds[i].name);

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <string.h>
 
+#include "hsm-sim/audit/uses.h"
 #include "hsm-sim/worker/gather.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -188,6 +189,37 @@ Test(hsm_multibuf_worker, rsa_signs_and_verifies)
     worker_fixture_drop(signature, MULTIBUF_WIDTH);
 }
 
+/* Each padding with a valid and a damaged ciphertext, one that is too short, and one above n. */
+Test(hsm_multibuf_worker, rsa_decrypts_as_it_does_alone)
+{
+    static uint8_t cipher[MULTIBUF_WIDTH][256];
+    struct core_request r[MULTIBUF_WIDTH];
+    struct core_reply alone;
+    const struct mechanism_oaep wire = { CKM_SHA256, CKG_MGF1_SHA256, none };
+    BUF_SCOPED oaep = { 0 };
+    cr_assert_eq(mechanism_oaep_append(&oaep, &wire), ERR_OK);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        r[i] = request(CORE_DECRYPT, i % 2 == 0 ? CKM_RSA_PKCS : CKM_RSA_PKCS_OAEP, &rsa[1],
+                       bytes_of(cipher[i], i / 2 == 2 ? 255 : 256));
+        r[i].section[1] = i % 2 == 0 ? none : buf_bytes(&oaep);
+        cr_assert_eq(worker_fixture_operate(&fixture, CORE_ENCRYPT, r[i].mechanism, &rsa[0],
+                                            r[i].section[1], bytes_of(digest, 32), none),
+                     ERR_OK);
+        memcpy(cipher[i], fixture.reply.section[0].data, 256);
+        cipher[i][100] ^= i / 2 == 1;
+        memset(cipher[i], 0xff, i / 2 == 3 ? 256 : 0);
+    }
+    answer_all(r, MULTIBUF_WIDTH);
+    cr_expect_eq(noted, 4);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        worker_answer(fixture.worker, &r[i], fixture.out, sizeof fixture.out, &alone);
+        cr_expect_eq(reply[i].error, alone.error, "%u", i);
+        cr_expect_eq(reply[i].error == ERR_OK, i < 3, "%u", i);
+        cr_expect(bytes_equal(reply[i].section[0], alone.section[0]), "%u", i);
+        cr_expect_eq(bytes_equal(reply[i].section[0], bytes_of(digest, 32)), i < 2, "%u", i);
+    }
+}
+
 /* policy HSM 43 bounds policy KEYRING 58: with either off each key is in clear alone. */
 Test(hsm_multibuf_worker, a_policy_keeps_keys_apart)
 {
@@ -234,6 +266,38 @@ Test(hsm_multibuf_worker, new_pairs_sign)
         cr_expect(reply[i].error == ERR_OK &&
                   verifies(CKM_ECDSA, &blob, none, reply[i].section[0]));
     }
+}
+
+Test(hsm_multibuf_worker, new_pairs_share_one_audit_report_and_fail_with_it)
+{
+    BUF_SCOPED public = { 0 };
+    struct core_request r[MULTIBUF_WIDTH];
+    struct blob_header h;
+    fixture.audit = AUDIT_KEYMANAGE | AUDIT_SUCCESS;
+    worker_fixture_policy(&fixture, POLICY_SHARED_BATCHES, 1);
+    cr_assert_eq(template_put(&public, CKA_EC_PARAMS, worker_fixture_curve(SEAL_CURVE_P256)),
+                 ERR_OK);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        r[i] =
+            request(CORE_GENERATE_PAIR, CKM_EC_KEY_PAIR_GEN, &public, worker_fixture_id(&fixture));
+        r[i].section[3] = worker_fixture_id(&fixture);
+        r[i].number = BLOB_TOKEN;
+    }
+    answer_all(r, MULTIBUF_WIDTH);
+    cr_expect(fixture.audit_reports == 1 && fixture.audit_rows == MULTIBUF_WIDTH);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        cr_assert_eq(blob_parse(reply[i].section[1], &h), ERR_OK);
+        cr_expect(bytes_equal(bytes_of(h.object_id, ID_SIZE),
+                              r[i].section[CORE_IN(GENERATE_PAIR, private_id)]));
+    }
+    fixture.audit_error = ERR_AUDIT_FULL;
+    answer_all(r, MULTIBUF_WIDTH);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        cr_expect(reply[i].error == ERR_AUDIT_FULL &&
+                  core_reply_size(&reply[i]) == CORE_REPLY_HEAD);
+    }
+    worker_answer(fixture.worker, &r[0], out[0], sizeof out[0], &reply[0]);
+    cr_expect_eq(reply[0].error, ERR_AUDIT_FULL, "a single request is not deferred");
 }
 
 /* Whether two derived keys are the same shows in what they sign. */
