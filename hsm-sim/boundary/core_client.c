@@ -161,7 +161,8 @@ static enum err call_make(struct core_rings *r,
         c->turn.cost_ns = MODULE_NS;
     }
     c->rides = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
-               request->command == CORE_DERIVE || request->command == CORE_GENERATE_PAIR;
+               request->command == CORE_DERIVE || request->command == CORE_GENERATE_PAIR ||
+               request->command == CORE_DECRYPT;
     core_request_encode(request, c->request);
     *out = c;
     return ERR_OK;

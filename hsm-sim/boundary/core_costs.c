@@ -4,11 +4,15 @@
 
 #include "base/limits.h"
 #include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
 #include "proto/stc/message.h"
 
 /* A key's size in steps of 16 bytes tells curves and moduli apart. */
 #define KEY_STEP 16u
 #define MEAN_OF 8
+/* Upper bounds of a reply with new objects, without what comes from templates. */
+#define SECRET_REPLY 1792u
+#define EC_PAIR_REPLY 3072u
 
 static unsigned magnitude(size_t size)
 {
@@ -44,6 +48,23 @@ void core_costs_learn(struct core_costs *c, unsigned class, uint32_t ns)
     c->ns[class] = before == 0 ? ns : (uint32_t)(before + step);
 }
 
+/* A ring has too few large slots to fill a multi-buffer batch, so these replies get a tighter
+ * bound. Each attribute of a template is returned twice, sealed and in clear. A base key's blob may
+ * hold a template too. 0: not such a request. */
+static size_t objects_size(const struct core_request *r)
+{
+    if (r->command == CORE_DERIVE) {
+        return SECRET_REPLY + 2 * (r->section[CORE_IN(DERIVE, blob)].size +
+                                   r->section[CORE_IN(DERIVE, template)].size + r->sealed.size);
+    }
+    if (r->command == CORE_GENERATE_PAIR && r->mechanism == CKM_EC_KEY_PAIR_GEN) {
+        return EC_PAIR_REPLY +
+               2 * (r->section[CORE_IN(GENERATE_PAIR, public_template)].size +
+                    r->section[CORE_IN(GENERATE_PAIR, private_template)].size + r->sealed.size);
+    }
+    return 0;
+}
+
 size_t core_costs_reply_size(const struct core_command_row *row, const struct core_request *request)
 {
     static const bool may_be_large[] = {
@@ -64,6 +85,10 @@ size_t core_costs_reply_size(const struct core_command_row *row, const struct co
     }
     if (row->leaves == CORE_LEAVES_CIPHERTEXT && row->runs == CORE_RUNS_KEYMGR) {
         return LIMIT_RING_LARGE; /* the front of a backup is larger than its request */
+    }
+    const size_t objects = objects_size(request);
+    if (objects > 0 && head + objects <= LIMIT_RING_SMALL) {
+        return head + objects;
     }
     return may_be_large[row->leaves] ? LIMIT_RING_LARGE : CORE_REPLY_HEAD;
 }

@@ -33,8 +33,8 @@ static unsigned family_of(const struct core_request *r)
     if (r->command == CORE_GENERATE_PAIR && r->mechanism == CKM_EC_KEY_PAIR_GEN) {
         return CORE_GENERATE_PAIR << 8 | 1;
     }
-    const bool by_row =
-        r->command == CORE_SIGN || r->command == CORE_VERIFY || r->command == CORE_DERIVE;
+    const bool by_row = r->command == CORE_SIGN || r->command == CORE_VERIFY ||
+                        r->command == CORE_DERIVE || r->command == CORE_DECRYPT;
     if (!by_row || row == NULL ||
         (row->key_type[0] != SEAL_KEY_RSA && row->key_type[0] != SEAL_KEY_EC)) {
         return 0;
