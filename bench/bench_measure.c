@@ -131,6 +131,13 @@ void bench_figure_print(struct bench_figure *f)
            (double)f->ops / f->seconds, p50, p99, (unsigned long long)f->errors,
            f->cpu.client_us / ops, f->cpu.daemon_us / ops, f->cpu.core_us / ops, f->gap_us / 1e3,
            f->share);
+    if (getenv("BENCH_TIMES") != NULL) {
+        struct timespec wall;
+        (void)clock_gettime(CLOCK_REALTIME, &wall);
+        (void)fprintf(stderr, "%s: measured until %.3f\n", f->name,
+                      (double)wall.tv_sec + (double)wall.tv_nsec / 1e9 -
+                          (bench_now_us() - f->last_us) / 1e6);
+    }
     free(f->latency);
     f->latency = NULL;
 }

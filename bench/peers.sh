@@ -5,6 +5,8 @@
 # as bench-quick does, then a table.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
+# shellcheck source=bench/etcd.sh
+. "$here/bench/etcd.sh"
 SOFTHSM=${SOFTHSM:-/usr/lib/softhsm/libsofthsm2.so}
 out=$DIR/lines
 works="p256_sign rsa2048_sign aes_gcm_1k create_p256"
@@ -23,38 +25,14 @@ softhsm_figure() { # beside the base that our figure of this run was a ratio to
     line "softhsm_$1" "$base" "${cpu:-0}" "$figure" -
 }
 
-# etcd runs with its defaults, except for its location: each put is synced to the write-ahead log of a majority with
-# fdatasync before it is acknowledged.
-etcd_up() {
-    local i cluster=""
-    for i in 0 1 2; do cluster+="e$i=http://127.0.0.1:$((BASE + 80 + i)),"; done
-    for i in 0 1 2; do
-        etcd --name "e$i" --data-dir "$DIR/etcd$i" --listen-client-urls "http://127.0.0.1:$((BASE + 90 + i))" \
-            --advertise-client-urls "http://127.0.0.1:$((BASE + 90 + i))" --listen-peer-urls "http://127.0.0.1:$((BASE + 80 + i))" \
-            --initial-advertise-peer-urls "http://127.0.0.1:$((BASE + 80 + i))" --initial-cluster "${cluster%,}" >"$DIR/etcd$i.log" 2>&1 &
-        bench_pids+=($!)
-    done
-    wait_for 20 "etcd" etcd_leader
-}
-etcd_status() { curl -sf -d '{}' "http://127.0.0.1:$1/v3/maintenance/status"; }
-etcd_leader() { # the port of the leader's client door
-    local i s
-    for i in 0 1 2; do
-        s=$(etcd_status $((BASE + 90 + i))) || continue
-        python3 -c 'import json, sys; s = json.load(sys.stdin); sys.exit(s.get("leader", "0") == "0" or s["leader"] != s["header"]["member_id"])' <<<"$s" &&
-            echo $((BASE + 90 + i)) && return 0
-    done
-    return 1
-}
 etcd_figures() { # spread over three members as ours is, then all to the leader
-    local size base figure
-    size=$(sed -n 's/^create_p256: .* \([0-9]*\) bytes of blobs.*/\1/p' "$DIR/notes")
+    local base figure
     base=$(sed -n "s/^bench create_p256 .* base=\([0-9]*\) .*/\1/p" "$out")
-    figure=$("$BUILD/ringkeep-bench-peers" etcd "$SECONDS_EACH" "$DEPTH" "$size" "$(IFS=,; echo "${bench_pids[*]}")" $((BASE + 90)) $((BASE + 91)) $((BASE + 92))) || fail "etcd was not measured"
+    figure=$(etcd_puts "$DIR/notes" all)
     line etcd_put "$base" 0 "$figure" -
-    figure=$("$BUILD/ringkeep-bench-peers" etcd "$SECONDS_EACH" "$DEPTH" "$size" "$(IFS=,; echo "${bench_pids[*]}")" "$(etcd_leader)") || fail "etcd was not measured"
+    figure=$(etcd_puts "$DIR/notes" leader)
     line etcd_put_leader "$base" 0 "$figure" -
-    say "etcd: values of $size bytes, gRPC on one clear HTTP/2 connection a member; ours: TLS, two objects a creation" >&2
+    say "etcd: values of $(created_size "$DIR/notes") bytes, gRPC on one clear HTTP/2 connection a member; ours: TLS, two objects a creation" >&2
 }
 table() {
     python3 - "$out" <<'PY'
