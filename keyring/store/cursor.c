@@ -65,6 +65,13 @@ struct bytes store_key_out(enum store_table table, MDB_val key)
 
 /* -- reading ----------------------------------------------------------------------- */
 
+static enum err open_place(const struct store_view *v, enum store_table table)
+{
+    return v->places[table] != NULL
+               ? ERR_OK
+               : store_err(mdb_cursor_open(v->txn, v->env->tables[table], &v->places[table]));
+}
+
 enum err store_get(const struct store_view *v,
                    enum store_table table,
                    struct bytes key,
@@ -76,7 +83,12 @@ enum err store_get(const struct store_view *v,
     if (v->env->absent[table]) {
         return ERR_NOTFOUND;
     }
-    TRY(store_err(mdb_get(v->txn, v->env->tables[table], &k, &value)));
+    if (v->places != NULL) {
+        TRY(open_place(v, table));
+        TRY(store_err(mdb_cursor_get(v->places[table], &k, &value, MDB_SET)));
+    } else {
+        TRY(store_err(mdb_get(v->txn, v->env->tables[table], &k, &value)));
+    }
     *out = value_out(value);
     return ERR_OK;
 }
@@ -261,7 +273,8 @@ static enum err write_row(struct store_txn *t,
     if (planted_failure(t->view.store)) {
         return ERR_IO;
     }
-    return store_err(mdb_put(t->view.txn, t->view.env->tables[table], &k, &v, 0));
+    TRY(open_place(&t->view, table));
+    return store_err(mdb_cursor_put(t->places[table], &k, &v, 0));
 }
 
 /* key and value must be the caller's own memory, since a write may move data that LMDB returned. */
@@ -272,7 +285,7 @@ enum err store_txn_put(struct store_txn *t,
 {
     assert(table != STORE_META && table < STORE_TABLES);
     assert((key.size > 0 || table == STORE_CLUSTER) && key.size <= STORE_KEY_MAX);
-    enum err e = subtract(t, table, key);
+    enum err e = store_table_replicated(table) ? subtract(t, table, key) : ERR_OK;
     if (e == ERR_OK || e == ERR_NOTFOUND) {
         e = write_row(t, table, key, value);
     }
@@ -288,13 +301,16 @@ enum err store_txn_put(struct store_txn *t,
     return ERR_OK;
 }
 
-static enum err delete_row(struct store_txn *t, enum store_table table, struct bytes key)
+/* Deletes the row that was just read. That may rebalance the tree, so the place is not reused. */
+static enum err delete_row(struct store_txn *t, enum store_table table)
 {
-    MDB_val k = store_key_in(key);
     if (planted_failure(t->view.store)) {
         return ERR_IO;
     }
-    return store_err(mdb_del(t->view.txn, t->view.env->tables[table], &k, NULL));
+    const int code = mdb_cursor_del(t->places[table], 0);
+    mdb_cursor_close(t->places[table]);
+    t->places[table] = NULL;
+    return store_err(code);
 }
 
 enum err store_txn_delete(struct store_txn *t, enum store_table table, struct bytes key)
@@ -306,7 +322,7 @@ enum err store_txn_delete(struct store_txn *t, enum store_table table, struct by
     }
     const struct bytes own = bytes_of(copy, key.size);
     TRY(subtract(t, table, own));
-    const enum err e = delete_row(t, table, own);
+    const enum err e = delete_row(t, table);
     if (e != ERR_OK) {
         return break_txn(t, e);
     }

@@ -54,12 +54,16 @@ struct store_view {
     struct store *store; /* borrowed */
     struct store_env *env;
     MDB_txn *txn;
+    MDB_cursor **places; /* the writer's; NULL in a reader's view */
     uint64_t index, stamp;
     uint8_t digest[DIGEST_SIZE];
 };
 
 struct store_txn {
     struct store_view view;
+    /* Where each table was last used, or NULL. LMDB searches that page first, and frees the cursors
+     * with the transaction. */
+    MDB_cursor *places[STORE_TABLES];
     unsigned writes; /* puts and deletes of replicated rows since store_begin */
     bool dirty;      /* the state row must be written */
     bool broken;     /* a put failed; only store_abort is allowed */

@@ -419,6 +419,7 @@ enum err store_begin(struct store *s, struct store_txn **out)
         return ERR_NOMEM;
     }
     t->view.store = s;
+    t->view.places = t->places;
     t->view.env = store_env_use(s);
     enum err e = store_err(mdb_txn_begin(t->view.env->env, NULL, 0, &t->view.txn));
     if (e == ERR_OK) {
