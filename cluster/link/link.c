@@ -27,6 +27,7 @@
 struct link {
     uv_tcp_t tcp;
     uv_timer_t timer;
+    uv_idle_t turn; /* active while frames wait for the next loop iteration */
     uv_connect_t dial;
     uv_write_t write;
     /* Dialling a name. */
@@ -94,6 +95,7 @@ void link_close(struct link *l, enum err e, const char *why)
         uv_close((uv_handle_t *)&l->resolved, on_handle_closed);
     }
     uv_close((uv_handle_t *)&l->timer, on_handle_closed);
+    uv_close((uv_handle_t *)&l->turn, on_handle_closed);
 }
 
 /* -- the next address of a name ------------------------------------------------- */
@@ -242,7 +244,7 @@ size_t link_queued(const struct link *l)
     return under_way + l->gathered.size + tls_pending(l->tls).size;
 }
 
-enum err link_write(struct link *l, struct bytes data)
+static enum err gather(struct link *l, struct bytes data)
 {
     if (!link_is_open(l)) {
         return ERR_UNREACHABLE;
@@ -250,9 +252,20 @@ enum err link_write(struct link *l, struct bytes data)
     if (link_queued(l) + data.size > l->send_limit) {
         return ERR_BUSY;
     }
-    TRY(buf_append(&l->gathered, data, l->send_limit));
+    return buf_append(&l->gathered, data, l->send_limit);
+}
+
+enum err link_write(struct link *l, struct bytes data)
+{
+    TRY(gather(l, data));
     flush(l);
     return ERR_OK;
+}
+
+static void on_turn(uv_idle_t *turn)
+{
+    (void)uv_idle_stop(turn);
+    flush(turn->data);
 }
 
 enum err link_send(struct link *l, unsigned type, uint64_t request, const void *message)
@@ -262,7 +275,13 @@ enum err link_send(struct link *l, unsigned type, uint64_t request, const void *
         return ERR_UNREACHABLE;
     }
     TRY(message_append(&frame, type, request, message, LIMIT_FRAME_PEER));
-    return link_write(l, buf_bytes(&frame));
+    if ((type & ~FRAME_REPLY) != FRAME_PEER_PROPOSE) {
+        return link_write(l, buf_bytes(&frame));
+    }
+    /* Proposals and their outcomes come in bursts, which share one record and one write. */
+    TRY(gather(l, buf_bytes(&frame)));
+    (void)uv_idle_start(&l->turn, on_turn);
+    return ERR_OK;
 }
 
 void link_end(struct link *l, enum err e, const char *why)
@@ -418,7 +437,9 @@ static enum err make(const struct link_options *o, struct link **out)
         return e;
     }
     (void)uv_timer_init(o->loop, &l->timer);
-    l->handles = 2;
+    (void)uv_idle_init(o->loop, &l->turn);
+    l->handles = 3;
+    l->turn.data = l;
     l->tcp.data = l;
     l->timer.data = l;
     l->in = (struct frames){ .limit = o->frame_limit, .idle = KEEP_BUFFER };
