@@ -126,8 +126,9 @@
 #define LIMIT_LOG_FILES_ENDING 4u          /* threads waiting for the kernel to free a log file */
 #define LIMIT_RAFT_MESSAGE_ENTRIES 256u    /* entries in one AppendEntries */
 #define LIMIT_INDEX_WAITERS 4096u
-#define LIMIT_GROUP_COMMIT_ENTRIES 8000u
-#define LIMIT_GROUP_COMMIT_SIZE 8388608u /* command bytes per transaction, held in memory */
+#define LIMIT_APPLY_JOB 262144u          /* command bytes that the applier takes at once */
+#define LIMIT_GROUP_COMMIT_ENTRIES 512u  /* writes pause while the leader commits them */
+#define LIMIT_GROUP_COMMIT_SIZE 1048576u /* command bytes; dirty pages take up to 30 times more */
 #define LIMIT_GROUP_COMMIT_MS 50u
 /* A transaction with this many entries after LIMIT_GROUP_COMMIT_MS stays open longer, because
  * nothing is applied while a commit is written. Leader and followers use different times, since
@@ -183,6 +184,7 @@
 /* Snapshots and state transfer (docs/internals/replication.md 5, 21) */
 #define LIMIT_SNAPSHOT_THRESHOLD 16384u /* entries applied since the last one */
 #define LIMIT_SNAPSHOT_TRAILING 32768u  /* entries kept behind it */
+#define LIMIT_SNAPSHOT_OVERDUE_MS 1000u /* then writes pause until a due one is taken */
 #define LIMIT_INSTALL_SNAPSHOT_MS 1000u /* a leader offers its snapshot again */
 #define LIMIT_LOG_BYTES 536870912u      /* in memory; snapshot at 1/2, leases ignored at 3/4 */
 #define LIMIT_LEASE_S 30u               /* a transfer's lease, renewed by its source */

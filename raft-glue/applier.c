@@ -29,6 +29,7 @@ struct job {
     size_t bytes;
     uint64_t marker; /* everything up to here is in the store once this is done */
     bool commit;
+    bool backlog;   /* more commands wait, so fewer commits help to catch up */
     unsigned dirty; /* commands in the open transaction afterwards */
     uint64_t stuck; /* not applied: the command that hit a damaged row, now or earlier */
 };
@@ -43,11 +44,11 @@ struct applier {
     size_t bytes;   /* in the list and in a job */
     uint64_t added, marker, posted, applied, visible;
     uint64_t wanted;
-    unsigned dirty; /* as of the last job */
-    bool due;       /* the group commit's time is up */
-    bool longer;    /* the deadline was extended because of heavy load */
-    bool answers;   /* a proposer awaits the last command: this member leads */
-    bool flush;     /* the next job commits */
+    uint64_t awaited; /* the last command whose outcome a proposer needs */
+    unsigned dirty;   /* as of the last job */
+    bool due;         /* the group commit's time is up */
+    bool longer;      /* the deadline was extended because of heavy load */
+    bool flush;       /* the next job commits */
     bool running, kicking, stopped;
     bool held;            /* until an adoption, or permanently if a row is damaged */
     struct job job, last; /* the running one; the one of applier_stop */
@@ -152,13 +153,13 @@ static void run(void *arg)
     if (j->stuck != 0) {
         return;
     }
-    /* Outcomes do not wait for the commit, because replaying the log after a crash produces the
-     * same ones (docs/internals/replication.md 4). */
-    if (j->items != NULL) {
-        executor_complete(a->options.executor, on_applied, j);
-    }
-    if (j->commit || a->txn_count >= LIMIT_GROUP_COMMIT_ENTRIES ||
+    if (j->commit || (a->txn_count >= LIMIT_GROUP_COMMIT_ENTRIES && !j->backlog) ||
         a->txn_size >= LIMIT_GROUP_COMMIT_SIZE) {
+        /* Outcomes do not wait for the commit, because replaying the log after a crash produces the
+         * same ones (docs/internals/replication.md 4). */
+        if (j->items != NULL) {
+            executor_complete(a->options.executor, on_applied, j);
+        }
         commit(a);
     }
     j->dirty = a->txn_count;
@@ -252,9 +253,10 @@ static void on_time(uv_timer_t *timer)
     struct applier *a = timer->data;
     if (a->dirty >= LIMIT_GROUP_COMMIT_MANY && !a->longer) {
         a->longer = true;
-        (void)uv_timer_start(
-            timer, on_time,
-            a->answers ? LIMIT_GROUP_COMMIT_LEADER_MS : LIMIT_GROUP_COMMIT_FOLLOWER_MS, 0);
+        (void)uv_timer_start(timer, on_time,
+                             a->awaited == a->added ? LIMIT_GROUP_COMMIT_LEADER_MS
+                                                    : LIMIT_GROUP_COMMIT_FOLLOWER_MS,
+                             0);
     } else {
         a->due = true;
     }
@@ -265,6 +267,9 @@ static void on_done(void *arg)
 {
     struct job *j = arg;
     struct applier *a = j->applier;
+    if (j->stuck == 0 && j->items != NULL) {
+        on_applied(j);
+    }
     if (j == &a->job) {
         a->running = false;
     }
@@ -307,13 +312,13 @@ static void on_adopted(void *arg)
     applier_kick(a);
 }
 
-/* Moves up to `limit` items into j. */
-static void fill(struct applier *a, struct job *j, unsigned limit)
+/* Moves items into j until it holds `limit` bytes. */
+static void fill(struct applier *a, struct job *j, size_t limit)
 {
     *j = (struct job){ .applier = a, .items = a->first, .marker = a->marker };
     struct item **at = &a->first;
     unsigned n = 0;
-    for (; *at != NULL && n < limit; at = &(*at)->next) {
+    for (; *at != NULL && j->bytes < limit; at = &(*at)->next) {
         n++;
         j->bytes += sizeof(**at) + (*at)->size;
         j->marker = (*at)->index;
@@ -328,6 +333,7 @@ static void fill(struct applier *a, struct job *j, unsigned limit)
         j->marker = a->marker;
         a->end = &a->first;
     }
+    j->backlog = rest != NULL;
     a->first = rest;
     a->count -= n;
     j->commit = a->due || a->flush || (a->wanted != 0 && a->wanted <= j->marker);
@@ -357,7 +363,11 @@ static bool is_due(const struct applier *a)
 {
     const bool reader = a->wanted != 0 && a->wanted <= a->marker && a->dirty > 0;
     const bool late = (a->due || a->flush) && a->dirty > 0;
-    return !a->held && (a->count > 0 || a->marker > a->posted || late || reader);
+    /* Under load, commands that nobody waits for share a job. The commit timer is running. */
+    const bool gathers = a->dirty >= LIMIT_GROUP_COMMIT_MANY && a->awaited <= a->posted &&
+                         a->bytes < LIMIT_APPLY_JOB / 2;
+    const bool work = a->count > 0 || a->marker > a->posted;
+    return !a->held && ((work && !gathers) || late || reader);
 }
 
 /* Returns false if the executor's queue is full; the caller retries later. */
@@ -381,7 +391,7 @@ void applier_kick(struct applier *a)
     while (!a->running && !a->stopped && a->adoption.staged != NULL && begin_adoption(a)) {
     }
     while (!a->running && !a->stopped && is_due(a)) {
-        fill(a, &a->job, LIMIT_GROUP_COMMIT_ENTRIES);
+        fill(a, &a->job, LIMIT_APPLY_JOB);
         const uint64_t marker = a->job.marker;
         a->running = true;
         if (executor_post(a->options.executor, run, on_done, &a->job) != ERR_OK) {
@@ -435,7 +445,7 @@ enum err applier_add(struct applier *a, uint64_t index, struct bytes command, bo
         memcpy(i->command, command.data, command.size);
     }
     a->added = index;
-    a->answers = mine;
+    a->awaited = mine ? index : a->awaited;
     *a->end = i;
     a->end = &i->next;
     a->count++;
@@ -531,7 +541,7 @@ void applier_stop(struct applier *a)
     if (a->held) {
         return; /* the queued commands will be replayed from the log */
     }
-    fill(a, &a->last, a->count);
+    fill(a, &a->last, SIZE_MAX);
     a->last.commit = true;
     const enum err e = executor_post(a->options.executor, run, on_done, &a->last);
     if (e != ERR_OK) {

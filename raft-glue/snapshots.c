@@ -100,10 +100,10 @@ bool snapshots_log_is_full(const struct replica *r)
 
 /* Sets how many entries are kept after a snapshot: as configured, but within a quarter of the size
  * limit. */
-static void set_trailing(struct replica *r)
+static void set_trailing(struct replica *r, raft_index index)
 {
     const struct snapshots *s = &r->snapshots;
-    const unsigned fitting = count_fitting(&r->raft, raft_last_applied(&r->raft), s->log_bytes / 4);
+    const unsigned fitting = count_fitting(&r->raft, index, s->log_bytes / 4);
     raft_set_snapshot_trailing(&r->raft, fitting < s->trailing ? fitting : s->trailing);
 }
 
@@ -135,23 +135,40 @@ static bool is_leased(const struct replica *r, const struct store_view *v)
     return query_leased(v, now_s, next, &leased) != ERR_OK || leased;
 }
 
+/* Whether a snapshot at `index` is far enough from the last one. */
+static bool is_worthwhile(const struct replica *r, raft_index index)
+{
+    return index >= r->raft.log.snapshot.last_index + (is_heavy(r) ? 1 : r->snapshots.threshold);
+}
+
+/* Moves the snapshot back to the store's last commit, if the applier is not finished. libraft
+ * stores the current configuration with it, which must therefore be no newer. */
 static bool may_take(const struct replica *r, struct replica_manifest *m)
 {
     STORE_VIEW_SCOPED *v = NULL;
-    return applier_is_durable(r->applier) && !applier_is_held(r->applier) &&
-           r->raft.configuration_uncommitted_index == 0 &&
-           store_view_open(r->options.store, &v) == ERR_OK && !is_leased(r, v) &&
-           read_history(v, m) == ERR_OK;
+    if (applier_is_held(r->applier) || r->raft.configuration_uncommitted_index != 0 ||
+        r->workarounds.truncating || store_view_open(r->options.store, &v) != ERR_OK) {
+        return false;
+    }
+    if (!applier_is_durable(r->applier)) {
+        const uint64_t stored = store_view_index(v);
+        if (stored > m->index || stored < r->raft.configuration_index ||
+            !is_worthwhile(r, stored)) {
+            return false;
+        }
+        m->index = stored;
+    }
+    return !is_leased(r, v) && read_history(v, m) == ERR_OK;
 }
 
 int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count)
 {
-    struct replica_manifest m = { 0 };
+    struct replica_manifest m = { .index = raft_last_applied(&r->raft) };
     if (!may_take(r, &m) && workarounds_act(&r->workarounds, WORKAROUND_DURABLE)) {
         return RAFT_BUSY;
     }
-    set_trailing(r); /* libraft reads it next */
-    m.index = raft_last_applied(&r->raft);
+    workarounds_move_snapshot(&r->workarounds, m.index);
+    set_trailing(r, m.index); /* libraft reads it next */
     const uint64_t added = applier_added(r->applier);
     m.state_index = added < m.index ? added : m.index;
     struct raft_buffer *buf = raft_malloc(sizeof(*buf));
@@ -175,11 +192,10 @@ static bool is_due(struct replica *r)
 {
     const struct raft *raft = &r->raft;
     struct snapshots *s = &r->snapshots;
-    const uint64_t least = is_heavy(r) ? 1 : s->threshold;
-    if (raft->last_applied - raft->log.snapshot.last_index < least ||
-        raft->snapshot.pending.term != 0 || raft->snapshot.put.data != NULL ||
-        raft->configuration_uncommitted_index != 0 || r->workarounds.truncating ||
-        now_ms(r) < s->retry_ms || (now_ms(r) < s->lease_check_ms && !is_too_heavy(r))) {
+    if (!is_worthwhile(r, raft->last_applied) || raft->snapshot.pending.term != 0 ||
+        raft->snapshot.put.data != NULL || raft->configuration_uncommitted_index != 0 ||
+        r->workarounds.truncating || now_ms(r) < s->retry_ms ||
+        (now_ms(r) < s->lease_check_ms && !is_too_heavy(r))) {
         return false;
     }
     STORE_VIEW_SCOPED *v = NULL;
@@ -193,7 +209,16 @@ static bool is_due(struct replica *r)
 enum workarounds_due snapshots_due(void *arg)
 {
     struct replica *r = arg;
+    struct snapshots *s = &r->snapshots;
     if (!r->started || r->stopped || applier_is_held(r->applier) || !is_due(r)) {
+        s->overdue_ms = 0;
+        return WORKAROUNDS_NOT_DUE;
+    }
+    if (s->overdue_ms == 0) {
+        s->overdue_ms = now_ms(r) + LIMIT_SNAPSHOT_OVERDUE_MS;
+        applier_flush(r->applier);
+    }
+    if (now_ms(r) < s->overdue_ms && !is_too_heavy(r)) {
         return WORKAROUNDS_NOT_DUE;
     }
     return applier_is_durable(r->applier) ? WORKAROUNDS_READY : WORKAROUNDS_GATHER;

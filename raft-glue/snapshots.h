@@ -2,9 +2,11 @@
 /* Decides when this member takes a snapshot, and whether it accepts another member's. Loop thread.
  *
  * libraft requests a snapshot only right after it has applied an entry, when the applier cannot
- * have finished with it. So when a snapshot is due, the replica pauses: a leader holds its
- * proposals, and a follower accepts no entries and no higher commit index. The applier commits, and
- * then libraft is prompted to make its request: on a leader by a barrier, and on a follower by
+ * have finished with it. So a snapshot covers only what the store has committed, and writes go on.
+ *
+ * If no such request comes in time, or the log nears its limit, the replica pauses: a leader holds
+ * its proposals, and a follower accepts no entries and no higher commit index. The applier commits,
+ * and then libraft is prompted to make its request: on a leader by a barrier, and on a follower by
  * applying the last entry again (docs/internals/replication.md 5; workarounds.c). */
 #ifndef RINGKEEP_RAFT_GLUE_SNAPSHOTS_H
 #define RINGKEEP_RAFT_GLUE_SNAPSHOTS_H
@@ -26,6 +28,7 @@ struct snapshots {
     unsigned threshold, trailing; /* entries */
     size_t log_bytes;             /* limit on the log's size */
     struct log_size size;
+    uint64_t overdue_ms;     /* when the replica pauses for a due snapshot; 0: none is due */
     uint64_t retry_ms;       /* next attempt after libraft took no snapshot */
     uint64_t lease_check_ms; /* next check after a transfer lease was found */
     raft_term asked;         /* the leader's barrier is in the log; its term */

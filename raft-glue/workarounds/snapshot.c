@@ -9,6 +9,17 @@
 
 /* -- written and read ---------------------------------------------------------------- */
 
+/* C5: libraft fills in these two before it calls fsm.snapshot, and reads them afterwards. */
+void workarounds_move_snapshot(struct workarounds *f, raft_index index)
+{
+    const struct raft_entry *e = workarounds_entry(f->raft, index);
+    if (e == NULL) {
+        workarounds_die(f, "raft: a snapshot would end outside the log");
+    }
+    f->raft->snapshot.pending.index = index;
+    f->raft->snapshot.pending.term = e->term;
+}
+
 /* B9: libraft answers a snapshot that could not be written as if it had been. */
 static void check_put(struct workarounds *f, int status)
 {
@@ -149,7 +160,7 @@ bool workarounds_admit_snapshot(struct workarounds *f,
     return true;
 }
 
-/* -- a follower whose snapshot is due -------------------------------------------------- */
+/* -- a follower whose snapshot is overdue ---------------------------------------------- */
 
 /* C5: the applier gets nothing new until it has finished its queue. Dropping entries is safe, and
  * the contact still counts. */

@@ -111,6 +111,8 @@ void workarounds_beat(struct workarounds *f);
  * election starts soon. A false report costs one pre-vote, which the others reject. Call it outside
  * libraft. */
 void workarounds_lost(struct workarounds *f, raft_id id);
+/* Inside fsm.snapshot: makes the snapshot end at `index`, an applied entry after the last one. */
+void workarounds_move_snapshot(struct workarounds *f, raft_index index);
 /* Counts a workaround that is about to act. Returns true unless a test has disabled it. */
 bool workarounds_act(struct workarounds *f, enum workaround which);
 /* The entry at index in the log in memory, or NULL. */

@@ -273,6 +273,13 @@ static enum end b7_gave_up(void)
 /* -- B9: a snapshot that its leader cannot read --------------------------------------------------
  */
 
+static bool no_snapshot_is_due(struct raft_net *n, void *arg)
+{
+    const struct replica_status s = raft_net_status(n, raft_net_leader(n));
+    (void)arg;
+    return s.last_index < s.snapshot_index + n->threshold;
+}
+
 /* One member is away until the others have cut what it needs from their logs. */
 static unsigned leave_one_behind(bool dead)
 {
@@ -289,6 +296,7 @@ static unsigned leave_one_behind(bool dead)
     for (uint32_t k = 0; k < 80; k++) {
         create(MINE + k, 100);
     }
+    need_later(no_snapshot_is_due);
     const unsigned leader = raft_net_leader(&net);
     end = raft_net_status(&net, leader).last_index;
     return leader;

@@ -49,6 +49,25 @@ Test(raft_replica, entries_gather_behind_an_append_unless_that_takes_long)
     cr_expect_not(proposals_ready(&p, 2000));
 }
 
+/* Followers hold back the last command to share a job, and no further one comes. */
+Test(raft_replica, the_end_of_a_burst_reaches_every_store)
+{
+    enum { BURST = 2 * LIMIT_GROUP_COMMIT_MANY };
+    static struct raft_net_answer a[BURST + 1];
+    struct raft_net n;
+    raft_net_open(&n, 3, false);
+    const unsigned leader = raft_net_leader(&n);
+    for (unsigned i = 0; i < BURST; i++) {
+        raft_net_propose(&n, leader, i + 1, 100, &a[i]);
+    }
+    raft_net_wait(&n, &a[BURST - 1]);
+    raft_net_propose(&n, leader, BURST + 1, 100, &a[BURST]);
+    raft_net_wait(&n, &a[BURST]);
+    raft_net_settle(&n);
+    expect_all_have(&n, 1, BURST + 1);
+    raft_net_close(&n);
+}
+
 Test(raft_replica, a_refusal_is_an_outcome_not_an_error)
 {
     struct raft_net n;

@@ -163,6 +163,57 @@ Test(raft_snapshots, c5_none_is_taken_before_the_store_has_everything_on_disk)
     raft_net_close(&n);
 }
 
+/* Leaves a snapshot due and the store committed. Returns the store's index. */
+static uint64_t make_due(struct raft_net *n)
+{
+    create_some(n, 1, THRESHOLD);
+    raft_net_settle(n);
+    struct snapshots *s = &n->nodes[0].replica->snapshots;
+    s->threshold = THRESHOLD;
+    s->overdue_ms = UINT64_MAX;
+    return last_of(n);
+}
+
+Test(raft_snapshots, one_ends_at_the_last_commit_while_the_log_goes_on)
+{
+    struct raft_net n;
+    struct raft_net_answer a;
+    raft_net_open_small(&n, 1, 100 * THRESHOLD, 1);
+    uint64_t stored = make_due(&n);
+    n.nodes[0].hold = true;
+    cr_assert_eq(propose(&n, 0, THRESHOLD + 1, 100, &a), ERR_OK);
+    cr_assert(raft_net_until(&n, DISK_MS, all_have, &stored));
+    cr_expect_eq(raft_net_status(&n, 0).snapshot_index, stored);
+    cr_expect_eq(raft_net_status(&n, 0).commit_index, stored + 1);
+    raft_net_kill(&n, 0);
+    raft_net_start(&n, 0, false);
+    raft_net_settle(&n);
+    cr_expect_eq(raft_sample_objects(n.nodes[0].store), THRESHOLD + 1);
+    raft_net_close(&n);
+}
+
+Test(raft_snapshots, none_ends_before_the_configuration_that_it_carries)
+{
+    struct raft_net n;
+    struct raft_net_answer added = { 0 }, a = { 0 };
+    raft_net_open_small(&n, 1, 100 * THRESHOLD, TRAILING);
+    const uint64_t stored = make_due(&n);
+    struct replica *r = n.nodes[0].replica;
+    r->snapshots.threshold = 100 * THRESHOLD;
+    n.nodes[0].hold = true;
+    cr_assert_eq(replica_add(r, 99, "absent", raft_net_index, &added), ERR_OK);
+    raft_net_wait(&n, &added);
+    cr_assert_gt(r->raft.configuration_index, stored);
+    r->snapshots.threshold = THRESHOLD;
+    r->snapshots.overdue_ms = UINT64_MAX;
+    cr_assert_eq(replica_barrier(r, raft_net_index, &a), ERR_OK);
+    raft_net_wait(&n, &a);
+    cr_expect_eq(r->raft.snapshot.pending.term, 0);
+    cr_expect_eq(raft_net_status(&n, 0).snapshot_index, 0);
+    n.nodes[0].hold = false;
+    raft_net_close(&n);
+}
+
 Test(raft_snapshots, a_leader_takes_one_although_its_applier_was_late)
 {
     struct raft_net n;
