@@ -31,7 +31,9 @@
 #define LIMIT_SECRETS_FILE 65536u   /* bytes in the file of `ringkeep --secrets` */
 #define LIMIT_DATA 65536u           /* one chunk of data to sign or encrypt */
 #define LIMIT_DATA_ADDED 32u        /* what encryption may add to it: padding, or a tag and an IV */
-#define LIMIT_DATA_STREAM 67108864u /* one AES-GCM operation, sent in such chunks */
+#define LIMIT_DATA_STREAM 67108864u /* one AES-GCM or AES-CCM operation, sent in such chunks */
+#define LIMIT_DATA_XTS 16777216u    /* one AES-XTS data unit: 2^20 blocks (SP 800-38E) */
+#define LIMIT_STREAM_SEGMENTS 8u    /* parts of one AES-GCM message that advance in parallel */
 #define LIMIT_SIGNATURE 49856u      /* SLH-DSA; RSA and curves need at most 1,024 bytes */
 #define LIMIT_ENCAPSULATED 1568u    /* an ML-KEM ciphertext */
 #define LIMIT_PARAMETER 49152u      /* an encoded mechanism parameter */

@@ -11,6 +11,7 @@
 #include "client/login.h"
 #include "client/ops.h"
 #include "client/route.h"
+#include "client/stream.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"
 
@@ -470,6 +471,9 @@ int ringkeep_operate_with(struct ringkeep_client *c,
                           void *out,
                           size_t *out_size)
 {
+    if (client_stream_takes(with)) {
+        return client_stream(c, keyring_id, with, out, out_size);
+    }
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_OPERATE, .with = with, .key = &with->key, .out = out,
                       .out_size = out_size);
     c = client_route(c, keyring_id);
@@ -478,9 +482,6 @@ int ringkeep_operate_with(struct ringkeep_client *c,
     struct client_request r = { .keyring_id = keyring_id };
     size_t nothing = 0;
     out_size = out_size == NULL ? &nothing : out_size;
-    if (client_gcm_stream_takes(with)) {
-        return (int)client_gcm_stream(c, keyring_id, with, out, out_size);
-    }
     TRY(client_ops_operate(with, &ref, &m, &r));
     return (int)client_ops_fetch(c, &r, out, out_size);
 }

@@ -26,15 +26,6 @@ enum err client_ops_operate(const struct ringkeep_use *use,
                             struct Ringkeep__KeyRef *key,
                             struct Ringkeep__Operate *m,
                             struct client_request *r) MUST_USE;
-/* client/gcm_stream.c: AES-GCM for more than LIMIT_DATA, up to LIMIT_DATA_STREAM (else
- * ERR_DATA_LENGTH). *size is the capacity on entry and the length on return. With ERR_TOO_LARGE it
- * is the size needed. */
-bool client_gcm_stream_takes(const struct ringkeep_use *use);
-enum err client_gcm_stream(struct ringkeep_client *c,
-                           const uint8_t *keyring_id,
-                           const struct ringkeep_use *use,
-                           void *out,
-                           size_t *size) MUST_USE;
 /* ERR_TOO_LARGE. Points m at ids and write, and r at m. */
 enum err client_ops_generate(const struct ringkeep_keygen_params *recipe,
                              const struct client_ids *ids,

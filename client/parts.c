@@ -7,6 +7,7 @@
 #include "client/base/pb.h"
 #include "client/ops.h"
 #include "client/route.h"
+#include "client/stream.h"
 #include "client/link/internal.h"
 #include "proto/key/mechanism.h"
 
@@ -53,7 +54,7 @@ static enum err send_part(struct ringkeep_client *c,
     m->has_continuation = state->size > 0;
     m->continuation = client_pb_of(state->state, state->size);
     r.repeatable = true;
-    return take_state(c, &r, state);
+    return client_stream_explain(m->mechanism, take_state(c, &r, state));
 }
 
 int ringkeep_part(struct ringkeep_client *c,
@@ -76,14 +77,15 @@ int ringkeep_part(struct ringkeep_client *c,
         state->size > sizeof state->state) {
         return ERR_USAGE;
     }
-    if (so_far.size == 0) {
+    const bool keyed = mechanism_is_cmac(mechanism);
+    if (so_far.size == 0 || keyed) {
         TRY(client_ops_ref(key, &ref));
     }
     m.operation = operation == RINGKEEP_SIGN ? 1 : 2;
     m.mechanism = mechanism;
     do {
         const struct bytes chunk = take_chunk(&rest);
-        m.key = so_far.size == 0 ? &ref : NULL; /* later the continuation names it */
+        m.key = so_far.size == 0 || keyed ? &ref : NULL; /* else the continuation names it */
         m.data = client_pb_of(chunk.data, chunk.size);
         TRY(send_part(c, keyring_id, &m, &so_far));
     } while (rest.size > 0);
@@ -108,7 +110,8 @@ int ringkeep_finish(struct ringkeep_client *c,
     TRY(client_ops_operate(use, &ref, &m, &r));
     m.has_continuation = state->size > 0;
     m.continuation = client_pb_of(state->state, state->size);
-    return (int)client_ops_fetch(c, &r, out, out_size == NULL ? &nothing : out_size);
+    const enum err e = client_ops_fetch(c, &r, out, out_size == NULL ? &nothing : out_size);
+    return (int)(m.has_continuation ? client_stream_explain(use->mechanism, e) : e);
 }
 
 /* -- digest ------------------------------------------------------------------------- */

@@ -391,7 +391,8 @@ RINGKEEP_API int ringkeep_destroy(struct ringkeep_client *c,
 /* Signs, verifies, encrypts or decrypts. parameter is the result of the mechanism's
  * ringkeep_parameter function, the IV for AES-CBC, and empty for most others. out receives up to
  * *out_size bytes; on ERR_TOO_LARGE, *out_size is the size required. RINGKEEP_VERIFY reads
- * signature and produces no output. */
+ * signature and produces no output. Data above 64 KiB is sent in several requests, for the
+ * mechanisms and up to the limits in docs/reference/mechanisms.md; a queue does not do that. */
 RINGKEEP_API int ringkeep_operate(struct ringkeep_client *c,
                                   const uint8_t keyring_id[16],
                                   enum ringkeep_operation operation,

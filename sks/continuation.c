@@ -85,7 +85,7 @@ enum err continuation_parse(struct bytes sealed, struct continuation *out)
     c.operation = at[AT_OPERATION];
     const bool digest = c.operation == CONTINUATION_DIGEST;
     if (!bytes_all_zero(bytes_of(at + AT_ZERO, AT_NONCE - AT_ZERO)) ||
-        c.operation < CONTINUATION_SIGN || c.operation > CONTINUATION_DECRYPT ||
+        c.operation < CONTINUATION_SIGN || c.operation > CONTINUATION_DECRYPT_SEGMENT ||
         bytes_all_zero(bytes_of(c.object_id, ID_SIZE)) != digest) {
         return ERR_MALFORMED;
     }

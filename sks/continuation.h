@@ -2,7 +2,8 @@
 /* A continuation is the sealed state of a multi-part operation (docs/internals/formats.md 9):
  *
  *    0  8 H(22)   8 16 smk_id   24 16 keyring_id   40 16 object_id (zero: a digest)
- *   56  8 mechanism (CKM_)   64 1 operation: 1 sign, 2 verify, 3 digest, 4 encrypt, 5 decrypt
+ *   56  8 mechanism (CKM_)   64 1 operation: 1 sign, 2 verify, 3 digest, 4 encrypt, 5 decrypt,
+ *                                            6 and 7 the same for a segment
  *   65  7 zero   72 24 nonce || XA(CK, nonce, these 96) of the state, 216 || tag 16
  *
  * Its key CK is derived as follows:
@@ -29,7 +30,9 @@ enum continuation_operation {
     CONTINUATION_VERIFY = 2,
     CONTINUATION_DIGEST = 3,
     CONTINUATION_ENCRYPT = 4,
-    CONTINUATION_DECRYPT = 5
+    CONTINUATION_DECRYPT = 5,
+    CONTINUATION_ENCRYPT_SEGMENT = 6,
+    CONTINUATION_DECRYPT_SEGMENT = 7
 };
 
 /* What a continuation is bound to, in addition to its login. */

@@ -21,8 +21,8 @@ void op_part(struct request *r)
                               .mechanism = m->mechanism,
                               .number = m->operation };
     enum err e = m->data.len <= LIMIT_DATA ? ERR_OK : ERR_TOO_LARGE;
-    if (e == ERR_OK && (m->key != NULL) == (m->has_continuation != 0)) {
-        e = ERR_MALFORMED; /* it begins or goes on */
+    if (e == ERR_OK && m->key == NULL && !m->has_continuation) {
+        e = ERR_MALFORMED; /* only the core knows whether the mechanism takes both */
     }
     if (e == ERR_OK && m->key != NULL) {
         e = op_ref_open(r, m->key, &key);

@@ -100,8 +100,8 @@ struct ringkeep_parts {
     uint8_t state[RINGKEEP_PARTS_MAX];
     size_t size; /* 0: nothing yet */
 };
-/* SHA-1 and SHA-2 with RSA (PKCS#1, PSS), ECDSA and HMAC, and these digests alone. Of others
- * (SHA-3, CMAC, EdDSA) all data go into one ringkeep_operate. */
+/* SHA-1 and SHA-2 with RSA (PKCS#1, PSS), ECDSA and HMAC, these digests alone, and CMAC. Of others
+ * (SHA-3, EdDSA) all data go into one ringkeep_operate. */
 bool ringkeep_continues(uint64_t mechanism);
 /* For SIGN and VERIFY: starts with this key, or continues if *state has a size. Accepts data of any
  * size, and never consumes the key's authorization. On failure *state is unchanged. Errors:

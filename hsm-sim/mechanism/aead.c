@@ -206,6 +206,14 @@ static enum err ccm_parse(const struct mech_call *c, struct aead *a)
     return ERR_OK;
 }
 
+enum err mech_ccm_parameter(const struct mech_call *c, struct mechanism_gcm *out)
+{
+    struct aead a;
+    TRY(ccm_parse(c, &a));
+    *out = a.p;
+    return ERR_OK;
+}
+
 enum err mech_ccm_encrypt(struct mech *m, struct mech_call *c)
 {
     static const uint8_t none[1];

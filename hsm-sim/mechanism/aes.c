@@ -2,13 +2,14 @@
 /* AES-ECB, CBC, CBC-PAD, CTR and XTS with contexts kept by the worker, and key wrap
  * (RFC 3394, RFC 5649). */
 #include <openssl/evp.h>
+#include <string.h>
 
 #include "hsm-sim/mechanism/internal.h"
 #include "proto/key/mechanism.h"
 
 #define KW_MIN 16u
 #define KW_STEP 8u
-#define COUNTER_BITS_ENOUGH 20u /* no request has 2^20 blocks */
+#define MAC_STEP 1024u
 
 enum mech_aes_size mech_aes_size(size_t bytes)
 {
@@ -120,30 +121,50 @@ enum err mech_ecb_decrypt(struct mech *m, struct mech_call *c)
     return ecb_run(m, c, 0);
 }
 
-/* -- CTR ---------------------------------------------------------------------------- */
-
-/* True if the counter, the lowest `bits` bits of the block, does not wrap within `blocks` values.
- * Counting in 128 bits is then equivalent. */
-static bool counter_lasts(const struct mechanism_ctr *p, size_t blocks)
+enum err mech_aes_block(struct mech *m, struct bytes key, int encrypt, uint8_t block[MECH_BLOCK])
 {
-    size_t left = 0;
-    for (unsigned i = 0; i < p->bits; i++) {
-        bool one = (p->block[MECH_BLOCK - 1u - i / 8u] >> (i % 8u) & 1) != 0;
-        if (!one && i >= COUNTER_BITS_ENOUGH) {
-            return true;
-        }
-        left |= one ? 0 : (size_t)1 << i;
-    }
-    return blocks <= left + 1;
+    uint8_t out[2 * MECH_BLOCK];
+    const struct key_info info = { .material = key };
+    struct mech_call one = {
+        .key = &info, .data = bytes_of(block, MECH_BLOCK), .out = out, .capacity = sizeof out
+    };
+    TRY(ecb_run(m, &one, encrypt));
+    memcpy(block, out, MECH_BLOCK);
+    bytes_wipe(out, sizeof out);
+    return ERR_OK;
 }
 
-/* Both directions are the same. */
+enum err mech_cbc_mac(struct mech *m,
+                      const struct mech_call *c,
+                      struct bytes data,
+                      uint8_t chain[MECH_BLOCK])
+{
+    MECH_AES_SCOPED *ctx = NULL;
+    uint8_t blocks[MAC_STEP];
+    TRY(mech_aes_context(m, c, MECH_CBC, 1, &ctx));
+    bool good = EVP_CipherInit_ex2(ctx, NULL, c->key->material.data, chain, 1, NULL) == 1;
+    for (size_t at = 0; good && at < data.size; at += MAC_STEP) {
+        const size_t size = data.size - at < MAC_STEP ? data.size - at : MAC_STEP;
+        const size_t padded = (size + MECH_BLOCK - 1) / MECH_BLOCK * MECH_BLOCK;
+        int n = 0;
+        memcpy(blocks, data.data + at, size);
+        memset(blocks + size, 0, padded - size);
+        good = EVP_CipherUpdate(ctx, blocks, &n, blocks, (int)padded) == 1 && n == (int)padded;
+        memcpy(chain, blocks + padded - MECH_BLOCK, MECH_BLOCK);
+    }
+    bytes_wipe(blocks, sizeof blocks);
+    return good ? ERR_OK : ERR_CRYPTO;
+}
+
+/* -- CTR ---------------------------------------------------------------------------- */
+
+/* Both directions are the same. A counter that does not wrap equals OpenSSL's of 128 bits. */
 enum err mech_ctr_encrypt(struct mech *m, struct mech_call *c)
 {
     MECH_AES_SCOPED *ctx = NULL;
     struct mechanism_ctr p;
     TRY(mechanism_ctr_parse(c->parameter, &p));
-    if (!counter_lasts(&p, (c->data.size + MECH_BLOCK - 1) / MECH_BLOCK)) {
+    if (!mechanism_counter_lasts(&p, c->data.size)) {
         return ERR_DATA_LENGTH;
     }
     TRY(mech_aes_context(m, c, MECH_CTR, 1, &ctx));

@@ -3,13 +3,11 @@
  * each chunk is processed with CTR mode and GMAC. GHASH is linear, so the term that GMAC appends to
  * the hashed blocks (their length times H) is removed with OpenSSL's field arithmetic. */
 #include <assert.h>
-#include <openssl/bn.h>
 #include <openssl/evp.h>
 #include <string.h>
 
 #include "hsm-sim/mechanism/internal.h"
 #include "proto/key/mechanism.h"
-#include "proto/key/pkcs11_numbers.h"
 
 #define TAG_BITS_MIN 96u
 #define TAG_BITS_MAX 128u
@@ -35,30 +33,10 @@ static void add(struct block *to, const uint8_t *other)
 /* One block under the key. */
 static enum err encrypt_block(struct mech *m, const struct mech_call *c, struct block *x)
 {
-    uint8_t out[2 * MECH_BLOCK];
-    struct mech_call one = { .row = mech_find(CKM_AES_ECB),
-                             .key = c->key,
-                             .data = bytes_of(x->b, sizeof x->b),
-                             .out = out,
-                             .capacity = sizeof out };
-    TRY(mech_ecb_encrypt(m, &one));
-    memcpy(x->b, out, sizeof x->b);
-    bytes_wipe(out, sizeof out);
-    return ERR_OK;
+    return mech_aes_block(m, c->key->material, 1, x->b);
 }
 
 /* -- GHASH -------------------------------------------------------------------------- */
-
-static void free_bn(BIGNUM **bn)
-{
-    BN_clear_free(*bn);
-}
-#define BN_SCOPED __attribute__((cleanup(free_bn))) BIGNUM
-static void free_bn_ctx(BN_CTX **ctx)
-{
-    BN_CTX_free(*ctx);
-}
-#define BN_CTX_SCOPED __attribute__((cleanup(free_bn_ctx))) BN_CTX
 
 /* GCM's first bit is the coefficient of x^0, a BIGNUM's the last. */
 static void turn_bits(struct block *x)
@@ -72,27 +50,27 @@ static void turn_bits(struct block *x)
     }
 }
 
-static BIGNUM *to_bn(const struct block *x)
-{
-    BLOCK_SCOPED turned = *x;
-    turn_bits(&turned);
-    return BN_lebin2bn(turned.b, sizeof turned.b, NULL);
-}
-
-/* x := x * h, modulo x^128 + x^7 + x^2 + x + 1. */
+/* x := x * h, for a public x. */
 static enum err multiply(struct block *x, const struct block *h)
 {
-    static const int polynomial[] = { 128, 7, 2, 1, 0, -1 };
-    BN_CTX_SCOPED *ctx = BN_CTX_secure_new();
-    BN_SCOPED *a = to_bn(h);
-    BN_SCOPED *b = to_bn(x);
-    BN_SCOPED *product = BN_new();
-    if (ctx == NULL || a == NULL || b == NULL || product == NULL ||
-        BN_GF2m_mod_mul_arr(product, a, b, polynomial, ctx) != 1 ||
-        BN_bn2lebinpad(product, x->b, sizeof x->b) != (int)sizeof x->b) {
-        return ERR_CRYPTO;
-    }
+    BLOCK_SCOPED turned = *h;
+    turn_bits(&turned);
     turn_bits(x);
+    TRY(mech_field_multiply(x->b, turned.b));
+    turn_bits(x);
+    return ERR_OK;
+}
+
+/* The same for two secrets. The random mask keeps x out of OpenSSL's table indexes. */
+static enum err multiply_secrets(struct block *x, const struct block *y)
+{
+    BLOCK_SCOPED factor = *y;
+    BLOCK_SCOPED mask = { { 0 } };
+    TRY(crypt_random(mask.b, sizeof mask.b));
+    add(x, mask.b);
+    TRY(multiply(x, &factor));
+    TRY(multiply(&mask, &factor));
+    add(x, mask.b);
     return ERR_OK;
 }
 
@@ -159,7 +137,7 @@ static enum err ghash(struct mech *m,
     TRY(encrypt_block(m, c, &h));
     if (before == 0) {
         add(hash, last.b);
-        return multiply(hash, &h);
+        return multiply_secrets(hash, &h);
     }
     put_bits(length.b, before);
     add(&last, length.b);
@@ -230,9 +208,7 @@ static enum err first_counter(struct mech *m,
     return ERR_OK;
 }
 
-enum err mech_gcm_stream_begin(struct mech *m,
-                               const struct mech_call *c,
-                               struct mech_gcm_stream *out)
+enum err mech_gcm_stream_begin(struct mech *m, const struct mech_call *c, struct mech_stream *out)
 {
     struct mechanism_gcm p;
     struct block hash = { { 0 } };
@@ -255,7 +231,7 @@ enum err mech_gcm_stream_begin(struct mech *m,
     return ERR_OK;
 }
 
-enum err mech_gcm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_gcm_stream *w)
+enum err mech_gcm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_stream *w)
 {
     uint8_t counter[MECH_BLOCK];
     struct block hash;
@@ -272,9 +248,30 @@ enum err mech_gcm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_
     return ERR_OK;
 }
 
+/* Each later block multiplies the hash so far by H. */
+enum err mech_gcm_stream_join(struct mech *m,
+                              const struct mech_call *c,
+                              struct mech_stream *w,
+                              const struct mech_stream *next)
+{
+    BLOCK_SCOPED power = { { 0 } };
+    BLOCK_SCOPED hash = { { 0 } };
+    assert(w->done % MECH_BLOCK == 0 && next->done > w->done);
+    add(&hash, w->hash);
+    TRY(encrypt_block(m, c, &power));
+    for (uint64_t n = (next->done - w->done + MECH_BLOCK - 1) / MECH_BLOCK; n > 0; n /= 2) {
+        TRY(n % 2 == 1 ? multiply_secrets(&hash, &power) : ERR_OK);
+        TRY(multiply_secrets(&power, &power));
+    }
+    add(&hash, next->hash);
+    memcpy(w->hash, hash.b, sizeof hash.b);
+    w->done = next->done;
+    return ERR_OK;
+}
+
 enum err mech_gcm_stream_tag(struct mech *m,
                              const struct mech_call *c,
-                             const struct mech_gcm_stream *w,
+                             const struct mech_stream *w,
                              uint8_t out[MECH_BLOCK])
 {
     BLOCK_SCOPED mask = { { 0 } };

@@ -41,6 +41,21 @@ enum err mech_aes_context(struct mech *m,
                           EVP_CIPHER_CTX **out) MUST_USE;
 void mech_aes_forget(EVP_CIPHER_CTX **ctx);
 #define MECH_AES_SCOPED __attribute__((cleanup(mech_aes_forget))) EVP_CIPHER_CTX
+/* Encrypts or decrypts one block in place. */
+enum err mech_aes_block(struct mech *m,
+                        struct bytes key,
+                        int encrypt,
+                        uint8_t block[MECH_BLOCK]) MUST_USE;
+/* Continues a CBC-MAC over the data, padded with zeros to complete blocks. */
+enum err mech_cbc_mac(struct mech *m,
+                      const struct mech_call *c,
+                      struct bytes data,
+                      uint8_t chain[MECH_BLOCK]) MUST_USE;
+/* Parses and checks the parameter of CCM. */
+enum err mech_ccm_parameter(const struct mech_call *c, struct mechanism_gcm *out) MUST_USE;
+/* x := x * y in GF(2^128), with the constant coefficient in the lowest bit of the first byte.
+ * Without a carry-less multiplier OpenSSL indexes a table by x, so pass a secret as y. */
+enum err mech_field_multiply(uint8_t x[MECH_BLOCK], const uint8_t y[MECH_BLOCK]) MUST_USE;
 
 /* Left-pads the data with zeros to k bytes. ERR_DATA_LENGTH unless it has 1..k bytes. */
 enum err mech_rsa_number(struct bytes data, size_t k, uint8_t *out) MUST_USE;

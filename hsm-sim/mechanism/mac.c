@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* HMAC (FIPS 198-1) and AES-CMAC (SP 800-38B), full-length or truncated (_GENERAL). After each use
  * the key in the reusable context is overwritten. */
+#include <assert.h>
 #include <openssl/evp.h>
 #include <string.h>
 
@@ -28,10 +29,14 @@ static void forget_cmac(EVP_MAC_CTX **ctx)
 }
 #define CMAC_SCOPED __attribute__((cleanup(forget_cmac))) EVP_MAC_CTX
 
-static enum err run(EVP_MAC_CTX *ctx, const struct mech_call *c, uint8_t mac[MECH_DIGEST_MAX])
+static enum err run(EVP_MAC_CTX *ctx,
+                    const struct mech_call *c,
+                    struct bytes prefix,
+                    uint8_t mac[MECH_DIGEST_MAX])
 {
     size_t size = 0;
     if (EVP_MAC_init(ctx, c->key->material.data, c->key->material.size, NULL) != 1 ||
+        (prefix.size > 0 && EVP_MAC_update(ctx, prefix.data, prefix.size) != 1) ||
         (c->data.size > 0 && EVP_MAC_update(ctx, c->data.data, c->data.size) != 1) ||
         EVP_MAC_final(ctx, mac, &size, MECH_DIGEST_MAX) != 1) {
         return ERR_CRYPTO;
@@ -111,7 +116,7 @@ static enum err hmac(struct mech *m, const struct mech_call *c, uint8_t mac[MECH
         return end_hmac(m, c, mac);
     }
     USED_SCOPED *ctx = m->hmac[c->row->hash];
-    return run(ctx, c, mac);
+    return run(ctx, c, bytes_of(NULL, 0), mac);
 }
 
 static enum err cmac(struct mech *m, const struct mech_call *c, uint8_t mac[MECH_DIGEST_MAX])
@@ -121,7 +126,46 @@ static enum err cmac(struct mech *m, const struct mech_call *c, uint8_t mac[MECH
         return ERR_KEY_SIZE;
     }
     CMAC_SCOPED *ctx = m->cmac[s];
-    return run(ctx, c, mac);
+    return run(ctx, c, bytes_of(m->cmac_prefix.bytes, c->continued ? m->cmac_prefix.size : 0), mac);
+}
+
+static void extend_prefix(struct mech_cmac_prefix *p, struct bytes more)
+{
+    assert(p->size + more.size <= sizeof p->bytes);
+    if (more.size > 0) {
+        memcpy(p->bytes + p->size, more.data, more.size);
+        p->size = (uint8_t)(p->size + more.size);
+    }
+}
+
+/* OpenSSL cannot export a CMAC state. But a message keeps its CMAC if leading blocks are removed
+ * and their CBC-MAC is added to the next complete block. OpenSSL's CMAC then computes the rest,
+ * including the subkeys and the padding. */
+enum err mech_cmac_add(struct mech *m, const struct mech_call *c)
+{
+    struct mech_cmac_prefix *p = &m->cmac_prefix;
+    const size_t all = p->size + c->data.size;
+    if (all <= sizeof p->bytes) {
+        extend_prefix(p, c->data);
+        return ERR_OK;
+    }
+    uint8_t head[2 * MECH_BLOCK], chain[MECH_BLOCK] = { 0 };
+    const size_t fill = sizeof head - p->size, removed = (all / MECH_BLOCK - 1) * MECH_BLOCK;
+    const size_t of_head = removed < sizeof head ? removed : sizeof head;
+    const size_t used = fill + removed - of_head;
+    memcpy(head, p->bytes, p->size);
+    memcpy(head + p->size, c->data.data, fill);
+    enum err e = mech_cbc_mac(m, c, bytes_of(head, of_head), chain);
+    e = e == ERR_OK ? mech_cbc_mac(m, c, bytes_of(c->data.data + fill, used - fill), chain) : e;
+    bytes_wipe(p, sizeof *p);
+    extend_prefix(p, bytes_of(head + of_head, sizeof head - of_head));
+    extend_prefix(p, bytes_of(c->data.data + used, c->data.size - used));
+    for (unsigned i = 0; i < MECH_BLOCK; i++) {
+        p->bytes[i] ^= chain[i];
+    }
+    bytes_wipe(head, sizeof head);
+    bytes_wipe(chain, sizeof chain);
+    return e;
 }
 
 typedef enum err (*mac_cb)(struct mech *m, const struct mech_call *c, uint8_t *mac);

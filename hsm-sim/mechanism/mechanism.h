@@ -29,6 +29,11 @@ enum mech_aes_mode {
 
 enum mech_kdf { MECH_X963, MECH_HKDF, MECH_KBKDF, MECH_KDFS };
 
+/* A multi-part CMAC: a message of under two blocks that can stand for all the data so far. */
+struct mech_cmac_prefix {
+    uint8_t size, bytes[31];
+};
+
 struct mech {
     struct fastkey_ec *ec;
     struct fastkey_ecx *ecx;
@@ -36,7 +41,8 @@ struct mech {
     EVP_MD *md[HASH_COUNT];
     EVP_MD *shake[2]; /* 128, 256 */
     EVP_MD_CTX *md_ctx;
-    struct fastkey_digest *digest; /* of a multi-part operation */
+    struct fastkey_digest *digest;       /* of a multi-part operation */
+    struct mech_cmac_prefix cmac_prefix; /* the same */
     EVP_CIPHER *cipher[MECH_AES_SIZES][MECH_AES_MODES];
     EVP_CIPHER_CTX *cipher_ctx[MECH_AES_SIZES][MECH_AES_MODES][2]; /* decrypt, encrypt */
     EVP_CIPHER *chacha;
@@ -64,7 +70,7 @@ struct mech_call {
     const struct mech_row *row;
     const struct key_info *key;
     bool check;      /* ECDSA signatures too are checked before they leave */
-    bool continued;  /* struct mech's digest holds what came before data */
+    bool continued;  /* struct mech's digest or CMAC prefix holds what came before data */
     struct job *job; /* its multi-buffer job (hsm-sim/multibuf/multibuf.h); NULL: not batched */
     struct bytes parameter, data, signature;
     size_t wanted; /* size of a resulting secret; 0: the mechanism's natural size */
@@ -107,27 +113,48 @@ enum err mech_begin(struct mech *m,
                     const struct mech_row *row,
                     const struct key_info *key) MUST_USE;
 
-/* Chunked AES-GCM (hsm-sim/mechanism/gcm_stream.c). For begin, c holds the key and parameter. Each
- * chunk maps c->data to c->out, and all but the last consist of complete blocks. The tag has 16
- * bytes, of which the first w->tag are used. */
-struct mech_gcm_stream {
+/* Adds c->data to struct mech's CMAC prefix. */
+enum err mech_cmac_add(struct mech *m, const struct mech_call *c) MUST_USE;
+
+/* Chunked AES-GCM and AES-CCM (gcm_stream.c, ccm_stream.c). For begin, c holds the key and
+ * parameter. Each chunk maps c->data to c->out, and all but the last consist of complete blocks.
+ * The tag has 16 bytes, of which the first w->tag are used. */
+struct mech_stream {
     bool decrypts;  /* set by the caller */
     bool own_iv;    /* the core made it */
     uint8_t tag;    /* bytes */
     uint8_t iv[12]; /* own_iv */
     uint8_t first[16], hash[16];
     uint64_t additional, done; /* bytes */
+    uint64_t total;            /* set by the caller */
 };
 enum err mech_gcm_stream_begin(struct mech *m,
                                const struct mech_call *c,
-                               struct mech_gcm_stream *w) MUST_USE;
-enum err mech_gcm_stream_chunk(struct mech *m,
-                               struct mech_call *c,
-                               struct mech_gcm_stream *w) MUST_USE;
+                               struct mech_stream *w) MUST_USE;
+enum err mech_gcm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_stream *w) MUST_USE;
 enum err mech_gcm_stream_tag(struct mech *m,
                              const struct mech_call *c,
-                             const struct mech_gcm_stream *w,
+                             const struct mech_stream *w,
                              uint8_t out[16]) MUST_USE;
+/* Extends w by a segment that started at w->done with a zero hash. */
+enum err mech_gcm_stream_join(struct mech *m,
+                              const struct mech_call *c,
+                              struct mech_stream *w,
+                              const struct mech_stream *next) MUST_USE;
+enum err mech_ccm_stream_begin(struct mech *m,
+                               const struct mech_call *c,
+                               struct mech_stream *w) MUST_USE;
+enum err mech_ccm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_stream *w) MUST_USE;
+enum err mech_ccm_stream_tag(struct mech *m,
+                             const struct mech_call *c,
+                             const struct mech_stream *w,
+                             uint8_t out[16]) MUST_USE;
+/* AES-XTS for the chunk that starts `offset` bytes into its data unit (xts_stream.c). */
+enum err mech_xts_stream_chunk(struct mech *m,
+                               enum mech_op op,
+                               struct mech_call *c,
+                               uint64_t offset) MUST_USE;
+
 #define MECH_DERIVE_MIN 16u
 #define MECH_DERIVE_MAX 512u
 

@@ -198,11 +198,16 @@ enum err key_use_open_masked(struct key_use *u,
                              struct bytes blob) MUST_USE;
 void worker_masking_drop(struct session_keys *keys);
 
-/* hsm-sim/worker/gcm_stream.c: ENCRYPT or DECRYPT of more data than one request carries. */
-enum err worker_gcm_stream(struct worker *w,
-                           const struct core_request *r,
-                           enum mech_op op,
-                           struct answer *a) MUST_USE;
+/* hsm-sim/worker/part.c: identifies the key's value, for a sealed state that depends on it. The
+ * object id is not enough: a client can give it to a key that it knows, and read the state by
+ * finishing with that key. */
+void worker_part_fingerprint(const struct key_use *u, uint8_t out[ID_SIZE]);
+
+/* hsm-sim/worker/cipher_stream.c: ENCRYPT or DECRYPT of more data than one request carries. */
+enum err worker_cipher_stream(struct worker *w,
+                              const struct core_request *r,
+                              enum mech_op op,
+                              struct answer *a) MUST_USE;
 
 /* hsm-sim/worker/make.c: seals an object with this material (none: kind 4) and adds the
  * blob to the answer. bind: the family, used for kind 2 alone. */

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Multi-part operations. The hash state is returned as a sealed continuation, which any member's
- * core can resume. The key is checked at the start, to fail early, and again at the end, which is
- * the check that counts. Its authorization is consumed at the end. */
+/* Multi-part operations. The hash or CMAC state is returned as a sealed continuation, which any
+ * member's core can resume. The key is checked at the start, to fail early, and again at the end,
+ * which is the check that counts. Its authorization is consumed at the end. */
 #include <openssl/evp.h>
 #include <string.h>
 
+#include "base/crypt/digest.h"
 #include "hsm-sim/worker/policy.h"
 #include "hsm-sim/worker/internal.h"
 #include "sks/continuation.h"
@@ -43,19 +44,78 @@ static enum err resume(struct worker *w,
     return e == ERR_OK ? ERR_OK : ERR_CONTINUATION;
 }
 
+static enum err seal_state(const struct session_keys *keys,
+                           const struct continuation *c,
+                           const struct state *state,
+                           struct answer *a)
+{
+    if (a->left < CONTINUATION_SIZE) {
+        return ERR_TOO_LARGE;
+    }
+    TRY(continuation_seal(keys->ck, c, state->bytes, a->at));
+    answer_add(a, CONTINUATION_SIZE);
+    return ERR_OK;
+}
+
 static enum err seal(struct worker *w,
                      const struct session_keys *keys,
                      const struct continuation *c,
                      struct answer *a)
 {
     STATE_SCOPED state = { { 0 } };
-    if (a->left < CONTINUATION_SIZE) {
-        return ERR_TOO_LARGE;
-    }
     fastkey_digest_take(w->mech.digest, state.bytes);
-    TRY(continuation_seal(keys->ck, c, state.bytes, a->at));
-    answer_add(a, CONTINUATION_SIZE);
-    return ERR_OK;
+    return seal_state(keys, c, &state, a);
+}
+
+void worker_part_fingerprint(const struct key_use *u, uint8_t out[ID_SIZE])
+{
+    const struct bytes parts[] = { bytes_of(u->opened.header.object_id, ID_SIZE),
+                                   u->info->material };
+    uint8_t digest[DIGEST_SIZE];
+    digest_sha256(parts, 2, digest);
+    memcpy(out, digest, ID_SIZE);
+    bytes_wipe(digest, sizeof digest);
+}
+
+/* -- CMAC: the state is the key's fingerprint, then the prefix ---------------------- */
+
+static enum err resume_cmac(const struct key_use *u,
+                            const struct continuation *wanted,
+                            struct bytes sealed)
+{
+    STATE_SCOPED state = { { 0 } };
+    struct mech_cmac_prefix *prefix = &u->worker->mech.cmac_prefix;
+    uint8_t key[ID_SIZE];
+    worker_part_fingerprint(u, key);
+    if (worker_keys_resume(u->keys, wanted, sealed, state.bytes) != ERR_OK ||
+        !secret_equal(bytes_of(key, ID_SIZE), bytes_of(state.bytes, ID_SIZE))) {
+        return ERR_CONTINUATION;
+    }
+    memcpy(prefix, state.bytes + ID_SIZE, sizeof *prefix);
+    return prefix->size <= sizeof prefix->bytes ? ERR_OK : ERR_CONTINUATION;
+}
+
+static enum err cmac_part(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    KEY_USE_SCOPED use = { 0 };
+    STATE_SCOPED state = { { 0 } };
+    const struct key_act act = { .op = r->number == CONTINUATION_SIGN ? MECH_SIGN : MECH_VERIFY,
+                                 .mechanism = r->mechanism,
+                                 .row = mech_find(r->mechanism) };
+    struct continuation c;
+    struct mech_call call;
+    TRY(key_use_open_for(&use, w, r, act.op));
+    TRY(key_use_rules(&use, &act));
+    key_use_call(&use, &act, &call);
+    call.data = r->section[CORE_IN(PART, data)];
+    w->mech.cmac_prefix.size = 0;
+    TRY(worker_part_resume(&use, &act, r->section[CORE_IN(PART, continuation)], &call));
+    TRY(mech_cmac_add(&w->mech, &call));
+    worker_part_fingerprint(&use, state.bytes);
+    memcpy(state.bytes + ID_SIZE, &w->mech.cmac_prefix, sizeof w->mech.cmac_prefix);
+    bind(use.keys, (unsigned)r->number, r->mechanism, &c);
+    memcpy(c.object_id, use.opened.header.object_id, ID_SIZE);
+    return seal_state(use.keys, &c, &state, a);
 }
 
 /* -- sign, verify ------------------------------------------------------------------ */
@@ -87,12 +147,15 @@ enum err worker_part_resume(const struct key_use *u,
     if (continuation.size == 0) {
         return ERR_OK;
     }
-    if (operation == 0 || !hash_continues(act->row->hash)) {
+    if (operation == 0 || !mechanism_continues(act->mechanism)) {
         return ERR_MECHANISM;
     }
     bind(u->keys, operation, act->mechanism, &wanted);
     memcpy(wanted.object_id, u->opened.header.object_id, ID_SIZE);
     call->continued = true;
+    if (mechanism_is_cmac(act->mechanism)) {
+        return resume_cmac(u, &wanted, continuation);
+    }
     return resume(u->worker, u->keys, &wanted, hash_row(act->row->hash)->size, continuation);
 }
 
@@ -140,6 +203,9 @@ enum err worker_part(struct worker *w, const struct core_request *r, struct answ
     struct continuation c;
     if (r->number != CONTINUATION_SIGN && r->number != CONTINUATION_VERIFY) {
         return ERR_USAGE;
+    }
+    if (mechanism_is_cmac(r->mechanism)) {
+        return cmac_part(w, r, a);
     }
     if (row == NULL || !hash_continues(row->hash)) {
         return ERR_MECHANISM;

@@ -314,7 +314,7 @@ static enum err operate(struct worker *w,
         r->section[CORE_IN(VERIFY, signature)].size +
                 r->section[CORE_IN(VERIFY, continuation)].size >
             0) {
-        return worker_gcm_stream(w, r, op, a);
+        return worker_cipher_stream(w, r, op, a);
     }
     TRY(key_use_open_for(&use, w, r, op));
     const bool reports = mech_reports_padding(act.row, act.op);

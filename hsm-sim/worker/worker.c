@@ -208,6 +208,7 @@ void worker_answer(struct worker *w,
         ERR_clear_error();
     }
     fastkey_digest_wipe(w->mech.digest);
+    bytes_wipe(&w->mech.cmac_prefix, sizeof w->mech.cmac_prefix);
     if (row != NULL) {
         note_refusal(w, row, e);
     }

@@ -3,6 +3,8 @@
  * digest.def. */
 #include "proto/key/mechanism.h"
 
+#include <string.h>
+
 #include "base/limits.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
@@ -105,7 +107,32 @@ const struct mechanism_row *mechanism_generator(uint64_t key_type)
 bool mechanism_continues(uint64_t number)
 {
     const struct mechanism_row *row = mechanism_find(number);
-    return hash_continues(row != NULL ? row->hash : hash_find(HASH_BY_DIGEST, number));
+    return mechanism_is_cmac(number) ||
+           hash_continues(row != NULL ? row->hash : hash_find(HASH_BY_DIGEST, number));
+}
+
+bool mechanism_is_cmac(uint64_t number)
+{
+    return number == CKM_AES_CMAC || number == CKM_AES_CMAC_GENERAL;
+}
+
+bool mechanism_counter_add(uint8_t block[16], unsigned bits, uint64_t blocks)
+{
+    for (unsigned at = 0; at < bits && blocks != 0; at += 8) {
+        uint8_t *byte = &block[15 - at / 8];
+        const unsigned width = bits - at < 8 ? bits - at : 8, mask = (1u << width) - 1;
+        const unsigned sum = (*byte & mask) + (unsigned)(blocks & mask);
+        *byte = (uint8_t)((*byte & ~mask) | (sum & mask));
+        blocks = (blocks >> width) + (sum >> width);
+    }
+    return blocks == 0;
+}
+
+bool mechanism_counter_lasts(const struct mechanism_ctr *p, uint64_t size)
+{
+    uint8_t last[16];
+    memcpy(last, p->block, sizeof last);
+    return size == 0 || mechanism_counter_add(last, p->bits, (size - 1) / sizeof last);
 }
 
 #define RSA_SIGNATURE 1024u
@@ -123,6 +150,17 @@ size_t mechanism_data_most(uint64_t number, bool decrypts)
     const bool grown =
         row != NULL && (row->result == RESULT_TAGGED || row->result == RESULT_PADDED);
     return LIMIT_DATA + (grown ? LIMIT_DATA_ADDED : 0);
+}
+
+size_t mechanism_stream_most(uint64_t number, bool decrypts)
+{
+    switch (number) {
+        case CKM_AES_CTR: return SIZE_MAX;
+        case CKM_AES_XTS: return LIMIT_DATA_XTS;
+        case CKM_AES_GCM:
+        case CKM_AES_CCM: return LIMIT_DATA_STREAM + (decrypts ? LIMIT_DATA_ADDED : 0);
+        default: return mechanism_data_most(number, decrypts);
+    }
 }
 
 unsigned mechanism_needs(uint64_t number)

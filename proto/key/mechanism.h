@@ -71,12 +71,21 @@ const struct mechanism_row *mechanism_find(uint64_t number); /* NULL: not suppor
 /* Returns the mechanism that generates keys of this type. */
 const struct mechanism_row *mechanism_generator(uint64_t key_type);
 
-/* Whether this is a digest, signature or HMAC whose parts may each go to a different core. */
+/* Whether this is a digest, signature or MAC whose parts may each go to a different core. */
 bool mechanism_continues(uint64_t number);
+/* Each part of a CMAC needs the key, unlike the parts of a hash. */
+bool mechanism_is_cmac(uint64_t number);
+/* Adds `blocks` to the counter of AES-CTR, the lowest `bits` bits of the block. False: it wrapped,
+ * and the block must not be used. */
+bool mechanism_counter_add(uint8_t block[16], unsigned bits, uint64_t blocks);
+/* Whether the counter covers `size` bytes without wrapping. */
+bool mechanism_counter_lasts(const struct mechanism_ctr *p, uint64_t size);
 /* Returns the size of this mechanism's longest signature, with any key. */
 size_t mechanism_signature_most(uint64_t number);
 /* The most data in one request. A decryption takes whatever an encryption can produce. */
 size_t mechanism_data_most(uint64_t number, bool decrypts);
+/* The same for a cipher operation that the client may split into several requests. */
+size_t mechanism_stream_most(uint64_t number, bool decrypts);
 /* Returns the abilities (proto/key/pqc.h) that a core needs for the keys that this mechanism uses
  * or generates, or 0 if none. */
 unsigned mechanism_needs(uint64_t number);

@@ -100,7 +100,7 @@ static void much_data(void)
     CK_BYTE *data = calloc(1, size);
     CK_ULONG out_size = 64;
     CK_BYTE out[64];
-    CK_AES_CTR_PARAMS counter = { 128, { 0 } };
+    CK_AES_CTR_PARAMS counter = { 16, { 0 } }; /* lasts for 1 MiB */
     CK_MECHANISM ctr = { CKM_AES_CTR, &counter, sizeof(counter) }, rsa = { CKM_RSA_PKCS, NULL, 0 };
     if (data == NULL) {
         check(false, "row 76: no memory");

@@ -50,6 +50,9 @@ enum {
     ITEM_KEY_ENVELOPE, /* new authorization data for ITEM_OPEN */
     ITEM_RECORD,
     ITEM_INLINE,
+    ITEM_SPLIT,   /* the stream section that asks for two segments */
+    ITEM_SEGMENT, /* the first of them, finished */
+    ITEM_SEGMENT_2,
     ITEMS
 };
 
@@ -193,6 +196,23 @@ static void make_wrapping(void)
                                                       bytes_of(sixteen, 16), bytes_of(digest, 12));
 }
 
+static void make_segments(void)
+{
+    static const uint8_t sizes[16] = { [0] = 32, [8] = 16 };
+    put(ITEM_SPLIT, bytes_of(sizes, sizeof sizes));
+    DONE(worker_fixture_operate(&fixture, CORE_ENCRYPT, CKM_AES_GCM, &pool[ITEM_KNOWN],
+                                buf_bytes(&pool[ITEM_GCM]), bytes_of(NULL, 0),
+                                buf_bytes(&pool[ITEM_SPLIT])));
+    BUF_SCOPED states = worker_fixture_take(&fixture, 0);
+    for (unsigned i = 0; i < 2; i++) {
+        fixture.request.section[2] = bytes_of(sixteen, sizeof sixteen);
+        fixture.request.section[5] =
+            bytes_of(states.data + i * CONTINUATION_SIZE, CONTINUATION_SIZE);
+        DONE(worker_fixture_answer(&fixture));
+        put(ITEM_SEGMENT + i, bytes_of(fixture.reply.section[0].data, CONTINUATION_SIZE));
+    }
+}
+
 static struct bytes item(void *arg, unsigned which)
 {
     (void)arg;
@@ -249,6 +269,7 @@ static void prepare(void)
         make_chunks();
         make_parameters();
         make_wrapping();
+        make_segments();
         made = true;
     }
 }
@@ -432,6 +453,26 @@ static void seed_operations(void)
     }
 }
 
+static void stream_seeds(void)
+{
+    const struct fuzz_line lines[] = {
+        { CORE_DECRYPT,
+          FIXTURE_USER,
+          0,
+          row_of(CKM_AES_GCM),
+          4,
+          { ITEM(ITEM_KNOWN), ITEM(ITEM_GCM), ITEM(0), ITEM(ITEM_SPLIT) } },
+        { CORE_ENCRYPT,
+          FIXTURE_USER,
+          0,
+          row_of(CKM_AES_GCM),
+          6,
+          { ITEM(ITEM_KNOWN), ITEM(0), ITEM(ITEM_SEGMENT_2), ITEM(0), ITEM(0),
+            ITEM(ITEM_SEGMENT) } },
+    };
+    seed_lines(lines, sizeof lines / sizeof lines[0]);
+}
+
 static void plain_seeds(void)
 {
     size_t rows = 0;
@@ -453,6 +494,7 @@ static void plain_seeds(void)
 void fuzz_seeds(void)
 {
     plain_seeds();
+    stream_seeds();
     for (size_t i = 0; i < OTHERS; i++) {
         BUF_SCOPED out = { 0 };
         fuzz_line_write(&out, &others[i]);

@@ -268,7 +268,7 @@ static void api(void)
     derived("aes128-gcm96", CKM_AES_GCM);
     derived("chacha20-poly1305", CKM_CHACHA20_POLY1305);
     limits("GCM", NULL, CKM_AES_GCM, SIZE_MAX);
-    limits("CCM", NULL, CKM_AES_CCM, LIMIT_DATA - 1);
+    limits("CCM", NULL, CKM_AES_CCM, SIZE_MAX);
     limits("ChaCha20", "chacha20-poly1305", CKM_CHACHA20_POLY1305, LIMIT_DATA);
     OK(ringkeep_logout(c, ring));
     IS(ringkeep_named_get(c, ring, "GCM", 0, NULL), ERR_LOGIN_REQUIRED);

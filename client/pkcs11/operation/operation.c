@@ -226,11 +226,12 @@ static bool goes_on(const struct p11_work *w)
     return (w->kind == P11_SIGN || w->kind == P11_VERIFY) && ringkeep_continues(w->mechanism);
 }
 
-/* How much one operation takes, where it is sent as a whole. */
+/* How much one operation takes, where it is sent as a whole. An authorization for one use covers
+ * one request. */
 static size_t most_data(const struct p11_work *w)
 {
-    return mechanism_data_most(w->mechanism, w->kind == P11_DECRYPT) +
-           (w->mechanism == CKM_AES_GCM ? LIMIT_DATA_STREAM - LIMIT_DATA : 0);
+    return (w->each ? mechanism_data_most : mechanism_stream_most)(w->mechanism,
+                                                                   w->kind == P11_DECRYPT);
 }
 
 /* To a core, which seals how far it is; any member goes on from there. */
@@ -354,6 +355,29 @@ static CK_RV deliver(struct p11_work *w, CK_BYTE_PTR out, CK_ULONG_PTR out_size,
     return CKR_OK;
 }
 
+/* A large cipher result goes straight to the application's buffer. In place, a failure would
+ * destroy the input. */
+static bool goes_directly(const struct p11_work *w, struct bytes data, const CK_BYTE *out)
+{
+    return !w->finished && data.size > LIMIT_DATA + LIMIT_DATA_ADDED && data.size <= most_data(w) &&
+           out != data.data;
+}
+
+static CK_RV send_directly(struct p11_session *s,
+                           const struct p11_work *w,
+                           struct bytes data,
+                           CK_BYTE_PTR out,
+                           CK_ULONG_PTR out_size)
+{
+    size_t size = output_bound(w, data.size);
+    const int error = run(s, w, data, bytes_of(NULL, 0), out, &size);
+    if (error != 0) {
+        return use_rv(s, w, error);
+    }
+    *out_size = size;
+    return CKR_OK;
+}
+
 /* The end of sign, encrypt and decrypt, single part or Final. Where the size is
  * known before, a short buffer costs no request. A decryption or an operation whose
  * result was too large is done once and its result kept. */
@@ -375,6 +399,9 @@ static CK_RV finish(struct p11_session *s,
         *out_size = bound;
         *keep = true;
         return CKR_BUFFER_TOO_SMALL;
+    }
+    if (*out_size >= bound && goes_directly(w, data, out)) {
+        return send_directly(s, w, data, out, out_size);
     }
     if (!w->finished) {
         CK_RV rv = data.size > LIMIT_DATA && p11_blocks_flow(w)

@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* AES-GCM and AES-CCM for data larger than one request, sent in chunks that any member can process.
+ * A long GCM message is split into segments, which keep several requests in flight. The caller
+ * holds the complete input and output. No plaintext is released until the core has verified the
+ * tag. */
+#include <string.h>
+
+#include "base/crypt/crypt.h"
+#include "base/crypt/digest.h"
+#include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/chains.h"
+#include "client/stream.h"
+#include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
+
+#define TOTAL 8u
+#define CORE_IV 12u
+#define SEGMENTS LIMIT_STREAM_SEGMENTS
+
+struct segment {
+    size_t done, end; /* offsets in the message */
+    Ringkeep__Operate message;
+    Ringkeep__KeyRef key;
+};
+
+struct stream {
+    struct ringkeep_client *client;
+    const uint8_t *keyring_id;
+    const struct ringkeep_use *use;
+    bool encrypts, core_iv;
+    struct bytes parameter, data, tag; /* tag: of a decryption */
+    size_t behind;                     /* what an encryption appends */
+    uint8_t *out;
+    unsigned count; /* 1: no split or join; the first and last chunks do their work */
+    struct segment segment[SEGMENTS];
+    uint8_t state[SEGMENTS * LIMIT_CONTINUATION];
+    uint8_t said[TOTAL + DIGEST_SIZE];
+    uint8_t chunk_key[CRYPT_KEY], *chunk_tags; /* of a decryption */
+};
+
+static const struct bytes none;
+
+/* There must be at least two chunks, because the first carries the size and the last the tag. A
+ * ciphertext may fit one request once its tag is removed. */
+static size_t chunk_size(const struct stream *x)
+{
+    return x->data.size > LIMIT_DATA ? LIMIT_DATA : LIMIT_DATA / 2;
+}
+
+static size_t chunk_count(const struct stream *x)
+{
+    return (x->data.size + chunk_size(x) - 1) / chunk_size(x);
+}
+
+static struct bytes chunk_at(const struct stream *x, size_t at)
+{
+    const size_t left = x->data.size - at, most = chunk_size(x);
+    return bytes_of(x->data.data + at, left < most ? left : most);
+}
+
+static uint8_t *chunk_tag_at(const struct stream *x, size_t at)
+{
+    return x->chunk_tags + at / chunk_size(x) * CRYPT_TAG;
+}
+
+static void divide(struct stream *x, unsigned most)
+{
+    const size_t each = (chunk_count(x) + most - 1) / most * chunk_size(x), size = x->data.size;
+    x->count = 0;
+    for (size_t at = 0; at < size; at += each) {
+        x->segment[x->count++] =
+            (struct segment){ .done = at, .end = size - at < each ? size : at + each };
+    }
+}
+
+static void extend_digest(uint8_t digest[DIGEST_SIZE], struct bytes more)
+{
+    const struct bytes both[] = { bytes_of(digest, DIGEST_SIZE), more };
+    uint8_t next[DIGEST_SIZE];
+    digest_sha256(both, 2, next);
+    memcpy(digest, next, sizeof next);
+}
+
+/* What the core compares before it gives the tag. */
+static void digest_chunks(const struct stream *x, uint8_t out[DIGEST_SIZE])
+{
+    for (unsigned i = 0; i < x->count; i++) {
+        uint8_t digest[DIGEST_SIZE] = { 0 };
+        for (size_t at = x->segment[i].done; at < x->segment[i].end; at += chunk_size(x)) {
+            extend_digest(digest, chunk_at(x, at));
+        }
+        if (i == 0) {
+            memcpy(out, digest, sizeof digest);
+        } else {
+            extend_digest(out, bytes_of(digest, sizeof digest));
+        }
+    }
+}
+
+/* -- requests ----------------------------------------------------------------------- */
+
+/* The first request has the parameter, and the others a state. */
+static enum err build(const struct stream *x,
+                      struct segment *s,
+                      const uint8_t *state,
+                      struct bytes data,
+                      struct bytes said,
+                      struct client_request *r)
+{
+    struct ringkeep_use use = *x->use;
+    use.data = data.data;
+    use.data_size = data.size;
+    use.parameter = x->parameter.data;
+    use.parameter_size = state == NULL ? x->parameter.size : 0;
+    *r = (struct client_request){ .keyring_id = x->keyring_id };
+    TRY(client_ops_operate(&use, &s->key, &s->message, r));
+    s->message.has_signature = said.size > 0;
+    s->message.signature = client_pb_of(said.data, said.size);
+    s->message.has_continuation = state != NULL;
+    s->message.continuation = client_pb_of(state, state == NULL ? 0 : LIMIT_CONTINUATION);
+    return ERR_OK;
+}
+
+static bool ends_message(const struct stream *x, const struct segment *s)
+{
+    return x->count == 1 && s->end - s->done <= chunk_size(x);
+}
+
+/* The chunk follows the next state or, at the end of a decryption, the key of the chunks. */
+static enum err take_chunk(struct stream *x, struct segment *s, uint8_t *state, struct bytes answer)
+{
+    const bool last = ends_message(x, s);
+    const size_t size = chunk_at(x, s->done).size;
+    const size_t head = !last ? LIMIT_CONTINUATION : x->encrypts ? 0 : CRYPT_KEY;
+    const size_t tail = !x->encrypts ? CRYPT_TAG : last ? x->behind : 0;
+    if (answer.size != head + size + tail) {
+        return ERR_PROTOCOL;
+    }
+    memcpy(last ? x->chunk_key : state, answer.data, head);
+    memcpy(x->out + s->done, answer.data + head, size);
+    memcpy(x->encrypts ? x->out + x->data.size : chunk_tag_at(x, s->done),
+           answer.data + head + size, tail);
+    s->done += size;
+    return ERR_OK;
+}
+
+static enum err next_chunk(void *arg,
+                           unsigned i,
+                           const Ringkeep__Reply *reply,
+                           struct client_request *r)
+{
+    struct stream *x = arg;
+    struct segment *s = &x->segment[i];
+    uint8_t *state = x->state + (size_t)i * LIMIT_CONTINUATION;
+    TRY(reply == NULL ? ERR_OK : take_chunk(x, s, state, client_pb_bytes(reply->data)));
+    if (s->done == s->end) {
+        return ERR_OK;
+    }
+    if (x->count == 1 && s->done == 0) {
+        return build(x, s, NULL, chunk_at(x, 0),
+                     bytes_of(x->said, x->encrypts ? sizeof x->said : TOTAL), r);
+    }
+    return build(x, s, state, chunk_at(x, s->done), ends_message(x, s) ? x->tag : none, r);
+}
+
+static enum err fetch_exactly(const struct stream *x,
+                              struct client_request *r,
+                              uint8_t *out,
+                              size_t size)
+{
+    size_t got = size;
+    const enum err e = client_ops_fetch(x->client, r, out, &got);
+    return got == size ? e : ERR_PROTOCOL;
+}
+
+static enum err send_segments(struct stream *x)
+{
+    struct client_request r;
+    uint8_t digest[DIGEST_SIZE] = { 0 };
+    const bool commits = x->encrypts && x->core_iv;
+    divide(x, SEGMENTS);
+    if (commits) {
+        digest_chunks(x, digest);
+    }
+    const size_t states = (size_t)x->count * LIMIT_CONTINUATION;
+    put_u64(x->said + TOTAL, x->segment[0].end);
+    TRY(build(x, x->segment, NULL, bytes_of(digest, commits ? sizeof digest : 0),
+              bytes_of(x->said, TOTAL + sizeof(uint64_t)), &r));
+    TRY(fetch_exactly(x, &r, x->state, states));
+    TRY(client_chains_run(x->client, x->count, next_chunk, x));
+    TRY(build(x, x->segment, x->state,
+              bytes_of(x->state + LIMIT_CONTINUATION, states - LIMIT_CONTINUATION), x->tag, &r));
+    return x->encrypts ? fetch_exactly(x, &r, x->out + x->data.size, x->behind)
+                       : fetch_exactly(x, &r, x->chunk_key, sizeof x->chunk_key);
+}
+
+static enum err send_all(struct stream *x)
+{
+    put_u64(x->said, x->data.size);
+    if (x->use->mechanism == CKM_AES_GCM && chunk_count(x) >= SEGMENTS) {
+        const enum err e = send_segments(x);
+        if (e != ERR_USAGE && e != ERR_CONTINUATION) { /* how older members refuse segments */
+            return e;
+        }
+    }
+    divide(x, 1);
+    if (x->encrypts) {
+        digest_chunks(x, x->said + TOTAL);
+    }
+    return client_chains_run(x->client, 1, next_chunk, x);
+}
+
+/* -- decrypt ------------------------------------------------------------------------ */
+
+/* In place, with the key that the right tag released. */
+static enum err open_chunks(const struct stream *x)
+{
+    for (size_t at = 0; at < x->data.size; at += chunk_size(x)) {
+        uint8_t iv[12] = { 0 };
+        put_u64(iv, at);
+        if (gcm_unseal(x->chunk_key, iv, none, bytes_of(x->out + at, chunk_at(x, at).size),
+                       chunk_tag_at(x, at), x->out + at) != ERR_OK) {
+            return ERR_PROTOCOL;
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err decrypt(struct stream *x)
+{
+    BUF_SCOPED tags = { 0 };
+    TRY(buf_reserve(&tags, chunk_count(x) * CRYPT_TAG, SIZE_MAX, &x->chunk_tags));
+    enum err e = send_all(x);
+    e = e == ERR_OK ? open_chunks(x) : e;
+    bytes_wipe(x->chunk_key, sizeof x->chunk_key);
+    if (e != ERR_OK) {
+        bytes_wipe(x->out, x->data.size);
+    }
+    return e;
+}
+
+/* Tag, and the IV where a core made it, stand behind the ciphertext. */
+static enum err take_tag(struct stream *x, struct mechanism_gcm p, struct buf *parameter)
+{
+    x->data.size -= x->behind;
+    x->tag = bytes_of(x->data.data + x->data.size, p.gcm_tag_bits / 8u);
+    p.iv = x->core_iv ? bytes_of(x->tag.data + x->tag.size, CORE_IV) : p.iv;
+    TRY(mechanism_gcm_append(parameter, &p));
+    x->parameter = buf_bytes(parameter);
+    return ERR_OK;
+}
+
+enum err client_aead_stream(struct ringkeep_client *c,
+                            const uint8_t *keyring_id,
+                            const struct ringkeep_use *use,
+                            void *out,
+                            size_t *size)
+{
+    BUF_SCOPED parameter = { 0 };
+    struct mechanism_gcm p;
+    const size_t capacity = *size;
+    struct stream x = { .client = c,
+                        .keyring_id = keyring_id,
+                        .use = use,
+                        .encrypts = use->operation == RINGKEEP_ENCRYPT,
+                        .parameter = bytes_of(use->parameter, use->parameter_size),
+                        .data = bytes_of(use->data, use->data_size),
+                        .out = out };
+    TRY(mechanism_gcm_parse(x.parameter, &p));
+    if (p.gcm_tag_bits > 8u * CRYPT_TAG) {
+        return ERR_MECHANISM_PARAM;
+    }
+    x.core_iv = use->mechanism == CKM_AES_GCM && p.iv.size == 0;
+    x.behind = p.gcm_tag_bits / 8u + (x.core_iv ? CORE_IV : 0);
+    TRY(x.encrypts ? ERR_OK : take_tag(&x, p, &parameter));
+    if (x.data.size > LIMIT_DATA_STREAM) {
+        return ERR_DATA_LENGTH;
+    }
+    *size = x.data.size + (x.encrypts ? x.behind : 0);
+    if (out == NULL || capacity < *size) {
+        return ERR_TOO_LARGE;
+    }
+    return x.encrypts ? send_all(&x) : decrypt(&x);
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* ringkeep_operate for more data than one request holds (docs/internals/formats.md 9). *size is
+ * the capacity of out on entry and the length on return; with ERR_TOO_LARGE, the size needed. */
+#ifndef RINGKEEP_CLIENT_STREAM_H
+#define RINGKEEP_CLIENT_STREAM_H
+
+#include "client/ops.h"
+
+bool client_stream_takes(const struct ringkeep_use *use);
+/* Also for a virtual slot. out may overlap the data. */
+int client_stream(struct ringkeep_client *c,
+                  const uint8_t *keyring_id,
+                  const struct ringkeep_use *use,
+                  void *out,
+                  size_t *size) MUST_USE;
+/* client/aead_stream.c: its part for AES-GCM and AES-CCM, on a real keyring and without overlap. */
+enum err client_aead_stream(struct ringkeep_client *c,
+                            const uint8_t *keyring_id,
+                            const struct ringkeep_use *use,
+                            void *out,
+                            size_t *size) MUST_USE;
+/* Explains the refusal of a member whose release cannot stream this mechanism, as ERR_MECHANISM.
+ * Other errors are returned unchanged. */
+enum err client_stream_explain(uint64_t mechanism, enum err e) MUST_USE;
+
+#endif
