@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Ringkeep. `make help` lists the targets. MODE=dev|asan|tsan|fuzz chooses build/MODE.
+# Ringkeep. `make help` lists the targets. MODE=dev|asan|tsan|fuzz|arm64 chooses build/MODE.
 MODE ?= dev
 MEMBERS ?= 3
 DIR ?= run
@@ -8,6 +8,11 @@ GEN := build/gen
 SHELL := /bin/bash
 
 CC := $(if $(filter fuzz,$(MODE)),clang,gcc)
+SYSROOT :=
+CROSS :=
+ifeq ($(MODE),arm64)
+include deploy/arm64.mk
+endif
 WARN_gcc := -Wall -Wextra -Wshadow -Wconversion -Wsign-conversion -Warith-conversion -Wstrict-prototypes \
   -Wmissing-prototypes -Wold-style-definition -Wpointer-arith -Wcast-align=strict -Wcast-qual \
   -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wnull-dereference -Wswitch-enum -Wimplicit-fallthrough=5 \
@@ -29,17 +34,17 @@ FUZZ_LEVEL ?= -O1
 OPT_fuzz := $(FUZZ_LEVEL) -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
 OPT_tsan := -O0 -g1 -fsanitize=thread -fno-omit-frame-pointer
 # The same libraft on every release of Debian (docs/internals/libraft-workarounds.md).
-RAFT := build/borrowed/raft
+RAFT := build/borrowed/raft$(CROSS)
 # The core finds it at run time (hsm-sim/multibuf/library.h); there is none for other processors.
 CRYPTO_MB := build/borrowed/crypto-mb
 CRYPTO_MB_MADE := $(if $(filter x86_64,$(MACHINE)),$(CRYPTO_MB)/rows)
 # Debian 12 has no llhttp.
-LLHTTP_DIR := build/borrowed/llhttp
+LLHTTP_DIR := build/borrowed/llhttp$(CROSS)
 LLHTTP := $(LLHTTP_DIR)/usr/lib/$(MACHINE)-linux-gnu/libllhttp.a
 # Only libraft calls raft-glue/log_files.c, and it is linked later, so -u forces that object in.
 LIBRAFT := $(RAFT)/usr/lib/$(MACHINE)-linux-gnu/libraft.a -llz4 -Wl,--wrap=UvOsFallocate,--wrap=UvOsIoDestroy,--wrap=byteCrc32,-u,__wrap_UvOsFallocate
 CFLAGS := -std=gnu11 -D_GNU_SOURCE -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) $(WARN) -MD -MP -I. -isystem $(GEN) \
-  -isystem $(RAFT)/usr/include -isystem /usr/include/p11-kit-1 -DRINGKEEP_VERSION='"$(shell cat VERSION)"'
+  -isystem $(RAFT)/usr/include -isystem $(SYSROOT)/usr/include/p11-kit-1 -DRINGKEEP_VERSION='"$(shell cat VERSION)"'
 LDFLAGS := $(OPT_$(MODE)) -pie -Wl,-z,relro,-z,now,-z,noexecstack,--as-needed
 LIBS_BASE := -lssl -lcrypto -luv
 LIBS_DAEMON := $(LIBRAFT) -llmdb -lprotobuf-c $(LIBS_BASE) $(LLHTTP) -ljansson -lpthread -lm
@@ -71,6 +76,7 @@ help:
 ##   make asan | tsan                the tests under ASan and UBSan; the threaded ones under TSan
 ##   make test-busy [RUNS=1]         make test beside a busy loop
 ##   make test-release RELEASE=13    make test in a root of Debian 12 or 13
+##   make arm64 | test-arm64         cross-build into build/arm64; run the known answers under qemu
 ##   make conformance | conformance32  PKCS#11 conformance beside SoftHSM; for 32-bit applications
 ##   make clients [ONLY=x]           real applications on a keyring, beside SoftHSM
 ##   make attacks [ROW=n]            the attack tests; attacks-broken: each fails without its check
@@ -152,6 +158,14 @@ transit-clients:
 .PHONY: transit-clients
 test-release:
 	@tests/run/release.sh $(RELEASE)
+arm64:
+	@deploy/install.sh build arm64
+	@deploy/sysroot.sh arm64
+	@$(MAKE) -s -j$$(nproc) MODE=arm64 programs
+test-arm64: arm64
+	@deploy/install.sh arm64-test
+	@tests/arm64/run.sh
+.PHONY: arm64 test-arm64
 test-busy:
 	@tests/run/busy.sh $(or $(RUNS),1)
 .PHONY: test-full test-release test-busy
@@ -228,7 +242,7 @@ test-asan:
 	@tests/run/run.sh
 bench-quick:
 	@deploy/install.sh build run bench
-	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11 $(BUILD)/ringkeep-bench-stream
 	@bench/quick.sh
 bench-audit:
 	@deploy/install.sh build run bench

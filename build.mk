@@ -33,7 +33,7 @@ $(GEN)/command_ops.def: proto/table/command.proto
 DPKG_x86_64 := amd64
 DPKG_aarch64 := arm64
 $(RAFT)/rows $(CRYPTO_MB)/rows $(LLHTTP_DIR)/rows: deploy/borrowed.txt
-	@deploy/borrow.sh $(notdir $(@D)) $(or $(DPKG_$(MACHINE)),$(MACHINE))
+	@deploy/borrow.sh $(patsubst %$(CROSS),%,$(notdir $(@D))) $(or $(DPKG_$(MACHINE)),$(MACHINE)) $(notdir $(@D))
 $(BUILD)/gen/%.o: $(GEN)/%.c
 	@mkdir -p $(@D)
 	$(CC) -std=gnu11 -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) -w -I$(GEN) -c $< -o $@
@@ -74,7 +74,7 @@ PROGRAMS := $(BUILD)/ringkeepd $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-run $(BUI
 PROGRAMS += $(BUILD)/ringkeep-module
 PROGRAMS += $(BUILD)/ringkeep-gateway
 # Built only if the net-snmp and curl libraries are installed; a member does not need it.
-PROGRAMS += $(if $(wildcard /usr/include/net-snmp/agent/*.h),$(if $(wildcard /usr/include/*/curl/curl.h),$(BUILD)/ringkeep-snmp))
+PROGRAMS += $(if $(wildcard $(SYSROOT)/usr/include/net-snmp/agent/*.h),$(if $(wildcard $(SYSROOT)/usr/include/*/curl/curl.h),$(BUILD)/ringkeep-snmp))
 LIBRARIES := $(BUILD)/libringkeep.so.0 $(BUILD)/libringkeep-pkcs11.so
 
 $(BUILD)/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(DAEMON_LIBS)
@@ -125,6 +125,9 @@ bench-build: $(BUILD)/ringkeep-bench-blobs
 $(BUILD)/ringkeep-bench-module: $(BUILD)/bench/module_main.o $(call A,bench) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT)
 bench-build tests-build: $(BUILD)/ringkeep-bench-module
+$(BUILD)/ringkeep-bench-stream: $(BUILD)/bench/stream_main.o $(call A,bench) $(CLIENT_LIBS)
+	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT) -lpthread
+bench-build tests-build: $(BUILD)/ringkeep-bench-stream
 # The benchmark for any PKCS#11 module.
 $(BUILD)/ringkeep-bench-p11: $(BUILD)/bench/p11_loop_main.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,base)) -lssl -lcrypto -lpthread -ldl
@@ -158,6 +161,11 @@ $(UNIT): $(BUILD)/tests/unit/%: $$(call unit_object,$$*) $(TEST_LIB) $(ALL_LIBS)
 $(BUILD)/tests/standalone/%: $(BUILD)/tests/standalone/%.o $(TEST_LIB) $(ALL_LIBS)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST)
+# The known-answer tests for an emulator, with tests/arm64/runner.c in place of Criterion.
+EMULATED_O := $(addprefix $(BUILD)/tests/,arm64/runner.o lib/vectors.o lib/fixture/worker.o lib/fixture/worker_keys.o)
+$(BUILD)/tests/emulated/%: $$(call unit_object,$$*) $(EMULATED_O) $(CORE_LIBS) $(call A,client/pkcs11 client)
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(filter %.a,$^)) -ljansson $(LIBS_CLIENT) $(LIBS_CORE)
 # Calls the core's test operations, so it is linked with the core's hook objects.
 $(BUILD)/tests/standalone/core_probe: $(BUILD)/tests/standalone/core_probe.o $(BUILD)/hooks/hsm-sim/boundary/core_client.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(call A,proto base)
 	@mkdir -p $(@D)

@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# borrow.sh NAME [ARCHITECTURE]: downloads the packages that deploy/borrowed.txt lists under NAME, from any Debian
-# release, and unpacks them in build/borrowed/NAME. It installs nothing, leaves apt's sources and lists unchanged,
-# and skips what is already there.
+# borrow.sh NAME [ARCHITECTURE [DIRECTORY]]: downloads the packages that deploy/borrowed.txt lists under NAME, from
+# any Debian release, and unpacks them in build/borrowed/DIRECTORY (default: NAME). It installs nothing, leaves apt's
+# sources and lists unchanged, and skips what is already there.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/debian.sh
 . "$repo/deploy/debian.sh"
-[ $# -ge 1 ] || fail "usage: borrow.sh NAME [ARCHITECTURE]; the names are in deploy/borrowed.txt"
+[ $# -ge 1 ] || fail "usage: borrow.sh NAME [ARCHITECTURE [DIRECTORY]]; the names are in deploy/borrowed.txt"
 name=$1
 architecture=${2:-$(dpkg --print-architecture)}
 rows=$(awk -v name="$name" -v architecture="$architecture" '$1 == name && $5 == architecture' "$repo/deploy/borrowed.txt")
 [ -n "$rows" ] || fail "deploy/borrowed.txt has no package for '$name' on $architecture"
 
-to=$repo/build/borrowed/$name
+to=$repo/build/borrowed/${3:-$name}
 mkdir -p "${to%/*}"
 exec 9>"$to.lock"
 flock 9 # two builds may begin at once
@@ -26,29 +26,10 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 chmod 755 "$work" # apt fetches as a user of its own
 cd "$work"
-mkdir lists cache tree
-mirror=$(debian_mirror)
-while read -r _ release _; do
-    echo "deb [arch=$architecture target=Packages signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $(debian_name "$release") main"
-done <<<"$rows" | sort -u >sources
-# Proxies and passwords come from apt's configuration; what it runs after an update is left out.
-cat >conf <<END
-#clear APT::Update::Pre-Invoke;
-#clear APT::Update::Post-Invoke;
-#clear APT::Update::Post-Invoke-Success;
-APT::Update::Error-Mode "any";
-APT::Architecture "$architecture";
-Dir::Etc::SourceList "$work/sources";
-Dir::Etc::SourceParts "/dev/null";
-Dir::State::Lists "$work/lists";
-Dir::State::Status "/dev/null";
-Dir::Cache "$work/cache";
-END
-fetch() { # apt's words only where it fails
-    apt-get -c "$work/conf" -qq "$@" >log 2>&1 </dev/null && return 0
-    tail -n 5 log >&2
-    fail "apt could not fetch $name from $mirror; check that it is reachable, or set DEBIAN_MIRROR=URL"
-}
+mkdir tree
+# shellcheck disable=SC2046 # one word for each release
+private_apt_begin "$architecture" $(awk '{ print $2 }' <<<"$rows" | sort -u)
+fetch() { private_apt "$name" "$@"; }
 say "fetching $(awk '{ print $3 " " $4 " of Debian " $2 }' <<<"$rows" | paste -sd, | sed 's/,/, /g')"
 fetch update
 while read -r _ _ package version _ sum; do

@@ -36,3 +36,31 @@ apt_proxy() {
     eval "$(apt-config shell proxy Acquire::http::Proxy 2>/dev/null)"
     printf '%s' "${proxy:-${http_proxy:-}}"
 }
+
+# private_apt_begin ARCHITECTURE RELEASE...: sets up an apt in the current directory that leaves the machine's alone.
+private_apt_begin() {
+    local architecture=$1 work=$PWD release mirror
+    mkdir lists cache
+    mirror=$(debian_mirror)
+    for release in "${@:2}"; do
+        echo "deb [arch=$architecture target=Packages signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $(debian_name "$release") main"
+    done >sources
+    # Proxies and passwords come from apt's configuration; what it runs after an update is left out.
+    cat >conf <<END
+#clear APT::Update::Pre-Invoke;
+#clear APT::Update::Post-Invoke;
+#clear APT::Update::Post-Invoke-Success;
+APT::Update::Error-Mode "any";
+APT::Architecture "$architecture";
+Dir::Etc::SourceList "$work/sources";
+Dir::Etc::SourceParts "/dev/null";
+Dir::State::Lists "$work/lists";
+Dir::State::Status "/dev/null";
+Dir::Cache "$work/cache";
+END
+}
+private_apt() { # private_apt WHAT ARGUMENT...: shows apt's output only where it fails
+    apt-get -c "$PWD/conf" -qq "${@:2}" >log 2>&1 </dev/null && return 0
+    tail -n 5 log >&2
+    fail "apt could not fetch $1 from $(debian_mirror); check that it is reachable, or set DEBIAN_MIRROR=URL"
+}

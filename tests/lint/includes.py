@@ -28,7 +28,7 @@ ONLY = {
     "lmdb.h": ("keyring/",),
     "raft.h": ("raft-glue/",),
     "raft/uv.h": ("raft-glue/",),
-    "openssl/": ("base/crypt/", "hsm-sim/", "bench/bench_verify"),
+    "openssl/": ("base/crypt/", "hsm-sim/", "bench/bench_verify", "bench/stream_main"),
     "seccomp.h": ("hsm-sim/boundary/sandbox",),
 }
 INCLUDE = re.compile(r'^\s*#\s*include\s+([<"])([^>"]+)[>"]')

@@ -14,6 +14,7 @@ PROGRAMS = {
     "ringkeep-bench": ["ringkeep-bench", "ringkeep-bench-p11"],
     "ringkeep-hsm-hooks": ["ringkeep-hsm-hooks"],
     "ringkeep-bench-module": ["ringkeep-bench-module"],
+    "ringkeep-bench-stream": ["ringkeep-bench-stream"],
     "ringkeep-sim": ["ringkeep-sim"],
     "tests/attacks/attacks": ["tests/attacks/attacks"],
     "tests/chaos/bin": ["tests/chaos/bin/ringkeepd", "tests/chaos/chaos_client"],
