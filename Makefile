@@ -242,7 +242,7 @@ test-asan:
 	@tests/run/run.sh
 bench-quick:
 	@deploy/install.sh build run bench
-	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11 $(BUILD)/ringkeep-bench-stream
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11 $(BUILD)/ringkeep-bench-stream $(BUILD)/ringkeep-bench-peers
 	@bench/quick.sh
 bench-audit:
 	@deploy/install.sh build run bench
