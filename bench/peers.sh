@@ -62,4 +62,5 @@ softhsm_up
 for name in $works; do softhsm_figure "$name" | tee -a "$out"; done
 etcd_up
 etcd_figures | tee -a "$out"
+etcd_down
 table
