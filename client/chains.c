@@ -41,23 +41,30 @@ static enum err begin_next(struct run *r, unsigned i)
     return e;
 }
 
-/* Advances a chain until it waits or ends. */
-static enum err advance(struct run *r, unsigned i)
+static enum err step(struct chain *x)
 {
-    struct chain *x = &r->chains[i];
-    while (!x->ended) {
-        if (x->in_flight) {
-            client_waiter_check(&x->call.waiter);
-            x->call.wake_ms = x->call.deadline_ms;
-            const enum err e = client_call_step(&x->call);
-            if (e == CLIENT_WAITS) {
-                return ERR_OK;
-            }
-            client_waiter_check(&x->call.waiter);
-            x->in_flight = false;
-            TRY(e);
+    client_waiter_check(&x->call.waiter);
+    x->call.wake_ms = x->call.deadline_ms;
+    const enum err e = client_call_step(&x->call);
+    x->in_flight = e == CLIENT_WAITS;
+    if (!x->in_flight) {
+        client_waiter_check(&x->call.waiter); /* the end of a connection may have notified it */
+    }
+    return e;
+}
+
+/* Advances each chain until it waits or ends. *wake_ms falls to the earliest timer. */
+static enum err advance(struct run *r, uint64_t *wake_ms)
+{
+    r->sleeper.short_of = false;
+    for (unsigned i = 0; i < r->count; i++) {
+        struct chain *x = &r->chains[i];
+        enum err e = ERR_OK;
+        while (e == ERR_OK && !x->ended) {
+            e = x->in_flight ? step(x) : begin_next(r, i);
         }
-        TRY(begin_next(r, i));
+        TRY(e == CLIENT_WAITS ? ERR_OK : e);
+        *wake_ms = x->in_flight && x->call.wake_ms < *wake_ms ? x->call.wake_ms : *wake_ms;
     }
     return ERR_OK;
 }
@@ -66,17 +73,11 @@ static enum err drive(struct run *r)
 {
     for (;;) {
         uint64_t wake_ms = UINT64_MAX;
-        r->sleeper.short_of = false;
-        for (unsigned i = 0; i < r->count; i++) {
-            const struct chain *x = &r->chains[i];
-            TRY(advance(r, i));
-            wake_ms = x->in_flight && x->call.wake_ms < wake_ms ? x->call.wake_ms : wake_ms;
-        }
+        TRY(advance(r, &wake_ms));
         if (wake_ms == UINT64_MAX) {
             return ERR_OK;
         }
-        /* A connection or session may have become free, unannounced, while the lock was released.
-         */
+        /* A connection may have become free, unannounced, while a callback ran. */
         const uint64_t soon_ms = r->client->now_ms + LIMIT_HEDGE_MS;
         client_mux_wait(r->client, &r->sleeper, wake_ms < soon_ms ? wake_ms : soon_ms);
     }

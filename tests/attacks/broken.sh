@@ -59,5 +59,5 @@ broken 36 hsm_attacks_wrapping '*/row_36_a_padding*' hsm-sim/mechanism/mechanism
 broken 40 hsm_mechanisms '*/gcm_parameters_are_checked' hsm-sim/mechanism/aead.c \
     'if (a->p.gcm_tag_bits < least ||' 'if (a->p.gcm_tag_bits < least / 96u ||'
 broken 41 kat_aes '*/ctr_counter_does_not_wrap' hsm-sim/mechanism/aes.c \
-    'return blocks <= left + 1;' 'return blocks <= left + (1u << 20);'
+    '!mechanism_counter_lasts(&p, c->data.size)' 'false'
 exit $failed

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Tests CTR, GCM, CCM, XTS and CMAC above 64 KiB: directly, through STC and through an HA group, and while a member
-# and then a cluster fail.
+# Tests CTR, GCM, CCM, XTS and CMAC above 64 KiB: directly, through STC, and while a member dies. FULL adds the largest
+# sizes, and an HA group that loses a cluster.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/ha.sh
@@ -11,7 +11,7 @@
 trap 'ha_end; e2e_end' EXIT
 program=$BUILD/tests/standalone/stream_client module=$BUILD/libringkeep-pkcs11.so
 streams() { "$program" "$1" "$2" "$(pin demo)" "${@:3}"; }
-clusters() { MEMBERS=3 start_cluster && share_secrets && MEMBERS=1 second start_cluster && both allow_cloning && write_group_conf; }
+second_cluster() { share_secrets && MEMBERS=1 second start_cluster && both allow_cloning && write_group_conf; }
 rounds_reach() { [ "$(grep -c '^round' "$DIR/rounds")" -ge "$1" ] || grep '^line' "$DIR/rounds"; }
 survives() { # survives CONF KEYRING COMMAND...
     local pid code=0
@@ -26,17 +26,20 @@ survives() { # survives CONF KEYRING COMMAND...
     return "$code"
 }
 conf=$DIR/client/ringkeep.conf
-t "two clusters" clusters
+MEMBERS=3 t "a cluster of three" start_cluster
 t "the C library" streams "$conf" demo library
-t "its limits" streams "$conf" demo limits
 t "PKCS#11" streams "$conf" demo module "$module"
 t "a client with STC" register_secure
 t "the C library through STC" streams "$DIR/secure/ringkeep.conf" demo library
 t "PKCS#11 through STC" streams "$DIR/secure/ringkeep.conf" demo module "$module"
 t "streams survive a member's death" survives "$conf" demo kill -9 "$(daemon_pid m2)"
-t "the member is back" wait_ok 120 "m2 to be authorized" member_is m2 authorized
-t "an HA group" make_group
-t "with only its virtual slot" grouped hagroup only on
-t "PKCS#11 on the group" streams "$HA_CONF" demo-ha module "$module"
-t "streams survive a cluster's death" survives "$HA_CONF" demo-ha kill_cluster
+if [ -n "${FULL:-}" ]; then
+    t "the member is back" wait_ok 120 "m2 to be authorized" member_is m2 authorized
+    t "the largest sizes" streams "$conf" demo limits
+    t "a second cluster" second_cluster
+    t "an HA group" make_group
+    t "with only its virtual slot" grouped hagroup only on
+    t "PKCS#11 on the group" streams "$HA_CONF" demo-ha module "$module"
+    t "streams survive a cluster's death" survives "$HA_CONF" demo-ha kill_cluster
+fi
 e2e_finish
