@@ -46,6 +46,7 @@ release_figure() {
         git -C "$here" cat-file -e "$release" 2>/dev/null || { say "skip aes_gcm_1k_release: this checkout lacks commit $release"; return; }
         say "building $release"
         mkdir -p "$tree" && git -C "$here" archive "$release" | tar -x -C "$tree"
+        "$tree/deploy/install.sh" build >&2
         make -s -C "$tree" -j"$(nproc)" programs >&2
         make -s -C "$tree" -j"$(nproc)" build/dev/ringkeep-bench >&2
     fi
