@@ -101,9 +101,8 @@ struct p11_work {
     bool authorized; /* authorization is for this operation */
     uint8_t authorization[ID_SIZE];
     struct buf blob;
-    size_t output;      /* size of the result where it is known before, else 0 */
-    bool parts;         /* Update was called */
-    bool counter_spent; /* AES-CTR: the next block would wrap the counter */
+    size_t output; /* size of the result where it is known before, else 0 */
+    bool parts;    /* Update was called */
     struct ringkeep_parts *sealed;
     struct buf data;
     bool signed_first; /* C_VerifySignatureInit supplied `signature` */

@@ -155,7 +155,7 @@ size_t mechanism_data_most(uint64_t number, bool decrypts)
 size_t mechanism_stream_most(uint64_t number, bool decrypts)
 {
     switch (number) {
-        case CKM_AES_CTR: return SIZE_MAX;
+        case CKM_AES_CTR: return LIMIT_DATA_STREAM;
         case CKM_AES_XTS: return LIMIT_DATA_XTS;
         case CKM_AES_GCM:
         case CKM_AES_CCM: return LIMIT_DATA_STREAM + (decrypts ? LIMIT_DATA_ADDED : 0);

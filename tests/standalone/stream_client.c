@@ -36,7 +36,7 @@ static struct mode {
     size_t tag, most; /* no most: a MAC */
     uint8_t id[ID_SIZE];
 } modes[] = {
-    { "AES-256-CTR", { CKM_AES_CTR, &ctr, sizeof ctr }, 0, LIMIT_DATA_STREAM + 1, "" },
+    { "AES-256-CTR", { CKM_AES_CTR, &ctr, sizeof ctr }, 0, LIMIT_DATA_STREAM, "" },
     { "AES-256-GCM", { CKM_AES_GCM, &gcm, sizeof gcm }, 16, LIMIT_DATA_STREAM, "" },
     { "AES-256-CCM", { CKM_AES_CCM, &ccm, sizeof ccm }, 16, LIMIT_DATA_STREAM, "" },
     { "AES-256-XTS", { CKM_AES_XTS, ctr.cb, 16 }, 0, LIMIT_DATA_XTS, "" },
@@ -182,8 +182,7 @@ static void limits(void)
         compute_right(mode->most);
         OK(operate(RINGKEEP_DECRYPT, right, right_size, &got));
         IS(gave(got, plain, size), true);
-        IS(operate(RINGKEEP_ENCRYPT, plain, size + 1, &got),
-           mode == modes ? ERR_TOO_LARGE : ERR_DATA_LENGTH);
+        IS(operate(RINGKEEP_ENCRYPT, plain, size + 1, &got), ERR_DATA_LENGTH);
     }
     size = shorten_counter();
     IS(operate(RINGKEEP_ENCRYPT, plain, size + 1, &got), ERR_DATA_LENGTH);
@@ -284,7 +283,10 @@ static void module(void)
     CK_ULONG got = CAPACITY;
     OK(p11->C_EncryptInit(session, &mode->m, create()));
     OK(p11->C_EncryptUpdate(session, plain, size, out, &got));
-    IS(p11->C_EncryptUpdate(session, plain, 1, out, &got), CKR_DATA_LEN_RANGE);
+    IS(got, 0);
+    OK(p11->C_EncryptUpdate(session, plain, 1, out, &got));
+    got = CAPACITY;
+    IS(p11->C_EncryptFinal(session, out, &got), CKR_DATA_LEN_RANGE);
     OK(p11->C_Finalize(NULL));
 }
 

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Multi-part AES-ECB, AES-CBC and AES-CTR (SP 800-38A). Complete blocks are returned as they
- * arrive, with one request per chunk. Any member can serve it, since the module knows the next IV
- * or counter. When padding must be removed, the last block is held until the end and earlier ones
- * are decrypted with CKM_AES_CBC. Other modes are buffered instead (operation/operation.c). */
+/* Multi-part AES-ECB and AES-CBC (SP 800-38A). Complete blocks are returned as they arrive, with
+ * one request per chunk. Any member can serve it, since the next IV is the last ciphertext block.
+ * When padding must be removed, the last block is held until the end and earlier ones are decrypted
+ * with CKM_AES_CBC. Stream and authenticated modes are buffered instead (operation/operation.c). */
 #include "client/pkcs11/p11.h"
 
 #include <string.h>
-
-#include "proto/key/mechanism.h"
 
 #define BLOCK 16u
 _Static_assert(LIMIT_DATA % BLOCK == 0, "a full piece has no rest");
@@ -17,7 +15,6 @@ bool p11_blocks_flow(const struct p11_work *w)
 {
     switch (w->mechanism) {
         case CKM_AES_ECB:
-        case CKM_AES_CTR:
         case CKM_AES_CBC: return !w->each;
         case CKM_AES_CBC_PAD: return !w->each && (w->kind == P11_ENCRYPT || w->plain_cbc);
         default: return false;
@@ -40,29 +37,6 @@ bool p11_blocks_all_given(const struct p11_work *w)
     return p11_blocks_flow(w) && w->parts && w->data.size == 0 && w->mechanism != CKM_AES_CBC_PAD;
 }
 
-/* A core sees one chunk, so only the module can tell that the counter wraps between two. */
-static CK_RV check_counter(const struct p11_work *w, size_t more)
-{
-    struct mechanism_ctr p;
-    if (w->mechanism != CKM_AES_CTR || more == 0) {
-        return CKR_OK;
-    }
-    if (mechanism_ctr_parse(buf_bytes(&w->parameter), &p) != ERR_OK) {
-        return CKR_MECHANISM_PARAM_INVALID;
-    }
-    if (w->counter_spent || !mechanism_counter_lasts(&p, (uint64_t)w->data.size + more)) {
-        return w->kind == P11_DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
-    }
-    return CKR_OK;
-}
-
-static bool advance_counter(struct p11_work *w, size_t blocks)
-{
-    struct mechanism_ctr p;
-    return mechanism_ctr_parse(buf_bytes(&w->parameter), &p) == ERR_OK &&
-           mechanism_counter_add(w->parameter.data + (p.block - w->parameter.data), p.bits, blocks);
-}
-
 /* `whole` bytes of w->data, whose result is in w->result, have been done. */
 static CK_RV go_on(struct p11_work *w, size_t whole)
 {
@@ -70,9 +44,7 @@ static CK_RV go_on(struct p11_work *w, size_t whole)
     if (w->result.size < whole) {
         return CKR_DEVICE_ERROR;
     }
-    if (w->mechanism == CKM_AES_CTR) {
-        w->counter_spent = !advance_counter(w, whole / BLOCK);
-    } else if (w->mechanism != CKM_AES_ECB) {
+    if (w->mechanism != CKM_AES_ECB) {
         memcpy(w->parameter.data, cipher + whole - BLOCK, BLOCK);
     }
     buf_consume(&w->data, whole);
@@ -103,7 +75,7 @@ static CK_RV take(struct p11_work *w, struct bytes *data, size_t most)
 CK_RV p11_blocks_update(struct p11_session *s, struct p11_work *w, struct bytes data, CK_BYTE *out)
 {
     const size_t waited = w->data.size;
-    CK_RV rv = check_counter(w, data.size);
+    CK_RV rv = CKR_OK;
     w->parts = true;
     while (rv == CKR_OK && data.size > 0) {
         rv = take(w, &data, LIMIT_DATA - w->data.size);
