@@ -114,6 +114,8 @@
 #define LIMIT_TLS_BUSY_READS 16u       /* then a connection keeps its buffers until trimmed */
 #define LIMIT_SEND_TOGETHER 8u         /* requests of an application's threads per write */
 #define LIMIT_SEND_TOGETHER_MS 2u      /* how long the first of them may wait */
+#define LIMIT_SEND_LOOP_US 100u        /* a thread that calls again this soon, */
+#define LIMIT_SEND_LOOP_CALLS 32u      /* this many times, is expected to continue */
 #define LIMIT_FAIR_QUEUE_CREDIT_MS 10u /* head start of a client that was idle */
 #define LIMIT_TURN_REQUESTS 512u       /* requests that a listener reads per loop iteration */
 #define LIMIT_TURN_SHARE 64u           /* of those, the maximum per client */
@@ -381,9 +383,10 @@
 #define LIMIT_RING_DEFER_US 150u         /* or more, until they add up to this much work */
 #define LIMIT_RING_DEFER_MS 4u           /* longest delay of such a reply, plus one operation */
 #define LIMIT_RING_POLL_US 100u          /* the daemon spins at most so long for a reply */
+#define LIMIT_RING_POLL_CALLS 4u         /* with at most this many calls in flight */
 #define LIMIT_RING_TAKE_US 4u            /* if the worker takes the request within this time */
 #define LIMIT_RING_LINGER_US 150u        /* how long a worker spins for the next call */
-#define LIMIT_RING_LINGER_CALLS 8u       /* it spins after at most this many such quick calls */
+#define LIMIT_RING_LINGER_CALLS 16u      /* it spins after at most this many such quick calls */
 #define LIMIT_CORE_WAITING 4096u         /* queued per client; 1/n of it if n clients wait */
 #define LIMIT_KEYGEN_WAITING 8u          /* of those, long RSA keys, generated one at a time */
 #define LIMIT_CORE_AHEAD_US 1000u        /* client work in one worker's ring; the rest is queued */

@@ -465,24 +465,45 @@ static void wait_once(struct ringkeep_client *c, struct client_sleeper *s, uint6
     s->woken = s->woken || s->short_of;
 }
 
+static _Thread_local struct {
+    uint64_t left_us; /* the end of this thread's last wait */
+    unsigned prompt;  /* recent calls that closely followed the previous one */
+} pace;
+
+/* Counts a call. True if this thread makes one call after another. */
+static bool is_looping(const struct ringkeep_client *c)
+{
+    if (c->now_us - pace.left_us >= LIMIT_SEND_LOOP_US) {
+        pace.prompt /= 2;
+    } else if (pace.prompt < 2 * LIMIT_SEND_LOOP_CALLS) {
+        pace.prompt++;
+    }
+    return pace.prompt >= LIMIT_SEND_LOOP_CALLS;
+}
+
 void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
     const uint64_t send_by_ms =
         c->now_ms + LIMIT_SEND_TOGETHER_MS; /* the other one may get no processor */
+    const bool loops = is_looping(c);
     do {
         const bool holds = c->now_ms < send_by_ms && send_by_ms < until_ms && another_sends(c);
         if (!holds) {
             client_mux_flush(c);
         }
         if (!s->woken) {
+            c->mux.holding += holds ? 1 : 0;
             wait_once(c, s, holds ? send_by_ms : until_ms);
+            c->mux.holding -= holds ? 1 : 0;
         }
     } while (!s->woken && c->now_ms < until_ms);
     if (!c->mux.reading && c->mux.sleepers != NULL) {
         client_wakeup_mark(c->mux.sleepers->wakeup,
                            &c->mux.wakeups); /* that one reads from now on */
     }
-    if (!another_sends(c)) {
+    pace.left_us = c->now_us;
+    /* A looping thread sends the held requests with its next one. If it stops, their owners do. */
+    if (!another_sends(c) && !(loops && c->mux.holding > 0)) {
         client_mux_flush(c);
     }
     s->woken = false;

@@ -45,6 +45,7 @@ struct client_mux {
     bool unread;                     /* a connection has undelivered input */
     bool odd;                        /* a connection is opening or closing */
     unsigned unsent;                 /* requests that were asked and not written */
+    unsigned holding;                /* waiting threads that write them at a deadline */
     struct client_sleeper *sleepers; /* those who wait for the one that reads */
     struct client_wakeup_set wakeup_set;
     struct client_wakeups wakeups; /* of those to wake once the lock is free */

@@ -177,8 +177,8 @@ static enum err call_make(struct core_rings *r,
 
 static void channel_collect(struct channel *l);
 
-/* The channel of the only call in flight, if its reply will come sooner than this thread can sleep
- * and wake. */
+/* The channel of the few calls in flight, if their replies will come sooner than this thread can
+ * sleep and wake. */
 static struct channel *channel_to_poll(struct core_rings *r)
 {
     struct channel *l = NULL;
@@ -187,7 +187,8 @@ static struct channel *channel_to_poll(struct core_rings *r)
         calls += r->channel[i].in_flight;
         l = r->channel[i].in_flight > 0 ? &r->channel[i] : l;
     }
-    return l != NULL && calls == 1 && !fair_queue_shared(r->fair_queue) &&
+    return l != NULL && calls == l->in_flight && calls <= LIMIT_RING_POLL_CALLS &&
+                   !fair_queue_shared(r->fair_queue) &&
                    l->load_ns < UINT64_C(1000) * LIMIT_RING_POLL_US && ring_worker_awake(l->ring)
                ? l
                : NULL;

@@ -486,7 +486,8 @@ bool ring_poll(struct ring *r, const struct clock *clock)
     struct ring_shared *s = r->shared;
     const uint64_t began_ns = clock->mono_ns(clock->impl);
     atomic_store_explicit(&s->daemon_sleeps, 0, memory_order_relaxed);
-    while (queue_empty(&s->completion, r->head)) {
+    while (queue_empty(&s->completion, r->head) ||
+           atomic_load_explicit(&s->worker_defers, memory_order_relaxed) != 0) {
         const bool taken =
             atomic_load_explicit(&s->submission.head, memory_order_relaxed) == r->tail;
         if (clock->mono_ns(clock->impl) - began_ns >=
@@ -673,6 +674,12 @@ void ring_report_cost(struct ring *r, uint32_t ns)
 bool ring_has_requests(struct ring *r)
 {
     return !queue_empty(&r->shared->submission, r->head);
+}
+
+bool ring_has_batch(struct ring *r)
+{
+    return ring_has_requests(r) &&
+           atomic_load_explicit(&r->shared->daemon_defers, memory_order_relaxed) == 0;
 }
 
 bool ring_sleep_begin(struct ring *r)

@@ -59,8 +59,9 @@ enum err ring_submit_sized(struct ring *r,
  * again. ERR_NOTFOUND: none. ERR_PROTOCOL: the worker's side is broken. */
 enum err ring_complete(struct ring *r, unsigned *slot, struct buf *reply) MUST_USE;
 bool ring_worker_awake(const struct ring *r); /* an untrusted hint */
-/* Spins until a reply is ready, for at most LIMIT_RING_POLL_US. The worker then sends no wakeup
- * until ring_complete has returned ERR_NOTFOUND. False: it did not take the request in time. */
+/* Spins until a batch of replies is ready, for at most LIMIT_RING_POLL_US. The worker then sends no
+ * wakeup until ring_complete has returned ERR_NOTFOUND. False: it did not take the request in time.
+ */
 bool ring_poll(struct ring *r, const struct clock *clock);
 /* The worker's time for that reply in ns, or 0 if not reported. An untrusted hint. */
 uint32_t ring_last_cost(const struct ring *r);
@@ -103,6 +104,8 @@ void ring_report_multibuf(struct ring *r, unsigned multibuf);
 /* Reports the cost of the next reply, for ring_last_cost. */
 void ring_report_cost(struct ring *r, uint32_t ns);
 bool ring_has_requests(struct ring *r);
+/* The same, but false while the daemon is still adding requests. */
+bool ring_has_batch(struct ring *r);
 /* Waits at most LIMIT_RING_WAIT_MS for requests; counts waits that timed out
  * although work was there (a lost wake-up). */
 void ring_wait(struct ring *r);

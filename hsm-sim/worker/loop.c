@@ -560,7 +560,7 @@ static void stay_awake(struct worker_loop *l)
 {
     bool stays = linger_begin(&l->linger, l->began_ns) && l->pending_count == 0 &&
                  !module_pool_has_calls(l->modules);
-    while (stays && !ring_has_requests(l->ring)) {
+    while (stays && !ring_has_batch(l->ring)) {
         (void)sched_yield();
         stays = linger_on(&l->linger, l->clock->mono_ns(l->clock->impl));
     }

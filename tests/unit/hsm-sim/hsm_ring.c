@@ -292,6 +292,17 @@ Test(hsm_ring, a_poll_ends_by_itself_and_loses_no_wake_up)
     }
 }
 
+Test(hsm_ring, a_batch_is_complete_at_the_kick)
+{
+    unsigned slot = 0;
+    ring_defer(listener);
+    cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
+    cr_expect(ring_has_requests(worker));
+    cr_expect_not(ring_has_batch(worker));
+    ring_kick(listener);
+    cr_expect(ring_has_batch(worker));
+}
+
 Test(hsm_ring, deferred_replies_lie_there_and_share_a_wake_up)
 {
     unsigned slot = 0, token[3] = { 0 }, done = 0;
