@@ -16,7 +16,7 @@ busy_figure() {
 # A client with 8 P-256 calls in flight, beside one with 540 RSA-2048 calls and alone.
 fairness_figure() {
     local alone beside
-    admin m1 client register greedy --out "$DIR/greedy" --po-pin-file "$DIR/secrets/po.pin" >/dev/null
+    admin m1 client register greedy --out "$DIR/greedy" --po-pin-file "$DIR/secrets/po.pin" >"$DIR/greedy.out" 2>&1 || fail "$(cat "$DIR/greedy.out")"
     admin m1 keyring assign demo greedy --po-pin-file "$DIR/secrets/po.pin" >/dev/null
     alone=$(DEPTH=8 load p256_sign)
     # It generates its keys first, then runs until after the measurement.
