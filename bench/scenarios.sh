@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154 # here is set by bench/lib.sh
 # Figures of bench/quick.sh that need more than one load generator: other processes, another client, a new process or
 # another release. Each function uses the running cluster of bench/lib.sh.
 

@@ -16,77 +16,15 @@
 #include <uv.h>
 
 #include "base/clock.h"
-#include "base/fair_queue.h"
 #include "base/syserr.h"
-#include "hsm-sim/boundary/core_blamed.h"
-#include "hsm-sim/boundary/core_costs.h"
 #include "hsm-sim/boundary/core_deaths.h"
-#include "hsm-sim/boundary/core_poll.h"
-#include "hsm-sim/boundary/core_reserve.h"
+#include "hsm-sim/boundary/core_rings.h"
 #include "hsm-sim/boundary/ring.h"
 #include "proto/key/mechanism.h"
 
-#define SLOTS (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
-#define LARGE_SLOTS_OF_CLIENTS (LIMIT_RING_LARGE_SLOTS - LIMIT_RING_OWN_LARGE)
 #define HEAVY_NS (UINT32_C(1000000) * LIMIT_CORE_HEAVY_MS)
 #define MIDDLE_NS (UINT32_C(1000) * LIMIT_CORE_MIDDLE_US)
 #define MODULE_NS 1000u /* enough to spread such calls over the workers */
-#define SLOTS_OF_CLIENTS (LIMIT_RING_SMALL_SLOTS - LIMIT_RING_OWN_SMALL)
-
-struct call {
-    struct fair_queue_call turn; /* first: a waiting call is known by it */
-    core_reply_cb cb;            /* NULL: was told of a time-out already */
-    void *arg;
-    uint64_t order;  /* in which it came to a ring */
-    uint64_t share;  /* whose turns it takes */
-    uint64_t blames; /* that had been when it was last compared with them */
-    size_t reply_size, size;
-    unsigned class; /* of its cost */
-    bool own;       /* the member's, not a client's */
-    bool is_large;
-    bool interactive; /* counted in the reservation */
-    bool in_worker;   /* the operation runs in the worker, not the key manager */
-    bool repeats;     /* may be done twice */
-    bool tried;       /* a worker ended that had perhaps begun it */
-    bool rides;       /* its like may be computed with it, at the price of one */
-    uint8_t request[];
-};
-
-/* One worker: its ring and what is in flight there. */
-struct channel {
-    struct core_rings *owner;
-    struct ring *ring;
-    uv_poll_t poll;
-    struct call *call[SLOTS];
-    unsigned in_flight, large, modules;
-    uint64_t load_ns;                   /* what they are expected to take */
-    unsigned alike[CORE_COSTS_CLASSES]; /* of each class that rides */
-    bool broken; /* its worker broke the protocol: unused until another comes */
-    bool over;   /* its worker ended: the same */
-};
-
-struct core_rings {
-    struct core seam;
-    struct channel channel[LIMIT_WORKERS];
-    unsigned channels, open_handles;
-    struct fair_queue *fair_queue;
-    struct fair_queue_call
-        *refused; /* to be told; they waited while the same request ended a worker */
-    struct core_costs costs;
-    unsigned working[FAIR_QUEUE_KINDS];
-    uint64_t short_ns; /* when a client's short call ended last, while clients share the core */
-    struct core_reserve reserve; /* of the last worker */
-    uv_timer_t timer, release;   /* release: checks whether the reservation has ended */
-    uv_idle_t kick;              /* runs before the loop sleeps */
-    struct core_poll poll;
-    struct core_blamed blamed;
-    uint64_t order;
-    struct core_rings_stats stats;
-    struct buf reply;
-    void (*on_restart)(void *arg);
-    void *restart_arg;
-    bool closing;
-};
 
 static uint64_t now_ms(void)
 {
@@ -177,27 +115,10 @@ static enum err call_make(struct core_rings *r,
 
 static void channel_collect(struct channel *l);
 
-/* The channel of the few calls in flight, if their replies will come sooner than this thread can
- * sleep and wake. */
-static struct channel *channel_to_poll(struct core_rings *r)
-{
-    struct channel *l = NULL;
-    unsigned calls = 0;
-    for (unsigned i = 0; i < r->channels; i++) {
-        calls += r->channel[i].in_flight;
-        l = r->channel[i].in_flight > 0 ? &r->channel[i] : l;
-    }
-    return l != NULL && calls == l->in_flight && calls <= LIMIT_RING_POLL_CALLS &&
-                   !fair_queue_shared(r->fair_queue) &&
-                   l->load_ns < UINT64_C(1000) * LIMIT_RING_POLL_US && ring_worker_awake(l->ring)
-               ? l
-               : NULL;
-}
-
 static void on_kick(uv_idle_t *kick)
 {
     struct core_rings *r = kick->data;
-    struct channel *polled = channel_to_poll(r);
+    struct channel *polled = core_channel_to_poll(r);
     for (unsigned i = 0; i < r->channels; i++) {
         ring_kick(r->channel[i].ring);
     }
@@ -206,13 +127,6 @@ static void on_kick(uv_idle_t *kick)
         core_poll(&r->poll, polled->ring);
         channel_collect(polled);
     }
-}
-
-/* Its client has more work outstanding than a worker takes at once. */
-static bool is_backlogged(const struct call *c)
-{
-    return !c->own && (uint64_t)fair_queue_outstanding(&c->turn) * c->turn.cost_ns >=
-                          UINT64_C(1000) * LIMIT_CORE_AHEAD_US;
 }
 
 /* A worker that was woken for the first call of a turn would sleep again before the second. */
@@ -235,63 +149,11 @@ static enum err channel_submit(struct channel *l, struct call *c)
     l->alike[c->class] += c->rides ? 1 : 0;
     l->owner->working[c->turn.kind]++;
     c->interactive = fair_queue_shared(l->owner->fair_queue) && c->turn.kind == FAIR_QUEUE_SMALL &&
-                     c->in_worker && !c->own && !is_backlogged(c);
+                     c->in_worker && !c->own && !core_call_is_backlogged(c);
     if (c->interactive) {
         core_reserve_begin(&l->owner->reserve, now_ns());
     }
     return ERR_OK;
-}
-
-/* Its worker may compute it with calls like it that are there (hsm-sim/multibuf/multibuf.h). What
- * it costs is known, and not much. While nobody else waits, the next computation is filled before
- * it begins. */
-static bool channel_has_company(const struct channel *l, const struct call *c)
-{
-    const unsigned alike = c->rides ? l->alike[c->class] : 0;
-    const unsigned multibuf = ring_worker_multibuf(l->ring);
-    const bool brief = c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US /
-                                             4; /* even in a half-empty multi-buffer batch */
-    const unsigned rounds =
-        multibuf > 1 && brief && !fair_queue_shared(l->owner->fair_queue) ? 2 : 1;
-    return alike > 0 && alike < rounds * multibuf &&
-           c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US;
-}
-
-/* Clients' calls wait in their turns while the worker has enough to do, and leave slots to
- * the member's own. */
-static bool channel_takes(const struct channel *l, const struct call *c)
-{
-    const bool shared = fair_queue_shared(l->owner->fair_queue);
-    const uint64_t ahead_us = shared ? LIMIT_CORE_AHEAD_US : LIMIT_CORE_ALONE_US;
-    if (c->turn.kind >= FAIR_QUEUE_MODULE &&
-        (l->modules >= LIMIT_MODULE_CALLS ||
-         (c->is_large && l->large >= LIMIT_MODULE_LARGE_CALLS) ||
-         fair_queue_working(&c->turn) >= LIMIT_MODULE_CLIENT_CALLS * l->owner->channels)) {
-        return false;
-    }
-    return !l->broken && !l->over &&
-           (c->own || ((l->load_ns < UINT64_C(1000) * ahead_us || channel_has_company(l, c)) &&
-                       l->in_flight < SLOTS_OF_CLIENTS &&
-                       (!c->is_large || l->large < LARGE_SLOTS_OF_CLIENTS)));
-}
-
-/* Somebody's short calls come one after the other: the next is on its way. */
-static bool has_short_calls(const struct core_rings *r)
-{
-    return r->short_ns != 0 && now_ns() - r->short_ns < UINT64_C(1000) * LIMIT_CORE_PAUSE_US;
-}
-
-/* Keys that take long are made one at a time. Of what keeps a worker for long, other clients
- * always find one worker without any, where there are several; of what takes a part of a
- * millisecond, while they make short calls: behind each of those would else stand a long one. */
-static bool is_held_back(const struct core_rings *r, enum fair_queue_kind kind)
-{
-    const unsigned most =
-        r->channels > 1 && fair_queue_shared(r->fair_queue) ? r->channels - 1 : r->channels;
-    return (kind == FAIR_QUEUE_SLOW && r->working[kind] > 0) ||
-           (kind == FAIR_QUEUE_HEAVY && r->working[kind] >= most) ||
-           (kind == FAIR_QUEUE_MIDDLE && r->working[kind] >= most && most < r->channels &&
-            has_short_calls(r));
 }
 
 static void on_release(uv_timer_t *timer)
@@ -303,7 +165,7 @@ static void on_release(uv_timer_t *timer)
 /* True if the last worker is reserved for others. Schedules another attempt. */
 static bool waits_for_reservation(struct core_rings *r, const struct call *c)
 {
-    const bool waits = fair_queue_shared(r->fair_queue) && is_backlogged(c) &&
+    const bool waits = fair_queue_shared(r->fair_queue) && core_call_is_backlogged(c) &&
                        core_reserve_holds(&r->reserve, r->channels,
                                           fair_queue_waiting_clients(r->fair_queue), now_ns());
     if (waits && !r->closing) {
@@ -316,14 +178,14 @@ static bool waits_for_reservation(struct core_rings *r, const struct call *c)
 static enum err submit_somewhere(struct core_rings *r, struct call *c)
 {
     uint32_t tried = waits_for_reservation(r, c) ? 1u << (r->channels - 1) : 0;
-    if (is_held_back(r, c->turn.kind)) {
+    if (core_kind_is_held_back(r, c->turn.kind)) {
         return ERR_BUSY;
     }
     for (unsigned n = 0; n < r->channels; n++) {
         unsigned best = LIMIT_WORKERS;
         for (unsigned i = 0; i < r->channels; i++) {
             const struct channel *l = &r->channel[i];
-            const bool usable = (tried & 1u << i) == 0 && channel_takes(l, c);
+            const bool usable = (tried & 1u << i) == 0 && core_channel_takes(l, c);
             if (usable && (best == LIMIT_WORKERS || l->load_ns < r->channel[best].load_ns)) {
                 best = i;
             }
