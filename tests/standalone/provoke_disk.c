@@ -308,8 +308,13 @@ static enum end b9_unreadable_snapshot(void)
     const unsigned leader = leave_one_behind(true);
     find_file(leader, "snapshot-", true, path);
     flip_byte(path);
+    const struct replica_status before = raft_net_status(&net, leader);
     raft_net_start(&net, old, false);
-    return raft_net_until(&net, 10000, follows, NULL) ? KEPT : STUCK;
+    const bool caught_up = raft_net_until(&net, 10000, follows, NULL);
+    const struct replica_status after = raft_net_status(&net, leader);
+    /* Another leader or a newer snapshot would bypass the damaged file. */
+    need(after.term == before.term && after.snapshot_index == before.snapshot_index);
+    return caught_up ? KEPT : STUCK;
 }
 
 /* -- B9, B10: an install that fails, an election in the middle of one

@@ -28,15 +28,15 @@ Test(client_steering, short_calls_keep_together, .timeout = 60)
 {
     unsigned at[64] = { 0 }, members = 0;
     open_all();
-    for (unsigned i = 0; i < 48; i++) {
+    for (unsigned i = 0; i < 96; i++) {
         uint64_t tried = 0;
         const unsigned m = client_pool_choose(c, &tried);
         cr_assert_lt(m, 3);
         members += at[m] == 0 ? 1 : 0;
         at[m]++;
-        cr_expect_eq(members, i / 16 + 1, "the %uth at member %u", i, m);
+        cr_expect_eq(members, i / 32 + 1, "the %uth at member %u", i, m);
     }
-    for (unsigned i = 0; i < 48; i++) {
+    for (unsigned i = 0; i < 96; i++) {
         client_pool_release(c, i % 3);
     }
     close_all();
