@@ -177,7 +177,7 @@ static bool waits_for_reservation(struct core_rings *r, const struct call *c)
 /* Submits to the least loaded worker that has a free slot. */
 static enum err submit_somewhere(struct core_rings *r, struct call *c)
 {
-    uint32_t tried = waits_for_reservation(r, c) ? 1u << (r->channels - 1) : 0;
+    uint32_t tried = waits_for_reservation(r, c) ? (1u << r->channels) / 2 : 0;
     if (core_kind_is_held_back(r, c->turn.kind)) {
         return ERR_BUSY;
     }
