@@ -32,7 +32,10 @@ elsewhere_plain() {
 }
 # A script has a cluster of its own, with ports of its own.
 elsewhere_e2e() {
-    elsewhere_once "$1" env -u BASE -u DIR -u BIN -u RINGKEEP_CONF RINGKEEP_TEST_BUILD="$BUILD" "tests/e2e/$1.sh"
+    local enter=()
+    # This one installs Debian 13 from the mirror.
+    [ "$1" != hybrid_cluster_long ] || [ -z "${ATTACKS_HOST_NETWORK:-}" ] || enter=(nsenter --net="$ATTACKS_HOST_NETWORK")
+    elsewhere_once "$1" "${enter[@]}" env -u BASE -u DIR -u BIN -u RINGKEEP_CONF RINGKEEP_TEST_BUILD="$BUILD" "tests/e2e/$1.sh"
     elsewhere_said "$1" "$2"
 }
 elsewhere_fuzz() {

@@ -8,7 +8,8 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 # In a network namespace of its own, where the ports of other members can be shut.
 if [ "$(id -u)" -eq 0 ] && [ -z "${ATTACKS_ISOLATED:-}" ]; then
-    ATTACKS_ISOLATED=1 exec unshare -n -- bash -c 'ip link set lo up; exec "$0"' "$PWD/tests/attacks/run.sh"
+    exec {host_network}</proc/self/ns/net
+    ATTACKS_HOST_NETWORK=/proc/$$/fd/$host_network ATTACKS_ISOLATED=1 exec unshare -n -- bash -c 'ip link set lo up; exec "$0"' "$PWD/tests/attacks/run.sh"
 fi
 . tests/lib/e2e.sh
 . tests/attacks/world.sh
