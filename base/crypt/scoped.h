@@ -19,6 +19,7 @@
     }
 SCOPED_RELEASE(scoped_bio, BIO, BIO_free)
 SCOPED_RELEASE(scoped_bn, BIGNUM, BN_clear_free)
+SCOPED_RELEASE(scoped_bn_ctx, BN_CTX, BN_CTX_free)
 SCOPED_RELEASE(scoped_cert, X509, X509_free)
 SCOPED_RELEASE(scoped_cipher, EVP_CIPHER_CTX, EVP_CIPHER_CTX_free)
 SCOPED_RELEASE(scoped_der, uint8_t, OPENSSL_free)
@@ -31,6 +32,7 @@ SCOPED_RELEASE(scoped_pkey_ctx, EVP_PKEY_CTX, EVP_PKEY_CTX_free)
 
 #define BIO_SCOPED __attribute__((cleanup(scoped_bio))) BIO
 #define BN_SCOPED __attribute__((cleanup(scoped_bn))) BIGNUM
+#define BN_CTX_SCOPED __attribute__((cleanup(scoped_bn_ctx))) BN_CTX
 #define CERT_SCOPED __attribute__((cleanup(scoped_cert))) X509
 #define CIPHER_SCOPED __attribute__((cleanup(scoped_cipher))) EVP_CIPHER_CTX
 #define DER_SCOPED __attribute__((cleanup(scoped_der))) uint8_t

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps OpenSSL's RSA blinding state by public key. OpenSSL does all the arithmetic. */
+/* Keeps OpenSSL's RSA blinding state by public key. OpenSSL does all the arithmetic.
+ * Freeing a BN_CTX wipes its temporaries, so none is kept between calls. */
 #include "hsm-sim/mechanism/blinding.h"
 
 #include <openssl/bn.h>
 #include <stdlib.h>
 
+#include "base/crypt/scoped.h"
 #include "base/limits.h"
 
 #define E_SIZE 8u
@@ -20,18 +22,6 @@ struct blinding {
     struct entry entry[LIMIT_RSA_BLINDINGS];
     uint64_t uses;
 };
-
-static void free_bn(BIGNUM **bn)
-{
-    BN_clear_free(*bn);
-}
-#define BN_SCOPED __attribute__((cleanup(free_bn))) BIGNUM
-/* Freeing a context wipes its temporaries, so none is kept between calls. */
-static void free_context(BN_CTX **ctx)
-{
-    BN_CTX_free(*ctx);
-}
-#define CONTEXT_SCOPED __attribute__((cleanup(free_context))) BN_CTX
 
 /* The core's allocator wipes what OpenSSL frees. */
 static void entry_drop(struct entry *x)
@@ -82,7 +72,7 @@ static struct entry *entry_for(struct blinding *b, struct bytes public, BN_CTX *
 enum err blinding_apply(struct blinding *b, struct bytes public, uint8_t *number, uint8_t *inverse)
 {
     const int k = (int)(public.size - E_SIZE);
-    CONTEXT_SCOPED *ctx = BN_CTX_new();
+    BN_CTX_SCOPED *ctx = BN_CTX_new();
     BN_SCOPED *value = BN_bin2bn(number, k, NULL);
     BN_SCOPED *factor = BN_new();
     struct entry *x = ctx == NULL ? NULL : entry_for(b, public, ctx);
@@ -107,7 +97,7 @@ enum err blinding_remove(struct blinding *b,
                          const uint8_t *inverse)
 {
     const int k = (int)(public.size - E_SIZE);
-    CONTEXT_SCOPED *ctx = BN_CTX_new();
+    BN_CTX_SCOPED *ctx = BN_CTX_new();
     BN_SCOPED *value = BN_bin2bn(number, k, NULL);
     BN_SCOPED *factor = BN_bin2bn(inverse, k, NULL);
     const struct entry *x = ctx == NULL ? NULL : entry_for(b, public, ctx);

@@ -2,20 +2,10 @@
 /* Arithmetic in the field of GHASH and of the XTS tweak, computed by OpenSSL. */
 #include <openssl/bn.h>
 
+#include "base/crypt/scoped.h"
 #include "hsm-sim/mechanism/internal.h"
 
 static const int polynomial[] = { 128, 7, 2, 1, 0, -1 };
-
-static void free_bn(BIGNUM **bn)
-{
-    BN_clear_free(*bn);
-}
-#define BN_SCOPED __attribute__((cleanup(free_bn))) BIGNUM
-static void free_bn_ctx(BN_CTX **ctx)
-{
-    BN_CTX_free(*ctx);
-}
-#define BN_CTX_SCOPED __attribute__((cleanup(free_bn_ctx))) BN_CTX
 
 enum err mech_field_multiply(uint8_t x[MECH_BLOCK], const uint8_t y[MECH_BLOCK])
 {
