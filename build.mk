@@ -17,11 +17,21 @@ archive = $(BUILD)/lib$(subst /,-,$(1)).a
 define folder_rule
 $(call archive,$(1)): $(call objects,$(1)) $(2)
 	@rm -f $$@
-	@ar qcs $$@ $$^
+	@ar qcs $$@ $$(filter %.o,$$^)
 endef
 GEN_O := $(GEN_C:$(GEN)/%.c=$(BUILD)/gen/%.o)
 $(foreach f,$(filter-out proto,$(FOLDERS)),$(eval $(call folder_rule,$(f),)))
 $(eval $(call folder_rule,proto,$(GEN_O)))
+
+# Objects and programs depend on files that hold their flags, which are rewritten only when a flag changes.
+# The checksum covers the lines of this file that add flags for some objects. Programs depend on theirs through base.
+FLAGS_compile = $(CC) $(CFLAGS) $(CXX) $(CXXFLAGS) $(shell grep -E 'CFLAGS_EXTRA| -c ' build.mk | cksum)
+FLAGS_link = $(LDFLAGS) $(LIBS_DAEMON) $(LIBS_CORE) $(LIBS_CLI) $(LIBS_GATEWAY) $(LIBS_TEST) $(shell grep LDFLAGS build.mk | cksum)
+$(BUILD)/%.flags: FORCE
+	@mkdir -p $(@D)
+	@flags='$(subst ',,$(FLAGS_$*))'; [ "$$flags" = "$$(cat $@ 2>/dev/null)" ] || echo "$$flags" >$@
+.PHONY: FORCE
+$(call archive,base): $(BUILD)/link.flags
 
 $(GEN)/%.pb-c.c $(GEN)/%.pb-c.h: proto/table/%.proto
 	@mkdir -p $(GEN)
@@ -34,10 +44,10 @@ DPKG_x86_64 := amd64
 DPKG_aarch64 := arm64
 $(RAFT)/rows $(CRYPTO_MB)/rows $(LLHTTP_DIR)/rows: deploy/borrowed.txt
 	@deploy/borrow.sh $(patsubst %$(CROSS),%,$(notdir $(@D))) $(or $(DPKG_$(MACHINE)),$(MACHINE)) $(notdir $(@D))
-$(BUILD)/gen/%.o: $(GEN)/%.c
+$(BUILD)/gen/%.o: $(GEN)/%.c $(BUILD)/compile.flags
 	@mkdir -p $(@D)
 	$(CC) -std=gnu11 -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) -w -I$(GEN) -c $< -o $@
-$(BUILD)/%.o: %.c Makefile build.mk | $(MADE)
+$(BUILD)/%.o: %.c $(BUILD)/compile.flags | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) $(CFLAGS_EXTRA) -c $< -o $@
 $(BUILD)/http/%.o $(BUILD)/tests/fuzz/fuzz_http.o: CFLAGS_EXTRA = -isystem $(LLHTTP_DIR)/usr/include
@@ -54,7 +64,7 @@ $(GEN)/console.css: $(PAGE_FILES)
 $(BUILD)/appliance/console/files.o: $(GEN)/console.js $(GEN)/console.css
 $(BUILD)/appliance/console/files.o: CFLAGS_EXTRA = -Wa,-I$(GEN) -DPAGE_SUM=$(firstword $(shell cat $(PAGE_FILES) | cksum))
 # A second build of the core, for tests only, with hooks: PROBE, crashes and injected faults.
-$(BUILD)/hooks/%.o: %.c Makefile build.mk | $(MADE)
+$(BUILD)/hooks/%.o: %.c $(BUILD)/compile.flags | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) -DRINGKEEP_TEST_HOOKS -c $< -o $@
 
@@ -82,9 +92,10 @@ $(BUILD)/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(DAEMON_LIBS)
 $(BUILD)/ringkeep-hsm: $(BUILD)/hsm-sim/hsm_main.o $(CORE_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 # The only C++. It is never instrumented, because libwabt.a, which shares its inline functions, is not.
-$(BUILD)/%.o: %.cc Makefile build.mk
+CXXFLAGS := -std=c++17 -g1 -fPIE $(OPT_dev) -fno-rtti -fno-access-control -Wall -Wextra -Werror -MD -MP -I.
+$(BUILD)/%.o: %.cc $(BUILD)/compile.flags
 	@mkdir -p $(@D)
-	$(CXX) -std=c++17 -g1 -fPIE $(OPT_dev) -fno-rtti -fno-access-control -Wall -Wextra -Werror -MD -MP -I. -c $< -o $@
+	$(CXX) $(CXXFLAGS) -c $< -o $@
 $(BUILD)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o interpreter.o imports.o message.o) $(BUILD)/hsm-sim/boundary/sandbox_module.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $^ -lwabt -l:libstdc++.a -lm $(LIBS_CORE)
 # Test scripts log in thousands of times, which would otherwise take most of their CPU time.
@@ -233,7 +244,7 @@ $(BUILD)/tests/stc/bin/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(BUILD)/t
 # A daemon that acts as an older release, supporting one command version less.
 OLDER := $(BUILD)/tests/older/ringkeepd
 OLDER_VERSION = $(shell awk '/^.define COMMAND_VERSION/ { print $$3 - 1 }' keyring/store/store.h)
-$(BUILD)/tests/older/old_store.o: keyring/store/store.c Makefile build.mk | $(MADE)
+$(BUILD)/tests/older/old_store.o: keyring/store/store.c $(BUILD)/compile.flags | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) -DCOMMAND_VERSION=$(OLDER_VERSION)u -c $< -o $@
 $(OLDER): $(BUILD)/appliance/ringkeepd_main.o $(BUILD)/tests/older/old_store.o $(DAEMON_LIBS) $(QUICK_CORE)
@@ -250,7 +261,7 @@ $(BUILD)/tests/fuzz/fuzz_%: $(BUILD)/tests/fuzz/fuzz_%.o $(FUZZ_LIB) $(TEST_LIB)
 fuzz-build: $(FUZZ)
 # The simulator: raft-glue, keyring and some of cluster with seeded bugs in them, none switched on.
 SIM_O := $(call seeded_objects,$(SEEDABLE)) $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c))
-$(BUILD)/sim/%.o: %.c Makefile build.mk | $(MADE)
+$(BUILD)/sim/%.o: %.c $(BUILD)/compile.flags | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) -DRINGKEEP_MUTANTS -include tests/sim/mutants.h -c $< -o $@
 $(BUILD)/ringkeep-sim: $(SIM_O) $(TEST_LIB) $(call A,sks proto base)
