@@ -17,6 +17,8 @@ t() {
         e2e_failed=1
     fi
 }
+# retried REASON: reports that a test repeats a step that failed. The runner lists and counts these lines.
+retried() { echo "retry $1" >>"${RINGKEEP_TEST_RETRIES:-/dev/stderr}"; }
 # skip NAME REASON
 skip() { echo "skip $1: $2"; }
 # refused CODE COMMAND...: it fails with this exit code and says something.

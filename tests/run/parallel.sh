@@ -13,7 +13,7 @@ if [ "$(id -u)" -eq 0 ] && unshare -n true 2>/dev/null; then
 else
     JOBS=1
 fi
-parallel_passed=0 parallel_failed=0 parallel_skipped=0 parallel_cpu=0
+parallel_passed=0 parallel_failed=0 parallel_skipped=0 parallel_cpu=0 parallel_retries=0
 declare -A parallel_name=() parallel_since=() # by the pid of who runs it
 parallel_failures=()
 
@@ -45,6 +45,10 @@ parallel_account() { # NAME SECONDS
     read -r p f s cpu <"$out/$1.result"
     parallel_passed=$((parallel_passed + p)) parallel_failed=$((parallel_failed + f)) parallel_skipped=$((parallel_skipped + s))
     grep '^skip ' "$out/$1.log"
+    if [ -s "$out/$1.retries" ]; then
+        sed "s/^retry /retry $1: /" "$out/$1.retries"
+        parallel_retries=$((parallel_retries + $(wc -l <"$out/$1.retries")))
+    fi
     parallel_cpu=$((parallel_cpu + cpu))
     printf '%-34s %4d passed %3d failed %3d skipped %5d s, %4d s of a processor\n' "$1" "$p" "$f" "$s" "$2" "$cpu"
     [ "$f" -ne 0 ] || return 0
@@ -81,7 +85,7 @@ parallel_close() {
     for name in "${parallel_failures[@]}"; do
         printf 'failed %s: %s\n' "$name" "$(grep -hE '^not ok |^\[FAIL\]' "$out/$name.log" | sed 's/^not ok //' | head -n 12 | cut -c1-120 | paste -sd ';')"
     done
-    echo "all done in $SECONDS s; the tests took $parallel_cpu s of a processor"
+    echo "all done in $SECONDS s; the tests took $parallel_cpu s of a processor; retries: $parallel_retries"
     echo "$parallel_passed passed, $parallel_failed failed, $parallel_skipped skipped"
     [ "$parallel_failed" -eq 0 ] && [ "$parallel_passed" -gt 0 ]
 }

@@ -42,7 +42,7 @@ run_for() {
     local seconds=$(($1 * deadline_factor)) name=$2 code
     shift 2
     sanitized "$name"
-    timeout -k 10 "$seconds" "$@" >"$out/$name.log" 2>&1 </dev/null &
+    RINGKEEP_TEST_RETRIES=$PWD/$out/$name.retries timeout -k 10 "$seconds" "$@" >"$out/$name.log" 2>&1 </dev/null &
     echo $! >"$out/$name.pid"
     wait $!
     code=$?
