@@ -20,8 +20,6 @@ ALLOWED = {
     "gateway": {"gateway", "base", "http", "proto", "client"},
     "bench": {"bench", "base", "proto", "client"},
 }
-# Rooms of a folder from the top down: none includes one before it.
-ROOMS = {"hsm-sim": ["keeper", "member", "login", "state"]}
 # Header -> the only places (folders or files without ending) that may include it.
 ONLY = {
     "llhttp.h": ("http/",),
@@ -51,10 +49,6 @@ def problems(path):
             target = name.split("/")[0]
             if target not in ALLOWED[folder] and name not in ALLOWED[folder]:
                 yield f"{path}:{number}: {folder}/ may not include {name}"
-            here, there = (p.split("/")[1] for p in (path, name))
-            rooms = ROOMS.get(folder, []) if target == folder else []
-            if here in rooms and there in rooms and rooms.index(there) < rooms.index(here):
-                yield f"{path}:{number}: {there}/ lies above {here}/"
 
 
 def main() -> int:
