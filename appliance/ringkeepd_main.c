@@ -22,6 +22,7 @@
 #include "appliance/admin/listener.h"
 #include "appliance/backup/backup.h"
 #include "appliance/heartbeat.h"
+#include "appliance/limits.h"
 #include "appliance/task/appliance.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/check.h"

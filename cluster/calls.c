@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/address.h"
+#include "cluster/limits.h"
 #include "cluster/outside.h"
 #include "proto/policy.h"
 

@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "base/syserr.h"
+#include "cluster/limits.h"
 #include "peer.pb-c.h"
 
 #define BACKLOG 64

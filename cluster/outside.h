@@ -17,6 +17,7 @@
 #include "base/mailbox.h"
 #include "cluster/cluster.h"
 #include "cluster/join/internal.h"
+#include "cluster/limits.h"
 
 /* If the callers' loop stalls for this long, the member counts as not serving. */
 #define OUTSIDE_AWAY_MS ((uint64_t)2 * LIMIT_CORE_AWAY_MS)

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/limits.h"
 #include "base/log.h"
+#include "gateway/limits.h"
 #include "gateway/writer.h"
 
 struct counter {

@@ -10,6 +10,7 @@
 #include "base/config.h"
 #include "base/log.h"
 #include "client/ringkeep.h"
+#include "gateway/limits.h"
 
 #define MOUNT_KEYS 5u
 #define TEXT(in, name, field)                                                                      \

@@ -7,7 +7,7 @@
 #include <stddef.h>
 
 #include "base/err.h"
-#include "base/limits.h"
+#include "gateway/limits.h"
 
 #define GATEWAY_PATH 1024u
 #define GATEWAY_NAME 65u

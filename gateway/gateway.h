@@ -9,6 +9,7 @@
 
 #include "gateway/access_log.h"
 #include "gateway/config.h"
+#include "gateway/limits.h"
 #include "gateway/mount.h"
 #include "gateway/pool.h"
 

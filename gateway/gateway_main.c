@@ -13,6 +13,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/kmip/kmip.h"
 #include "gateway/kms/kms.h"
+#include "gateway/limits.h"
 #include "gateway/services.h"
 
 #define EXIT_USAGE 2

@@ -2,6 +2,7 @@
 /* The monitoring endpoint: /metrics, /live and /ready over plain HTTP. */
 #include "base/log.h"
 #include "base/syserr.h"
+#include "gateway/limits.h"
 #include "gateway/services.h"
 #include "gateway/writer.h"
 #include "http/http.h"

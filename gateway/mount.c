@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "gateway/gateway.h"
+#include "gateway/limits.h"
 #include "proto/password.h"
 #include "proto/policy.h"
 

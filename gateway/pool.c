@@ -4,9 +4,9 @@
 
 #include <stdlib.h>
 
-#include "base/limits.h"
 #include "base/mailbox.h"
 #include "client/base/text.h"
+#include "gateway/limits.h"
 
 struct job {
     struct job *next;

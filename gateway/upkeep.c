@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "gateway/auth/auth.h"
+#include "gateway/limits.h"
 #include "gateway/services.h"
 
 struct task {

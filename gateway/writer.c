@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "base/crypt/base64.h"
-#include "base/limits.h"
+#include "gateway/limits.h"
 
 #define FORMAT_MAX 512u
 

@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "base/syserr.h"
 #include "base/tpm.h"
+#include "hsm-sim/limits.h"
 
 static void close_fd(int *fd)
 {

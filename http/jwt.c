@@ -7,6 +7,7 @@
 
 #include "base/crypt/base64.h"
 #include "base/crypt/digest.h"
+#include "http/limits.h"
 
 static const struct algorithm {
     const char *name, *hash;

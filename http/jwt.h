@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 #include "base/crypt/public_key.h"
-#include "base/limits.h"
+#include "http/limits.h"
 
 struct jwt_keys {
     struct public_key *key[LIMIT_JWT_KEYS];

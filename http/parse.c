@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/limits.h"
 #include "base/text.h"
+#include "http/limits.h"
 #include "http/message.h"
 
 #define HEAD_USUAL 512u

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/limits.h"
+#include "http/limits.h"
 #include "http/message.h"
 
 struct http_server {

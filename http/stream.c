@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/limits.h"
+#include "http/limits.h"
 #include "http/stream_state.h"
 
 #define READS 8u /* per turn of the loop */

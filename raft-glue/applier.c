@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "base/syserr.h"
+#include "raft-glue/limits.h"
 
 struct item {
     struct item *next;

@@ -11,7 +11,7 @@
 #include <sys/uio.h>
 
 #include "base/executor_thread.h"
-#include "base/limits.h"
+#include "raft-glue/limits.h"
 
 #define ZEROS 65536u
 #define CHUNKS 16u /* per write: log entries queue behind each one */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/mutant.h"
+#include "raft-glue/limits.h"
 #include "raft-glue/workarounds/payload.h"
 
 struct batch {

@@ -20,6 +20,7 @@
 #include "base/syserr.h"
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
+#include "raft-glue/limits.h"
 #include "raft-glue/workarounds/bootstrap.h"
 #include "raft-glue/internal.h"
 #include "raft-glue/log_check.h"

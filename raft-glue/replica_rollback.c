@@ -3,6 +3,7 @@
  * quarantine.c), and the saving and loading of its state. Loop thread. */
 #include "base/log.h"
 #include "raft-glue/internal.h"
+#include "raft-glue/limits.h"
 
 /* Unreadable rollback detection state offers no protection, but is no reason to stop serving. */
 void replica_load_rollback(struct replica *r)

@@ -12,6 +12,7 @@
 #include "keyring/store/query.h"
 #include "keyring/store/rollover.h"
 #include "raft-glue/internal.h"
+#include "raft-glue/limits.h"
 #include "raft-glue/workarounds/manifest.h"
 #include "raft-glue/workarounds/payload.h"
 

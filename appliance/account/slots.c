@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "appliance/account/access.h"
+#include "appliance/limits.h"
 #include "base/log.h"
 
 struct census {

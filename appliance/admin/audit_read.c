@@ -18,6 +18,7 @@
 #include <command.pb-c.h>
 #include <peer.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define POLL_MS 15u

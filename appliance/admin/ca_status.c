@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/limits.h"
 #include "keyring/store/rollover.h"
 
 #include <command.pb-c.h>

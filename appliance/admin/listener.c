@@ -17,6 +17,7 @@
 #include "appliance/account/slots.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/request.h"
+#include "appliance/limits.h"
 #include "appliance/ssh/user_list.h"
 #include "appliance/state/accounts.h"
 #include "base/log.h"

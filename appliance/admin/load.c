@@ -5,6 +5,7 @@
 
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/request.h"
+#include "appliance/limits.h"
 #include "appliance/periodic/audit_query.h"
 #include "appliance/state/load.h"
 

@@ -16,6 +16,7 @@
 
 #include <admin.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))

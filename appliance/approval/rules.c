@@ -16,6 +16,7 @@
 
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define FINGERPRINT_DIGITS 43u

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/core_port.h"
 #include "base/log.h"
 #include "base/random.h"

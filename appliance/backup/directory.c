@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "base/file.h"
 #include "keyring/store/query.h"
 

@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "appliance/backup/backup.h"
+#include "appliance/limits.h"
 #include "appliance/task/task.h"
 #include "base/executor_thread.h"
 #include "proto/backup/backup.h"

@@ -12,6 +12,7 @@
 
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 #include "proto/rollover.h"
 

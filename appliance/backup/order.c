@@ -3,6 +3,7 @@
  * recovery epoch the log index decides. A restore starts a new log, and epochs are random ids, so
  * only dates can order backups of different epochs. Any thread. */
 #include "appliance/backup/order.h"
+#include "appliance/limits.h"
 
 #include <stdio.h>
 #include <stdlib.h>

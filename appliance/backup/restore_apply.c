@@ -16,6 +16,7 @@
 
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define ROWS 2048u

@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "base/file.h"
 #include "base/log.h"
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "appliance/limits.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>

@@ -7,6 +7,7 @@
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/keyring_login.h"
 #include "appliance/console/identity.h"
+#include "appliance/limits.h"
 
 static void put_next(struct admin_request *r, const char *url)
 {

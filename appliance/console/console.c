@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "appliance/console/internal.h"
+#include "appliance/limits.h"
 #include "base/crypt/crypt.h"
 
 struct console_route {

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "appliance/console/internal.h"
+#include "appliance/limits.h"
 #include "base/crypt/base64.h"
 #include "base/crypt/crypt.h"
 #include "base/file.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Selects one page of a list. */
 #include "appliance/console/paging.h"
+#include "appliance/limits.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -16,6 +16,7 @@
 #include "base/file.h"
 #include "proto/client_files.h"
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define ARGUMENTS 160u

@@ -4,6 +4,7 @@
 
 #include "appliance/account/access.h"
 #include "appliance/console/internal.h"
+#include "appliance/limits.h"
 #include "proto/answer_json.h"
 
 const char *console_text(const json_t *object, const char *name)

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "base/limits.h"
+#include "appliance/limits.h"
 #include "base/log.h"
 
 void server_log(struct server *s, const char *what, enum err e)

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/limits.h"
+#include "appliance/limits.h"
 
 /* -- one client's share --------------------------------------------------------------- */
 

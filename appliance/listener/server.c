@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/settings.h"
-#include "base/limits.h"
 #include "base/log.h"
 #include "base/syserr.h"
 

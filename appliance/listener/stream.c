@@ -6,7 +6,7 @@
 
 #include <assert.h>
 
-#include "base/limits.h"
+#include "appliance/limits.h"
 
 #define KEPT_OUT ((size_t)262144) /* largest queue that is kept until the next sweep */
 /* What was sealed at once: the queue and what TLS adds. */

@@ -15,6 +15,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define BACKOFF_MS 8u /* at most, times the attempts so far */

@@ -19,6 +19,7 @@
 
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 /* -- the store -------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "appliance/backup/backup.h"
+#include "appliance/limits.h"
 #include "appliance/periodic/export.h"
 #include "appliance/request/client_listener.h"
 #include "appliance/rollover/rollover.h"

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "appliance/limits.h"
 #include "appliance/state/uses.h"
 #include "appliance/monitoring/internal.h"
 #include "keyring/store/query.h"

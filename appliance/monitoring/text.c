@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/limits.h"
 #include "appliance/monitoring/internal.h"
 
 /* -- sources that take more than a field ------------------------------------------------ */

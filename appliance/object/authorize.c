@@ -11,6 +11,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 struct authorize_op {

@@ -10,6 +10,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 static bool is_searchable(struct bytes list)

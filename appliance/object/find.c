@@ -25,6 +25,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define RETRY_MS 20u

@@ -16,6 +16,7 @@
 
 #include <client.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 static const struct bytes nothing;

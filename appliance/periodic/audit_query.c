@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "appliance/periodic/export.h"
 #include "appliance/periodic/heads.h"
 #include "appliance/state/load.h"

@@ -10,6 +10,7 @@
 
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define CHUNK 100u /* a second: LIMIT_CLIENTS take two minutes */

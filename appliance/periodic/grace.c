@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "keyring/store/query.h"

@@ -14,6 +14,7 @@
 
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define RETRY_S 10u

@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "appliance/request/ca.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/searches.h"

@@ -26,6 +26,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define COMPARE_MS                                                                                 \

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "base/limits.h"
+#include "appliance/limits.h"
 
 struct searches {
     const struct clock *clock;

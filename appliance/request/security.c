@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/limits.h"
 #include "appliance/request/dispatch.h"
 #include "base/log.h"
 #include "keyring/store/query.h"

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/limits.h"
 #include "appliance/rest/internal.h"
 
 /* Its own, or that of the account which has been silent for longest. NULL: all have calls under

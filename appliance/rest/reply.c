@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "appliance/limits.h"
 #include "appliance/rest/internal.h"
 #include "proto/answer_json.h"
 

@@ -11,6 +11,7 @@
 
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
 #define SCAN 2048u          /* objects that one batch examines */

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "appliance/snmp/snmp.h"
 #include "base/syserr.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Parses the daemon's list of SSH users and converts it to passwd(5) lines. No I/O. */
 #include "appliance/ssh/ssh_users.h"
+#include "appliance/limits.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "appliance/ssh/ssh_users.h"
 #include "base/file.h"
 

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "appliance/ssh/ssh_users.h"
 #include "base/file.h"
 #include "base/log.h"

@@ -3,6 +3,7 @@
  * over all rows, a list per keyring (to drop it), one list by use (to stay in
  * bounds). Loop thread. */
 #include "appliance/state/catalogue.h"
+#include "appliance/limits.h"
 
 #include <assert.h>
 #include <stdlib.h>

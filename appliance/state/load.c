@@ -2,6 +2,7 @@
 /* Samples, encodes and sums the load history. */
 #include "appliance/state/load.h"
 
+#include "appliance/limits.h"
 #include "appliance/state/counts.h"
 
 #define ENCODED ((size_t)32)

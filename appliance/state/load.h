@@ -4,8 +4,8 @@
 #ifndef RINGKEEP_APPLIANCE_STATE_LOAD_H
 #define RINGKEEP_APPLIANCE_STATE_LOAD_H
 
+#include "appliance/limits.h"
 #include "base/bytes.h"
-#include "base/limits.h"
 
 struct counts;
 

@@ -2,6 +2,7 @@
 /* The login queue: one list in arrival order, including the logins that hold a reservation. It
  * contains only logins in progress, so scanning it is cheap. Loop thread. */
 #include "appliance/state/logins.h"
+#include "appliance/limits.h"
 
 #include <assert.h>
 #include <stdlib.h>

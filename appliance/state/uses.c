@@ -2,6 +2,7 @@
 /* A set-associative table of key usage counts. A key's WAYS candidate slots depend on its id and a
  * per-process number, so nobody can choose ids that evict other users' keys. */
 #include "appliance/state/uses.h"
+#include "appliance/limits.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "appliance/limits.h"
 #include "base/clock.h"
 
 struct waiter {

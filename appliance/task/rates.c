@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Gives each operation of a partition a start time, at even intervals. */
 #include "appliance/task/rates.h"
+#include "appliance/limits.h"
 
 #define PROBES 16u
 #define MS UINT64_C(1000000)

@@ -10,6 +10,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "base/address.h"
 #include "base/config.h"
 #include "base/log.h"

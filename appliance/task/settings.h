@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "appliance/limits.h"
 #include "base/err.h"
-#include "base/limits.h"
 
 #define SETTINGS_PATH 512u
 

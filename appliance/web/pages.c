@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "appliance/limits.h"
 #include "appliance/web/internal.h"
 #include "base/file.h"
 #include "base/syserr.h"

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "appliance/limits.h"
 #include "appliance/rest/rest.h"
 #include "appliance/web/internal.h"
 #include "base/clock.h"

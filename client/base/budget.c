@@ -2,7 +2,7 @@
 /* Token buckets that limit a client's hedged requests and retries. */
 #include "client/base/budget.h"
 
-#include "base/limits.h"
+#include "client/limits.h"
 
 #define ONE 100u /* token */
 

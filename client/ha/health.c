@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 
 #include "client/ha/group.h"
+#include "client/limits.h"
 
 static void forget_password(struct ha_group *g)
 {

@@ -17,10 +17,10 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/limits.h"
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/text.h"
+#include "client/limits.h"
 #include "client/stc/channel.h"
 
 _Static_assert(EAGAIN == EWOULDBLOCK, "one name is enough");

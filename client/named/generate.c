@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/limits.h"
 #include "client/base/text.h"
+#include "client/limits.h"
 #include "client/named/key.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"

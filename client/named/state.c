@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
-#include "base/limits.h"
 #include "client/base/text.h"
+#include "client/limits.h"
 #include "client/named/key.h"
 
 #define FORMAT 1u

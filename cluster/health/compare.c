@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "cluster/health/internal.h"
+#include "cluster/limits.h"
 
 #define RENEW_CHECK_MS 500u
 

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "cluster/health/internal.h"
+#include "cluster/limits.h"
 
 #define WATCH_MS 500u
 

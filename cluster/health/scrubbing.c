@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "cluster/health/internal.h"
+#include "cluster/limits.h"
 
 static void read_chunk(void *arg, struct store_txn *open)
 {

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "cluster/limits.h"
 #include "cluster/link/dns_names.h"
 #include "command.pb-c.h"
 #include "peer.pb-c.h"

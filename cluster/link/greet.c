@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "cluster/limits.h"
 #include "cluster/link/internal.h"
 #include "peer.pb-c.h"
 

@@ -14,6 +14,7 @@
 
 #include "base/address.h"
 #include "base/syserr.h"
+#include "cluster/limits.h"
 #include "cluster/link/lookup.h"
 #include "proto/stream.h"
 

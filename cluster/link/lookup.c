@@ -14,6 +14,7 @@
 
 #include "base/address.h"
 #include "base/syserr.h"
+#include "cluster/limits.h"
 
 struct lookup {
     atomic_uint references; /* the owner and the thread */

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 
 #include "base/err.h"
-#include "base/limits.h"
+#include "cluster/limits.h"
 
 struct lookup_result {
     struct sockaddr_storage address[LIMIT_HOST_ADDRESSES]; /* in the resolver's order */

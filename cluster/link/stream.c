@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "base/syserr.h"
+#include "cluster/limits.h"
 #include "cluster/link/internal.h"
 
 #define CHUNK 65536u

@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/syserr.h"
+#include "cluster/limits.h"
 #include "cluster/link/link.h"
 #include "cluster/link/lookup.h"
 #include "proto/stream.h"

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "cluster/limits.h"
 #include "cluster/log/internal.h"
 
 static void path_of(const struct cluster *c, const char *name, char out[CLUSTER_PATH + 16])

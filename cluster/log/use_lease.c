@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mutant.h"
+#include "cluster/limits.h"
 #include "cluster/log/internal.h"
 #include "peer.pb-c.h"
 #include "proto/policy.h"

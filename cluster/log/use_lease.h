@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/limits.h"
+#include "cluster/limits.h"
 
 struct use_lease {
     uint64_t until_ms; /* expiry, exclusive */

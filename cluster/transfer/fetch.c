@@ -13,6 +13,7 @@
 #include "base/executor_thread.h"
 #include "base/log.h"
 #include "base/syserr.h"
+#include "cluster/limits.h"
 #include "cluster/link/wire.h"
 #include "cluster/transfer/internal.h"
 #include "peer.pb-c.h"

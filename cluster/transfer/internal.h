@@ -6,6 +6,7 @@
 #define RINGKEEP_CLUSTER_TRANSFER_INTERNAL_H
 
 #include "cluster/health/internal.h"
+#include "cluster/limits.h"
 
 /* The wire format after TransferOpen and its offer (proto/table/peer.proto). */
 #define TRANSFER_HEAD 8u /* chunk header: u32 size, u32 kind */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "cluster/limits.h"
 #include "cluster/transfer/internal.h"
 #include "command.pb-c.h"
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "cluster/limits.h"
 #include "cluster/transfer/serve.h"
 #include "peer.pb-c.h"
 

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/syserr.h"
+#include "cluster/limits.h"
 #include "peer.pb-c.h"
 
 #define STOP_SLICE_MS 100

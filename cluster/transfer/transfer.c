@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/syserr.h"
+#include "cluster/limits.h"
 #include "cluster/transfer/serve.h"
 
 static void log_end(const struct serve *s)

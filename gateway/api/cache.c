@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "gateway/limits.h"
 
 struct cache_entry {
     struct cache_entry *next;

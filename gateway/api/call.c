@@ -5,6 +5,7 @@
 #include <stdarg.h>
 
 #include "gateway/auth/auth.h"
+#include "gateway/limits.h"
 
 static void restart(struct call *c, unsigned status)
 {

@@ -9,6 +9,7 @@
 #include "base/crypt/digest.h"
 #include "gateway/api/cache.h"
 #include "gateway/api/fields.h"
+#include "gateway/limits.h"
 #include "gateway/writer.h"
 #include "http/http.h"
 

@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #include "base/crypt/base64.h"
-#include "base/limits.h"
+#include "gateway/limits.h"
 
 #define EVERY_BYTE(value) (0x0101010101010101ull * (value))
 

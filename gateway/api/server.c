@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "base/syserr.h"
 #include "gateway/auth/auth.h"
+#include "gateway/limits.h"
 #include "gateway/services.h"
 #include "gateway/transit/transit.h"
 

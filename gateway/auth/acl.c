@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/limits.h"
+#include "gateway/limits.h"
 
 #define PATH_TEXT 1024u
 #define RULES_MAX ((size_t)LIMIT_GATEWAY_POLICIES * LIMIT_GATEWAY_SMALL_BODY)

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/crypt/public_key.h"
 #include "gateway/auth/auth.h"
+#include "gateway/limits.h"
 
 static const char *const constraints[] = {
     [PUBLIC_COMMON_NAME] = "allowed_common_names",

@@ -2,6 +2,7 @@
 /* Reading, writing and listing policies, roles and issuer settings. As in Vault, a write changes
  * only the fields that it names, except that an issuer's settings are replaced. */
 #include "gateway/auth/auth.h"
+#include "gateway/limits.h"
 
 /* clang-format off */
 #define ROLE_SETTINGS                                                                              \

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/crypt/crypt.h"
 #include "gateway/auth/auth.h"
+#include "gateway/limits.h"
 
 #define PREFIX "rk."
 #define SECRET_SIZE 32u

@@ -3,6 +3,7 @@
  * are, so revoking a tree is one write. */
 #include "base/clock.h"
 #include "gateway/auth/auth.h"
+#include "gateway/limits.h"
 
 static uint64_t now_s(void)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads, checks and edits lists of attributes. */
 #include "gateway/kmip/attribute.h"
+#include "gateway/limits.h"
 
 #include <string.h>
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "gateway/kmip/object.h"
+#include "gateway/limits.h"
 
 #define NEWEST 4u
 #define RESPONSE_HEAD 88u /* bytes before the first item */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Activate, Revoke, Destroy, and the operations that change attributes. */
 #include "gateway/kmip/object.h"
+#include "gateway/limits.h"
 
 #define REASON_MAX 4096u /* fits beside the largest attribute list */
 

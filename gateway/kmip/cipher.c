@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Encrypt and Decrypt, which run in a core. */
 #include "gateway/kmip/object.h"
+#include "gateway/limits.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define BLOCK 16u

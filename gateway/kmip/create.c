@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "gateway/kmip/object.h"
+#include "gateway/limits.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"

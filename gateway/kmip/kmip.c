@@ -10,6 +10,7 @@
 #include "base/crypt/base64.h"
 #include "base/log.h"
 #include "gateway/kmip/call.h"
+#include "gateway/limits.h"
 #include "gateway/services.h"
 #include "http/stream.h"
 

@@ -6,6 +6,7 @@
 #include "base/crypt/x509_keyfile.h"
 #include "client/base/public_key.h"
 #include "gateway/kmip/object.h"
+#include "gateway/limits.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define RSA_SPKI_HEAD 24u /* bytes before the PKCS#1 key, for 2,048 bits and more */

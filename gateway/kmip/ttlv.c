@@ -2,7 +2,7 @@
 /* Reads, validates and writes TTLV. */
 #include "gateway/kmip/ttlv.h"
 
-#include "base/limits.h"
+#include "gateway/limits.h"
 
 #define FIRST_TAG 0x420000u
 

@@ -11,7 +11,7 @@
 #include <nghttp2/nghttp2.h>
 
 #include "base/clock.h"
-#include "base/limits.h"
+#include "gateway/limits.h"
 
 #define PREFIX 5u
 #define TYPE "application/grpc"

@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "gateway/kms/grpc.h"
+#include "gateway/limits.h"
 #include "kms.pb-c.h"
 #include "proto/frame.h"
 #include "proto/key/pkcs11_numbers.h"

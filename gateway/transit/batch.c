@@ -3,6 +3,7 @@
 #include "gateway/transit/batch.h"
 
 #include "gateway/auth/acl.h"
+#include "gateway/limits.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define ITEM_MEMORY 1024u /* of an item and its result, beyond the request's own size */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The JSON of requests that use a key, and of their results. Any thread. */
 #include "base/crypt/base64.h"
+#include "gateway/limits.h"
 #include "gateway/transit/batch.h"
 
 #define ITEM_TEXT 96u /* usual size of a result without its data */

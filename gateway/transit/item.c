@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Translates between transit's formats and PKCS#11 mechanisms. No I/O; any thread. */
 #include "base/crypt/signature.h"
+#include "gateway/limits.h"
 #include "gateway/transit/batch.h"
 #include "proto/key/pkcs11_numbers.h"
 

@@ -3,6 +3,7 @@
  * get their fair shares here: only a few milliseconds of work are in flight, and the token that has
  * used the least goes next. Everything that is ready leaves in one write before the loop sleeps. */
 #include "base/clock.h"
+#include "gateway/limits.h"
 #include "gateway/transit/batch.h"
 #include "proto/key/pkcs11_numbers.h"
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The routes that use no key: random and hash. */
+#include "gateway/limits.h"
 #include "gateway/transit/transit.h"
 #include "proto/key/mechanism.h"
 

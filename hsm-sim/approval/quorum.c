@@ -8,6 +8,7 @@
 
 #include "base/crypt/sshsig.h"
 #include "hsm-sim/approval/spent.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/time.h"
 #include "proto/account.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The state section APPROVALS: u64 creation time of the newest dropped request, then stamps. */
 #include "hsm-sim/approval/spent.h"
+#include "hsm-sim/limits.h"
 
 #include <string.h>
 

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "proto/core.h"
 
 /* Of what a retry repeats: neither handle nor request id nor whose it is. */

@@ -5,7 +5,7 @@
 #define RINGKEEP_HSM_SIM_BOUNDARY_CORE_BLAMED_H
 
 #include "base/crypt/digest.h"
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 
 /* All zero at first. */
 struct core_blamed {

@@ -20,6 +20,7 @@
 #include "hsm-sim/boundary/core_deaths.h"
 #include "hsm-sim/boundary/core_rings.h"
 #include "hsm-sim/boundary/ring.h"
+#include "hsm-sim/limits.h"
 #include "proto/key/mechanism.h"
 
 #define HEAVY_NS (UINT32_C(1000000) * LIMIT_CORE_HEAVY_MS)

@@ -2,7 +2,7 @@
 /* Classifies core calls and keeps a moving average of each class's cost. */
 #include "hsm-sim/boundary/core_costs.h"
 
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/stc/message.h"

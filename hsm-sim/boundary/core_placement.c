@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides which worker may take a waiting call, and whose replies are worth polling for. */
 #include "hsm-sim/boundary/core_rings.h"
+#include "hsm-sim/limits.h"
 
 #define LARGE_SLOTS_OF_CLIENTS (LIMIT_RING_LARGE_SLOTS - LIMIT_RING_OWN_LARGE)
 #define SLOTS_OF_CLIENTS (LIMIT_RING_SMALL_SLOTS - LIMIT_RING_OWN_SMALL)

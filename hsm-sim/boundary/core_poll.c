@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 
 #define MISSES 16u
 

@@ -2,7 +2,7 @@
 /* Decides when a worker waits for an interactive client's next call. */
 #include "hsm-sim/boundary/core_reserve.h"
 
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 
 #define PAUSE_NS (UINT64_C(1000) * LIMIT_CORE_PAUSE_US)
 #define PROMPT_NS (UINT64_C(1000) * LIMIT_CORE_PROMPT_US)

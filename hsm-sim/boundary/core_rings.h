@@ -11,6 +11,7 @@
 #include "hsm-sim/boundary/core_costs.h"
 #include "hsm-sim/boundary/core_poll.h"
 #include "hsm-sim/boundary/core_reserve.h"
+#include "hsm-sim/limits.h"
 
 #define SLOTS (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
 

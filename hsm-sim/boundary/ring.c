@@ -25,8 +25,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/limits.h"
 #include "base/syserr.h"
+#include "hsm-sim/limits.h"
 #include "proto/core.h"
 #include "hsm-sim/boundary/ring_test.h"
 

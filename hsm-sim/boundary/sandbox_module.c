@@ -9,7 +9,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 
 #ifdef RINGKEEP_ASAN
 #define SANITIZED true

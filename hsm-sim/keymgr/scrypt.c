@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 
 #define STACK ((size_t)1024 * 1024)
 

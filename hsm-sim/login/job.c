@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/executor.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/time.h"
 #include "proto/password.h"

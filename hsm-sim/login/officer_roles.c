@@ -4,6 +4,7 @@
  * manager thread, except for the work_* functions. */
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/login/auditor_key.h"
 #include "hsm-sim/login/officer.h"
 #include "hsm-sim/login/password.h"

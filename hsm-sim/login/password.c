@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/share.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/crypt/scoped.h"
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 
 #define E_SIZE 8u
 

@@ -3,6 +3,7 @@
  * passwords. Key manager thread, except for work_create. */
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/login/job.h"
 #include "hsm-sim/login/password.h"
 #include "hsm-sim/login/session.h"

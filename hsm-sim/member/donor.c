@@ -4,6 +4,7 @@
  * the security log. Key manager thread. */
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"

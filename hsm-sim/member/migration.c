@@ -6,6 +6,7 @@
  * seen. Key manager thread. */
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/login/password.h"
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/member/rebuild.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/module/internal.h"
 #include "hsm-sim/multibuf/multibuf.h"
 #include "sks/annex.h"

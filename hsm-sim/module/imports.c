@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Implements the imports. Each takes its arguments in the order of client/sdk/ringkeep_fm.h. */
 #include "hsm-sim/module/imports.h"
+#include "hsm-sim/limits.h"
 
 #include <string.h>
 

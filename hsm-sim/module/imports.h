@@ -5,6 +5,7 @@
 #ifndef RINGKEEP_HSM_SIM_MODULE_IMPORTS_H
 #define RINGKEEP_HSM_SIM_MODULE_IMPORTS_H
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/module/interpreter.h"
 #include "hsm-sim/module/message.h"
 

@@ -5,6 +5,7 @@
 
 #include <sys/queue.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/module/message.h"
 #include "hsm-sim/module/pool.h"
 #include "hsm-sim/worker/internal.h"

@@ -2,6 +2,7 @@
 /* Both ends of the launcher's socket. A request is a slot and a serial number, which is 0 to only
  * kill. The reply repeats it and carries the descriptor. */
 #include "hsm-sim/module/launch.h"
+#include "hsm-sim/limits.h"
 
 #include <poll.h>
 #include <signal.h>

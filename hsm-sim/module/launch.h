@@ -4,7 +4,7 @@
 #ifndef RINGKEEP_HSM_SIM_MODULE_LAUNCH_H
 #define RINGKEEP_HSM_SIM_MODULE_LAUNCH_H
 
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/run_child.h"
 
 /* The launcher's state for one worker. */

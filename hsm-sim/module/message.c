@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Encodes and decodes the messages of module processes. */
 #include "hsm-sim/module/message.h"
+#include "hsm-sim/limits.h"
 
 #include <assert.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #define RINGKEEP_HSM_SIM_MODULE_MESSAGE_H
 
 #include "base/bytes.h"
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 
 enum module_kind {
     /* To the process. */

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "hsm-sim/exit.h"
 #include "hsm-sim/boundary/sandbox_module.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/module/imports.h"
 
 #define WORKER_FD 3

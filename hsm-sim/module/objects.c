@@ -5,6 +5,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/module/internal.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/module/internal.h"
 #include "hsm-sim/module/launch.h"
 

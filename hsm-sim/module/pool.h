@@ -7,6 +7,7 @@
 
 #include <poll.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/worker/worker.h"
 
 struct module_pool;

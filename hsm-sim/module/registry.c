@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/login/password.h"
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/annexes.h"

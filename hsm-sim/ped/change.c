@@ -6,6 +6,7 @@
  * job->sealed holds the plan or the new quorum. Key manager thread, except for work_*. */
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/login/auditor_key.h"
 #include "hsm-sim/login/keyring.h"
 #include "hsm-sim/login/officer.h"

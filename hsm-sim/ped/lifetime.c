@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Expires quorum requests, and voids activations after a downtime. */
+#include "hsm-sim/limits.h"
 #include "hsm-sim/ped/internal.h"
 
 void ped_sweep(struct keymgr *k, uint64_t now_ms)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/login/job.h"
 #include "hsm-sim/login/password.h"
 #include "hsm-sim/ped/internal.h"

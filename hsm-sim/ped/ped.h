@@ -4,6 +4,7 @@
 #ifndef RINGKEEP_HSM_SIM_PED_PED_H
 #define RINGKEEP_HSM_SIM_PED_PED_H
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/handles.h"
 #include "proto/envelope.h"

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/ped/internal.h"
 #include "hsm-sim/state/share.h"
 #include "proto/domain_secret.h"

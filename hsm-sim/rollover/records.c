@@ -3,6 +3,7 @@
  * no login for this, cannot lift an old record above a floor. Key manager thread. */
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/seen.h"
 #include "hsm-sim/state/shares.h"

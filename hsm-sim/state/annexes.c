@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/memory.h"
 
 enum err keymgr_annex_keep(struct keymgr *k, const struct keymgr_floor *f, const struct record *r)

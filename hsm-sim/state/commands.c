@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/time.h"
 

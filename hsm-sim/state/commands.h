@@ -6,6 +6,7 @@
 #define RINGKEEP_HSM_SIM_STATE_COMMANDS_H
 
 #include "hsm-sim/audit/record.h"
+#include "hsm-sim/limits.h"
 
 struct keymgr;
 

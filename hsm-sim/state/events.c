@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/syserr.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/time.h"

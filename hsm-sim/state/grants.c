@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/crypt/crypt.h"
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/share.h"
 #include "proto/core.h"
 

@@ -2,6 +2,7 @@
 /* The table of handles: an open-addressing hash table of pointers (linear probing with
  * backward-shift deletion) and a list ordered by last use. Key manager thread. */
 #include "hsm-sim/state/handles.h"
+#include "hsm-sim/limits.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -6,6 +6,7 @@
 #define RINGKEEP_HSM_SIM_STATE_MEMORY_H
 
 #include "base/clock.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/ped/ped.h"
 #include "hsm-sim/state/events.h"
 #include "hsm-sim/state/grants.h"

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/state.h"
 #include "proto/password.h"
 

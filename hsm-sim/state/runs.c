@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Wipes clone handshakes when they end or expire. */
 #include "hsm-sim/state/runs.h"
+#include "hsm-sim/limits.h"
 
 void keymgr_runs_end_donor(struct keymgr_donor *d)
 {

@@ -4,6 +4,7 @@
 #ifndef RINGKEEP_HSM_SIM_STATE_RUNS_H
 #define RINGKEEP_HSM_SIM_STATE_RUNS_H
 
+#include "hsm-sim/limits.h"
 #include "sks/clone.h"
 #include "sks/membership/invite.h"
 #include "sks/record.h"

@@ -30,6 +30,7 @@
 #include <unistd.h>
 
 #include "base/syserr.h"
+#include "hsm-sim/limits.h"
 
 #define BODY_MAX ((size_t)1024 * 1024)
 #define BODY_FIXED (16384u + LIMIT_ANNEX) /* all but the lists; room() asserts it */

@@ -7,6 +7,7 @@
 #ifndef RINGKEEP_HSM_SIM_STATE_STATE_H
 #define RINGKEEP_HSM_SIM_STATE_STATE_H
 
+#include "hsm-sim/limits.h"
 #include "proto/core.h"
 #include "proto/policy.h"
 #include "sks/record.h"

@@ -2,6 +2,7 @@
 /* Keeps the core's time from going backward, and lets the HSM SO set it back explicitly. */
 #include "hsm-sim/state/time.h"
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 

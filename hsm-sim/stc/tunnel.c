@@ -6,6 +6,7 @@
 
 #include "base/crypt/digest.h"
 #include "base/crypt/fresh.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/worker/internal.h"
 #include "proto/policy.h"
 #include "sks/annex.h"

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/worker/internal.h"
 #include "proto/key/template.h"
 #include "sks/ca_rotation.h"

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/syserr.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/mechanism/fastkey.h"
 
 #define STACK ((size_t)512 * 1024)

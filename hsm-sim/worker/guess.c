@@ -6,6 +6,7 @@
  * grow if the failures continue. */
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/share.h"
 #include "hsm-sim/worker/internal.h"
 

@@ -4,6 +4,7 @@
 #define RINGKEEP_HSM_SIM_WORKER_INTERNAL_H
 
 #include "hsm-sim/audit/uses.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/mechanism/mechanism.h"
 #include "hsm-sim/multibuf/multibuf.h"
 #include "hsm-sim/object/object.h"

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/worker/internal.h"
 #include "sks/smk/smk.h"
 

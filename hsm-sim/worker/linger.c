@@ -2,7 +2,7 @@
 /* Decides whether an idle worker polls briefly for the next request before it sleeps. */
 #include "hsm-sim/worker/linger.h"
 
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 
 #define LINGER_NS (UINT64_C(1000) * LIMIT_RING_LINGER_US)
 #define SLICE_NS UINT64_C(1000000) /* a longer delay means that a time slice was lost */

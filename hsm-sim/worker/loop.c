@@ -17,6 +17,7 @@
 #include "base/crypt/crypt.h"
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/exit.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/module/pool.h"
 #include "hsm-sim/worker/gather.h"
 #include "hsm-sim/worker/linger.h"

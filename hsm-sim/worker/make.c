@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/multibuf/multibuf.h"
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/worker/policy.h"

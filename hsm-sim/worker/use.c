@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/approval/key.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/module/binding.h"
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/worker/policy.h"

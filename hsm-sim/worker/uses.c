@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/worker/internal.h"
 
 #define EVERY_NS (UINT64_C(1000000) * LIMIT_AUDIT_MS)

@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "hsm-sim/approval/key.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/mechanism/selftest.h"
 #include "hsm-sim/worker/internal.h"
 

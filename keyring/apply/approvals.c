@@ -4,6 +4,7 @@
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 #include "proto/approval.h"
 
 /* -- a new request -- */

@@ -10,6 +10,7 @@
 #include "sks/blob.h"
 
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 
 #define KEEPS_FROM 5u /* the cluster version that has ClusterRow.audit_kept */
 

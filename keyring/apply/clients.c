@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 
 /* ERR_EXISTS where another client has the name. */
 static enum err check_name(struct apply *a, const char *name, struct bytes spki)

@@ -4,6 +4,7 @@
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 #include "sks/blob.h"
 
 #define EXPIRY_SLACK_S 300u /* the core's clock may be ahead of the leader's */

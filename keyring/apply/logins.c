@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 #include "proto/role.h"
 
 #define ROLE_FIRST ROLE_KRSO /* the roles before it log in to one core */

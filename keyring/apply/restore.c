@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/export.h"
 #include "sks/blob.h"

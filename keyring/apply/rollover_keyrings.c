@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "command.pb-c.h"
 #include "keyring/apply/internal.h"
+#include "keyring/limits.h"
 #include "keyring/store/rollover.h"
 #include "keyring/store/tags.h"
 #include "sks/blob.h"

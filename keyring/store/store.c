@@ -15,9 +15,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/limits.h"
 #include "base/mutant.h"
 #include "base/syserr.h"
+#include "keyring/limits.h"
 #include "keyring/store/query.h"
 #include "keyring/store/directory.h"
 

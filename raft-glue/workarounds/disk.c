@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mutant.h"
+#include "raft-glue/limits.h"
 #include "raft-glue/workarounds/internal.h"
 
 struct workarounds_append {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Enforces the quarantine of members whose disk was rolled back (docs/internals/replication.md 12).
  * rollback.c makes the decisions, and this file applies them to libraft. Loop thread. */
+#include "raft-glue/limits.h"
 #include "raft-glue/workarounds/internal.h"
 
 /* -- this member ---------------------------------------------------------------------- */

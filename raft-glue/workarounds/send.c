@@ -5,6 +5,7 @@
  * until then. Loop thread. */
 #include <stdlib.h>
 
+#include "raft-glue/limits.h"
 #include "raft-glue/workarounds/internal.h"
 
 enum { PROGRESS_PROBE = 0 }; /* libraft's progress.h, not installed */

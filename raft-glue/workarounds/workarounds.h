@@ -12,7 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
-#include "base/limits.h"
+#include "raft-glue/limits.h"
 #include "raft-glue/workarounds/rollback.h"
 
 enum workaround {

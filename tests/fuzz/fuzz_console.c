@@ -7,6 +7,7 @@
 #include "tests/lib/fixture/appliance.h" /* stands in for the cluster, which is not linked */
 
 #include "appliance/console/internal.h"
+#include "appliance/limits.h"
 #include "appliance/state/load.h"
 
 static json_t *page_of(json_t *in, const json_t *rows)

@@ -5,6 +5,7 @@
 #include "base/crypt/crypt.h"
 #include "gateway/auth/auth.h"
 #include "http/jwt.h"
+#include "http/limits.h"
 #include "tests/fuzz/fuzz.h"
 
 static void read_every_field(struct fields *f)

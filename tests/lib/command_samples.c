@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
+#include "hsm-sim/limits.h"
 #include "proto/audit/classes.h"
 #include "proto/key/search.h"
 #include "sks/blob.h"

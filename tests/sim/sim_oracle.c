@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "raft-glue/limits.h"
 #include "raft-glue/workarounds/payload.h"
 
 struct canon {

@@ -6,6 +6,7 @@
  * A disk is rolled back only where rule 12 makes a guarantee: a majority of every configuration in
  * use was not rolled back, some member has a durable record of what was lost, and the returning
  * member meets such a member first. */
+#include "raft-glue/limits.h"
 #include "tests/sim/sim.h"
 
 #include <string.h>

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/crypt/digest.h"
+#include "raft-glue/limits.h"
 
 enum { SEED_S = 60, SHOWN = 8 };
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raft-glue/internal.h"
+#include "raft-glue/limits.h"
 #include "tests/lib/raft/provoke.h"
 #include "tests/lib/raft/raft_junk.h"
 #include "tests/lib/raft/raft_sample.h"

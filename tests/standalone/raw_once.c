@@ -17,12 +17,12 @@
 #include <p11-kit/pkcs11.h>
 
 #include "base/crypt/digest.h"
-#include "base/limits.h"
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/link/state.h"
 #include "client/ringkeep.h"
+#include "keyring/limits.h"
 #include "proto/key/template.h"
 
 #define MEMBERS 3u

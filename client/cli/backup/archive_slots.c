@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/syserr.h"
 #include "client/cli/backup/smk.h"
+#include "client/limits.h"
 
 #define LIST_MAX (LIMIT_ARCHIVES * sizeof(struct archive_slot))
 

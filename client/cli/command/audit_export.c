@@ -8,6 +8,7 @@
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_source.h"
 #include "client/cli/progress.h"
+#include "client/limits.h"
 
 struct exporting {
     struct progress progress; /* unused unless the output goes to a file */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raft-glue/limits.h"
 #include "tests/sim/mutants.h"
 
 enum mutant mutant_on;

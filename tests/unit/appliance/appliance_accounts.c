@@ -7,6 +7,7 @@
 
 #include "appliance/account/access.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/limits.h"
 #include "appliance/periodic/client_expiry.h"
 #include "appliance/state/accounts.h"
 #include "base/crypt/digest.h"

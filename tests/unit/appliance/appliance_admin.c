@@ -6,6 +6,7 @@
 
 #include <malloc.h>
 
+#include "appliance/limits.h"
 #include "appliance/periodic/periodic.h"
 
 #define FIXTURE                                                                                    \

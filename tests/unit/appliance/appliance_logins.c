@@ -3,6 +3,7 @@
  * from one client cannot lock out another. */
 #include <criterion/criterion.h>
 
+#include "appliance/limits.h"
 #include "appliance/state/attempts.h"
 #include "tests/lib/fixture/appliance.h"
 

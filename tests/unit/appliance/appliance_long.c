@@ -3,6 +3,7 @@
  * listings of all clients. */
 #include <criterion/criterion.h>
 
+#include "appliance/limits.h"
 #include "tests/lib/fixture/appliance.h"
 
 #define FIXTURE                                                                                    \

@@ -5,6 +5,7 @@
 
 #include "tests/lib/fixture/appliance.h"
 
+#include "appliance/limits.h"
 #include "appliance/monitoring/internal.h"
 #include "appliance/web/internal.h"
 

@@ -3,6 +3,7 @@
  * applied at once. */
 #include <criterion/criterion.h>
 
+#include "appliance/limits.h"
 #include "appliance/periodic/periodic.h"
 #include "tests/lib/fixture/appliance.h"
 

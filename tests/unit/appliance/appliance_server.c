@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include "appliance/limits.h"
 #include "tests/lib/fixture/appliance.h"
 
 #define FIXTURE                                                                                    \

@@ -2,6 +2,7 @@
 /* Use counts: POLICY_COUNT_USES. */
 #include <criterion/criterion.h>
 
+#include "appliance/limits.h"
 #include "appliance/state/uses.h"
 #include "tests/lib/fixture/appliance.h"
 

@@ -6,6 +6,7 @@
 #include "tests/lib/fixture/appliance.h"
 
 #include "appliance/backup/internal.h"
+#include "appliance/limits.h"
 #include "base/file.h"
 
 #define NOW_S UINT64_C(1800000000)

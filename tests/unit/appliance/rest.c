@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "appliance/limits.h"
 #include "appliance/rest/form.h"
 #include "appliance/rest/internal.h"
 #include "proto/answer_json.h"

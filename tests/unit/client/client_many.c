@@ -9,6 +9,7 @@
 #include "client.pb-c.h"
 #include "client/link/pool.h"
 #include "client/link/internal.h"
+#include "keyring/limits.h"
 #include "proto/frame.h"
 #include "tests/lib/fake/fake_cluster.h"
 

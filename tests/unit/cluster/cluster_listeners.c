@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cluster/limits.h"
 #include "cluster/link/link.h"
 #include "command.pb-c.h"
 #include "keyring/store/query.h"

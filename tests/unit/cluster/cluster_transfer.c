@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/crypt/x509.h"
+#include "cluster/limits.h"
 #include "cluster/link/wire.h"
 #include "cluster/transfer/internal.h"
 #include "peer.pb-c.h"

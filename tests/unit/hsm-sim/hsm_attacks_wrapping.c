@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs the attack catalog's rows on wrapping, unwrapping, derivation and tampered blobs directly
  * against a worker. */
+#include "hsm-sim/limits.h"
 #include "sks/attributes.h"
 #include "tests/unit/hsm-sim/hsm_attacks_objects.h"
 

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "hsm-sim/boundary/core_client.h"
 #include "hsm-sim/boundary/ring.h"
+#include "hsm-sim/limits.h"
 #include "proto/key/template.h"
 
 #include <p11-kit/pkcs11.h>

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/crypt/crypt.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/mechanism/fastkey.h"
 #include "hsm-sim/worker/generator.h"
 

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/worker/internal.h"
 
 TestSuite(hsm_guesses, .timeout = 60);

@@ -2,7 +2,7 @@
 /* Tests when an idle worker stays awake, using simulated time. */
 #include <criterion/criterion.h>
 
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/worker/linger.h"
 
 #define US UINT64_C(1000)

@@ -12,6 +12,7 @@
 #include "base/syserr.h"
 #include "hsm-sim/boundary/core_client.h"
 #include "hsm-sim/boundary/ring_test.h"
+#include "hsm-sim/limits.h"
 
 #define SMALL (CORE_REQUEST_HEAD + 4u)
 #define TIMEOUT .timeout = 60

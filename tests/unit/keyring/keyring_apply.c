@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 #include "proto/frame.h"
 #include "tests/lib/keyring_fixture.h"
 

@@ -2,7 +2,7 @@
 /* The replicated approval requests: races, votes and limits. */
 #include <criterion/criterion.h>
 
-#include "base/limits.h"
+#include "keyring/limits.h"
 #include "tests/lib/keyring_fixture.h"
 
 #define APPLY(e, op, ...)                                                                          \

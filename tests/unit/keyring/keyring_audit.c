@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 #include "keyring/store/command.h"
 #include "proto/audit/audit.h"
 #include "tests/lib/keyring_fixture.h"

@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
 #include "proto/role.h"

@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 #include "tests/lib/command_samples_rollover.h"
 #include "tests/lib/keyring_fixture.h"
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
-#include "base/limits.h"
+#include "raft-glue/limits.h"
 #include "raft-glue/log_files.h"
 
 TestSuite(raft_log_files, .timeout = 60);

@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "raft-glue/internal.h"
+#include "raft-glue/limits.h"
 #include "tests/lib/raft/raft_net.h"
 #include "tests/lib/raft/raft_sample.h"
 #include "tests/lib/rot.h"

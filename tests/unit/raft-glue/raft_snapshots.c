@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "raft-glue/internal.h"
+#include "raft-glue/limits.h"
 #include "raft-glue/workarounds/manifest.h"
 #include "tests/lib/raft/raft_net.h"
 #include "tests/lib/raft/raft_sample.h"

@@ -2,6 +2,7 @@
 /* Tests each libraft workaround in isolation, using the scripted environment of
  * raft_workarounds_fixture.h. Test names include the fault's id
  * (docs/internals/libraft-workarounds.md). */
+#include "raft-glue/limits.h"
 #include "tests/unit/raft-glue/raft_workarounds_fixture.h"
 
 TestSuite(raft_workarounds, .timeout = 60);

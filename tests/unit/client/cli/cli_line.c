@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/cli/line.h"
+#include "client/limits.h"
 
 static struct line_words w;
 

@@ -6,6 +6,7 @@
 
 #include "client/cli/line.h"
 #include "client/cli/cli.h"
+#include "client/limits.h"
 
 TestSuite(options, .timeout = 120);
 

@@ -8,6 +8,7 @@
 
 #include "hsm-sim/approval/spent.h"
 #include "hsm-sim/approval/text.h"
+#include "hsm-sim/limits.h"
 #include "sks/continuation.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/fixture/worker.h"

@@ -12,6 +12,7 @@
 
 #include "hsm-sim/audit/slot.h"
 #include "hsm-sim/keymgr/test.h"
+#include "hsm-sim/limits.h"
 #include "proto/audit/audit.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "hsm-sim/audit/slot.h"
+#include "hsm-sim/limits.h"
 #include "proto/audit/classes.h"
 #include "tests/lib/fixture/keymgr.h"
 

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/grants.h"
 #include "tests/lib/fixture/keymgr.h"
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/keymgr/test.h"
+#include "hsm-sim/limits.h"
 #include "tests/lib/fixture/keymgr.h"
 
 TestSuite(keymgr_clone, .timeout = 120);

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "hsm-sim/limits.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
 

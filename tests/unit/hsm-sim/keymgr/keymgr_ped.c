@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/keymgr/test.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/tamper/tamper.h"
 #include "proto/ped/key_file.h"
 #include "tests/lib/fixture/keymgr.h"

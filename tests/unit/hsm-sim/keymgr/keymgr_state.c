@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/state/state.h"
 
 TestSuite(keymgr_state, .timeout = 120);

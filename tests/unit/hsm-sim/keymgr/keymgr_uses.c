@@ -8,6 +8,7 @@
 
 #include "hsm-sim/audit/uses.h"
 #include "hsm-sim/keymgr/test.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/worker/worker.h"
 #include "proto/key/template.h"
 #include "sks/blob.h"

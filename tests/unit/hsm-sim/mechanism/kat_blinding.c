@@ -5,7 +5,7 @@
 #include <openssl/bn.h>
 #include <string.h>
 
-#include "base/limits.h"
+#include "hsm-sim/limits.h"
 #include "hsm-sim/mechanism/fastkey.h"
 #include "hsm-sim/mechanism/selftest_key.h"
 

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The limits that only cluster/ uses. Shared ones are in base/limits.h. */
+#ifndef RINGKEEP_CLUSTER_LIMITS_H
+#define RINGKEEP_CLUSTER_LIMITS_H
+
+#include "base/limits.h"
+
+/* The cluster */
+#define LIMIT_HOST_ADDRESSES 16u /* per host name; a member tries them in order */
+#define LIMIT_LOOKUPS 256u       /* names that a member resolves at once */
+
+/* Connections and queues */
+#define LIMIT_JOIN_CONNECTIONS 8u
+#define LIMIT_PEER_CONNECTIONS 128u
+#define LIMIT_SCRUB_CHUNK 262144u /* store bytes verified every LIMIT_SCRUB_MS */
+#define LIMIT_SCRUB_MS 100u
+#define LIMIT_SCRUB_EVALUATE_MS 1000u /* between checks whether a damaged member may stop */
+#define LIMIT_SCRUB_PAUSE_S 600u      /* between two scrub passes */
+#define LIMIT_DIVERGENCE_MS 3000u     /* writes stop after this long in a diverged state */
+#define LIMIT_RENEW_AGAIN_S 86400u    /* a member damaged twice in this time stays down */
+
+/* Snapshots and state transfer (docs/internals/replication.md 5, 21) */
+#define LIMIT_TRANSFERS 2u /* concurrent transfers from one source */
+#define LIMIT_TRANSFER_CHUNK 262144u
+#define LIMIT_TRANSFER_MS 10000u       /* timeout for a silent peer */
+#define LIMIT_TRANSFER_COPY_MS 600000u /* for the source to copy or the target to verify */
+#define LIMIT_TRANSFER_KEEP_S 60u      /* a copy is kept for its target to reconnect */
+
+/* The core */
+#define LIMIT_USE_LEASE_SKEW 3u /* percent: how much faster one member's clock may run */
+#define LIMIT_SETTLING 4096u    /* strict commands waiting for acknowledgments */
+#define LIMIT_CONTACT_MS 60000u /* between a member's checks of its state's age */
+
+/* Times, milliseconds */
+#define LIMIT_LOOKUP_MS 15000u /* enough for the resolver to skip two dead name servers */
+#define LIMIT_JOIN_SKEW_S 5u
+#define LIMIT_CORE_AWAY_MS 5000u /* then a leader without a core transfers leadership */
+
+#endif

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The limits that only keyring/ uses. Shared ones are in base/limits.h. */
+#ifndef RINGKEEP_KEYRING_LIMITS_H
+#define RINGKEEP_KEYRING_LIMITS_H
+
+#include "base/limits.h"
+
+/* Operations, names and accounts */
+#define LIMIT_ACCOUNT_KEYS 16u  /* SSH keys, certificates and tokens per account */
+#define LIMIT_ACCOUNT_ROLES 64u /* custom roles */
+
+/* The cluster */
+#define LIMIT_INVITES 64u
+#define LIMIT_OUTCOME_WINDOW 1000000u /* indexes whose outcomes are remembered */
+#define LIMIT_RESERVATIONS 64u
+
+/* Connections and queues */
+#define LIMIT_CHANGES 65536u /* changes per keyring that a member keeps for searches */
+
+/* Quorum approval (docs/operations/approvals.md) */
+#define LIMIT_APPROVALS 256u       /* open requests in a cluster */
+#define LIMIT_APPROVALS_OF_ONE 32u /* of those, per client, and reserved for administrators */
+
+/* The audit log (docs/operations/audit.md) */
+#define LIMIT_AUDIT_KEPT_CORE 8u /* of these, for one core */
+
+/* SMK rollover (docs/internals/rollover.md) */
+#define LIMIT_ROLLOVER_CENSUS 4096u /* objects counted per command; part of the log format */
+
+/* Backups (docs/internals/formats.md 10) */
+#define LIMIT_DESTROYED 1000000u /* tombstones that stop a restore of destroyed objects */
+
+#endif
