@@ -83,7 +83,6 @@
 /* Connections and queues */
 #define LIMIT_CLIENT_SHARE 4u /* divisor: a client gets 1/4; unidentified ones 1/4 extra */
 #define LIMIT_REQUESTS_PER_CONNECTION 64u
-#define LIMIT_TLS_BUSY_READS 16u       /* then a connection keeps its buffers until trimmed */
 #define LIMIT_FAIR_QUEUE_CREDIT_MS 10u /* head start of a client that was idle */
 #define LIMIT_PEER_SEND_QUEUE 16777216u
 #define LIMIT_PROPOSALS 4096u /* proposed, not yet applied */

@@ -45,7 +45,6 @@ struct tls_conn {
     SSL *ssl;             /* owned, owns both BIOs */
     struct tls_pipe from; /* input from the network */
     struct tls_pipe to;   /* output for the network */
-    unsigned reads;       /* since the last tls_trim, up to LIMIT_TLS_BUSY_READS */
     SSL_SESSION *session; /* owned: the newest ticket */
     bool dated;           /* may be resumed, so we check the dates ourselves */
     bool checked;         /* the handshake is done, and so are our own checks */
@@ -446,11 +445,6 @@ enum err tls_read(struct tls_conn *c, void *out, size_t size, size_t *got, bool 
     if (SSL_is_init_finished(c->ssl) != 1) {
         return ERR_WRONG_STATE;
     }
-    /* Releasing the record buffer wipes all 16 KiB of it, so a busy connection keeps it. Plaintext
-     * is still wiped as it is read. */
-    if (c->reads < LIMIT_TLS_BUSY_READS && ++c->reads == LIMIT_TLS_BUSY_READS) {
-        (void)SSL_clear_mode(c->ssl, SSL_MODE_RELEASE_BUFFERS);
-    }
     const int rc = SSL_read_ex(c->ssl, out, size, &n);
     const int why = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(c->ssl, rc);
     if (why != SSL_ERROR_NONE && why != SSL_ERROR_WANT_READ && why != SSL_ERROR_ZERO_RETURN) {
@@ -494,19 +488,12 @@ void tls_sent(struct tls_conn *c, size_t size)
     tls_pipe_consume(&c->to, size);
 }
 
+/* OpenSSL releases its own buffers after each record (SSL_MODE_RELEASE_BUFFERS). SSL_free_buffers
+ * is unsafe with that mode: in OpenSSL 3.5 it wipes a buffer that is already gone. */
 void tls_trim(struct tls_conn *c)
 {
     tls_pipe_trim(&c->from);
     tls_pipe_trim(&c->to);
-    if (c->reads == LIMIT_TLS_BUSY_READS) {
-        CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-        (void)SSL_set_mode(c->ssl, SSL_MODE_RELEASE_BUFFERS);
-        /* Only between records: early releases of OpenSSL 3.0 would free a buffer in use. */
-        if (!tls_has_part(c) && strcmp(SSL_rstate_string(c->ssl), "RH") == 0) {
-            (void)SSL_free_buffers(c->ssl);
-        }
-    }
-    c->reads = 0;
 }
 
 void tls_shutdown(struct tls_conn *c)

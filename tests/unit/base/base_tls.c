@@ -286,13 +286,30 @@ Test(tls, a_megabyte_goes_through, .timeout = 20)
     close_pair(&p);
 }
 
+Test(tls, a_connection_may_be_trimmed_after_any_number_of_complete_records, .timeout = 20)
+{
+    struct pair p;
+    open_pinned(&p);
+    cr_assert_eq(shake(&p), ERR_OK);
+    for (unsigned records = 0; records < 100; records++) {
+        for (unsigned i = 0; i < records; i++) {
+            cr_assert_eq(tls_write(p.client, bytes_of_text("request")), ERR_OK);
+            carry(p.client, p.server);
+            expect_text(p.server, "request");
+        }
+        tls_trim(p.server);
+        tls_trim(p.client);
+    }
+    close_pair(&p);
+}
+
 Test(tls, a_busy_connection_may_be_trimmed_anywhere_in_a_record, .timeout = 20)
 {
     struct pair p;
     open_pinned(&p);
     cr_assert_eq(shake(&p), ERR_OK);
     for (size_t cut = 0; cut < 27; cut++) { /* header 5, text 5, type 1, tag 16 */
-        for (unsigned i = 0; i <= LIMIT_TLS_BUSY_READS; i++) {
+        for (unsigned i = 0; i < 100; i++) {
             cr_assert_eq(tls_write(p.client, bytes_of_text("busy")), ERR_OK);
             carry(p.client, p.server);
             expect_text(p.server, "busy");
