@@ -169,6 +169,9 @@ static enum err decrypt(struct net_stream *s, size_t size)
 static bool receive(struct net_stream *s)
 {
     const ssize_t n = recv(s->fd, s->listener->input, NET_RECORD, MSG_DONTWAIT);
+    if (n == 0) {
+        net_finish(s); /* a peer that closed only its sending side still expects close_notify */
+    }
     if (n <= 0) {
         if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
             net_close(s);

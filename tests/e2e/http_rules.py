@@ -163,6 +163,7 @@ def shares():
     check("an address gets half of the memory", [p.ask(large) for p in peers], [100, 503, 100, 503])
     check("503 has Retry-After", peers[1].head["retry-after"], "1")
     check("small requests still pass", Peer(2).ask(put("/", b"x" * 1000)), 200)
+    peers[0].socket.suppress_ragged_eofs = False  # the server must end TLS with close_notify
     check("an abandoned body is released", socket.socket.shutdown(peers[0].socket, socket.SHUT_WR) or peers[0].ask(), 0)
     p = Peer(4)
     check("and others can use its memory", p.ask(large), 100)
