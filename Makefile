@@ -69,13 +69,17 @@ help:
 ##   make install [PREFIX=/usr/local] [DESTDIR=]
 ##   make deb [REVISION=1]           Debian packages, in build/deb
 ## Test
-##   make test [ONLY=a,b]            all tests, or only those whose names contain a or b
+##   make check                      the fast unit tests, the smoke test and lint without analyzers
+##   make test [ONLY=a,b]            the test suite, or only the tests whose names contain a or b
+##   make release-check [STAGE=x]    everything that CI omits, in stages; STAGE=list names them
+##   make test-long [ONLY=a,b]       the long tests, which make test omits
+##   make quick-start-test [RELEASE=13]  the README's quick start in a bare root of Debian 12 or 13
 ##   make test-full                  the longer forms of the audit, DNS name and clock tests
 ##   make sks-test | gateway-test | ha-test | quorum-test | module-test | console-test  one feature in full
 ##   make lint                       formatting, terms, layering, generated pages, static analysis
 ##   make asan | tsan                the tests under ASan and UBSan; the threaded ones under TSan
 ##   make test-busy [RUNS=1]         make test beside a busy loop
-##   make test-release RELEASE=13    make test in a root of Debian 12 or 13
+##   make test-release [RELEASE=13]  make test in a root of Debian 12 or 13
 ##   make arm64 | test-arm64         cross-build into build/arm64; run the known answers under qemu
 ##   make conformance | conformance32  PKCS#11 conformance beside SoftHSM; for 32-bit applications
 ##   make clients [ONLY=x]           real applications on a keyring, beside SoftHSM
@@ -132,6 +136,17 @@ clean-run: down
 test:
 	@deploy/install.sh build run test lint fuzz
 	@tests/run/run.sh
+check:
+	@deploy/install.sh build run test lint
+	@SUITE=quick ANALYZERS=no tests/run/run.sh
+test-long: transit-clients kms-kmip-clients
+	@deploy/install.sh build run test fuzz $(FEATURES)
+	@SUITE=long FULL=1 tests/run/run.sh
+release-check:
+	@tests/run/release_check.sh $(STAGE)
+quick-start-test:
+	@tests/run/quick_start.sh $(RELEASE)
+.PHONY: check test-long release-check quick-start-test
 test-full:
 	@deploy/install.sh build run test
 	@FULL=1 ONLY=$$(grep -l '{FULL' tests/e2e/*.sh | xargs basename -s .sh | paste -sd,) tests/run/run.sh
@@ -146,7 +161,8 @@ SCRIPTS_ha := ha partition
 SCRIPTS_quorum := ped approval stc hybrid
 SCRIPTS_module := module
 SCRIPTS_console := console
-FEATURE_TESTS := $(addsuffix -test,sks gateway ha quorum module console)
+FEATURES := sks gateway ha quorum module console
+FEATURE_TESTS := $(addsuffix -test,$(FEATURES))
 $(FEATURE_TESTS): %-test:
 	@deploy/install.sh build run test $*
 	@FULL=1 ONLY=$$(printf '^%s_\n' $(SCRIPTS_$*) | paste -sd,) tests/run/run.sh
@@ -170,6 +186,7 @@ test-busy:
 	@tests/run/busy.sh $(or $(RUNS),1)
 .PHONY: test-full test-release test-busy
 sim:
+	@deploy/install.sh build run test
 	@$(MAKE) -s $(BUILD)/ringkeep-sim
 	@$(BUILD)/ringkeep-sim $(if $(SEED),--seed=$(SEED) $(if $(TRACE),--trace),--seeds=$(or $(SEEDS),1000) --first=$(or $(FIRST),1)) \
 	  $(if $(filter command line,$(origin MEMBERS)),--members=$(MEMBERS)) $(if $(MUTANT),--mutant=$(MUTANT)) \
@@ -181,10 +198,12 @@ record-log:
 .PHONY: record-log
 # A mutant that no seed finds must be a libraft workaround whose unit tests fail without it.
 mutants:
+	@deploy/install.sh build run test
 	@$(MAKE) -s $(BUILD)/ringkeep-sim
 	@$(BUILD)/ringkeep-sim --mutants
 	@$(MAKE) -s workarounds
 workarounds:
+	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) workarounds-build
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) ONLY=$(ONLY) tests/e2e/libraft_workarounds.sh
 models:
@@ -270,11 +289,11 @@ compose-bench:
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench
 	@bench/compose.sh
 join-scale:
-	@deploy/install.sh build run
+	@deploy/install.sh build run bench
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/key_generator
 	@OBJECTS=$(OBJECTS) bench/join_scale.sh
 backup-scale:
-	@deploy/install.sh build run
+	@deploy/install.sh build run bench
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/key_generator
 	@OBJECTS=$(OBJECTS) bench/backup_scale.sh
 .PHONY: backup-scale

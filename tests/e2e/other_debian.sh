@@ -10,8 +10,7 @@
 # shellcheck source=tests/lib/release_root.sh
 . "$here/tests/lib/release_root.sh"
 set +e +o pipefail
-other=13
-[ "$(debian_release)" = 12 ] || other=12
+other=$(other_release)
 none() { # REASON
     skip "Debian $other" "$1"
     e2e_finish

@@ -3,6 +3,7 @@
 # Installs another Debian release into a directory, for building and testing there. Source after deploy/lib.sh.
 # debootstrap creates it once under RELEASE_ROOTS, and `make clean` does not remove it.
 RELEASE_ROOTS=$(realpath -m "${RELEASE_ROOTS:-/var/cache/ringkeep}")
+RELEASE_BASES=$RELEASE_ROOTS/minimal
 # shellcheck source=deploy/debian.sh
 . "$repo/deploy/debian.sh"
 PATH=$PATH:/usr/sbin:/sbin
@@ -29,27 +30,41 @@ release_remove() {
     rm -rf --one-file-system -- "$root"
 }
 
-# release_make 13: a whole root has the file /release-root; one that is not whole is made anew.
-release_make() {
-    local root=$RELEASE_ROOTS/$1 name mirror proxy
+# Prints the supported Debian release that this machine does not run.
+other_release() { if [ "$(debian_release)" = 12 ]; then echo 13; else echo 12; fi; }
+
+# release_bootstrap 13: creates the minimal installation of which every root of that release is a copy.
+release_bootstrap() (
+    local RELEASE_ROOTS=$RELEASE_BASES root=$RELEASE_BASES/$1 name mirror proxy
+    mkdir -p "$RELEASE_BASES"
+    exec 8>"$root.lock"
+    flock 8
+    [ ! -e "$root/bootstrapped" ] || return 0
+    release_remove "$1"
+    name=$(debian_name "$1") && mirror=$(debian_mirror) || return 1
+    proxy=$(apt_proxy)
+    say "installing a minimal Debian $1 in $root, once"
+    # These roots are disposable, so dpkg need not sync each file.
+    mkdir -p "$root/etc/dpkg/dpkg.cfg.d" && echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/disposable"
+    # The mounts of debootstrap end with its namespace.
+    unshare --mount env ${proxy:+"http_proxy=$proxy"} debootstrap --variant=minbase "$name" "$root" "$mirror" >"$root.log" 2>&1 ||
+        fail "debootstrap could not install Debian $1 from $mirror: $(tail -n 1 "$root.log")"
+    # apt reaches the mirror there with this machine's settings.
+    apt-config dump | grep -E '^Acquire::' | grep -vE '^Acquire::(IndexTargets|Languages|Changelogs)' >"$root/etc/apt/apt.conf.d/99machine"
+    cp -a /etc/apt/auth.conf* "$root/etc/apt/" 2>/dev/null || true
+    touch "$root/bootstrapped"
+)
+
+# release_make 13: creates the root, unless the file /release-root marks it as complete.
+release_make() (
+    local root=$RELEASE_ROOTS/$1
     mkdir -p "$RELEASE_ROOTS"
     exec 8>"$root.lock"
     flock 8
-    if [ ! -e "$root/release-root" ]; then
-        release_remove "$1"
-        name=$(debian_name "$1") && mirror=$(debian_mirror) || return 1
-        proxy=$(apt_proxy)
-        say "making a Debian $1 in $root, once"
-        # What debootstrap mounts is gone with its namespace.
-        unshare --mount env ${proxy:+"http_proxy=$proxy"} debootstrap --variant=minbase "$name" "$root" "$mirror" >"$root.log" 2>&1 ||
-            fail "debootstrap could not make a Debian $1 out of $mirror: $(tail -n 1 "$root.log")"
-        # The way to the mirror is that of this machine's apt.
-        apt-config dump | grep -E '^Acquire::' | grep -vE '^Acquire::(IndexTargets|Languages|Changelogs)' >"$root/etc/apt/apt.conf.d/99machine"
-        cp -a /etc/apt/auth.conf* "$root/etc/apt/" 2>/dev/null
-        touch "$root/release-root"
-    fi
-    exec 8>&-
-}
+    [ ! -e "$root/release-root" ] || return 0
+    release_remove "$1"
+    release_bootstrap "$1" && cp -a "$RELEASE_BASES/$1" "$root" && touch "$root/release-root"
+)
 
 # in_release 13 COMMAND...: there, with this tree at its own place, but for a build folder that is
 # that release's own, and the same /tmp. What is mounted for it is seen by it alone and ends with it.

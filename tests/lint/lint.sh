@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Runs the lint checks. Prints one "ok" or "not ok" line per check, preceded by any findings.
+# ANALYZERS=no omits cppcheck and clang-tidy, which take minutes.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 if ! git rev-parse --is-inside-work-tree >/dev/null 2>&1; then
@@ -77,8 +78,10 @@ if [ -x /usr/bin/eslint ] && [ -x /usr/bin/tsc ]; then check console tests/lint/
 # Each Debian release's tools format differently and have other false alarms.
 if grep -q '^VERSION_ID="12"' /etc/os-release; then
     check format formatted
-    check cppcheck unjudged cppcheck cpp_check
-    check clang-tidy unjudged clang-tidy clang_tidy
+    if [ "${ANALYZERS:-yes}" = yes ]; then
+        check cppcheck unjudged cppcheck cpp_check
+        check clang-tidy unjudged clang-tidy clang_tidy
+    fi
 else
     echo "skip lint format, cppcheck and clang-tidy: only the versions of Debian 12 count"
 fi

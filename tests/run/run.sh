@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Builds and runs every test of MODE (dev, asan) and counts them. Last line:
+# Builds and runs the tests of SUITE (suites.sh) in MODE (dev, asan) and counts them. Last line:
 # N passed, N failed, N skipped. ONLY=a,b builds and runs only the tests whose
 # name contains a or b. JOBS=n runs n tests at once (tests/run/parallel.sh).
 set -uo pipefail
@@ -8,7 +8,8 @@ cd "$(dirname "$0")/../.." || exit 1
 MODE=${MODE:-dev}
 BUILD=build/$MODE
 ONLY=${ONLY:-}
-export -n ONLY # the scripts have patterns of their own by that name
+SUITE=${SUITE:-default}
+export -n ONLY SUITE # the scripts have variables of their own by these names
 out=$BUILD/test-results
 mkdir -p "$out"
 rm -rf "${out:?}"/*
@@ -98,10 +99,6 @@ lint() { NODES=15000 lines lint 1800 tests/lint/lint.sh; }
 alone=(oracle_compare oracle_decrypt oracle_keyrings oracle_nonce oracle_timing)
 # These need the machine's own network: of the container engine, of Debian's mirror, to the checker's module.
 host=(other_debian hybrid_cluster_long docker_compose chaos_short)
-# These run where ONLY names them: a whole Debian is fetched and Ringkeep built in it.
-asked=(other_debian)
-# So do the long scripts of the feature targets, such as `make sks-test`.
-for name in tests/e2e/*_long.sh; do asked+=("$(basename "$name" .sh)"); done
 # The longest go first, so that none of them is the last one in its lane.
 first=(docker_compose lint fuzz_short tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
 
@@ -122,14 +119,17 @@ kind_of() { # NAME: how it is run; nothing: there is no such test
         echo "$1"
     fi
 }
-# All names of tests that ONLY lets through, the long ones first.
+# Prints the tests that ONLY selects, or else those of the suite, the longest first.
 names() {
     local name
-    {
-        printf '%s\n' "${first[@]}"
-        for name in tests/e2e/*.sh tests/unit/*/*.c tests/unit/*/*/*.c tests/standalone/*.run; do basename "$name" | sed 's/\.[a-z]*$//'; done
-    } | awk -v only="${ONLY//,/|}" -v asked=" ${asked[*]} " '!seen[$0]++ && (only == "" ? index(asked, " " $0 " ") == 0 : $0 ~ only)'
+    for name in "${first[@]}" tests/e2e/*.sh tests/unit/*/*.c tests/unit/*/*/*.c tests/standalone/*.run; do
+        name=${name##*/}
+        name=${name%.*}
+        if [ -n "$ONLY" ]; then [[ $name =~ ${ONLY//,/|} ]]; else "in_${SUITE}_suite" "$name"; fi && echo "$name"
+    done | awk '!seen[$0]++'
 }
+# shellcheck source=tests/run/suites.sh
+. tests/run/suites.sh
 
 mapfile -t all < <(names)
 if [ "${#all[@]}" -eq 0 ]; then
@@ -139,7 +139,7 @@ fi
 
 echo "building the tests ($MODE)"
 targets=(tests-build)
-[ -z "$ONLY" ] || mapfile -t targets < <(tests/run/needs.py "$BUILD" "${all[@]}")
+[ -z "$ONLY" ] && [ "$SUITE" != quick ] || mapfile -t targets < <(tests/run/needs.py "$BUILD" "${all[@]}")
 if ! PATH=$build_path make -s -j"$(nproc)" MODE="$MODE" "${targets[@]}" >"$out/build.log" 2>&1; then
     tail -n 40 "$out/build.log"
     echo "error: the build failed"

@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `make release-check [STAGE=a,b]`: runs what CI omits, one stage after the other, and ends with a table. A failed
+# stage does not stop the next. STAGE=list names the stages. Each stage's output is in build/release-check/STAGE.log.
+set -uo pipefail
+cd "$(dirname "$0")/../.." || exit 1
+unset DIR MEMBERS BUILD # the calling make exports its defaults, which would override those of each target
+DEADLINE_MINUTES=45
+logs=build/release-check
+make="make --no-print-directory"
+
+stages=()
+declare -A command_of=() purpose_of=()
+stage() { stages+=("$1") command_of[$1]=$2 purpose_of[$1]=$3; }
+stage quick-start "$make quick-start-test RELEASE=\$(. deploy/debian.sh && debian_release)" "the README in a bare root of this machine's Debian release"
+stage other-release "$make test-release" "the test suite on the other Debian release"
+stage long "$make test-long" "the tests that make test omits"
+stage asan "$make asan" "the test suite under ASan and UBSan"
+stage service "$make service-test" "the packages on three machines with systemd"
+stage backup "$make backup-test" "backup and restore under kills, and of earlier releases' data"
+stage admin "$make admin-test" "every role with every command, and Ansible"
+stage compose tests/run/compose_demo.sh "the demo in containers"
+stage clients "$make clients" "real PKCS#11 applications"
+stage attacks "$make attacks" "the attack catalog"
+stage upgrade "$make test ONLY=release_upgrade_long" "a rolling upgrade from the last release with a running client"
+stage bench tests/run/small_benchmarks.sh "each benchmark at its smallest size"
+
+# counts LOG: prints the passed, failed and skipped checks and the retries. The test runner prints only totals.
+counts() {
+    awk '/^ok / { p++ } /^not ok / { f++ } /^skip / { s++ } /^retry / { r++ }
+         /^[0-9]+ passed, [0-9]+ failed/ { totals = $1 " " $3 " " $5 + 0 }
+         END { print (p || !totals ? p + 0 " " f + 0 " " s + 0 : totals), r + 0 }' "$1"
+}
+row() { printf '%-14s %-8s %7s %7s %8s %8s %8s\n' "$@"; }
+
+# run_stage NAME: adds its row to the table.
+run_stage() {
+    local log=$logs/$1.log began=$SECONDS result passed failed skipped retries
+    echo "$1: ${purpose_of[$1]} ($log)"
+    : >"$log"
+    RINGKEEP_TEST_RETRIES=$PWD/$log timeout -k 60 "${DEADLINE_MINUTES}m" bash -c "${command_of[$1]}" >>"$log" 2>&1 </dev/null &
+    wait $!
+    case $? in 0) result=ok ;; 124 | 137) result=TIMEOUT ;; *) result=FAILED ;; esac
+    read -r passed failed skipped retries < <(counts "$log")
+    # A stage that skipped everything has shown nothing.
+    if [ "$result" = ok ] && { [ "$failed" -gt 0 ] || [ "$passed" -eq 0 ]; }; then result=FAILED; fi
+    [ "$result" = ok ] || { tail -n 30 "$log"; status=1; }
+    table+=("$(row "$1" "$result" "$passed" "$failed" "$skipped" "$retries" $((SECONDS - began)))")
+}
+
+if [ "${1:-}" = list ]; then
+    for name in "${stages[@]}"; do printf '%-14s %s\n' "$name" "${purpose_of[$name]}"; done
+    exit 0
+fi
+IFS=', ' read -r -a selected <<<"${*:-${stages[*]}}"
+for name in "${selected[@]}"; do
+    [[ " ${stages[*]} " == *" $name "* ]] || { echo "error: there is no stage '$name'; choose from: ${stages[*]}" >&2; exit 2; }
+done
+mkdir -p "$logs"
+trap 'kill $! && wait; exit 130' INT TERM
+status=0 table=()
+for name in "${selected[@]}"; do run_stage "$name"; done
+echo
+row STAGE RESULT PASSED FAILED SKIPPED RETRIES SECONDS
+printf '%s\n' "${table[@]}"
+exit "$status"

@@ -1,0 +1,17 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Decides which tests belong to each suite of tests/run/run.sh.
+
+# Slow tests of code that rarely changes. Like the scripts named *_long, they run before a release.
+rare=(other_debian)
+# Unit tests that take more than a few seconds.
+slow_units=()
+
+is_long() { [[ $1 == *_long && -e tests/e2e/$1.sh ]] || is_one_of "$1" "${rare[@]}"; }
+
+# `make test`
+in_default_suite() { ! is_long "$1"; }
+# `make test-long`: also the scripts that check more when FULL is set. The upgrade has a release stage of its own.
+in_long_suite() { [ "$1" != release_upgrade_long ] && { is_long "$1" || grep -qs '{FULL' "tests/e2e/$1.sh"; }; }
+# `make check`
+in_quick_suite() { is_one_of "$1" lint smoke || { [ "$(kind_of "$1")" = unit ] && ! is_one_of "$1" "${slow_units[@]}" "${rare[@]}"; }; }
