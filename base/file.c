@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/random.h"
 #include "base/syserr.h"
 
 void file_close(const int *fd)
@@ -69,6 +70,7 @@ enum err file_sync_name(const char *path)
     const char *slash = strrchr(path, '/');
     const size_t size = slash == NULL ? 0 : slash == path ? 1 : (size_t)(slash - path);
     if (size >= sizeof directory) {
+        errno = ENAMETOOLONG;
         return ERR_TOO_LARGE;
     }
     memcpy(directory, path, size);
@@ -76,31 +78,174 @@ enum err file_sync_name(const char *path)
     return file_sync_directory(size == 0 ? "." : directory);
 }
 
-static enum err write_fresh(const char *path, struct bytes data, mode_t mode)
+/* EINVAL means that the file system or device has no way to sync. */
+static bool sync_content(int fd)
 {
-    (void)unlink(path); /* left over from an interrupted run */
-    FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode);
-    if (fd < 0 || fchmod(fd, mode) != 0) {
-        return ERR_IO;
+    return fsync(fd) == 0 || errno == EINVAL;
+}
+
+/* A directory without read permission cannot be opened, so its whole file system is synced. */
+static bool sync_entry(int fd, const char *path)
+{
+    if (file_sync_name(path) == ERR_OK) {
+        return true;
     }
-    TRY(file_write(fd, data));
-    return fsync(fd) == 0 ? ERR_OK : ERR_IO;
+    syserr_clear();
+    return errno == EINVAL || (errno == EACCES && syncfs(fd) == 0);
+}
+
+enum err file_sync(int fd, const char *path)
+{
+    return sync_content(fd) && sync_entry(fd, path) ? ERR_OK : syserr("sync %s", path);
+}
+
+enum err file_make_directory(const char *path, mode_t mode, bool *created)
+{
+    char parent[PATH_MAX + sizeof "/../"];
+    const bool is_new = mkdir(path, mode) == 0;
+    if (created != NULL) {
+        *created = is_new;
+    }
+    if (!is_new) {
+        return errno == EEXIST ? ERR_OK : syserr("create %s", path);
+    }
+    (void)snprintf(parent, sizeof parent, "%s/../", path); /* the path may end in a slash */
+    FD_SCOPED fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 || !sync_entry(fd, parent)) {
+        const int why = errno;
+        (void)rmdir(path); /* otherwise the next attempt would skip the sync */
+        return syserr_code(why, "create %s", path);
+    }
+    return ERR_OK;
+}
+
+/* -- the writer ---------------------------------------------------------------------------- */
+
+/* The most that a temporary name adds to a path. */
+#define TEMPORARY_SUFFIX (sizeof ".ringkeep-0123456789abcdef")
+
+/* Includes the final slash. */
+static int directory_size(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash == NULL ? 0 : (int)(slash - path) + 1;
+}
+
+static void choose_name(struct file_writer *w)
+{
+    const char *path = w->path;
+    if ((w->options & FILE_EXCLUSIVE) != 0) {
+        (void)snprintf(w->temporary, sizeof w->temporary, "%s", path);
+    } else if ((w->options & FILE_SOLE_WRITER) != 0) {
+        (void)snprintf(w->temporary, sizeof w->temporary, "%s.new", path);
+        (void)unlink(w->temporary);
+    } else {
+        (void)snprintf(w->temporary, sizeof w->temporary, "%.*s.ringkeep-%016llx",
+                       directory_size(path), path, (unsigned long long)random_u64(random_system()));
+    }
+}
+
+/* The chosen name may belong to another file, which must not be removed. */
+static enum err fail_naming(struct file_writer *w)
+{
+    w->temporary[0] = '\0';
+    return syserr("write %s", w->path);
+}
+
+static int open_unnamed(const char *path, mode_t mode)
+{
+    char directory[PATH_MAX];
+    (void)snprintf(directory, sizeof directory, "%.*s.", directory_size(path), path);
+    return access("/proc/self/fd", X_OK) == 0
+               ? open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, mode)
+               : -1;
+}
+
+static enum err link_unnamed(struct file_writer *w)
+{
+    char self[32];
+    (void)snprintf(self, sizeof self, "/proc/self/fd/%d", w->fd);
+    choose_name(w);
+    return linkat(AT_FDCWD, self, AT_FDCWD, w->temporary, AT_SYMLINK_FOLLOW) == 0 ? ERR_OK
+                                                                                  : fail_naming(w);
+}
+
+enum err file_writer_open(struct file_writer *w, const char *path, mode_t mode, unsigned options)
+{
+    struct stat st;
+    *w = (struct file_writer){ .fd = -1, .options = options, .path = path };
+    if (strlen(path) + TEMPORARY_SUFFIX > sizeof w->temporary) {
+        errno = ENAMETOOLONG;
+        return ERR_TOO_LARGE;
+    }
+    if ((options & FILE_EXCLUSIVE) != 0 && lstat(path, &st) == 0) {
+        return syserr_code(EEXIST, "write %s", path);
+    }
+    w->fd = (options & FILE_UNNAMED) != 0 ? open_unnamed(path, mode) : -1;
+    if (w->fd < 0) {
+        choose_name(w);
+        w->fd = open(w->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    }
+    return w->fd >= 0 ? ERR_OK : fail_naming(w);
+}
+
+/* Without a sync, a network file system reports write errors only when a descriptor is closed. */
+static bool flush_content(int fd)
+{
+    const int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    return copy >= 0 && close(copy) == 0;
+}
+
+enum err file_writer_commit(struct file_writer *w)
+{
+    const bool durable = (w->options & FILE_NO_SYNC) == 0;
+    if (!(durable ? sync_content(w->fd) : flush_content(w->fd))) {
+        return syserr("write %s", w->path);
+    }
+    if (w->temporary[0] == '\0') {
+        TRY(link_unnamed(w));
+        if (durable && !sync_content(w->fd)) { /* the link count has changed */
+            return syserr("write %s", w->path);
+        }
+    }
+    if ((w->options & FILE_EXCLUSIVE) == 0 && rename(w->temporary, w->path) != 0) {
+        return syserr("write %s", w->path);
+    }
+    if (durable && !sync_entry(w->fd, w->path)) {
+        return syserr("sync the directory of %s", w->path);
+    }
+    w->temporary[0] = '\0';
+    return ERR_OK;
+}
+
+void file_writer_drop(struct file_writer *w)
+{
+    const int why = errno;
+    file_close(&w->fd);
+    if (w->temporary[0] != '\0') {
+        (void)unlink(w->temporary);
+    }
+    w->fd = -1;
+    w->temporary[0] = '\0';
+    errno = why;
+}
+
+enum err file_save(const char *path, struct bytes data, mode_t mode, unsigned options)
+{
+    FILE_WRITER_SCOPED w = { .fd = -1 };
+    TRY(file_writer_open(&w, path, mode, options));
+    if (fchmod(w.fd, mode) != 0 || file_write(w.fd, data) != ERR_OK) {
+        return syserr("write %s", path);
+    }
+    return file_writer_commit(&w);
 }
 
 enum err file_replace(const char *path, struct bytes data, mode_t mode)
 {
-    char fresh[PATH_MAX];
-    const int n = snprintf(fresh, sizeof fresh, "%s.new", path);
-    if (n < 0 || (size_t)n >= sizeof fresh) {
-        return ERR_TOO_LARGE;
-    }
-    if (write_fresh(fresh, data, mode) != ERR_OK || rename(fresh, path) != 0) {
-        const int why = errno;
-        (void)unlink(fresh);
-        return syserr_code(why, "write %s", path);
-    }
-    return file_sync_name(path);
+    return file_save(path, data, mode, FILE_SOLE_WRITER);
 }
+
+/* -- erasure ------------------------------------------------------------------------------- */
 
 enum err file_erase(const char *path)
 {

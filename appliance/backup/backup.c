@@ -13,6 +13,7 @@
 
 #include "appliance/limits.h"
 #include "appliance/task/core_port.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/random.h"
 
@@ -190,7 +191,8 @@ enum err backups_open(struct appliance *a, struct backups **out)
     b->what = "";
     a->restoring = partial_restore_is_there(a->settings);
     task_begin(&b->task, a, LIMIT_REQUEST_MS, b);
-    (void)mkdir(a->settings->backup_directory, 0700); /* what lacks is said when one is made */
+    /* The first backup reports a directory that is missing. */
+    (void)!file_make_directory(a->settings->backup_directory, 0700, NULL);
     backup_schedule_open(b);
     sweep(b, 0);
     backups_scan(a, &b->known);

@@ -230,8 +230,10 @@ static enum err complete(struct make *m)
     }
     m->part[0] = '\0';
     /* Old backups go only once the new one survives a crash. Not every file system syncs names. */
-    const bool durable = file_sync_directory(s->backup_directory) == ERR_OK || errno == EINVAL;
-    if (m->rotate && durable) {
+    if (file_sync_directory(s->backup_directory) != ERR_OK && errno != EINVAL) {
+        return fail_writing(m);
+    }
+    if (m->rotate) {
         backup_rotate(s, &m->owner, &m->head);
     }
     return ERR_OK;

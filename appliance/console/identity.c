@@ -32,9 +32,7 @@ static enum err describe(const struct appliance *a, const char *keyring, json_t 
     BUF_SCOPED spki = { 0 };
     char key[CONSOLE_PATH], certificate[CONSOLE_PATH];
     uint8_t hash[X509_SPKI_HASH], id[ID_SIZE];
-    if (mkdir(console_identity_path(a, "", key), 0700) != 0 && errno != EEXIST) {
-        return syserr("create %s", key);
-    }
+    TRY(file_make_directory(console_identity_path(a, "", key), 0700, NULL));
     (void)console_identity_path(a, "client.key", key);
     (void)console_identity_path(a, "client.crt", certificate);
     TRY(store_view_open(a->store, &view));

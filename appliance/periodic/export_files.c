@@ -108,7 +108,7 @@ enum err export_file_create(struct export_file *f,
     }
     export_file_close(f);
     *f = (struct export_file){ .fd = -1, .begins = begins, .began_s = now_s };
-    (void)mkdir(directory, 0750);
+    (void)!file_make_directory(directory, 0750, NULL);
     /* If the name is taken, the file is named after a later second. */
     for (unsigned i = 0; i < NAME_ATTEMPTS && f->fd < 0 && (i == 0 || errno == EEXIST); i++) {
         name_file(f, directory, now_s + i);

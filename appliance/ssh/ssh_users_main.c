@@ -48,21 +48,11 @@ static int read_file(const char *path, struct buf *out)
     return code;
 }
 
-/* All or nothing. */
-static int write_file(int directory, const char *name, struct bytes content)
+static int write_file(const char *directory, const char *name, struct bytes content)
 {
-    char fresh[NAME_MAX];
-    (void)snprintf(fresh, sizeof fresh, ".%.200s.new", name);
-    (void)unlinkat(directory, fresh, 0);
-    const int fd =
-        openat(directory, fresh, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
-    if (fd < 0) {
-        return fail("cannot write", name);
-    }
-    const bool good = file_write(fd, content) == ERR_OK && fchmod(fd, 0644) == 0 && fsync(fd) == 0;
-    (void)close(fd);
-    return good && renameat(directory, fresh, directory, name) == 0 ? 0
-                                                                    : fail("cannot write", name);
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
+    return file_save(path, content, 0644, FILE_UNNAMED) == ERR_OK ? 0 : fail("cannot write", name);
 }
 
 /* -- names that the machine has ------------------------------------------------------------- */
@@ -112,7 +102,7 @@ static int write_users(const struct ssh_users_how *how)
         code = fail("cannot create", "passwd");
     }
     if (code == 0 && !bytes_equal(buf_bytes(&before), buf_bytes(&after))) {
-        code = write_file(directory, "passwd", buf_bytes(&after));
+        code = write_file(USERS, "passwd", buf_bytes(&after));
     }
     (void)close(directory);
     return code;
@@ -143,7 +133,7 @@ static int write_keys(void)
         }
     }
     for (size_t i = 0; i < ssh_users.count && code == 0; i++) {
-        code = write_file(dirfd(list), ssh_users.row[i].name, buf_bytes(&ssh_users.row[i].keys));
+        code = write_file(KEYS, ssh_users.row[i].name, buf_bytes(&ssh_users.row[i].keys));
     }
     (void)closedir(list);
     return code;

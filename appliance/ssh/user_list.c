@@ -54,18 +54,6 @@ static enum err make(const struct appliance *a, uint64_t *index, struct buf *out
     return query_each_account(view, bytes_of(NULL, 0), put_account, out);
 }
 
-static bool put_file(const char *path, struct bytes text)
-{
-    char fresh[SETTINGS_PATH + 8];
-    (void)snprintf(fresh, sizeof fresh, "%s.new", path);
-    const int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    const bool whole = fd >= 0 && write(fd, text.data, text.size) == (ssize_t)text.size;
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return whole && rename(fresh, path) == 0;
-}
-
 void ssh_users_notes_check(struct ssh_users_notes *n, const struct appliance *a)
 {
     BUF_SCOPED text = { 0 };
@@ -80,7 +68,7 @@ void ssh_users_notes_check(struct ssh_users_notes *n, const struct appliance *a)
     if (nobody || memcmp(digest, n->digest, sizeof digest) == 0) {
         return;
     }
-    if (!put_file(n->path, whole)) {
+    if (file_save(n->path, whole, 0600, FILE_SOLE_WRITER | FILE_NO_SYNC) != ERR_OK) {
         log_warn("accounts: cannot write %s: %s; changes will not reach SSH", n->path,
                  strerror(errno));
         n->index = 0; /* once more */

@@ -47,19 +47,6 @@ enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf
 
 _Static_assert(CLI_PATH == PATH_MAX, "internal.h");
 
-static enum err write_new(
-    struct cli *s, const char *path, int fd, struct bytes content, unsigned mode)
-{
-    const bool good = fchmod(fd, (mode_t)mode) == 0 && file_write(fd, content) == ERR_OK &&
-                      (fsync(fd) == 0 || errno == EINVAL);
-    const int why = errno;
-    if (close(fd) != 0 || !good) {
-        (void)unlink(path);
-        return cli_error(s, ERR_IO, "%s: %s", path, strerror(why));
-    }
-    return ERR_OK;
-}
-
 /* -- where a file is replaced --------------------------------------------------------------- */
 
 #define LINKS_MOST 40u /* as the kernel follows */
@@ -146,26 +133,12 @@ enum err cli_file_target(struct cli *s, const char *path, char target[CLI_PATH],
 
 static enum err replace_file(struct cli *s, const char *path, struct bytes content, unsigned mode)
 {
-    char target[CLI_PATH], temporary[CLI_PATH + 8];
+    char target[CLI_PATH];
     FD_SCOPED into = -1;
     TRY(cli_file_target(s, path, target, &into));
-    if (into >= 0) {
-        return file_write(into, content) == ERR_OK
-                   ? ERR_OK
-                   : cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
-    }
-    (void)snprintf(temporary, sizeof(temporary), "%s.XXXXXX", target);
-    const int fd = mkostemp(temporary, O_CLOEXEC);
-    if (fd < 0) {
-        return cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
-    }
-    TRY(write_new(s, temporary, fd, content, mode));
-    if (rename(temporary, target) != 0) {
-        const int why = errno;
-        (void)unlink(temporary);
-        return cli_error(s, ERR_IO, "%s: %s", path, strerror(why));
-    }
-    return ERR_OK;
+    const enum err e =
+        into >= 0 ? file_write(into, content) : file_save(target, content, mode, FILE_UNNAMED);
+    return e == ERR_OK ? e : cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
 }
 
 enum err cli_file_write(
@@ -177,15 +150,15 @@ enum err cli_file_write(
     if (strlen(path) >= PATH_MAX) {
         return cli_error(s, ERR_USAGE, "the path is too long: %.200s", path);
     }
-    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, (mode_t)mode);
-    return fd >= 0 ? write_new(s, path, fd, content, mode)
-                   : cli_error(s, errno == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path,
-                               strerror(errno));
+    return file_save(path, content, mode, FILE_EXCLUSIVE | FILE_UNNAMED) == ERR_OK
+               ? ERR_OK
+               : cli_error(s, errno == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path,
+                           strerror(errno));
 }
 
 enum err cli_file_directory(struct cli *s, const char *path)
 {
-    if (mkdir(path, 0700) != 0 && errno != EEXIST) {
+    if (file_make_directory(path, 0700, NULL) != ERR_OK) {
         return cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
     }
     return ERR_OK;

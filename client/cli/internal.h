@@ -275,7 +275,8 @@ enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *siz
 enum err cli_file_read(struct cli *s, const char *path, size_t limit, struct buf *out) MUST_USE;
 /* Reads a hand-written text file through base/text.h, and appends a NUL. */
 enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf *out) MUST_USE;
-/* Creates a file or, with replace, atomically replaces the one that cli_file_target finds. */
+/* Creates a file or, with replace, atomically replaces the one that cli_file_target finds. The file
+ * and its directory are synced. */
 enum err cli_file_write(
     struct cli *s, const char *path, struct bytes content, unsigned mode, bool replace) MUST_USE;
 #define CLI_PATH 4096u /* PATH_MAX */

@@ -4,14 +4,14 @@
 #ifndef RINGKEEP_CLIENT_CLI_STAGED_FILE_H
 #define RINGKEEP_CLIENT_CLI_STAGED_FILE_H
 
+#include "base/file.h"
 #include "client/cli/internal.h"
 
 struct staged_file {
-    int fd; /* initialize to -1 */
+    struct file_writer writer; /* initialize its fd to -1 */
     bool direct;
     const char *path;
     char target[CLI_PATH];
-    char temporary[CLI_PATH + 32]; /* empty while the file has no name */
 };
 /* path NULL or "-": standard output. A new file has mode 0600. */
 enum err staged_open(struct cli *s, const char *path, struct staged_file *f) MUST_USE;

@@ -2,13 +2,10 @@
 /* Saves and loads known member addresses, one per line. */
 #include "client/link/memory.h"
 
-#include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
+#include "base/file.h"
 #include "base/syserr.h"
 #include "client/base/text.h"
 
@@ -32,32 +29,22 @@ void client_memory_load(const char *path, void (*see)(void *arg, const char *add
     (void)fclose(f);
 }
 
-static bool write_lines(int fd, char (*addresses)[LIMIT_ADDRESS], size_t count)
+static enum err write_lines(const char *path, char (*addresses)[LIMIT_ADDRESS], size_t count)
 {
-    FILE *f = fdopen(fd, "w");
-    if (f == NULL) {
-        (void)close(fd);
-        return false;
+    BUF_SCOPED text = { 0 };
+    const size_t limit = sizeof head + count * LIMIT_ADDRESS;
+    TRY(buf_append(&text, bytes_of_text(head), limit));
+    for (size_t i = 0; i < count; i++) {
+        TRY(buf_append(&text, bytes_of_text(addresses[i]), limit));
+        TRY(buf_append(&text, bytes_of_text("\n"), limit));
     }
-    bool good = fputs(head, f) >= 0;
-    for (size_t i = 0; i < count && good; i++) {
-        good = fprintf(f, "%s\n", addresses[i]) > 0;
-    }
-    return fclose(f) == 0 && good;
+    return file_save(path, buf_bytes(&text), 0600, FILE_NO_SYNC);
 }
 
 void client_memory_save(const char *path, char (*addresses)[LIMIT_ADDRESS], size_t count)
 {
-    char temporary[CLIENT_PATH + 16];
-    const int n = snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path);
-    const int fd = n > 0 && (size_t)n < sizeof(temporary) ? mkostemp(temporary, O_CLOEXEC) : -1;
-    if (fd < 0) {
-        client_debug("%s", syserr_text(syserr("write %s", path)));
-        return;
-    }
-    if (!write_lines(fd, addresses, count) || chmod(temporary, S_IRUSR | S_IWUSR) != 0 ||
-        rename(temporary, path) != 0) {
-        client_debug("%s", syserr_text(syserr("write %s", path)));
-        (void)unlink(temporary);
+    const enum err e = write_lines(path, addresses, count);
+    if (e != ERR_OK) {
+        client_debug("%s", syserr_text(e));
     }
 }

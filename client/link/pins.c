@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -64,42 +63,13 @@ void client_pins_raise(struct envelope_pinned *p, uint8_t suite)
     p->suite = suite > p->suite ? suite : p->suite;
 }
 
-static enum err write_new(int fd, struct bytes data)
-{
-    enum err e = fchmod(fd, S_IRUSR | S_IWUSR) == 0 ? ERR_OK : ERR_IO;
-    if (e == ERR_OK) {
-        e = file_write(fd, data);
-    }
-    if (e == ERR_OK && fsync(fd) != 0) {
-        e = ERR_IO;
-    }
-    return close(fd) == 0 ? e : ERR_IO;
-}
-
 enum err client_pins_save(const char *path, const struct envelope_pinned *p)
 {
     uint8_t content[CLIENT_PINS_MAX];
-    char temporary[1100];
     struct envelope_pinned there, next = *p;
     if (client_pins_load(path, &there) == ERR_OK && client_pins_older(p, &there)) {
         return ERR_OK;
     }
     client_pins_raise(&next, there.suite);
-    const int n = snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path);
-    if (n < 0 || (size_t)n >= sizeof(temporary)) {
-        return ERR_TOO_LARGE;
-    }
-    const int fd = mkostemp(temporary, O_CLOEXEC);
-    if (fd < 0) {
-        return syserr("write %s", path);
-    }
-    enum err e = write_new(fd, bytes_of(content, client_pins_encode(&next, content)));
-    if (e == ERR_OK && rename(temporary, path) != 0) {
-        e = ERR_IO;
-    }
-    if (e != ERR_OK) {
-        e = syserr("write %s", path);
-        (void)unlink(temporary);
-    }
-    return e;
+    return file_save(path, bytes_of(content, client_pins_encode(&next, content)), 0600, 0);
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "cluster/limits.h"
 #include "cluster/log/internal.h"
@@ -21,13 +22,10 @@ static void path_of(const struct cluster *c, const char *name, char out[CLUSTER_
  * the state older, never younger: it is not synced. */
 static void keep(struct cluster *c)
 {
-    char path[CLUSTER_PATH + 16], fresh[CLUSTER_PATH + 16];
+    char path[CLUSTER_PATH + 16], text[32];
     path_of(c, "confirmed", path);
-    path_of(c, "confirmed.new", fresh);
-    FILE *f = fopen(fresh, "we");
-    bool good = f != NULL && fprintf(f, "%llu\n", (unsigned long long)c->log->contact.wall_s) > 0;
-    good = f != NULL && fclose(f) == 0 && good;
-    if (!good || rename(fresh, path) != 0) {
+    (void)snprintf(text, sizeof text, "%llu\n", (unsigned long long)c->log->contact.wall_s);
+    if (file_save(path, bytes_of_text(text), 0600, FILE_SOLE_WRITER | FILE_NO_SYNC) != ERR_OK) {
         log_warn("cannot write %s (%s): after a restart, this member may consider its state staler "
                  "than it is",
                  path, strerror(errno));

@@ -166,7 +166,7 @@ enum err store_directory_begin(const char *dir, unsigned *number, bool *named)
         return ERR_OK;
     }
     TRY(store_directory_path(dir, FIRST_NUMBER, NULL, path));
-    return mkdir(path, 0700) == 0 || errno == EEXIST ? ERR_OK : syserr("create %s", path);
+    return file_make_directory(path, 0700, NULL);
 }
 
 enum err store_directory_make(const char *dir, unsigned number)
@@ -174,7 +174,9 @@ enum err store_directory_make(const char *dir, unsigned number)
     char path[STORE_PATH];
     TRY(store_directory_path(dir, number, NULL, path));
     store_directory_remove(dir, number);
-    return mkdir(path, 0700) == 0 ? ERR_OK : syserr("create %s", path);
+    bool created = false;
+    TRY(file_make_directory(path, 0700, &created));
+    return created ? ERR_OK : syserr_code(EEXIST, "create %s", path);
 }
 
 /* -- removal --------------------------------------------------------------------------- */

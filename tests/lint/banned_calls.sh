@@ -20,6 +20,14 @@ ban "output belongs to programs: log.h" '(?<![a-z_])(printf|puts|perror)\s*\(' b
 ban "no clock or chance in the replicated state" '\b(time|clock_gettime|gettimeofday|RAND_[a-z_]+|getrandom|random_[a-z0-9]+)\s*\(' keyring
 ban "time comes from clock.h" '\b(clock_gettime|gettimeofday|uv_now|uv_hrtime)\s*\(' raft-glue cluster appliance
 ban "name the section: CORE_IN or CORE_OUT (proto/core.h)" '[.>]section\[\d+\]' "${product[@]}"
+renames=(
+    ':!appliance/backup/make.c'            # holds a lock on its partial file, and learns the final name last
+    ':!appliance/backup/partial_restore.c' # the name of a marker records the state of a restore
+    ':!client/cli/command/client_setup.c'  # moves an old configuration aside
+    ':!hsm-sim/keymgr/process.c'           # moves a damaged audit log aside
+)
+ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/file.c' "${renames[@]}"
+ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/file.c'
 ban "asserts stay on" '-DNDEBUG' Makefile build.mk deploy
 ban "nonces are drawn singly, never from a pool" '\bRAND_(bytes|pseudo_bytes)\s*\(' sks
 exit $status

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "base/syserr.h"
 #include "client/cli/backup/smk.h"
 #include "client/limits.h"
 
@@ -80,7 +79,5 @@ enum err archive_slots_do(
         return cli_error(s, ERR_FULL, "%s has %u archives: remove an old one's file first",
                          directory, LIMIT_ARCHIVES);
     }
-    TRY(cli_file_write(s, path, buf_bytes(data), 0600, false));
-    return file_sync_name(path) == ERR_OK ? ERR_OK
-                                          : cli_error(s, ERR_IO, "%s", syserr_text(ERR_IO));
+    return cli_file_write(s, path, buf_bytes(data), 0600, false);
 }

@@ -18,9 +18,8 @@
 
 /* -- create ----------------------------------------------------------------------------------- */
 
-static enum err write_all(struct cli *s, int file, struct bytes data)
+static enum err check_written(struct cli *s, enum err e)
 {
-    const enum err e = file_write(file, data);
     return e == ERR_OK ? e : cli_error(s, e, "cannot write the backup: %s", strerror(errno));
 }
 
@@ -41,7 +40,7 @@ enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
         if (f == NULL || f->data.len == 0) {
             return ERR_OK;
         }
-        TRY(write_all(s, file, client_pb_bytes(f->data)));
+        TRY(check_written(s, file_write(file, client_pb_bytes(f->data))));
         offset += f->data.len;
         (void)progress_show(&progress, offset);
     }
@@ -50,21 +49,28 @@ enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
 /* A new file, whole or not at all. */
 static enum err fetch_whole(struct cli *s, int fd, const char *name, const char *path)
 {
-    char part[PATH_MAX + 16]; /* unique: two commands may write to the same path */
-    (void)snprintf(part, sizeof(part), "%s.XXXXXX.part", path);
-    const int file = mkostemps(part, (int)strlen(".part"), O_CLOEXEC);
-    if (file < 0) {
+    FILE_WRITER_SCOPED w = { .fd = -1 };
+    if (file_writer_open(&w, path, 0600, FILE_UNNAMED) != ERR_OK) {
         return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
     }
-    enum err e = backup_fetch(s, fd, name, file);
-    const bool kept = fsync(file) == 0;
-    if (close(file) != 0 || !kept || (e == ERR_OK && rename(part, path) != 0)) {
-        e = e != ERR_OK ? e : cli_error(s, ERR_IO, "cannot write the backup: %s", strerror(errno));
+    TRY(backup_fetch(s, fd, name, w.fd));
+    return check_written(s, file_writer_commit(&w));
+}
+
+/* The member's copy is deleted next, so a file that the shell has opened is synced too. */
+static enum err fetch_into(struct cli *s, int fd, const char *name, int file)
+{
+    struct stat st;
+    char self[32], path[PATH_MAX];
+    TRY(backup_fetch(s, fd, name, file));
+    if (fstat(file, &st) == 0 && !S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode)) {
+        return ERR_OK;
     }
-    if (e != ERR_OK) {
-        (void)unlink(part);
+    (void)snprintf(self, sizeof self, "/proc/self/fd/%d", file);
+    if (realpath(self, path) == NULL) { /* its directory is unknown */
+        return check_written(s, syncfs(file) == 0 ? ERR_OK : ERR_IO);
     }
-    return e;
+    return check_written(s, file_sync(file, path));
 }
 
 /* In a directory, the file keeps the name that the member gave it. */
@@ -80,7 +86,7 @@ static enum err fetch_to_file(struct cli *s, int fd, const char *name, char path
         return cli_error(s, ERR_USAGE, "--out: the path is too long");
     }
     TRY(cli_file_target(s, path, target, &into));
-    return into >= 0 ? backup_fetch(s, fd, name, into) : fetch_whole(s, fd, name, target);
+    return into >= 0 ? fetch_into(s, fd, name, into) : fetch_whole(s, fd, name, target);
 }
 
 _Static_assert(BACKUP_OUT == PATH_MAX, "backup.h");
@@ -114,7 +120,7 @@ enum err backup_take_out(struct cli *s, int fd, const char *name, char path[BACK
 {
     if (strcmp(s->options.out, "-") == 0) {
         (void)fflush(s->out);
-        TRY(backup_fetch(s, fd, name, fileno(s->out)));
+        TRY(fetch_into(s, fd, name, fileno(s->out)));
     } else {
         TRY(fetch_to_file(s, fd, name, path));
     }

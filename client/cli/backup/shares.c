@@ -158,7 +158,7 @@ static enum err fill_file(const char *path, struct bytes text)
 {
     FD_SCOPED fd = open_blank(path);
     const bool good = fd >= 0 && file_write(fd, text) == ERR_OK &&
-                      ftruncate(fd, (off_t)text.size) == 0 && (fsync(fd) == 0 || errno == EINVAL);
+                      ftruncate(fd, (off_t)text.size) == 0 && file_sync(fd, path) == ERR_OK;
     if (fd >= 0 && !good) {
         const int why = errno;
         (void)unlink(path); /* half a share */

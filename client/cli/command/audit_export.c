@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/syserr.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_source.h"
@@ -76,8 +77,10 @@ static enum err export_to(struct audit_source *from, const struct keyfile_object
         return cli_error(s, errno == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path, strerror(errno));
     }
     enum err e = write_all(&x, to, &usable);
+    const bool failed =
+        ferror(x.out) != 0 || (path != NULL && usable &&
+                               (fflush(x.out) != 0 || file_sync(fileno(x.out), path) != ERR_OK));
     const int why = errno;
-    const bool failed = ferror(x.out) != 0;
     if ((path != NULL && fclose(x.out) != 0) || failed) {
         usable = false;
         e = syserr_code(failed ? why : errno, "write %s", path == NULL ? "standard output" : path);

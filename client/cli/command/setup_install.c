@@ -16,6 +16,7 @@
 #include "base/address.h"
 #include "base/clock.h"
 #include "base/config.h"
+#include "base/file.h"
 #include "client/cli/command/machine.h"
 #include "client/cli/command/setup.h"
 
@@ -31,8 +32,9 @@ static const char *directory(const struct setup *x)
 /* Sets this mode regardless of root's umask, because the daemon must read the contents. */
 static enum err make_directory(struct cli *s, const char *path, mode_t mode)
 {
-    const bool made = mkdir(path, mode) == 0;
-    return (made && chmod(path, mode) == 0) || (!made && errno == EEXIST)
+    bool created = false;
+    return file_make_directory(path, mode, &created) == ERR_OK &&
+                   (!created || chmod(path, mode) == 0)
                ? ERR_OK
                : cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
 }

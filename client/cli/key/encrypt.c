@@ -209,7 +209,7 @@ static enum err copy_chunks(struct job *j)
 
 static enum err run(struct cli *s, bool encrypts)
 {
-    JOB_SCOPED j = { .s = s, .encrypts = encrypts, .input = -1, .output.fd = -1 };
+    JOB_SCOPED j = { .s = s, .encrypts = encrypts, .input = -1, .output.writer.fd = -1 };
     uint8_t header[ENCRYPTED_HEADER_MAX];
     TRY(open_files(&j));
     TRY(encrypts ? ERR_OK : read_header(&j));

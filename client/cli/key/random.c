@@ -62,7 +62,7 @@ enum err cli_random(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
     SECRET_SCOPED work = { 0 };
-    STAGED_SCOPED file = { .fd = -1 };
+    STAGED_SCOPED file = { .writer.fd = -1 };
     struct bytes data;
     unsigned format = 0;
     size_t size = 0;

@@ -96,7 +96,7 @@ enum err cli_module_call(struct cli *s)
     TARGET_SCOPED t = { 0 };
     BUF_SCOPED input = { 0 };
     SECRET_SCOPED output = { 0 };
-    STAGED_SCOPED file = { .fd = -1 };
+    STAGED_SCOPED file = { .writer.fd = -1 };
     size_t size = LIMIT_MODULE_DATA;
     TRY(s->options.in != NULL ? cli_file_read(s, s->options.in, LIMIT_MODULE_DATA, &input)
                               : ERR_OK);

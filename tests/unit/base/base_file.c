@@ -126,3 +126,51 @@ Test(file, directories_are_synced_by_the_name_of_a_file, .init = begin, .fini = 
     cr_expect_eq(file_sync_name("/no/such/folder"), ERR_IO);
     cr_expect_eq(file_sync_directory(path), ERR_IO);
 }
+
+static const unsigned variants[] = { 0, FILE_UNNAMED, FILE_SOLE_WRITER, FILE_NO_SYNC };
+
+Test(file, only_a_commit_replaces_the_file, .init = begin, .fini = end)
+{
+    for (size_t i = 0; i < 2 * (sizeof variants / sizeof variants[0]); i++) {
+        const bool commits = i % 2 == 1;
+        struct file_writer w;
+        cr_assert_eq(file_replace(path, bytes_of_text("old"), 0600), ERR_OK);
+        cr_assert_eq(file_writer_open(&w, path, 0600, variants[i / 2]), ERR_OK);
+        cr_assert_eq(file_write(w.fd, bytes_of_text("new")), ERR_OK);
+        expect_content("old");
+        cr_assert(!commits || file_writer_commit(&w) == ERR_OK);
+        file_writer_drop(&w);
+        expect_content(commits ? "new" : "old");
+    }
+}
+
+Test(file, exactly_one_of_two_exclusive_writers_succeeds, .init = begin, .fini = end)
+{
+    for (size_t i = 0; i < sizeof variants / sizeof variants[0]; i++) {
+        const unsigned options = FILE_EXCLUSIVE | variants[i];
+        struct file_writer w;
+        cr_assert_eq(file_writer_open(&w, path, 0600, options), ERR_OK);
+        cr_assert_eq(file_write(w.fd, bytes_of_text("first")), ERR_OK);
+        const bool second = file_save(path, bytes_of_text("second"), 0600, options) == ERR_OK;
+        cr_expect_eq(file_writer_commit(&w), second ? ERR_IO : ERR_OK);
+        file_writer_drop(&w);
+        cr_expect_eq(file_save(path, bytes_of_text("third"), 0600, options), ERR_IO);
+        cr_expect_eq(errno, EEXIST);
+        expect_content(second ? "second" : "first");
+        cr_assert_eq(unlink(path), 0);
+    }
+}
+
+Test(file, a_directory_without_read_permission_accepts_files, .init = begin, .fini = end)
+{
+    const uid_t user = geteuid();
+    bool created = false;
+    cr_assert_eq(chmod(directory, 0333), 0);
+    cr_assert(user != 0 || seteuid(65534) == 0);
+    cr_expect_eq(file_save(path, bytes_of_text("x"), 0600, FILE_UNNAMED), ERR_OK);
+    cr_expect(file_make_directory(fresh, 0700, &created) == ERR_OK && created);
+    cr_expect(file_make_directory(fresh, 0700, &created) == ERR_OK && !created);
+    cr_assert_eq(seteuid(user), 0);
+    expect_content("x");
+    cr_expect_eq(rmdir(fresh), 0);
+}
