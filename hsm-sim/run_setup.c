@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/limits.h"
 #include "hsm-sim/exit.h"
 
@@ -28,12 +29,12 @@ void run_setup_refuse(const char *what, const char *which)
 
 static void make_dir(const struct run_setup *s, const char *path, unsigned who)
 {
-    if (mkdir(path, 0700) == 0) {
-        if (s->isolated && lchown(path, s->uid[who], s->gid[who]) != 0) {
-            run_setup_refuse("cannot change the owner of", path);
-        }
-    } else if (errno != EEXIST) {
+    bool created = false;
+    if (file_make_directory(path, 0700, &created) != ERR_OK) {
         run_setup_refuse("cannot create", path);
+    }
+    if (created && s->isolated && lchown(path, s->uid[who], s->gid[who]) != 0) {
+        run_setup_refuse("cannot change the owner of", path);
     }
 }
 

@@ -116,9 +116,7 @@ static enum err allow_device(void)
     char text[256];
     (void)snprintf(text, sizeof text, "[Service]\nBindPaths=-%s\nDeviceAllow=%s rw\n%s", TPM_DEVICE,
                    TPM_DEVICE, getgrnam("tss") != NULL ? "SupplementaryGroups=tss\n" : "");
-    if (mkdir(MACHINE_DROP_IN, 0755) != 0 && errno != EEXIST) {
-        return syserr("create %s", MACHINE_DROP_IN);
-    }
+    TRY(file_make_directory(MACHINE_DROP_IN, 0755, NULL));
     return file_replace(MACHINE_DROP_IN "/tpm.conf", bytes_of_text(text), 0644);
 }
 
