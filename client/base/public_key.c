@@ -50,3 +50,13 @@ enum err client_public_key(struct bytes list, struct keyfile_public *key)
     unwrap_point(key);
     return ERR_OK;
 }
+
+/* A curve has several names, and its point identifies a key without them. */
+bool client_public_key_equal(const struct keyfile_public *a, const struct keyfile_public *b)
+{
+    if (a->modulus.size > 0) {
+        return bytes_equal(buf_bytes(&a->modulus), buf_bytes(&b->modulus)) &&
+               bytes_equal(buf_bytes(&a->exponent), buf_bytes(&b->exponent));
+    }
+    return a->point.size > 0 && bytes_equal(buf_bytes(&a->point), buf_bytes(&b->point));
+}

@@ -235,6 +235,7 @@ enum err cli_domain_add(struct cli *s);
 enum err cli_key_assign(struct cli *s);
 enum err cli_key_authorize(struct cli *s);
 enum err cli_key_trust(struct cli *s);
+enum err cli_key_set_id(struct cli *s);
 enum err cli_key_distrust(struct cli *s);
 enum err cli_key_import(struct cli *s);
 enum err cli_key_public(struct cli *s);

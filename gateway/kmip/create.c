@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "client/base/key_id.h"
 #include "gateway/kmip/object.h"
 #include "gateway/limits.h"
 #include "proto/key/curve.h"
@@ -39,7 +40,8 @@ static enum err claim_names(struct kmip_call *c, const struct kmip_object *o)
 }
 
 /* The label shows the key to PKCS#11 and transit, so it is set once the key is sure to stay. Both
- * halves of a pair get the label and CKA_ID of the private key. */
+ * halves of a pair get the label and CKA_ID of the private key. If the keyring forbids the
+ * change, they keep the random CKA_ID of their template. */
 static void set_label(struct kmip_call *c, struct kmip_object *o, const struct kmip_object *first)
 {
     BUF_SCOPED list = { 0 };
@@ -117,6 +119,7 @@ static enum err symmetric_template(struct kmip_call *c,
     TRY(readable ? kmip_may_export(c) : ERR_OK);
     TRY(template_put_u64(out, CKA_CLASS, CKO_SECRET_KEY));
     TRY(template_put_u64(out, CKA_KEY_TYPE, symmetric_type(o)));
+    TRY(client_key_id_default(out, NULL));
     TRY(template_put_bool(out, CKA_SENSITIVE, !readable));
     return template_put_bool(out, CKA_EXTRACTABLE, readable);
 }
@@ -204,6 +207,7 @@ enum err kmip_create_pair(struct kmip_call *c)
     }
     TRY(put_usages(&private_key, false, &private_list));
     TRY(put_usages(&public_key, true, &public_list));
+    TRY(client_key_id_default(&private_list, &public_list));
     const bool rsa = kmip_number(&private_key.list, ATTR_ALGORITHM) == KMIP_RSA;
     TRY((enum err)ringkeep_generate(c->client, c->keyring,
                                     rsa ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN,

@@ -5,6 +5,7 @@
 
 #include <p11-kit/pkcs11.h>
 
+#include "client/base/key_id.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/type.h"
@@ -115,8 +116,9 @@ enum err cli_key_generate(struct cli *s)
     TRY(key_use_keyring(s, &c, id));
     x.wanted = buf_bytes(public.size > 0 ? &public : &private);
     TRY(s->options.label != NULL ? check_label(c, id, &x) : ERR_OK);
-    x.listing.rows = s->options.json ? json_array() : NULL;
     const bool reuses = s->options.if_absent && x.usable;
+    TRY(reuses ? ERR_OK : client_key_id_default(&private, &public));
+    x.listing.rows = s->options.json ? json_array() : NULL;
     const enum err e = reuses ? each_with_label(c, id, list_object, &x)
                               : (enum err)ringkeep_generate(c, id, mechanism, private.data,
                                                             private.size, public.data, public.size,

@@ -13,8 +13,10 @@
 
 #include "base/crypt/x509_keyfile.h"
 #include "base/file.h"
+#include "client/base/key_id.h"
 #include "client/base/public_key.h"
 #include "client/cli/key/match.h"
+#include "client/cli/key/pairing.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/type.h"
 #include "proto/key/curve.h"
@@ -38,6 +40,7 @@ struct import {
     struct keyfile content;
     struct planned object[OBJECTS];
     size_t count;
+    bool pairs; /* all objects are certificates, which take the CKA_ID of their stored keys */
 };
 
 static void end_import(struct import *im)
@@ -309,7 +312,7 @@ static enum err plan_secret(struct import *im)
         TRY(template_put(&p->list, CKA_LABEL, file_name(s->argument[1])));
     }
     p->material = secret_bytes(&im->file);
-    return ERR_OK;
+    return client_key_id_default(&p->list, NULL);
 }
 
 /* -- the keyring -------------------------------------------------------------------------- */
@@ -406,12 +409,24 @@ static enum err make_all(struct import *im,
     return ERR_OK;
 }
 
+static enum err pair_certificates(struct import *im,
+                                  struct ringkeep_client *c,
+                                  const uint8_t keyring_id[ID_SIZE])
+{
+    struct buf *templates[OBJECTS] = { NULL };
+    for (size_t i = 0; i < im->count; i++) {
+        templates[i] = &im->object[i].list;
+    }
+    return key_pair_certificates(im->s, c, keyring_id, templates, im->count);
+}
+
 static enum err import(struct import *im)
 {
     CLIENT_SCOPED *c = NULL;
     uint8_t keyring_id[ID_SIZE];
     struct key_listing l = { .s = im->s };
     TRY(key_use_keyring(im->s, &c, keyring_id));
+    TRY(im->pairs ? pair_certificates(im, c, keyring_id) : ERR_OK);
     TRY(check_present(im, c, keyring_id));
     l.rows = im->s->options.json ? json_array() : NULL;
     const enum err e = make_all(im, c, keyring_id, &l);
@@ -437,7 +452,7 @@ enum err cli_key_import(struct cli *s)
 
 enum err cli_cert_import(struct cli *s)
 {
-    IMPORT_SCOPED im = { .s = s };
+    IMPORT_SCOPED im = { .s = s, .pairs = s->options.id == NULL };
     x509_keyfile_guard();
     TRY(read_content(&im));
     TRY(plan_content(&im, false));

@@ -4,6 +4,7 @@
  * secret key. */
 #include <string.h>
 
+#include "client/base/key_id.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
 #include "client/cli/key/template.h"
@@ -18,6 +19,7 @@ static enum err secret_template(struct cli *s, struct buf *list)
     if (s->options.type != NULL) {
         TRY(key_template_secret(s, &type, &size));
     }
+    TRY(client_key_id_default(list, NULL)); /* --id replaces it */
     return size == 32
                ? key_template_begin(s, list, CKO_SECRET_KEY, type)
                : cli_error(s, ERR_USAGE,

@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "client/base/key_id.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
 #include "client/cli/key/template.h"
@@ -102,6 +103,17 @@ static enum err unwrap_template(struct cli *s, struct buf *out)
     return key_template_names(s, out);
 }
 
+/* A default must not contradict the CKA_ID that the unwrapping key prescribes. */
+static enum err put_default_id(const struct buf *by, struct buf *list)
+{
+    struct bytes prescribed = { NULL, 0 }, id = { NULL, 0 };
+    if (template_get(buf_bytes(by), CKA_UNWRAP_TEMPLATE, &prescribed) == ERR_OK &&
+        template_get(prescribed, CKA_ID, &id) == ERR_OK) {
+        return ERR_OK;
+    }
+    return client_key_id_default(list, NULL);
+}
+
 enum err cli_key_unwrap(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -119,6 +131,7 @@ enum err cli_key_unwrap(struct cli *s)
     TRY(cli_file_read(s, s->options.in, LIMIT_WRAPPED, &wrapped));
     TRY(key_use_keyring(s, &c, id));
     TRY(key_match_one(s, c, id, &by));
+    TRY(put_default_id(&by.attributes, &list));
     TRY(choose(s, &by.attributes, &list, &mechanism, &parameter));
     struct key_owned k = { .key = { .object_id = by.found[0] } };
     TRY(key_owner_authorize(s, c, id, &k));

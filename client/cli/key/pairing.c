@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `key set-id`, and the CKA_ID of imported certificates. Objects belong together if they have the
+ * same public key. No index covers that, so the keyring is listed. */
+#include "client/cli/key/pairing.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "client/base/key_id.h"
+#include "client/base/public_key.h"
+#include "client/cli/key/match.h"
+#include "client/cli/key/owner.h"
+#include "client/cli/key/template.h"
+#include "client/limits.h"
+#include "proto/key/pkcs11_numbers.h"
+
+#define PUBLIC_SCOPED __attribute__((cleanup(x509_keyfile_drop_public))) struct keyfile_public
+
+static uint64_t class_of(struct bytes list)
+{
+    uint64_t class = UINT64_MAX;
+    (void)!template_get_u64(list, CKA_CLASS, &class);
+    return class;
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): this is a keyfile_password_cb. */
+static enum err refuse_password(void *arg, uint8_t *out, size_t capacity, size_t *size)
+{
+    (void)arg;
+    (void)out;
+    (void)capacity;
+    *size = 0;
+    return ERR_DATA_INVALID;
+}
+
+static enum err certified_key(struct bytes list, struct keyfile_public *out)
+{
+    KEYFILE_SCOPED file = { .count = 0 };
+    struct bytes der = { NULL, 0 };
+    TRY(template_get(list, CKA_VALUE, &der));
+    TRY(x509_keyfile_read(der, refuse_password, NULL, &file));
+    *out = file.item[0].pub;
+    file.item[0].pub = (struct keyfile_public){ 0 };
+    return ERR_OK;
+}
+
+/* Leaves *out empty for an object that shows no public key of a known type. */
+static enum err public_key_of(struct bytes list, struct keyfile_public *out)
+{
+    const enum err e =
+        class_of(list) == CKO_CERTIFICATE ? certified_key(list, out) : client_public_key(list, out);
+    return e == ERR_NOMEM ? e : ERR_OK;
+}
+
+/* -- certificates -------------------------------------------------------------------------- */
+
+/* If several keys fit a certificate, the highest rank wins. */
+enum rank { RANK_NONE, RANK_WITHOUT_ID, RANK_PUBLIC, RANK_PRIVATE, RANK_SAME_LABEL };
+
+struct certificates {
+    struct buf *const *templates;
+    size_t count;
+    struct keyfile_public key[KEYFILE_ITEMS];
+    enum rank rank[KEYFILE_ITEMS];
+    enum err error;
+};
+
+static bool agree_on(struct bytes a, struct bytes b, uint32_t type)
+{
+    struct bytes x = { NULL, 0 }, y = { NULL, 0 };
+    return template_get(a, type, &x) == ERR_OK && template_get(b, type, &y) == ERR_OK &&
+           bytes_equal(x, y);
+}
+
+static enum rank rank_of(struct bytes key, struct bytes certificate)
+{
+    if (client_key_id(key).size == 0) {
+        return RANK_WITHOUT_ID;
+    }
+    if (class_of(key) == CKO_PUBLIC_KEY) {
+        return RANK_PUBLIC;
+    }
+    return agree_on(key, certificate, CKA_LABEL) ? RANK_SAME_LABEL : RANK_PRIVATE;
+}
+
+static bool offer_key(void *arg, const struct ringkeep_object *o)
+{
+    struct certificates *x = arg;
+    const struct bytes list = bytes_of(o->attributes, o->attributes_size), id = client_key_id(list);
+    PUBLIC_SCOPED key = { 0 };
+    if (class_of(list) != CKO_PRIVATE_KEY && class_of(list) != CKO_PUBLIC_KEY) {
+        return true;
+    }
+    x->error = public_key_of(list, &key);
+    for (size_t i = 0; i < x->count && x->error == ERR_OK; i++) {
+        const enum rank rank = client_public_key_equal(&key, &x->key[i])
+                                   ? rank_of(list, buf_bytes(x->templates[i]))
+                                   : RANK_NONE;
+        if (rank > x->rank[i]) {
+            x->rank[i] = rank;
+            x->error = id.size > 0 ? template_put(x->templates[i], CKA_ID, id) : ERR_OK;
+        }
+    }
+    return x->error == ERR_OK;
+}
+
+enum err key_pair_certificates(struct cli *s,
+                               struct ringkeep_client *c,
+                               const uint8_t keyring_id[ID_SIZE],
+                               struct buf *const *templates,
+                               size_t count)
+{
+    struct certificates x = { .templates = templates, .count = count };
+    enum err e = ERR_OK;
+    assert(count <= KEYFILE_ITEMS);
+    for (size_t i = 0; i < count && e == ERR_OK; i++) {
+        e = public_key_of(buf_bytes(templates[i]), &x.key[i]);
+    }
+    e = e == ERR_OK ? (enum err)ringkeep_list(c, keyring_id, true, offer_key, &x) : e;
+    for (size_t i = 0; i < count; i++) {
+        x509_keyfile_drop_public(&x.key[i]);
+        if (x.rank[i] == RANK_WITHOUT_ID) {
+            (void)fprintf(s->err, "ringkeep: warning: the certificate's key has no CKA_ID; pair "
+                                  "them with 'ringkeep key set-id'\n");
+        }
+    }
+    return e == ERR_OK ? x.error : client_use_fail(s, e, "find");
+}
+
+/* -- key set-id ---------------------------------------------------------------------------- */
+
+/* A key with its public keys and certificates. */
+struct family {
+    struct key_match key;
+    struct keyfile_public public_key;
+    struct {
+        uint8_t object_id[ID_SIZE];
+        bool has_other_id; /* neither empty nor the key's */
+    } partner[LIMIT_KEY_PARTNERS];
+    size_t count;
+    struct buf other_id; /* a template with the first such CKA_ID */
+    bool has_copy;       /* another private key has the same public key */
+    enum err error;
+};
+
+static void family_drop(struct family *f)
+{
+    key_match_drop(&f->key);
+    x509_keyfile_drop_public(&f->public_key);
+    buf_drop(&f->other_id);
+}
+
+static enum err add_partner(struct family *f, const uint8_t object_id[ID_SIZE], struct bytes id)
+{
+    const bool other =
+        id.size > 0 && !bytes_equal(id, client_key_id(buf_bytes(&f->key.attributes)));
+    if (f->count == LIMIT_KEY_PARTNERS) {
+        return ERR_TOO_LARGE;
+    }
+    memcpy(f->partner[f->count].object_id, object_id, ID_SIZE);
+    f->partner[f->count++].has_other_id = other;
+    return other && f->other_id.size == 0 ? template_put(&f->other_id, CKA_ID, id) : ERR_OK;
+}
+
+static bool note_relative(void *arg, const struct ringkeep_object *o)
+{
+    struct family *f = arg;
+    const struct bytes list = bytes_of(o->attributes, o->attributes_size);
+    PUBLIC_SCOPED key = { 0 };
+    f->error = public_key_of(list, &key);
+    if (f->error == ERR_OK && client_public_key_equal(&key, &f->public_key) &&
+        memcmp(o->object_id, f->key.found[0], ID_SIZE) != 0) {
+        if (class_of(list) == CKO_PRIVATE_KEY) {
+            f->has_copy = true;
+        } else {
+            f->error = add_partner(f, o->object_id, client_key_id(list));
+        }
+    }
+    return f->error == ERR_OK;
+}
+
+static enum err find_relatives(struct cli *s,
+                               struct ringkeep_client *c,
+                               const uint8_t keyring_id[ID_SIZE],
+                               struct family *f)
+{
+    const struct bytes own = buf_bytes(&f->key.attributes);
+    if (class_of(own) == CKO_SECRET_KEY) {
+        return ERR_OK;
+    }
+    TRY(public_key_of(own, &f->public_key));
+    enum err e = (enum err)ringkeep_list(c, keyring_id, true, note_relative, f);
+    e = e == ERR_OK ? f->error : e;
+    if (e == ERR_OK && f->count == 0 && class_of(own) == CKO_PRIVATE_KEY) {
+        (void)fprintf(s->err, "ringkeep: no public key was found for this key; if it has one, "
+                              "repeat the command with that object's id and the same --id\n");
+    }
+    return e == ERR_OK ? e : client_use_fail(s, e, "key set-id");
+}
+
+/* Without --id, an id that applications may already know is better than a new one. */
+static enum err choose_id(const struct family *f, struct buf *change)
+{
+    struct bytes id = client_key_id(buf_bytes(&f->key.attributes));
+    if (id.size == 0 && !f->has_copy) {
+        id = client_key_id(buf_bytes(&f->other_id));
+    }
+    return change->size == 0 && id.size > 0 ? template_put(change, CKA_ID, id)
+                                            : client_key_id_default(change, NULL);
+}
+
+/* The key changes first, so a refusal changes nothing, and a second run completes the first. */
+static enum err change_all(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           const struct ringkeep_key *key,
+                           const struct family *f,
+                           struct bytes change,
+                           struct key_listing *l)
+{
+    TRY((enum err)ringkeep_change(c, keyring_id, key, change.data, change.size, key_listing_object,
+                                  l));
+    for (size_t i = 0; i < f->count; i++) {
+        if (!f->has_copy || !f->partner[i].has_other_id) { /* otherwise it may be the copy's */
+            TRY((enum err)ringkeep_set_attributes(c, keyring_id, f->partner[i].object_id,
+                                                  change.data, change.size, key_listing_object, l));
+        }
+    }
+    return ERR_OK;
+}
+
+enum err cli_key_set_id(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    BUF_SCOPED change = { 0 };
+    __attribute__((cleanup(family_drop))) struct family f = {
+        .key = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY }, .or_public = true }
+    };
+    uint8_t keyring_id[ID_SIZE];
+    TRY(key_template_names(s, &change));
+    TRY(key_use_keyring(s, &c, keyring_id));
+    TRY(key_match_one(s, c, keyring_id, &f.key));
+    TRY(find_relatives(s, c, keyring_id, &f));
+    if (f.has_copy && class_of(buf_bytes(&f.key.attributes)) == CKO_PUBLIC_KEY) {
+        return cli_error(
+            s, ERR_USAGE,
+            "key set-id: this public key has a private key; name that one to change both");
+    }
+    TRY(choose_id(&f, &change));
+    struct key_owned k = { .key = { .object_id = f.key.found[0] } };
+    TRY(key_owner_authorize(s, c, keyring_id, &k));
+    struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };
+    const enum err e = change_all(c, keyring_id, &k.key, &f, buf_bytes(&change), &l);
+    key_listing_end(&l, e == ERR_OK);
+    key_owner_release(c, keyring_id, &k);
+    return e == ERR_OK ? e : client_use_fail(s, e, "key set-id");
+}
