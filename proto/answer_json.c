@@ -59,6 +59,9 @@ static json_t *of_verdicts(struct bytes b)
         (void)json_object_set_new(one, "from", json_integer(row->from));
         (void)json_object_set_new(one, "to", json_integer(row->to));
         (void)json_object_set_new(one, "destroys", json_boolean(row->destructive));
+        /* The admin interface sets only HSM policies. */
+        (void)json_object_set_new(one, "one_way",
+                                  json_boolean(policy_change_is_one_way(POLICY_OF_HSM, row)));
         (void)json_object_set_new(one, "error", json_string(err_name(row->error)));
         (void)json_array_append_new(out, one);
     }

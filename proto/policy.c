@@ -302,6 +302,13 @@ bool policy_change_destroys(const struct policy_verdicts *v)
     return destroys;
 }
 
+bool policy_change_is_one_way(enum policy_scope scope, const struct policy_verdict *v)
+{
+    const struct policy_row *row = policy_find(scope, v->number);
+    const uint32_t changed = v->to, original = v->from;
+    return v->error == ERR_OK && row != NULL && policy_destroys(row, changed, original);
+}
+
 size_t policy_change_encode_verdicts(const struct policy_verdicts *v,
                                      uint8_t out[POLICY_VERDICT * POLICY_NUMBERS])
 {

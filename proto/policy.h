@@ -123,6 +123,8 @@ enum err policy_change_evaluate(enum policy_scope scope,
                                 struct policy_verdicts *out,
                                 struct policy_set *after);
 bool policy_change_destroys(const struct policy_verdicts *v);
+/* Whether the change is possible, but changing the value back would be destructive. */
+bool policy_change_is_one_way(enum policy_scope scope, const struct policy_verdict *v);
 size_t policy_change_encode_verdicts(const struct policy_verdicts *v,
                                      uint8_t out[POLICY_VERDICT * POLICY_NUMBERS]);
 enum err policy_change_decode_verdicts(struct bytes b, struct policy_verdicts *out) MUST_USE;

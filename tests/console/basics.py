@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The short test: signing in, the first view, sealed passwords, errors beside fields, and markup."""
-from page import CO, MARKUP, check, cli, confirm, has, initial, rows, run, same
+from page import CO, MARKUP, check, cli, confirm, has, initial, password, rows, run, same
 
 
 def first_view(page):
@@ -42,5 +42,16 @@ def delete_keyring(page):
     has("the right name does", rows("keyring list", "label")[MARKUP]["state"], "deleted")
 
 
+def one_way_policy(page):
+    page.go("policies")
+    page.form("Change masking")
+    page.submit({"Value": "off", "HSM SO password": password("so-m1")})
+    has("a one-way HSM policy change is announced", page.text(), "undone only by zeroizing the core of m1")
+    page.submit({})
+    check("it is not applied without the member's name", page.errors() and rows("policy list", "number")[6]["value"] == 1)
+    page.finish(confirm("m1"))
+    same("it is applied with the name", rows("policy list", "number")[6]["value"], 0)
+
+
 if __name__ == "__main__":
-    run(first_view, create_keyring, delete_keyring)
+    run(first_view, create_keyring, delete_keyring, one_way_policy)

@@ -152,6 +152,10 @@ def policies(page):
     sh('admin m1 policy set --policy 33=3500 --so-pin-file "$(pin so-m1)"')
     objects = rows("keyring list", "label")["payments"]["objects"]
     page.go("keyring-policies/payments")
+    page.form("Change rsa_pkcs")
+    page.submit({"Value": "off", "KRSO password": SECRET})
+    has("a one-way keyring policy change is announced", page.text(), "undone only by destroying all keys of payments", "Type “payments”")
+    page.finish(confirm("payments"))
     page.form("Change private_wrap")
     page.submit({"Value": "on", "KRSO password": SECRET})
     has("a keyring policy's preview counts the objects", page.text(), f"({objects} objects)")

@@ -15,6 +15,7 @@
 #include "client/base/pb.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/policy_text.h"
+#include "client/cli/command/policy_warning.h"
 #include "client/cli/progress.h"
 #include "proto/role.h"
 
@@ -271,6 +272,7 @@ static enum err prepare(struct batch *b)
     TRY(policy_text_given(s, POLICY_OF_KEYRING, &changes));
     if (changes.count > 0) {
         TRY(policy_commands_fit(s, &changes));
+        policy_warning_initial(s, POLICY_OF_KEYRING, &changes);
         b->template = bytes_of(b->policies, policy_change_encode(&changes, b->policies));
     }
     TRY(crypt_init());

@@ -9,6 +9,7 @@
 #include "client/base/pb.h"
 #include "client/ringkeep.h"
 #include "client/cli/command/policy_text.h"
+#include "client/cli/command/policy_warning.h"
 #include "client/cli/attempts.h"
 #include "proto/client_files.h"
 #include "proto/role.h"
@@ -258,6 +259,7 @@ static enum err evaluate_keyring(struct cli *s, struct setting *x, struct evalua
         (out->word[0] != '\0' && s->options.confirm == NULL)) {
         return ERR_OK;
     }
+    TRY(policy_warning_confirm(s, x->scope, &out->verdicts, out->word[0] != '\0'));
     TRY(ask_keyring(s, x, false, &after));
     out->done = true;
     return ERR_OK;
@@ -281,6 +283,28 @@ static enum err take_evaluation(struct cli *s, const struct cli_reply *r, struct
     return ERR_OK;
 }
 
+/* Evaluates the changes locally, because a dry run in the core would cost a second login or quorum.
+ * If the current values cannot be read, every switch is assumed to change. */
+static enum err confirm_core(struct cli *s, const struct policy_changes *c)
+{
+    struct values now = { .has_keyring = false };
+    struct policy_set after;
+    struct policy_verdicts v;
+    struct cli aside = *s;
+    aside.quiet = true;
+    for (unsigned i = 0; i < c->count; i++) {
+        now.core.value[c->row[i].number] = c->row[i].value == 0 ? 1 : 0;
+    }
+    if (policy_change_evaluate(POLICY_OF_HSM, c, &now.core, NULL, &v, &after) != ERR_OK ||
+        !policy_warning_applies(POLICY_OF_HSM, &v)) {
+        return ERR_OK; /* the core reports invalid changes */
+    }
+    const bool known = !s->seals && ask_admin(&aside, NULL, &now) == ERR_OK;
+    TRY(policy_change_evaluate(POLICY_OF_HSM, c, &now.core, NULL, &v, &after));
+    return policy_warning_confirm(
+        s, POLICY_OF_HSM, &v, known && policy_change_destroys(&v) && s->options.confirm != NULL);
+}
+
 static enum err evaluate_core(struct cli *s, const struct setting *x, struct evaluation *out)
 {
     REPLY_SCOPED r = { 0 };
@@ -296,6 +320,7 @@ static enum err evaluate_core(struct cli *s, const struct setting *x, struct eva
     if (s->options.dry_run) {
         ask.extra[ask.extra_count++] = (struct cli_extra){ "dry_run", { NULL, 0 }, "yes" };
     }
+    TRY(s->options.dry_run ? ERR_OK : confirm_core(s, &x->changes));
     TRY(admin_command_ask(s, &ask, &r));
     return take_evaluation(s, &r, out);
 }
@@ -372,12 +397,15 @@ static void show_json(struct cli *s, const struct setting *x, const struct evalu
     json_t *rows = json_array();
     for (unsigned i = 0; i < j->verdicts.count; i++) {
         const struct policy_verdict *v = &j->verdicts.row[i];
-        (void)json_array_append_new(
-            rows, json_pack("{si,sI,sI,sb}", "number", (int)v->number, "from", (json_int_t)v->from,
-                            "to", (json_int_t)v->to, "destructive", v->destructive ? 1 : 0));
+        (void)json_array_append_new(rows,
+                                    json_pack("{si,sI,sI,sb,sb}", "number", (int)v->number, "from",
+                                              (json_int_t)v->from, "to", (json_int_t)v->to,
+                                              "destructive", v->destructive ? 1 : 0, "one_way",
+                                              policy_change_is_one_way(x->scope, v)));
     }
-    output_json(s, json_pack("{sb,sb,sb,ss,sI,so}", "ok", 1, "changed", j->done ? 1 : 0, "destroys",
-                             j->word[0] != '\0', "word", j->word,
+    output_json(s, json_pack("{sb,sb,sb,sb,ss,sI,so}", "ok", 1, "changed", j->done ? 1 : 0,
+                             "destroys", j->word[0] != '\0', "one_way",
+                             policy_warning_applies(x->scope, &j->verdicts), "word", j->word,
                              x->scope == POLICY_OF_HSM ? "others_with_smk" : "objects",
                              (json_int_t)j->loss, "rows", rows));
 }
@@ -392,6 +420,9 @@ static void show(struct cli *s, const struct setting *x, const struct evaluation
         const struct policy_verdict *v = &j->verdicts.row[i];
         (void)fprintf(s->out, "policy %u: %u -> %u%s\n", v->number, v->from, v->to,
                       v->destructive ? ", destructive" : "");
+    }
+    if (s->options.dry_run) {
+        policy_warning_print(s->out, x->scope, &j->verdicts);
     }
     if (j->word[0] != '\0' && s->options.dry_run) {
         show_loss(s, x, j);

@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/policy_text.h"
+#include "client/cli/command/policy_warning.h"
 #include "proto/role.h"
 
 static struct cli_ask ask_of(const struct cli *s)
@@ -33,6 +34,7 @@ static enum err add_template(struct cli *s,
         return ERR_OK;
     }
     TRY(scope == POLICY_OF_KEYRING ? policy_commands_fit(s, &changes) : ERR_OK);
+    policy_warning_initial(s, scope, &changes);
     const struct bytes encoded = bytes_of(out, policy_change_encode(&changes, out));
     ask->extra[ask->extra_count++] = (struct cli_extra){ "policies", encoded, NULL };
     return ERR_OK;

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The warning comes from the policy table, so it also works with members of earlier releases. */
+#include "client/cli/command/policy_warning.h"
+
+#include <bsd/readpassphrase.h>
+#include <errno.h>
+#include <strings.h>
+#include <unistd.h>
+
+bool policy_warning_applies(enum policy_scope scope, const struct policy_verdicts *v)
+{
+    for (unsigned i = 0; i < v->count; i++) {
+        if (policy_change_is_one_way(scope, &v->row[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void policy_warning_print(FILE *out, enum policy_scope scope, const struct policy_verdicts *v)
+{
+    const char *loss = scope == POLICY_OF_HSM ? "zeroizing this core, which erases its SMK"
+                                              : "destroying all keys of the keyring";
+    for (unsigned i = 0; i < v->count; i++) {
+        const struct policy_verdict *change = &v->row[i];
+        char name[LIMIT_NAME];
+        if (policy_change_is_one_way(scope, change)) {
+            policy_name(policy_find(scope, change->number), name);
+            (void)fprintf(out, "Warning: setting policy %u (%s) to %u can be undone only by %s.\n",
+                          change->number, name, change->to, loss);
+        }
+    }
+}
+
+void policy_warning_initial(struct cli *s, enum policy_scope scope, const struct policy_changes *c)
+{
+    struct policy_set initial, after;
+    struct policy_verdicts v;
+    policy_set_initial(scope, &initial);
+    if (policy_change_evaluate(scope, c, &initial, NULL, &v, &after) == ERR_OK) {
+        policy_warning_print(s->err, scope, &v);
+    }
+}
+
+enum err policy_warning_confirm(struct cli *s,
+                                enum policy_scope scope,
+                                const struct policy_verdicts *v,
+                                bool has_code)
+{
+    char answer[16] = "";
+    const bool interactive = isatty(STDIN_FILENO) == 1 && isatty(fileno(s->err)) == 1;
+    policy_warning_print(s->err, scope, v);
+    if (!interactive || has_code || s->options.yes || !policy_warning_applies(scope, v)) {
+        return ERR_OK;
+    }
+    if (readpassphrase("Apply this one-way change? [yes/no]: ", answer, sizeof answer,
+                       RPP_ECHO_ON | RPP_REQUIRE_TTY) == NULL &&
+        errno == ENOTTY) {
+        return ERR_OK; /* a detached script has only inherited the descriptors */
+    }
+    return strcasecmp(answer, "yes") == 0
+               ? ERR_OK
+               : cli_error(s, ERR_REFUSED, "canceled; no policy was changed");
+}
