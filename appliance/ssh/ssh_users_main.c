@@ -92,8 +92,7 @@ static int write_users(const struct ssh_users_how *how)
 {
     BUF_SCOPED before = { 0 };
     BUF_SCOPED after = { 0 };
-    const int directory = open(USERS, O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0) {
+    if (access(USERS, X_OK) != 0) {
         return fail("is libnss-extrausers installed? Cannot find", USERS);
     }
     int code = read_file(USERS "/passwd", &before);
@@ -104,7 +103,6 @@ static int write_users(const struct ssh_users_how *how)
     if (code == 0 && !bytes_equal(buf_bytes(&before), buf_bytes(&after))) {
         code = write_file(USERS, "passwd", buf_bytes(&after));
     }
-    (void)close(directory);
     return code;
 }
 
