@@ -16,11 +16,9 @@
 #define LIMIT_CLUSTERS 10u            /* per client */
 #define LIMIT_CLUSTER_SLOTS 10000000u /* PKCS#11 slot numbers per cluster */
 #define LIMIT_ARCHIVES 100u           /* per Backup HSM */
-
-/* The public keys and certificates that `key set-id` changes together with one key. */
-#define LIMIT_KEY_PARTNERS 1024u
-#define LIMIT_ADOPT_SLOTS 4096u /* of a foreign PKCS#11 library */
-#define LIMIT_IDS_TOGETHER 64u  /* a client's writes that share a request id prefix */
+#define LIMIT_KEY_PARTNERS 1024u      /* public keys and certificates of a key in `key set-id` */
+#define LIMIT_ADOPT_SLOTS 4096u       /* of a foreign PKCS#11 library */
+#define LIMIT_IDS_TOGETHER 64u        /* a client's writes that share a request id prefix */
 
 /* Connections and queues */
 #define LIMIT_SEND_TOGETHER 8u    /* requests of an application's threads per write */

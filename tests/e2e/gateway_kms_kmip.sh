@@ -36,3 +36,8 @@ readable() {
 }
 t "both serve a keyring for readable keys" readable
 rules kmip exporting gateway gateway2
+
+t "the keyring forbids changes of attributes" client policy set --keyring databases --policy change_attributes=0 --pin-file "$(pin demo)"
+rules kmip create gateway gateway2
+key_ids() { client key list databases --json --pin-file "$(pin demo)" | json "{len(r['id']) for r in d['rows'] if r['class'].endswith('key')}"; }
+t "new KMIP keys still get a CKA_ID" is "$(key_ids)" "{32}"

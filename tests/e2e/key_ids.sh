@@ -35,7 +35,11 @@ openssl genpkey -algorithm ED25519 -out ca.key
 openssl rand -hex 32 >secret.hex
 ssh-keygen -qt ed25519 -N '' -f user
 printf '#!/bin/sh\ncat "%s"\n' "$(pin demo)" >ask && chmod +x ask
-t "private keys may be wrapped" krso --policy private_wrap=1
+allow_wrapping() { # a destructive change requires a new password
+    krso --policy private_wrap=1 --confirm "$(krso --policy private_wrap=1 --dry-run --json | json 'd["word"]')" &&
+        client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file "$(pin co)" && cp "$(pin co)" "$(pin demo)"
+}
+t "private keys may be wrapped" allow_wrapping
 
 for label in one two; do t "the generated pair '$label' has its own id" gives $label 2 make_key $label; done
 t "OpenSSH signs with the right one of two keys" ssh_signs one two

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Tests KMIP with PyKMIP, and with a small TTLV client for what PyKMIP cannot send:
-kmip_rules.py guarded|exporting|stress GATEWAY GATEWAY. Both serve one keyring; the second has export_keys."""
+kmip_rules.py create|guarded|exporting|stress GATEWAY GATEWAY. Both serve one keyring; the second has export_keys."""
 import base64
 import concurrent.futures
 import hashlib
@@ -311,5 +311,11 @@ def stress():
     check("an idle connection outlasts it", idle.locate(name), won)
 
 
-{"guarded": guarded, "exporting": exporting, "stress": stress}[sys.argv[1]]()
+def create():
+    with pykmip(FIRST) as peer:
+        peer.create(AES, 256)
+        peer.create_key_pair(RSA, 2048, public_usage_mask=[USE.VERIFY], private_usage_mask=[USE.SIGN])
+
+
+{"create": create, "guarded": guarded, "exporting": exporting, "stress": stress}[sys.argv[1]]()
 sys.exit(1 if failed else 0)

@@ -64,7 +64,7 @@ t "role list" shows '^ROLE +STATE +ATTEMPTS LEFT' role list demo
 t "key list" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +CKA_ID' key list demo "${user[@]}"
 t "with type and size" on_screen '^as-RSA-2048 +private key +RSA +2048 '
 piped() { "${@:2}" >"$DIR/piped" && grep -E "$1" "$DIR/piped" && ! grep -E '^(LABEL|ROLE)' "$DIR/piped"; }
-t "a piped key list keeps its columns" piped '^[0-9a-f]{32}  secret key   as-aes256 +$' client key list demo "${user[@]}"
+t "a piped key list keeps its columns" piped '^[0-9a-f]{32}  secret key   as-aes256 +[0-9a-f]{32}$' client key list demo "${user[@]}"
 t "and so do slots" piped '^ *[0-9]+  [0-9a-f]{32}  demo +active$' client slots
 t "and keyring list" piped '^label +keyring +objects' admin m1 keyring list
 

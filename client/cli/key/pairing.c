@@ -220,10 +220,11 @@ static enum err change_all(struct ringkeep_client *c,
     TRY((enum err)ringkeep_change(c, keyring_id, key, change.data, change.size, key_listing_object,
                                   l));
     for (size_t i = 0; i < f->count; i++) {
-        if (!f->has_copy || !f->partner[i].has_other_id) { /* otherwise it may be the copy's */
-            TRY((enum err)ringkeep_set_attributes(c, keyring_id, f->partner[i].object_id,
-                                                  change.data, change.size, key_listing_object, l));
+        if (f->has_copy && f->partner[i].has_other_id) {
+            continue; /* it may belong to the copy */
         }
+        TRY((enum err)ringkeep_set_attributes(c, keyring_id, f->partner[i].object_id, change.data,
+                                              change.size, key_listing_object, l));
     }
     return ERR_OK;
 }
