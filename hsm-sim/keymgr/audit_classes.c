@@ -77,7 +77,7 @@ enum err keymgr_audit_classes_seen(struct keymgr_call *call, struct keymgr_out *
     if (k->acts.log == NULL) {
         return ERR_UNSUPPORTED;
     }
-    TRY(keymgr_section(call->request, 0, AUDIT_SETTING));
+    TRY(keymgr_section(call->request, CORE_IN(AUDIT_CLASSES_SEEN, setting), AUDIT_SETTING));
     if (!class_tags_has(k, setting.data, AUDIT_SETTING_CLUSTER_TAG)) {
         return keymgr_refuse(k, "audit", "class setting is not from this cluster", ERR_BAD_TAG);
     }

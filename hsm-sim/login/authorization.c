@@ -23,7 +23,7 @@ static enum err grant_of(struct keymgr_call *call, struct keymgr_grant_of *of)
 
 static enum err kind_of(const struct core_request *q, struct keymgr_grant_of *of)
 {
-    TRY(keymgr_section(q, 0, ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(GRANT, object_id), ID_SIZE));
     of->kind = (unsigned)q->number;
     return q->number >= KEYMGR_GRANT_KEY && q->number <= KEYMGR_GRANT_LOGIN_ONCE ? ERR_OK
                                                                                  : ERR_MALFORMED;
@@ -46,7 +46,7 @@ enum err keymgr_authorization_use(struct keymgr_call *call, struct keymgr_out *o
     struct keymgr_grant_of of = { 0 };
     (void)out;
     TRY(kind_of(call->request, &of));
-    TRY(keymgr_section(call->request, 1, KEYMGR_GRANT_ID));
+    TRY(keymgr_section(call->request, CORE_IN(GRANT_USE, authorization), KEYMGR_GRANT_ID));
     TRY(grant_of(call, &of));
     return keymgr_grants_use(call->k->grants, &of,
                              call->request->section[CORE_IN(GRANT_USE, authorization)].data,
@@ -57,7 +57,7 @@ enum err keymgr_authorization_end(struct keymgr_call *call, struct keymgr_out *o
 {
     struct keymgr_grant_of of = { 0 };
     (void)out;
-    TRY(keymgr_section(call->request, 0, KEYMGR_GRANT_ID));
+    TRY(keymgr_section(call->request, CORE_IN(GRANT_END, authorization), KEYMGR_GRANT_ID));
     TRY(grant_of(call, &of));
     return keymgr_grants_end(call->k->grants, &of,
                              call->request->section[CORE_IN(GRANT_END, authorization)].data);
@@ -69,7 +69,7 @@ enum err keymgr_authorization_try(struct keymgr_call *call, struct keymgr_out *o
     const struct core_request *q = call->request;
     struct keymgr_grant_of of = { 0 };
     (void)out;
-    TRY(keymgr_section(q, 0, ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(KEY_TRY, object_id), ID_SIZE));
     TRY(grant_of(call, &of));
     switch (q->number) {
         case KEYMGR_TRY_BEGIN:
@@ -102,7 +102,7 @@ static enum err open_trusted(struct keymgr *k, const struct core_request *q, str
 enum err keymgr_trust_ask(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct record record = { 0 };
-    TRY(keymgr_section(call->request, 1, ID_SIZE));
+    TRY(keymgr_section(call->request, CORE_IN(TRUSTED, object_id), ID_SIZE));
     TRY(open_trusted(call->k, call->request, &record));
     out->number =
         record_trusted_has(&record, call->request->section[CORE_IN(TRUSTED, object_id)].data) ? 1
@@ -138,7 +138,7 @@ enum err keymgr_trust_set(struct keymgr_call *call, struct keymgr_out *out)
     const struct core_request *q = call->request;
     struct keymgr_handle *h = NULL;
     struct record record = { 0 };
-    TRY(keymgr_section(q, 1, ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(TRUST, object_id), ID_SIZE));
     if (q->number > 1 || bytes_all_zero(q->section[CORE_IN(TRUST, object_id)])) {
         return ERR_MALFORMED;
     }

@@ -38,7 +38,7 @@ enum err keymgr_delegate(struct keymgr_call *call, struct keymgr_out *out)
     const struct keymgr_handle *h =
         keymgr_handles_find(k->handles, q->handle, clock_boot_ms(k->clock));
     const struct record_row *row = h == NULL ? NULL : record_row_of(&k->state.home, h->role);
-    TRY(keymgr_section(q, 0, sizeof l.account));
+    TRY(keymgr_section(q, CORE_IN(DELEGATE, account), sizeof l.account));
     TRY(keymgr_admin_own(k, q->handle));
     if (q->number == 0 || q->number > LIMIT_DELEGATE_S) {
         return ERR_REFUSED;
@@ -89,7 +89,7 @@ enum err keymgr_delegation_login(struct keymgr_call *call, struct keymgr_out *ou
     struct delegation l = { 0 };
     struct keymgr_handle handle = { .admin = true, .delegation = true }, *added = NULL;
     bool newer = false;
-    TRY(keymgr_section(q, 1, sizeof l.account));
+    TRY(keymgr_section(q, CORE_IN(DELEGATION_LOGIN, account), sizeof l.account));
     TRY(keymgr_home_see(k, q->section[CORE_IN(DELEGATION_LOGIN, cluster_record)], &newer));
     const struct bytes token = q->section[CORE_IN(DELEGATION_LOGIN, token)];
     const enum err e =

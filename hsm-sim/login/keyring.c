@@ -83,8 +83,8 @@ static enum err prepare_create(struct keymgr_call *call,
     const struct core_request *q = call->request;
     unsigned mode = (unsigned)q->number;
     (void)out;
-    TRY(keymgr_section(q, 0, ID_SIZE));
-    TRY(keymgr_section(q, 4, 8));
+    TRY(keymgr_section(q, CORE_IN(KEYRING_CREATE, keyring_id), ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(KEYRING_CREATE, keyring_count), 8));
     if (get_u64(q->section[CORE_IN(KEYRING_CREATE, keyring_count)].data) >=
         k->state.policy.value[POLICY_HSM_KEYRINGS]) {
         keymgr_note(k, "admin", "HSM policy 33 (keyrings): the keyring limit is reached",
@@ -191,9 +191,9 @@ static enum err prepare(struct keymgr_call *call,
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     const unsigned flags = command == ENVELOPE_CHANGE ? KEYMGR_END_SESSIONS | KEYMGR_EMPTY : 0;
-    TRY(keymgr_section(q, 3, sizeof job->client_spki));
-    TRY(keymgr_section(q, 4, ID_SIZE));
-    TRY(keymgr_section(q, 5, 8));
+    TRY(keymgr_section(q, CORE_IN(LOGIN, client), sizeof job->client_spki));
+    TRY(keymgr_section(q, CORE_IN(LOGIN, request_id), ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(LOGIN, reserved_at), 8));
     job->number = q->number;
     job->role = (unsigned)(q->number & 0xffu);
     if (job->role < RECORD_KRSO || job->role > RECORD_CU ||
@@ -419,7 +419,7 @@ static enum err prepare_copy(struct keymgr_call *call,
                              struct keymgr_job *job)
 {
     const struct core_request *q = call->request;
-    TRY(keymgr_section(q, 6, 8));
+    TRY(keymgr_section(q, CORE_IN(KEYRING_COPY, keyring_count), 8));
     /* The envelope is bound to the client: an application's login is no consent to a copy. */
     if (q->number != RECORD_KRCO || !bytes_all_zero(q->section[CORE_IN(KEYRING_COPY, client)])) {
         return ERR_REFUSED;
@@ -463,7 +463,7 @@ static enum err prepare_context(struct keymgr_call *call,
     const struct core_request *q = call->request;
     struct keymgr_handle *h = NULL;
     struct blob_record_header record;
-    TRY(keymgr_section(q, 6, ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(CONTEXT, object_id), ID_SIZE));
     TRY(keymgr_session(call->k, q->handle, &h));
     TRY(blob_record_parse(q->section[CORE_IN(CONTEXT, record)], BLOB_RECORD, &record));
     if (h->role != q->number || !keymgr_same_id(h->ticket.keyring_id, record.owner_id)) {

@@ -189,7 +189,7 @@ enum err keymgr_session_open(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct record record = { 0 };
     struct keymgr_handle h = { 0 };
-    TRY(keymgr_section(call->request, 2, 32));
+    TRY(keymgr_section(call->request, CORE_IN(OPEN, client), 32));
     enum err e = open_handle(call->k, call->request, &record, &h, out);
     secret_drop(&h.channel);
     record_wipe(&record);
@@ -201,7 +201,7 @@ enum err keymgr_session_open_public(struct keymgr_call *call, struct keymgr_out 
 {
     struct record record = { 0 };
     struct keymgr_handle h = { 0 };
-    TRY(keymgr_section(call->request, 1, 32));
+    TRY(keymgr_section(call->request, CORE_IN(OPEN_PUBLIC, client), 32));
     enum err e =
         keymgr_record_see(call->k, call->request->section[CORE_IN(OPEN_PUBLIC, record)], &record);
     if (e == ERR_OK) {
@@ -329,9 +329,9 @@ enum err keymgr_session_import_key(struct keymgr_call *call, struct keymgr_out *
     const struct bytes share = q->section[CORE_IN(IMPORT_KEY, share)];
     const bool hybrid = share.size == HYBRID_SHARE;
     const struct hybrid_private own = { k->set.lk_private, hybrid ? k->kem_seed : NULL };
-    TRY(keymgr_section(q, 0, hybrid_share_size(hybrid)));
-    TRY(keymgr_section(q, 1, ID_SIZE));
-    TRY(keymgr_section(q, 2, 32));
+    TRY(keymgr_section(q, CORE_IN(IMPORT_KEY, share), hybrid_share_size(hybrid)));
+    TRY(keymgr_section(q, CORE_IN(IMPORT_KEY, challenge), ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(IMPORT_KEY, template_hash), 32));
     TRY(keymgr_session(k, q->handle, &h));
     if (!h->has_bk) {
         return ERR_LOGIN_REQUIRED;
@@ -374,7 +374,7 @@ enum err keymgr_session_sys_key(struct keymgr_call *call, struct keymgr_out *out
 enum err keymgr_session_reveal_key(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr_handle *h = NULL;
-    TRY(keymgr_section(call->request, 0, ID_SIZE));
+    TRY(keymgr_section(call->request, CORE_IN(REVEAL_KEY, request_id), ID_SIZE));
     TRY(keymgr_session(call->k, call->request->handle, &h));
     return envelope_reveal_key(h->ticket.ts,
                                call->request->section[CORE_IN(REVEAL_KEY, request_id)].data,

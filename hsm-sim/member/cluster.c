@@ -130,7 +130,7 @@ static enum err prepare_create(struct keymgr_call *call,
     if (call->k->state.state != CORE_INITIALISED) {
         return ERR_EXISTS;
     }
-    TRY(keymgr_section(call->request, 6, sizeof job->spki_hash));
+    TRY(keymgr_section(call->request, CORE_IN(CLUSTER_CREATE, spki_hash), sizeof job->spki_hash));
     TRY(open_envelopes(call, job));
     memcpy(job->spki_hash, call->request->section[CORE_IN(CLUSTER_CREATE, spki_hash)].data,
            sizeof job->spki_hash);

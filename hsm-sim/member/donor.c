@@ -55,7 +55,7 @@ static enum err check_invite(struct keymgr *k,
                              struct invite *out)
 {
     const uint64_t now = keymgr_now_s(k);
-    TRY(keymgr_section(q, 2, 1));
+    TRY(keymgr_section(q, CORE_IN(CLONE_M1, spent), 1));
     TRY(invite_open(q->section[CORE_IN(CLONE_M1, sealed_invite)], k->state.cluster_id,
                     &k->opener[SMK_INVITE], now, out));
     if (!keymgr_same_id(out->invite_id, request->invite_id)) {

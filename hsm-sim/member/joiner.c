@@ -64,8 +64,8 @@ static enum err prepare_join(struct keymgr_call *call,
         return ERR_WRONG_STATE;
     }
     TRY(keymgr_policies_clone(k));
-    TRY(keymgr_section(q, 2, 80));
-    TRY(keymgr_section(q, 3, sizeof job->spki_hash));
+    TRY(keymgr_section(q, CORE_IN(JOIN_BEGIN, invite), 80));
+    TRY(keymgr_section(q, CORE_IN(JOIN_BEGIN, spki_hash), sizeof job->spki_hash));
     TRY(keymgr_admin(k, q->handle, RECORD_HSM_SO, &handle));
     const struct keymgr_envelope e = {
         .challenge = q->section[CORE_IN(JOIN_BEGIN, challenge)],

@@ -178,7 +178,7 @@ enum err keymgr_migration_seal(struct keymgr_call *call, struct keymgr_out *out)
     struct record record = { 0 };
     TRY(keymgr_policies_clone(k));
     TRY(keymgr_admin_own(k, q->handle));
-    TRY(keymgr_section(q, 3, CRYPT_KEY));
+    TRY(keymgr_section(q, CORE_IN(MIGRATION_SEAL, rows_key), CRYPT_KEY));
     TRY(q->section[CORE_IN(MIGRATION_SEAL, cluster_label)].size == 0 ? ERR_MALFORMED : ERR_OK);
     TRY(check_proof(k, q->handle, q->section[CORE_IN(MIGRATION_SEAL, request)],
                     q->section[CORE_IN(MIGRATION_SEAL, proof)]));

@@ -177,7 +177,7 @@ enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
     uint8_t front[LIMIT_BACKUP_FRONT];
     bool newer = false;
     TRY(keymgr_policies_clone(k));
-    TRY(keymgr_section(q, 3, CRYPT_KEY));
+    TRY(keymgr_section(q, CORE_IN(BACKUP_BEGIN, rows_key), CRYPT_KEY));
     if (q->section[CORE_IN(BACKUP_BEGIN, label)].size == 0) {
         return ERR_MALFORMED;
     }
@@ -217,8 +217,8 @@ enum err keymgr_backup_sign(struct keymgr_call *call, struct keymgr_out *out)
     const struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     uint8_t text[BACKUP_SIGNED];
-    TRY(keymgr_section(q, 0, ID_SIZE));
-    TRY(keymgr_section(q, 1, BACKUP_END_SAID));
+    TRY(keymgr_section(q, CORE_IN(BACKUP_SIGN, backup_id), ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(BACKUP_SIGN, end), BACKUP_END_SAID));
     backup_signed_text(k->state.cluster_id, q->section[CORE_IN(BACKUP_SIGN, backup_id)].data,
                        q->section[CORE_IN(BACKUP_SIGN, end)].data, text);
     return ed25519_sign(k->state.id_private, bytes_of(text, sizeof text),

@@ -173,7 +173,7 @@ static enum err open_backup(struct keymgr_call *call, struct opening *o, struct 
     if (q->number != KEYMGR_ROWS_ONLY && call->k->state.state != CORE_INITIALISED) {
         return ERR_WRONG_STATE;
     }
-    TRY(keymgr_section(q, 4, 32));
+    TRY(keymgr_section(q, CORE_IN(RESTORE_OPEN, spki_hash), 32));
     TRY(read_front(q->section[CORE_IN(RESTORE_OPEN, front)], o));
     TRY(take_shares(call, o, &out->number));
     const struct hybrid_private own = { o->key.ak_private,

@@ -242,7 +242,7 @@ static enum err prepare_open(struct keymgr_call *call,
     }
     TRY(keymgr_policies_clone(k));
     TRY(smk_backup_read(q->section[CORE_IN(SMK_OPEN, file)], &head));
-    TRY(keymgr_section(q, 5, sizeof job->spki_hash));
+    TRY(keymgr_section(q, CORE_IN(SMK_OPEN, spki_hash), sizeof job->spki_hash));
     if (q->section[CORE_IN(SMK_OPEN, membership)].size == 0 ||
         q->section[CORE_IN(SMK_OPEN, cluster_record)].size == 0) {
         return ERR_MALFORMED;
