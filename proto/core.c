@@ -16,9 +16,19 @@ _Static_assert(REQUEST_ACCOUNT + LIMIT_ACCOUNT == CORE_REQUEST_HEAD, "the accoun
 #define STATE_ANY CORE_UNINITIALISED
 #define STATE_INITIALISED CORE_INITIALISED
 #define STATE_AUTHORIZED CORE_AUTHORIZED
+#define REPEATS_ALWAYS true
+#define REPEATS_NEVER false
+#define REPEATS_UNLESS(section) true
+#define SINGLE_USE_ALWAYS no_section
+#define SINGLE_USE_NEVER no_section
+#define SINGLE_USE_UNLESS(section) section
+#define SEALED CORE_STC_SEALED
+#define REPLAYABLE CORE_STC_REPLAYABLE
+#define UNSEALED CORE_STC_UNSEALED
+#define CONDITIONAL CORE_STC_CONDITIONAL
 
 enum row_position {
-#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply) ROW_##name,
+#define COMMAND(number, name, ...) ROW_##name,
 #include "proto/table/core.def"
 #undef COMMAND
     ROW_COUNT
@@ -27,9 +37,16 @@ enum row_position {
 #define IN(name, size) size,
 #define NONE 0
 static const struct core_command_row rows[ROW_COUNT] = {
-#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
-    [ROW_##name] = { number,        #name,         CORE_RUNS_##runs,                               \
-                     STATE_##state, ROLES_##roles, CORE_LEAVES_##leaves,                           \
+#define COMMAND(number, name, runs, handler, state, roles, leaves, repeats, stc, request, reply)   \
+    [ROW_##name] = { number,                                                                       \
+                     #name,                                                                        \
+                     CORE_RUNS_##runs,                                                             \
+                     STATE_##state,                                                                \
+                     ROLES_##roles,                                                                \
+                     CORE_LEAVES_##leaves,                                                         \
+                     REPEATS_##repeats,                                                            \
+                     CORE_IN(name, SINGLE_USE_##repeats),                                          \
+                     stc,                                                                          \
                      { request } },
 #include "proto/table/core.def"
 #undef COMMAND
@@ -84,8 +101,7 @@ enum err core_role_decode(struct bytes b, struct core_role *out)
 
 /* Maps an operation's number to its row's position + 1, or 0 if there is none. */
 static const uint16_t row_of[CORE_COMMAND_NUMBERS] = {
-#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
-    [number] = ROW_##name + 1,
+#define COMMAND(number, name, ...) [number] = ROW_##name + 1,
 #include "proto/table/core.def"
 #undef COMMAND
 };

@@ -28,15 +28,15 @@
 #define CORE_FRAME_INTERNAL 1u /* flag: the worker's own request, or one from a channel */
 
 enum core_command {
-#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
-    CORE_##name = (number),
+#define COMMAND(number, name, ...) CORE_##name = (number),
 #include "proto/table/core.def"
 #undef COMMAND
 };
 #define CORE_COMMAND_NUMBERS 384u /* above every operation number */
 
 /* The index of a named section in an operation's request or reply: CORE_IN(SIGN, authorization).
- * These structures exist only for their offsets. */
+ * These structures exist only for their offsets. For tables, the name no_section gives
+ * CORE_SECTIONS. */
 #define CORE_IN(command, name) offsetof(struct core_in_##command, name)
 #define CORE_OUT(command, name) offsetof(struct core_out_##command, name)
 /* The reply section of any operation that has just one. */
@@ -44,9 +44,15 @@ enum core_command {
 #define IN(name, size) char name;
 #define OUT(name) char name;
 #define NONE char none;
-#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
+#define COMMAND(number, name, runs, handler, state, roles, leaves, repeats, stc, request, reply)   \
     struct core_in_##name {                                                                        \
-        request                                                                                    \
+        union {                                                                                    \
+            struct {                                                                               \
+                request                                                                            \
+            };                                                                                     \
+            char all_sections[CORE_SECTIONS];                                                      \
+        };                                                                                         \
+        char no_section;                                                                           \
     };                                                                                             \
     struct core_out_##name {                                                                       \
         reply                                                                                      \
@@ -283,6 +289,12 @@ enum core_leaves {
     CORE_LEAVES_CONTINUATION,
     CORE_LEAVES_RECORDS
 };
+enum core_stc {
+    CORE_STC_SEALED = 0,
+    CORE_STC_REPLAYABLE = 1,
+    CORE_STC_UNSEALED = 2,
+    CORE_STC_CONDITIONAL = 4
+};
 struct core_command_row {
     unsigned command;
     const char *name;
@@ -290,9 +302,17 @@ struct core_command_row {
     enum core_state state;
     uint32_t roles; /* ROLES_ANYONE, or a set of proto/role.h */
     enum core_leaves leaves;
+    bool repeats;
+    uint8_t single_use; /* a section that must be empty for a repeat, or CORE_SECTIONS */
+    uint8_t stc;        /* a set of enum core_stc */
     uint32_t limit[CORE_SECTIONS];
 };
 const struct core_command_row *core_command_find(unsigned command);
+static inline unsigned core_command_stc(unsigned command)
+{
+    const struct core_command_row *row = core_command_find(command);
+    return row != NULL ? row->stc : (unsigned)CORE_STC_SEALED;
+}
 /* For a row with roles: checks that a session of this role may call it. ERR_LOGIN_REQUIRED,
  * ERR_ROLE. */
 static inline enum err core_command_may(const struct core_command_row *row, unsigned role)

@@ -87,8 +87,7 @@ static const keymgr_handler handlers[CORE_COMMAND_NUMBERS] = {
 #define ROW_KEYMGR(number, handler) [number] = handler,
 #define ROW_INTERNAL(number, handler) ROW_KEYMGR(number, handler)
 #define ROW_WORKER(number, handler)
-#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
-    ROW_##runs(number, handler)
+#define COMMAND(number, name, runs, handler, ...) ROW_##runs(number, handler)
 #include "proto/table/core.def"
 #undef COMMAND
 };

@@ -55,8 +55,7 @@ typedef enum err (*keymgr_handler)(struct keymgr_call *call, struct keymgr_out *
 #define DECLARE_KEYMGR(handler) enum err handler(struct keymgr_call *call, struct keymgr_out *out);
 #define DECLARE_INTERNAL(handler) DECLARE_KEYMGR(handler)
 #define DECLARE_WORKER(handler)
-#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
-    DECLARE_##runs(handler)
+#define COMMAND(number, name, runs, handler, ...) DECLARE_##runs(handler)
 #include "proto/table/core.def"
 #undef COMMAND
 #undef DECLARE_KEYMGR

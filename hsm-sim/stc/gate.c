@@ -5,22 +5,8 @@
 
 #include "proto/policy.h"
 
-/* None of these uses a key or reveals an object's content. */
-static const bool unsealed[CORE_COMMAND_NUMBERS] = {
-    [CORE_CLOSE] = true,
-    [CORE_REFRESH] = true,
-    [CORE_TRUSTED_LIST] = true,
-    [CORE_OBJECT_TAGS] = true,
-    [CORE_OPEN_CHECK] = true,
-    [CORE_MODULE_SEAL] = true,
-    [CORE_MODULE_SUPPLY] = true,
-    [CORE_AUDIT_OUTCOME] = true,
-    [CORE_RESTORE_OBJECT] = true, /* its handler requires a login at the admin socket */
-    [CORE_PED_DEACTIVATE] = true, /* needs no login */
-    [CORE_ROLLOVER_OBJECTS] = true,
-};
-
-static bool is_allowed(const struct stc_session *s, const struct core_request *r)
+/* The conditions of the operations that core.def marks CONDITIONAL. */
+static bool meets_condition(const struct stc_session *s, const struct core_request *r)
 {
     switch (r->command) {
         case CORE_ATTRIBUTES: /* sealed to the channel, public, or for a restore by label */
@@ -29,8 +15,15 @@ static bool is_allowed(const struct stc_session *s, const struct core_request *r
         case CORE_SEARCH_TAGS: return s->role == ROLE_PUBLIC;
         case CORE_DESTROY_CHECK: /* only advice: a daemon can delete a row without it */
             return r->section[CORE_IN(DESTROY_CHECK, authorization)].size == 0;
-        default: return r->command < CORE_COMMAND_NUMBERS && unsealed[r->command];
+        default: return false;
     }
+}
+
+static bool is_allowed(const struct stc_session *s, const struct core_request *r)
+{
+    const unsigned rule = core_command_stc(r->command);
+    return (rule & CORE_STC_UNSEALED) != 0 ||
+           ((rule & CORE_STC_CONDITIONAL) != 0 && meets_condition(s, r));
 }
 
 enum err stc_gate(const struct stc_session *s, const struct core_request *r)

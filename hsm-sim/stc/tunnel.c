@@ -48,14 +48,10 @@ enum err worker_stc_gate(struct worker *w,
 
 /* -- requests ------------------------------------------------------------------------------- */
 
-/* Replayed at another worker, these only repeat a reply that the daemon cannot read. */
-static const bool repeatable[CORE_COMMAND_NUMBERS] = {
-    [CORE_SIGN] = true,        [CORE_VERIFY] = true,
-    [CORE_ENCRYPT] = true,     [CORE_DECRYPT] = true,
-    [CORE_PART] = true,        [CORE_DIGEST] = true,
-    [CORE_RANDOM] = true,      [CORE_SEARCH_TAGS] = true,
-    [CORE_MODULE_CALL] = true, /* spent later, if the module changes its state */
-};
+static bool is_replayable(unsigned command)
+{
+    return (core_command_stc(command) & CORE_STC_REPLAYABLE) != 0;
+}
 
 static enum err spend(struct worker *w, uint64_t handle, struct stc_head head)
 {
@@ -159,7 +155,7 @@ enum err worker_stc_open(struct worker *w,
     }
     /* A use that an approval counts is a change. */
     const bool counted = (k->session_info.annex & ANNEX_BIT(ANNEX_APPROVAL)) != 0;
-    TRY(repeatable[r->command] && !counted ? ERR_OK : spend(w, r->handle, asked.head));
+    TRY(is_replayable(r->command) && !counted ? ERR_OK : spend(w, r->handle, asked.head));
     x->head = asked.head;
     x->shown = asked.shown;
     x->objects = asked.objects;

@@ -187,8 +187,7 @@ typedef enum err (*worker_handler)(struct worker *w,
 #define DECLARE_INTERNAL(handler)
 #define DECLARE_WORKER(handler)                                                                    \
     enum err handler(struct worker *w, const struct core_request *r, struct answer *a) MUST_USE;
-#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
-    DECLARE_##runs(handler)
+#define COMMAND(number, name, runs, handler, ...) DECLARE_##runs(handler)
 #include "proto/table/core.def"
 #undef COMMAND
 #undef DECLARE_KEYMGR

@@ -36,8 +36,7 @@ static const worker_handler handlers[CORE_COMMAND_NUMBERS] = {
 #define ROW_KEYMGR(number, handler)
 #define ROW_INTERNAL(number, handler)
 #define ROW_WORKER(number, handler) [number] = handler,
-#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
-    ROW_##runs(number, handler)
+#define COMMAND(number, name, runs, handler, ...) ROW_##runs(number, handler)
 #include "proto/table/core.def"
 #undef COMMAND
 };
