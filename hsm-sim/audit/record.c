@@ -15,20 +15,38 @@
 #define BLOB_OBJECT_AT 56u /* docs/internals/formats.md 2 */
 #define HANDLE false
 #define NUMBER true
-#define NO AUDIT_NO
+#define NO no_section
 
 static const struct audit_act acts[CORE_COMMAND_NUMBERS] = {
-#define CLASS(bit, name, word, text)
-#define ACT(command, class, role, owner, client, object, note, text)                               \
-    [CORE_##command] = { AUDIT_##class, role, owner, client, object, note, text },
+#define UNAUDITED(command, reason)
+#define ACT(command, when, class, role, owner, client, object, note, text)                         \
+    [CORE_##command] = { AUDIT_WHEN_##when,                                                        \
+                         AUDIT_##class,                                                            \
+                         role,                                                                     \
+                         CORE_IN(command, owner),                                                  \
+                         CORE_IN(command, client),                                                 \
+                         CORE_IN(command, object),                                                 \
+                         CORE_IN(command, note),                                                   \
+                         text },
 #include "proto/table/audit.def"
-#undef CLASS
+#undef UNAUDITED
 #undef ACT
 };
 
 const struct audit_act *audit_act_of(unsigned command)
 {
     return command < CORE_COMMAND_NUMBERS && acts[command].class != 0 ? &acts[command] : NULL;
+}
+
+void audit_record_result(struct audit_record *r, unsigned command, enum err result)
+{
+    const struct audit_act *act = audit_act_of(command);
+    const struct core_command_row *row = core_command_find(command);
+    r->result = result;
+    if (result != ERR_OK && row != NULL && act != NULL && act->when == AUDIT_WHEN_SUCCEEDED) {
+        r->class = AUDIT_ACCESS;
+        r->what = row->name;
+    }
 }
 
 void audit_object_of(struct bytes section, uint8_t out[ID_SIZE])

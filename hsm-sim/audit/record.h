@@ -7,15 +7,21 @@
 #include "proto/audit/audit.h"
 #include "proto/core.h"
 
-/* Where each field is found in the request. */
-#define AUDIT_NO 0xffu
+enum audit_when {
+    AUDIT_WHEN_ALWAYS,
+    AUDIT_WHEN_SUCCEEDED,
+    AUDIT_WHEN_REFUSED,
+    AUDIT_WHEN_WITH_OBJECT
+};
+/* An ACT row of audit.def. */
 struct audit_act {
+    enum audit_when when;
     unsigned class;
     bool role_in_number;
-    uint8_t owner, client, object, note; /* sections; AUDIT_NO: not there */
+    uint8_t owner, client, object, note; /* sections; CORE_SECTIONS: none */
     const char *text;
 };
-const struct audit_act *audit_act_of(unsigned command); /* NULL: recorded only when refused */
+const struct audit_act *audit_act_of(unsigned command); /* NULL: UNAUDITED or unknown */
 
 /* How much of a nearly full log a record may use. */
 enum audit_priority {
@@ -37,6 +43,9 @@ struct audit_record {
     size_t note_size;
     uint8_t note[LIMIT_AUDIT_TEXT]; /* free text from a user */
 };
+/* Sets the result. If the operation's row covers only success, a refusal gets the class and the
+ * text of an unaudited operation. */
+void audit_record_result(struct audit_record *r, unsigned command, enum err result);
 /* Formats the record as a line without a newline. Returns the size. */
 size_t audit_record_line(const struct audit_record *r, uint64_t number, char out[LIMIT_AUDIT_LINE]);
 /* Extracts the 16-byte object id from a section that holds an id or a blob. */

@@ -122,7 +122,7 @@ bool audit_use_record(const struct audit_use *u, uint64_t now_s, struct audit_re
     memset(out, 0, sizeof *out);
     out->class = act == NULL ? AUDIT_ACCESS : u->first != 0 ? AUDIT_FIRST : act->class;
     out->what = act == NULL ? row->name : act->text;
-    out->result = (enum err)u->result;
+    audit_record_result(out, u->command, (enum err)u->result);
     out->role = u->role;
     out->times = u->times;
     out->time_s = now_s;

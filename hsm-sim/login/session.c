@@ -364,6 +364,12 @@ enum err keymgr_session_sys_key(struct keymgr_call *call, struct keymgr_out *out
     }
     CA_ROTATION_SCOPED rotation = { .phase = CA_IDLE };
     TRY(keymgr_rotation(k, &rotation));
+    if (call->request->number != KEYMGR_SYS_CLIENT) {
+        call->act->silent = false;
+        call->act->record.what = call->request->number == KEYMGR_SYS_CA
+                                     ? "CA key generation started"
+                                     : "CA key opened for signing";
+    }
     keymgr_out_put(out, k->opener[SMK_SYSTEM].key[0].key, CRYPT_KEY);
     keymgr_out_put(out, k->smk_id, ID_SIZE);
     keymgr_out_put(out, k->state.cluster_id, ID_SIZE);

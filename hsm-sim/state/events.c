@@ -205,8 +205,8 @@ static void take_login(struct keymgr *k, uint64_t handle, struct audit_record *r
     }
 }
 
-/* A worker asks for the CA's key for the member's own certificate, too. */
-static bool changes_nothing(const struct core_request *q)
+/* SYS_KEY's row describes a client's certificate. Its handler describes the other purposes. */
+static bool starts_silent(const struct core_request *q)
 {
     const bool dry = (q->command == CORE_POLICY_CORE || q->command == CORE_POLICY_KEYRING) &&
                      (q->number & CORE_DRY_RUN) != 0;
@@ -220,7 +220,7 @@ void keymgr_act_begin(struct keymgr *k, const struct core_request *q, struct key
     struct audit_record *r = &out->record;
     memset(out, 0, sizeof *out);
     out->command = q->command;
-    out->silent = changes_nothing(q);
+    out->silent = starts_silent(q);
     r->class = act != NULL ? act->class : AUDIT_ACCESS;
     if (q->command == CORE_POLICY_CORE || q->command == CORE_ZEROIZE) {
         r->priority = AUDIT_ATTEMPT; /* a full log does not stop them */
@@ -281,10 +281,10 @@ enum err keymgr_act_end(struct keymgr *k, struct keymgr_act *act, enum err e)
         (e == ERR_OK ? audit_act_of(act->command) == NULL : !keymgr_is_refusal(e))) {
         return e;
     }
+    audit_record_result(r, act->command, e);
     if (!keymgr_events_chosen(k, r->class, e)) {
         return e;
     }
-    r->result = e;
     r->time_s = keymgr_now_s(k);
     /* A guess, and what a person did, stand for themselves. */
     if (e != ERR_OK && e != ERR_PIN_INCORRECT && r->account[0] == 0) {

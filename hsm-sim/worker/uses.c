@@ -77,9 +77,20 @@ static bool is_chosen(struct worker *w, unsigned choice, unsigned class, struct 
     return use->first != 0;
 }
 
-enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e)
+/* Returns the operation's row if it covers this request and result, and otherwise NULL. */
+static const struct audit_act *find_act(const struct core_request *r, enum err e)
 {
     const struct audit_act *act = audit_act_of(r->command);
+    if (act == NULL || (act->when == AUDIT_WHEN_REFUSED && e == ERR_OK) ||
+        (act->when == AUDIT_WHEN_WITH_OBJECT && r->section[act->object].size == 0)) {
+        return NULL;
+    }
+    return act;
+}
+
+enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e)
+{
+    const struct audit_act *act = find_act(r, e);
     const struct session_keys *keys = act == NULL ? NULL : worker_keys_known(w, r->handle);
     struct audit_use use;
     const bool noted = w->audit.noted && e == ERR_OK;

@@ -16,10 +16,8 @@
 /* -- classes and results that the Auditor selects, as a bit mask ----------------------- */
 enum audit_class {
 #define CLASS(bit, name, word, text) AUDIT_##name = 1 << (bit),
-#define ACT(command, class, role, owner, client, object, note, text)
-#include "proto/table/audit.def"
+#include "proto/table/audit_class.def"
 #undef CLASS
-#undef ACT
 };
 #define AUDIT_CHOICES 0x3ffu /* all of them */
 /* What a core records before an Auditor has chosen. */

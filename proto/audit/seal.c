@@ -19,10 +19,8 @@
 
 static const struct audit_word words[] = {
 #define CLASS(bit, name, word, text) { 1u << (bit), word, text },
-#define ACT(command, class, role, owner, client, object, note, text)
-#include "proto/table/audit.def"
+#include "proto/table/audit_class.def"
 #undef CLASS
-#undef ACT
 };
 #define WORDS (sizeof words / sizeof words[0])
 

@@ -337,3 +337,16 @@ Test(keymgr_authorizations, a_right_one_takes_back_its_own_try_of_those_counted_
     cr_expect_eq(guesses_left(g, &of, 9000), LIMIT - 2, "two keys of those have a wrong try");
     keymgr_grants_close(g);
 }
+
+Test(keymgr_authorizations, a_context_specific_login_is_recorded_with_its_key)
+{
+    struct world w;
+    uint8_t grant[16];
+    open_world(&w);
+    cr_assert_eq(context(&w, w.krco, 6, "not the password", key, grant), ERR_PIN_INCORRECT);
+    cr_assert_eq(context(&w, w.krco, 6, OWN, key, grant), ERR_OK);
+    cr_expect_eq(fixture_audited(&w.c, "\"CONTEXT\",\"result\":\"PIN_INCORRECT\""), 1);
+    cr_expect_eq(fixture_audited(&w.c, "\"context-specific login\",\"result\":\"OK\""), 1);
+    cr_expect_eq(fixture_audited(&w.c, "\"object\":\"01020000000000000000000000000000\""), 2);
+    fixture_drop(&w.c);
+}

@@ -168,3 +168,18 @@ Test(keymgr_ca, known_answers)
     cr_assert_eq(ca_exposure_note_masking(&cluster, &keyring, 1, 2), ERR_OK);
     cr_expect_str_eq(hex_from(annex_get(&keyring, ANNEX_CA), hex), KNOWN_EXPOSURE);
 }
+
+Test(keymgr_ca, every_access_to_the_ca_key_is_recorded)
+{
+    static struct fixture_reply client;
+    found();
+    cr_expect_eq(fixture_audited(&a, "CA key generation started"), 1);
+    cr_assert_eq(issue(&old, KEYMGR_SYS_CLIENT, old.section[CERTIFICATE], &client), ERR_OK);
+    cr_assert_eq(issue(&old, KEYMGR_SYS_SERVER, old.section[CERTIFICATE], &r), ERR_OK);
+    cr_expect_eq(fixture_audited(&a, "CA key opened for signing"), 1);
+    start(CA_OVERLAP);
+    const unsigned before = fixture_audited(&a, "CA key opened for signing");
+    cr_assert_eq(renew(client.section[0], &old), ERR_OK);
+    cr_expect_eq(fixture_audited(&a, "CA key opened for signing"), before + 1);
+    cr_expect_eq(fixture_audited(&a, "certificate of a client issued"), 1);
+}

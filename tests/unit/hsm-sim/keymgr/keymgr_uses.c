@@ -12,6 +12,7 @@
 #include "hsm-sim/worker/worker.h"
 #include "proto/key/template.h"
 #include "sks/blob.h"
+#include "sks/continuation.h"
 #include "tests/lib/fixture/keymgr.h"
 
 TestSuite(keymgr_uses, .timeout = 120);
@@ -122,27 +123,9 @@ static void wait_a_second(void)
     keymgr_tick(w.c.keymgr);
 }
 
-/* How many records have these words. */
 static unsigned count(const char *words)
 {
-    static char text[1u << 20];
-    struct audit_status s;
-    struct fixture_reply r;
-    size_t size = 0;
-    unsigned found = 0;
-    fixture_ask(&w.c, CORE_AUDIT_STATUS, 0, 0, NULL, 0, &r);
-    cr_assert_eq(audit_status_decode(r.section[0], &s), ERR_OK);
-    for (uint64_t at = s.from; at < s.to; at += r.section[0].size) {
-        fixture_ask(&w.c, CORE_AUDIT_READ, 0, at, NULL, 0, &r);
-        cr_assert(r.error == ERR_OK && size + r.section[0].size < sizeof text);
-        memcpy(text + size, r.section[0].data, r.section[0].size);
-        size += r.section[0].size;
-    }
-    text[size] = '\0';
-    for (const char *at = text; (at = strstr(at, words)) != NULL; at++) {
-        found++;
-    }
-    return found;
+    return fixture_audited(&w.c, words);
 }
 
 static void close_world(void)
@@ -233,4 +216,62 @@ Test(keymgr_uses, a_flood_of_refusals_is_few_records)
     }
     cr_expect_eq(all, 100000, "each is counted");
     cr_expect_leq(u.count, LIMIT_AUDIT_BATCH / 2 + 1);
+}
+
+static enum err digest(struct bytes key, enum worker_digest step)
+{
+    struct core_reply reply;
+    const struct core_request q = { .command = CORE_DIGEST,
+                                    .handle = w.handle,
+                                    .mechanism = CKM_SHA256,
+                                    .number = step,
+                                    .section = { bytes_of_text("data"), key } };
+    return ask(0, &q, &reply);
+}
+
+Test(keymgr_uses, a_digest_is_recorded_only_if_it_includes_a_key)
+{
+    open_world(AUDIT_USAGE | BOTH);
+    cr_assert_eq(digest(bytes_of(w.blob[0], w.size[0]), WORKER_DIGEST_ON), ERR_OK);
+    cr_assert_eq(digest(bytes_of(w.blob[1], w.size[1]), WORKER_DIGEST_END), ERR_OK);
+    cr_assert_eq(digest(bytes_of(NULL, 0), WORKER_DIGEST_END), ERR_OK);
+    wait_a_second();
+    cr_expect_eq(count("\"class\":\"usage\",\"what\":\"key digested\",\"result\":\"OK\""), 2);
+    cr_expect_eq(count("0101\",\"mechanism\":\"0x250\""), 1);
+    cr_expect_eq(count("0202\",\"mechanism\":\"0x250\""), 1);
+    close_world();
+}
+
+Test(keymgr_uses, a_part_of_a_signature_is_recorded_only_if_it_is_refused)
+{
+    struct core_reply reply;
+    open_world(AUDIT_USAGE | BOTH);
+    struct core_request q = { .command = CORE_PART,
+                              .handle = w.handle,
+                              .mechanism = CKM_SHA256_HMAC,
+                              .number = CONTINUATION_SIGN,
+                              .section = { bytes_of(w.blob[0], w.size[0]),
+                                           bytes_of_text("data") } };
+    cr_assert_eq(ask(0, &q, &reply), ERR_OK);
+    q.mechanism = CKM_ECDSA_SHA256;
+    cr_assert_eq(ask(0, &q, &reply), ERR_KEY_TYPE);
+    wait_a_second();
+    cr_expect_eq(count("multi-part"), 1);
+    cr_expect_eq(count("multi-part signature or verification\",\"result\":\"KEY_TYPE\""), 1);
+    close_world();
+}
+
+Test(keymgr_uses, opening_a_keyring_of_a_backup_is_recorded)
+{
+    struct fixture_reply r;
+    uint64_t co = 0;
+    open_world(AUDIT_ACCESS | AUDIT_MANAGE | BOTH);
+    const struct bytes record = bytes_of(w.kr.record, w.kr.size);
+    cr_assert_eq(fixture_login_core(&w.c, ROLE_CO, FIXTURE_CO, &co), ERR_OK);
+    fixture_ask(&w.c, CORE_ROLLOVER_BACKUP, 0, 0, &record, 1, &r);
+    fixture_ask(&w.c, CORE_ROLLOVER_BACKUP, co, 0, &record, 1, &r);
+    cr_expect_eq(count("backup opened\",\"result\":\"OK\",\"role\":\"co\""), 1);
+    cr_expect_eq(count("\"class\":\"access\",\"what\":\"ROLLOVER_BACKUP\""), 1,
+                 "a refusal keeps its released class and text");
+    close_world();
 }
