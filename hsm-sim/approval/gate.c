@@ -191,7 +191,9 @@ static const struct guarded {
 } guarded[] = {
 #define GUARDED(command, operation, keyring, describe, text)                                       \
     { text, describe, CORE_##command, APPROVAL_##operation, keyring },
+#define UNGUARDED(command, reason)
 #include "hsm-sim/approval/guarded.def"
+#undef UNGUARDED
 #undef GUARDED
 };
 

@@ -19,8 +19,12 @@ static const struct key_use_row {
     const char *section[CORE_SECTIONS];
 } uses[] = {
 #define USE(command, text, ...) { CORE_##command, text, { ANY, __VA_ARGS__ } },
-#define FREE(command) { CORE_##command, NULL, { ANY } },
+#define FREE(command, reason) { CORE_##command, NULL, { ANY } },
+#define REFUSED(command, reason)
+#define NO_USE(command, reason)
 #include "hsm-sim/approval/key_uses.def"
+#undef REFUSED
+#undef NO_USE
 #undef USE
 #undef FREE
 };

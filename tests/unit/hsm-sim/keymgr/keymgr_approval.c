@@ -357,3 +357,18 @@ Test(keymgr_approval, bound_to_the_destination_of_an_export)
         IS(approve("a"), ERR_OK);
     }
 }
+
+Test(keymgr_approval, a_partition_upgrade_obeys_the_rule_for_keyring_policies)
+{
+    static struct keymgr_fixture_keyring kr;
+    struct approval_target target = { .operation = APPROVAL_KEYRING_POLICY };
+    uint64_t co = 0;
+    fixture_must_keyring(core, KEYMGR_IDENTITY_SINGLE, "first-password", &kr);
+    const struct bytes record = bytes_of(kr.record, kr.size);
+    memcpy(target.keyring_id, kr.id, ID_SIZE);
+    IS(set_rule(target, 2, "abc"), ERR_OK);
+    IS(fixture_login_core(core, ROLE_CO, FIXTURE_CO, &co), ERR_OK);
+    IS(ask(CORE_PARTITION_UPGRADE, co, 0, &record, 1), ERR_APPROVAL);
+    IS(approve("ab"), ERR_OK);
+    IS(ask(CORE_PARTITION_UPGRADE, co, 0, &record, 1), ERR_OK);
+}
