@@ -89,8 +89,12 @@ LIBRARIES := $(BUILD)/libringkeep.so.0 $(BUILD)/libringkeep-pkcs11.so
 
 $(BUILD)/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(DAEMON_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON)
+# The linker drops every function that the core cannot reach, such as those of the daemon, the clients
+# and the tests in shared files. tests/e2e/core_rules.sh checks the result.
+$(addprefix $(BUILD)/,hsm-sim/%.o sks/%.o proto/%.o base/%.o): CFLAGS_EXTRA += -ffunction-sections
+CORE_LDFLAGS := -Wl,--gc-sections
 $(BUILD)/ringkeep-hsm: $(BUILD)/hsm-sim/hsm_main.o $(CORE_LIBS)
-	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(CORE_LIBS)) $(LIBS_CORE)
+	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $< $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 # The only C++. It is never instrumented, because libwabt.a, which shares its inline functions, is not.
 CXXFLAGS := -std=c++17 -g1 -fPIE $(OPT_dev) -fno-rtti -fno-access-control -Wall -Wextra -Werror -MD -MP -I.
 $(BUILD)/%.o: %.cc $(BUILD)/compile.flags
@@ -99,16 +103,16 @@ $(BUILD)/%.o: %.cc $(BUILD)/compile.flags
 $(BUILD)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o interpreter.o imports.o message.o) $(BUILD)/hsm-sim/boundary/sandbox_module.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $^ -lwabt -l:libstdc++.a -lm $(LIBS_CORE)
 # Test scripts log in thousands of times, which would otherwise take most of their CPU time.
-QUICK_O := $(BUILD)/tests/lib/quick_core.o
+QUICK_O := $(BUILD)/tests/lib/quick_core.o $(BUILD)/tests/lib/cheap_scrypt.o
 QUICK_CORE := $(BUILD)/tests/quick/ringkeep-hsm
 # Built after the production binary, because tests/lib/e2e.sh rejects an older one.
 $(QUICK_CORE): $(BUILD)/hsm-sim/hsm_main.o $(QUICK_O) $(CORE_LIBS) $(BUILD)/ringkeep-hsm
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -Wl,--wrap=keymgr_open -o $@ $(filter %.o,$^) $(call group,$(CORE_LIBS)) $(LIBS_CORE)
+	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 	@ln -sf ../../ringkeepd $(@D)/ringkeepd
 HOOK_O := $(patsubst %.c,$(BUILD)/hooks/%.o,$(filter-out %_main.c %/core_client.c,$(call sources,hsm-sim)) hsm-sim/hsm_main.c $(call sources,sks) proto/core.c)
 $(BUILD)/ringkeep-hsm-hooks: $(HOOK_O) $(QUICK_O) $(call A,proto base)
-	$(CC) $(LDFLAGS) -Wl,--wrap=keymgr_open -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_CORE)
+	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_CORE)
 $(BUILD)/ringkeep-run: $(BUILD)/hsm-sim/run_main.o $(call A,hsm-sim base) | $(CRYPTO_MB_MADE)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,hsm-sim base)) $(LIBS_CORE)
 $(BUILD)/ringkeep: $(BUILD)/client/cli/ringkeep_main.o $(call A,client/cli) $(CLIENT_LIBS)

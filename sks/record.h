@@ -177,8 +177,4 @@ enum err record_row_set_with(struct record_row *row,
  * ERR_PIN_MUST_CHANGE. */
 enum err record_row_command_check(const struct record_row *row, unsigned command) MUST_USE;
 
-/* For tests only: accepts scrypt costs below logN 15, process-wide, and changes no other rule. The
- * product never calls it. It is on by default in builds with RINGKEEP_TEST_HOOKS. */
-void record_allow_test_scrypt(bool allowed);
-
 #endif

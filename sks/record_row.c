@@ -2,10 +2,10 @@
 /* The role rows of a record: their encoding, the password check and key wrapping. record_derive
  * runs scrypt, which is slow and needs much memory; everything else is fast. Thread-safe. */
 #include <assert.h>
-#include <stdatomic.h>
 #include <string.h>
 
 #include "sks/record.h"
+#include "sks/scrypt_cost.h"
 #include "sks/wipe.h"
 
 #define ROW_FLAGS (RECORD_MUST_CHANGE | RECORD_LOCKED | RECORD_NO_WRAP)
@@ -15,21 +15,9 @@
 
 enum { COMMAND_CHANGE = 2, COMMAND_SET = 3 };
 
-#ifdef RINGKEEP_TEST_HOOKS
-static atomic_bool test_scrypt = true;
-#else
-static atomic_bool test_scrypt;
-#endif
-
-void record_allow_test_scrypt(bool allowed)
-{
-    atomic_store(&test_scrypt, allowed);
-}
-
 static bool log_n_fits(unsigned log_n)
 {
-    const unsigned least = atomic_load(&test_scrypt) ? 1 : RECORD_LOGN_MIN;
-    return log_n >= least && log_n <= RECORD_LOGN_MAX;
+    return log_n >= scrypt_cost_minimum() && log_n <= RECORD_LOGN_MAX;
 }
 
 static enum err check_row(const struct record_row *row)

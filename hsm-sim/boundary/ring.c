@@ -15,7 +15,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdalign.h>
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -26,75 +25,11 @@
 #include <unistd.h>
 
 #include "base/syserr.h"
+#include "hsm-sim/boundary/ring_layout.h"
 #include "hsm-sim/limits.h"
 #include "proto/core.h"
-#include "hsm-sim/boundary/ring_test.h"
 
-#define SLOTS (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
-#define QUEUE 512u
-#define QUEUE_MASK (QUEUE - 1u)
-#define LINE 64
-#define HEAD_SIZE 4096u
 #define SEALS (F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL)
-#define TOKEN_SHIFT 16u
-
-_Static_assert(SLOTS <= QUEUE, "every slot can be queued");
-_Static_assert((QUEUE & QUEUE_MASK) == 0, "indexes are masked");
-_Static_assert(SLOTS < (1u << TOKEN_SHIFT), "a slot number fits its part of a token");
-_Static_assert(ATOMIC_INT_LOCK_FREE == 2 && ATOMIC_LLONG_LOCK_FREE == 2, "shared atomics");
-
-struct ring_queue {
-    alignas(LINE) _Atomic uint32_t head; /* next to read: the consumer's */
-    alignas(LINE) _Atomic uint32_t tail; /* next to write: the producer's */
-    alignas(LINE) _Atomic uint64_t entry[QUEUE];
-};
-struct ring_small {
-    uint8_t bytes[LIMIT_RING_SMALL];
-};
-struct ring_large {
-    uint8_t bytes[LIMIT_RING_LARGE];
-};
-struct ring_shared {
-    alignas(LINE) _Atomic uint32_t worker_epoch;
-    _Atomic uint32_t daemon_epoch;
-    _Atomic uint64_t worker_lost;
-    _Atomic uint32_t worker_defers; /* replies are queued whose wakeup is deferred */
-    _Atomic uint64_t worker_end;    /* the launcher's word: epoch of the worker, enum ring_end */
-    alignas(LINE) _Atomic uint32_t worker_sleeps;
-    _Atomic uint32_t daemon_defers; /* the same of requests; an older daemon leaves 0 */
-    alignas(LINE) _Atomic uint32_t daemon_sleeps;
-    struct ring_queue submission, completion;
-    alignas(LINE) _Atomic uint32_t size[SLOTS];
-    _Atomic uint32_t cost[SLOTS]; /* ns that the reply took; an older worker leaves 0 */
-    _Atomic uint8_t mark[SLOTS];  /* enum ring_mark; an older worker leaves 0 */
-    _Atomic uint32_t multibuf;    /* of the worker; the same */
-    alignas(4096) struct ring_small small[LIMIT_RING_SMALL_SLOTS];
-    struct ring_large large[LIMIT_RING_LARGE_SLOTS];
-};
-
-/* Daemon and core may be of two releases while one of them is updated. */
-_Static_assert(offsetof(struct ring_shared, small) == 12288,
-               "the ring's parts lie where they always lay");
-_Static_assert(offsetof(struct ring_shared, submission) <= HEAD_SIZE,
-               "the launcher maps the head alone");
-
-struct ring {
-    struct ring_shared *shared;   /* mapped */
-    int wake_worker, wake_daemon; /* owned */
-    bool worker;
-    uint32_t head,
-        tail; /* own copies: daemon: completion head, submission tail; worker: the reverse */
-    uint32_t worker_epoch, daemon_epoch;
-    uint64_t lost;
-    bool deferring;
-    unsigned deferred;        /* entries since the last wake-up */
-    bool follows_crash;       /* worker */
-    uint32_t cost;            /* worker: of the next reply; daemon: of the last */
-    bool busy[SLOTS];         /* daemon: in flight; worker: taken, not replied */
-    uint16_t busy_for[SLOTS]; /* worker: the daemon's epoch of that request */
-    uint16_t free_small[LIMIT_RING_SMALL_SLOTS], free_large[LIMIT_RING_LARGE_SLOTS];
-    unsigned n_small, n_large;
-};
 
 /* -- slots: the only code that touches their bytes --------------------------- */
 
@@ -135,18 +70,6 @@ static size_t slot_size(struct ring *r, unsigned slot, size_t least)
 }
 
 /* -- queues ------------------------------------------------------------------- */
-
-static uint64_t entry_make(const struct ring *r, unsigned slot, uint32_t daemon_epoch)
-{
-    return (uint64_t)r->worker_epoch << 32 | (uint64_t)(daemon_epoch & 0xffffu) << 16 | slot;
-}
-
-static void queue_push(struct ring_queue *q, uint32_t *tail, uint64_t entry)
-{
-    atomic_store_explicit(&q->entry[*tail & QUEUE_MASK], entry, memory_order_relaxed);
-    *tail += 1;
-    atomic_store_explicit(&q->tail, *tail, memory_order_release);
-}
 
 /* ERR_NOTFOUND: empty; ERR_PROTOCOL: the producer's index cannot be. */
 static enum err queue_pop(struct ring_queue *q, uint32_t *head, uint64_t *entry)
@@ -420,11 +343,6 @@ enum err ring_submit_sized(struct ring *r, struct bytes request, size_t reply_si
     give(r, entry_make(r, taken, r->daemon_epoch));
     *slot = taken;
     return ERR_OK;
-}
-
-enum err ring_submit(struct ring *r, struct bytes request, unsigned *slot)
-{
-    return ring_submit_sized(r, request, 0, slot);
 }
 
 /* Next word of this life of both sides. At the end the flag is up, and the queue
@@ -709,39 +627,4 @@ void ring_sleep_end(struct ring *r, bool timed_out)
         atomic_store_explicit(&r->shared->worker_lost, r->lost, memory_order_relaxed);
     }
     drain_event(r->wake_worker);
-}
-
-void ring_wait(struct ring *r)
-{
-    struct pollfd p = { .fd = r->wake_worker, .events = POLLIN };
-    if (!ring_sleep_begin(r)) {
-        return;
-    }
-    ring_sleep_end(r, poll(&p, 1, (int)LIMIT_RING_WAIT_MS) == 0);
-}
-
-/* -- tests only (ring_test.h) ---------------------------------------------------------- */
-
-uint8_t *ring_test_slots(struct ring *r, size_t *size)
-{
-    *size = sizeof r->shared->small + sizeof r->shared->large;
-    return r->shared->small[0].bytes;
-}
-
-void ring_test_break_entry(struct ring *r, uint64_t entry)
-{
-    struct ring_queue *q = r->worker ? &r->shared->completion : &r->shared->submission;
-    atomic_store(&q->entry[(r->tail - 1u) & QUEUE_MASK], entry);
-}
-
-void ring_test_break_size(struct ring *r, unsigned slot, uint32_t size)
-{
-    atomic_store(&r->shared->size[slot & 0xffffu], size);
-}
-
-void ring_test_forge_completion(struct ring *r, unsigned slot)
-{
-    uint32_t daemon_epoch = atomic_load(&r->shared->daemon_epoch);
-    queue_push(&r->shared->completion, &r->tail, entry_make(r, slot, daemon_epoch));
-    wake(&r->shared->daemon_sleeps, r->wake_daemon);
 }

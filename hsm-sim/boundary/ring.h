@@ -48,9 +48,7 @@ void ring_kick(struct ring *r);
 unsigned ring_deferred(const struct ring *r);
 
 /* -- daemon ---------------------------------------------------------------- */
-/* Takes a free slot of fitting size. ERR_BUSY: none free; ERR_TOO_LARGE. */
-enum err ring_submit(struct ring *r, struct bytes request, unsigned *slot) MUST_USE;
-/* The same where the reply may be larger than the request: the slot holds both. */
+/* Takes a free slot that fits the request and its reply. ERR_BUSY: none is free. ERR_TOO_LARGE. */
 enum err ring_submit_sized(struct ring *r,
                            struct bytes request,
                            size_t reply_size,
@@ -78,7 +76,7 @@ enum ring_mark ring_marked(const struct ring *r, unsigned slot);
 /* Eventfd to poll for completions; clear with ring_clear_event. */
 int ring_event_fd(const struct ring *r);
 void ring_clear_event(struct ring *r);
-/* 0: no worker has come yet (ring_submit answers ERR_BUSY). */
+/* 0: no worker has come yet (ring_submit_sized answers ERR_BUSY). */
 uint32_t ring_worker_epoch(const struct ring *r);
 /* Call periodically. Returns true, and counts it, if a completion is waiting for which no wakeup
  * was sent. */
@@ -106,10 +104,7 @@ void ring_report_cost(struct ring *r, uint32_t ns);
 bool ring_has_requests(struct ring *r);
 /* The same, but false while the daemon is still adding requests. */
 bool ring_has_batch(struct ring *r);
-/* Waits at most LIMIT_RING_WAIT_MS for requests; counts waits that timed out
- * although work was there (a lost wake-up). */
-void ring_wait(struct ring *r);
-/* The same in parts, for a worker that waits for other descriptors too:
+/* A worker waits for requests in three steps, which also count lost wakeups.
  * ring_sleep_begin is false when requests are there (do not sleep); else poll
  * ring_wake_fd for at most LIMIT_RING_WAIT_MS and call ring_sleep_end. */
 bool ring_sleep_begin(struct ring *r);

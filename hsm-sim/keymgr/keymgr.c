@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "hsm-sim/approval/quorum.h"
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/login/officer.h"
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/memory.h"
@@ -182,23 +181,6 @@ bool keymgr_broken(const struct keymgr *k)
 }
 
 /* -- life ------------------------------------------------------------------- */
-
-void keymgr_test_log_n(struct keymgr *k, unsigned log_n)
-{
-    k->test_log_n = log_n;
-}
-
-void keymgr_test_policy(struct keymgr *k, unsigned number, uint32_t value)
-{
-    k->state.policy.value[number] = value;
-    const enum err e = keymgr_store(k);
-    assert(e == ERR_OK);
-}
-
-void keymgr_test_opener(struct keymgr *k, enum smk_use use, struct smk_opener *out)
-{
-    *out = k->opener[use];
-}
 
 enum err keymgr_open(struct keymgr_options *options, struct keymgr **out)
 {

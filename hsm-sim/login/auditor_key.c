@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "hsm-sim/state/memory.h"
+#include "sks/scrypt_cost.h"
 
 static bool has_key(const struct keymgr *k)
 {
@@ -22,7 +23,7 @@ void auditor_key_prepare(const struct keymgr *k, struct keymgr_job *job, bool ne
 enum err auditor_key_derive(struct keymgr_job *job, struct bytes password)
 {
     const struct record_row row = { .role = RECORD_AUDITOR,
-                                    .log_n = keymgr_job_log_n(job, RECORD_LOGN_CLUSTER) };
+                                    .log_n = scrypt_cost(RECORD_LOGN_CLUSTER) };
     uint8_t dk[RECORD_DK];
     if (!job->derives_auditor_key) {
         return ERR_OK;

@@ -27,7 +27,6 @@ static enum err make_job(struct keymgr_call *call, struct keymgr_job **out)
     job->arg = call->arg;
     job->life = k->life;
     job->clock = k->clock;
-    job->test_log_n = k->test_log_n;
     job->now_s = keymgr_now_s(k);
     job->op = call->request->origin.operation;
     job->act = *call->act;
@@ -262,14 +261,5 @@ enum err keymgr_job_generate_kk(struct keymgr_job *job)
 enum err keymgr_job_domain_key(struct keymgr_job *job, const struct envelope_pin *pin)
 {
     struct bytes text = bytes_of(pin->new_pin, pin->new_pin_size);
-    if (job->test_log_n != 0) {
-        return crypt_scrypt(text, bytes_of(job->domain_id, ID_SIZE), job->test_log_n, job->dk,
-                            CRYPT_KEY);
-    }
     return smk_domain_key(text, job->domain_id, job->dk);
-}
-
-uint8_t keymgr_job_log_n(const struct keymgr_job *job, unsigned log_n)
-{
-    return (uint8_t)(job->test_log_n != 0 ? job->test_log_n : log_n);
 }

@@ -38,7 +38,6 @@ struct keymgr_job {
     enum err error;
     uint64_t life;
     const struct clock *clock;
-    unsigned test_log_n;
     bool compared, matched;        /* `work` reached the comparison; the password matched */
     bool proven;                   /* matched a recent identical login: hsm-sim/state/proof.h */
     struct keymgr_counter counter; /* failures NULL: nothing counted */
@@ -101,7 +100,5 @@ enum err keymgr_job_compare(struct keymgr_job *job) MUST_USE;
 /* Generates a new KK for the job's record. */
 enum err keymgr_job_generate_kk(struct keymgr_job *job) MUST_USE;
 enum err keymgr_job_domain_key(struct keymgr_job *job, const struct envelope_pin *pin) MUST_USE;
-/* The scrypt cost for a row: log_n, unless a test overrides it. */
-uint8_t keymgr_job_log_n(const struct keymgr_job *job, unsigned log_n);
 
 #endif

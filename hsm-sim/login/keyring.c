@@ -14,6 +14,7 @@
 #include "hsm-sim/state/time.h"
 #include "hsm-sim/stc/channels.h"
 #include "sks/masking.h"
+#include "sks/scrypt_cost.h"
 
 /* -- KEYRING_CREATE --------------------------------------------------------- */
 
@@ -31,7 +32,7 @@ static enum err work_create(struct keymgr_job *job)
         struct record_row row = {
             .role = (uint8_t)role,
             .flags = (uint8_t)((forced ? RECORD_MUST_CHANGE : 0) | (wrap ? 0 : RECORD_NO_WRAP)),
-            .log_n = keymgr_job_log_n(job, RECORD_LOGN_KEYRING),
+            .log_n = scrypt_cost(RECORD_LOGN_KEYRING),
             .max_fail = (uint8_t)job->policy.value[POLICY_MAX_FAILED],
             .changed_at = job->now_s,
         };
@@ -560,7 +561,7 @@ enum err keymgr_keyring_work_password(struct keymgr_job *job)
         const bool wrap = have && row_may_wrap(job, row);
         row->flags = (uint8_t)(row->flags & ~(RECORD_MUST_CHANGE | RECORD_NO_WRAP));
         row->flags = (uint8_t)(row->flags | (wrap ? 0u : (unsigned)RECORD_NO_WRAP));
-        row->log_n = keymgr_job_log_n(job, RECORD_LOGN_KEYRING);
+        row->log_n = scrypt_cost(RECORD_LOGN_KEYRING);
         row->changed_at = job->now_s;
         TRY(record_row_set(row, job->owner_id, job->record.kk_id, keymgr_new_pin(&job->pin[0]),
                            wrap ? job->kk : NULL));

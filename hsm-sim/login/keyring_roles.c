@@ -11,6 +11,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "sks/scrypt_cost.h"
 
 /* -- KEYRING_ROLES ------------------------------------------------------------ */
 
@@ -156,7 +157,7 @@ static enum err prepare_set(struct keymgr_call *call,
     job->row = (struct record_row){
         .role = (uint8_t)job->role,
         .flags = forced ? RECORD_MUST_CHANGE : 0,
-        .log_n = keymgr_job_log_n(job, RECORD_LOGN_KEYRING),
+        .log_n = scrypt_cost(RECORD_LOGN_KEYRING),
         .max_fail = LIMIT_MAX_FAIL,
         .changed_at = job->now_s,
     };
@@ -217,7 +218,7 @@ static enum err work_init_token(struct keymgr_job *job)
         TRY(keymgr_job_generate_kk(job));
     }
     job->row.flags = wrap ? 0 : RECORD_NO_WRAP;
-    job->row.log_n = keymgr_job_log_n(job, RECORD_LOGN_KEYRING);
+    job->row.log_n = scrypt_cost(RECORD_LOGN_KEYRING);
     return record_row_set(&job->row, job->owner_id, r->kk_id, bytes_of(pin->pin, pin->pin_size),
                           wrap ? job->kk : NULL);
 }

@@ -12,6 +12,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "sks/scrypt_cost.h"
 
 /* -- ROLE_STATUS -------------------------------------------------------------- */
 
@@ -64,7 +65,7 @@ static enum err work_set(struct keymgr_job *job)
     struct record_row *row = &job->row;
     const bool wrap = (row->flags & RECORD_NO_WRAP) == 0;
     row->flags = (uint8_t)(row->flags & ~RECORD_MUST_CHANGE);
-    row->log_n = keymgr_job_log_n(job, RECORD_LOGN_CLUSTER);
+    row->log_n = scrypt_cost(RECORD_LOGN_CLUSTER);
     row->changed_at = job->now_s;
     TRY(auditor_key_derive(job, keymgr_new_pin(&job->pin[0])));
     return record_row_set(row, job->owner_id, job->kk_id, keymgr_new_pin(&job->pin[0]),

@@ -8,6 +8,7 @@
 #include "hsm-sim/login/password.h"
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/memory.h"
+#include "sks/scrypt_cost.h"
 
 static const uint8_t cluster_roles[2] = { RECORD_PO, RECORD_CO };
 
@@ -19,7 +20,7 @@ static enum err work_create(struct keymgr_job *job)
         struct record_row row = {
             .role = cluster_roles[i],
             .flags = wrap ? 0 : RECORD_NO_WRAP,
-            .log_n = keymgr_job_log_n(job, RECORD_LOGN_CLUSTER),
+            .log_n = scrypt_cost(RECORD_LOGN_CLUSTER),
             .max_fail = LIMIT_MAX_FAIL,
             .changed_at = job->now_s,
         };

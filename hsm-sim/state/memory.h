@@ -29,8 +29,7 @@ struct keymgr {
     const struct clock *clock;
     const struct executor *scrypt;
     bool mtk_in_state, isolated, locked, broken, unhealthy;
-    unsigned abilities;  /* enum pqc_ability */
-    unsigned test_log_n; /* hsm-sim/keymgr/test.h */
+    unsigned abilities; /* enum pqc_ability */
     unsigned scrypt_waiting;
     uint64_t op;     /* of the request under way, as the daemon says (struct core_origin) */
     bool noted;      /* the request under way has its line in the security log */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The key hierarchy: key and id derivations, the SMK set and the rollover rules. slot.c seals the
  * core's state. Pure functions on top of base/crypt; thread-safe. */
+#include "sks/scrypt_cost.h"
 #include "sks/smk/smk.h"
 
 #include <assert.h>
@@ -255,5 +256,5 @@ enum err smk_domain_key(struct bytes secret_text,
                         const uint8_t domain_id[ID_SIZE],
                         uint8_t out[CRYPT_KEY])
 {
-    return crypt_scrypt(secret_text, bytes_of(domain_id, ID_SIZE), 17, out, CRYPT_KEY);
+    return crypt_scrypt(secret_text, bytes_of(domain_id, ID_SIZE), scrypt_cost(17), out, CRYPT_KEY);
 }

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hsm-sim/keymgr/test.h"
 #include "proto/policy.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/keymgr_world.h"
+#include "tests/lib/keymgr_hooks.h"
 
 #define REQUESTS 12u
 

@@ -16,6 +16,7 @@
 #include "sks/delegation.h"
 #include "sks/membership/ticket.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/cheap_scrypt.h"
 
 static const uint8_t key[CRYPT_KEY] = "a key of 32 bytes for everything";
 static const uint8_t id[ID_SIZE] = "an id of sixteen", other[ID_SIZE] = "another identity";
@@ -27,7 +28,7 @@ static void prepare(void)
     static bool made;
     if (!made) {
         fuzz_must(crypt_init() == ERR_OK, "OpenSSL starts");
-        record_allow_test_scrypt(true);
+        cheap_scrypt_allow(true);
         opener.count = 1;
         memcpy(opener.key[0].key, key, sizeof key);
         memcpy(opener.key[0].smk_id, id, sizeof id);

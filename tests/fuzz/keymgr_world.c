@@ -7,10 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "hsm-sim/keymgr/test.h"
 #include "proto/core.h"
 #include "proto/policy.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/keymgr_hooks.h"
 
 #define FIRST "first password"
 #define PASSWORD "password of the keyring"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs the key manager and a worker in the caller's process (core_local.h). Calls are encoded when
  * submitted and decoded when run, so the wire format is exercised too. Single-threaded. */
+#include "hsm-sim/keymgr/keymgr.h"
 #include "tests/lib/core_local.h"
 
 #include <assert.h>
@@ -10,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/worker/worker.h"
 #include "sks/record.h"
+#include "tests/lib/cheap_scrypt.h"
 
 #define TEST_LOG_N 4u
 #define AUDIT_SIZE ((size_t)512 * 1024)
@@ -205,12 +206,11 @@ static enum err open_parts(struct core_local *l, const char *dir)
     memcpy(options.state_fd, l->state_fd, sizeof options.state_fd);
     e = read_mtk(dir, &options.mtk);
     if (e == ERR_OK) {
-        record_allow_test_scrypt(true);
+        cheap_scrypt_use(TEST_LOG_N);
         e = keymgr_open(&options, &l->keymgr);
     }
     secret_drop(&options.mtk);
     TRY(e);
-    keymgr_test_log_n(l->keymgr, TEST_LOG_N);
     return worker_open(clock_system(), &link, &l->worker);
 }
 

@@ -16,7 +16,7 @@ unsigned core_local_run(struct core_local *c);
 /* Pending calls end with ERR_CANCELLED. */
 void core_local_close(struct core_local *c);
 /* Returns the key manager, for tests that need direct access. It uses cheap scrypt parameters
- * (hsm-sim/keymgr/test.h). */
+ * (tests/lib/cheap_scrypt.h). */
 struct keymgr *core_local_keymgr(struct core_local *c);
 
 #endif

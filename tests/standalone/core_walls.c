@@ -17,6 +17,7 @@
 
 #include "proto/core.h"
 #include "hsm-sim/boundary/ring.h"
+#include "tests/lib/ring_hooks.h"
 
 #define PATIENCE_MS 3000 /* for one answer */
 #define START_MS 30000

@@ -19,9 +19,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hsm-sim/boundary/ring_test.h"
 #include "proto/key/mechanism.h"
 #include "tests/lib/fixture/worker.h"
+#include "tests/lib/ring_hooks.h"
 
 #define USUAL_OPERATIONS 200000u
 #define CONTROL_SECONDS 120u

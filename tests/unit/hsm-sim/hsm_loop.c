@@ -15,12 +15,12 @@
 
 #include "tests/lib/core_local.h"
 #include "hsm-sim/keymgr/keymgr.h"
-#include "hsm-sim/boundary/ring_test.h"
 #include "hsm-sim/exit.h"
 #include "hsm-sim/worker/loop.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
 #include "sks/blob.h"
+#include "tests/lib/ring_hooks.h"
 
 static struct ring *listener;
 static int keymgr;

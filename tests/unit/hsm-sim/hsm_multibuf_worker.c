@@ -11,6 +11,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/fixture/multibuf.h"
 #include "tests/lib/fixture/worker.h"
+#include "tests/lib/ring_hooks.h"
 
 static struct worker_fixture fixture;
 static struct multibuf *multibuf;

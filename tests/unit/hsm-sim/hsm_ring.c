@@ -11,8 +11,8 @@
 
 #include "base/syserr.h"
 #include "hsm-sim/boundary/core_client.h"
-#include "hsm-sim/boundary/ring_test.h"
 #include "hsm-sim/limits.h"
+#include "tests/lib/ring_hooks.h"
 
 #define SMALL (CORE_REQUEST_HEAD + 4u)
 #define TIMEOUT .timeout = 60

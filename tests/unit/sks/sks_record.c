@@ -3,6 +3,7 @@
 #include "sks_vectors.h"
 
 #include "sks/record.h"
+#include "tests/lib/cheap_scrypt.h"
 
 static struct smk_opener records, cluster_records;
 static uint8_t out[LIMIT_RECORD];
@@ -65,7 +66,7 @@ Test(sks_record, known_records_open_and_seal_to_the_same_bytes)
         struct record r = { 0 };
         size_t size = 0;
         EXPECT_VERDICT(c, open_keyring(sealed, &r));
-        record_allow_test_scrypt(test_only);
+        cheap_scrypt_allow(test_only);
         cr_assert_eq(open_keyring(sealed, &r), ERR_OK);
         cr_expect_eq(r.version, vector_number(c, "version"));
         cr_expect_eq(r.epoch, vector_number(c, "epoch"));
@@ -78,7 +79,7 @@ Test(sks_record, known_records_open_and_seal_to_the_same_bytes)
         cr_expect(r.share_count == 1 &&
                   vector_same(bytes_of(share.data, ID_SIZE), s->smk_id, ID_SIZE));
         cr_expect_eq(get_u64(share.data + 80), s->retired);
-        record_allow_test_scrypt(false);
+        cheap_scrypt_allow(false);
     }
 }
 
@@ -89,7 +90,7 @@ Test(sks_record, every_negative_case_gets_its_verdict)
     json_array_foreach(vector_section("keyring_record_negative"), i, c)
     {
         struct record r = { 0 };
-        record_allow_test_scrypt(vector_bool(c, "test_build"));
+        cheap_scrypt_allow(vector_bool(c, "test_build"));
         EXPECT_VERDICT(c, open_keyring(vector_hex(c, "record"), &r));
     }
 }
@@ -102,7 +103,7 @@ Test(sks_record, a_row_without_a_wrap_logs_in_and_gives_no_key)
     uint8_t encoded[RECORD_ROW], kk[CRYPT_KEY], dk[RECORD_DK];
     cr_assert_eq(in.size, RECORD_ROW);
     cr_expect_eq(record_row_decode(in.data, &row), ERR_BAD_CONTENT);
-    record_allow_test_scrypt(true);
+    cheap_scrypt_allow(true);
     cr_assert_eq(record_row_decode(in.data, &row), ERR_OK);
     cr_expect_eq(row.flags & RECORD_NO_WRAP, RECORD_NO_WRAP);
     record_row_encode(&row, encoded);
@@ -119,7 +120,7 @@ Test(sks_record, passwords_are_compared_with_role_and_keyring)
 {
     json_t *c = NULL, *known = NULL;
     size_t i = 0;
-    record_allow_test_scrypt(true);
+    cheap_scrypt_allow(true);
     struct record r = { 0 };
     known = json_array_get(json_object_get(vector_section("keyring_record"), "records"), 0);
     cr_assert_eq(open_keyring(vector_hex(known, "record"), &r), ERR_OK);
@@ -161,12 +162,12 @@ Test(sks_record, passwords_have_1_to_255_bytes)
     char long_one[256] = { 'x' };
     const struct record_row row = { .role = RECORD_CU, .log_n = 4, .max_fail = 1 };
     const uint8_t *kr = vector_key("keyring_id");
-    record_allow_test_scrypt(true);
+    cheap_scrypt_allow(true);
     cr_expect_eq(record_derive(&row, kr, bytes_of("", 0), dk), ERR_PIN_LENGTH);
     cr_expect_eq(record_derive(&row, kr, bytes_of(long_one, 256), dk), ERR_PIN_LENGTH);
     memset(long_one, 'x', sizeof long_one);
     cr_expect_eq(record_derive(&row, kr, bytes_of(long_one, 255), dk), ERR_OK);
-    record_allow_test_scrypt(false);
+    cheap_scrypt_allow(false);
     cr_expect_eq(record_derive(&row, kr, bytes_of(long_one, 255), dk), ERR_BAD_CONTENT);
 }
 
@@ -175,11 +176,11 @@ Test(sks_record, a_password_with_a_zero_byte_behind_it_was_the_same_password)
     uint8_t dk[RECORD_DK];
     const struct record_row row = { .role = RECORD_CU, .log_n = 4, .max_fail = 1 };
     const uint8_t *kr = vector_key("keyring_id");
-    record_allow_test_scrypt(true);
+    cheap_scrypt_allow(true);
     cr_expect_eq(record_derive(&row, kr, bytes_of("password", 8), dk), ERR_OK);
     cr_expect_eq(record_derive(&row, kr, bytes_of("password", 9), dk), ERR_PIN_LENGTH);
     cr_expect_eq(record_derive(&row, kr, bytes_of("pass\0word", 9), dk), ERR_OK);
-    record_allow_test_scrypt(false);
+    cheap_scrypt_allow(false);
 }
 
 Test(sks_record, apply_takes_the_next_version_and_no_lower_epoch)
@@ -220,7 +221,7 @@ Test(sks_record, the_cluster_record_wraps_cuk)
     size_t size = 0;
     cr_expect_eq(record_open(sealed, BLOB_CLUSTER_RECORD, cluster, &cluster_records, &r),
                  ERR_BAD_CONTENT);
-    record_allow_test_scrypt(true);
+    cheap_scrypt_allow(true);
     cr_assert_eq(record_open(sealed, BLOB_CLUSTER_RECORD, cluster, &cluster_records, &r), ERR_OK);
     cr_expect_eq(record_open(sealed, BLOB_RECORD, cluster, &cluster_records, &r), ERR_UNSUPPORTED);
     cr_expect_eq(record_open(sealed, BLOB_CLUSTER_RECORD, cluster, &records, &r), ERR_BAD_TAG);

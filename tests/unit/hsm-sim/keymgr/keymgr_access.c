@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "appliance/account/access.h"
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/worker/worker.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"

@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "hsm-sim/audit/slot.h"
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/limits.h"
 #include "proto/audit/audit.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 
 TestSuite(keymgr_audit, .timeout = 120);
 

@@ -4,9 +4,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/limits.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 
 TestSuite(keymgr_clone, .timeout = 120);
 

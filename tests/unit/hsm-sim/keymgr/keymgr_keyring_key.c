@@ -4,12 +4,12 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/worker/worker.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/policy.h"
 #include "proto/key/template.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 
 TestSuite(keymgr_keyring_key, .timeout = 120);
 

@@ -4,7 +4,6 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/worker/worker.h"
 #include "proto/domain_secret.h"
 #include "proto/envelope.h"
@@ -12,6 +11,7 @@
 #include "proto/key/template.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 
 #define PIN "password-of-role"
 #define NOTHING ((struct bytes){ 0 })

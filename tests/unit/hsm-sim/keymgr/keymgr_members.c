@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "hsm-sim/state/state.h"
-#include "hsm-sim/keymgr/test.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 
 TestSuite(keymgr_members, .timeout = 120);
 

@@ -4,11 +4,11 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/tamper/tamper.h"
 #include "proto/ped/key_file.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 #include "tests/vectors/ped.inc"
 
 #define IS(call, result)                                                                           \

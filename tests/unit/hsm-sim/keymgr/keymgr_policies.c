@@ -4,10 +4,10 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/state/policy.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 
 TestSuite(keymgr_policies, .timeout = 120);
 

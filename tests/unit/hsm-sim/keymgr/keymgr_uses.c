@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "hsm-sim/audit/uses.h"
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/worker/worker.h"
 #include "proto/key/template.h"

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/crypt/base64.h"
-#include "hsm-sim/keymgr/test.h"
 #include "proto/module.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 
 #define PIN "password-of-role"
 

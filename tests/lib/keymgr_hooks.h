@@ -1,14 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* For tests only: hooks into the key manager, such as cheap scrypt parameters (use with
- * record_allow_test_scrypt(true)). No product code includes this. */
-#ifndef RINGKEEP_HSM_SIM_KEYMGR_TEST_H
-#define RINGKEEP_HSM_SIM_KEYMGR_TEST_H
+/* Gives tests access to the private state of a key manager. */
+#ifndef RINGKEEP_TESTS_LIB_KEYMGR_HOOKS_H
+#define RINGKEEP_TESTS_LIB_KEYMGR_HOOKS_H
 
 #include "hsm-sim/keymgr/keymgr.h"
 #include "sks/smk/smk.h"
-
-/* Uses log_n (1..14) for every password row and domain key created from now on. */
-void keymgr_test_log_n(struct keymgr *k, unsigned log_n);
 
 /* Exposes a cluster key, to build data that no operation produces (a membership list that lacks a
  * member). */
