@@ -186,14 +186,6 @@ enum err envelope_pin_seal_with(const uint8_t recipient_pub[32],
     return seal_pin((struct hybrid_public){ recipient_pub, NULL }, context, pin, e_private, out);
 }
 
-enum err envelope_pin_seal(const uint8_t recipient_pub[32],
-                           const uint8_t context[ENVELOPE_PIN_CONTEXT],
-                           const struct envelope_pin *pin,
-                           uint8_t out[ENVELOPE_PIN])
-{
-    return envelope_pin_seal_to((struct hybrid_public){ recipient_pub, NULL }, context, pin, out);
-}
-
 enum err envelope_pin_seal_to(struct hybrid_public to,
                               const uint8_t context[ENVELOPE_PIN_CONTEXT],
                               const struct envelope_pin *pin,
@@ -202,15 +194,6 @@ enum err envelope_pin_seal_to(struct hybrid_public to,
     KEY_SCOPED(e_private);
     TRY(crypt_random(e_private, sizeof(e_private)));
     return seal_pin(to, context, pin, e_private, out);
-}
-
-enum err envelope_pin_open(struct bytes envelope,
-                           const uint8_t recipient_private[32],
-                           const uint8_t context[ENVELOPE_PIN_CONTEXT],
-                           struct envelope_pin *out)
-{
-    return envelope_pin_open_as(envelope, (struct hybrid_private){ recipient_private, NULL },
-                                context, out);
 }
 
 enum err envelope_pin_open_as(struct bytes envelope,
@@ -290,15 +273,6 @@ enum err envelope_import_seal_with(const uint8_t recipient_pub[32],
                        out);
 }
 
-enum err envelope_import_seal(const uint8_t recipient_pub[32],
-                              const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
-                              struct bytes material,
-                              uint8_t *out)
-{
-    return envelope_import_seal_to((struct hybrid_public){ recipient_pub, NULL }, context, material,
-                                   out);
-}
-
 enum err envelope_import_seal_to(struct hybrid_public to,
                                  const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                                  struct bytes material,
@@ -307,15 +281,6 @@ enum err envelope_import_seal_to(struct hybrid_public to,
     KEY_SCOPED(e_private);
     TRY(crypt_random(e_private, sizeof(e_private)));
     return seal_import(to, context, material, e_private, out);
-}
-
-enum err envelope_import_key(const uint8_t e_pub[32],
-                             const uint8_t recipient_private[32],
-                             const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
-                             uint8_t k[CRYPT_KEY])
-{
-    return envelope_import_key_as(e_pub, (struct hybrid_private){ recipient_private, NULL },
-                                  context, k);
 }
 
 enum err envelope_import_key_as(const uint8_t *share,

@@ -57,20 +57,12 @@ enum err envelope_pin_fill(unsigned command,
                            struct bytes new_pin,
                            const uint8_t *ts,
                            struct envelope_pin *out) MUST_USE;
-enum err envelope_pin_seal(const uint8_t recipient_pub[32],
-                           const uint8_t context[ENVELOPE_PIN_CONTEXT],
-                           const struct envelope_pin *pin,
-                           uint8_t out[ENVELOPE_PIN]) MUST_USE;
 enum err envelope_pin_seal_with(const uint8_t recipient_pub[32],
                                 const uint8_t context[ENVELOPE_PIN_CONTEXT],
                                 const struct envelope_pin *pin,
                                 const uint8_t e_private[32],
                                 uint8_t out[ENVELOPE_PIN]) MUST_USE;
-enum err envelope_pin_open(struct bytes envelope,
-                           const uint8_t recipient_private[32],
-                           const uint8_t context[ENVELOPE_PIN_CONTEXT],
-                           struct envelope_pin *out) MUST_USE;
-/* The same in either suite. Suite 2 puts the ML-KEM ciphertext first. */
+/* These work in either suite. Suite 2 puts the ML-KEM ciphertext first. */
 static inline size_t envelope_pin_size(bool hybrid)
 {
     return hybrid ? LIMIT_PIN_ENVELOPE : ENVELOPE_PIN;
@@ -97,27 +89,19 @@ enum err envelope_pin_check_set(const struct envelope_pin *p,
 #define ENVELOPE_IMPORT_OVERHEAD (32u + 4u + CRYPT_TAG)
 #define ENVELOPE_IMPORT_MAX (ENVELOPE_IMPORT_OVERHEAD + LIMIT_IMPORT_MATERIAL)
 /* out: material.size + ENVELOPE_IMPORT_OVERHEAD bytes. ERR_TOO_LARGE. */
-enum err envelope_import_seal(const uint8_t recipient_pub[32],
-                              const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
-                              struct bytes material,
-                              uint8_t *out) MUST_USE;
 enum err envelope_import_seal_with(const uint8_t recipient_pub[32],
                                    const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                                    struct bytes material,
                                    const uint8_t e_private[32],
                                    uint8_t *out) MUST_USE;
-/* The key manager's half of opening: derives k from LK and the envelope's first 32 bytes. Thus the
- * key manager never sees the material, and the worker never sees LK. The caller wipes k.
- * ERR_REFUSED for an all-zero X25519 result. */
-enum err envelope_import_key(const uint8_t e_pub[32],
-                             const uint8_t recipient_private[32],
-                             const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
-                             uint8_t k[CRYPT_KEY]) MUST_USE;
 /* The same in either suite. Suite 2 adds a lead of LIMIT_KEM_LEAD bytes. */
 enum err envelope_import_seal_to(struct hybrid_public to,
                                  const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                                  struct bytes material,
                                  uint8_t *out) MUST_USE;
+/* The key manager's half of opening: derives k from LK and the envelope's key share. Thus the
+ * key manager never sees the material, and the worker never sees LK. The caller wipes k.
+ * ERR_REFUSED for an all-zero X25519 result. */
 enum err envelope_import_key_as(const uint8_t *share,
                                 struct hybrid_private own,
                                 const uint8_t context[ENVELOPE_IMPORT_CONTEXT],

@@ -446,17 +446,6 @@ void record_share_put(struct record *r, const struct record_share *share)
     bytes_wipe(&s, sizeof(s));
 }
 
-enum err record_share_push(struct record *r, const uint8_t old_smk[CRYPT_KEY], uint64_t retired)
-{
-    struct record_share s = { .retired = retired };
-    TRY(smk_id(old_smk, s.smk_id));
-    TRY(smk_share(old_smk, r->owner_id, s.ks));
-    TRY(smk_public(old_smk, r->owner_id, s.pub));
-    record_share_put(r, &s);
-    bytes_wipe(&s, sizeof(s));
-    return ERR_OK;
-}
-
 void record_share_remove(struct record *r, unsigned i)
 {
     assert(i < r->share_count);

@@ -109,13 +109,8 @@ enum err record_policy_put(struct record *r,
 bool record_trusted_has(const struct record *r, const uint8_t object_id[ID_SIZE]);
 enum err record_trusted_put(struct record *r, const uint8_t object_id[ID_SIZE]) MUST_USE;
 void record_trusted_remove(struct record *r, const uint8_t object_id[ID_SIZE]);
-/* For a rollover: inserts the old SMK's share at the front, raising `retired` to the newest
- * existing value if needed. A fifth share evicts the oldest, which smk_rollover_allowed must have
- * permitted. */
-enum err record_share_push(struct record *r,
-                           const uint8_t old_smk[CRYPT_KEY],
-                           uint64_t retired) MUST_USE;
-/* The same for a share that has already been derived. */
+/* Inserts an old SMK's share at the front, raising `retired` to the newest existing value if
+ * needed. A fifth share evicts the oldest, so callers check share_count first. */
 void record_share_put(struct record *r, const struct record_share *share);
 void record_share_remove(struct record *r, unsigned i);
 
@@ -151,13 +146,6 @@ enum err record_row_rewrap(struct record_row *row,
                            const uint8_t kk_id[ID_SIZE],
                            const uint8_t dk[RECORD_DK],
                            const uint8_t kk[CRYPT_KEY]) MUST_USE;
-/* Derives, compares and unwraps in one call. kk may be NULL, and is zeroed if the row has no
- * wrapped key. */
-enum err record_row_login(const struct record_row *row,
-                          const uint8_t owner_id[ID_SIZE],
-                          const uint8_t kk_id[ID_SIZE],
-                          struct bytes password,
-                          uint8_t kk[CRYPT_KEY]) MUST_USE;
 /* Sets a password: computes check and wrap under a new salt, which runs scrypt. The caller fills in
  * role, flags, log_n, max_fail and changed_at. kk is NULL if and only if RECORD_NO_WRAP is set.
  * ERR_PIN_LENGTH, ERR_BAD_CONTENT. */

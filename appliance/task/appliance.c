@@ -37,15 +37,6 @@ enum err appliance_state_check(const struct appliance *a, enum core_state least)
     return least == CORE_AUTHORIZED && state >= CORE_INITIALISED ? ERR_SEALED : ERR_UNINITIALISED;
 }
 
-uint64_t appliance_visible(const struct appliance *a)
-{
-    STORE_VIEW_SCOPED *view = NULL;
-    if (store_view_open(a->store, &view) != ERR_OK) {
-        return 0;
-    }
-    return store_view_index(view);
-}
-
 struct later {
     uv_timer_t timer;
     void (*cb)(void *arg);

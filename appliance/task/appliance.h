@@ -86,8 +86,6 @@ enum core_state appliance_state(const struct appliance *a);
 /* ERR_OK where the state is at least `least`, else the error that says what is
  * missing. */
 enum err appliance_state_check(const struct appliance *a, enum core_state least) MUST_USE;
-/* Index of the newest committed view; 0 where the store cannot be read. */
-uint64_t appliance_visible(const struct appliance *a);
 /* Calls cb once after delay_ms of loop time. ERR_NOMEM. */
 enum err appliance_later(struct appliance *a,
                          unsigned delay_ms,

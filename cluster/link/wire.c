@@ -146,13 +146,6 @@ enum err wire_connect(const struct sockaddr_storage *at, const _Atomic bool *sto
     return ERR_OK;
 }
 
-enum err wire_dial(const char *address, const _Atomic bool *stop, int *fd)
-{
-    struct sockaddr_storage at;
-    TRY(link_parse_address(address, &at));
-    return wire_connect(&at, stop, fd);
-}
-
 enum err wire_listen(const char *address, int *fd)
 {
     struct sockaddr_storage at;

@@ -24,8 +24,6 @@ enum err wire_resolve(const char *address,
 enum err wire_connect(const struct sockaddr_storage *at,
                       const _Atomic bool *stop,
                       int *fd) MUST_USE;
-/* The same for a numeric host:port. */
-enum err wire_dial(const char *address, const _Atomic bool *stop, int *fd) MUST_USE;
 /* Listens; ERR_IO. */
 enum err wire_listen(const char *address, int *fd) MUST_USE;
 /* Performs the TLS handshake on a connected socket within LIMIT_HANDSHAKE_MS, and stores the peer's

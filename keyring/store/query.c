@@ -347,13 +347,6 @@ enum err query_objects_by_handle(const struct store_view *v,
 
 /* -- leases --------------------------------------------------------------------------- */
 
-enum err query_lease(const struct store_view *v,
-                     const uint8_t member_id[ID_SIZE],
-                     struct Ringkeep__LeaseRow **out)
-{
-    return rows_get_lease(v, id_of(member_id), out);
-}
-
 struct leased {
     uint64_t now_s, next_index;
     bool live;

@@ -62,10 +62,6 @@ enum err query_leased(const struct store_view *v,
                       uint64_t now_s,
                       uint64_t next_index,
                       bool *out) MUST_USE;
-/* ERR_NOTFOUND. */
-enum err query_lease(const struct store_view *v,
-                     const uint8_t member_id[ID_SIZE],
-                     struct Ringkeep__LeaseRow **out) MUST_USE;
 /* Affinity groups. ERR_NOTFOUND. by_name: *out is its number. */
 enum err query_affinity(const struct store_view *v,
                         uint64_t affinity,

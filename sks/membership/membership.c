@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Seals, opens and edits the membership list, and signs and verifies heartbeats and statements of a
- * new TLS key. Pure functions on top of base/crypt; thread-safe. */
+/* Seals, opens and edits the membership list, and signs and verifies heartbeats.
+ * Pure functions on top of base/crypt; thread-safe. */
 #include "sks/membership/membership.h"
 
 #include <assert.h>
 #include <string.h>
 
 #define SIGNED_HEARTBEAT_LABEL "ringkeep/1/beacon"
-#define STATEMENT_LABEL "ringkeep/1/tls-key"
 #define SIGNED_HEARTBEAT_BODY 64u
-#define STATEMENT_BODY 56u
 #define SIGNATURE 64u /* Ed25519 */
 #define SIGNED_HEARTBEAT_AHEAD_S 300u
 
@@ -176,7 +174,7 @@ enum err membership_identities(const struct membership *r, struct envelope_ident
 
 /* ---- Signed statements: label || cluster_id || body ---- */
 
-#define SIGNED_MAX (sizeof(STATEMENT_LABEL) + ID_SIZE + SIGNED_HEARTBEAT_BODY)
+#define SIGNED_MAX (sizeof(SIGNED_HEARTBEAT_LABEL) + ID_SIZE + SIGNED_HEARTBEAT_BODY)
 
 static struct bytes signed_text(const char *label,
                                 const uint8_t cluster_id[ID_SIZE],
@@ -265,48 +263,4 @@ enum err membership_signed_heartbeat_fresh(uint64_t signed_heartbeat_time,
         return signed_heartbeat_time - now <= SIGNED_HEARTBEAT_AHEAD_S ? ERR_OK : ERR_REFUSED;
     }
     return now - signed_heartbeat_time <= peer_unseal_window_s ? ERR_OK : ERR_REFUSED;
-}
-
-enum err membership_statement_sign(const struct membership_statement *s,
-                                   const uint8_t cluster_id[ID_SIZE],
-                                   const uint8_t id_private[32],
-                                   uint8_t out[MEMBERSHIP_STATEMENT])
-{
-    memcpy(out, s->member_id, ID_SIZE);
-    put_u64(out + 16, s->membership_version);
-    memcpy(out + 24, s->spki_hash, 32);
-    return sign_body(STATEMENT_LABEL, cluster_id, id_private, out, STATEMENT_BODY);
-}
-
-enum err membership_statement_parse(struct bytes statement, struct membership_statement *out)
-{
-    if (statement.size != MEMBERSHIP_STATEMENT) {
-        return ERR_MALFORMED;
-    }
-    memcpy(out->member_id, statement.data, ID_SIZE);
-    out->membership_version = get_u64(statement.data + 16);
-    memcpy(out->spki_hash, statement.data + 24, 32);
-    return ERR_OK;
-}
-
-enum err membership_statement_verify(struct bytes statement,
-                                     const uint8_t cluster_id[ID_SIZE],
-                                     const uint8_t id_pub[32],
-                                     struct membership_statement *out)
-{
-    uint8_t copy[MEMBERSHIP_STATEMENT];
-    TRY(verify_body(STATEMENT_LABEL, cluster_id, id_pub, statement, copy, STATEMENT_BODY));
-    return membership_statement_parse(bytes_of(copy, sizeof(copy)), out);
-}
-
-enum err membership_statement_apply(struct membership *r, const struct membership_statement *s)
-{
-    struct blob_membership_row *row = membership_find(r, s->member_id);
-    if (row == NULL || row->state != BLOB_MEMBERSHIP_ACTIVE ||
-        s->membership_version != r->version) {
-        return ERR_REFUSED;
-    }
-    memcpy(row->spki_hash, s->spki_hash, 32);
-    r->version++;
-    return ERR_OK;
 }

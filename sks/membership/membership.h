@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The membership list, which says which cores belong to the cluster; the signed heartbeat; and the
- * statement of a new TLS key (docs/internals/formats.md 5). sks/blob.h defines the rows and parses
+/* The membership list, which says which cores belong to the cluster, and the signed heartbeat
+ * (docs/internals/formats.md 5). sks/blob.h defines the rows and parses
  * the cleartext.
  *
  * These structs hold no secrets. Decoders copy their input first. Times are Unix seconds.
@@ -95,28 +95,5 @@ enum err membership_signed_heartbeat_verify(struct bytes signed_heartbeat,
 enum err membership_signed_heartbeat_fresh(uint64_t signed_heartbeat_time,
                                            uint32_t peer_unseal_window_s,
                                            uint64_t now) MUST_USE;
-
-/* Statement of a new TLS key:
- *   s = {member_id, membership version that it is based on, new SPKI hash} || signature */
-#define MEMBERSHIP_STATEMENT 120u
-struct membership_statement {
-    uint8_t member_id[ID_SIZE];
-    uint64_t membership_version;
-    uint8_t spki_hash[32];
-};
-enum err membership_statement_sign(const struct membership_statement *s,
-                                   const uint8_t cluster_id[ID_SIZE],
-                                   const uint8_t id_private[32],
-                                   uint8_t out[MEMBERSHIP_STATEMENT]) MUST_USE;
-enum err membership_statement_parse(struct bytes statement,
-                                    struct membership_statement *out) MUST_USE;
-enum err membership_statement_verify(struct bytes statement,
-                                     const uint8_t cluster_id[ID_SIZE],
-                                     const uint8_t id_pub[32],
-                                     struct membership_statement *out) MUST_USE;
-/* Applies a verified statement and increments the list's version. ERR_REFUSED if the statement is
- * based on another version or the member is not active. */
-enum err membership_statement_apply(struct membership *r,
-                                    const struct membership_statement *s) MUST_USE;
 
 #endif

@@ -172,11 +172,6 @@ enum err ticket_reason(const struct ticket *t, const struct ticket_rules *rules)
     return ERR_OK;
 }
 
-enum err ticket_check(const struct ticket *t, const struct ticket_rules *rules)
-{
-    return ticket_reason(t, rules) == ERR_OK ? ERR_OK : ERR_REFUSED;
-}
-
 enum err ticket_refresh(struct ticket *t, uint64_t now, uint64_t life_s)
 {
     uint64_t expires = now + life_s;

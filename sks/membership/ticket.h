@@ -35,7 +35,7 @@ enum err ticket_seal_with(const struct ticket *t,
                           const uint8_t nonce[CRYPT_NONCE],
                           uint8_t out[BLOB_TICKET_SIZE]) MUST_USE;
 /* keyring_id is the keyring that the request names. ERR_WRONG_KEY for another tk_id or keyring,
- * ERR_BAD_TAG, ERR_BAD_CONTENT. The caller must still check the rules with ticket_check. */
+ * ERR_BAD_TAG, ERR_BAD_CONTENT. The caller must still check the rules with ticket_reason. */
 enum err ticket_open(struct bytes sealed,
                      const uint8_t tk[CRYPT_KEY],
                      const uint8_t keyring_id[ID_SIZE],
@@ -48,10 +48,9 @@ struct ticket_rules {
     uint8_t client_spki[32]; /* as reported by the daemon */
     uint8_t record_kk_id[ID_SIZE];
 };
-/* ERR_REFUSED unless the SPKI hash matches, epoch == record_epoch >= floor_epoch, issued <= now +
- * 300 s, now < expires, and (without TICKET_NO_KK) kk_id matches the record's. */
-enum err ticket_check(const struct ticket *t, const struct ticket_rules *rules) MUST_USE;
-/* Like ticket_check, but returns the reason to show the user: ERR_TICKET_LATE (the epoch is above
+/* Succeeds if the SPKI hash matches, epoch == record_epoch >= floor_epoch, issued <= now +
+ * 300 s, now < expires, and (without TICKET_NO_KK) kk_id matches the record's.
+ * Otherwise it returns ERR_TICKET_LATE (the epoch is above
  * the record's, so this member lags; retry), ERR_TICKET_EXPIRED (expired, or the epoch or kk_id is
  * outdated), ERR_CLOCK (issued in the future), or ERR_REFUSED (issued to another client). */
 enum err ticket_reason(const struct ticket *t, const struct ticket_rules *rules) MUST_USE;

@@ -247,11 +247,6 @@ bool smk_share_needed(bool stored_under_it, bool offboard_allowed, uint64_t reti
     return stored_under_it || offboard_allowed || young;
 }
 
-bool smk_rollover_allowed(unsigned needed_shares, bool confirmed)
-{
-    return needed_shares < SMK_SHARES || confirmed;
-}
-
 enum err smk_domain_key(struct bytes secret_text,
                         const uint8_t domain_id[ID_SIZE],
                         uint8_t out[CRYPT_KEY])

@@ -104,9 +104,6 @@ void smk_opener_wipe(struct smk_opener *o);
 #define SMK_SHARE_S 43200u /* 12 h */
 #define SMK_SHARES 4u
 bool smk_share_needed(bool stored_under_it, bool offboard_allowed, uint64_t retired, uint64_t now);
-/* Returns false if four shares are still needed and the rollover is not confirmed. If it returns
- * true with four, the caller drops the oldest. */
-bool smk_rollover_allowed(unsigned needed_shares, bool confirmed);
 
 /* State slot: H(19) core_id 16, sequence u64, len u32, 4 zero, nonce 24 ||
  * XA(STK, nonce, these 64); file state.<sequence & 1>. */

@@ -11,6 +11,7 @@
 #include "client/login.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "tests/lib/classical_envelope.h"
 
 static void must(enum err e)
 {

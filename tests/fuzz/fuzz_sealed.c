@@ -17,6 +17,7 @@
 #include "sks/membership/ticket.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/cheap_scrypt.h"
+#include "tests/lib/classical_envelope.h"
 
 static const uint8_t key[CRYPT_KEY] = "a key of 32 bytes for everything";
 static const uint8_t id[ID_SIZE] = "an id of sixteen", other[ID_SIZE] = "another identity";
@@ -81,14 +82,12 @@ static void raw_small(struct bytes b)
     struct blob_invite_header invite;
     struct clone_request request;
     struct membership_signed_heartbeat signed_heartbeat;
-    struct membership_statement statement;
     struct envelope_login_key l;
     struct envelope_identities i;
     (void)blob_ticket_parse(b, &ticket);
     (void)blob_invite_parse(b, &invite);
     (void)clone_request_decode(b, &request);
     (void)membership_signed_heartbeat_parse(b, &signed_heartbeat);
-    (void)membership_statement_parse(b, &statement);
     (void)envelope_login_key_parse(b, &l);
     (void)envelope_identities_decode(b, &i);
 }

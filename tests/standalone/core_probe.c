@@ -11,6 +11,7 @@
 
 #include "hsm-sim/boundary/core_client.h"
 #include "proto/envelope.h"
+#include "tests/lib/classical_envelope.h"
 
 #define HANDSHAKES 6u
 

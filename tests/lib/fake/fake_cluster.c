@@ -26,6 +26,7 @@
 #include "client/base/pb.h"
 #include "peer.pb-c.h"
 #include "client/link/pins.h"
+#include "tests/lib/classical_envelope.h"
 
 /* -- the core ------------------------------------------------------------------------- */
 

@@ -15,6 +15,7 @@
 
 #include "base/crypt/x509.h"
 #include "cluster/limits.h"
+#include "cluster/link/link.h"
 #include "cluster/link/wire.h"
 #include "cluster/transfer/internal.h"
 #include "peer.pb-c.h"
@@ -540,6 +541,13 @@ Test(cluster_transfer, a_member_whose_cluster_s_row_is_damaged_finds_a_consisten
     renew_without(STORE_CLUSTER, 1);
 }
 
+static enum err dial_address(const char *address, const _Atomic bool *stop, int *fd)
+{
+    struct sockaddr_storage at;
+    TRY(link_parse_address(address, &at));
+    return wire_connect(&at, stop, fd);
+}
+
 /* -- other ends of the wire ------------------------------------------------------------- */
 
 static const _Atomic bool never_stop;
@@ -549,7 +557,7 @@ static int dial(struct cluster_fixture *k, unsigned i)
     char address[LIMIT_ADDRESS];
     int fd = -1;
     (void)snprintf(address, sizeof address, "127.0.0.1:%u", transfer_port(k, i));
-    cr_assert_eq(wire_dial(address, &never_stop, &fd), ERR_OK);
+    cr_assert_eq(dial_address(address, &never_stop, &fd), ERR_OK);
     cluster_fixture_run(k, 100); /* it accepts, its thread shakes hands */
     return fd;
 }
@@ -738,7 +746,7 @@ Test(cluster_transfer, a_stranger_gets_nothing)
     const struct tls_options o = { .trust = TLS_TRUST_PINNED, .cert_path = cert, .key_path = key };
     cr_assert_eq(tls_context_open(&o, &tls), ERR_OK);
     (void)snprintf(address, sizeof address, "127.0.0.1:%u", transfer_port(&k, 0));
-    cr_assert_eq(wire_dial(address, &stop, &fd), ERR_OK);
+    cr_assert_eq(dial_address(address, &stop, &fd), ERR_OK);
     cluster_fixture_run(&k, 100); /* it accepts, its thread shakes hands */
     cr_assert_eq(wire_open(fd, tls, &stop, hash, &w), ERR_OK);
     cr_expect_eq(wire_receive(w, &byte, 1), ERR_UNREACHABLE);

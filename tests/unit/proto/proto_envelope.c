@@ -4,6 +4,7 @@
 #include "../sks/sks_vectors.h"
 
 #include "proto/envelope_purpose.h"
+#include "tests/lib/classical_envelope.h"
 
 TestSuite(proto_envelope, .timeout = 60);
 

@@ -272,7 +272,7 @@ Test(sks_blob, every_negative_case_gets_its_verdict)
     }
 }
 
-Test(sks_blob, share_and_rollover_cases)
+Test(sks_blob, a_share_is_needed_as_the_vectors_say)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -282,12 +282,6 @@ Test(sks_blob, share_and_rollover_cases)
             smk_share_needed(vector_bool(c, "stored_under_it"), vector_bool(c, "offboard_allowed"),
                              vector_number(c, "retired"), vector_number(c, "now"));
         cr_expect_eq(needed, vector_bool(c, "needed"), "case %zu", i);
-    }
-    json_array_foreach(vector_section("rollover_cases"), i, c)
-    {
-        const bool allowed = smk_rollover_allowed((unsigned)vector_number(c, "needed_shares"),
-                                                  vector_bool(c, "confirmed"));
-        cr_expect_eq(allowed, vector_bool(c, "allowed"), "case %zu", i);
     }
 }
 

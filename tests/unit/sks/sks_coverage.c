@@ -8,7 +8,7 @@
 TestSuite(sks_coverage, .timeout = 60);
 
 static const struct {
-    const char *section, *test; /* tests/unit/<test>.c; NULL: words for people */
+    const char *section, *test; /* tests/unit/<test>.c; NULL: describes no code */
 } covered[] = {
     { "about", NULL },
     { "hk", "base_crypt" },
@@ -24,7 +24,7 @@ static const struct {
     { "blob_largest", "sks_blob" },
     { "blob_reseal", "sks_blob" },
     { "share_cases", "sks_blob" },
-    { "rollover_cases", "sks_blob" },
+    { "rollover_cases", NULL }, /* no confirmation lets a core drop a share that is needed */
     { "blob_context", "sks_blob" },
     { "blob_negative", "sks_blob" },
     { "keyring_record", "sks_record" },
@@ -45,7 +45,7 @@ static const struct {
     { "invite", "sks_invite" },
     { "invite_spend_cases", "sks_invite" },
     { "beacon", "sks_membership" },
-    { "tls_statement", "sks_membership" },
+    { "tls_statement", NULL }, /* no release sends or accepts this statement */
     { "login_key", "proto_envelope" },
     { "login_key_cases", "proto_envelope" },
     { "login_reply", "proto_envelope" },

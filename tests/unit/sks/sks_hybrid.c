@@ -8,6 +8,7 @@
 #include "sks/clone.h"
 #include "sks/domain.h"
 #include "sks/key_box.h"
+#include "tests/lib/classical_envelope.h"
 #include "tests/lib/vectors.h"
 
 #define OK(call) cr_assert_eq(call, ERR_OK)

@@ -191,32 +191,3 @@ Test(sks_membership, a_signed_heartbeat_is_signed_and_fresh)
     cr_expect_eq(membership_signed_heartbeat_fresh(1301, 7200, 1000), ERR_REFUSED);
     cr_expect_eq(membership_signed_heartbeat_fresh(0, 7200, b.time), ERR_REFUSED);
 }
-
-Test(sks_membership, a_tls_statement_changes_one_row_of_the_membership_it_was_made_on)
-{
-    json_t *c = vector_section("tls_statement"), *v = vector_section("roster");
-    const struct bytes known = vector_hex(c, "statement");
-    const uint8_t *cluster = vector_key("cluster_id"), *id = vector_fixed(v, "ID_donor_pub", 32);
-    struct membership_statement s = { .membership_version = vector_number(c, "roster_version") },
-                                back;
-    struct membership r = { 0 };
-    uint8_t out[MEMBERSHIP_STATEMENT];
-    memcpy(s.member_id, vector_key("donor_id"), ID_SIZE);
-    memcpy(s.spki_hash, vector_fixed(c, "new_spki", 32), 32);
-    cr_assert_eq(membership_statement_sign(&s, cluster, vector_fixed(v, "ID_donor_priv", 32), out),
-                 ERR_OK);
-    cr_expect(vector_same(known, out, sizeof(out)));
-    cr_assert_eq(membership_statement_verify(known, cluster, id, &back), ERR_OK);
-    cr_expect_eq(
-        membership_statement_verify(known, cluster, vector_fixed(v, "ID_joiner_pub", 32), &back),
-        ERR_BAD_TAG);
-    cr_expect_eq(membership_statement_verify(bytes_of(known.data, 119), cluster, id, &back),
-                 ERR_MALFORMED);
-    cr_assert_eq(open_ours(vector_hex(v, "one_member"), &r), ERR_OK);
-    cr_assert_eq(membership_statement_apply(&r, &back), ERR_OK);
-    cr_expect(r.version == 10 && vector_same(vector_hex(c, "new_spki"), r.row[0].spki_hash, 32));
-    cr_expect_eq(membership_statement_apply(&r, &back), ERR_REFUSED); /* made on version 9 */
-    back.membership_version = 10;
-    r.row[0].state = BLOB_MEMBERSHIP_REMOVED;
-    cr_expect_eq(membership_statement_apply(&r, &back), ERR_REFUSED);
-}

@@ -3,7 +3,9 @@
 #include "sks_vectors.h"
 
 #include "sks/record.h"
+#include "sks/smk/rollover.h"
 #include "tests/lib/cheap_scrypt.h"
+#include "tests/lib/record_login.h"
 
 static struct smk_opener records, cluster_records;
 static uint8_t out[LIMIT_RECORD];
@@ -275,8 +277,9 @@ Test(sks_record, editing_keeps_the_order_and_the_bounds)
         cr_assert_eq(record_row_put(&r, &row), ERR_OK);
     }
     for (unsigned i = 0; i < 5; i++) { /* a fifth rollover drops the oldest */
-        uint8_t smk[CRYPT_KEY] = { (uint8_t)(i + 1) };
-        cr_assert_eq(record_share_push(&r, smk, i == 3 ? 1 : 1000 + i), ERR_OK);
+        const struct record_share share = { .smk_id = { (uint8_t)(i + 1) },
+                                            .retired = i == 3 ? 1 : 1000 + i };
+        record_share_put(&r, &share);
     }
     cr_expect(r.share_count == SMK_SHARES && r.share[3].retired == 1001 &&
               r.share[1].retired == 1002);
@@ -310,4 +313,18 @@ Test(sks_record, every_flipped_bit_and_every_truncation_is_refused)
     for (size_t size = 0; size < sealed.size; size++) {
         cr_expect_eq(open_keyring(bytes_of(out, size), &r), ERR_MALFORMED, "%zu", size);
     }
+}
+
+Test(sks_record, a_rollover_fails_instead_of_dropping_a_needed_share)
+{
+    static const uint8_t primary[ID_SIZE] = { 9 };
+    struct smk_shares shares = { 0 };
+    struct record r = { 0 };
+    for (unsigned i = 1; i <= SMK_SHARES + 1; i++) {
+        const struct record_share share = { .smk_id = { (uint8_t)i } };
+        cr_assert_eq(smk_shares_add(&shares, &share, 1, primary), ERR_OK);
+        cr_assert_eq(smk_shares_store(&shares, primary, &r),
+                     i <= SMK_SHARES ? ERR_OK : ERR_SMK_SHARES);
+    }
+    cr_expect(r.share_count == SMK_SHARES && r.share[SMK_SHARES - 1].smk_id[0] == SMK_SHARES);
 }

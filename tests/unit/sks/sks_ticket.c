@@ -34,7 +34,7 @@ static enum err evaluate(json_t *c, struct bytes sealed, struct ticket *t)
 {
     const struct ticket_rules r = rules_of(c);
     TRY(open_ours(sealed, t));
-    return ticket_check(t, &r);
+    return ticket_reason(t, &r) == ERR_OK ? ERR_OK : ERR_REFUSED; /* the vectors give no reason */
 }
 
 Test(sks_ticket, the_known_ticket_opens_and_seals_to_the_same_bytes)

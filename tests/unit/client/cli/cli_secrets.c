@@ -6,6 +6,7 @@
 #include "proto/backup/share.h"
 #include "proto/envelope.h"
 #include "proto/role.h"
+#include "tests/lib/classical_envelope.h"
 #include "tests/unit/client/cli/cli_member.h"
 
 TestSuite(secrets, .timeout = 60);

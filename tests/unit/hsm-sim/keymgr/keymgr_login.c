@@ -6,6 +6,7 @@
 
 #include "hsm-sim/limits.h"
 #include "proto/policy.h"
+#include "tests/lib/classical_envelope.h"
 #include "tests/lib/fixture/keymgr.h"
 
 TestSuite(keymgr_login, .timeout = 120);

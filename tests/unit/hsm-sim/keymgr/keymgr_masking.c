@@ -10,6 +10,7 @@
 #include "proto/key/container.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
+#include "tests/lib/classical_envelope.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/keymgr_hooks.h"
 

@@ -8,6 +8,7 @@
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/keymgr_hooks.h"
+#include "tests/lib/record_login.h"
 
 TestSuite(keymgr_proof, .timeout = 120);
 

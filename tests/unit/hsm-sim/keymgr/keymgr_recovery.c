@@ -7,6 +7,7 @@
 #include "proto/backup/backup.h"
 #include "proto/backup/share.h"
 #include "sks/recovery.h"
+#include "tests/lib/classical_envelope.h"
 #include "tests/lib/fixture/keymgr.h"
 
 TestSuite(keymgr_recovery, .timeout = 120);
