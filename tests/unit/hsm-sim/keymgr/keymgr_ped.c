@@ -475,3 +475,11 @@ Test(ped, activation_obeys_policies_22_and_23)
     agree(PED_LOGIN, ROLE_KRCO, NULL, CHALLENGE);
     IS(application(), OK);
 }
+
+Test(ped, canceling_a_request_is_recorded)
+{
+    enroll(ROLE_PO, FIXTURE_PO);
+    open_invite();
+    IS(ask(CORE_PED_CANCEL, 0, 0, bytes_of(request.head.id, ID_SIZE)), OK);
+    cr_expect_eq(fixture_audited(&c, "\"quorum request canceled\",\"result\":\"OK\""), 1);
+}

@@ -10,6 +10,7 @@
 #include "hsm-sim/limits.h"
 #include "hsm-sim/worker/worker.h"
 #include "proto/key/template.h"
+#include "proto/policy.h"
 #include "sks/blob.h"
 #include "sks/continuation.h"
 #include "tests/lib/fixture/keymgr.h"
@@ -100,6 +101,7 @@ static void open_world(unsigned choice)
     choose(choice);
     fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, "first-password", &w.kr);
     cr_assert_eq(fixture_password(&w.c, &w.kr, 6, "first-password", PIN, 0), ERR_OK);
+    fixture_must_policy(&w.c, &w.kr, POLICY_DIGEST_KEY, 1);
     cr_assert_eq(fixture_handle(&w.c, &w.kr, 6, PIN, &w.handle), ERR_OK);
     const struct keymgr_link link = { fixture_link, &w.c };
     for (unsigned i = 0; i < 2; i++) {
