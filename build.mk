@@ -110,7 +110,7 @@ $(QUICK_CORE): $(BUILD)/hsm-sim/hsm_main.o $(QUICK_O) $(CORE_LIBS) $(BUILD)/ring
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 	@ln -sf ../../ringkeepd $(@D)/ringkeepd
-HOOK_O := $(patsubst %.c,$(BUILD)/hooks/%.o,$(filter-out %_main.c %/core_client.c,$(call sources,hsm-sim)) hsm-sim/hsm_main.c $(call sources,sks) proto/core.c)
+HOOK_O := $(patsubst %.c,$(BUILD)/hooks/%.o,$(filter-out %_main.c %/core_client.c,$(call sources,hsm-sim)) hsm-sim/hsm_main.c proto/core.c) $(call objects,sks)
 $(BUILD)/ringkeep-hsm-hooks: $(HOOK_O) $(QUICK_O) $(call A,proto base)
 	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_CORE)
 $(BUILD)/ringkeep-run: $(BUILD)/hsm-sim/run_main.o $(call A,hsm-sim base) | $(CRYPTO_MB_MADE)
