@@ -59,4 +59,9 @@ t "a guarded key signs nothing else" asks user sign demo ca --in other --out sig
 t "a guarded key signs the approved data" user sign demo ca --in file --out sig
 t "the signature verifies" user verify demo ca --in file --signature sig
 t "a guarded key signs only once" asks user sign demo ca --in file --out sig
+
+partition() { admin m1 partition "$@" --co-pin-file "$(pin co)"; }
+t "a partition is created" partition create shop --size 4K --password-pin-file "$(pin demo)"
+t "its policies are guarded" po m1 approval rule keyring-policy 2 $three shop
+t "migrating it changes a policy, and so needs approval" approved partition migrate shop
 e2e_finish

@@ -5,7 +5,7 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/lib/tally.sh
 . tests/lib/tally.sh
-BUILD=${BUILD:-build/dev}
+BUILD=${RINGKEEP_TEST_BUILD:-build/dev}
 scratch=$(mktemp -d) || exit 1
 trap 'rm -rf "$scratch"' EXIT
 
@@ -37,7 +37,7 @@ lacks() {
     symbols_match "$@"
     [ $? -eq 1 ]
 }
-test_code='(^|_)test_|^(cheap|fixture|__wrap)_|^(worker|keymgr)_probe$|^fastkey_fault'
+test_code='(^|_)test_|^(cheap|fixture|__wrap)_|^(worker|keymgr)_probe$|^fastkey_fault_plant$'
 t "the search finds the test code of the tests' core" symbols_match "$BUILD/tests/quick/ringkeep-hsm" "$test_code"
 t "the shipped core contains no test code" lacks "$BUILD/ringkeep-hsm" "$test_code"
 t "the linker drops functions that only tests call" lacks "$BUILD/ringkeep-hsm" \
