@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The key hierarchy: key and id derivations, the SMK set and the rollover rules. slot.c seals the
  * core's state. Pure functions on top of base/crypt; thread-safe. */
+#include "sks/scrypt_cost.h"
 #include "sks/smk/smk.h"
 
 #include <assert.h>
@@ -246,14 +247,9 @@ bool smk_share_needed(bool stored_under_it, bool offboard_allowed, uint64_t reti
     return stored_under_it || offboard_allowed || young;
 }
 
-bool smk_rollover_allowed(unsigned needed_shares, bool confirmed)
-{
-    return needed_shares < SMK_SHARES || confirmed;
-}
-
 enum err smk_domain_key(struct bytes secret_text,
                         const uint8_t domain_id[ID_SIZE],
                         uint8_t out[CRYPT_KEY])
 {
-    return crypt_scrypt(secret_text, bytes_of(domain_id, ID_SIZE), 17, out, CRYPT_KEY);
+    return crypt_scrypt(secret_text, bytes_of(domain_id, ID_SIZE), scrypt_cost(17), out, CRYPT_KEY);
 }

@@ -4,11 +4,11 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/tamper/tamper.h"
 #include "proto/ped/key_file.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 #include "tests/vectors/ped.inc"
 
 #define IS(call, result)                                                                           \
@@ -474,4 +474,12 @@ Test(ped, activation_obeys_policies_22_and_23)
     IS(change(PED_ACTIVATE, ROLE_KRCO, credential, CHALLENGE), POLICY);
     agree(PED_LOGIN, ROLE_KRCO, NULL, CHALLENGE);
     IS(application(), OK);
+}
+
+Test(ped, canceling_a_request_is_recorded)
+{
+    enroll(ROLE_PO, FIXTURE_PO);
+    open_invite();
+    IS(ask(CORE_PED_CANCEL, 0, 0, bytes_of(request.head.id, ID_SIZE)), OK);
+    cr_expect_eq(fixture_audited(&c, "\"quorum request canceled\",\"result\":\"OK\""), 1);
 }

@@ -4,10 +4,11 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/limits.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
+#include "tests/lib/record_login.h"
 
 TestSuite(keymgr_proof, .timeout = 120);
 
