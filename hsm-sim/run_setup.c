@@ -82,17 +82,38 @@ int run_setup_log(const struct run_setup *s, const char *name)
     return fd;
 }
 
+__attribute__((noreturn)) static void refuse_user(const char *name, bool core, const char *why)
+{
+    (void)fprintf(stderr,
+                  "ringkeep-run: cannot run the %s as user '%s': %s. Create an unprivileged user "
+                  "for it with 'useradd --system NAME', and name it with %s\n",
+                  core ? "core" : "daemon", name, why, core ? "--core-user" : "--user");
+    exit(HSM_CONFIG);
+}
+
+/* No child may keep root's user or group, or be able to return to them. */
 static void find_users(struct run_setup *s)
 {
     const char *name[2] = { s->user, s->core_user };
     s->isolated = geteuid() == 0;
-    for (unsigned i = 0; i < 2; i++) {
-        const struct passwd *p = getpwnam(name[i]);
-        s->isolated = s->isolated && p != NULL && p->pw_uid != 0;
-        s->uid[i] = p != NULL ? p->pw_uid : 0;
-        s->gid[i] = p != NULL ? p->pw_gid : 0;
+    if (getuid() != geteuid()) {
+        errno = EPERM;
+        run_setup_refuse("cannot start with", "different real and effective user IDs");
     }
-    s->isolated = s->isolated && s->uid[0] != s->uid[1];
+    for (unsigned i = 0; i < 2 && s->isolated; i++) {
+        const struct passwd *p = getpwnam(name[i]);
+        if (p == NULL) {
+            refuse_user(name[i], i == 1, "there is no such user");
+        }
+        if (p->pw_uid == 0 || p->pw_gid == 0) {
+            refuse_user(name[i], i == 1, "it has root's user or group ID");
+        }
+        s->uid[i] = p->pw_uid;
+        s->gid[i] = p->pw_gid;
+    }
+    if (s->isolated && s->uid[0] == s->uid[1]) {
+        refuse_user(s->core_user, true, "it has the daemon's user ID");
+    }
 }
 
 /* Beside the other executables, or else beside the launcher. A member runs without it. */

@@ -13,7 +13,7 @@ struct run_setup {
     char directory[4096], log[4096], binaries[4096], user[64], core_user[64];
     char mtk[4096 + 16]; /* "RINGKEEP_MTK=path" or "" */
     char journal[64];    /* "JOURNAL_STREAM=.." as it came, or "": base/log.c */
-    bool isolated;       /* root, and both users exist */
+    bool isolated;       /* started by root, so the children get their own users */
     uid_t uid[2];        /* of daemon, core */
     gid_t gid[2];
     int bin_fd[2];    /* O_PATH: service users need no way to the binaries */
