@@ -51,6 +51,7 @@ struct files {
     int state_fd[2], audit_fd;
     struct secret mtk;
     bool in_state;
+    bool unaudited;
     int control_fd, tpm_fd; /* -1: none */
     const char *control;    /* see process.h */
     bool first, recovers;
@@ -377,6 +378,7 @@ static int find_descriptors(struct files *f, unsigned workers)
         f->control_fd = next++;
         f->tpm_fd = strstr(how, ",tpm") != NULL ? next++ : -1;
         f->first = strstr(how, "first") != NULL;
+        f->unaudited = strstr(how, "unaudited") != NULL;
         f->recovers = strstr(how, "recover") != NULL;
     }
     return next;
@@ -415,7 +417,7 @@ static int start(struct loop *l, struct files *f, unsigned workers, bool isolate
     }
     int code = open_state(f);
     code = code == HSM_STOP ? open_key(f) : code;
-    code = code == HSM_STOP ? open_audit(f) : code;
+    code = code == HSM_STOP && !f->unaudited ? open_audit(f) : code;
     code = code == HSM_STOP ? open_loop(l, workers) : code;
     l->poll[workers + 2] = (struct pollfd){ .fd = f->control_fd, .events = POLLIN };
     code = code == HSM_STOP ? (f->recovers ? recover_keymgr : open_keymgr)(l, f, isolated) : code;
@@ -428,6 +430,17 @@ static int start(struct loop *l, struct files *f, unsigned workers, bool isolate
     return code;
 }
 
+/* Without an audit log, the key manager answers one request to decommission it, and no worker. */
+static int serve_decommission(const struct loop *l, int fd)
+{
+    CONTROL_SCOPED m = { .op = 0 };
+    if (control_receive(fd, LIMIT_CONTROL_CORE_MS, &m) != ERR_OK || m.op != CONTROL_DECOMMISSION) {
+        return say(HSM_RESTART, "the launcher sent no request to decommission the core", "");
+    }
+    tamper_answer(l->keymgr, &m);
+    return control_send(fd, &m) == ERR_OK ? HSM_STOP : HSM_RESTART;
+}
+
 int hsm_keymgr_run(unsigned workers, bool isolated, const char *control)
 {
     static struct loop loop;
@@ -436,7 +449,9 @@ int hsm_keymgr_run(unsigned workers, bool isolated, const char *control)
     };
     log_init("keeper", LOG_LEVEL_INFO, false);
     int code = start(&loop, &files, workers, isolated);
-    if (code == HSM_STOP) {
+    if (code == HSM_STOP && files.unaudited) {
+        code = serve_decommission(&loop, files.control_fd);
+    } else if (code == HSM_STOP) {
         log_info("key manager ready: %u workers, memory %s, uid %s", workers,
                  sandbox_locked() ? "locked" : "not locked",
                  isolated ? "its own" : "shared with the daemon");

@@ -10,7 +10,8 @@
  * directory is the member's. `isolated`: under an uid of its own. Returns enum hsm_exit.
  *
  * If `control` is "first", "again" or "recover", the next descriptor is the launcher's channel
- * (base/control.h). With ",tpm" appended, the one after it is a pipe that holds the MTK. */
+ * (base/control.h). With ",tpm" appended, the one after it is a pipe that holds the MTK.
+ * "unaudited" opens no audit log, and serves only one request to decommission the core. */
 int hsm_keymgr_run(unsigned workers, bool isolated, const char *control);
 
 #endif

@@ -83,7 +83,8 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies)
     const uint64_t now_s = keep_policies ? keymgr_now_s(k) : clock_wall_s(k->clock);
     const struct policy_set policies = k->state.policy;
     const uint8_t form = k->state.form;
-    TRY(keymgr_events_end(k));
+    /* A failing audit log does not prevent the erasure. The next key manager begins the new log. */
+    k->broken = k->broken || keymgr_events_end(k) != ERR_OK;
     end_all(k);
     bytes_wipe(k->challenge, sizeof k->challenge);
     bytes_wipe(&k->state, sizeof k->state);
@@ -100,7 +101,7 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies)
     TRY(derive_own_keys(k));
     TRY(keymgr_store(k));
     TRY(keymgr_store(k));
-    return keymgr_events_begin(k);
+    return k->broken ? ERR_OK : keymgr_events_begin(k);
 }
 
 /* The results of comparisons in progress are discarded (login/job.c), so those attempts do not

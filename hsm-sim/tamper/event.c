@@ -100,20 +100,33 @@ static enum err lock(struct keymgr *k, uint64_t time_s, const char *reason)
     return store_event(k, true, time_s != 0 ? time_s : 1, reason);
 }
 
+/* No failed write may keep the keys alive. The launcher erases the state's files and the MTK next,
+ * and reports its own failures. */
+static void decommission(struct keymgr *k, const char *note)
+{
+    if (k->broken || audit(k, "decommission", note, ERR_OK) != ERR_OK) {
+        keymgr_note(k, "tamper", "decommissioning without an audit record", ERR_IO);
+    }
+    if (keymgr_reset(k, true) != ERR_OK) {
+        k->broken = true;
+    }
+}
+
 static enum err on_tamper(struct keymgr *k, struct control *m)
 {
-    TRY(lock(k, m->time_s, m->text));
-    TRY(audit(k, "tamper event", m->text, ERR_OK));
+    static const char note[] = "by HSM policy 40";
+    enum err e = lock(k, m->time_s, m->text);
+    e = e == ERR_OK ? audit(k, "tamper event", m->text, ERR_OK) : e;
     if (k->state.policy.value[POLICY_HSM_DECOMMISSION] == 0) {
-        return ERR_OK;
+        return e;
     }
-    const enum err e = audit(k, "decommission", "by HSM policy 40",
-                             tamper_is_only_copy(k) ? ERR_ONLY_COPY : ERR_OK);
-    if (e != ERR_OK) {
+    if (tamper_is_only_copy(k)) {
+        e = e == ERR_OK ? audit(k, "decommission", note, ERR_ONLY_COPY) : e;
         return e == ERR_ONLY_COPY ? ERR_OK : e;
     }
     m->op = CONTROL_DECOMMISSION;
-    return keymgr_reset(k, true);
+    decommission(k, note);
+    return ERR_OK;
 }
 
 static enum err on_decommission(struct keymgr *k, const struct control *m)
@@ -124,8 +137,11 @@ static enum err on_decommission(struct keymgr *k, const struct control *m)
     if (m->dry_run) {
         return !forbidden && tamper_is_only_copy(k) ? ERR_ONLY_COPY : verdict;
     }
-    TRY(audit(k, "decommission", "by root", verdict));
-    return keymgr_reset(k, true);
+    if (forbidden) {
+        return audit(k, "decommission", "by root", verdict);
+    }
+    decommission(k, "by root");
+    return ERR_OK;
 }
 
 static enum err on_transport(struct keymgr *k, struct control *m)

@@ -1,13 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Secure transport mode against the known answers of tests/lib/core_state.py, including a crash
- * between the two slots, and the parsers of control messages and of the TPM's file. */
+ * between the two slots, the parsers of control messages and of the TPM's file, and erasure while
+ * the audit log fails. */
 #include <criterion/criterion.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/tpm.h"
+#include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/state.h"
 #include "hsm-sim/tamper/tamper.h"
+#include "tests/lib/fixture/keymgr.h"
 
 #define STRING "0123456789abcdef0123456789abcdef"
 #define KEY "5429a63e710866e80a6949c635e286ec3997245c860663ee405e2bd14e3583dc"
@@ -76,4 +81,48 @@ Test(hsm_tamper, the_tpm_file_has_one_complete_line)
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         cr_expect_eq(tpm_index_parse(bytes_of_text(bad[i]), &t), ERR_MALFORMED, "%s", bad[i]);
     }
+}
+
+/* Sends `op` to one of two members while its audit log cannot be written, or zeroizes that member
+ * if op is 0. Returns whether it is empty after a restart. */
+static bool is_erased_without_log(uint8_t op, unsigned policy, uint32_t value)
+{
+    static struct fixture first, c;
+    struct control m = { .op = op, .time_s = 7 };
+    fixture_must_found(&first);
+    fixture_init(&c);
+    fixture_must_initialise(&c);
+    fixture_must_join(&first, &c);
+    cr_assert_eq(fixture_membership_seen(&c, &first), ERR_OK);
+    c.keymgr->state.policy.value[policy] = value;
+    const int log = dup(c.audit_fd), full = open("/dev/full", O_RDWR);
+    cr_assert_geq(dup2(full, c.audit_fd), 0);
+    if (op != 0) {
+        tamper_answer(c.keymgr, &m);
+    } else {
+        m.error = keymgr_reset(c.keymgr, true);
+    }
+    cr_expect(keymgr_broken(c.keymgr));
+    cr_assert_geq(dup2(log, c.audit_fd), 0);
+    cr_assert_eq(fixture_restart(&c), ERR_OK);
+    const bool erased = c.status.state == CORE_UNINITIALISED;
+    cr_expect_eq(m.error == ERR_OK, erased);
+    fixture_drop(&c);
+    fixture_drop(&first);
+    close(log);
+    close(full);
+    return erased;
+}
+
+Test(hsm_tamper, a_failing_audit_log_prevents_no_erasure)
+{
+    cr_expect(is_erased_without_log(CONTROL_DECOMMISSION, POLICY_HSM_NO_DECOMMISSION, 0));
+    cr_expect(is_erased_without_log(CONTROL_TAMPER, POLICY_HSM_DECOMMISSION, 1));
+    cr_expect(is_erased_without_log(0, POLICY_HSM_DECOMMISSION, 0));
+}
+
+Test(hsm_tamper, a_failing_audit_log_overrides_no_policy)
+{
+    cr_expect_not(is_erased_without_log(CONTROL_DECOMMISSION, POLICY_HSM_NO_DECOMMISSION, 1));
+    cr_expect_not(is_erased_without_log(CONTROL_TAMPER, POLICY_HSM_DECOMMISSION, 0));
 }
