@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -20,6 +21,12 @@
 #define TEXT (sizeof(struct tpm_index) + 1)
 #define NOT_INSTALLED 127
 #define STEP_MS 5u
+#define PCR_SIZE 32u
+#define PCR_DEBUG 16u
+#define PCR_APPLICATION 23u
+
+/* Why the last tool failed. */
+static enum cause { CAUSE_OTHER, CAUSE_PCR_EXTENDED, CAUSE_NO_INDEX, CAUSE_LASTING } last_cause;
 
 bool tpm_pcrs_valid(const char *text)
 {
@@ -91,18 +98,25 @@ __attribute__((noreturn)) static void become(const struct tpm_index *t,
 
 static const char *explain(char *output)
 {
-    static const char *const causes[][2] = {
-        { "policy check failed",
+    static const struct {
+        enum cause cause;
+        const char *output, *text;
+    } causes[] = {
+        { CAUSE_PCR_EXTENDED, "PCR have changed since checked",
+          "a PCR was extended during each attempt; try again" },
+        { CAUSE_LASTING, "policy check failed",
           "the PCRs have changed since enrollment; boot the enrolled firmware and settings" },
-        { "handle is not correct",
+        { CAUSE_NO_INDEX, "handle is not correct",
           "this TPM has no such index; it is another TPM, or the index was erased" },
-        { "Could not load tcti", "the TPM does not answer; check the device and its permissions" },
-        { "authorization failure",
+        { CAUSE_OTHER, "Could not load tcti",
+          "the TPM does not answer; check the device and its permissions" },
+        { CAUSE_LASTING, "authorization failure",
           "the TPM's owner hierarchy has a password; unset it with tpm2_changeauth" },
     };
     for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++) {
-        if (strstr(output, causes[i][0]) != NULL) {
-            return causes[i][1];
+        if (strstr(output, causes[i].output) != NULL) {
+            last_cause = causes[i].cause;
+            return causes[i].text;
         }
     }
     output[strcspn(output, "\n")] = '\0';
@@ -115,6 +129,7 @@ static enum err run(
 {
     char output[1024] = "";
     int status = -1;
+    last_cause = CAUSE_OTHER;
     FD_SCOPED errors = memfd_create("tpm", MFD_CLOEXEC);
     const int fds[3] = { in < 0 ? errors : in, out < 0 ? errors : out, errors };
     const pid_t pid = errors < 0 ? -1 : fork();
@@ -133,6 +148,7 @@ static enum err run(
         (void)poll(NULL, 0, STEP_MS);
     }
     if (WIFEXITED(status) && WEXITSTATUS(status) == NOT_INSTALLED) {
+        last_cause = CAUSE_LASTING;
         return syserr_code(0, "run %s: install tpm2-tools", argv[0]);
     }
     (void)!pread(errors, output, sizeof output - 1, 0);
@@ -140,7 +156,86 @@ static enum err run(
                        : syserr_code(0, "%s TPM index %s: %s", doing, t->index, explain(output));
 }
 
-static enum err define(const struct tpm_index *t)
+bool tpm_failure_may_pass(void)
+{
+    return last_cause != CAUSE_NO_INDEX && last_cause != CAUSE_LASTING;
+}
+
+/* A TPM refuses a PCR policy if any PCR is extended between its check and its use, as the kernel's
+ * integrity measurements do. The command then had no effect, and is repeated. */
+static enum err run_under_policy(const struct tpm_index *t,
+                                 const char *doing,
+                                 const char *const *argv,
+                                 struct bytes input,
+                                 int out)
+{
+    for (unsigned attempt = 1;; attempt++) {
+        int ends[2];
+        if (pipe2(ends, O_CLOEXEC) != 0) {
+            return syserr("create a pipe");
+        }
+        FD_SCOPED in = ends[0];
+        const enum err written = file_write(ends[1], input);
+        (void)close(ends[1]);
+        TRY(written);
+        const enum err e = run(t, doing, argv, in, out);
+        if (e == ERR_OK || last_cause != CAUSE_PCR_EXTENDED || attempt == TPM_ATTEMPTS) {
+            return e;
+        }
+        syserr_clear();
+    }
+}
+
+static enum err binding_of_pcr(const struct tpm_index *t, unsigned pcr, enum tpm_binding *out)
+{
+    char selection[24];
+    uint8_t value[PCR_SIZE];
+    (void)snprintf(selection, sizeof selection, "sha256:%u", pcr);
+    const char *const pcrread[] = { "tpm2_pcrread", selection, "-Q", "-o/dev/stdin", NULL };
+    FD_SCOPED file = memfd_create("pcr", MFD_CLOEXEC);
+    if (file < 0) {
+        return syserr("read PCR %u", pcr);
+    }
+    TRY(run(t, "read the SHA-256 PCRs for", pcrread, file, -1));
+    if (pread(file, value, sizeof value, 0) != (ssize_t)sizeof value) {
+        *out = TPM_NO_BANK;
+        return ERR_OK;
+    }
+    /* An initial value repeats one byte, except that PCR 0 ends in the startup locality. */
+    const bool initial = memcmp(value, value + 1, sizeof value - 2) == 0;
+    *out = initial || pcr == PCR_DEBUG || pcr == PCR_APPLICATION ? TPM_UNMEASURED : TPM_BOUND;
+    return ERR_OK;
+}
+
+enum err tpm_binding(const struct tpm_index *t, enum tpm_binding *out)
+{
+    *out = TPM_UNMEASURED;
+    for (const char *at = t->pcrs; *at != '\0' && *out != TPM_NO_BANK; at += strspn(at, ",")) {
+        enum tpm_binding one = TPM_NO_BANK;
+        TRY(binding_of_pcr(t, (unsigned)strtoul(at, NULL, 10), &one));
+        *out = one == TPM_UNMEASURED ? *out : one;
+        at += strcspn(at, ",");
+    }
+    return ERR_OK;
+}
+
+const char *tpm_binding_warning(enum tpm_binding binding)
+{
+    switch (binding) {
+        case TPM_NO_BANK:
+            return "the MTK is not bound to its PCRs, because the TPM's SHA-256 bank lacks them: "
+                   "stop the member, use 'ringkeep hsm tpm remove', then enable that bank in the "
+                   "firmware and enroll again";
+        case TPM_UNMEASURED:
+            return "the MTK's PCRs hold no boot measurement, so any system on this machine can "
+                   "read it: stop the member, and use 'ringkeep hsm tpm enroll' with PCRs that the "
+                   "firmware measures";
+        case TPM_BOUND:
+        default: return NULL;
+    }
+}
+
+enum err tpm_define(const struct tpm_index *t)
 {
     char pcrs[sizeof t->pcrs + 16];
     (void)snprintf(pcrs, sizeof pcrs, "sha256:%s", t->pcrs);
@@ -162,30 +257,14 @@ static enum err define(const struct tpm_index *t)
     return run(t, "define", nvdefine, policy, -1);
 }
 
-static enum err fill(const struct tpm_index *t, struct bytes key)
+enum err tpm_fill(const struct tpm_index *t, struct bytes key)
 {
     char session[sizeof t->pcrs + 16];
-    int ends[2];
     (void)snprintf(session, sizeof session, "pcr:sha256:%s", t->pcrs);
     const char *const nvwrite[] = { "tpm2_nvwrite", t->index, "-P", session, "-i-", NULL };
     const char *const lock[] = { "tpm2_nvwritelock", t->index, "-P", session, NULL };
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        return syserr("create a pipe");
-    }
-    FD_SCOPED in = ends[0];
-    const enum err e = file_write(ends[1], key);
-    (void)close(ends[1]);
-    TRY(e);
-    TRY(run(t, "write", nvwrite, in, -1));
-    return run(t, "write-protect", lock, -1, -1);
-}
-
-enum err tpm_store(const struct tpm_index *t, struct bytes key)
-{
-    TRY(define(t));
-    const enum err e = fill(t, key);
-    TRY(e == ERR_OK ? ERR_OK : tpm_erase(t));
-    return e;
+    TRY(run_under_policy(t, "write", nvwrite, key, -1));
+    return run_under_policy(t, "write-protect", lock, bytes_of(NULL, 0), -1);
 }
 
 enum err tpm_fetch(const struct tpm_index *t, int *fd)
@@ -197,7 +276,7 @@ enum err tpm_fetch(const struct tpm_index *t, int *fd)
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return syserr("create a pipe");
     }
-    const enum err e = run(t, "read", nvread, -1, ends[1]);
+    const enum err e = run_under_policy(t, "read", nvread, bytes_of(NULL, 0), ends[1]);
     (void)close(ends[1]);
     if (e != ERR_OK) {
         (void)close(ends[0]);
@@ -211,4 +290,43 @@ enum err tpm_erase(const struct tpm_index *t)
 {
     const char *const nvundefine[] = { "tpm2_nvundefine", t->index, "-Co", NULL };
     return run(t, "erase", nvundefine, -1, -1);
+}
+
+/* -- unfinished moves ------------------------------------------------------------------------- */
+
+static const char *path_of(const char *directory, const char *name, char out[PATH_MAX])
+{
+    (void)snprintf(out, PATH_MAX, "%.4040s/%.32s", directory, name);
+    return out;
+}
+
+bool tpm_has_leftovers(const char *directory)
+{
+    char path[PATH_MAX];
+    return access(path_of(directory, TPM_FILE_NEXT, path), F_OK) == 0 ||
+           access(path_of(directory, TPM_FILE_PREVIOUS, path), F_OK) == 0;
+}
+
+static enum err erase_leftover(const char *path, const struct tpm_index *enrolled)
+{
+    struct tpm_index t;
+    const enum err loaded = tpm_index_load(path, &t);
+    if (loaded != ERR_OK) {
+        return loaded == ERR_NOTFOUND ? ERR_OK : loaded;
+    }
+    const enum err e = strcmp(t.index, enrolled->index) != 0 ? tpm_erase(&t) : ERR_OK;
+    if (e != ERR_OK && last_cause != CAUSE_NO_INDEX) {
+        return e;
+    }
+    return unlink(path) == 0 ? file_sync_name(path) : syserr("remove %s", path);
+}
+
+enum err tpm_erase_leftovers(const char *directory)
+{
+    char path[PATH_MAX];
+    struct tpm_index enrolled = { .index = "" };
+    const enum err e = tpm_index_load(path_of(directory, TPM_FILE, path), &enrolled);
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    TRY(erase_leftover(path_of(directory, TPM_FILE_NEXT, path), &enrolled));
+    return erase_leftover(path_of(directory, TPM_FILE_PREVIOUS, path), &enrolled);
 }

@@ -7,6 +7,10 @@
 #include "base/bytes.h"
 
 #define TPM_FILE "mtk.tpm" /* in the member's directory: "INDEX PCRS TCTI\n" */
+/* Files of the same form. They name a second index during a move, until it is erased. */
+#define TPM_FILE_NEXT "mtk.tpm.next"
+#define TPM_FILE_PREVIOUS "mtk.tpm.previous"
+#define TPM_ATTEMPTS 5u /* of a command during which some PCR was extended */
 #define TPM_DEVICE "/dev/tpmrm0"
 
 struct tpm_index {
@@ -22,10 +26,28 @@ enum err tpm_index_parse(struct bytes text, struct tpm_index *out) MUST_USE;
 enum err tpm_index_load(const char *path, struct tpm_index *out) MUST_USE;
 enum err tpm_index_save(const char *path, const struct tpm_index *t) MUST_USE;
 
-/* Defines the index for the PCRs' present values, writes the key and forbids further writes. */
-enum err tpm_store(const struct tpm_index *t, struct bytes key) MUST_USE;
+enum tpm_binding {
+    TPM_BOUND,
+    TPM_UNMEASURED, /* each PCR has its initial value, or software can reset it */
+    TPM_NO_BANK     /* the SHA-256 bank lacks a PCR, which the TPM silently omits from a policy */
+};
+enum err tpm_binding(const struct tpm_index *t, enum tpm_binding *out) MUST_USE;
+/* Describes a weak binding and its remedy. NULL for TPM_BOUND. */
+const char *tpm_binding_warning(enum tpm_binding binding);
+
+/* Defines an empty index for the PCRs' present values. */
+enum err tpm_define(const struct tpm_index *t) MUST_USE;
+/* Writes the key and forbids further writes. */
+enum err tpm_fill(const struct tpm_index *t, struct bytes key) MUST_USE;
 /* *fd is a pipe that holds the key. The caller closes it. */
 enum err tpm_fetch(const struct tpm_index *t, int *fd) MUST_USE;
 enum err tpm_erase(const struct tpm_index *t) MUST_USE;
+/* After a failure: whether the same call may succeed later without an administrator's help. */
+bool tpm_failure_may_pass(void);
+
+/* Whether an unfinished move in this member's directory may have left the MTK in an index. */
+bool tpm_has_leftovers(const char *directory);
+/* Erases such indexes, but never the enrolled one, and then removes the files that name them. */
+enum err tpm_erase_leftovers(const char *directory) MUST_USE;
 
 #endif

@@ -37,6 +37,10 @@
 #define LIMIT_PEER_UNSEAL_WINDOW_S (2u * 3600u)
 #define LIMIT_CERT_CLIENT_DAYS 825u
 
+/* The launcher */
+#define LIMIT_RESTARTS 3u     /* a process keeps restarting if it has ended this often */
+#define LIMIT_RESTARTS_S 600u /* within this time */
+
 /* Quorum approval (docs/operations/approvals.md) */
 #define LIMIT_APPROVAL_DRAFTS 64u      /* guarded operations that a core has in progress */
 #define LIMIT_APPROVAL_READY_MS 60000u /* from presenting the signatures to the operation */

@@ -21,6 +21,8 @@
 #include "hsm-sim/exit.h"
 #include "hsm-sim/module/launch.h"
 #include "hsm-sim/run_child.h"
+#include "hsm-sim/run_deaths.h"
+#include "hsm-sim/run_health.h"
 #include "hsm-sim/run_log.h"
 #include "hsm-sim/run_notify.h"
 #include "hsm-sim/run_setup.h"
@@ -63,10 +65,14 @@ static uint64_t now_ms(void)
     return clock_mono_ms(clock_system());
 }
 
+static uint64_t now_s(void)
+{
+    return clock_wall_s(clock_system());
+}
+
 static void say(const char *what, const char *who, int number)
 {
-    (void)fprintf(run.log_file, "%llu %s %s %d\n", (unsigned long long)clock_wall_s(clock_system()),
-                  what, who, number);
+    (void)fprintf(run.log_file, "%llu %s %s %d\n", (unsigned long long)now_s(), what, who, number);
     (void)fflush(run.log_file);
 }
 
@@ -200,10 +206,11 @@ static void end(struct child *c)
     module_launcher_close(&c->modules);
     uint64_t until = now_ms() + c->stop_ms;
     int status = 0;
+    bool killed = false;
     (void)kill(c->pid, SIGTERM);
     while (waitpid(c->pid, &status, WNOHANG) == 0) {
         if (now_ms() >= until) {
-            (void)kill(c->pid, SIGKILL);
+            killed = kill(c->pid, SIGKILL) == 0;
             (void)waitpid(c->pid, &status, 0);
             break;
         }
@@ -212,7 +219,8 @@ static void end(struct child *c)
     }
     run_log_pass(&c->log);
     const int number = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
-    if (number != 0 && number != SIGTERM && number != SIGKILL) {
+    if (number != 0 && number != SIGTERM && !(killed && number == SIGKILL)) {
+        run_deaths_note(c->name, c->pid, status);
         say("died by signal", c->name, number);
     }
     say("ended", c->name, (int)c->pid);
@@ -255,6 +263,15 @@ static void report_down(const struct child *c, int code)
     run_notify(state);
 }
 
+/* Schedules the next start. The delay doubles while the child's lives are short. */
+static void back_off(struct child *c)
+{
+    c->backoff_ms =
+        now_ms() - c->born_ms >= LIFE_MS || c->backoff_ms == 0 ? BACKOFF_MIN_MS : c->backoff_ms * 2;
+    c->backoff_ms = c->backoff_ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : c->backoff_ms;
+    c->due_ms = now_ms() + c->backoff_ms;
+}
+
 /* Says whether the whole member shall stop: also where a daemon cannot go on and a manager
  * shows that. */
 static bool on_exit_of(unsigned index, int status)
@@ -262,6 +279,7 @@ static bool on_exit_of(unsigned index, int status)
     struct child *c = &run.child[index];
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
     bool daemon = index == run.count - 1;
+    run_deaths_note(c->name, c->pid, status);
     c->pid = 0;
     module_launcher_close(&c->modules);
     say(code < 0 ? "died by signal" : "exited", c->name, code < 0 ? -code : code);
@@ -272,10 +290,11 @@ static bool on_exit_of(unsigned index, int status)
         return true;
     }
     c->down = code == HSM_CONFIG || code == HSM_NO_RESTART;
-    c->backoff_ms =
-        now_ms() - c->born_ms >= LIFE_MS || c->backoff_ms == 0 ? BACKOFF_MIN_MS : c->backoff_ms * 2;
-    c->backoff_ms = c->backoff_ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : c->backoff_ms;
-    c->due_ms = now_ms() + c->backoff_ms;
+    back_off(c);
+    if (!c->down) {
+        const enum launcher_process core = index == KEYMGR ? LAUNCHER_KEYMGR : LAUNCHER_WORKER;
+        run_health_count(daemon ? LAUNCHER_DAEMON : core, index, status, now_s());
+    }
     if (c->down) {
         report_down(c, code);
     }
@@ -312,8 +331,16 @@ static bool reap(void)
 static void start_keymgr(void)
 {
     struct child *c = &run.child[KEYMGR];
-    const enum err e = run_tamper_before_start(&run.tamper);
-    c->down = e != ERR_OK;
+    bool may_pass = false;
+    const enum err e = run_tamper_before_start(&run.tamper, &may_pass);
+    c->down = e != ERR_OK && !may_pass;
+    if (e != ERR_OK && may_pass) {
+        (void)dprintf(c->log.to, "ringkeep-run: error: %s. Trying again\n", syserr_text(e));
+        c->born_ms = now_ms();
+        back_off(c);
+        report_end(KEYMGR, HSM_STOP);
+        return;
+    }
     if (c->down) {
         (void)dprintf(c->log.to,
                       "ringkeep-run: error: %s. Then restart the member, or delete it from its "
@@ -369,6 +396,7 @@ static void reopen_logs(void)
     if (file != NULL) {
         (void)fclose(run.log_file);
         run.log_file = file;
+        run_deaths_open(fd, run.setup.directory);
     }
     say(all && file != NULL ? "reopened its logs on"
                             : "cannot reopen every log, so some continue in the old file, on",
@@ -456,6 +484,7 @@ static void live(void)
             reload();
         }
         start_due();
+        run_health_publish(now_s());
         run_tamper_serve(&run.tamper);
         serve_modules();
         report_ready();
@@ -479,6 +508,7 @@ int main(int argc, char **argv)
     for (unsigned i = 0; i < run.count; i++) {
         struct child *c = &run.child[i];
         c->core = i + 1 < run.count;
+        c->modules.on_end = run_deaths_note;
         c->stop_ms = c->core ? CORE_STOP_MS : DAEMON_STOP_MS;
         const char *name = i == KEYMGR ? "keeper" : "ringkeepd";
         if (c->core && i != KEYMGR) {
@@ -489,6 +519,8 @@ int main(int argc, char **argv)
         run_log_open(&run.setup, c->name, &c->log);
     }
     run.log_file = fdopen(run_setup_log(&run.setup, "run"), "a");
+    run_deaths_open(fileno(run.log_file), run.setup.directory);
+    run_health_open(access("run.pid", F_OK) == 0, now_s());
     make_rings();
     make_pairs();
     if (run.managed) {

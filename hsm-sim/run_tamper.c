@@ -16,6 +16,7 @@
 #include "base/syserr.h"
 #include "base/tpm.h"
 #include "hsm-sim/limits.h"
+#include "hsm-sim/run_health.h"
 
 static void close_fd(int *fd)
 {
@@ -84,13 +85,14 @@ static enum err erase_mtk(const struct run_setup *s)
 {
     struct tpm_index index;
     const enum err files = erase_files(s);
+    const enum err leftovers = tpm_erase_leftovers(".");
     const enum err e = tpm_index_load(TPM_FILE, &index);
     if (e != ERR_NOTFOUND) {
         TRY(e);
         TRY(tpm_erase(&index));
         forget(TPM_FILE);
     }
-    return files;
+    return leftovers != ERR_OK ? leftovers : files;
 }
 
 /* After the key manager has erased its state. */
@@ -106,12 +108,33 @@ static enum err retire(struct run_tamper *t, uint64_t time_s)
     return erase_mtk(t->setup);
 }
 
+/* Starts a key manager for this one request. No worker runs meanwhile. */
+static enum err ask_new_keymgr(struct run_tamper *t, bool unaudited, struct control *m)
+{
+    end_core(t);
+    t->unaudited = unaudited;
+    t->hooks.start_keymgr();
+    t->unaudited = false;
+    const enum err e = ask(t, m);
+    end_core(t);
+    return e;
+}
+
+/* Only a key manager can check HSM policy 46, but a failing audit log may keep it down. */
 static enum err on_decommission(struct run_tamper *t, struct control *m)
 {
     if (t->hold == CONTROL_DECOMMISSION) {
         return m->dry_run ? ERR_OK : erase_mtk(t->setup);
     }
-    TRY(ask(t, m));
+    enum err e = ask(t, m);
+    if (e == ERR_UNREACHABLE && t->hold == 0) {
+        e = ask_new_keymgr(t, false, m);
+    }
+    if (e == ERR_UNREACHABLE && t->hold == 0) {
+        t->hooks.say("the core does not start; trying without", "its audit log", 0);
+        e = ask_new_keymgr(t, true, m);
+    }
+    TRY(e);
     return m->dry_run ? ERR_OK : retire(t, m->time_s);
 }
 
@@ -281,22 +304,38 @@ void run_tamper_open(struct run_tamper *t,
     report(t, retired ? erase_mtk(s) : ERR_OK);
 }
 
-enum err run_tamper_before_start(struct run_tamper *t)
+/* A weak binding is only reported: the TPM has the only copy of the MTK. */
+static void check_binding(const struct run_tamper *t, const struct tpm_index *index)
+{
+    enum tpm_binding binding = TPM_BOUND;
+    const enum err e = tpm_binding(index, &binding);
+    report(t, e);
+    if (e == ERR_OK && binding != TPM_BOUND) {
+        t->hooks.say(tpm_binding_warning(binding), "- warning", (int)binding);
+        run_health_set_binding(binding);
+    }
+}
+
+enum err run_tamper_before_start(struct run_tamper *t, bool *may_pass)
 {
     struct tpm_index index;
     int pair[2];
+    *may_pass = false;
     close_fd(&t->channel);
     const enum err e = tpm_index_load(TPM_FILE, &index);
     if (e != ERR_NOTFOUND) {
         TRY(e);
-        TRY(tpm_fetch(&index, &t->given[1]));
+        const enum err fetched = tpm_fetch(&index, &t->given[1]);
+        *may_pass = tpm_failure_may_pass();
+        TRY(fetched);
+        check_binding(t, &index);
     }
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
         run_setup_refuse("cannot create", "a socket pair");
     }
     t->channel = pair[0];
     t->given[0] = pair[1];
-    const char *start = t->restarted ? "again" : "first";
+    const char *start = t->unaudited ? "unaudited" : t->restarted ? "again" : "first";
     (void)snprintf(t->argument, sizeof t->argument, "%s%s",
                    t->hold == CONTROL_RECOVER ? "recover" : start, e == ERR_OK ? ",tpm" : "");
     t->restarted = true;

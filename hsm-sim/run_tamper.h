@@ -26,14 +26,16 @@ struct run_tamper {
     uint8_t hold;           /* the op of CONTROL_HOLD, or 0 */
     struct control pending; /* op 0: none. No worker may start while there is one. */
     bool restarted;         /* the next key manager is not the first */
-    bool greeted;           /* the present key manager has been told what is pending */
+    bool unaudited; /* the next key manager only serves a decommissioning, without its log */
+    bool greeted;   /* the present key manager has been told what is pending */
 };
 
 void run_tamper_open(struct run_tamper *t,
                      const struct run_setup *s,
                      const struct run_tamper_hooks *hooks);
-/* Call around each start of a key manager. After ERR_IO it must not start; see base/syserr.h. */
-enum err run_tamper_before_start(struct run_tamper *t) MUST_USE;
+/* Call around each start of a key manager. After ERR_IO it must not start (see base/syserr.h),
+ * and *may_pass says whether to try again later. */
+enum err run_tamper_before_start(struct run_tamper *t, bool *may_pass) MUST_USE;
 void run_tamper_after_start(struct run_tamper *t);
 /* Delivers what is pending to a new key manager, and serves at most one request. */
 void run_tamper_serve(struct run_tamper *t);

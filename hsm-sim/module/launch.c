@@ -12,6 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#define PROGRAM "ringkeep-module"
+
 struct order {
     uint64_t slot, serial;
 };
@@ -33,11 +35,25 @@ static void delivery_init(struct delivery *d)
                                   .msg_controllen = sizeof d->control };
 }
 
-static void end(pid_t *pid)
+static void reap(const struct module_launcher *l, pid_t *pid)
 {
+    int status = 0;
+    if (*pid > 0 && waitpid(*pid, &status, WNOHANG) != 0) {
+        l->on_end(PROGRAM, *pid, status);
+        *pid = 0;
+    }
+}
+
+static void end(const struct module_launcher *l, pid_t *pid)
+{
+    int status = 0;
+    reap(l, pid);
     if (*pid > 0) {
         (void)kill(*pid, SIGKILL);
-        (void)waitpid(*pid, NULL, 0);
+        (void)waitpid(*pid, &status, 0);
+        if (!WIFSIGNALED(status) || WTERMSIG(status) != SIGKILL) {
+            l->on_end(PROGRAM, *pid, status);
+        }
     }
     *pid = 0;
 }
@@ -45,7 +61,7 @@ static void end(pid_t *pid)
 void module_launcher_close(struct module_launcher *l)
 {
     for (unsigned i = 0; i < LIMIT_MODULE_PROCESSES; i++) {
-        end(&l->pid[i]);
+        end(l, &l->pid[i]);
     }
     if (l->own > 0) {
         (void)close(l->own);
@@ -71,7 +87,7 @@ static void start(struct module_launcher *l, struct order order, struct run_chil
     const struct cmsghdr head = { .cmsg_len = CMSG_LEN(sizeof(int)),
                                   .cmsg_level = SOL_SOCKET,
                                   .cmsg_type = SCM_RIGHTS };
-    char name[] = "ringkeep-module";
+    char name[] = PROGRAM;
     char *const argv[] = { name, NULL };
     struct delivery d;
     int pair[2];
@@ -98,13 +114,11 @@ void module_launcher_serve(struct module_launcher *l, struct run_child child)
 {
     struct order order;
     for (unsigned i = 0; i < LIMIT_MODULE_PROCESSES; i++) {
-        if (l->pid[i] > 0 && waitpid(l->pid[i], NULL, WNOHANG) != 0) {
-            l->pid[i] = 0;
-        }
+        reap(l, &l->pid[i]);
     }
     if (l->own > 0 && recv(l->own, &order, sizeof order, 0) == (ssize_t)sizeof order &&
         order.slot < LIMIT_MODULE_PROCESSES) {
-        end(&l->pid[order.slot]);
+        end(l, &l->pid[order.slot]);
         if (order.serial != 0) {
             start(l, order, child);
         }

@@ -11,6 +11,8 @@
 struct module_launcher {
     int own, given; /* ends of the socket; 0: closed */
     pid_t pid[LIMIT_MODULE_PROCESSES];
+    /* Gets the wait status of each process that ended before the launcher killed it. */
+    void (*on_end)(const char *name, pid_t pid, int status);
 };
 
 /* Kills the worker's processes, waits for them, and closes the socket. */

@@ -36,10 +36,21 @@ t "which is audited" audited m1 "tamper event cleared"
 t "the CO unseals it" unseal m1
 t "the key signs again" wait_ok 10 "a signature" signs
 
+mkdir "$DIR/forbids" && cp -a "$DIR"/m1/core "$DIR/forbids"
 t "the HSM SO allows decommissioning" as_so m1 policy set --policy 46=0
 t "a dry run names the loss" refused_text 0 "only copy of the SMK" machine m1 hsm decommission decommission --dry-run
 t "it needs its confirmation" refused_text 1 "To confirm, add the argument: decommission" machine m1 hsm decommission
 t "neither destroyed anything" signs
+without_audit_log() { # NAME: starts a copy of the core, which cannot open its log
+    mv "$DIR/$1" "$DIR/m2" && : >"$DIR/m2/ringkeepd.conf" && rm "$DIR/m2/core/audit" && mkdir "$DIR/m2/core/audit" &&
+        start_member m2 && logs m2 "not restarted.*keeper" run
+}
+t "a core without its audit log stays down" without_audit_log forbids
+t "policy 46 holds without an audit log" refused_text 1 "HSM policy 46" machine m2 hsm decommission decommission
+stop_member m2 && rm -r "$DIR/m2" && mkdir "$DIR/allows" && cp -a "$DIR"/m1/core "$DIR/allows"
+t "a core that allows decommissioning stays down too" without_audit_log allows
+t "root decommissions it without an audit log" machine m2 hsm decommission decommission
+t "its state and MTK are gone" erased m2
 as_service() { # with the MTK on a medium, and with the service's capabilities
     local limit=()
     [ "$(id -u)" -ne 0 ] || limit=(setpriv --bounding-set "-all,+chown,+ipc_lock,+kill,+setgid,+setuid")

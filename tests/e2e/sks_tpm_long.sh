@@ -16,7 +16,14 @@ boot() { # boot TPM; not within t
     tpm=$!
     t "TPM $1 boots" wait_ok 10 swtpm tpm2_pcrread sha256:7
 }
-trap 'tpm_off; e2e_end' EXIT
+ln -s tpm.sock.ctrl "$DIR/relay.sock.ctrl"
+"$here/tests/lib/tpm_relay.py" "$DIR/relay.sock" "$DIR/tpm.sock" "$DIR/fault" 2>/dev/null &
+relay=$!
+NV_UNDEFINE=122 NV_WRITE=137 NV_READ=14e PCR_CHANGED=128 NV_UNAVAILABLE=923
+with_fault() { # with_fault COMMAND_CODE RESPONSE_CODE COMMAND...
+    tpm2_flushcontext -l && echo "$1 $2" >"$DIR/fault" && "${@:3}" && [ ! -e "$DIR/fault" ]
+}
+trap 'kill "$relay"; tpm_off; e2e_end' EXIT
 indexes() { is "$(tpm2_getcap handles-nv-index | wc -l)" "$1"; }
 serves() { restart m1 && becomes m1 sealed && unseal m1 && wait_ok 10 "a signature" signs; }
 fails_with() { stop_member m1 && : >"$DIR/m1/log/keeper.log" && start_member m1 && logs m1 "$1" keeper && logs m1 "not restarted" run && stop_member m1; }
@@ -35,7 +42,7 @@ boot own
 head -c 32 /dev/urandom >"$DIR/foreign"
 t "another file is not taken for the MTK" refused_text 1 "core/mtk" machine m1 hsm tpm enroll --mtk "$DIR/foreign"
 t "the MTK is untouched" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
-t "the member is enrolled" machine m1 hsm tpm enroll
+t "the member is enrolled, with a warning that PCR 7 is empty" refused_text 0 "ringkeep: warning: .*no boot measurement" machine m1 hsm tpm enroll
 t "the MTK has left the disk" test ! -s "$DIR/m1/core/mtk"
 t "the TPM's owner cannot read it" refused_text 1 "authorization" tpm2_nvread -C o -s 32 "$(cut -d ' ' -f 1 "$DIR/m1/mtk.tpm")"
 boot own
@@ -57,13 +64,58 @@ t "and then for more PCRs" machine m1 hsm tpm enroll 0,7
 t "which leaves one index" indexes 1
 t "no key was lost" serves
 
+advises() { admin m1 --json status | grep -F "$1"; }
+no_warning() { admin m1 --json status >"$DIR/status" && ! grep "hsm tpm" "$DIR/status"; }
+t "status has no warning about measured PCRs" no_warning
+
+# -- a TPM that fails once --------------------------------------------------------------------
+export TPM2TOOLS_TCTI=swtpm:path=$DIR/relay.sock
+stop_member m1
+t "enrollment survives the extension of another PCR" with_fault $NV_WRITE $PCR_CHANGED machine m1 hsm tpm enroll
+t "a start survives the extension of another PCR" with_fault $NV_READ $PCR_CHANGED serves
+t "a start waits for a TPM that is not ready" with_fault $NV_READ $NV_UNAVAILABLE serves
+leaves_copy() { stop_member m1 && with_fault $NV_UNDEFINE $NV_UNAVAILABLE refused_text 1 "may still hold a copy of the MTK" machine m1 hsm tpm "$1"; }
+t "a removal that cannot erase the index fails" leaves_copy remove
+t "the member serves after the failed removal" serves
+t "status reports the copy" advises "copy of the MTK in the TPM"
+stop_member m1
+t "the removal can be repeated" machine m1 hsm tpm remove
+t "the repeated removal erases the index" indexes 0
+t "an enrollment that cannot write fails" with_fault $NV_WRITE $NV_UNAVAILABLE refused_text 1 "cannot write TPM index" machine m1 hsm tpm enroll
+t "the failed enrollment leaves no index" indexes 0
+
+# -- a TPM without SHA-256 PCRs ---------------------------------------------------------------
+boot sha1
+t "only the SHA-1 bank is enabled" tpm2_pcrallocate sha1:all+sha256:none+sha384:none+sha512:none
+boot sha1
+t "enrollment without the SHA-256 bank is refused" refused_text 1 "SHA-256 bank lacks" machine m1 hsm tpm enroll
+t "the refusal leaves the MTK in its file" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
+enroll_unbound() { # as release 0.4.0 did
+    tpm2_createpolicy --policy-pcr -l sha256:7 -L "$DIR/policy" &&
+        tpm2_nvdefine 0x01000001 -C o -s 32 -L "$DIR/policy" -a 'policyread|policywrite|writeall|writedefine' &&
+        tpm2_nvwrite 0x01000001 -P pcr:sha256:7 -i "$DIR/mtk" &&
+        echo "0x01000001 7 $TPM2TOOLS_TCTI" >"$DIR/m1/mtk.tpm" && : >"$DIR/m1/core/mtk"
+}
+t "the MTK is enrolled without a binding" enroll_unbound
+t "a member with an unbound MTK serves" serves
+t "status warns of the unbound MTK" advises "not bound to its PCRs"
+t "the log warns of the unbound MTK" logs m1 "not bound to its PCRs" run
+stop_member m1
+t "the unbound MTK can be removed" machine m1 hsm tpm remove
+
+# -- decommissioning --------------------------------------------------------------------------
+boot own
+t "the member returns to its TPM" machine m1 hsm tpm enroll
+t "an enrollment that cannot erase the former index fails" leaves_copy enroll
+t "two indexes hold the MTK" indexes 2
+t "the member serves from the new index" serves
 mkdir "$DIR/image" && cp -a "$DIR/m1/core" "$DIR/m1/mtk.tpm" "$DIR/image"
 t "the HSM SO allows decommissioning" as_so m1 policy set --policy 46=0
 tpm_off
 t "a failed erasure is reported" refused_text 70 "cannot erase TPM index" machine m1 hsm decommission decommission
 boot own
 t "and can be repeated" machine m1 hsm decommission decommission
-t "the index is gone" indexes 0
+t "both indexes are gone" indexes 0
 t "the member is stopped" stop_member m1
 rm "$DIR/m1/core.hold" && cp -a "$DIR/image/." "$DIR/m1"
 t "an earlier image is unreadable" fails_with "the index was erased"

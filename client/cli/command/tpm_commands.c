@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `hsm tpm`: moves a stopped member's MTK between its file and a TPM. The old copy is erased only
- * after the new one has been read back, and an interrupted move can be repeated. */
+ * after the new one has been read back, and an interrupted move can be repeated. A file names
+ * every index that may hold the MTK, until that index is erased. */
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -25,6 +26,7 @@ struct move {
     struct cli *s;
     int directory;
     char file[CLI_PATH], record[CLI_PATH]; /* the MTK's file, and TPM_FILE */
+    char home[CLI_PATH];                   /* the path of `directory` */
     bool enrolled;
     struct tpm_index old, fresh;
     struct secret key;
@@ -154,14 +156,40 @@ static enum err choose_index(struct move *x, const char *pcrs)
     return ERR_OK;
 }
 
+static enum err remember(const struct move *x, const char *name, const struct tpm_index *t)
+{
+    char path[CLI_PATH];
+    return tpm_index_save(machine_path(x->s, name, path), t);
+}
+
+static enum err check_binding(const struct move *x)
+{
+    enum tpm_binding binding = TPM_NO_BANK;
+    TRY(tpm_binding(&x->fresh, &binding));
+    if (binding == TPM_NO_BANK) {
+        return syserr_code(0,
+                           "bind the MTK to PCRs %s: this TPM's SHA-256 bank lacks them; %senable "
+                           "that bank in the firmware",
+                           x->fresh.pcrs,
+                           x->enrolled ? "use 'ringkeep hsm tpm remove', and only then " : "");
+    }
+    if (binding != TPM_BOUND) {
+        (void)fprintf(x->s->err, "ringkeep: warning: %s\n", tpm_binding_warning(binding));
+    }
+    return ERR_OK;
+}
+
 static enum err switch_to_index(struct move *x)
 {
     SECRET_SCOPED back = { 0 };
+    TRY(remember(x, TPM_FILE_NEXT, &x->fresh));
+    TRY(tpm_fill(&x->fresh, secret_bytes(&x->key)));
     TRY(read_index(&x->fresh, &back));
     if (!secret_equal(secret_bytes(&back), secret_bytes(&x->key))) {
         return syserr_code(0, "use this TPM: it returned another key than it was given");
     }
     TRY(x->s->options.dir == NULL ? allow_device() : ERR_OK);
+    TRY(x->enrolled ? remember(x, TPM_FILE_PREVIOUS, &x->old) : ERR_OK);
     return leave_note(x, &x->fresh);
 }
 
@@ -169,15 +197,17 @@ static enum err enroll(struct move *x, const char *pcrs)
 {
     TRY(obtain_key(x));
     TRY(choose_index(x, pcrs));
-    TRY(tpm_store(&x->fresh, secret_bytes(&x->key)));
+    TRY(check_binding(x));
+    TRY(tpm_erase_leftovers(x->home));
+    TRY(tpm_define(&x->fresh));
     const enum err e = switch_to_index(x);
     if (e != ERR_OK) {
-        TRY(tpm_erase(&x->fresh));
+        TRY(tpm_has_leftovers(x->home) ? tpm_erase_leftovers(x->home) : tpm_erase(&x->fresh));
         return e;
     }
     TRY(tpm_index_save(x->record, &x->fresh));
     TRY(file_has_key(x) ? file_erase(x->file) : ERR_OK);
-    return x->enrolled ? tpm_erase(&x->old) : ERR_OK;
+    return tpm_erase_leftovers(x->home);
 }
 
 static enum err write_file(const struct move *x)
@@ -199,16 +229,22 @@ static enum err write_file(const struct move *x)
 
 static enum err withdraw(struct move *x)
 {
+    TRY(tpm_erase_leftovers(x->home));
+    if (access(x->record, F_OK) != 0) {
+        return ERR_OK; /* an earlier attempt has done the rest */
+    }
     TRY(obtain_key(x));
     TRY(file_has_key(x) ? ERR_OK : write_file(x));
     TRY(leave_note(x, NULL));
+    TRY(remember(x, TPM_FILE_PREVIOUS, &x->old));
     TRY(unlink(x->record) == 0 ? file_sync_name(x->record) : syserr("remove %s", x->record));
-    return tpm_erase(&x->old);
+    return tpm_erase_leftovers(x->home);
 }
 
 static enum err begin(struct move *x, const char *file)
 {
     TRY(machine_open(x->s, &x->directory));
+    (void)machine_path(x->s, ".", x->home);
     (void)machine_path(x->s, TPM_FILE, x->record);
     (void)machine_path(x->s, "core/mtk", x->file);
     if (file != NULL) {
@@ -220,8 +256,14 @@ static enum err begin(struct move *x, const char *file)
                            "stop the member before moving its MTK: systemctl stop ringkeep");
 }
 
-static enum err explain(struct cli *s, enum err e)
+static enum err explain(const struct move *x, enum err e)
 {
+    struct cli *s = x->s;
+    if (e != ERR_OK && tpm_has_leftovers(x->home)) {
+        return cli_error(s, ERR_REFUSED,
+                         "%s. The TPM may still hold a copy of the MTK: repeat this command",
+                         syserr_text(e));
+    }
     return e == ERR_OK ? ERR_OK : cli_error(s, e == ERR_IO ? ERR_REFUSED : e, "%s", syserr_text(e));
 }
 
@@ -232,7 +274,7 @@ enum err machine_tpm_setup(struct cli *s)
         return ERR_OK;
     }
     TRY(begin(&x, NULL));
-    return explain(s, enroll(&x, NULL));
+    return explain(&x, enroll(&x, NULL));
 }
 
 enum err cli_hsm_tpm(struct cli *s)
@@ -248,10 +290,10 @@ enum err cli_hsm_tpm(struct cli *s)
             "hsm tpm: use 'remove', or 'enroll' with up to eight PCRs from 0 to 23, such as 0,7");
     }
     TRY(begin(&x, s->options.mtk));
-    if (!enrolls && access(x.record, F_OK) != 0) {
+    if (!enrolls && access(x.record, F_OK) != 0 && !tpm_has_leftovers(x.home)) {
         return cli_error(s, ERR_NOTFOUND, "this member's MTK is not in a TPM");
     }
-    TRY(explain(s, enrolls ? enroll(&x, pcrs) : withdraw(&x)));
+    TRY(explain(&x, enrolls ? enroll(&x, pcrs) : withdraw(&x)));
     backup_says_begin(&a);
     backup_says_text(&a, "mtk", enrolls ? "in the TPM" : x.file);
     if (enrolls) {

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the launcher reports to the daemon, through a file in the member's directory. The file is
+ * rewritten in place, so that it works on a full disk. Thread-safe. */
+#ifndef RINGKEEP_BASE_LAUNCHER_REPORT_H
+#define RINGKEEP_BASE_LAUNCHER_REPORT_H
+
+#include <stdint.h>
+
+#define LAUNCHER_REPORT_FILE "run.status"
+#define LAUNCHER_REPORT_TEXT 64u
+
+/* Members exchange these numbers. */
+enum launcher_process { LAUNCHER_DAEMON = 1, LAUNCHER_KEYMGR, LAUNCHER_WORKER, LAUNCHER_ITSELF };
+
+/* The start of the file, in the host's byte order. */
+struct launcher_report {
+    uint32_t restarting;  /* from launcher_restarting; 0: no process keeps restarting */
+    uint32_t tpm_binding; /* enum tpm_binding */
+};
+
+/* Reads the file in the working directory. Without one, all fields are zero. */
+struct launcher_report launcher_report_read(void);
+
+/* Encodes a process and the wait status of its last end. */
+uint32_t launcher_restarting(enum launcher_process process, int status);
+/* Returns "no", or a text such as "daemon (SIGSEGV)". It accepts any number. */
+const char *launcher_restarting_text(uint32_t restarting, char out[LAUNCHER_REPORT_TEXT]);
+
+#endif
