@@ -19,6 +19,7 @@ static const struct {
     { "client_door", "open", "the client listener is closed", true, false },
     { "client_tls", "ok", "clients cannot connect", true, true },
     { "client_logins", "ok", "clients cannot log in", true, true },
+    { "restarting", "no", "a process of this member keeps restarting", false, true },
     { "reload", "", "the last reload of the configuration did not succeed", false, true },
     { "backup_schedule", "on", "the backup schedule does not work", false, true },
 };
@@ -152,6 +153,12 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
             count += report(arg, found, line, "",
                             status_row_is(row, "alive", "yes") &&
                                 is_bad(status_row_text(row, "copy"), "sound"));
+        }
+        const char *restarting = status_row_text(row, "restarting");
+        if (is_bad(restarting, "no") && !status_is_self(reply, row)) {
+            (void)snprintf(line, sizeof(line), "a process of %.64s keeps restarting",
+                           status_row_text(row, "name"));
+            count += report(arg, found, line, restarting, false);
         }
     }
     return count;

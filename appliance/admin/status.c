@@ -18,6 +18,7 @@
 #include "appliance/state/sessions.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
+#include "base/launcher_report.h"
 #include "base/tpm.h"
 #include "keyring/store/query.h"
 
@@ -192,6 +193,7 @@ static void put_reload(struct admin_request *r)
 static void put_all(struct admin_request *r)
 {
     struct status_tally t = { .voters = 1, .alive = 1 };
+    char text[LAUNCHER_REPORT_TEXT];
     admin_text(r, "name", r->a->settings->name);
     admin_text(r, "version", RINGKEEP_VERSION);
     admin_text(r, "state", state_text(r));
@@ -207,6 +209,7 @@ static void put_all(struct admin_request *r)
     }
     admin_audit_put(r);
     put_counters(r);
+    admin_text(r, "restarting", launcher_restarting_text(launcher_report_read().restarting, text));
     put_reload(r);
     status_put_next(r, &t);
     admin_done(r);

@@ -7,6 +7,7 @@
 #include "appliance/admin/status.h"
 #include "appliance/task/core_port.h"
 #include "base/crypt/tls.h"
+#include "base/launcher_report.h"
 #include "proto/key/pqc.h"
 
 #define DIGEST_SHOWN 8u
@@ -135,7 +136,7 @@ static void put_member(struct admin_request *r,
                        bool authorized)
 {
     const struct cluster_member *m = &all[at];
-    char votes[64], links[STATUS_NAMES], algorithms[32];
+    char votes[64], links[STATUS_NAMES], algorithms[32], restarting[LAUNCHER_REPORT_TEXT];
     static const char *const disks[] = { "enough room", "nearly full", "full: takes no entries" };
     admin_row_begin(r);
     admin_text(r, "name", m->name);
@@ -158,6 +159,7 @@ static void put_member(struct admin_request *r,
     admin_text(r, "address", m->client_address);
     admin_text(r, "post_quantum", algorithms_text(m, algorithms, sizeof algorithms));
     admin_text(r, "links", links_text(m, all, count, links));
+    admin_text(r, "restarting", launcher_restarting_text(m->restarting, restarting));
     admin_row_end(r);
 }
 
@@ -178,6 +180,9 @@ static void note_versions(struct status_tally *t,
 
 static void note_problem(struct status_tally *t, const struct cluster_member *m)
 {
+    if (!m->self && m->restarting != 0) {
+        add_name(t->restarting, m->name, "");
+    }
     if (!m->self && !m->alive) {
         add_name(t->away, m->name, "");
         return;

@@ -15,6 +15,8 @@
 #include "appliance/state/attempts.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
+#include "base/launcher_report.h"
+#include "base/tpm.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -117,6 +119,7 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
         { t->away, "start the members that do not answer: ",
           "; if they are running, check the network; if one is permanently lost, run: ringkeep "
           "member delete NAME" },
+        { t->restarting, "a process keeps restarting on ", ": read the logs there" },
         { t->sealed, "unseal ",
           " with 'ringkeep cluster authorize' there, unless a peer does so "
           "within a few seconds" },
@@ -251,9 +254,35 @@ static void put_next_data(struct admin_request *r)
     }
 }
 
+static void put_next_restarting(struct admin_request *r, uint32_t restarting)
+{
+    char process[LAUNCHER_REPORT_TEXT], text[sizeof process + 128];
+    if (restarting != 0) {
+        (void)snprintf(text, sizeof text,
+                       "this member's %s keeps restarting: find the cause in the member's logs",
+                       launcher_restarting_text(restarting, process));
+        admin_text(r, "next", text);
+    }
+}
+
+static void put_next_tpm(struct admin_request *r, enum tpm_binding binding)
+{
+    const char *warning = tpm_binding_warning(binding);
+    if (warning != NULL) {
+        admin_text(r, "next", warning);
+    }
+    if (tpm_has_leftovers(".")) {
+        admin_text(r, "next",
+                   "an unfinished move may have left a copy of the MTK in the TPM: stop the "
+                   "member, and repeat the last 'ringkeep hsm tpm' command");
+    }
+}
+
 void status_put_next(struct admin_request *r, const struct status_tally *t)
 {
     struct tamper_state tamper;
+    const struct launcher_report launcher = launcher_report_read();
+    put_next_restarting(r, launcher.restarting);
     tamper_state_now(r->a, &tamper);
     const char *only = tamper.next != NULL ? tamper.next : step_before_cluster(r->a);
     if (only != NULL) {
@@ -283,6 +312,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     if (r->who->by_console) {
         admin_text(r, "advice", "follows");
     }
+    put_next_tpm(r, (enum tpm_binding)launcher.tpm_binding);
     put_next_pair(r, t);
     put_next_version(r, t);
     put_next_expiry(r);

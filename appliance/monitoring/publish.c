@@ -14,6 +14,7 @@
 #include "appliance/state/sessions.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
+#include "base/launcher_report.h"
 #include "appliance/monitoring/snapshot.h"
 #include "keyring/store/query.h"
 
@@ -114,6 +115,7 @@ void monitoring_report(const struct appliance *a, struct monitoring_reported *ou
     struct tamper_state tamper;
     tamper_state_now(a, &tamper);
     out->tampered = tamper.next != NULL;
+    out->restarting = launcher_report_read().restarting != 0;
     out->answering = core_port_answering(a->port);
     out->core = *core_port_status(a->port);
     out->authorized = out->answering && appliance_state(a) == CORE_AUTHORIZED;
@@ -156,6 +158,15 @@ unsigned monitoring_silent(const struct monitoring_reported *t)
         silent += monitoring_is_silent(&t->member[i]) ? 1 : 0;
     }
     return silent;
+}
+
+unsigned monitoring_others_restarting(const struct monitoring_reported *t)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < t->members; i++) {
+        count += !t->member[i].self && t->member[i].restarting != 0 ? 1 : 0;
+    }
+    return count;
 }
 
 static bool votes(const struct cluster_member *m)

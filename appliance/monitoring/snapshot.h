@@ -13,6 +13,7 @@ struct monitoring_reported {
     uint64_t reported_ms;                 /* monotonic; 0: nothing yet */
     char unready[MONITORING_REASON];      /* why this member serves no clients; empty: it does */
     bool authorized, answering, tampered; /* the core */
+    bool restarting;                      /* any process of this member */
     struct core_status core;
     struct core_rings_stats rings;
     unsigned connections, sessions, logins_waiting;
@@ -60,6 +61,7 @@ bool monitoring_is_silent(const struct cluster_member *m);
 /* This member's own row; NULL: there is none yet. */
 const struct cluster_member *monitoring_self(const struct monitoring_reported *t);
 unsigned monitoring_silent(const struct monitoring_reported *t);
+unsigned monitoring_others_restarting(const struct monitoring_reported *t);
 unsigned monitoring_voters(const struct monitoring_reported *t);
 /* How many more voters may fail before writes stop. Negative if they have stopped. */
 int monitoring_spare(const struct monitoring_reported *t);

@@ -548,6 +548,7 @@ void periodic_run(struct periodic *d)
     }
     d->rounds++;
     core_port_refresh(d->a->port, NULL, NULL);
+    core_port_read_restarting(d->a->port);
     logins_sweep(d->a->logins, now_ms(d));
     if (d->rounds % SWEEP_ROUNDS == 0) {
         catalogue_sweep(d->a->catalogue, now_ms(d));

@@ -9,6 +9,7 @@
 
 #include "appliance/limits.h"
 #include "base/clock.h"
+#include "base/launcher_report.h"
 
 struct waiter {
     core_port_cb cb;
@@ -21,7 +22,7 @@ struct core_port {
     bool holds;
     struct cluster_core cluster;
     struct core_status status;
-    uint32_t abilities, audit_classes;
+    uint32_t abilities, audit_classes, restarting;
     bool known, asking;
     uint64_t asked_ms;
     bool hangs;
@@ -111,6 +112,12 @@ static uint32_t audit_classes_of(void *impl)
     return core_port_answering(p) ? p->audit_classes : 0;
 }
 
+static uint32_t restarting_of(void *impl)
+{
+    const struct core_port *p = impl;
+    return p->restarting;
+}
+
 static enum err pass(void *impl,
                      const struct core_request *request,
                      unsigned timeout_ms,
@@ -133,8 +140,11 @@ enum err core_port_open(const struct core *core, struct core_port **out)
     }
     p->core = core;
     p->gate = (struct core){ pass, p };
-    p->cluster = (struct cluster_core){ ask,          is_authorized,   p, policies_of, is_healthy,
-                                        abilities_of, audit_classes_of };
+    p->cluster = (struct cluster_core){
+        ask,          is_authorized, p, policies_of, is_healthy, abilities_of, audit_classes_of,
+        restarting_of
+    };
+    core_port_read_restarting(p);
     *out = p;
     return ERR_OK;
 }
@@ -162,6 +172,11 @@ void core_port_hold(struct core_port *p, bool holds)
 void core_port_set_audit_classes(struct core_port *p, uint32_t classes)
 {
     p->audit_classes = classes;
+}
+
+void core_port_read_restarting(struct core_port *p)
+{
+    p->restarting = launcher_report_read().restarting;
 }
 
 bool core_port_holds(const struct core_port *p)

@@ -23,6 +23,11 @@ static uint32_t own_audit_classes(const struct cluster *c)
     return c->o.core->audit_classes == NULL ? 0 : c->o.core->audit_classes(c->o.core->impl);
 }
 
+static uint32_t own_restarting(const struct cluster *c)
+{
+    return c->o.core->restarting == NULL ? 0 : c->o.core->restarting(c->o.core->impl);
+}
+
 /* -- ours ----------------------------------------------------------------------------- */
 
 #define MARKS (LIMIT_MARKS + 1u)
@@ -77,6 +82,8 @@ static void send_status(struct cluster *c)
     m.policies = own_policies(c);
     m.has_audit_classes = 1;
     m.audit_classes = own_audit_classes(c);
+    m.restarting = own_restarting(c);
+    m.has_restarting = m.restarting != 0;
     m.has_stale_s = 1;
     m.stale_s = contact_stale_s(&c->log->contact, c->o.clock);
     rollback_sync_fill_status(c, &m);
@@ -124,6 +131,7 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     memcpy(p->digest, m->digest.data, DIGEST_SIZE);
     p->policies = m->policies;
     p->audit_classes = m->audit_classes;
+    p->restarting = m->restarting;
     p->stale_s = m->has_stale_s ? m->stale_s : UINT64_MAX;
     p->wall_s = m->wall_s;
     rollback_sync_status(c, p, m);
@@ -168,6 +176,7 @@ static void fill_self(const struct cluster *c,
     m->last_index = s->last_index;
     m->policies = own_policies(c);
     m->audit_classes = own_audit_classes(c);
+    m->restarting = own_restarting(c);
     m->damaged = store_is_damaged(c->o.store) || s->stuck_index != 0;
     m->stale_s = contact_stale_s(&c->log->contact, c->o.clock);
     status_read_store(c, m);
@@ -178,6 +187,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     const struct peer *p = peer_find(c, m->raft_id);
     m->heard_ms_ago = UINT64_MAX;
     m->stale_s = UINT64_MAX;
+    m->restarting = p != NULL ? p->restarting : 0;
     if (p == NULL || !p->heard) {
         if (p != NULL && p->heard_ms != 0) { /* its link has closed since */
             m->heard_ms_ago = cluster_now_ms(c) - p->heard_ms;
@@ -263,6 +273,7 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->heard_ms_ago = 0;
         m->policies = 0;
         m->audit_classes = 0;
+        m->restarting = 0;
         m->stale_s = 0;
         m->rollback_until = 0;
         m->knows = 0;

@@ -53,6 +53,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The core failed its self-test"
           runbook: troubleshooting.md#ringkeepcoreunfit
+      - alert: RingkeepRestarting
+        expr: ringkeep_process_restarting > 0
+        for: 0s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: A process of the member keeps restarting"
+          runbook: troubleshooting.md#ringkeeprestarting
       - alert: RingkeepDiskFull
         expr: ringkeep_disk_shortage > 1
         for: 60s
@@ -88,6 +95,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Another member is unreachable"
           runbook: troubleshooting.md#ringkeepmembersilent
+      - alert: RingkeepMemberRestarting
+        expr: ringkeep_members_restarting > 0
+        for: 0s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: A process of another member keeps restarting"
+          runbook: troubleshooting.md#ringkeepmemberrestarting
       - alert: RingkeepNoSpare
         expr: ringkeep_voters_spare < 1
         for: 900s

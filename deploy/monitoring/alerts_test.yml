@@ -88,6 +88,17 @@ tests:
             exp_annotations: { summary: "m1:9410: The core failed its self-test", runbook: "troubleshooting.md#ringkeepcoreunfit" }
   - interval: 1m
     input_series:
+      - series: 'ringkeep_process_restarting{job="ringkeep",instance="m1:9410"}'
+        values: 0x20 1x200
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepRestarting, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: RingkeepRestarting
+        exp_alerts:
+          - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: A process of the member keeps restarting", runbook: "troubleshooting.md#ringkeeprestarting" }
+  - interval: 1m
+    input_series:
       - series: 'ringkeep_disk_shortage{job="ringkeep",instance="m1:9410"}'
         values: 1x20 2x201
     alert_rule_test:
@@ -146,6 +157,17 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
             exp_annotations: { summary: "m1:9410: Another member is unreachable", runbook: "troubleshooting.md#ringkeepmembersilent" }
+  - interval: 1m
+    input_series:
+      - series: 'ringkeep_members_restarting{job="ringkeep",instance="m1:9410"}'
+        values: 0x20 1x200
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepMemberRestarting, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: RingkeepMemberRestarting
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: A process of another member keeps restarting", runbook: "troubleshooting.md#ringkeepmemberrestarting" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_voters_spare{job="ringkeep",instance="m1:9410"}'
