@@ -75,6 +75,7 @@ machine_down() {
     local pid group
     [ -s "$DIR/$1.lead" ] || return 0
     pid=$(cat "$DIR/$1.pid")
+    on "$1" timeout 20 journalctl -u ringkeep -o cat --no-pager 2>/dev/null | grep ' death of ' >>"${RINGKEEP_DEATH_LOG:-/dev/stderr}" || true
     kill -KILL "$(machine_lead "$1")" 2>/dev/null
     while [ -e "/proc/$pid" ] && [ "$(awk '{ print $3 }' "/proc/$pid/stat" 2>/dev/null)" != Z ]; do sleep 0.1; done
     for group in $(machine_groups "$1"); do find "$group" -depth -type d -exec rmdir {} + 2>/dev/null; done
