@@ -20,6 +20,7 @@ wait_for 20 "a leader" leader
 victim=$(leader) || fail "no leader"
 pid=$(daemon_pid "$victim")
 now "killing the leader $victim (pid $pid) with SIGKILL"
+echo "expected $pid KILL" >"$work/expected"
 kill -KILL "$pid"
 came_back() { new=$(daemon_pid "$victim") && [ "$new" != "$pid" ] && member_is "$victim" authorized; }
 wait_for 30 "$victim to come back" came_back

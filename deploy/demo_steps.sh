@@ -6,9 +6,14 @@
 work=$(mktemp -d)
 pids=()
 load=
+deaths >"$work/earlier"
+# However the demo ends, it fails if a process died that it did not kill.
 demo_end() {
+    local died
+    died=$(deaths "$work/expected" "${RINGKEEP_DEATH_LOG:-}" | grep -vxFf "$work/earlier") || true
     for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null || true; done
     rm -rf "$work"
+    [ -z "$died" ] || fail "a process died unexpectedly; see $(where_logs)"$'\n'"$died"
 }
 trap demo_end EXIT
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

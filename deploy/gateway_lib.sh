@@ -47,10 +47,10 @@ gateway_start() {
     local pid
     gateway_pid "$1" >/dev/null && return 0
     : >"$DIR/$1/gateway.log"
-    setsid "$BUILD/ringkeep-gateway" --config "$DIR/$1/gateway.conf" </dev/null >>"$DIR/$1/gateway.log" 2>&1 &
+    WATCH_PID_FILE=$DIR/$1/gateway.pid setsid "${repo:?}/deploy/watch.sh" "$DIR/$1" \
+        "$BUILD/ringkeep-gateway" --config "$DIR/$1/gateway.conf" </dev/null >>"$DIR/$1/gateway.log" 2>&1 &
     pid=$!
     disown
-    echo "$pid" >"$DIR/$1/gateway.pid"
     (wait_for 20 "$1 to log in" gateway_has_settled "$1" "$pid") && gateway_pid "$1" >/dev/null && return 0
     tail -n 3 "$DIR/$1/gateway.log" >&2
     say "error: $1 did not start; its settings are in $DIR/$1/gateway.conf" >&2

@@ -16,6 +16,18 @@ launcher() { if [ -x "$BIN/ringkeep-run" ]; then echo "$BIN/ringkeep-run"; else 
 say() { printf '%s\n' "$*"; }
 fail() { printf 'error: %s\n' "$*" >&2; exit 1; }
 
+# A launcher that root starts requires these users.
+add_users() {
+    local user
+    [ "$EUID" -eq 0 ] || return 0
+    for user in ringkeep ringkeep-core; do
+        id "$user" >/dev/null 2>&1 && continue
+        say "adding the system user $user"
+        # Two of these scripts may begin at once: then the other one has added it.
+        useradd --system --no-create-home --shell /usr/sbin/nologin "$user" || id "$user" >/dev/null
+    done
+}
+
 # Sets DOOR to the options that reach a member's admin socket.
 admin_options() { ADMIN_OPTIONS=(--socket "$1/ctl/admin.sock"); }
 # Runs an admin command at one member: admin m1 COMMAND ...
@@ -49,6 +61,14 @@ daemon_pid() {
 }
 
 last_errors() { grep -h ' error ' "$DIR"/m*/log/*.log 2>/dev/null | tail -n 3; }
+# deaths [FILE...]: prints the logged deaths of processes, except those that the files expect (deaths.awk).
+deaths() {
+    local log logs=()
+    for log in "$@" "$DIR"/m*/{log/run,start}.log "$DIR"/gateway*/gateway.log; do
+        [ ! -r "$log" ] || logs+=("$log")
+    done
+    awk -f "$repo/deploy/deaths.awk" "${logs[@]}" </dev/null
+}
 where_logs() { printf '%s' "$DIR/m*/log/"; }
 # nap SECONDS: sleep without a process; waits ask several times a second. Nobody writes into the pipe.
 nap() {

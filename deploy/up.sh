@@ -12,12 +12,7 @@ BASE=${BASE:-0} # added to every port, so that two clusters can stand side by si
 [[ $MEMBERS =~ ^[1-9]$ ]] || fail "MEMBERS is a number from 1 to 9, not '$MEMBERS'"
 
 if [ "$(id -u)" -eq 0 ]; then
-    for user in ringkeep ringkeep-core; do
-        id "$user" >/dev/null 2>&1 && continue
-        say "adding the system user $user"
-        # Two of these scripts may begin at once: then the other one has added it.
-        useradd --system --no-create-home --shell /usr/sbin/nologin "$user" || id "$user" >/dev/null
-    done
+    add_users
 else
     limit=$(ulimit -l)
     if [ "$limit" != unlimited ] && [ "$limit" -lt 450000 ]; then
@@ -52,7 +47,7 @@ add_console() { # add_console m1 1
 start_member() {
     member_pid "$1" >/dev/null && return 0
     rm -f "$DIR/$1/run.pid"
-    setsid "$(launcher)" --dir "$DIR/$1" --bin "$BIN" --workers "${WORKERS:-2}" --multi-buffer "${CORE_MULTIBUF:-yes}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
+    setsid "$repo/deploy/watch.sh" "$DIR/$1" "$(launcher)" --dir "$DIR/$1" --bin "$BIN" --workers "${WORKERS:-2}" --multi-buffer "${CORE_MULTIBUF:-yes}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
     disown
 }
 

@@ -49,4 +49,15 @@ last_errors() {
     local m
     for m in $(members); do docker logs --tail 1000 "$(container "$m")" 2>&1 | grep ' error ' | tail -n 2 | sed "s/^/$m: /"; done
 }
+# The engine restarts a container whose launcher died, but not one that `docker kill` ended.
+deaths() {
+    local m
+    for m in $(members); do
+        { docker logs "$(container "$m")" 2>&1 || true; } |
+            sed -n "s/^[0-9]* death of /$(container "$m"): &/p"
+        docker inspect -f '{{.RestartCount}}' "$(container "$m")" 2>/dev/null |
+            sed -n "s/^[1-9].*/the launcher of $(container "$m") ended, and the engine restarted it & times/p" || true
+    done
+    [ ! -d "$DIR/second" ] || DIR=$DIR/second bash -c '. "$0" && deaths' "$repo/deploy/compose/lib.sh"
+}
 where_logs() { printf 'docker logs %s' "$(container mN)"; }

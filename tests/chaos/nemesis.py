@@ -134,6 +134,8 @@ class Cluster:
     # -- what is done; each returns the call that ends it
 
     def kill(self, pids):
+        with open(os.environ["RINGKEEP_DEATH_LOG"], "a", encoding="ascii") as log:
+            log.writelines(f"expected {pid} KILL\n" for pid in pids)
         for pid in pids:
             try:
                 os.kill(pid, signal.SIGKILL)

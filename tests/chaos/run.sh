@@ -25,13 +25,15 @@ export BIN MEMBERS
 chaos=$here/tests/chaos
 holders=() clients=()
 end_run() {
-    local pid
+    local pid died=
     if [ -n "${nemesis:-}" ] && kill "$nemesis" 2>/dev/null; then wait "$nemesis"; fi # it heals
     for pid in "${clients[@]}"; do kill "$pid" 2>/dev/null; done
     "$here/deploy/down.sh" >/dev/null 2>&1
+    deaths_end "$DIR" || died=yes
     [ ${#holders[@]} -eq 0 ] || kill "${holders[@]}" 2>/dev/null
     for m in $(members); do mountpoint -q "$DIR/$m" && umount -l "$DIR/$m"; done
     if [ -n "${KEEP:-}" ]; then echo "kept $DIR"; else rm -rf "$DIR"; fi
+    [ -z "$died" ] || exit 1
 }
 trap end_run EXIT
 die() { echo "error: $*"; echo "seed $SEED"; exit 1; }

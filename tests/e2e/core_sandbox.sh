@@ -10,9 +10,14 @@ asan=no
 work=$(mktemp -d /tmp/ringkeep-core.XXXXXX)
 chmod 755 "$work"
 launcher=
+# shellcheck source=tests/lib/deaths.sh
+. "$(dirname "$0")/../lib/deaths.sh"
 cleanup() {
+    local code=$?
     [ -z "$launcher" ] || { kill -TERM "$launcher" 2>/dev/null; wait "$launcher" 2>/dev/null; }
+    deaths_end "$work" || code=1
     rm -rf -- "$work"
+    exit "$code"
 }
 trap cleanup EXIT
 

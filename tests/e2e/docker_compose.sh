@@ -20,12 +20,16 @@ deploy=$here/deploy
 # shellcheck source=tests/lib/tally.sh
 . "$here/tests/lib/tally.sh"
 maker=
+no_deaths() { t "no process has died unexpectedly" is_empty "$(deaths 2>/dev/null)"; }
+is_empty() { echo "$1" && [ -z "$1" ]; }
 at_end() {
     local code=$?
     [ -z "$maker" ] || kill "$maker" 2>/dev/null
+    [ -z "$(members)" ] || no_deaths
     if [ "$e2e_failed" -ne 0 ] || [ "$code" -ne 0 ]; then last_errors; fi
     "$deploy/compose/down.sh" --volumes >/dev/null 2>&1
     rm -rf "$DIR"
+    [ "$e2e_failed" -eq 0 ] || exit 1
 }
 trap at_end EXIT
 
@@ -125,6 +129,7 @@ stops_within() { # SECONDS: then the engine kills it, and its exit code is 137
 t "a container stops by itself" stops_within 60
 [ -z "${JUDGE_SPEED:-}" ] || t "it does so within five seconds" stops_within 5
 t "a demo with a member down is refused" refused 1 "$deploy/compose/demo.sh"
+no_deaths
 t "down" "$deploy/compose/down.sh"
 t "down again" says 'no container' "$deploy/compose/down.sh"
 foreign_volume() { docker run --rm -v "${PROJECT}_m1:/var/lib/ringkeep" "$RINGKEEP_IMAGE" m2 10.89.0.1; }
@@ -136,6 +141,7 @@ t "up after a whole restart authorizes" says "authorizing m1" "$deploy/compose/u
 t "it is the cluster of four" says "m4 .*serving" "$deploy/compose/status.sh"
 lists() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" key list demo --pin-file "$DIR/secrets/demo.pin" | grep -q demo-ca; }
 t "its keys are there" lists
+no_deaths
 t "clean" "$deploy/compose/down.sh" --volumes
 nothing_left() { [ -z "$(containers)$(volumes)$(docker network ls -q --filter "label=com.docker.compose.project=$PROJECT")" ] && [ ! -e "$DIR/secrets" ]; }
 t "nothing is left in the engine, and no password" nothing_left

@@ -82,6 +82,7 @@ t "its disk is full half-way" refused_text 1 'the disk is full, and nothing was 
 t "it is as empty as before" wait_ok 20 "an empty member" is_empty
 rm -f "$DIR/m1/filler"
 daemon=$(daemon_pid m1)
+expect_death KILL "$(daemon_pid m1)"
 LEFT="kill" half_way "$DIR/m1/raft/open-4" 1 "$DIR/watched" restore >"$DIR/said" 2>&1
 said=$?
 t "with room the same command begins once more" wait_ok 20 "the daemon's end" test ! -e "/proc/$daemon"

@@ -40,6 +40,7 @@ t "nothing is served while the access log is full, and no use is lost" full_log
 gateway_stop gateway3
 
 first=$(leader)
+expect_death KILL "$(daemon_pid "$first")" "$(member_pid "$first")"
 LEADER_PIDS="$(daemon_pid "$first") $(member_pid "$first")" checks stress.py two_gateways_rotate_while_the_leader_dies
 mapfile -t rest < <(members | grep -vx "$first")
 stop_member "${rest[0]}"

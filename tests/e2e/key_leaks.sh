@@ -15,7 +15,6 @@ fi
 canary=$here/tests/e2e/canary.py
 conf=$DIR/client/ringkeep.conf
 IMPORTED=${IMPORTED:-900} GENERATED=${GENERATED:-100}
-CRASHES_MEANT=yes
 ulimit -c unlimited # whoever would dump a core, may
 
 workers_of() { pgrep -P "$(member_pid "$1")" -f 'ringkeep-hsm worker'; }

@@ -73,18 +73,19 @@ is_stored() { hex <"$(find m1 -name data.mdb | head -n 1)" | grep -q "$1"; }
 for id in $(second ids probe probe.wasm "$(key_id probe)"); do t "the second implementation finds object $id" is_stored "$id"; done
 
 kills_one_call() {
-    local pids caller
+    local pids caller victims
     pids=$(module_pids m1 | paste -sd,)
     refused_text 1 'its process ended' call probe l &
     caller=$!
     until ps -o pid=,stat= -p "$pids" | awk '$2 ~ /^R/ { print $1 }' | grep . >running; do kill -0 "$caller" || return; done
-    xargs kill -KILL <running && wait "$caller"
+    mapfile -t victims <running && kill -KILL "${victims[@]}" && wait "$caller"
 }
 t "a killed process fails its call" kills_one_call
 t "and leaves the state whole" gives 02 probe c
-module_pids m1 | xargs kill -KILL
+for pid in $(module_pids m1); do kill -KILL "$pid"; done
 t "killed idle processes fail none" gives 03 probe c
-module_pids m1 | xargs kill -STOP
+t "the launcher logs the deaths of module processes" logs m1 "death of ringkeep-module pid .* by SIGKILL" run
+for pid in $(module_pids m1); do kill -STOP "$pid"; done
 t "a stuck process is replaced" refused_text 1 'time limit' call probe c
 AS=secure drive probe probe l 3 200 >/dev/null &
 looper=$!

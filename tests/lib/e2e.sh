@@ -18,6 +18,9 @@ set +e +o pipefail
 . "$here/tests/lib/tally.sh"
 # shellcheck source=tests/lib/queries.sh
 . "$here/tests/lib/queries.sh"
+# shellcheck source=tests/lib/deaths.sh
+. "$here/tests/lib/deaths.sh"
+add_users
 # What a failure's reader wants to know of each member: its warnings, its last lines.
 e2e_tell() {
     local m
@@ -30,14 +33,10 @@ e2e_tell() {
 e2e_end() {
     local code=$?
     "$here/deploy/down.sh" >/dev/null 2>&1
-    # SIGBUS, SIGSEGV: also at the stop. CRASHES_MEANT: of a script that makes them.
-    if [ -z "${CRASHES_MEANT:-}" ] && grep -E 'died by signal .* (7|11)$' "$DIR"/*/log/run.log 2>/dev/null; then
-        echo "not ok no process crashes"
-        e2e_failed=1
-    fi
+    deaths_end "$DIR" || e2e_failed=1
     if [ "$e2e_failed" -ne 0 ] || [ "$code" -ne 0 ]; then
         e2e_tell
-        [ -z "${KEEP:-}" ] || { echo "kept $DIR"; return; }
+        [ -z "${KEEP:-}" ] || { echo "kept $DIR"; exit 1; }
     fi
     rm -rf "$DIR"
     [ "$e2e_failed" -eq 0 ] || exit 1
@@ -82,13 +81,15 @@ clients_at() { # clients_at MEMBER...; not within t
 # -- keys made while something happens: no creation may fail -----------------------------------
 # At most 250 a second: more would only take the processors from what is tested.
 maker_begin() { # not within t; the keys are in $DIR/made
-    for _ in 1 2 3; do # a login on a crowded machine may come too late
-        rm -f "$DIR/enough"
-        : >"$DIR/made"
-        "$BUILD/tests/standalone/key_generator" "$DIR/client/ringkeep.conf" demo "$(pin demo)" 900 4 "$DIR/enough" 15 >"$DIR/made" &
-        maker=$!
-        maker_more 10 && maker_has 10 && return
-    done
+    rm -f "$DIR/enough"
+    : >"$DIR/made"
+    "$BUILD/tests/standalone/key_generator" "$DIR/client/ringkeep.conf" demo "$(pin demo)" 900 4 "$DIR/enough" 15 >"$DIR/made" &
+    maker=$!
+    maker_more 10 && maker_has 10 && return
+    tail -n 3 "$DIR/made"
+    echo "not ok the key generator starts"
+    e2e_failed=1
+    return 1
 }
 maker_has() { [ "$(grep -c '^acked' "$DIR/made")" -ge "$1" ]; }
 maker_more() { # maker_more COUNT: than now, or it ended by an error
@@ -105,7 +106,7 @@ maker_end() { # not within t; after some more keys, so that it outlives what hap
 maker_well() { tail -n 1 "$DIR/made" && [ "$maker_code" -eq 0 ] && ! grep '^error' "$DIR/made"; }
 while_making() { # while_making COMMAND...: it succeeds, and so does each creation
     local code
-    maker_begin
+    maker_begin || { kill "$maker" 2>/dev/null; return 1; }
     "$@"
     code=$?
     maker_end
@@ -123,7 +124,8 @@ stop_member() {
 start_member() {
     local m=$1
     shift
-    setsid "$(launcher)" --dir "$DIR/$m" --bin "$BIN" --workers 2 --lanes "${CORE_MULTIBUF:-yes}" "$@" </dev/null >>"$DIR/$m/start.log" 2>&1 &
+    setsid "$here/deploy/watch.sh" "$DIR/$m" \
+        "$(launcher)" --dir "$DIR/$m" --bin "$BIN" --workers 2 --lanes "${CORE_MULTIBUF:-yes}" "$@" </dev/null >>"$DIR/$m/start.log" 2>&1 &
     disown
 }
 # A program that nobody here wrote and that loads the module: under ASan the runtime

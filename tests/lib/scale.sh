@@ -13,7 +13,8 @@ write_conf() {
 
 run_member() {
     rm -f "$DIR/$1/run.pid"
-    setsid "$BUILD/ringkeep-run" --dir "$DIR/$1" --bin "$BIN" --workers "${WORKERS:-2}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
+    add_users
+    setsid "${repo:?}/deploy/watch.sh" "$DIR/$1" "$BUILD/ringkeep-run" --dir "$DIR/$1" --bin "$BIN" --workers "${WORKERS:-2}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
     disown
 }
 
