@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* AES-GCM (SP 800-38D) over data that arrives in chunks. OpenSSL cannot export its GCM state, so
  * each chunk is processed with CTR mode and GMAC. GHASH is linear, so the term that GMAC appends to
- * the hashed blocks (their length times H) is removed with OpenSSL's field arithmetic. */
+ * the hashed blocks (their length times H) is removed with a multiplication (field.c). */
 #include <assert.h>
 #include <openssl/evp.h>
 #include <string.h>
@@ -38,7 +38,7 @@ static enum err encrypt_block(struct mech *m, const struct mech_call *c, struct 
 
 /* -- GHASH -------------------------------------------------------------------------- */
 
-/* GCM's first bit is the coefficient of x^0, a BIGNUM's the last. */
+/* GCM stores the lowest coefficient in a byte's highest bit, and field.c in its lowest. */
 static void turn_bits(struct block *x)
 {
     for (unsigned i = 0; i < MECH_BLOCK; i++) {
@@ -50,28 +50,14 @@ static void turn_bits(struct block *x)
     }
 }
 
-/* x := x * h, for a public x. */
-static enum err multiply(struct block *x, const struct block *h)
+/* x := x * y. They may be the same block. */
+static void multiply(struct block *x, const struct block *y)
 {
-    BLOCK_SCOPED turned = *h;
+    BLOCK_SCOPED turned = *y;
     turn_bits(&turned);
     turn_bits(x);
-    TRY(mech_field_multiply(x->b, turned.b));
+    mech_field_multiply(x->b, turned.b);
     turn_bits(x);
-    return ERR_OK;
-}
-
-/* The same for two secrets. The random mask keeps x out of OpenSSL's table indexes. */
-static enum err multiply_secrets(struct block *x, const struct block *y)
-{
-    BLOCK_SCOPED factor = *y;
-    BLOCK_SCOPED mask = { { 0 } };
-    TRY(crypt_random(mask.b, sizeof mask.b));
-    add(x, mask.b);
-    TRY(multiply(x, &factor));
-    TRY(multiply(&mask, &factor));
-    add(x, mask.b);
-    return ERR_OK;
 }
 
 static void forget(EVP_CIPHER_CTX **ctx)
@@ -128,7 +114,8 @@ static enum err ghash(struct mech *m,
                       struct block *hash)
 {
     BLOCK_SCOPED h = { { 0 } };
-    struct block last = { { 0 } }, length = { { 0 } };
+    BLOCK_SCOPED last = { { 0 } };
+    struct block length = { { 0 } };
     if (data.size == 0) {
         return ERR_OK;
     }
@@ -137,12 +124,13 @@ static enum err ghash(struct mech *m,
     TRY(encrypt_block(m, c, &h));
     if (before == 0) {
         add(hash, last.b);
-        return multiply_secrets(hash, &h);
+        multiply(hash, &h);
+        return ERR_OK;
     }
     put_bits(length.b, before);
     add(&last, length.b);
     TRY(gmac(m, c, bytes_of(data.data, before), hash));
-    TRY(multiply(&last, &h));
+    multiply(&last, &h);
     add(hash, last.b);
     return ERR_OK;
 }
@@ -194,7 +182,8 @@ static enum err first_counter(struct mech *m,
                               struct bytes iv,
                               uint8_t out[MECH_BLOCK])
 {
-    struct block hash = { { 0 } }, length = { { 0 } };
+    BLOCK_SCOPED hash = { { 0 } };
+    struct block length = { { 0 } };
     if (iv.size == IV_USUAL) {
         memcpy(out, iv.data, IV_USUAL);
         put_u32(out + COUNTER_AT, 0);
@@ -211,7 +200,7 @@ static enum err first_counter(struct mech *m,
 enum err mech_gcm_stream_begin(struct mech *m, const struct mech_call *c, struct mech_stream *out)
 {
     struct mechanism_gcm p;
-    struct block hash = { { 0 } };
+    BLOCK_SCOPED hash = { { 0 } };
     TRY(mechanism_gcm_parse(c->parameter, &p));
     if (p.gcm_tag_bits < TAG_BITS_MIN || p.gcm_tag_bits > TAG_BITS_MAX ||
         p.gcm_tag_bits % 8u != 0 || (p.iv.size == 0 && out->decrypts)) {
@@ -233,14 +222,14 @@ enum err mech_gcm_stream_begin(struct mech *m, const struct mech_call *c, struct
 
 enum err mech_gcm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_stream *w)
 {
-    uint8_t counter[MECH_BLOCK];
-    struct block hash;
+    BLOCK_SCOPED counter = { { 0 } };
+    BLOCK_SCOPED hash = { { 0 } };
     assert(w->done % MECH_BLOCK == 0 && c->capacity >= c->data.size);
-    memcpy(counter, w->first, sizeof counter);
+    memcpy(counter.b, w->first, sizeof counter.b);
     memcpy(hash.b, w->hash, sizeof hash.b);
-    count(counter, (uint32_t)(1 + w->done / MECH_BLOCK));
+    count(counter.b, (uint32_t)(1 + w->done / MECH_BLOCK));
     TRY(w->decrypts ? ghash(m, c, c->data, &hash) : ERR_OK);
-    TRY(run_ctr(m, c, counter, c->data, c->out));
+    TRY(run_ctr(m, c, counter.b, c->data, c->out));
     TRY(w->decrypts ? ERR_OK : ghash(m, c, bytes_of(c->out, c->data.size), &hash));
     memcpy(w->hash, hash.b, sizeof hash.b);
     w->done += c->data.size;
@@ -260,8 +249,10 @@ enum err mech_gcm_stream_join(struct mech *m,
     add(&hash, w->hash);
     TRY(encrypt_block(m, c, &power));
     for (uint64_t n = (next->done - w->done + MECH_BLOCK - 1) / MECH_BLOCK; n > 0; n /= 2) {
-        TRY(n % 2 == 1 ? multiply_secrets(&hash, &power) : ERR_OK);
-        TRY(multiply_secrets(&power, &power));
+        if (n % 2 == 1) {
+            multiply(&hash, &power);
+        }
+        multiply(&power, &power);
     }
     add(&hash, next->hash);
     memcpy(w->hash, hash.b, sizeof hash.b);
@@ -275,7 +266,8 @@ enum err mech_gcm_stream_tag(struct mech *m,
                              uint8_t out[MECH_BLOCK])
 {
     BLOCK_SCOPED mask = { { 0 } };
-    struct block hash, lengths;
+    BLOCK_SCOPED hash = { { 0 } };
+    struct block lengths;
     memcpy(hash.b, w->hash, sizeof hash.b);
     memcpy(mask.b, w->first, sizeof mask.b);
     put_bits(lengths.b, w->additional);

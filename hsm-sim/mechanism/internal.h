@@ -54,8 +54,8 @@ enum err mech_cbc_mac(struct mech *m,
 /* Parses and checks the parameter of CCM. */
 enum err mech_ccm_parameter(const struct mech_call *c, struct mechanism_gcm *out) MUST_USE;
 /* x := x * y in GF(2^128), with the constant coefficient in the lowest bit of the first byte.
- * Without a carry-less multiplier OpenSSL indexes a table by x, so pass a secret as y. */
-enum err mech_field_multiply(uint8_t x[MECH_BLOCK], const uint8_t y[MECH_BLOCK]) MUST_USE;
+ * It takes constant time, and x and y may be the same block. */
+void mech_field_multiply(uint8_t x[MECH_BLOCK], const uint8_t y[MECH_BLOCK]);
 
 /* Left-pads the data with zeros to k bytes. ERR_DATA_LENGTH unless it has 1..k bytes. */
 enum err mech_rsa_number(struct bytes data, size_t k, uint8_t *out) MUST_USE;

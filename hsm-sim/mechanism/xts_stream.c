@@ -6,16 +6,17 @@
 
 #include "hsm-sim/mechanism/internal.h"
 
-static enum err power_of_x(uint64_t n, uint8_t out[MECH_BLOCK])
+static void power_of_x(uint64_t n, uint8_t out[MECH_BLOCK])
 {
     uint8_t square[MECH_BLOCK] = { 2 };
     memset(out, 0, MECH_BLOCK);
     out[0] = 1;
     for (; n > 0; n /= 2) {
-        TRY(n % 2 == 1 ? mech_field_multiply(out, square) : ERR_OK);
-        TRY(mech_field_multiply(square, square));
+        if (n % 2 == 1) {
+            mech_field_multiply(out, square);
+        }
+        mech_field_multiply(square, square);
     }
-    return ERR_OK;
 }
 
 static enum err tweak_at(struct mech *m,
@@ -27,11 +28,11 @@ static enum err tweak_at(struct mech *m,
     const struct bytes key = bytes_of(c->key->material.data + half, half);
     uint8_t mask[MECH_BLOCK];
     memcpy(mask, c->parameter.data, sizeof mask);
-    TRY(power_of_x(block, out));
+    power_of_x(block, out);
     TRY(mech_aes_block(m, key, 1, mask));
-    const enum err e = mech_field_multiply(out, mask);
+    mech_field_multiply(out, mask);
     bytes_wipe(mask, sizeof mask);
-    return e == ERR_OK ? mech_aes_block(m, key, 0, out) : e;
+    return mech_aes_block(m, key, 0, out);
 }
 
 enum err mech_xts_stream_chunk(struct mech *m,

@@ -9,7 +9,7 @@ programs=build/${MODE:-dev}/tests/standalone
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 crashed=0
-for name in oracle_timing oracle_decrypt oracle_nonce oracle_compare oracle_keyrings fault_hook; do
+for name in oracle_timing oracle_decrypt oracle_nonce oracle_compare oracle_field oracle_keyrings fault_hook; do
     count=$samples
     [ "$name" != fault_hook ] || count=$((samples / 10))
     echo "$name, $count samples"
