@@ -95,7 +95,7 @@ lint() { NODES=15000 lines lint 1800 tests/lint/lint.sh; }
 # -- which, and where -----------------------------------------------------------------------
 
 # What compares times runs by itself at the end.
-alone=(oracle_compare oracle_decrypt oracle_keyrings oracle_nonce oracle_timing)
+alone=(oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing)
 # These need the machine's own network: of the container engine, of Debian's mirror, to the checker's module.
 host=(other_debian hybrid_cluster_long docker_compose chaos_short)
 # These run where ONLY names them: a whole Debian is fetched and Ringkeep built in it.
