@@ -100,8 +100,9 @@ struct p11_work {
     bool authorized; /* authorization is for this operation */
     uint8_t authorization[ID_SIZE];
     struct buf blob;
-    size_t output; /* size of the result where it is known before, else 0 */
-    bool parts;    /* Update was called */
+    size_t output;     /* size of the result where it is known before, else 0 */
+    bool parts;        /* Update was called */
+    CK_ULONG ccm_size; /* the size of the plaintext that CK_CCM_PARAMS declared */
     struct ringkeep_parts *sealed;
     struct buf data;
     bool signed_first; /* C_VerifySignatureInit supplied `signature` */
@@ -290,6 +291,9 @@ CK_RV p11_work_send(struct p11_session *s, struct p11_work *w, struct bytes data
 /* operation/block.c: whether the operation returns blocks as they arrive, how many bytes `size`
  * more input would produce (out must hold them), and whether nothing is left for Final. */
 bool p11_blocks_flow(const struct p11_work *w);
+/* True for CBC-PAD decryption with a key that does not allow CKM_AES_CBC. Its parts are collected
+ * for p11_blocks_whole. */
+bool p11_blocks_deferred(const struct p11_work *w);
 size_t p11_blocks_ready(const struct p11_work *w, size_t size);
 bool p11_blocks_all_given(const struct p11_work *w);
 CK_RV p11_blocks_update(struct p11_session *s, struct p11_work *w, struct bytes data, CK_BYTE *out);

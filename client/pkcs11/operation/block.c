@@ -26,6 +26,11 @@ static bool holds_back(const struct p11_work *w)
     return w->mechanism == CKM_AES_CBC_PAD && w->kind == P11_DECRYPT;
 }
 
+bool p11_blocks_deferred(const struct p11_work *w)
+{
+    return holds_back(w) && !w->each && !w->plain_cbc;
+}
+
 size_t p11_blocks_ready(const struct p11_work *w, size_t size)
 {
     const size_t all = w->data.size + size;
@@ -71,13 +76,14 @@ static CK_RV take(struct p11_work *w, struct bytes *data, size_t most)
 }
 
 /* `out` may overlap the input. A chunk's output overwrites as many later input bytes as were
- * buffered before, so those are copied first. */
+ * buffered before, so those are copied first. They may be the last of the input and complete a
+ * block, which then needs a request of its own. */
 CK_RV p11_blocks_update(struct p11_session *s, struct p11_work *w, struct bytes data, CK_BYTE *out)
 {
     const size_t waited = w->data.size;
     CK_RV rv = CKR_OK;
     w->parts = true;
-    while (rv == CKR_OK && data.size > 0) {
+    while (rv == CKR_OK && (data.size > 0 || p11_blocks_ready(w, 0) > 0)) {
         rv = take(w, &data, LIMIT_DATA - w->data.size);
         const size_t whole = p11_blocks_ready(w, 0);
         if (rv != CKR_OK || whole == 0) {
@@ -94,7 +100,25 @@ CK_RV p11_blocks_update(struct p11_session *s, struct p11_work *w, struct bytes 
     return rv;
 }
 
-CK_RV p11_blocks_whole(struct p11_session *s, struct p11_work *w, struct bytes data)
+/* -- a complete message of more than LIMIT_DATA bytes -- */
+
+static CK_RV append_last(struct p11_session *s,
+                         struct p11_work *w,
+                         struct bytes last,
+                         struct buf *all)
+{
+    const CK_RV rv = p11_work_send(s, w, last);
+    return rv == CKR_OK ? rv_from_err((int)buf_append(all, buf_bytes(&w->result), SIZE_MAX)) : rv;
+}
+
+static void swap_result(struct p11_work *w, struct buf *other)
+{
+    const struct buf result = w->result;
+    w->result = *other;
+    *other = result;
+}
+
+static CK_RV update_and_finish(struct p11_session *s, struct p11_work *w, struct bytes data)
 {
     BUF_SCOPED all = { 0 };
     uint8_t *at = NULL;
@@ -105,15 +129,52 @@ CK_RV p11_blocks_whole(struct p11_session *s, struct p11_work *w, struct bytes d
     CK_RV rv = p11_blocks_update(s, w, data, at);
     all.size = ready;
     if (rv == CKR_OK && !p11_blocks_all_given(w)) {
-        rv = p11_work_send(s, w, buf_bytes(&w->data));
-        rv =
-            rv == CKR_OK ? rv_from_err((int)buf_append(&all, buf_bytes(&w->result), SIZE_MAX)) : rv;
+        rv = append_last(s, w, buf_bytes(&w->data), &all);
     }
-    if (rv == CKR_OK) {
-        const struct buf last = w->result;
-        w->result = all;
-        all = last;
-        w->parts = false; /* the application made one call */
-    }
+    swap_result(w, &all);
+    w->parts = false; /* the application made one call */
     return rv;
+}
+
+/* Decrypts with CKM_AES_CBC_PAD alone. Each chunk is sent with the message's last two blocks
+ * appended, which give it valid padding; their plaintext is discarded. */
+static CK_RV decrypt_deferred(struct p11_session *s, struct p11_work *w, struct bytes data)
+{
+    BUF_SCOPED all = { 0 };
+    BUF_SCOPED request = { 0 };
+    const size_t tail = (size_t)2 * BLOCK, step = LIMIT_DATA - tail;
+    uint8_t *out = NULL, *in = NULL;
+    if (data.size % BLOCK != 0) {
+        return CKR_ENCRYPTED_DATA_LEN_RANGE;
+    }
+    if (buf_reserve(&all, data.size, SIZE_MAX, &out) != ERR_OK ||
+        buf_reserve(&request, LIMIT_DATA, LIMIT_DATA, &in) != ERR_OK) {
+        return CKR_HOST_MEMORY;
+    }
+    memcpy(in + step, data.data + data.size - tail, tail);
+    for (; data.size - all.size > LIMIT_DATA; all.size += step) {
+        memcpy(in, data.data + all.size, step);
+        const CK_RV rv = p11_work_send(s, w, bytes_of(in, LIMIT_DATA));
+        if (rv != CKR_OK || w->result.size < step) {
+            return rv != CKR_OK ? rv : CKR_DEVICE_ERROR;
+        }
+        memcpy(out + all.size, w->result.data, step);
+        memcpy(w->parameter.data, in + step - BLOCK, BLOCK);
+    }
+    const CK_RV rv = append_last(s, w, bytes_of(data.data + all.size, data.size - all.size), &all);
+    swap_result(w, &all);
+    return rv;
+}
+
+CK_RV p11_blocks_whole(struct p11_session *s, struct p11_work *w, struct bytes data)
+{
+    /* What one request encrypted, one request must decrypt, because an approval covers no more.
+     * Members before 0.4.0 count the padding against the limit, and refuse it. */
+    if (holds_back(w) && data.size == LIMIT_DATA + BLOCK) {
+        const CK_RV rv = p11_work_send(s, w, data);
+        if (rv != CKR_DEVICE_ERROR) {
+            return rv;
+        }
+    }
+    return p11_blocks_deferred(w) ? decrypt_deferred(s, w, data) : update_and_finish(s, w, data);
 }

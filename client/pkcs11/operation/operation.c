@@ -128,6 +128,11 @@ static CK_RV begin(struct p11_session *s,
         if (w->mechanism == CKM_RINGKEEP_MODULE) {
             w->output = w->output > LIMIT_MODULE_SMALL ? LIMIT_MODULE_DATA : LIMIT_MODULE_SMALL;
         }
+        if (w->mechanism == CKM_AES_CCM) {
+            struct ck_ccm_params ccm;
+            memcpy(&ccm, mechanism->pParameter, sizeof ccm); /* take_parameter checked its size */
+            w->ccm_size = ccm.ulDataLen;
+        }
         w->plain_cbc = p11_attr_takes(buf_bytes(&o.attributes), CKM_AES_CBC);
         memcpy(w->object_id, o.object_id, ID_SIZE);
         w->key = o.handle;
@@ -379,6 +384,18 @@ static CK_RV send_directly(struct p11_session *s,
     return CKR_OK;
 }
 
+static CK_RV check_ccm_size(const struct p11_work *w, size_t size)
+{
+    const bool decrypts = w->kind == P11_DECRYPT;
+    const size_t tag =
+        decrypts ? p11_size_of_result(P11_ENCRYPT, w->mechanism, buf_bytes(&w->parameter), 0) : 0;
+    if (size >= tag && size - tag == w->ccm_size) {
+        return CKR_OK;
+    }
+    return p11_refuse(decrypts ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE,
+                      "set ulDataLen in CK_CCM_PARAMS to the length of the data without the MAC");
+}
+
 /* The end of sign, encrypt and decrypt, single part or Final. Where the size is
  * known before, a short buffer costs no request. A decryption or an operation whose
  * result was too large is done once and its result kept. */
@@ -396,6 +413,10 @@ static CK_RV finish(struct p11_session *s,
         *keep = true;
         return CKR_OK;
     }
+    const CK_RV declared = w->mechanism == CKM_AES_CCM ? check_ccm_size(w, data.size) : CKR_OK;
+    if (declared != CKR_OK) {
+        return declared;
+    }
     if (exact && !w->finished && *out_size < bound) {
         *out_size = bound;
         *keep = true;
@@ -405,7 +426,7 @@ static CK_RV finish(struct p11_session *s,
         return send_directly(s, w, data, out, out_size);
     }
     if (!w->finished) {
-        CK_RV rv = data.size > LIMIT_DATA && p11_blocks_flow(w)
+        CK_RV rv = data.size > LIMIT_DATA && (p11_blocks_flow(w) || p11_blocks_deferred(w))
                        ? p11_blocks_whole(s, w, data)
                        : send(s, w, data, bytes_of(NULL, 0));
         if (rv != CKR_OK) {
@@ -512,7 +533,9 @@ static CK_RV collect(struct p11_session *s, struct p11_work *w, struct bytes dat
     if (w->data.size + data.size > LIMIT_DATA && goes_on(w)) {
         return pass_all_on(s, w, data);
     }
-    if (buf_append(&w->data, data, most_data(w)) != ERR_OK) {
+    const size_t limit =
+        p11_blocks_deferred(w) ? LIMIT_DATA_STREAM + LIMIT_DATA_ADDED : most_data(w);
+    if (buf_append(&w->data, data, limit) != ERR_OK) {
         return CKR_DATA_LEN_RANGE;
     }
     return CKR_OK;
