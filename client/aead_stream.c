@@ -227,9 +227,24 @@ static enum err open_chunks(const struct stream *x)
     return ERR_OK;
 }
 
+/* What one request encrypted, one request must decrypt, because an approval or an authorization
+ * for one use covers no more. */
+static enum err decrypt_at_once(struct stream *x)
+{
+    struct client_request r = { .keyring_id = x->keyring_id };
+    TRY(client_ops_operate(x->use, &x->segment->key, &x->segment->message, &r));
+    return fetch_exactly(x, &r, x->out, x->data.size);
+}
+
 static enum err decrypt(struct stream *x)
 {
     BUF_SCOPED tags = { 0 };
+    if (x->use->mechanism == CKM_AES_GCM && x->data.size <= LIMIT_DATA) {
+        const enum err e = decrypt_at_once(x);
+        if (e != ERR_TOO_LARGE) { /* members before 0.4.0 count the tag against the limit */
+            return e;
+        }
+    }
     TRY(buf_reserve(&tags, chunk_count(x) * CRYPT_TAG, SIZE_MAX, &x->chunk_tags));
     enum err e = send_all(x);
     e = e == ERR_OK ? open_chunks(x) : e;
