@@ -9,8 +9,10 @@
 #include "client/base/text.h"
 #include "client/ops.h"
 #include "client/route.h"
+#include "client/limits.h"
 #include "client/link/internal.h"
 #include "proto/envelope.h"
+#include "proto/slow.h"
 
 /* -- wrap --------------------------------------------------------------------------- */
 
@@ -101,6 +103,9 @@ int ringkeep_unwrap_with(struct ringkeep_client *c,
     m.has_parameter = with->parameter_size > 0;
     m.parameter = client_pb_of(with->parameter, with->parameter_size);
     m.wrapped = client_pb_of(with->wrapped, with->wrapped_size);
+    if (slow_unwrap(bytes_of(with->template_tlv, with->template_size), with->wrapped_size)) {
+        r.whole_ms = LIMIT_KEYGEN_TOTAL_MS;
+    }
     m.template_ = client_pb_of(with->template_tlv, with->template_size);
     m.object_id = client_pb_of(k.ids.object, ID_SIZE);
     m.token = with->token;

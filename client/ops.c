@@ -15,6 +15,7 @@
 #include "client/stream.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"
+#include "proto/slow.h"
 
 #define RANDOM_CHUNK 65536u
 
@@ -248,6 +249,7 @@ int ringkeep_import_with(struct ringkeep_client *c,
     m.object_id = client_pb_of(ids.object, ID_SIZE);
     m.token = with->token;
     m.write = r.write;
+    r.whole_ms = slow_import(im.template_list, im.material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
     const enum err e = client_ops_make(c, &r, 1, ids.object, cb, arg);
     buf_drop(&im.envelope);
     return (int)e;

@@ -100,6 +100,8 @@
 #define LIMIT_RING_OWN_LARGE 2u
 
 /* Times, milliseconds */
+#define LIMIT_IMPORT_SHORT_BITS 4096u /* longer RSA keys are validated in the background */
+
 #define LIMIT_KEYGEN_MS 120000u /* one RSA key; 8192 bits take 5 to 13 s, rarely 40 */
 
 /* SMK rollover (docs/internals/rollover.md) */

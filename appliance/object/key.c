@@ -12,6 +12,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
 #include "proto/key/template.h"
+#include "proto/slow.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -68,6 +69,16 @@ static bool is_too_new(const struct request *r, const struct core_request *q)
              type == CKK_CHACHA20));
 }
 
+/* Slow requests run one at a time, so the deadline includes the wait for earlier ones. */
+static void wait_longer(struct request *r, const struct core_request *q)
+{
+    struct core_request sent = *q;
+    sent.sealed = r->sealed;
+    if (slow_request(&sent)) {
+        task_extend(&r->task, LIMIT_KEYGEN_CALL_MS);
+    }
+}
+
 /* Asks the core, unless the store knows the answer to this request id. */
 static void make(struct request *r, const struct core_request *q, bool token)
 {
@@ -82,6 +93,7 @@ static void make(struct request *r, const struct core_request *q, bool token)
     if (r->session.stc) { /* the attributes will be sealed */
         ((struct create_op *)r->state)->needs = needs_of(q);
     }
+    wait_longer(r, q);
     request_core(r, q, token ? on_stored_blobs : op_create_carried);
 }
 
@@ -123,14 +135,6 @@ static enum err parse_generate(struct request *r, struct create_op *op)
     return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
-/* Long RSA keys are made one at a time: those before it count, too. */
-static void wait_longer(struct request *r, const struct core_request *q)
-{
-    if (mechanism_is_long(q->mechanism, q->section[CORE_IN(GENERATE_PAIR, public_template)])) {
-        task_extend(&r->task, LIMIT_KEYGEN_CALL_MS);
-    }
-}
-
 void op_generate(struct request *r)
 {
     const Ringkeep__Generate *m = r->message;
@@ -155,7 +159,6 @@ void op_generate(struct request *r)
         q.section[CORE_IN(GENERATE_PAIR, private_template)] = template;
         q.section[CORE_IN(GENERATE_PAIR, public_id)] = wire_bytes(m->public_object_id);
         q.section[CORE_IN(GENERATE_PAIR, private_id)] = wire_bytes(m->object_id);
-        wait_longer(r, &q);
     } else {
         q.section[CORE_IN(GENERATE_KEY, template)] = template;
         q.section[CORE_IN(GENERATE_KEY, object_id)] = wire_bytes(m->object_id);

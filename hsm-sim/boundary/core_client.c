@@ -21,11 +21,11 @@
 #include "hsm-sim/boundary/core_rings.h"
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/limits.h"
-#include "proto/key/mechanism.h"
+#include "proto/slow.h"
 
 #define HEAVY_NS (UINT32_C(1000000) * LIMIT_CORE_HEAVY_MS)
 #define MIDDLE_NS (UINT32_C(1000) * LIMIT_CORE_MIDDLE_US)
-#define MODULE_NS 1000u /* enough to spread such calls over the workers */
+#define BACKGROUND_NS 1000u /* the cost of a call that leaves its worker free; it spreads them */
 
 static uint64_t now_ms(void)
 {
@@ -60,9 +60,7 @@ static void call_finish(struct call *c, enum err e, const struct core_reply *rep
  * for long leaves one to others. */
 static enum fair_queue_kind kind_of(const struct core_request *request, const struct call *c)
 {
-    const bool pair = request->command == CORE_GENERATE_PAIR;
-    if (pair && mechanism_is_long(request->mechanism,
-                                  request->section[CORE_IN(GENERATE_PAIR, public_template)])) {
+    if (slow_request(request)) {
         return FAIR_QUEUE_SLOW;
     }
     if (c->turn.cost_ns >= HEAVY_NS) {
@@ -99,10 +97,13 @@ static enum err call_make(struct core_rings *r,
         c->turn.cost_ns = HEAVY_NS; /* the only kind whose duration is random */
     }
     c->turn.kind = kind_of(request, c);
+    if (c->turn.kind == FAIR_QUEUE_SLOW) {
+        c->turn.cost_ns = BACKGROUND_NS;
+    }
     if (request->command ==
         CORE_MODULE_CALL) { /* it leaves the worker free, however long it runs */
         c->turn.kind = c->is_large ? FAIR_QUEUE_MODULE_LARGE : FAIR_QUEUE_MODULE;
-        c->turn.cost_ns = MODULE_NS;
+        c->turn.cost_ns = BACKGROUND_NS;
     }
     c->rides = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
                request->command == CORE_DERIVE || request->command == CORE_GENERATE_PAIR ||

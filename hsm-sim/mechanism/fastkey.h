@@ -95,8 +95,9 @@ enum err fastkey_rsa_generate(unsigned bits,
                               uint8_t *out) MUST_USE;
 /* An imported private key: n = pq of exactly `bits`, primes that differ and are not
  * close, e odd and at least 65537, d not small, CRT values; and as below.
- * ERR_ATTRIBUTE. */
-enum err fastkey_rsa_check(const struct key_info *key) MUST_USE;
+ * ERR_ATTRIBUTE, or ERR_TIMEOUT if patience, which may be NULL, ends the primality tests. */
+enum err fastkey_rsa_check(const struct key_info *key,
+                           const struct fastkey_patience *patience) MUST_USE;
 /* A modulus of a public key: odd, without small factors, and not of the form that
  * one vendor's chips made (ROCA, CVE-2017-15361). ERR_ATTRIBUTE. */
 enum err fastkey_rsa_check_public(struct bytes n) MUST_USE;

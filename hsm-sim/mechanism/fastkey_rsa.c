@@ -328,13 +328,20 @@ static bool numbers_are_far(const RSA *rsa, unsigned bits)
            BN_num_bits(RSA_get0_e(rsa)) > 16;
 }
 
-enum err fastkey_rsa_check(const struct key_info *key)
+enum err fastkey_rsa_check(const struct key_info *key, const struct fastkey_patience *patience)
 {
     FASTKEY_RSA_SCOPED *rsa = NULL;
+    GENCB_SCOPED *cb = BN_GENCB_new();
+    struct asking asking = { patience, false };
+    if (cb == NULL) {
+        return ERR_NOMEM;
+    }
+    BN_GENCB_set(cb, on_candidate, &asking);
     TRY(fastkey_rsa_check_public(bytes_of(key->material.data, (key->bits + 7u) / 8u)));
     if (load(key, true, &rsa) != ERR_OK || RSA_bits(rsa) != (int)key->bits ||
-        !numbers_are_far(rsa, key->bits) || RSA_check_key_ex(rsa, NULL) != 1) {
-        return ERR_ATTRIBUTE;
+        !numbers_are_far(rsa, key->bits) ||
+        RSA_check_key_ex(rsa, patience != NULL ? cb : NULL) != 1) {
+        return asking.ended ? ERR_TIMEOUT : ERR_ATTRIBUTE;
     }
     return ERR_OK;
 }

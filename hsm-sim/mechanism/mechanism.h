@@ -182,5 +182,10 @@ enum err mech_digest(struct mech *m,
  * that are zero are computed from the others (e defaults to 65537), if those are consistent.
  * ERR_ATTRIBUTE. */
 enum err mech_rsa_complete(uint8_t *material, size_t k) MUST_USE;
+/* Completes the material, and checks it with fastkey_rsa_check. Any thread may call it. */
+enum err mech_rsa_validate(unsigned bits,
+                           uint8_t *material,
+                           size_t size,
+                           const struct fastkey_patience *patience) MUST_USE;
 
 #endif

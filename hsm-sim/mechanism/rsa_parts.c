@@ -202,3 +202,16 @@ enum err mech_rsa_complete(uint8_t *material, size_t k)
     TRY(find_rest(&x));
     return store(&x, material, k);
 }
+
+enum err mech_rsa_validate(unsigned bits,
+                           uint8_t *material,
+                           size_t size,
+                           const struct fastkey_patience *patience)
+{
+    const struct key_info key = { .class = SEAL_CLASS_PRIVATE,
+                                  .type = SEAL_KEY_RSA,
+                                  .bits = (uint16_t)bits,
+                                  .material = bytes_of(material, size) };
+    TRY(mech_rsa_complete(material, (bits + 7u) / 8u));
+    return fastkey_rsa_check(&key, patience);
+}

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The worker's thread for RSA key generation. It receives only sizes and returns numbers; it sees
- * no request, template or existing key. */
+/* The worker's thread for generating and validating RSA keys. It receives only sizes and the new
+ * key's numbers; it sees no request, template or stored key. */
 #include "hsm-sim/worker/generator.h"
 
 #include <assert.h>
+#include <openssl/err.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -14,7 +15,7 @@
 
 #include "base/syserr.h"
 #include "hsm-sim/limits.h"
-#include "hsm-sim/mechanism/fastkey.h"
+#include "hsm-sim/mechanism/mechanism.h"
 
 #define STACK ((size_t)512 * 1024)
 
@@ -28,6 +29,7 @@ struct worker_generator {
     pthread_cond_t wake;
     enum step step; /* under lock, as what follows */
     unsigned bits;
+    size_t imported; /* the size of the key to validate; 0: generate one */
     uint64_t e, until_ms, allowed_ms;
     enum err error;
     atomic_bool stop;
@@ -59,7 +61,10 @@ static void *run(void *arg)
             continue;
         }
         pthread_mutex_unlock(&m->lock);
-        const enum err e = fastkey_rsa_generate(m->bits, m->e, &patience, m->key.data);
+        const enum err e = m->imported > 0
+                               ? mech_rsa_validate(m->bits, m->key.data, m->imported, &patience)
+                               : fastkey_rsa_generate(m->bits, m->e, &patience, m->key.data);
+        ERR_clear_error();
         pthread_mutex_lock(&m->lock);
         m->error = e;
         m->step = DONE;
@@ -71,18 +76,21 @@ static void *run(void *arg)
 
 /* -- the worker's side ---------------------------------------------------------------- */
 
-enum err worker_generator_rsa(struct worker_generator *m, unsigned bits, uint64_t e, uint8_t *out)
+static enum err start_or_collect(
+    struct worker_generator *m, unsigned bits, uint64_t e, uint8_t *key, size_t imported)
 {
     enum err error = ERR_BUSY;
     pthread_mutex_lock(&m->lock);
-    if (m->step == DONE && m->claimed && m->bits == bits && m->e == e) {
+    if (m->step == DONE && m->claimed && m->bits == bits && m->e == e && m->imported == imported) {
         error = m->error;
         if (error == ERR_OK) {
-            memcpy(out, m->key.data, m->key.size);
+            memcpy(key, m->key.data, imported > 0 ? imported : m->key.size);
         }
     } else if (m->step == IDLE) {
         m->bits = bits;
         m->e = e;
+        m->imported = imported;
+        memcpy(m->key.data, key, imported);
         m->until_ms = clock_mono_ms(m->clock) + m->allowed_ms;
         m->step = WANTED;
         m->began = true;
@@ -90,6 +98,25 @@ enum err worker_generator_rsa(struct worker_generator *m, unsigned bits, uint64_
     }
     pthread_mutex_unlock(&m->lock);
     return error;
+}
+
+enum err worker_generator_rsa(struct worker_generator *m, unsigned bits, uint64_t e, uint8_t *out)
+{
+    return start_or_collect(m, bits, e, out, 0);
+}
+
+enum err worker_generator_validate(struct worker_generator *m,
+                                   unsigned bits,
+                                   uint8_t *material,
+                                   size_t size)
+{
+    assert(size > 0 && size <= m->key.size);
+    return start_or_collect(m, bits, 0, material, size);
+}
+
+struct bytes worker_generator_resumed(const struct worker_generator *m)
+{
+    return m != NULL && m->claimed ? bytes_of(m->key.data, m->imported) : bytes_of(NULL, 0);
 }
 
 bool worker_generator_began(struct worker_generator *m)

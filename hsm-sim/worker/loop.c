@@ -342,7 +342,7 @@ static void kick_in_time(struct worker_loop *l)
     }
 }
 
-/* Parks a request until its slow key generation is done. */
+/* Parks a request until its key has been generated or validated. */
 static void keep(struct worker_loop *l, unsigned slot, const struct core_request *request)
 {
     assert(l->kept.size == 0 && core_request_size(request) <= l->kept.request.size);

@@ -513,8 +513,6 @@ static unsigned bits_of(const uint8_t *at, size_t size)
 
 static enum err import_rsa(struct worker *w, struct imported *i)
 {
-    struct key_info info;
-    struct bytes n, e;
     size_t k = FASTKEY_RSA_MIN / 8u;
     while (k <= FASTKEY_RSA_BYTES && i->material.size != rsa_material(k)) {
         k++;
@@ -529,13 +527,11 @@ static enum err import_rsa(struct worker *w, struct imported *i)
     if (i->bits < FASTKEY_RSA_MIN) {
         return ERR_KEY_SIZE;
     }
-    TRY(mech_rsa_complete(w->material.data, k));
-    n = bytes_of(i->material.data, k);
-    e = bytes_of(i->material.data + k, 8);
-    object_info(&i->object, i->bits, &info);
-    info.material = i->material;
-    TRY(fastkey_rsa_check(&info));
-    return object_put_rsa(&i->object, n, e);
+    TRY(w->generator != NULL && i->bits > LIMIT_IMPORT_SHORT_BITS
+            ? worker_generator_validate(w->generator, i->bits, w->material.data, i->material.size)
+            : mech_rsa_validate(i->bits, w->material.data, i->material.size, NULL));
+    return object_put_rsa(&i->object, bytes_of(i->material.data, k),
+                          bytes_of(i->material.data + k, 8));
 }
 
 /* The scalar alone, or with its point: which then must be the right one. */
@@ -728,6 +724,11 @@ enum err worker_import(struct worker *w, const struct core_request *r, struct an
     TRY(object_begin(&o, r->section[CORE_IN(IMPORT, object_id)]));
     TRY(o.private ? ERR_OK : ERR_TEMPLATE);
     TRY(may_make(w, keys, &o));
+    const struct bytes resumed = worker_generator_resumed(w->generator);
+    if (resumed.size > 0) { /* an envelope opens only once */
+        memcpy(w->material.data, resumed.data, resumed.size);
+        return worker_make_from(w, keys, &o, resumed.size, a);
+    }
     TRY(worker_envelope_open(w, r->handle, r->section[CORE_IN(IMPORT, template)],
                              r->section[CORE_IN(IMPORT, challenge)],
                              r->section[CORE_IN(IMPORT, envelope)], &size));

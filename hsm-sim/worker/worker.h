@@ -37,8 +37,8 @@ void worker_answer(struct worker *w,
 /* Call every second: reports the counted key uses to the key manager. now_ns: monotonic. */
 void worker_tick(struct worker *w, uint64_t now_ns);
 
-/* Generates large keys in the background with `generator`. worker_answer may then return ERR_BUSY
- * with worker_generator_began() true: repeat the request once its key is done. */
+/* Generates and validates large keys in the background with `generator`. worker_answer may then
+ * return ERR_BUSY with worker_generator_began() true: repeat the request once its key is done. */
 struct worker_generator;
 void worker_use_generator(struct worker *w, struct worker_generator *generator);
 

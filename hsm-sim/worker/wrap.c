@@ -399,7 +399,9 @@ enum err worker_unwrap(struct worker *w, const struct core_request *r, struct an
     TRY(worker_guess_may(&use));
     made.class = v.object.class;
     made.type = v.object.type;
-    TRY(key_use_check(&use, &act));
+    /* A resumed request has already spent its authorization. */
+    TRY(worker_generator_resumed(w->generator).size > 0 ? key_use_rules(&use, &act)
+                                                        : key_use_check(&use, &act));
     TRY(unwrap_bytes(&use, &act, r->section[CORE_IN(UNWRAP, wrapped)], &v));
     v.object.template = buf_bytes(&v.template);
     TRY(object_begin(&v.object, r->section[CORE_IN(UNWRAP, object_id)]));

@@ -41,7 +41,7 @@ static void expect_key(unsigned bits)
                              .bits = (uint16_t)bits };
     const size_t k = bits / 8u;
     info.material = bytes_of(key, 2 * k + 8 + 5 * (k / 2));
-    cr_expect_eq(fastkey_rsa_check(&info), ERR_OK);
+    cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_OK);
 }
 
 Test(hsm_generator, a_key_is_begun_once_and_given_when_it_is_done)
@@ -84,4 +84,42 @@ Test(hsm_generator, past_its_deadline_a_key_ends_with_an_error_and_the_next_is_m
     worker_generator_claim(generator);
     cr_expect_eq(worker_generator_rsa(generator, 2048, E, key), ERR_OK);
     expect_key(2048);
+}
+
+#define SIZE_2048 (2u * 256 + 8 + 5 * 128)
+
+/* Validates `key` in the background, as a parked request does. */
+static enum err validate(void)
+{
+    cr_assert_eq(worker_generator_validate(generator, 2048, key, SIZE_2048), ERR_BUSY);
+    cr_assert(worker_generator_began(generator));
+    wait_done();
+    cr_expect_eq(worker_generator_resumed(generator).size, 0, "no other request gets the key");
+    cr_expect_eq(worker_generator_validate(generator, 2048, key, SIZE_2048), ERR_BUSY);
+    worker_generator_claim(generator);
+    const struct bytes copy = worker_generator_resumed(generator);
+    cr_expect_eq(copy.size, SIZE_2048);
+    cr_expect_eq(worker_generator_rsa(generator, 2048, E, key), ERR_BUSY, "it was not generated");
+    const enum err e = worker_generator_validate(generator, 2048, key, SIZE_2048);
+    worker_generator_forget(generator);
+    cr_expect(bytes_all_zero(copy));
+    return e;
+}
+
+Test(hsm_generator, an_imported_key_is_completed_and_validated_within_the_deadline)
+{
+    cr_assert_eq(worker_generator_rsa(generator, 2048, E, key), ERR_BUSY);
+    wait_done();
+    worker_generator_claim(generator);
+    cr_expect_eq(worker_generator_resumed(generator).size, 0, "it was not imported");
+    cr_assert_eq(worker_generator_rsa(generator, 2048, E, key), ERR_OK);
+    worker_generator_forget(generator);
+    memset(key + SIZE_2048 - 128, 0, 128);
+    cr_expect_eq(validate(), ERR_OK);
+    expect_key(2048);
+    key[SIZE_2048 - 1] ^= 1;
+    cr_expect_eq(validate(), ERR_ATTRIBUTE);
+    key[SIZE_2048 - 1] ^= 1;
+    worker_generator_deadline(generator, 0);
+    cr_expect_eq(validate(), ERR_TIMEOUT);
 }

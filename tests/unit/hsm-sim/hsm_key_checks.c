@@ -87,23 +87,23 @@ Test(hsm_key_checks, private_rsa_keys_that_are_weak_are_refused)
     struct key_info info;
     BIGNUM *p = prime(1024), *q = prime(1024), *near = BN_dup(p);
     cr_assert(key_of(p, q, 65537, &info));
-    cr_expect_eq(fastkey_rsa_check(&info), ERR_OK);
+    cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_OK);
     if (key_of(p, q, 3, &info)) {
-        cr_expect_eq(fastkey_rsa_check(&info), ERR_ATTRIBUTE, "e = 3");
+        cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_ATTRIBUTE, "e = 3");
     }
     if (key_of(p, q, 257, &info)) {
-        cr_expect_eq(fastkey_rsa_check(&info), ERR_ATTRIBUTE, "e = 257");
+        cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_ATTRIBUTE, "e = 257");
     }
     do {
         cr_assert(BN_add_word(near, 2));
     } while (BN_check_prime(near, ctx, NULL) != 1);
     cr_assert(key_of(p, near, 65537, &info));
-    cr_expect_eq(fastkey_rsa_check(&info), ERR_ATTRIBUTE, "close primes (Fermat)");
+    cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_ATTRIBUTE, "close primes (Fermat)");
     cr_assert(key_of(p, p, 65537, &info));
-    cr_expect_eq(fastkey_rsa_check(&info), ERR_ATTRIBUTE, "equal primes");
+    cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_ATTRIBUTE, "equal primes");
     cr_assert(BN_sub_word(q, 1) && BN_is_odd(q) == 0 && BN_add_word(q, 2));
     if (key_of(p, q, 65537, &info)) {
-        cr_expect_eq(fastkey_rsa_check(&info), ERR_ATTRIBUTE, "a factor that is no prime");
+        cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_ATTRIBUTE, "a factor that is no prime");
     }
     BN_free(p);
     BN_free(q);

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Recognizes slow requests by their templates and sizes. */
+#include "proto/slow.h"
+
+#include "base/crypt/hybrid.h"
+#include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+#define RSA_4096_MAX 2432u /* bytes of such a key in an envelope, or as wrapped PKCS#8 */
+
+bool slow_import(struct bytes template_list, size_t size)
+{
+    uint64_t type = 0;
+    return size > RSA_4096_MAX && template_get_u64(template_list, CKA_KEY_TYPE, &type) == ERR_OK &&
+           type == CKK_RSA;
+}
+
+bool slow_unwrap(struct bytes template_list, size_t size)
+{
+    uint64_t type = 0;
+    /* A missing type comes from the unwrapping key's template. */
+    return size > RSA_4096_MAX &&
+           (template_get_u64(template_list, CKA_KEY_TYPE, &type) != ERR_OK || type == CKK_RSA);
+}
+
+bool slow_request(const struct core_request *r)
+{
+    if (r->command == CORE_IMPORT) {
+        const struct bytes envelope = r->section[CORE_IN(IMPORT, envelope)];
+        const size_t lead = hybrid_lead(envelope);
+        return envelope.size > lead &&
+               slow_import(r->section[CORE_IN(IMPORT, template)], envelope.size - lead);
+    }
+    if (r->command == CORE_UNWRAP) { /* with STC, the wrapped key is in the sealed part */
+        return slow_unwrap(r->section[CORE_IN(UNWRAP, template)],
+                           r->section[CORE_IN(UNWRAP, wrapped)].size + r->sealed.size);
+    }
+    return r->command == CORE_GENERATE_PAIR &&
+           mechanism_is_long(r->mechanism, r->section[CORE_IN(GENERATE_PAIR, public_template)]);
+}
