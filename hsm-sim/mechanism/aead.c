@@ -14,6 +14,7 @@
 #define CCM_TAG_BITS_MIN 64u
 #define TAG_BITS_MAX 128u
 #define CORE_IV 12u
+#define OPENSSL_IV_MAX 128u /* the longest IV that its GCM accepts */
 #define CHACHA_KEY 32u
 #define CCM_NONCE_MIN 7u
 #define CCM_NONCE_MAX 13u
@@ -110,20 +111,67 @@ static enum err decrypt_with(enum oneshot_cipher cipher, struct mech_call *c)
     return ERR_OK;
 }
 
+static bool has_long_iv(const struct mech_call *c)
+{
+    struct mechanism_gcm p;
+    return mechanism_gcm_parse(c->parameter, &p) == ERR_OK && p.iv.size > OPENSSL_IV_MAX;
+}
+
+static enum err run_one_chunk(struct mech *m,
+                              struct mech_call *c,
+                              struct mech_stream *w,
+                              uint8_t tag[MECH_BLOCK])
+{
+    struct mech_call chunk = *c;
+    TRY(mech_gcm_stream_begin(m, c, w));
+    if (w->decrypts && c->data.size < w->tag) {
+        return ERR_DATA_LENGTH;
+    }
+    const size_t size = w->decrypts ? c->data.size - w->tag : c->data.size + w->tag;
+    if (c->capacity < size) {
+        return ERR_TOO_LARGE;
+    }
+    chunk.data.size = w->decrypts ? size : c->data.size;
+    c->size = size;
+    TRY(mech_gcm_stream_chunk(m, &chunk, w));
+    TRY(mech_gcm_stream_tag(m, c, w, tag));
+    if (w->decrypts) {
+        return secret_equal(bytes_of(tag, w->tag), bytes_of(c->data.data + size, w->tag))
+                   ? ERR_OK
+                   : ERR_DATA_INVALID;
+    }
+    memcpy(c->out + c->data.size, tag, w->tag);
+    return ERR_OK;
+}
+
+/* The chunked form of GCM accepts an IV of any length. */
+static enum err run_with_long_iv(struct mech *m, struct mech_call *c, bool decrypts)
+{
+    struct mech_stream w = { .decrypts = decrypts };
+    uint8_t tag[MECH_BLOCK] = { 0 };
+    c->size = 0;
+    const enum err e = run_one_chunk(m, c, &w, tag);
+    if (e != ERR_OK) {
+        bytes_wipe(c->out, c->size);
+        c->size = 0;
+    }
+    bytes_wipe(&w, sizeof w);
+    bytes_wipe(tag, sizeof tag);
+    return e;
+}
+
 enum err mech_gcm_encrypt(struct mech *m, struct mech_call *c)
 {
     enum oneshot_cipher cipher;
-    (void)m;
     TRY(gcm_cipher(c, &cipher));
-    return encrypt_with(cipher, c);
+    return has_long_iv(c) ? run_with_long_iv(m, c, false) : encrypt_with(cipher, c);
 }
 
 enum err mech_gcm_decrypt(struct mech *m, struct mech_call *c)
 {
     enum oneshot_cipher cipher;
-    (void)m;
     TRY(gcm_cipher(c, &cipher));
-    return decrypt_with(cipher, c);
+    return has_long_iv(c) ? run_with_long_iv(m, c, true) : decrypt_with(cipher, c);
 }
 
 /* -- ChaCha20-Poly1305: the steps of GCM, with fixed sizes ------------------------- */

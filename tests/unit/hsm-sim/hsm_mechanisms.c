@@ -474,7 +474,8 @@ Test(hsm_mechanisms, gcm_parameters_are_checked)
                  { 136, 12, ERR_MECHANISM_PARAM },
                  { 0, 12, ERR_MECHANISM_PARAM },
                  { 128, 0, ERR_OK }, /* the core's own IV */
-                 { 128, 256, ERR_MECHANISM_PARAM },
+                 { 128, 256, ERR_OK },
+                 { 88, 256, ERR_MECHANISM_PARAM },
                  { 128, 12, ERR_OK } };
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         BUF_SCOPED p = gcm(rows[i].tag, bytes_of(iv, rows[i].iv), none);
@@ -605,7 +606,7 @@ Test(hsm_mechanisms, rsa_with_swapped_primes_signs_right)
     cr_assert_eq(BN_bn2binpad(qi, p + 512, 128), 128);
     info = opened.info;
     info.material = bytes_of(swapped, sizeof swapped);
-    cr_expect_eq(fastkey_rsa_check(&info), ERR_OK);
+    cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_OK);
     BUF_SCOPED other = worker_fixture_seal(&fixture, &info);
     cr_assert_eq(worker_fixture_operate(&fixture, CORE_SIGN, CKM_SHA256_RSA_PKCS, &other, none,
                                         text(), none),
@@ -636,7 +637,7 @@ Test(hsm_mechanisms, faulty_crt_half_gives_no_wrong_signature)
         memcpy(broken, opened.info.material.data, sizeof broken);
         broken[at[part]] ^= 0x10;
         info.material = bytes_of(broken, sizeof broken);
-        cr_expect_eq(fastkey_rsa_check(&info), ERR_ATTRIBUTE);
+        cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_ATTRIBUTE);
         BUF_SCOPED bad = worker_fixture_seal(&fixture, &info);
         enum err e = worker_fixture_operate(&fixture, CORE_SIGN, CKM_SHA256_RSA_PKCS, &bad, none,
                                             text(), none);
