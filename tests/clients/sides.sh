@@ -8,7 +8,7 @@
 clients_world() {
     printf '[hsm]\n15 = 1\n21 = 0\n' >"$DIR/core.policies"
     export CORE_POLICIES=$DIR/core.policies
-    up || up # a core on a crowded machine may be late; what was made stays
+    up
 }
 clients_pins() { # FOLDER
     PIN_FILE=$1/pin SO_PIN_FILE=$1/so-pin TOKEN=$2
@@ -36,6 +36,7 @@ policies_of() {
 ringkeep_token() {
     local try
     for try in "" -b -c; do
+        [ -z "$try" ] || retried "the keyring for $1 was not set up"
         ringkeep_token_named "$1" "$1$try" && return 0
         rm -rf "${STATE:?}"
     done

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "tests/conformance/conformance.h"
+#include "tests/lib/retried.h"
 
 CK_FUNCTION_LIST_PTR f;
 struct p11_functions_three *f3;
@@ -215,6 +216,7 @@ static CK_RV list_slots(CK_SLOT_ID *all, CK_ULONG *count)
     const unsigned allowed = getenv("CONFORMANCE_SLOW_START") != NULL ? 4 : 1;
     CK_RV rv = CKR_DEVICE_ERROR;
     for (unsigned attempts = 0; attempts < allowed && rv == CKR_DEVICE_ERROR; attempts++) {
+        retried_if(attempts > 0, "the first C_GetSlotList returned CKR_DEVICE_ERROR");
         rv = f->C_GetSlotList(CK_TRUE, all, count);
     }
     return rv;

@@ -157,6 +157,7 @@ pause_it() { # each further one makes it longer: on a busy machine the first one
     for _ in $(seq 1 12); do try_wrong; done
     for _ in 1 2 3 4 5 6; do
         warns '^warn .*waits .*is blocked for' && return
+        retried "the doctor did not report the blocked login"
         try_wrong
     done
     return 1

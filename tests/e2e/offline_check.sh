@@ -80,6 +80,7 @@ as_shown() { # a member's own duties write now and then, also between the two
     local shown
     for _ in 1 2 3; do
         shown=$(member_field "$first" digest) && stop_member "$first" && checks 0 "$shown" && return 0
+        retried "the offline check did not confirm the digest that status showed"
         start_member "$first" && wait_ok 60 "$first" member_is "$first" authorized && digests_agree || return 1
     done
     return 1

@@ -97,6 +97,7 @@ patient() { # a busy machine may answer "later", never "wrong" or "locked"
         out=$(client key list "$1" --pin-file "$(pin "$2")" 2>&1) && return 0
         echo "$out"
         grep -qE 'wrong|locked' <<<"$out" && return 1
+        retried "a correct login failed: ${out##*$'\n'}"
     done
     return 1
 }

@@ -51,6 +51,7 @@ found_out() {
     for _ in 1 2 3 4 5; do
         start_member "$bad"
         wait_ok 20 "quarantine" known && return 0
+        retried "the rollback of the term was not detected"
         forgets || return 1
     done
     return 1

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "base/clock.h"
+#include "tests/lib/retried.h"
 
 void in_time_start(struct in_time *t)
 {
@@ -28,5 +29,7 @@ bool in_time_again(struct in_time *t)
     cr_assert_lt(t->attempts, IN_TIME_ATTEMPTS,
                  "all %u tries took %llu ms or more, the last one %llu ms", t->attempts,
                  (unsigned long long)t->limit_ms, (unsigned long long)took);
+    retried("%s took %llu ms, with a limit of %llu ms", criterion_current_test->name,
+            (unsigned long long)took, (unsigned long long)t->limit_ms);
     return true;
 }

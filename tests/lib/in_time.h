@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lets a Criterion test show that code does not block. A wait in the code delays every attempt, but
- * a stall of the machine does not. So a slow attempt is repeated, and the test fails only if all
- * IN_TIME_ATTEMPTS are slow:
+ * a stall of the machine does not. So a slow attempt is reported and repeated, and the test fails
+ * only if all IN_TIME_ATTEMPTS are slow:
  *
  *     struct in_time t = { .limit_ms = 500 };
  *     do {

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "base/crypt/crypt.h"
+#include "tests/lib/retried.h"
 
 struct moments {
     double mean, variance;
@@ -92,6 +93,7 @@ int timing_check(const struct timing_case *c, size_t samples)
 {
     bool good = false;
     for (unsigned i = 0; i < TIMING_ATTEMPTS && !good; i++) {
+        retried_if(i > 0, "%s: |t| was %s the limit", c->name, c->leaks ? "below" : "above");
         good = measure(c, samples << i);
     }
     printf("%s %s\n", good ? "ok" : "not ok", c->name);

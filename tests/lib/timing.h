@@ -2,8 +2,8 @@
 /* Tests for timing side channels (attacks 33, 35, 43, 49), measured in nanoseconds of thread CPU
  * time. Each measurement has a positive control with a planted leak that must be detected. Each
  * gets three attempts, doubling the samples every time: a shared machine can be sixty times noisier
- * than a quiet one, but a real leak stands out with more samples. Results are printed as "ok NAME"
- * or "not ok NAME", and 0 means success. Single-threaded. */
+ * than a quiet one, but a real leak stands out with more samples. Every retry is reported. Results
+ * are printed as "ok NAME" or "not ok NAME", and 0 means success. Single-threaded. */
 #ifndef RINGKEEP_TESTS_LIB_TIMING_H
 #define RINGKEEP_TESTS_LIB_TIMING_H
 
@@ -12,6 +12,8 @@
 
 #define TIMING_BOUND 4.5 /* of |t| */
 #define TIMING_ATTEMPTS 3u
+/* The samples of one class in all attempts together. */
+#define TIMING_ALL_SAMPLES(first) ((first) * ((1u << TIMING_ATTEMPTS) - 1))
 
 double timing_now_ns(void);
 /* Burns a measurable amount of time, to plant a leak. */

@@ -8,6 +8,7 @@
 
 #include "proto/policy.h"
 #include "tests/lib/fixture/cluster.h"
+#include "tests/lib/retried.h"
 
 enum { WRITES = 300 };
 
@@ -89,6 +90,7 @@ static void await_read(unsigned i)
             reads[i].error != ERR_NO_QUORUM) {
             return;
         }
+        retried("read %u found no quorum", i);
         begin_read(i);
     }
 }

@@ -17,6 +17,7 @@
 
 #include "proto/core.h"
 #include "hsm-sim/boundary/ring.h"
+#include "tests/lib/retried.h"
 
 #define PATIENCE_MS 3000 /* for one answer */
 #define START_MS 30000
@@ -167,6 +168,7 @@ static bool new_worker_serves(void)
     }
     bool works = false;
     for (int attempts = 0; came && !works && attempts < START_MS / PATIENCE_MS; attempts++) {
+        retried_if(attempts > 0, "the new worker did not answer a status request");
         works = status_works();
     }
     return works;

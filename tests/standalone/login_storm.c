@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "client/link/internal.h"
 #include "tests/lib/fixture/client.h"
+#include "tests/lib/retried.h"
 
 #define PROGRAMS 1000u
 #define STARTS 5u
@@ -39,6 +40,7 @@ static void log_in(char **argv, int gate, struct outcome *out)
     (void)!read(gate, &byte, 1); /* ends when all stand ready */
     const uint64_t start = clock_mono_ms(clock_system());
     do {
+        retried_if(out->again > 0, "a login failed: %s", ringkeep_error_text(out->error));
         ringkeep_close(fixture.client);
         fixture.client = NULL;
         out->error = client_fixture_open(&fixture, argv[1], argv[2], argv[3]);

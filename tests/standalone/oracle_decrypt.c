@@ -238,7 +238,7 @@ static int row_33(size_t samples)
     const struct timing_case leaky = {
         "row_33_the_measure_sees_a_planted_leak", prepare_type2, run_leaky, evaluate_type2, true,
     };
-    heads = calloc(samples * TIMING_ATTEMPTS, sizeof *heads);
+    heads = calloc(TIMING_ALL_SAMPLES(samples), sizeof *heads);
     must(heads != NULL, "room");
     int failed = measure_in_silence(&even, samples);
     failed |= evaluate_answers();

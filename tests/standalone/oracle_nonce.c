@@ -32,6 +32,7 @@
 #include "tests/lib/fixture/multibuf.h"
 #include "tests/lib/timing.h"
 #include "tests/lib/fixture/worker.h"
+#include "tests/lib/retried.h"
 
 #define N 32u
 #define R_KEPT 16u
@@ -439,6 +440,7 @@ static void time_follows_nothing(struct signature *x, size_t count, enum way way
                  bound = noise > CORRELATION ? noise : CORRELATION;
     double c = 1;
     for (unsigned i = 0; i < TIMING_ATTEMPTS && fabs(c) >= bound; i++) {
+        retried_if(i > 0, "%s: the correlation was %.4f", name, c);
         c = follow(x, count, way, 0);
         printf("# %s: correlation %.4f over %zu (bound %.3f, noise %.4f)\n", name, c, count, bound,
                1 / sqrt((double)count));
@@ -451,6 +453,7 @@ static void planted_leak_is_seen(struct signature *x, size_t count)
     const double bound = 2 * NOISE / sqrt((double)count);
     double c = 0;
     for (unsigned i = 0; i < TIMING_ATTEMPTS && (c <= bound || c <= CORRELATION); i++) {
+        retried_if(i > 0, "the planted leak had a correlation of only %.4f", c);
         c = follow(x, count, BARE, SPIN_PER_BIT);
         printf("# planted leak: correlation %.4f\n", c);
     }

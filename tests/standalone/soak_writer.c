@@ -24,6 +24,7 @@
 #include "base/err.h"
 #include "client/ringkeep.h"
 #include "tests/lib/fixture/client.h"
+#include "tests/lib/retried.h"
 
 #define WRITERS 32u
 #define HELD 64u /* keys that a writer keeps alive */
@@ -94,6 +95,7 @@ static void *run_signer(void *arg)
     (void)arg;
     while (client_fixture_make_p256(&fixture, id) != ERR_OK &&
            atomic_load(&acknowledged) < wanted) {
+        retried("the signing key was not generated");
     }
     atomic_store(&sign_at_ms, clock_mono_ms(clock_system()));
     while (atomic_load(&acknowledged) < wanted) {

@@ -12,15 +12,28 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { LATER_MS = 10000, ATTEMPTS = 8 };
+#include "tests/lib/retried.h"
+
+enum { ATTEMPTS = 8, REASON_SIZE = 256 };
+#define DISK_STALL "raft: the disk is not responding"
 
 struct raft_net net;
-static char *directory; /* net's, shared with the parent, which removes it */
+/* What a run leaves for its parent. */
+static struct {
+    char directory[sizeof net.dir];
+    char reason[REASON_SIZE]; /* for MISSED and FATAL */
+} * shared;
+
+static void keep_reason(const char *reason)
+{
+    (void)snprintf(shared->reason, sizeof shared->reason, "%s", reason);
+}
 
 void provoke_prepare(unsigned members, void (*use_heap)(void))
 {
     raft_net_prepare(&net, members, false);
-    memcpy(directory, net.dir, sizeof net.dir);
+    net.on_fatal = keep_reason;
+    memcpy(shared->directory, net.dir, sizeof net.dir);
     net.use_heap = use_heap;
     if (use_heap != NULL) {
         use_heap();
@@ -32,35 +45,32 @@ void provoke_open(void)
     raft_net_open_prepared(&net, net.count);
 }
 
-void need(bool reached)
+void provoke_need(bool reached, const char *reason)
 {
     if (!reached) {
+        keep_reason(reason);
         _exit(MISSED);
     }
-}
-
-void need_later(raft_net_check_cb check)
-{
-    need(raft_net_until(&net, LATER_MS, check, NULL));
 }
 
 static void remove_directory(void)
 {
     char command[128];
-    (void)snprintf(command, sizeof command, "rm -rf '%s'", directory);
-    const int rc = directory[0] != '\0' ? system(command) : 0;
+    (void)snprintf(command, sizeof command, "rm -rf '%s'", shared->directory);
+    const int rc = shared->directory[0] != '\0' ? system(command) : 0;
     assert(rc == 0);
-    directory[0] = '\0';
+    shared->directory[0] = '\0';
 }
 
-/* A member that ended itself unforeseen had its disk held for too long: a slow machine. */
-static enum end end_of(int status, enum end foreseen)
+/* A disk stall comes from a slow machine, so it does not count as an expected fatal error either.
+ */
+static enum end end_of(int status)
 {
     if (WIFSIGNALED(status)) { /* an assertion is one of ours: libraft has none */
         return WTERMSIG(status) == SIGSEGV ? CRASHED : BROKEN;
     }
     const int code = WEXITSTATUS(status);
-    if (code == FATAL && foreseen != FATAL) {
+    if (code == FATAL && strcmp(shared->reason, DISK_STALL) == 0) {
         return MISSED;
     }
     return (code >= KEPT && code <= MISSED) || code == FATAL || code == REFUSED ? (enum end)code
@@ -70,6 +80,7 @@ static enum end end_of(int status, enum end foreseen)
 /* One run in a process of its own. */
 static enum end run_once(const struct fault *f, bool without)
 {
+    keep_reason("");
     const pid_t child = fork();
     assert(child >= 0);
     if (child == 0) {
@@ -89,7 +100,7 @@ static enum end run_once(const struct fault *f, bool without)
     const pid_t ended = waitpid(child, &status, 0);
     assert(ended == child);
     remove_directory();
-    return end_of(status, without ? f->harm : f->saved);
+    return end_of(status);
 }
 
 static int run(const struct fault *f, bool without)
@@ -98,11 +109,12 @@ static int run(const struct fault *f, bool without)
     const enum end foreseen = without ? f->harm : f->saved;
     enum end e = MISSED;
     for (unsigned i = 0; i < ATTEMPTS && e == MISSED; i++) {
+        retried_if(i > 0, "%s: %s", name, shared->reason);
         e = run_once(f, without);
     }
     printf("%s %s\n", e == foreseen ? "ok" : "not ok", name);
     if (e != foreseen) {
-        printf("# ended as %d\n", (int)e);
+        printf("# ended as %d %s\n", (int)e, shared->reason);
     }
     (void)fflush(stdout);
     return e == foreseen ? 0 : 1;
@@ -112,9 +124,8 @@ int provoke_all(const struct fault *faults, size_t count)
 {
     int failed = 0;
     const char *only = getenv("PROVOKE_ONLY");
-    directory =
-        mmap(NULL, sizeof net.dir, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    assert(directory != MAP_FAILED);
+    shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    assert(shared != MAP_FAILED);
     for (size_t i = 0; i < count; i++) {
         if (only == NULL || strstr(faults[i].name, only) != NULL) {
             failed |= run(&faults[i], true);

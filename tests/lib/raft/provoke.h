@@ -2,9 +2,9 @@
 /* Reproduces the faults of libraft 0.15 with real members on raft_uv and its files. Each scenario
  * forces the order of messages, disk writes and crashes that triggers the fault, once without the
  * workaround and once with it. Each run is a separate process, because some end in a libraft
- * assertion, a double free or Ringkeep's own fatal error. A run that misses the required order (on
- * a slow machine) is repeated. Requires a program that can disable workarounds
- * (tests/lib/raft/workaround_switch.h). */
+ * assertion, a double free or Ringkeep's own fatal error. A run that misses the required order, or
+ * whose disk stalls, is reported and repeated. Any other unexpected end fails the test. Requires a
+ * program that can disable workarounds (tests/lib/raft/workaround_switch.h). */
 #ifndef RINGKEEP_TESTS_LIB_RAFT_PROVOKE_H
 #define RINGKEEP_TESTS_LIB_RAFT_PROVOKE_H
 
@@ -43,7 +43,13 @@ int provoke_all(const struct fault *faults, size_t count);
  * the run ends. */
 void provoke_prepare(unsigned members, void (*use_heap)(void));
 void provoke_open(void);
-void need(bool reached); /* if false, the run missed the required order */
-void need_later(raft_net_check_cb check);
+
+/* These end the run as MISSED unless the condition holds now, or within PROVOKE_WAIT_MS. */
+#define PROVOKE_WAIT_MS 10000u
+#define need(reached) provoke_need(reached, "did not reach " #reached)
+#define need_later(check)                                                                          \
+    provoke_need(raft_net_until(&net, PROVOKE_WAIT_MS, check, NULL),                               \
+                 "timed out waiting for " #check)
+void provoke_need(bool reached, const char *reason);
 
 #endif

@@ -18,6 +18,7 @@
 #include "tests/lib/raft/stopped_members.h"
 #include "tests/lib/raft/pool.h"
 #include "tests/lib/raft/raft_sample.h"
+#include "tests/lib/retried.h"
 
 #define GIB_4 ((size_t)1 << 32) /* TSan has no room for 1 TiB */
 
@@ -220,6 +221,9 @@ static void on_fatal(void *arg, const char *reason)
 {
     const struct raft_net_node *node = arg;
     (void)fprintf(stderr, "member %u: fatal: %s\n", node->number, reason);
+    if (node->net->on_fatal != NULL) {
+        node->net->on_fatal(reason);
+    }
     _exit(RAFT_NET_FATAL);
 }
 
@@ -661,6 +665,7 @@ void raft_net_create(struct raft_net *n, uint32_t object, size_t filler, struct 
     do {
         raft_net_propose(n, raft_net_leader(n), object, filler, a);
         raft_net_wait(n, a);
+        retried_if(a->error != ERR_OK, "a proposal failed with %s", err_name(a->error));
     } while (a->error != ERR_OK);
 }
 

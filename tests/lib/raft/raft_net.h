@@ -57,6 +57,7 @@ struct raft_net {
     unsigned election_ms;         /* 0: a short one */
     enum err bootstrap;           /* what the next bootstrap must answer */
     void (*use_heap)(void);       /* the test's heap for libraft; a bootstrap resets the heap */
+    void (*on_fatal)(const char *reason); /* optional; called before the process exits */
     struct raft_net_node nodes[RAFT_NET_NODES];
     bool cut[RAFT_NET_NODES][RAFT_NET_NODES];
     struct raft_net_stream {

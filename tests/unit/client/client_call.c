@@ -16,6 +16,7 @@
 #include "proto/frame.h"
 #include "tests/lib/fake/fake_cluster.h"
 #include "tests/lib/in_time.h"
+#include "tests/lib/retried.h"
 
 static struct fake_cluster f;
 static struct ringkeep_client *c;
@@ -68,6 +69,7 @@ static void expect_unreachable(int (*call)(void))
     int e = ERR_TIMEOUT;
     ringkeep_set_call_ms(c, 500);
     for (unsigned attempts = 0; attempts < 10 && e == ERR_TIMEOUT; attempts++) {
+        retried_if(attempts > 0, "a call to stopped members timed out");
         e = call();
     }
     cr_expect_eq(e, ERR_UNREACHABLE, "%s", ringkeep_error_text(e));
@@ -214,6 +216,7 @@ static void sign_past_a_cut_member(struct in_time *t)
 {
     struct ringkeep_counters earlier, counters;
     for (unsigned attempts = 0; attempts < 50; attempts++) {
+        retried_if(attempts > 0, "the member that is cut off was not asked first");
         open_all(2, 2);
         cr_assert_eq(login(), ERR_OK);
         cr_assert_eq(sign(), ERR_OK);
@@ -307,6 +310,7 @@ static void expect_asked(unsigned members, enum err e, unsigned times)
 {
     unsigned seen = times + 1;
     for (unsigned attempts = 0; attempts < 10 && seen > times; attempts++) {
+        retried_if(attempts > 0, "%s took %u requests instead of %u", err_name(e), seen, times);
         open_all(members, members);
         cr_assert_eq(login(), ERR_OK);
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, e, 0);
@@ -420,6 +424,7 @@ Test(client_call, a_session_that_was_slow_to_open_held_a_signature_up, .timeout 
 static unsigned sign_past_a_slow_member(void)
 {
     for (unsigned attempts = 0; attempts < 10; attempts++) {
+        retried_if(attempts > 0, "the client waited for the slow member");
         open_all(3, 3);
         cr_assert_eq(login(), ERR_OK);
         fake_cluster_script_first(&f, FRAME_OPEN, FAKE_SLOW);

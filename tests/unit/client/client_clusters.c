@@ -9,6 +9,7 @@
 #include "proto/frame.h"
 #include "tests/lib/fake/fake_cluster.h"
 #include "tests/lib/in_time.h"
+#include "tests/lib/retried.h"
 
 static struct fake_cluster f;
 static struct ringkeep_client *c;
@@ -53,6 +54,7 @@ static bool has_slots_within(unsigned call_ms, size_t want)
     struct ringkeep_slot slots[4];
     ringkeep_set_call_ms(c, call_ms);
     for (unsigned attempts = 0; attempts < IN_TIME_ATTEMPTS; attempts++) {
+        retried_if(attempts > 0, "%zu slots were not listed within %u ms", want, call_ms);
         size_t count = 0;
         if (ringkeep_slots(c, slots, 4, &count) == ERR_OK && count == want) {
             return true;

@@ -13,6 +13,7 @@
 #include "proto/frame.h"
 #include "tests/lib/fake/fake_cluster.h"
 #include "tests/lib/in_time.h"
+#include "tests/lib/retried.h"
 
 static struct fake_cluster f;
 static struct ringkeep_client *c;
@@ -292,6 +293,7 @@ Test(client_queue, a_silent_member_s_calls_go_on_at_another, .timeout = 60)
 {
     bool asked = false;
     for (unsigned attempts = 0; attempts < 20 && !asked; attempts++) {
+        retried_if(attempts > 0, "the silent member was not asked");
         open_all(3, 30, 0);
         const unsigned silent = first_choice();
         const uint64_t earlier = second_attempts();

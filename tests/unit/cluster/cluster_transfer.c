@@ -20,6 +20,7 @@
 #include "peer.pb-c.h"
 #include "tests/lib/fixture/cluster.h"
 #include "tests/lib/rot.h"
+#include "tests/lib/retried.h"
 
 TestSuite(cluster_transfer, .timeout = 120);
 
@@ -645,6 +646,7 @@ static struct wire *member_wire(struct cluster_fixture *k)
     struct wire *w = NULL;
     enum err e = ERR_UNREACHABLE;
     for (unsigned attempts = 0; attempts < 50 && e == ERR_UNREACHABLE; attempts++) {
+        retried_if(attempts > 0, "the source refused a transfer connection");
         e = wire_open(dial(k, 0), k->member[1].cluster->tls_peer_client, &never_stop, hash, &w);
     }
     cr_assert_eq(e, ERR_OK, "%s", err_name(e));
@@ -712,7 +714,8 @@ Test(cluster_transfer, a_copy_that_was_not_read_to_its_end_is_not_offered)
     struct wire *third = member_wire(&k);
     send_open(&k, third);
     for (unsigned i = 0; i < 10 && !cluster_fixture_until(&k, is_served, &at, 3000); i++) {
-        wire_close(third); /* the one before had not ended yet */
+        retried("a transfer was not served after two abandoned ones");
+        wire_close(third);
         third = member_wire(&k);
         send_open(&k, third);
     }

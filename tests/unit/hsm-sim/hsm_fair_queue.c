@@ -297,12 +297,41 @@ Test(hsm_fair_queue, keys_that_take_long_leave_a_worker_to_others, TIMEOUT)
 }
 
 /* Eight of one client's long keys in the queue, and everybody else was told BUSY. */
-/* Long calls that the second worker did between 1,000 short ones of another client. False: the
- * machine was busy and made pauses, in which a long one may come. */
-static bool count_between(unsigned *between)
+/* These replace base/clock.c. Once a test sets stepped_ns, time advances by a microsecond per
+ * reading, so a busy machine causes no pause between calls. */
+static uint64_t stepped_ns;
+
+static uint64_t read_ns(clockid_t id)
+{
+    struct timespec now = { 0 };
+    (void)clock_gettime(id, &now);
+    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+}
+
+static uint64_t read_mono(void *impl)
+{
+    (void)impl;
+    return stepped_ns != 0 ? (stepped_ns += 1000) : read_ns(CLOCK_MONOTONIC);
+}
+
+uint64_t clock_thread_cpu_ns(void)
+{
+    return read_ns(CLOCK_THREAD_CPUTIME_ID);
+}
+
+const struct clock *clock_system(void)
+{
+    static const struct clock replacement = { .mono_ns = read_mono, .boot_ns = read_mono };
+    return &replacement;
+}
+
+/* Counts the long calls that the second worker serves between 1,000 short ones of another client.
+ */
+static unsigned count_between(void)
 {
     struct bed b;
-    bool calm = true;
+    unsigned between = 0;
+    stepped_ns = read_ns(CLOCK_MONOTONIC);
     open_bed(&b, 2);
     sign(1, RSA, 1);
     sign(2, EC, 1);
@@ -313,40 +342,31 @@ static bool count_between(unsigned *between)
     }
     sign(2, EC, 1);
     sign(1, RSA, 100);
-    uint64_t last_ms = clock_mono_ms(clock_system());
-    *between = 0;
     for (unsigned i = 0; i < 1000; i++) {
         sign(2, EC, 1);
         const unsigned before = b.served[1];
         while (work(1, MS / 2, MS / 40)) {
             turn();
         }
-        *between += b.served[1] - before;
+        between += b.served[1] - before;
         if (i % 20 == 0) { /* the first worker is at them all the time */
             (void)work(0, MS / 2, MS / 40);
         }
         turn();
-        const uint64_t now_ms = clock_mono_ms(clock_system());
-        calm = calm && now_ms - last_ms <= 1;
-        last_ms = now_ms;
     }
     while (work(0, MS / 2, MS / 40) || work(1, MS / 2, MS / 40)) {
         turn();
     }
     close_bed(&b);
-    return calm;
+    return between;
 }
 
 /* Behind each short call stood a long one of another client, however short its own turn was:
  * signatures with P-256 went at a quarter of their speed beside RSA. */
 Test(hsm_fair_queue, rsa_leaves_a_worker_to_short_calls_that_follow_each_other, TIMEOUT)
 {
-    unsigned between = 0, attempts = 1;
-    while (!count_between(&between) && attempts < 50) {
-        attempts++;
-    }
-    cr_expect(between < 10 || attempts == 50, "%u long calls came between 1,000 short ones",
-              between);
+    const unsigned between = count_between();
+    cr_expect_lt(between, 10, "%u long calls came between 1,000 short ones", between);
 }
 
 Test(hsm_fair_queue, long_keys_are_made_for_each_client_in_turn, TIMEOUT)

@@ -7,6 +7,7 @@
 #include "tests/lib/raft/raft_net.h"
 #include "tests/lib/raft/raft_sample.h"
 #include "tests/lib/rot.h"
+#include "tests/lib/retried.h"
 
 TestSuite(raft_replica, .timeout = 60);
 
@@ -347,6 +348,7 @@ Test(raft_replica, followers_hear_of_a_commit_without_a_heartbeat_s_wait)
     const unsigned heartbeat_ms = n.nodes[0].replica->raft.heartbeat_timeout;
     const unsigned election_ms = n.nodes[0].replica->raft.election_timeout;
     for (uint32_t object = 1; object <= 6 && !heard; object++) {
+        retried_if(object > 1, "a follower did not learn of a commit without a heartbeat");
         beat_every(&n, heartbeat_ms, election_ms);
         raft_net_settle(&n);
         beat_every(&n, 60000, 120000);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "tests/lib/fake/p11_fake.h"
+#include "tests/lib/retried.h"
 
 TestSuite(p11_fork, .timeout = 120);
 
@@ -49,8 +50,10 @@ static void *work(void *ignored)
 {
     watched = true;
     for (unsigned i = 0; i < ATTEMPTS && rounds < ROUNDS; i++) {
-        rounds += p.f->C_Finalize(NULL) == CKR_OK && p.f->C_Initialize(NULL) == CKR_OK &&
-                  connect_and_work() == CKR_OK;
+        const bool worked = p.f->C_Finalize(NULL) == CKR_OK && p.f->C_Initialize(NULL) == CKR_OK &&
+                            connect_and_work() == CKR_OK;
+        retried_if(!worked, "a round of calls failed while locks were delayed");
+        rounds += worked;
     }
     watched = false;
     over = true;
