@@ -45,7 +45,7 @@ drill() { BUILD=$DIR/bin admin m1 backup drill "$file" "$@"; }
 t "a drill restores it into a member of its own" drill --share "$shares/share-2.txt" --share "$shares/share-3.txt"
 drilled() { status last_drill | grep ": $1 objects opened\$"; }
 t "whose core opens the public half of each pair; the status tells the day" drilled 'well, 2 of 4'
-gone_again() { ! find "$DIR/drills" -name 'ringkeep-drill.*' | grep .; }
+gone_again() { prints_nothing find "$DIR/drills" -name 'ringkeep-drill.*'; }
 mkdir "$DIR/drills"
 # This drill stands still once it has started its member: the command is the grandparent of the launcher.
 mv "$DIR/bin/ringkeep-run" "$DIR"
@@ -87,7 +87,7 @@ t "it comes back" back
 t "once" refused_text 6 'the keyring already exists' back
 t "it is given to its client" admin m1 keyring assign demo demo-client --po-pin-file "$(pin po)"
 t "its key signs" sign demo first
-t "what was destroyed stays destroyed" is "$(key_id gone)" ""
+t "what was destroyed stays destroyed" prints_nothing key_id gone
 
 # -- a key that no core can open -------------------------------------------------------------------------------
 t "the member is stopped" stop_member m1

@@ -25,7 +25,7 @@ keyring_id() { admin m1 --json keyring roles "$1" | json "d['keyring']"; }
 for key in kept one two; do t "key $key is made" make_key "$key"; done
 t "a recovery key is made" admin m1 backup key 1 alice --out "$shares" "${po[@]}"
 t "a backup is made" admin m1 backup create --out "$file"
-unmarked() { ! admin m1 backup verify "$file" | grep majority; }
+unmarked() { prints_no majority admin m1 backup verify "$file"; }
 t "with a majority, so it has no mark" unmarked
 one=$(ids demo one) slot=$(slot demo)
 t "a key signs" sign demo one

@@ -12,7 +12,6 @@ restart() {
         admin m1 cluster authorize --co-pin-file "$(pin co)"
 }
 status_has() { admin m1 status --verbose | grep -E -- "$1"; }
-status_lacks() { admin m1 status --verbose >"$DIR/status" && ! grep -E -- "$1" "$DIR/status"; }
 metric() { curl -s --noproxy '*' "http://127.0.0.1:$((9410 + BASE))/metrics" | grep -Fx "ringkeep_backup_$1"; }
 has_metric() { wait_ok 20 "$1" metric "$1"; }
 rest() { # rest PATH [BODY], as an operator
@@ -41,7 +40,7 @@ t "status still warns" status_has 'recovery key but no backup'
 t "and claims no backup of the SMK" status_has '^smk_backup +none: '
 t "a metric says that the backup is missing" has_metric 'missing 1'
 t "a backup goes to a file" admin m1 backup create --out "$DIR/one.rkbackup"
-t "the warning ends" status_lacks 'no backup'
+t "the warning ends" status_lacks m1 'no backup'
 recorded() { [ "$(admin m1 --json status | json 'd["applied"]')" -gt "$(admin m1 --json backup verify "$DIR/one.rkbackup" | json 'd["index"]')" ]; }
 t "the cluster records it" wait_ok 40 "the log entry" recorded
 t "so after a restart" restart

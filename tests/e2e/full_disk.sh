@@ -44,7 +44,7 @@ half_way() { # half_way FILE BYTES FILLER COMMAND...
     wait "$filler"
     return "$code"
 }
-nothing_left() { rm -f "$full" && ! find "$DIR/m1/backup" -type f | grep .; }
+nothing_left() { rm -f "$full" && prints_nothing find "$DIR/m1/backup" -type f; }
 t "a backup whose disk is full half-way says so" refused_text 1 'the backup disk is full' half_way "$DIR/m1/backup/create.part" 3000000 "$full" admin m1 backup create --out "$DIR/one.rkbackup"
 t "and leaves nothing" nothing_left
 t "with room it is made" admin m1 backup create --out "$DIR/one.rkbackup"
@@ -61,7 +61,7 @@ t "the keyring is deleted" admin m1 keyring delete demo destroy --co-pin-file "$
 back() { admin m1 backup restore "$DIR/one.rkbackup" --keyring demo --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"; }
 t "a file that does not fit on its way to the member" refused_text 1 'free up space|No space left on device' half_way "$DIR/m1/backup/upload.part" 3000000 "$full" back
 t "leaves nothing" nothing_left
-gone() { ! admin m1 keyring list | grep -w demo; }
+gone() { prints_no '\<demo\>' admin m1 keyring list; }
 next=$(find "$DIR/m1/raft" -name 'open-*' | sed 's/.*-//' | sort -n | tail -n 1)
 LEFT=50000000 # the member's own disk: below its floor, with room for what is under way
 t "the member's own disk is full half-way" refused_text 1 "a member's disk is full, and nothing was restored" half_way "$DIR/m1/raft/open-$((next + 1))" 1 "$DIR/m1/filler" back
@@ -77,7 +77,7 @@ start_member m1
 t "and begins empty" wait_ok 20 "the admin socket of m1" admin m1 --json status
 t "with a new core" admin m1 init m1 --so-pin-file "$(pin so-m1)"
 restore() { admin m1 backup restore "$DIR/one.rkbackup" --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)"; }
-is_empty() { member_is m1 initialised && ! find "$DIR/m1/raft" "$DIR/m1/store" -name 'open-*' -o -name 'restore.*' | grep .; }
+is_empty() { member_is m1 initialised && prints_nothing find "$DIR/m1/raft" "$DIR/m1/store" -name 'open-*' -o -name 'restore.*'; }
 t "its disk is full half-way" refused_text 1 'the disk is full, and nothing was restored: free up space' half_way "$DIR/m1/raft/open-4" 1 "$DIR/m1/filler" restore
 t "it is as empty as before" wait_ok 20 "an empty member" is_empty
 rm -f "$DIR/m1/filler"
