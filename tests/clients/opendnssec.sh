@@ -40,6 +40,6 @@ t "test: Ed25519, signed" says 'ED25519' 'Signing with key\.\.\. OK'
 t "test: Ed448, signed" says 'ED448' 'Signing with key\.\.\. OK'
 random() { grep 'bytes of random data\.\.\. OK' test.log; }
 t "test: random" random
-removes() { hsm purge hsm < <(printf 'YES\n') && [ "$(hsm list | grep -c hsm)" -eq 0 ]; }
+removes() { hsm purge hsm < <(printf 'YES\n') && prints_no hsm hsm list; }
 t "purge" removes
 e2e_finish

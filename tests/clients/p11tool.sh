@@ -41,7 +41,7 @@ serve() {
 t "gnutls-serv and gnutls-cli shake hands" serve
 t "deletes a certificate" p11 --login --delete "$uri;object=server;type=cert"
 t "deletes a key" p11 --login --delete "$uri;object=written;type=private"
-gone() { ! p11 --login --list-privkeys "$uri" | grep -q 'Label: written'; }
+gone() { prints_no 'Label: written' p11 --login --list-privkeys "$uri"; }
 t "it is gone" gone
 set_pin() { GNUTLS_PIN=$PIN-2 p11 --initialize-pin "$uri"; }
 t "the SO sets the user's PIN" set_pin

@@ -17,6 +17,6 @@ dumps() { within pkcs11-dump dump "$MODULE" "$number" "$PIN" >dump.txt && [ "$(g
 t "dump shows all objects" dumps
 shows() { grep -A80 CKO_PRIVATE_KEY dump.txt | grep -q 'CKA_MODULUS'; }
 t "with the public parts of private keys" shows
-hides() { ! grep -E 'CKA_PRIVATE_EXPONENT: *[0-9a-fA-F]{2}' dump.txt; }
+hides() { no_match -E 'CKA_PRIVATE_EXPONENT: *[0-9a-fA-F]{2}' dump.txt; }
 t "and without their secrets" hides
 e2e_finish

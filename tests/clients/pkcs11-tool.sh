@@ -80,7 +80,7 @@ reads_data() { user --read-object --type data --label blob --output-file back &&
 t "reads the data" reads_data
 t "sets an object's id" user --set-id 22 --type cert --id 20
 t "destroys a key" user --delete-object --type privkey --id 21
-gone() { ! user --list-objects --type privkey | grep -q imported-rsa; }
+gone() { prints_no imported-rsa user --list-objects --type privkey; }
 t "it is gone" gone
 wrong_pin() { PIN=wrong-pin-wrong user --list-objects 2>&1 | grep -q CKR_PIN_INCORRECT; }
 t "a wrong PIN is said to be one" wrong_pin

@@ -14,7 +14,8 @@ t "each alert comes when it should" promtool test rules deploy/monitoring/alerts
 dashboard() { deploy/monitoring/make.py --queries >"$queries" && promtool check rules "$queries"; }
 t "the dashboard's queries are well formed" dashboard
 ietf=(/usr/lib/erlang/lib/snmp-*/mibs) # Debian's only free copy of SNMPv2-SMI, -TC and -CONF
-valid_mib() { ! SMIPATH=${ietf[0]} smilint -c /dev/null -l 6 -i namelength-32 deploy/monitoring/RINGKEEP-MIB.txt 2>&1 | grep .; }
+lint_mib() { SMIPATH=${ietf[0]} smilint -c /dev/null -l 6 -i namelength-32 deploy/monitoring/RINGKEEP-MIB.txt 2>&1; }
+valid_mib() { prints_nothing lint_mib; }
 if command -v smilint >/dev/null && [ -d "${ietf[0]}" ]; then
     t "smilint has no error and no warning for the MIB" valid_mib
 else

@@ -30,12 +30,13 @@ api=127.0.0.1:$((9401 + BASE))
 prometheus --config.file="$DIR/watch/prometheus.yml" --storage.tsdb.path="$DIR/watch/data" --web.listen-address="$api" >"$DIR/watch/log" 2>&1 &
 pids+=($!)
 
-ask() { curl -s --noproxy '*' --get --data-urlencode "query=$1" "http://$api/api/v1/query" | tr '{' '\n'; }
+query() { curl -fs --noproxy '*' --get --data-urlencode "query=$1" "http://$api/api/v1/query"; }
+ask() { query "$1" | tr '{' '\n'; }
 fires() { ask ALERTS | grep -F "\"alertname\":\"Ringkeep$1\"" | grep -F "127.0.0.1:$(port "$2")\""; } # fires NAME MEMBER
 raised() { t "$1 is raised for $2" wait_ok "${3:-30}" "$1" fires "$1" "$2"; }
 seen() { [ "$(ask 'ringkeep_ready == 1' | grep -c instance)" -eq 3 ]; }
 t "Prometheus sees three members that serve" wait_ok 30 "them" seen
-quiet() { ! ask ALERTS | grep alertname; }
+quiet() { prints_no alertname query ALERTS; }
 t "and raises no alert" wait_ok 10 "quiet" quiet
 
 # -- a worker dies, somebody guesses, a disk is full, a core does not start ------------------------

@@ -117,7 +117,7 @@ t "rules are bounded" refused_text 1 'has no space for this rule' fill
 stop_member m3 && start_member m3
 t "a member unseals with that many" wait_ok 60 "m3" member_is m3 authorized
 
-is_gone() { ! admin m1 approval list | grep -q "$expiring" || { sleep 2; false; }; }
+is_gone() { prints_no "$expiring" admin m1 approval list || { sleep 2; false; }; }
 t "the short-lived request expires" wait_ok 70 "the expiry" is_gone
 echo "$expiring" >request.id
 late_vote() { ! vote approve alice 2>late && grep expired late; }

@@ -66,7 +66,7 @@ fi
 t "a dry run" admin m1 keyring delete demo destroy --dry-run
 t "is recorded as one" recorded '"what":"dry run: keyring delete","result":"OK".*keyring=demo'
 t "and not as a change" is "$(records 'command: keyring delete","result":"OK"')" 0
-t "no token is in the log" is "$(grep -rhF -e "$(cat "$DIR/mona.token")" -e rk1- "$LOG" | wc -l)" 0
+t "no token is in the log" no_match -rhF -e "$(cat "$DIR/mona.token")" -e rk1- "$LOG"
 backup() { mkdir "$DIR/shares" && admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}" && admin m1 backup create; }
 t "a backup" backup
 t "has a record of how its job ended" recorded 'command: backup create","result":"OK","account":"root".*job=ended'
@@ -74,7 +74,7 @@ t "has a record of how its job ended" recorded 'command: backup create","result"
 # -- classes -----------------------------------------------------------------------------------------
 classes_are() { is "$(audit_field "$1" classes)" "$2"; }
 warns() { admin "$1" status --verbose | grep -F "audit classes of $2 differ"; }
-agree() { ! warns m1 m2 && ! warns m2 m1; }
+agree() { status_lacks m1 'audit classes of m2 differ' && status_lacks m2 'audit classes of m1 differ'; }
 few=access,manage,logmanage,failure,success
 t "both members have the same auditor" eval 'auditor m1 auditor init && auditor m2 auditor init'
 t "one command sets the classes" auditor m1 audit classes "$few"

@@ -39,7 +39,7 @@ t "a key is made" make_key before
 t "all have it" digests_agree
 
 # -- one disk is put back ---------------------------------------------------------------
-no_alarm() { ! grep -q 'rollback detected' "$DIR"/m?/log/ringkeepd.log; }
+no_alarm() { no_match -q 'rollback detected' "$DIR"/m?/log/ringkeepd.log; }
 t "$back is stopped" stop_member "$back"
 t "its disk is copied" aside "$back"
 start_member "$back"

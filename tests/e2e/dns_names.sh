@@ -96,7 +96,7 @@ in_turn() { # m1 is stopped as soon as m2 answers, before m2 has the SMK again
     stop_member m2 && wait_ok 20 "m1 to miss m2" status_has m1 'do not answer: second' && start_member m2 &&
         wait_ok 30 "the link" linked && restart m1
 }
-linked() { ! status_has m1 'do not answer'; }
+linked() { status_lacks m1 'do not answer'; }
 [ -z "${FULL:-}" ] || t "members that restart one right after the other stay authorized" in_turn
 
 # -- REST and metrics -----------------------------------------------------------------------------

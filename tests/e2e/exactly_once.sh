@@ -13,7 +13,7 @@ second_client() {
 }
 t "another client of the same keyring" second_client
 ids() { admin "$1" --json objects demo | python3 -c 'import json,sys; [print(r["id"]) for r in json.load(sys.stdin)["rows"]]' | sort; }
-empty() { [ -z "$(ids m1)" ]; }
+empty() { is "$(admin m1 --json objects demo | json 'len(d["rows"])')" 0; }
 t "the keyring is empty" empty
 
 address() { printf '127.0.0.1:%s' $((1792 + BASE + 10 * (${1#m} - 1))); }

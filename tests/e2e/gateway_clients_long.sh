@@ -25,7 +25,7 @@ echo 'password: swordfish' >"$DIR/secrets.yaml"
 t "sops: encrypts and decrypts a file" prints swordfish recipe 'vault_api transit/keys/sops'
 after_failure() {
     local member
-    member=$(leader) && ! grep swordfish "$DIR/secrets.enc.yaml" && vault_api transit/keys/sops/rotate '{}' &&
+    member=$(leader) && no_match swordfish "$DIR/secrets.enc.yaml" && vault_api transit/keys/sops/rotate '{}' &&
         kill -KILL "$(daemon_pid "$member")" "$(member_pid "$member")" &&
         sops decrypt "$DIR/secrets.enc.yaml" | cmp - "$DIR/secrets.yaml" && prints vault:v2: sops rotate "$DIR/secrets.enc.yaml"
 }

@@ -44,7 +44,7 @@ by_hand=$(python3 "$here/tests/lib/migration.py" request "$DIR/by-hand" "$DIR/by
 t "a second implementation asks" export_to "$DIR/by-hand" "$by_hand"
 t "and opens the keys by their password" python3 "$here/tests/lib/migration.py" open "$file" "$DIR/by-hand.keys" "$pin"
 rm -f "$file"
-no_file() { [ ! -e "$file" ] && [ ! -e "$file.part" ] && ! find "$DIR/m1/backup" -name '*.rkkeyring' -o -name '*.part' | grep .; }
+no_file() { [ ! -e "$file" ] && [ ! -e "$file.part" ] && prints_nothing find "$DIR/m1/backup" -name '*.rkkeyring' -o -name '*.part'; }
 t "there is no file yet" no_file
 asked() { # asked ANSWER: at a terminal
     "$here/tests/lib/typist.py" "Does it match=$1" -- "$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" keyring export demo --to "$request" --out "$file" --co-pin-file "$(pin co)"
@@ -52,7 +52,7 @@ asked() { # asked ANSWER: at a terminal
 t "a person is shown the core's words, and says no" refused_text 1 "${words%% *}" asked no
 t "nothing was done" no_file
 t "or yes, and the keyring is exported" asked yes
-left() { ! find "$1/m1/backup" -type f | grep .; }
+left() { prints_nothing find "$1/m1/backup" -type f; }
 own_words() { admin m1 keyring export demo --to "$request" --out "$DIR/with-words" --core "$words" --co-pin-file "$(pin co)" | grep -E "^fingerprint +$(member_field m1 fingerprint) "; }
 t "an export shows this core's fingerprint" own_words
 t "nothing of it stays with the member" left "$DIR"

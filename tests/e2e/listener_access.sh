@@ -19,7 +19,7 @@ early_data() {
     echo early >"$DIR/early"
     wait_ok 20 "the handshake" grep -q '^Early data was' "$DIR/second" | "${tls[@]}" -sess_in "$DIR/session" -early_data "$DIR/early" >"$DIR/second" 2>&1
     grep -E '^(Reused|New)|[Ee]arly data|Max Early' "$DIR/first" "$DIR/second"
-    grep -q '^Reused, TLSv1.3' "$DIR/second" && ! grep -q 'Early data was accepted' "$DIR/second"
+    grep -q '^Reused, TLSv1.3' "$DIR/second" && no_match -q 'Early data was accepted' "$DIR/second"
 }
 t "a session is resumed, and early data are not taken" early_data
 maker_end
@@ -29,6 +29,6 @@ same_daemon() { [ "$(daemon_pid m1)" = "$before" ]; }
 t "the daemon is the same process" same_daemon
 logged() { grep -q security "$DIR/m1/log/ringkeepd.log"; }
 t "refusals are in the security log" logged
-not_in_log() { ! grep -rqF -f <(cat "$DIR"/secrets/*.pin) "$DIR"/m*/log "$DIR"/m*/store "$DIR"/m*/raft; }
+not_in_log() { no_match -rqF -f <(cat "$DIR"/secrets/*.pin) "$DIR"/m*/log "$DIR"/m*/store "$DIR"/m*/raft; }
 t "no password is in a log, the store or raft's log" not_in_log
 e2e_finish

@@ -34,6 +34,6 @@ t "new clients are served meanwhile" new_served
 same_daemons() { [ "$(daemons)" = "$before" ]; }
 t "the daemons are the same processes" same_daemons
 t "the members agree" digests_agree
-enough_files() { ! grep -hiE 'too many open files|EMFILE' "$DIR"/m*/log/*.log; }
+enough_files() { no_match -hiE 'too many open files|EMFILE' "$DIR"/m*/log/*.log; }
 t "no daemon ran out of descriptors" enough_files
 e2e_finish

@@ -23,7 +23,7 @@ is_there() {
     [ "$(find "$root" -mindepth 1 -maxdepth 1)" = "$root/usr" ] # and nothing beside it
 }
 t "everything is where it should be" is_there
-no_place() { ! grep -r "$root" "$root/usr/lib/pkgconfig" "$root/usr/share" && ! grep -rn '@PREFIX@\|@MODULES@\|@VERSION@' "$root/usr/lib/pkgconfig" "$root/usr/share"; }
+no_place() { no_match -r "$root" "$root/usr/lib/pkgconfig" "$root/usr/share" && no_match -rn '@PREFIX@\|@MODULES@\|@VERSION@' "$root/usr/lib/pkgconfig" "$root/usr/share"; }
 t "no file names the staging folder" no_place
 docs=$root/usr/share/doc/ringkeep
 t "the installed pages have no dead link" "$here/tests/lint/links.py" "$docs"
@@ -69,7 +69,7 @@ command -v g++ >/dev/null && t "the header is C++, too" cxx
 touch "$DIR/before"
 under_prefix() {
     make -C "$here" -s MODE="$mode" PREFIX="$DIR/own" install || return 1
-    [ -e "$DIR/own/etc/pkcs11/modules/ringkeep.module" ] && ! find /etc -newer "$DIR/before" -path '*ringkeep*' | grep .
+    [ -e "$DIR/own/etc/pkcs11/modules/ringkeep.module" ] && prints_nothing find /etc -newer "$DIR/before" -path '*ringkeep*'
 }
 t "make install PREFIX=folder writes nothing beside it" under_prefix
 example() { # the member of the installed example configuration, on loopback

@@ -29,7 +29,7 @@ under_way() { [ "$(wc -l <"$DIR/versions")" -ge 5 ]; }
 t "rotations are under way" wait_ok 30 "five versions" under_way
 t "the leader is killed" kill -KILL "$victim"
 wait "${racers[@]}"
-t "no call failed" is "$(grep 'not ok' "$DIR/versions")" ""
+t "no call failed" no_match 'not ok' "$DIR/versions"
 t "each call made one version" is "$(wc -l <"$DIR/versions")" $((3 * each + 1))
 all_open() { sort -n "$DIR/versions" | named open; }
 t "every ciphertext decrypts" all_open

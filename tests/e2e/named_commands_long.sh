@@ -24,7 +24,7 @@ for size in 0 65535 65536 65537 200000; do t "so do $size bytes under AES" both_
 fresh() { user encrypt demo 0a <plain >again && [ "$(tail -c 32 again | hex)" != "$(tail -c 32 sealed | hex)" ]; }
 t "each file has its own key" fresh
 part() { tail -c +$((125 + $1 * 65552)) "${2:-sealed}" | head -c 65552; }
-bad() { refused_text 1 "$1" user decrypt demo aes --in bad --out out/file && is "$(ls -A out)" ""; }
+bad() { refused_text 1 "$1" user decrypt demo aes --in bad --out out/file && prints_nothing ls -A out; }
 for size in 20 100 124 $((124 + 65552)) 100000; do
     head -c "$size" sealed >bad
     t "a file cut at $size leaves nothing" bad 'is truncated; get a complete copy|is truncated or modified after'
@@ -101,7 +101,7 @@ t "and the key is gone" refused_text 5 'if it was trimmed or destroyed' opens se
 t "a named key is protected" refused_text 1 'deletion allow' user key destroy demo aes
 t "until that is lifted" user key config demo aes --deletion allow
 t "it is destroyed" user key destroy demo aes
-t "with all versions" is "$(user key list demo | grep -c aes)" 0
+t "with all versions" prints_no aes user key list demo
 
 # -- signatures and certificate requests ----------------------------------------------------------
 request() {

@@ -91,7 +91,7 @@ t "a voter that came back has inherited the SMK" wait_ok 60 "authorized" member_
 t "a client logs in under the present login keys" wait_ok 30 "a login" serves "$one" inheritance
 before=$(member_field "$one" login_key_version)
 t "the reader, which answers, is removed for cause" po "$one" member remove m5 --for-cause
-gone_from() { ! admin "$1" --json member list | grep -q '"m5"'; }
+gone_from() { prints_no '"m5"' admin "$1" --json member list; }
 t "its row is gone at once" wait_ok 10 "gone" gone_from "$two"
 renewed() { # every core has the same newer login key
     local member now='' first=''
@@ -106,6 +106,6 @@ t "a client that knew the old ones logs in" wait_ok 30 "a login" serves "$one" r
 t "it is stopped" stop_member m5
 start_member m5
 t "it comes back and is refused" wait_ok 60 "refused" log_has "$one" 'the key belongs to no member'
-sealed() { sleep 3; ! member_is m5 authorized; }
+sealed() { sleep 3; not_authorized m5; }
 t "it inherits nothing" sealed
 e2e_finish

@@ -27,7 +27,7 @@ t "it installed another member's state" logs "$bad" "installed another member's 
 t "it has its own id still" test "$(member_field "$bad" id)" = "$before"
 t "all show its copy as sound" wait_ok 20 "sound" copy_is "$bad" sound
 t "digests agree" digests_agree
-t "nothing is left of the old state" test "$(find "$DIR/$bad/store" -name DAMAGED | wc -l)" -eq 0
+t "nothing is left of the old state" prints_nothing find "$DIR/$bad/store" -name DAMAGED
 
 # -- no majority -----------------------------------------------------------------------------
 third=$bad # whose copy is new; another one breaks now

@@ -119,7 +119,7 @@ touch "$DIR/enough"
 wait "$maker"
 maker_code=$?
 wait "$signer"
-no_error() { ! grep -h '^error' "$DIR/made" "$DIR/signed" && [ "$maker_code" -eq 0 ]; }
+no_error() { no_match -h '^error' "$DIR/made" "$DIR/signed" && [ "$maker_code" -eq 0 ]; }
 t "no creation and no signature saw an error" no_error
 t "digests agree at the end" digests_agree
 e2e_finish

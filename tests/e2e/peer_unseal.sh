@@ -86,7 +86,7 @@ t "m2 is stopped" stop_member m2
 mkdir "$DIR/stick" && chmod 711 "$DIR/stick" && mv "$DIR/m2/core/mtk" "$DIR/stick/mtk"
 start_member m2 --mtk "$DIR/stick/mtk"
 t "with its MTK on another path m2 is authorized" wait_ok 30 "m2 authorized" member_is m2 authorized
-elsewhere() { [ "$(member_field m2 mtk)" = elsewhere ] && ! status_has m2 "$mtk_text"; }
+elsewhere() { [ "$(member_field m2 mtk)" = elsewhere ] && status_lacks m2 "$mtk_text"; }
 t "status warns no more" elsewhere
 own_no_key() { [ ! -e "$DIR/m2/core/mtk" ]; }
 t "no key was made beside the state" own_no_key

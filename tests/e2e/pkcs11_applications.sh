@@ -42,7 +42,7 @@ C_Login: the PIN has more than one line
 CKM_HKDF_DATA needs keyring policy readable_derived=1
 CKA_SENSITIVE = false: a key derived from a sensitive one is readable only
 END
-discreet() { ! grep -F -e "$(cat "$(pin demo)")" -e "objects of this class do not have it" "$DIR/debug"; }
+discreet() { no_match -F -e "$(cat "$(pin demo)")" -e "objects of this class do not have it" "$DIR/debug"; }
 t "it shows no PIN and does not blame CKA_VALUE" discreet
 
 # import_key LABEL GENPKEY_OPTIONS: into the keyring, and as LABEL.key

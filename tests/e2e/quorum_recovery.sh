@@ -75,7 +75,7 @@ t "it is authorized" wait_ok 20 "authorized" member_is m3 authorized
 t "they have ended" test ! -e "$DIR/m3/raft/renew"
 t "the security log says that, too" logs m3 'earlier tickets are revoked'
 t "its keys are there" wait_ok 60 "the key" has_key before
-lost() { ! has_key lost; }
+lost() { prints_no '"lost"' client --json key list demo --pin-file "$(pin demo)"; }
 t "what it never had is lost, as was said" lost
 t "keys are made" wait_ok 60 "a key" make_key after
 # Ended by the core, not by a daemon that did not ask it: no retry, no other error.
@@ -92,7 +92,7 @@ mv "$DIR/m1" "$DIR/m1.wiped" && cp -a "$DIR/image-m1" "$DIR/m1"
 start_member m1
 t "an old member is refused in words" wait_ok 60 "refused" log_has m3 'another recovery epoch'
 t "it is told so itself" wait_ok 60 "told" log_has m1 'another recovery epoch: it must join again'
-stays_out() { sleep 3; ! member_is m1 authorized; }
+stays_out() { sleep 3; not_authorized m1; }
 t "it gets no SMK" stays_out
 t "m1 is stopped" stop_member m1
 rm -rf "$DIR/m1" && mv "$DIR/m1.wiped" "$DIR/m1"

@@ -177,7 +177,7 @@ no_more() {
 t "in all never more than ten comparisons" no_more
 t "a keyring is deleted only by its word" refused_text 1 'destroys' admin m1 keyring delete three yes --co-pin-file "$(pin co)"
 t "and goes" admin m2 keyring delete three destroy --co-pin-file "$(pin co)"
-gone() { ! admin "$1" --json keyring list | grep -q '"three"'; }
+gone() { prints_no '"three"' admin "$1" --json keyring list; }
 for m in $(members); do t "at $m, too" wait_ok 40 "no keyring three" gone "$m"; done
 
 # -- passwords of the cluster's officers ----------------------------------------------

@@ -31,7 +31,7 @@ t "and that one does still" wait_ok 30 "m1" held_back ": m1"
 t "the version has not moved" all_have "$was"
 t "m1 is updated" update m1
 t "the version rises by itself" wait_ok 60 "version $newest" all_have "$newest"
-quiet() { ! admin m1 status --verbose | grep -F "stays at version"; }
+quiet() { prints_no "stays at version" admin m1 status --verbose; }
 t "nobody holds it back" quiet
 t "keys are made all the while" maker_more 10
 maker_end

@@ -82,7 +82,7 @@ t "the KRSO is told why it finds no private object" refused_text 5 'the KRSO fin
 t "key destroy refuses a label of several keys" refused_text 2 'nothing was destroyed' user key destroy demo label-of-many
 t "a key whose label is the id of another" user key generate demo --type aes:256 --label 69642d313032
 t "is not destroyed by that name" refused_text 2 'nothing was destroyed' user key destroy demo 69642d313032
-destroyed() { user key destroy demo label-of-key-103 && ! user key list demo | grep label-of-key-103; }
+destroyed() { user key destroy demo label-of-key-103 && prints_no label-of-key-103 user key list demo; }
 t "key destroy takes the label of a pair" destroyed
 t "an unknown label" refused_text 5 "no object 'label-of-key-103'" user key export-public demo label-of-key-103
 
@@ -106,7 +106,7 @@ else
     skip "libp11 signs" "no engine"
 fi
 # The member logs each page of these objects that it tries to open.
-none_opened() { ! log_has m1 'cannot be opened'; }
+none_opened() { no_match 'cannot be opened' "$DIR/m1/log/ringkeepd.log"; }
 t "none of these searches touched another object" none_opened
 t "the member stops" stop_member m1
 t "and its index is consistent" "$BUILD/ringkeep" check "$DIR/m1"

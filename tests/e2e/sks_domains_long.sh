@@ -44,7 +44,7 @@ t "it clones from {A, B} to {B, C}" clone bc ca
 t "and signs there" there signs_as bc ca ca.pem
 t "but not to {C}" refused_text 1 'no cloning domain in common; compare' clone c ca
 t "nor to a looser keyring" refused_text 1 'more permissive.*policy 1 .private_wrap' clone loose ca
-t "which stay empty" is "$(there objects_of c && there objects_of loose)" ""
+for keyring in c loose; do t "keyring $keyring stays empty" prints_nothing there as_user key list $keyring --linearizable; done
 many() { for n in $(seq 1 24); do as_user key generate ab --label "$n$(printf %01000d 0)" --id "$(printf %02x "$n")" || return; done; }
 t "more keys are generated than one blob holds" many
 t "so they cannot be extracted together" refused_text 1 '64 KiB; extract fewer' as_user key extract ab --all-objects --out x

@@ -31,7 +31,7 @@ tokens=(--po-pin-file "$DIR/token.po" --co-pin-file "$DIR/token.co")
 
 t "rollover 1 starts" start
 t "a backup is created while the SMK is distributed" backup distributing
-has_switched() { ! field_is phase distributing; }
+has_switched() { prints_no distributing field phase; }
 t "it switches" wait_ok 20 "the switch" has_switched
 t "and one while records are resealed" wait_ok 20 "a backup" backup resealing
 t "it ends" finish
@@ -81,7 +81,7 @@ if [ -n "${shifts:-}" ]; then
     t "after 12 hours no record keeps a share" wait_ok 10 "the shares to go" has_no_shares
     t "the schedule is not due yet" field_is smk_id "$smk"
     clock_shift $((15 * 3600))
-    has_rolled() { ! field_is smk_id "$smk" && field_is phase ended; }
+    has_rolled() { prints_no "$smk" field smk_id && field_is phase ended; }
     t "then a rollover starts and ends by itself" wait_ok 20 "a scheduled rollover" has_rolled
 else
     skip "the schedule runs" "the clock cannot be shifted here"

@@ -15,7 +15,7 @@ t "with $PAIRS key pairs" index_client fill "$PAIRS"
 t "and a keyring without a login" add_keyring idle
 clients_at m3
 signs_at_m3() { "$BUILD/ringkeep" --config "$(at m3)" sign demo label-of-key-7 --in "$0" --out "$DIR/signature" "${krco[@]}"; }
-has_smk() { member_is "$1" authorized && ! status_has "$1" 'does not use the current SMK'; }
+has_smk() { member_is "$1" authorized && status_lacks "$1" 'does not use the current SMK'; }
 objects() { client key list demo "${krco[@]}" | sort | sha256sum; }
 before=$(objects)
 

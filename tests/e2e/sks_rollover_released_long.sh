@@ -51,7 +51,7 @@ else
     skip "a full disk" "a small disk requires root and a mount namespace"
 fi
 t "the rollover ends" finish
-is_resealed() { ! demo_waits; }
+is_resealed() { prints_no '^ *demo ' rollover status; }
 t "the keyring is resealed" wait_ok 30 "its objects" is_resealed
 application_end
 t "its key signs as it did then" signs_as_then

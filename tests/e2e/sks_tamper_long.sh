@@ -105,7 +105,7 @@ t "and its state stays unreadable" logs m3 "cannot decrypt the core's state" kee
 printf '\xef\xbb\xbf%s\r\n' "$(tr 'a-f-' 'A-F ' <"$DIR/string")" >"$DIR/typed"
 t "the string, however typed, gives the same verification" refused_text 0 "$verification" recover typed
 t "the HSM SO returns it to service" cleared m3
-t "no file of the member has the string" is "$(grep -rlaF -e "$(tr -d - <"$DIR/string")" -f "$DIR/string" "$DIR"/m3/{core,log,audit})" ""
+t "no file of the member has the string" no_match -rlaF -e "$(tr -d - <"$DIR/string")" -f "$DIR/string" "$DIR"/m3/{core,log,audit}
 cp -a "$DIR/m3/core" "$DIR/unsealed"
 machine m3 stm transport --json | json 'd["transport_string"]' >"$DIR/typed"
 t "on a second trip the state is replaced" swap_core shipped unsealed

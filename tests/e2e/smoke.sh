@@ -59,7 +59,7 @@ imported_signs() {
         openssl dgst -sha256 -verify <(openssl x509 -in "$DIR/x.pem" -noout -pubkey) -signature "$DIR/sig" "$DIR/data"
 }
 t "the imported key signs" imported_signs
-destroys() { tool --login --pin env:PIN --delete-object --type privkey --id ab && ! tool --login --pin env:PIN --list-objects --type privkey | grep -q imported; }
+destroys() { tool --login --pin env:PIN --delete-object --type privkey --id ab && prints_no imported tool --login --pin env:PIN --list-objects --type privkey; }
 t "it is destroyed, and gone" destroys
 
 # The function list itself: every key type and mechanism, lengths, fork.

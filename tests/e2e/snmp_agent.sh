@@ -85,7 +85,7 @@ trapped() { grep -q "$1" "$DIR/snmp/traps"; }
 t "its alert comes as a trap" wait_ok 60 "the trap" trapped 'ringkeepAlertOn.*"RingkeepWorkerDied" = STRING: warning'
 t "and stands in the table" has ringkeepAlertTable 'ringkeepAlertRaised."RingkeepWorkerDied" = INTEGER: true\(1\)'
 t "m1 stops" stop_member m1
-gone() { ! walk ringkeepValues | grep -q 'ringkeepReady.0 = Counter64'; }
+gone() { prints_no 'ringkeepReady.0 = Counter64' walk ringkeepValues; }
 t "a member that does not answer has no values" wait_ok 60 "that to be noticed" gone
 t "the log has the system's reason" grep -q "cannot fetch $HTTP: .*Connection re" "$DIR/snmp/agent.log"
 "$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix:$DIR/snmp/absent" --token "$DIR/no-token" 2>"$DIR/snmp/token.log" &

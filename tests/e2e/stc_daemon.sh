@@ -21,7 +21,6 @@ results() { grep -cE "^$1" "$ctl/results"; }
 has_results() { [ "$(results "$1")" -ge "$2" ]; }
 no_signature() { under "$1" gives "$2" "${3:-sign}" && is "$(results 'SIGN OK')" 0; }
 recorded() { grep -aq -- "$1" "$ctl/traffic"; }
-not() { ! "$@"; }
 
 t "the known answers are those of the Python implementation" diff <(python3 "$here/tests/vectors/stc.py") "$here/tests/vectors/stc.inc"
 MEMBERS=1 WORKERS=2 t "a member with the test daemon is up" up
@@ -45,7 +44,7 @@ application secure hidden-marker
 t "a client with STC works" under record gives OK key sign verify label list
 t "recording: no signature is readable" is "$(results 'SIGN OK 0') $(results SIGN)" "1 1"
 t "a search by label works" secure sign demo hidden-marker-label --in "$here/VERSION" --out "$DIR/signature"
-t "recording: no marker from data or labels" not recorded hidden-marker
+t "recording: no marker from data or labels" no_match -aq hidden-marker "$ctl/traffic"
 t "the core's error reaches the client" gives SIGNATURE_INVALID verify-other
 t "recording: but not the daemon" has_results 'VERIFY STC_PRIVATE' 1
 t "reply: an earlier one is refused" under replay-reply gives STC_CHANNEL sign

@@ -51,7 +51,7 @@ for _ in 1 2 3 4 5; do
 done
 enough_keys
 t "five workers were killed, and each client went on" is "$killed" 5
-no_error() { ! grep -h '^error' "$DIR"/made.*; }
+no_error() { no_match -h '^error' "$DIR"/made.*; }
 t "no client saw an error" no_error
 python3 - "$DIR"/made.* >"$DIR/longest" <<'PY'
 import sys

@@ -14,6 +14,8 @@ no_leader() { ! leader; }
 no_daemon() { ! daemon_pid "$1"; }
 all_authorized() { local m; for m in $(members); do member_is "$m" authorized || return 1; done; }
 status_has() { admin "$1" status --verbose | tee /dev/stderr | grep -qF -- "$2"; } # status_has MEMBER TEXT
+status_lacks() { prints_no "$2" admin "$1" status --verbose; } # status_lacks MEMBER PATTERN
+not_authorized() { wait_ok 20 "the status of $1" admin "$1" status && prints_no '^authorized$' member_field "$1" state; }
 log_has() { grep -q -- "$2" "$DIR/$1/log/${3:-ringkeepd}.log"; } # log_has MEMBER PATTERN [PROCESS]
 # The same, but it waits: a line may be written after what it tells of can be seen.
 logs() { wait_ok 20 "a line of $1: $2" log_has "$@"; }

@@ -31,7 +31,7 @@ application_begin() { # MODULE [COMMAND that is repeated between the parts]
     application=$!
     for part in signs parts; do t "an application runs: $part" wait_ok 20 "its first calls" awk 'END { exit NR < 3 }' "$DIR/application.$part"; done
 }
-application_saw_no_error() { ! grep -v -x -e ready -e 0x0 "$DIR"/application.*; }
+application_saw_no_error() { no_match -v -x -e ready -e 0x0 "$DIR"/application.*; }
 application_end() {
     touch "$DIR/end"
     wait "$signer" && wait "$application"

@@ -39,5 +39,18 @@ refused_text() {
     echo "exit $got: $out"
     [ "$got" -eq "$1" ] && grep -qiE -- "$2" <<<"$out"
 }
+# prints_no PATTERN COMMAND...: the command succeeds, and no line of its output matches the extended expression.
+prints_no() {
+    local printed
+    printed=$("${@:2}") || { echo "exit $? from ${*:2}: $printed"; return 1; }
+    printf %s "$printed" | grep -E -- "$1"
+    [ $? -eq 1 ]
+}
+prints_nothing() { prints_no . "$@"; }
+# no_match GREP_ARGUMENT...: grep reads all of the files and finds nothing.
+no_match() {
+    grep "$@"
+    [ $? -eq 1 ]
+}
 wait_ok() { ( wait_for "$@" ); }
 e2e_finish() { exit "$e2e_failed"; }
