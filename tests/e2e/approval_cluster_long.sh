@@ -38,7 +38,7 @@ done
 t "another member does not execute it" refused_text 1 'for member m2 only' po m1 member invite
 stop_member m2 && start_member m2
 t "m2 restarts and unseals from a peer" wait_ok 60 "m2" member_is m2 authorized
-t "the request survives and runs" wait_ok 10 "the invite" po m2 member invite
+t "the request survives and runs" retry_ok 10 "the invite" po m2 member invite
 t "a late vote is told so" refused_text 1 'already used' vote reject alice
 t "a new request" asks po m1 member invite
 t "is rejected" vote reject dave

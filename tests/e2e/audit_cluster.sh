@@ -164,7 +164,7 @@ t "its files verify, with a caveat" refused_text 0 'later records' admin m1 audi
 start_member m2
 t "m2 is back" wait_ok 60 "its log verifies" admin m1 audit verify --all-members --check
 t "m3 records a last note" note m3 farewell
-t "and is removed" wait_ok 60 "the cluster is settled" admin m1 member remove m3 "${po[@]}"
+t "and is removed" retry_ok 60 "the cluster is settled" admin m1 member remove m3 "${po[@]}"
 cat "$DIR"/m3/audit/*.log >"$DIR/m3.log"
 t "its files verify" refused_text 0 '^m3, log .*vouched for by the heads' admin m1 audit verify --in "$DIR/m3.log"
 cut_before "$DIR/m3.log" farewell >"$DIR/m3.cut"

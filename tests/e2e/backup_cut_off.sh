@@ -26,7 +26,7 @@ t "and one that stays" admin m3 backup create
 t "verify warns too" refused_text 0 'made without a majority' admin m3 backup verify "$file"
 t "the list marks that one alone" is "$(admin m3 --json backup list | json "sorted(r['majority'] for r in d['rows'])")" "['', 'no']"
 t "the others go on" signal CONT m1 m2
-t "a key is destroyed" wait_ok 30 "a majority" client key destroy demo "$gone" "${krco[@]}"
+t "a key is destroyed" retry_ok 30 "a majority" client key destroy demo "$gone" "${krco[@]}"
 t "and the keyring" admin m1 keyring delete demo destroy "${co[@]}"
 t "the restore warns" refused_text 0 'made without a majority' admin m1 backup restore "$file" --keyring demo \
     --share "$shares/share-1.txt" --so-pin-file "$(pin so-m1)" "${co[@]}"

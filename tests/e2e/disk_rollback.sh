@@ -114,7 +114,7 @@ now=$(await_role leader)
 [ "$now" != "$back" ] || now=$first
 t "$now is stopped" stop_member "$now"
 t "the other two have a leader" wait_ok 30 "a leader" leader
-t "and write" wait_ok 60 "a key" make_key with-its-vote
+t "and write" retry_ok 60 "a key" make_key with-its-vote
 start_member "$now"
 t "$back votes" wait_ok 60 "votes" votes "$back" "$back" yes
 t "all are back" wait_ok 60 "authorized" member_is "$now" authorized

@@ -41,7 +41,7 @@ t "a member joins by name" setup m2 two.test:1802 "$token" --domain-pin-file "$(
 t "a client is given names" make_client
 t "they are in its file" grep 'two.test:1802' "$DIR/client/ringkeep.conf"
 t "both members vote" admin m1 cluster pair --po-pin-file "$(pin po)"
-t "a key is made" wait_ok 20 "a key" make_key first
+t "a key is made" retry_ok 20 "a key" make_key first
 
 # -- names that change ----------------------------------------------------------------------------
 hosts '127.0.7.1 one.test'
@@ -71,7 +71,7 @@ hosts '127.0.7.1 one.test' '127.0.7.10 two.test' '127.0.7.11 two.test' '127.0.7.
 printf '[bind]\nclient = 127.0.7.13:1802\npeer = 127.0.7.13:1803\nadmin = 127.0.7.13:1805\n' >>"$DIR/m2/ringkeepd.conf"
 start_member m2
 t "a member is found at the last address of its name" wait_ok 30 "m2" member_is m2 authorized
-t "writes reach it there" wait_ok 30 "a key" make_key second
+t "writes reach it there" retry_ok 30 "a key" make_key second
 t "the wrong server was tried first" grep -x 1803 "$DIR/decoys"
 only_two() {
     cp -r "$DIR/client" "$DIR/two" && rm -f "$DIR/two/login.state.members" &&

@@ -77,7 +77,7 @@ t "the security log says that, too" logs m3 'earlier tickets are revoked'
 t "its keys are there" wait_ok 60 "the key" has_key before
 lost() { prints_no '"lost"' client --json key list demo --pin-file "$(pin demo)"; }
 t "what it never had is lost, as was said" lost
-t "keys are made" wait_ok 60 "a key" make_key after
+t "keys are made" retry_ok 60 "a key" make_key after
 # Ended by the core, not by a daemon that did not ask it: no retry, no other error.
 t "the program of before must log in anew" asked sign '^error .*log'
 t "it logs in and signs" asked login '^ok '
@@ -111,7 +111,7 @@ joins_though_late() ( # MEMBER
     join_member "$1" m3 && [[ $1/$joins =~ ^(m1/2|m2/1)$ ]]
 )
 for m in m1 m2; do
-    t "$m is deleted" wait_ok 60 "deleted" po m3 member delete "$m"
+    t "$m is deleted" retry_ok 60 "deleted" po m3 member delete "$m"
     start_member "$m"
     t "$m comes back empty" wait_ok 40 "initialised" member_is "$m" initialised
     t "its core is zeroized" admin "$m" hsm zeroize zeroize --so-pin-file "$(pin "so-$m")"
@@ -122,7 +122,7 @@ t "keys of before are there" has_key before
 t "three vote" wait_ok 60 "three voters" voters m3 3
 t "m3 is stopped" stop_member m3
 t "the others have a leader" wait_ok 60 "a leader" leader
-t "and make keys" wait_ok 60 "a key" make_key without-it
+t "and make keys" retry_ok 60 "a key" make_key without-it
 start_member m3
 t "m3, once recovered, starts again" wait_ok 60 "authorized" member_is m3 authorized
 t "digests agree again" digests_agree

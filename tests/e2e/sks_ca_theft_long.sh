@@ -23,7 +23,7 @@ t "further ones require approval" po m1 approval rule ca-rotate 2 alice.pub,bob.
 t "m3 is gone" stop_member m3
 t "its removal advises the rotation" wait_ok 20 "a leader" refused_text 0 'ca rotate start --for-cause' po m1 member remove m3 --for-cause
 t "which requires a new SMK" refused_text 1 'smk rollover start --for-cause' rotate start --for-cause
-t "the SMK is replaced" wait_ok 20 "the start" start --for-cause
+t "the SMK is replaced" retry_ok 20 "the start" start --for-cause
 t "and erased" finish
 t "status advises the rotation" status_has m1 'ca rotate start --for-cause'
 coproc app { foreign "$BUILD/tests/standalone/p11_stays" "$BUILD/libringkeep-pkcs11.so" demo "$(pin demo)"; }

@@ -33,7 +33,7 @@ t "rollover 1 starts" start
 t "a backup is created while the SMK is distributed" backup distributing
 has_switched() { prints_no distributing field phase; }
 t "it switches" wait_ok 20 "the switch" has_switched
-t "and one while records are resealed" wait_ok 20 "a backup" backup resealing
+t "and one while records are resealed" retry_ok 20 "a backup" backup resealing
 t "it ends" finish
 t "demo is used" sign demo key
 t "delegation tokens start none for cause" refused_text 1 'password' rollover start --for-cause "${tokens[@]}"

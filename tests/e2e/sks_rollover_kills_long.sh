@@ -41,14 +41,14 @@ has_switched() { [[ $(field phase) == re* ]]; }
 for kind in worker keeper daemon launcher; do
     leads=$(await_role leader)
     for AT in m1 m2; do [ "$AT" = "$leads" ] || break; done
-    t "a rollover starts" wait_ok 20 "the start" start
+    t "a rollover starts" retry_ok 20 "the start" start
     kill_in distributing "$kind"
     t "it switches" wait_ok 30 "the switch" has_switched
     kill_in "resealing records" "$kind"
     t "the records are resealed" reaches phase "ready to end"
     index_client sign label-of-key-1 >/dev/null
     kill_in "resealing objects" "$kind"
-    t "it ends" wait_ok 20 "the end" end
+    t "it ends" retry_ok 20 "the end" end
     kill_in ending "$kind"
     t "every object is there" is "$(objects)" "$before"
 done
@@ -56,9 +56,9 @@ done
 AT=m1
 power_fails() {
     for m in m1 m2 m3; do kill -KILL "$(pgrep -o -P "$(member_pid "$m")" -f 'ringkeep-hsm keeper')" "$(daemon_pid "$m")"; done
-    wait_ok 20 "the CO's login" admin m1 cluster authorize "${co[@]}" && wait_ok 30 "all members" all_authorized
+    retry_ok 20 "the CO's login" admin m1 cluster authorize "${co[@]}" && wait_ok 30 "all members" all_authorized
 }
-t "a rollover starts" wait_ok 20 "the start" start
+t "a rollover starts" retry_ok 20 "the start" start
 t "all members restart sealed, and the CO unseals one" power_fails
 t "it switches" wait_ok 30 "the switch" has_switched
 t "all restart again" power_fails
@@ -72,13 +72,13 @@ t "a start names it and the choices" refused_text 1 'member m3 is not responding
 t "a rollover runs without it" roll --without m3
 t "and one for cause" roll --without m3 --for-cause
 start_member m3
-t "the CO unseals it with its old keys" wait_ok 20 "the CO's login" admin m3 cluster authorize "${co[@]}"
+t "the CO unseals it with its old keys" retry_ok 20 "the CO's login" admin m3 cluster authorize "${co[@]}"
 t "it catches up" digests_agree
 t "and fetches the SMK" wait_ok 30 "m3" has_smk m3
 t "its client signs" wait_ok 20 "a signature" signs_at_m3
 
 smk=$(field smk_id) keymgr=$(pgrep -o -P "$(member_pid m3)" -f 'ringkeep-hsm keeper')
-t "a rollover starts" wait_ok 20 "the start" start
+t "a rollover starts" retry_ok 20 "the start" start
 kill -STOP "$keymgr"
 t "status names the member that hangs" wait_ok 20 "two confirmations" status_has m1 'not yet confirmed by m3.'
 t "it cannot end" refused_text 1 'still needed' end
@@ -90,10 +90,10 @@ t "the SMK is the same" field_is smk_id "$smk"
 # -- a member joins -------------------------------------------------------------------------------
 write_conf m4 4
 t "all members are unsealed" wait_ok 30 "all members" has_smk m3
-t "the next rollover starts" wait_ok 20 "the start" start
+t "the next rollover starts" retry_ok 20 "the start" start
 t "and reseals the records" reaches phase "ready to end"
 t "a member joins before its end" begin_join m4
-AT="m4" t "and ends it" wait_ok 20 "the end" end
+AT="m4" t "and ends it" retry_ok 20 "the end" end
 t "the keyring without a login signs" sign idle key
 t "searches agree with the full list" index_client agree "$BUILD/libringkeep-pkcs11.so"
 t "everything is resealed" reaches keyrings_waiting 0

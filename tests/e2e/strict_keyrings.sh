@@ -26,7 +26,7 @@ m3_daemon=$(daemon_pid m3)
 kill -STOP "$m3_daemon"
 t "with a member that does not answer it is not acknowledged" refused_text 3 "every member" krso --policy strict=2
 kill -CONT "$m3_daemon"
-t "with all it is" wait_ok 30 "strict" krso --policy strict=2
+t "with all it is" retry_ok 30 "strict" krso --policy strict=2
 t "the client sees it" is "$(client --json slots | json "[r['strict'] for r in d['rows']][0]")" True
 for m in m1 m2 m3; do
     t "$m shows it" is "$(admin "$m" --json keyring list | json "[r['strict'] for r in d['rows'] if r['label'] == 'demo'][0]")" confirm

@@ -15,7 +15,7 @@ clients_at m1 m2 m3
 
 krso_ok() { krso "$@" >/dev/null; }
 
-t "with all members it becomes strict" wait_ok 60 "strict" krso_ok --policy strict=1
+t "with all members it becomes strict" retry_ok 60 "strict" krso_ok --policy strict=1
 for m in m1 m2 m3; do
     t "$m shows it" is "$(admin "$m" --json keyring list | json "[r['strict'] for r in d['rows'] if r['label'] == 'demo'][0]")" lease
 done
@@ -71,7 +71,7 @@ t "without a majority the lease runs out" wait_ok 30 "no lease" runs_out
 for m in m2 m3; do kill -CONT "$(daemon_pid "$m")"; done
 again() { asked sign '^ok'; }
 t "with one it signs" wait_ok 60 "a signature" again
-t "to confirm each use instead" wait_ok 60 "confirm" krso_ok --policy strict=2
+t "to confirm each use instead" retry_ok 60 "confirm" krso_ok --policy strict=2
 t "it may be given up" krso_ok --policy strict=0
 t "digests agree" digests_agree
 

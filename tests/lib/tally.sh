@@ -53,4 +53,11 @@ no_match() {
     [ $? -eq 1 ]
 }
 wait_ok() { ( wait_for "$@" ); }
+# retry_ok SECONDS WHAT COMMAND...: like wait_ok, but for an action, whose first failure is reported as a retry.
+retry_ok() {
+    local printed
+    printed=$("${@:3}" 2>&1) && return
+    retried "$2: ${printed##*$'\n'}"
+    wait_ok "$@"
+}
 e2e_finish() { exit "$e2e_failed"; }
