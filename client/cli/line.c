@@ -145,6 +145,17 @@ static size_t find_renamed(
     return 0;
 }
 
+/* `console` is both a command and the first word of others. */
+static bool is_command(const char *word, line_may_cb may, const void *arg)
+{
+    for (size_t n = 0; command_at(n) != NULL; n++) {
+        if (strcmp(command_at(n)->name, word) == 0) {
+            return name_at(n, may, arg) != NULL;
+        }
+    }
+    return false;
+}
+
 enum err line_expand(
     struct line_words *w, line_may_cb may, const void *arg, char *text, size_t text_size)
 {
@@ -157,6 +168,9 @@ enum err line_expand(
         size_t count = gather(place, whole[0], w->word[place], may, arg, found, CANDIDATES);
         if (count == 0 && place == 1) {
             count = find_renamed(whole[0], w->word[1], may, arg, found[0]);
+        }
+        if (count == 0 && place == 1 && is_command(whole[0], may, arg)) {
+            return ERR_OK; /* the second word is its argument or option */
         }
         const char *name = choose(w->word[place], found, count);
         if (name == NULL) {
