@@ -83,6 +83,8 @@ t "a key is destroyed" client key destroy demo "$gone" --pin-file "$(pin demo)"
 t "the keyring is deleted" admin m1 keyring delete demo destroy --co-pin-file "$(pin co)"
 t "no key is left" refused_text 5 'no keyring' client key list demo --pin-file "$(pin demo)"
 back() { admin m1 backup restore "$file" --keyring demo --share "$shares/share-3.txt" --share "$shares/share-1.txt" --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)" "$@"; }
+t "backup open refuses another role's password" refused_text 4 'wrong password' admin m1 backup restore "$file" --keyring demo \
+    --share "$shares/share-3.txt" --share "$shares/share-1.txt" --so-pin-file "$(pin co)" --co-pin-file "$(pin co)"
 t "it comes back" back
 t "once" refused_text 6 'the keyring already exists' back
 t "it is given to its client" admin m1 keyring assign demo demo-client --po-pin-file "$(pin po)"

@@ -71,6 +71,8 @@ t "a file that is cut off" refused_text 1 'it is truncated' import "$DIR/cut"
 t "one that was edited" refused_text 1 'modified after it was created' import "$DIR/edited"
 t "a label that is taken" refused_text 6 'another keyring has this label.*--label' import "$file"
 t "the cluster that it comes from does not take it" refused_text 1 'sealed to the core' admin m1 keyring import "$file" --co-pin-file "$(pin co)"
+t "keyring import refuses another role's password" refused_text 4 'wrong password' \
+    there admin m1 keyring import "$file" --core "$here_words" --label moved --co-pin-file "$(there pin po)"
 t "the keyring is imported" import "$file" --label moved
 t "once" refused_text 6 'already imported' import "$file" --label again
 own_words() { admin m1 keyring export demo --to "$request" --out "$DIR/with-words" --core "$words" --co-pin-file "$(pin co)" | grep -E "^fingerprint +$(member_field m1 fingerprint) "; }

@@ -83,6 +83,8 @@ cp "$one" "$safe/edited" && flip_byte "$safe/edited" 300
 head -c 500 "$one" >"$safe/cut"
 t "a file that was edited" refused_text 1 'was modified after' restore "$safe/edited"
 t "one that is cut off" refused_text 1 'or is truncated' restore "$safe/cut"
+t "smk restore refuses another role's password" refused_text 4 'wrong password' admin m1 smk restore "$one" \
+    --so-pin-file "$(pin co)" --domain-pin-file "$(pin domain)" --co-pin-file "$(pin co)"
 t "another domain secret" refused_text 4 'the domain secret is wrong; nothing was changed' restore "$one" "$(pin demo)"
 t "another password of the CO" refused_text 4 'the password that the CO had when the backup was created' restore "$one" "$(pin domain)" "$(pin demo)"
 t "nothing was changed" refused_text 0 'smk restore' admin m1 status
