@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tests the synchronization of an HA group of three keyrings in memory. */
+#include "tests/lib/fake/ha_keyrings.h"
+
+#include <criterion/criterion.h>
+
+enum { A = 1, B = 2, C = 4, ALL = 7 }; /* sets of members */
+
+static struct ha_definition definition;
+static struct ha_group group;
+static struct ringkeep_ha_sync report;
+static uint32_t last_refused;
+
+static void on_refused(void *arg,
+                       const char *name,
+                       const struct ringkeep_object *o,
+                       const char *why)
+{
+    (void)arg;
+    cr_expect(name[0] != '\0' && why[0] != '\0');
+    last_refused = get_u32(o->object_id);
+}
+
+static void use_secret(const char *text)
+{
+    secret_drop(&definition.secret);
+    cr_assert_eq(secret_copy(&definition.secret, bytes_of_text(text)), ERR_OK);
+}
+
+static void set_up(void)
+{
+    use_secret("the secret of this group");
+    group.definition = &definition;
+    group.count = FAKE_KEYRINGS;
+    group.all = ALL;
+    group.role = RINGKEEP_ROLE_KRCO;
+    for (uint8_t i = 0; i < FAKE_KEYRINGS; i++) {
+        keyrings[i].id[0] = i;
+        group.member[i].id = keyrings[i].id;
+        group.member[i].bit = 1u << i;
+        group.member[i].name[0] = (char)('A' + i);
+    }
+    report.on_refused = on_refused;
+}
+
+TestSuite(ha_sync, .init = set_up, .timeout = 60);
+
+static struct ha_member *member(unsigned bit)
+{
+    return &group.member[__builtin_ctz(bit)];
+}
+
+static struct fake_keyring *keyring(unsigned bit)
+{
+    return &keyrings[*member(bit)->id];
+}
+
+static const uint8_t *id_of(uint32_t key)
+{
+    static uint8_t id[ID_SIZE];
+    put_u32(id, key);
+    return id;
+}
+
+static struct fake_object *copy_at(unsigned bit, uint32_t key)
+{
+    return fake_find(member(bit)->id, id_of(key));
+}
+
+static void create(unsigned members, uint32_t key)
+{
+    HA_EACH (&group, m) {
+        if ((members & m->bit) != 0) {
+            struct buf *list = &fake_store(m->id, id_of(key))->attributes;
+            cr_assert_eq(template_put(list, CKA_LABEL, bytes_of_text("old")), ERR_OK);
+        }
+    }
+}
+
+static void destroy(unsigned bit, uint32_t key)
+{
+    cr_assert_eq(fake_destroy(NULL, member(bit)->id, id_of(key)), ERR_OK);
+    cr_assert_eq(ha_tombstone_put(&group, member(bit), id_of(key)), ERR_OK);
+}
+
+static void mark_behind(unsigned at, unsigned behind)
+{
+    cr_assert_eq(ha_markers_put(&group, member(at), behind), ERR_OK);
+}
+
+static unsigned holders(uint32_t key)
+{
+    unsigned set = 0;
+    HA_EACH (&group, m) {
+        set |= copy_at(m->bit, key) != NULL ? m->bit : 0;
+    }
+    return set;
+}
+
+static bool count_record(void *count, const struct ringkeep_record *record)
+{
+    (void)record;
+    ++*(unsigned *)count;
+    return true;
+}
+
+static unsigned tombstones(unsigned bit)
+{
+    unsigned count = 0;
+    cr_assert_eq(fake_record_list(NULL, member(bit)->id, HA_TOMBSTONES, 0, count_record, &count),
+                 ERR_OK);
+    return count;
+}
+
+static void synchronize(void)
+{
+    cr_assert_eq(ha_synchronize(&group, &report), ERR_OK);
+}
+
+Test(ha_sync, every_member_receives_every_key_and_a_second_run_changes_nothing)
+{
+    create(A, 1);
+    create(B | C, 2);
+    mark_behind(A, B | C);
+    mark_behind(B, A);
+    synchronize();
+    cr_expect_eq(holders(1) & holders(2), ALL);
+    cr_expect_eq(report.copied, 3);
+    cr_expect_eq(ha_behind(&group), 0);
+    synchronize();
+    cr_expect_eq(report.copied + report.changed + report.destroyed + report.refused, 0);
+}
+
+Test(ha_sync, a_refused_key_is_named_and_the_rest_of_several_batches_is_copied)
+{
+    for (uint32_t key = 0; key < LIMIT_HA_BATCH + 2; key++) {
+        create(A | B, key);
+    }
+    copy_at(A, 77)->refusal = copy_at(B, 77)->refusal = ERR_POLICY;
+    synchronize();
+    cr_expect_eq(report.copied, LIMIT_HA_BATCH + 1);
+    cr_expect_eq(keyring(C)->count, LIMIT_HA_BATCH + 1);
+    cr_expect_eq(report.refused, 1);
+    cr_expect_eq(last_refused, 77);
+}
+
+Test(ha_sync, a_tombstone_destroys_every_copy_and_reaches_every_member)
+{
+    create(A | C, 1);
+    create(ALL, 2);
+    destroy(C, 1);
+    synchronize();
+    cr_expect_eq(holders(1), 0);
+    cr_expect_eq(holders(2), ALL);
+    cr_expect(report.destroyed == 1 && report.copied == 0);
+    cr_expect(tombstones(A) == 1 && tombstones(B) == 1);
+}
+
+Test(ha_sync, a_tombstone_under_another_secret_neither_destroys_nor_revives_a_key)
+{
+    create(A | B, 1);
+    destroy(A, 1);
+    use_secret("the secret of another group");
+    synchronize();
+    cr_expect_eq(holders(1), B);
+    cr_expect_eq(last_refused, 1);
+}
+
+static void destroy_first_key(void)
+{
+    destroy(A, 1);
+}
+
+Test(ha_sync, a_key_that_is_destroyed_while_it_is_copied_stays_destroyed)
+{
+    create(A, 1);
+    keyring(B)->before_clone = destroy_first_key;
+    synchronize();
+    cr_expect_eq(holders(1), 0);
+    cr_expect_eq(report.refused, 0);
+}
+
+Test(ha_sync, tombstones_are_pruned_only_after_every_member_has_destroyed_the_key)
+{
+    create(ALL, 1);
+    destroy(A, 1);
+    mark_behind(A, C);
+    report.prune = true;
+    keyring(C)->outage = ERR_UNREACHABLE;
+    synchronize();
+    cr_expect(report.absent == 1 && holders(1) == C && tombstones(A) == 1);
+    cr_expect_eq(member(B)->ahead_of, C);
+
+    keyring(C)->outage = ERR_OK;
+    copy_at(C, 1)->refusal = ERR_POLICY;
+    synchronize();
+    cr_expect(report.refused == 1 && holders(1) == C && tombstones(A) == 1);
+    cr_expect_null(ha_choose(&group, A | B, false), "a member with a destroyed key must not serve");
+
+    copy_at(C, 1)->refusal = ERR_OK;
+    synchronize();
+    cr_expect_eq(holders(1), 0);
+    cr_expect_eq(tombstones(A) + tombstones(B) + tombstones(C), 0);
+    cr_expect_eq(ha_choose(&group, A | B, false), member(C));
+}
+
+static void expect_winner(uint32_t type, bool strict)
+{
+    create(ALL, type);
+    HA_EACH (&group, m) {
+        cr_assert_eq(template_put_bool(&copy_at(m->bit, type)->attributes, type,
+                                       m->bit == B ? strict : !strict),
+                     ERR_OK);
+    }
+    mark_behind(A, B);
+    synchronize();
+    HA_EACH (&group, m) {
+        bool value = !strict;
+        cr_assert_eq(template_get_bool(buf_bytes(&copy_at(m->bit, type)->attributes), type, &value),
+                     ERR_OK);
+        cr_expect_eq(value, strict, "attribute %#x at %s", type, m->name);
+    }
+}
+
+Test(ha_sync, the_stricter_permission_wins_even_from_a_member_that_is_behind)
+{
+    static const uint32_t permissions[] = { CKA_SIGN,     CKA_VERIFY,      CKA_ENCRYPT,
+                                            CKA_DECRYPT,  CKA_WRAP,        CKA_UNWRAP,
+                                            CKA_DERIVE,   CKA_DECAPSULATE, CKA_EXTRACTABLE,
+                                            CKA_COPYABLE, CKA_MODIFIABLE,  CKA_DESTROYABLE };
+    for (size_t i = 0; i < sizeof permissions / sizeof permissions[0]; i++) {
+        expect_winner(permissions[i], false);
+    }
+    expect_winner(CKA_SENSITIVE, true);
+    expect_winner(CKA_WRAP_WITH_TRUSTED, true);
+}
+
+Test(ha_sync, a_new_label_reaches_the_members_that_missed_it)
+{
+    const struct bytes label = bytes_of_text("new");
+    create(A | C, 1);
+    cr_assert_eq(template_put(&copy_at(C, 1)->attributes, CKA_LABEL, label), ERR_OK);
+    mark_behind(C, A | B);
+    synchronize();
+    cr_assert_eq(holders(1), ALL);
+    HA_EACH (&group, m) {
+        cr_expect(
+            bytes_equal(value_of(buf_bytes(&copy_at(m->bit, 1)->attributes), CKA_LABEL), label));
+    }
+}
+
+static void miss_a_write(void)
+{
+    create(A | C, 2);
+    mark_behind(A, B);
+}
+
+Test(ha_sync, a_member_that_misses_a_write_during_the_run_stays_behind)
+{
+    create(A | C, 1);
+    mark_behind(A, B);
+    keyring(B)->before_clone = miss_a_write;
+    synchronize();
+    cr_expect_eq(ha_behind(&group), B);
+    synchronize();
+    cr_expect(holders(2) == ALL && ha_behind(&group) == 0);
+}
+
+static void fail_second_member(void)
+{
+    keyring(B)->outage = ERR_UNREACHABLE;
+}
+
+Test(ha_sync, an_outage_during_the_run_is_an_error_that_names_the_member)
+{
+    create(A | C, 1);
+    mark_behind(A, B);
+    keyring(B)->before_clone = fail_second_member;
+    cr_expect_eq(ha_synchronize(&group, &report), ERR_UNREACHABLE);
+    cr_expect_not_null(strstr(client_text_get(), "group member B"));
+    cr_expect_eq(ha_behind(&group), B);
+}
+
+Test(ha_sync, only_the_krco_may_synchronize)
+{
+    create(A, 1);
+    group.role = 0;
+    cr_expect_eq(ha_synchronize(&group, &report), ERR_LOGIN_REQUIRED);
+    group.role = RINGKEEP_ROLE_CU;
+    cr_expect_eq(ha_synchronize(&group, &report), ERR_ROLE);
+    cr_expect_eq(holders(1), A);
+}

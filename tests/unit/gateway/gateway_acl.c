@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tests how the gateway parses policies, and which rule decides a request. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "gateway/auth/acl.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+static struct acl acl;
+
+static void clear(void)
+{
+    buf_drop(&acl.rules);
+}
+
+TestSuite(gateway_acl, .fini = clear, .timeout = 60);
+
+static void add(const char *policy)
+{
+    const char *why = NULL;
+    cr_assert_eq(acl_add(&acl, policy, &why), ERR_OK, "%s: %s", policy, why);
+}
+
+static void add_rule(const char *pattern, const char *capability)
+{
+    char policy[256];
+    (void)snprintf(policy, sizeof policy, "path \"%s\" { capabilities = [\"%s\"] }", pattern,
+                   capability);
+    add(policy);
+}
+
+static unsigned granted(const char *path)
+{
+    return acl_capabilities(&acl, path, false);
+}
+
+Test(gateway_acl, a_policy_without_rules_grants_nothing)
+{
+    add("");
+    add("# path \"*\" { capabilities = [\"read\"] }\n/* path \"*\" { capabilities = [\"read\"] } "
+        "*/");
+    cr_expect_eq(granted("transit/keys/a"), 0);
+    cr_expect_eq(acl_capabilities(&acl, "", true), 0);
+}
+
+Test(gateway_acl, each_capability_grants_only_itself)
+{
+    static const struct {
+        const char *name;
+        unsigned bit;
+    } rows[] = {
+        { "create", ACL_CREATE }, { "read", ACL_READ }, { "update", ACL_UPDATE },
+        { "delete", ACL_DELETE }, { "list", ACL_LIST }, { "patch", ACL_PATCH },
+        { "sudo", ACL_SUDO },     { "deny", ACL_DENY },
+    };
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        add_rule(rows[i].name, rows[i].name);
+        cr_expect_eq(granted(rows[i].name), rows[i].bit, "%s", rows[i].name);
+    }
+}
+
+Test(gateway_acl, a_pattern_matches_only_the_paths_that_it_describes)
+{
+    static const struct {
+        const char *pattern, *path;
+        bool matches;
+    } rows[] = {
+        { "a/b", "a/b", true },     { "/a/b", "a/b", true },       { "a/b", "a/bc", false },
+        { "a/b", "a/b/c", false },  { "a/b", "a", false },         { "a/b", "x/a/b", false },
+        { "a/b", "a/B", false },    { "a/b", "", false },          { "a/b*", "a/b", true },
+        { "a/b*", "a/bc/d", true }, { "a/*", "a", false },         { "a/*", "ab/c", false },
+        { "a/+/c", "a/b/c", true }, { "a/+/c", "a/b/b/c", false }, { "a/+/c", "a/c", false },
+        { "a/+", "a/b/c", false },  { "+/+/c*", "a/b/cd", true },
+    };
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        clear();
+        add_rule(rows[i].pattern, "read");
+        cr_expect_eq(granted(rows[i].path), rows[i].matches ? ACL_READ : 0, "%s on %s",
+                     rows[i].pattern, rows[i].path);
+    }
+}
+
+Test(gateway_acl, the_more_specific_pattern_decides_alone_in_either_order)
+{
+    static const char *const ascending[] = { "*",        "+/b/c/d",  "a/+/+/*", "a/+/c/*",
+                                             "a/+/c/d*", "a/+/+/d",  "a/+/c/+", "a/+/c/d",
+                                             "a/b/*",    "a/b/c/d*", "a/b/c/d" };
+    for (size_t i = 0; i < COUNT(ascending); i++) {
+        for (size_t j = 0; j < COUNT(ascending); j++) {
+            clear();
+            add_rule(ascending[i], "read");
+            add_rule(ascending[j], "update");
+            const unsigned expected = (i >= j ? ACL_READ : 0u) | (j >= i ? ACL_UPDATE : 0u);
+            cr_expect_eq(granted("a/b/c/d"), expected, "%s, then %s", ascending[i], ascending[j]);
+        }
+    }
+}
+
+Test(gateway_acl, deny_overrides_earlier_and_later_grants_of_its_pattern)
+{
+    add_rule("keys/*", "read");
+    add_rule("keys/ca", "update");
+    add_rule("keys/ca", "deny");
+    add_rule("keys/ca", "sudo");
+    cr_expect_eq(granted("keys/ca"), ACL_DENY);
+    cr_expect_eq(granted("keys/web"), ACL_READ);
+}
+
+Test(gateway_acl, a_list_matches_with_or_without_the_final_slash)
+{
+    static const char *const patterns[] = { "keys", "keys/", "keys/*" };
+    for (size_t i = 0; i < COUNT(patterns); i++) {
+        clear();
+        add_rule(patterns[i], "list");
+        cr_expect_eq(acl_capabilities(&acl, "keys", true), ACL_LIST);
+        cr_expect_eq(acl_capabilities(&acl, "keys/", true), ACL_LIST);
+        cr_expect_eq(acl_capabilities(&acl, "keys2", true), 0);
+    }
+}
+
+Test(gateway_acl, json_and_hcl_grant_the_same)
+{
+    add("{\"path\": {\"json/*\": {\"capabilities\": [\"read\", \"list\"]}}}");
+    add("\xef\xbb\xbfpath \"hcl/*\" { // note\r\n capabilities = [\"read\", \"list\",]\r\n}");
+    cr_expect_eq(granted("json/a"), ACL_READ | ACL_LIST);
+    cr_expect_eq(granted("hcl/a"), ACL_READ | ACL_LIST);
+}
+
+static void expect_refused(const char *policy)
+{
+    const char *why = NULL;
+    cr_expect_eq(acl_add(&acl, policy, &why), ERR_MALFORMED, "%s", policy);
+    cr_expect_not_null(why);
+    clear();
+}
+
+Test(gateway_acl, a_restriction_that_would_not_be_enforced_is_refused)
+{
+    expect_refused("path \"a\" { capabilities = [\"read\"] denied_parameters = {\"b\" = []} }");
+    expect_refused("{\"path\": {\"a\": {\"capabilities\": [\"read\"], \"max_wrapping_ttl\": 1}}}");
+    expect_refused("path \"a/{{identity.entity.id}}\" { capabilities = [\"deny\"] }");
+    expect_refused("path \"a/*/b\" { capabilities = [\"deny\"] }");
+    expect_refused("path \"a\" { capabilities = [\"denied\"] }");
+    expect_refused("{\"path\": {\"a\": {\"capabilities\": [7]}}}");
+}
+
+Test(gateway_acl, a_truncated_rule_is_refused)
+{
+    char policy[] = "path \"a\" { capabilities = [\"read\", \"deny\"] }";
+    for (size_t size = strlen(policy) - 1; size > 0; size--) {
+        policy[size] = '\0';
+        expect_refused(policy);
+    }
+}
+
+Test(gateway_acl, a_glob_must_match_the_whole_text)
+{
+    cr_expect(glob_matches("*.example", bytes_of_text("a.example.example")));
+    cr_expect(glob_matches("a*b**", bytes_of_text("ab")));
+    cr_expect_not(glob_matches("*.example", bytes_of_text("a.example.test")));
+    cr_expect_not(glob_matches("web", bytes_of_text("we")));
+    cr_expect_not(glob_matches("", bytes_of_text("a")));
+    cr_expect_not(glob_matches("*.example", bytes_of("a\0.example", 10)));
+}
