@@ -39,7 +39,7 @@ maker_more 50
 maker_end
 t "no creation saw an error" maker_well
 t "of two one votes" wait_ok 20 "one voter" voters "$second" 1
-sealed_for_good() { sleep 4; not_authorized "$1"; }
+sealed_for_good() { sleep 4; reports_no_smk "$1"; }
 t "it gets no SMK any more" sealed_for_good "$first"
 
 # -- replaced under a new id -------------------------------------------------------------

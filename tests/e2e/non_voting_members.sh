@@ -106,6 +106,6 @@ t "a client that knew the old ones logs in" wait_ok 30 "a login" serves "$one" r
 t "it is stopped" stop_member m5
 start_member m5
 t "it comes back and is refused" wait_ok 60 "refused" log_has "$one" 'the key belongs to no member'
-sealed() { sleep 3; not_authorized m5; }
+sealed() { sleep 3; reports_no_smk m5; }
 t "it inherits nothing" sealed
 e2e_finish

@@ -92,7 +92,7 @@ mv "$DIR/m1" "$DIR/m1.wiped" && cp -a "$DIR/image-m1" "$DIR/m1"
 start_member m1
 t "an old member is refused in words" wait_ok 60 "refused" log_has m3 'another recovery epoch'
 t "it is told so itself" wait_ok 60 "told" log_has m1 'another recovery epoch: it must join again'
-stays_out() { sleep 3; not_authorized m1; }
+stays_out() { sleep 3; reports_no_smk m1; }
 t "it gets no SMK" stays_out
 t "m1 is stopped" stop_member m1
 rm -rf "$DIR/m1" && mv "$DIR/m1.wiped" "$DIR/m1"

@@ -26,27 +26,39 @@ t "the audit log names the key" wait_ok 20 "the record" grep -rq "revoke ${hash/
 mkdir "$DIR/old" && cp "$DIR/client/ringkeep.conf" "$DIR/old"
 t "a configuration that is kept" refused_text 2 'existed already: set stc = yes' admin m1 client register old --out "$DIR/old" --stc --po-pin-file "$(pin po)"
 
-# A daemon wipes a request once it is answered, so search while the workers are stopped and it is pending.
+# A daemon wipes a request once it is answered, so the workers are stopped, and the search covers the whole call until
+# it times out. A daemon caches labels only while it has a login, so the running application must look its key up.
 workers() { for m in $(members); do pgrep -P "$(member_pid "$m")" -f 'ringkeep-hsm worker'; done; }
+scan_daemons() {
+    for m in $(members); do
+        RINGKEEP_TEST_BUILD=$BUILD python3 "$here/tests/e2e/canary.py" memory "$DIR/needles" "$(daemon_pid "$m")" 2>&1
+    done
+}
+scan_during_call() {
+    local result="" end=$((SECONDS + 90))
+    echo sign >&8
+    scan_daemons
+    while [ -z "$result" ] && [ "$SECONDS" -lt "$end" ]; do
+        read -r -t 7 result <&7
+        scan_daemons
+    done
+    [ "$result" = TIMEOUT ] || echo "unexpected-result-$result"
+}
 search() { # search MARKER: prints what the daemons hold of it
-    local stopped daemons line
+    local stopped
     mapfile -t stopped < <(workers)
-    mapfile -t daemons < <(for m in $(members); do daemon_pid "$m"; done)
     printf '{"data": "%s", "label": "%s"}' "$(printf %s "$1-data" | hex)" "$(printf %s "$1-label" | hex)" >"$DIR/needles"
     kill -STOP "${stopped[@]}"
-    echo sign >&8
-    nap 0.5
-    RINGKEEP_TEST_BUILD=$BUILD python3 "$here/tests/e2e/canary.py" memory "$DIR/needles" "${daemons[@]}" 2>&1 | cut -d' ' -f1 | sort -u | xargs
+    scan_during_call | cut -d' ' -f1 | sort -u | xargs
     kill -CONT "${stopped[@]}"
-    read -r -t 90 line <&7
 }
 application client open-marker
-t "a plain client signs and labels" gives OK key label sign list
+t "a plain client signs and labels" gives OK key label sign list find
 t "and searches" plain sign demo open-marker-label --in "$here/VERSION" --out "$DIR/signature"
 [ "$(id -u)" -ne 0 ] || t "control: the daemons' memory has its markers" is "$(search open-marker)" "data label"
 t "policy 37" secure policy set --keyring demo --policy 37=1
 application secure hidden-marker
-t "a client with STC signs and labels" gives OK key label sign list
+t "a client with STC signs and labels" gives OK key label sign list find
 t "and searches" secure sign demo hidden-marker-label --in "$here/VERSION" --out "$DIR/signature2"
 if [ "$(id -u)" -eq 0 ]; then
     t "the daemons' memory has no marker from data or labels" is "$(search hidden-marker)" ""
@@ -73,7 +85,7 @@ t "by hedged requests" gives OK hedged
 for m in $(members); do
     kill -KILL "$(daemon_pid "$m")"
     t "failover from $m needs no password" gives OK sign verify key label list
-    t "$m is back" wait_ok 60 "$m to be authorized" member_is "$m" authorized
+    t "$m is back" wait_ok 60 "all members to see $m" all_connected
 done
 
 # shellcheck source=tests/lib/rollover.sh

@@ -13,9 +13,16 @@ await_role() {
 no_leader() { ! leader; }
 no_daemon() { ! daemon_pid "$1"; }
 all_authorized() { local m; for m in $(members); do member_is "$m" authorized || return 1; done; }
+# Every member sees all members alive and authorized. Peers learn of a restart later than the member itself.
+all_connected() {
+    local m
+    for m in $(members); do
+        is "$(admin "$m" --json status | json '{(r["alive"], r["state"]) for r in d["rows"]} == {("yes", "authorized")}')" True || return
+    done
+}
 status_has() { admin "$1" status --verbose | tee /dev/stderr | grep -qF -- "$2"; } # status_has MEMBER TEXT
 status_lacks() { prints_no "$2" admin "$1" status --verbose; } # status_lacks MEMBER PATTERN
-not_authorized() { wait_ok 20 "the status of $1" admin "$1" status && prints_no '^authorized$' member_field "$1" state; }
+reports_no_smk() { wait_ok 20 "the status of $1" admin "$1" status && prints_no '^authorized$' member_field "$1" state; }
 log_has() { grep -q -- "$2" "$DIR/$1/log/${3:-ringkeepd}.log"; } # log_has MEMBER PATTERN [PROCESS]
 # The same, but it waits: a line may be written after what it tells of can be seen.
 logs() { wait_ok 20 "a line of $1: $2" log_has "$@"; }

@@ -77,6 +77,14 @@ static int list_all(void)
     return found ? ERR_OK : ERR_NOTFOUND;
 }
 
+/* Unlike a list, this lets the daemon cache the attributes that it can read. */
+static int find(void)
+{
+    bool found = false;
+    TRY(ringkeep_find(f.client, f.keyring_id, has_label, &found));
+    return found ? ERR_OK : ERR_NOTFOUND;
+}
+
 static int log_out(void)
 {
     return ringkeep_logout(f.client, f.keyring_id);
@@ -105,7 +113,8 @@ static const struct {
                  { "verify\n", verify },  { "verify-other\n", verify_other },
                  { "secret\n", secret },  { "label\n", set_label },
                  { "list\n", list_all },  { "hedged\n", hedged },
-                 { "logout\n", log_out }, { "sign-briefly\n", sign_briefly } };
+                 { "logout\n", log_out }, { "sign-briefly\n", sign_briefly },
+                 { "find\n", find } };
 
 int main(int argc, char **argv)
 {
