@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Runs every command with every role over REST, over SSH and from an administrator's workstation, and compares the
-results with `account roles`. Called by tests/e2e/admin_week.sh with the accounts and their roles as the argument.
+results and `whoami` with proto/table/admin.def. Internal commands cannot be typed, so they go over REST only.
+Called by tests/e2e/admin_week.sh with the accounts and their roles as the argument.
 
 No request carries a password, there is no terminal to prompt at, and commands that need no password get arguments
-that name nothing. So nothing changes, which is verified at the end. The exception is `keyring request`, which
-leaves an audit record and nothing else."""
+that name nothing. So nothing changes, which is verified at the end. The exceptions are `keyring request`, which
+leaves only an audit record, and `console`, whose links are ended."""
 import concurrent.futures
 import contextlib
 import json
@@ -19,14 +20,31 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from admin_table import COMMANDS, route
+
 DIR, BUILD, URL = Path(os.environ["DIR"]), os.environ["BUILD"], os.environ["URL"]
 TEAM = [one.split(":") for one in sys.argv[1].split()]
 TRUST = ssl.create_default_context(cafile=DIR / "client/ca.crt")
-OPTIONS = {"keyring request": ["--out", "/dev/null"]}  # what the desk wants before it asks; that file is there already
+# What the command line requires before it contacts the member.
+OPTIONS = {"keyring request": ["--out", "/dev/null"], "approval approve": ["00"], "approval reject": ["00"],
+           "ped present": ["--holder-key", "/dev/null"]}
+# The member checks a REST request's form before the role, so values that are not strings must be well formed. The
+# last two make a request fail that would otherwise change something.
+BODIES = {"keyring batch": {"keyring": [{"label": "00", "id": "00" * 16}]}, "policy set": {"changes": {"15": 1}},
+          "backup drilled": {"cluster_id": "00" * 16}, "backup put": {"offset": 7}}
+SUCCEEDS = ("status", "whoami", "console", "console sessions", "approval list", "partition list", "ped list")
+LEVELS = {"monitor": {"LOOK"}, "audit": {"LOOK", "AUDIT"}, "operator": {"LOOK", "AUDIT", "OPERATE"},
+          "admin": {"LOOK", "AUDIT", "OPERATE", "GOVERN"}}
+# The custom role of admin_week.sh, and what every role may send.
+HELPDESK = {"status", "keyring list", "client list", "client revoke",
+            "whoami", "challenge", "console sign-in", "console sign-out", "console passwords"}
+# Their answers change with time, or with a command that fails.
+VOLATILE = ("status", "challenge", "cluster load", "audit status", "audit heads", "audit read", "backup progress")
 SILENT = ("UNREACHABLE", "TIMEOUT", "IDENTITY", "PROTOCOL", "nothing")  # no member has said anything about the role
 # Refused commands are recorded, and so are the few that need neither a password nor an argument.
-ATTEMPTS = (r'keyring of another cluster asked for|"what":"command: [^"]*","result":"(?!OK")'
-            r'|"what":"command: (keyring request|cluster inherit)"')
+ATTEMPTS = (r'keyring of another cluster asked for|"what":"(command: [^"]*|PED_LOAD)","result":"(?!OK")'
+            r'|"what":"command: (keyring request|cluster inherit|console|console end)"')
 
 
 def value(verb):
@@ -53,10 +71,11 @@ def ask(who, path):
 
 
 def rest(who, verb, item):
-    request = ask(who, "/" + verb.replace(" ", "/"))
+    request = ask(who, route(verb))
     if "post" in item:
         schema = item["post"]["requestBody"]["content"]["application/json"]["schema"]
-        request.data = json.dumps({name: value(verb) for name in schema.get("required", [])}).encode()
+        body = {name: value(verb) for name in schema.get("required", []) if name != "logins"}
+        request.data = json.dumps(body | BODIES.get(verb, {})).encode()
         request.add_header("Content-Type", "application/json")
     else:
         needed = [p["name"] for p in item["get"]["parameters"] if p["required"]]
@@ -102,9 +121,10 @@ def verbs():
     """By name: how REST takes it, and the words that the command line needs."""
     document = fetch(urllib.request.Request(f"{URL}/api/openapi.json"))
     found = {}
-    for path, item in document["paths"].items():
-        verb = path[1:].replace("/", " ")
-        if next(iter(item.values()))["summary"] != verb:  # else asked by the command line itself: in no list of verbs
+    for verb, command in COMMANDS.items():
+        item = document["paths"][route(verb)]
+        found[verb] = (item, [])
+        if not command.internal:
             shown = subprocess.run([f"{BUILD}/ringkeep", "help", *verb.split()], capture_output=True, text=True, check=True).stdout
             found[verb] = (item, [value(verb)] * shown.splitlines()[0].count("<"))
     return found
@@ -116,8 +136,8 @@ def state(all_verbs):
     log = subprocess.run(search, capture_output=True, text=True, check=True, cwd=DIR).stdout.splitlines()
     seen = {"audit search": [line for line in log if not re.search(ATTEMPTS, line)]}
     for verb, (item, words) in all_verbs.items():
-        if "get" in item and not words and verb not in ("status", "audit status", "audit heads"):
-            seen[verb] = fetch(ask(TEAM[0][0], "/" + verb.replace(" ", "/")))
+        if "get" in item and not words and verb not in VOLATILE:
+            seen[verb] = fetch(ask(TEAM[0][0], route(verb)))
     return seen
 
 
@@ -125,18 +145,27 @@ def main():
     all_verbs, wrong, cells = verbs(), [], {}
     before = state(all_verbs)
     for who, role in TEAM:
-        allowed = {row["may"] for row in fetch(ask(who, "/whoami"))["rows"]}
+        allowed = HELPDESK if role == "helpdesk" else {verb for verb, command in COMMANDS.items() if command.may in LEVELS[role]}
+        listed = {row["may"] for row in fetch(ask(who, "/whoami"))["rows"]}
+        wrong += [f"whoami: {role}, {verb}" for verb in listed ^ {verb for verb in allowed if not COMMANDS[verb].internal}]
         with one_login(who), concurrent.futures.ThreadPoolExecutor(4) as pool:
             asked = []
             for verb, (item, words) in all_verbs.items():
                 asked.append(("REST", verb, pool.submit(rest, who, verb, item)))
+                if COMMANDS[verb].internal:
+                    continue
                 asked.append(("SSH", verb, pool.submit(shell, who, verb, words)))
                 asked.append(("the command line", verb, pool.submit(desk, who, verb, words)))
             for door, verb, error in asked:
                 cells[door] = cells.get(door, 0) + 1
                 if error.result() in SILENT or (error.result() == "ROLE") == (verb in allowed):
                     wrong.append(f"{door}: {role}, {verb}: {error.result()}")
+                elif verb in allowed and verb in SUCCEEDS and error.result() != "OK":
+                    wrong.append(f"{door}: {role}, {verb}: {error.result()}")
+        shell(who, "console end", ["all"])
     after = state(all_verbs)
+    logged = before.pop("audit search")
+    wrong += [f"audited: {line}" for line in after["audit search"] if line not in logged]
     wrong += [f"changed: {verb}: {before[verb]}, then {after[verb]}" for verb in before if before[verb] != after[verb]]
     print("\n".join(wrong))
     counts = ", ".join(f"{count} cells by {door}" for door, count in cells.items())

@@ -86,6 +86,9 @@ for who in mona aude kim; do
     does OK "$who sees the state" rest $who status
     does OK "and so she does by SSH" ssh $who status
 done
+in_shell() { KEY=$DIR/own/$1 "$DIR/ssh" "$1@127.0.0.1" "$2"; }
+t "the login shell takes an option after a command that also has subcommands" refused_text 0 '"link"' in_shell mona 'console --json'
+does OK "the unused link is ended" ssh mona console end all
 does ROLE "the help desk sees no members" rest kim member/list
 does ROLE "nor by SSH" ssh kim member list
 does OK "the auditor begins" ssh aude auditor init --auditor-pin-file "$DIR/first"

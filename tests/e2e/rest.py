@@ -13,6 +13,9 @@ import sys
 import urllib.parse
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from admin_table import COMMANDS, route
+
 PORT, FOLDER, ADMIN, MONITOR = sys.argv[1:]
 SPECIFICATION = Path("/usr/share/openapi-specification/schemas/v3.0/schema.json")
 PATIENCE = 90
@@ -54,7 +57,9 @@ def strict(schema):
 
 def document():
     status, _, doc = ask("GET", "/api/openapi.json", token=None)
-    say(status == 200 and len(doc["paths"]) > 40, "the OpenAPI document is there for everybody", status)
+    say(status == 200, "the OpenAPI document is there for everybody", status)
+    different = set(doc["paths"]) ^ {route(command) for command in COMMANDS}
+    say(not different, "it has one route for each command", different)
     try:
         import jsonschema
     except ImportError:
@@ -68,14 +73,20 @@ def document():
     return doc, jsonschema
 
 
+def first_of(group, field):
+    return {field: ask("GET", f"/api/v1/{group}/list")[2]["rows"][0][field]}
+
+
 def questions(doc, jsonschema):
     """Whatever can be asked by GET is answered with the fields that the document has."""
     known = {"keyring": "demo", "client": "demo-client", "account": "rita", "role": "po"}
+    special = {"/partition/show": {"keyring": "shop"}, "/module/show": {"name": "empty"}, "/ped/show": first_of("ped", "request"),
+               "/approval/show": first_of("approval", "request"), "/backup/read": first_of("backup", "backup") | {"offset": 0}}
     for path, item in doc["paths"].items():
-        if "get" not in item or path in ("/backup/read", "/approval/show", "/module/show", "/ped/show"):  # this cluster has none
+        if "get" not in item:
             continue
         needed = [p["name"] for p in item["get"]["parameters"] if p["required"]]
-        query = "?" + urllib.parse.urlencode({n: "shop" if path == "/partition/show" else known[n] for n in needed}) if needed else ""
+        query = "?" + urllib.parse.urlencode({n: (known | special.get(path, {}))[n] for n in needed}) if needed else ""
         status, _, answer = ask("GET", "/api/v1" + path + query)
         good = status == 200 and answer["ok"] is True
         say(good, f"GET {path}", answer)

@@ -29,7 +29,6 @@ t "a partition" admin m1 partition create shop --size 4K --co-pin-file "$(pin co
 # Somebody at another address sends bad HTTP all the time.
 python3 "$here/tests/e2e/bad_http.py" "$PORT" "$DIR/client/ca.crt" "$(cat "$DIR/rita.token")" >"$DIR/bad" 2>&1 &
 bad=$!
-python3 "$here/tests/e2e/rest.py" "$PORT" "$DIR/client" "$(cat "$DIR/rita.token")" "$(cat "$DIR/mia.token")" || e2e_failed=1
 
 # -- a password --------------------------------------------------------------------------------
 ask() { # ask PATH [BODY FILE]: as rita; prints the answer and its status
@@ -54,6 +53,25 @@ create() {
         seal 2 keyring create payments --co-pin-file "$(pin co)" --password-pin-file "$DIR/first" && ask keyring/create "$DIR/body" | tail -n 1 | grep -qx 409
 }
 t "a keyring is made, and not a second one of its name" create
+
+# -- one of everything that a GET can show ---------------------------------------------------------
+ssh-keygen -q -N '' -t ed25519 -f "$DIR/alice"
+load_module() { # the smallest one: a page of memory and an empty rk_main
+    unhex <<<'0061736d01000000 010401600000 03020100 0503010001 070b0107726b5f6d61696e0000 0a040102000b' >"$DIR/empty.wasm" &&
+        python3 "$here/tests/lib/module.py" pack empty 1 "$DIR/empty.wasm" "$DIR/alice" >"$DIR/empty.rkm" &&
+        admin m1 policy set --policy 50=1 --so-pin-file "$(pin so-m1)" &&
+        admin m1 module load demo --in empty.rkm --publisher alice.pub "${po[@]}" --password-pin-file "$(pin demo)"
+}
+t "a module is loaded" load_module
+t "a recovery key is made" admin m1 backup key 1 alice --out shares "${po[@]}"
+t "a backup is made" admin m1 backup create
+t "an approval rule is set" admin m1 approval rule invite 1 alice.pub "${po[@]}"
+t "an approval request is opened" refused_text 1 'request [0-9a-f]{32}' admin m1 member invite "${po[@]}"
+t "a key holder has a key" admin m1 ped key create alice --out alice.ped --new-pin-file first
+t "a quorum request is opened" refused_text 4 '[0-9a-f]{32}' \
+    admin m1 ped enroll co --need 1 alice.ped.pub --co-pin-file "$(pin co)" --out co.quorum --ped-credential pending
+python3 "$here/tests/e2e/rest.py" "$PORT" "$DIR/client" "$(cat "$DIR/rita.token")" "$(cat "$DIR/mia.token")" || e2e_failed=1
+
 deleted() {
     admin m1 account delete mia "${po[@]}" &&
         curl -s --noproxy '*' --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(cat "$DIR/mia.token")" "$URL/api/v1/status" | grep -q '"error": "IDENTITY"'

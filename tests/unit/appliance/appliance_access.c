@@ -4,8 +4,11 @@
  * refusal comes from the daemon. */
 #include <criterion/criterion.h>
 
+#include "base/crypt/base64.h"
+#include "keyring/store/query.h"
 #include "proto/answer.h"
 #include "tests/lib/fixture/appliance.h"
+#include "tests/lib/module_samples.h"
 
 #include "appliance/request/dispatch.h"
 
@@ -189,6 +192,22 @@ static void add_argument(struct admin_ask *a, const char *name, const char *valu
     a->arguments[i] = &a->argument[i];
 }
 
+static void add_data(struct admin_ask *a, const char *name, struct bytes data)
+{
+    add_argument(a, name, NULL);
+    a->argument[a->m.n_arguments - 1].has_data = 1;
+    a->argument[a->m.n_arguments - 1].data = fixture_data(data.data, data.size);
+}
+
+static struct bytes sample_module(void)
+{
+    static struct buf file;
+    buf_clear(&file);
+    cr_assert_eq(base64_to(module_sample_1, strlen(module_sample_1), &file, sizeof module_sample_1),
+                 ERR_OK);
+    return buf_bytes(&file);
+}
+
 /* What a verb wants besides, before it asks for a password; state 0: an authorized member. */
 static const struct need {
     const char *command;
@@ -204,6 +223,10 @@ static const struct need {
     { "member promote", "member", "m2", 0 },
     { "member demote", "member", "m2", 0 },
     { "smk rollover schedule", "interval", "90d", 0 },
+    { "ped enroll", "role", "krco", 0 },
+    { "ped remove", "role", "krco", 0 },
+    { "ped login", "role", "krco", 0 },
+    { "role activate", "role", "krco", 0 },
     { "client register", "spki", "3059", 0 },
     { "client affinity", "group", "team", 0 },
     { "affinity create", "group", "fresh", 0 },
@@ -240,9 +263,9 @@ static const char *sample_token(void)
 /* That says aloud what the verb destroys. */
 static const char *word_of(const char *command)
 {
-    return strstr(command, "factory") != NULL       ? "factory-reset"
-           : strcmp(command, "keyring delete") == 0 ? "delete"
-                                                    : "zeroize";
+    return strstr(command, "factory") != NULL   ? "factory-reset"
+           : strstr(command, " delete") != NULL ? "delete"
+                                                : "zeroize";
 }
 
 /* A command refuses arguments that it does not declare. */
@@ -282,9 +305,13 @@ static void begin(struct admin_ask *a,
         a->argument[1].data = fixture_data(filler, ID_SIZE);
     }
     if (strcmp(command, "policy set") == 0) {
-        add_argument(a, "changes", NULL);
-        a->argument[a->m.n_arguments - 1].has_data = 1;
-        a->argument[a->m.n_arguments - 1].data = fixture_data(filler, 8);
+        add_data(a, "changes", bytes_of(filler, 8));
+    }
+    if (strcmp(command, "ped enroll") == 0) {
+        add_data(a, "plan", bytes_of(filler, 8));
+    }
+    if (strcmp(command, "module load") == 0) {
+        add_data(a, "file", sample_module());
     }
     if (strncmp(command, "affinity ", 9) == 0) {
         add_argument(a, "member", "m1");
@@ -321,7 +348,10 @@ static enum err ask_admin(struct appliance_fixture *k, struct admin_ask *a)
 {
     fixture_send(k, FRAME_ADMIN, &a->m);
     const Ringkeep__AdminReply *reply = fixture_receive(k, &ringkeep__admin_reply__descriptor, 60);
-    cr_assert_not_null(reply, "%s", a->m.command);
+    while (reply == NULL) { /* some commands answer after a timer; the test has a timeout */
+        (void)uv_run(&k->loop, UV_RUN_ONCE);
+        reply = fixture_receive(k, &ringkeep__admin_reply__descriptor, 60);
+    }
     return err_from_wire(reply->error);
 }
 
@@ -359,16 +389,16 @@ static void try_password(struct appliance_fixture *k,
     be_in(k, need->state != 0 ? need->state : CORE_AUTHORIZED);
     begin(&a, row->command, row->logins, need);
     k->right_role = role;
-    const uint32_t version = k->version;
-    k->version = strcmp(row->command, "partition create") == 0 ? 6 : version;
+    k->calls[CORE_PED_CHANGE] = 0;
     k->calls[CORE_LOGIN_CORE] = 0;
     k->calls[CORE_ROLE_PASSWORD] = 0;
     const unsigned proposals = k->proposals;
+    k->version = COMMAND_WITH_ANNEX;
     const enum err e = ask_admin(k, &a);
-    k->version = version;
-    cr_expect_gt(k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD], 0,
-                 "%s by %s never asked for a password: %s", row->command, role_name(role),
-                 err_name(e));
+    k->version = 0;
+    cr_expect_gt(
+        k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD] + k->calls[CORE_PED_CHANGE], 0,
+        "%s by %s never asked for a password: %s", row->command, role_name(role), err_name(e));
     if (role == own && strcmp(row->logins, "po:3:login co:4:login") != 0) { /* that takes both */
         cr_expect_neq(e, ERR_PIN_INCORRECT, "%s by %s", row->command, role_name(role));
     } else {
@@ -378,37 +408,80 @@ static void try_password(struct appliance_fixture *k,
     }
 }
 
-/* The wrong roles first: the right one may take away what the verb is about. */
+/* Gives the fixture's keyring a quota, which makes it a partition. */
+static void make_partition(struct appliance_fixture *k)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    struct store_txn *t = NULL;
+    uint8_t id[ID_SIZE], packed[LIMIT_BLOB];
+    sample_id(id, 'K', 1);
+    cr_assert_eq(store_view_open(k->f.store, &view), ERR_OK);
+    cr_assert_eq(query_keyring(view, id, &row), ERR_OK);
+    row->has_quota = 1;
+    row->quota = 4096;
+    const size_t size = ringkeep__keyring_row__pack(row, packed);
+    cr_assert_eq(store_begin(k->f.store, &t), ERR_OK);
+    cr_assert_eq(store_txn_put(t, STORE_KEYRINGS, bytes_of(id, ID_SIZE), bytes_of(packed, size)),
+                 ERR_OK);
+    cr_assert_eq(store_commit(&t), ERR_OK);
+}
+
+/* Each command gets a new member, and its own role comes last, since it may delete something. */
+static void try_roles(const struct admin_row *row, unsigned own)
+{
+    APPLIANCE_FIXTURE_SCOPED fixture;
+    struct appliance_fixture *k = &fixture;
+    fixture_start(k);
+    fixture_pair(k, admin_listener_server(k->a.admins));
+    k->peers = true;
+    if (strncmp(row->command, "partition ", 10) == 0) {
+        make_partition(k);
+    }
+    for (unsigned role = ROLE_HSM_SO; role <= ROLE_CU; role++) {
+        if (role != own) {
+            try_password(k, row, own, role);
+        }
+    }
+    try_password(k, row, own, own);
+}
+
+/* These commands reach their login only with a real backup file or console session. The named
+ * script must have the check instead. */
+static bool is_tested_end_to_end(const char *command)
+{
+    static const char *const scripts[][2] = {
+        { "backup open", "tests/e2e/backup_and_restore.sh" },
+        { "smk restore", "tests/e2e/smk_backup.sh" },
+        { "keyring import", "tests/e2e/keyring_migration.sh" },
+        { "console login", "tests/e2e/console_api.py" },
+        { "console passwd", "tests/e2e/console_api.py" },
+    };
+    static char text[1u << 17];
+    char name[96];
+    (void)snprintf(name, sizeof name, "%s refuses another role's password", command);
+    for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++) {
+        if (strcmp(command, scripts[i][0]) == 0) {
+            FILE *script = fopen(scripts[i][1], "re");
+            cr_assert_not_null(script, "%s", scripts[i][1]);
+            const size_t size = fread(text, 1, sizeof text, script);
+            (void)fclose(script);
+            return memmem(text, size, name, strlen(name)) != NULL;
+        }
+    }
+    return false;
+}
+
 Test(access,
      every_command_of_the_admin_listener_takes_the_password_of_its_row_and_of_no_other_role,
      .timeout = 120)
 {
-    APPLIANCE_FIXTURE_SCOPED fixture;
-    struct appliance_fixture *k = &fixture;
     size_t count = 0;
     const struct admin_row *rows = admin_listener_rows(&count);
-    fixture_start(k);
-    fixture_pair(k, admin_listener_server(k->a.admins));
-    k->peers = true;
     for (size_t i = 0; i < count; i++) {
-        /* These look into a file first: tests/e2e/backup_and_restore.sh, smk_backup.sh,
-         * keyring_migration.sh. */
-        const bool elsewhere =
-            strcmp(rows[i].logins, "password:6:change") == 0 || /* keymgr_ped.c */
-            strcmp(rows[i].command, "partition delete") == 0 || /* partition_basics.sh */
-            strcmp(rows[i].command, "module load") == 0 ||      /* module_basic.sh */
-            strcmp(rows[i].command, "console login") == 0 ||    /* console_api.py */
-            strcmp(rows[i].command, "backup open") == 0 ||
-            strcmp(rows[i].command, "smk restore") == 0 ||
-            strcmp(rows[i].command, "keyring import") == 0;
-        const unsigned own = elsewhere ? 0 : first_login(rows[i].logins);
-        for (unsigned role = ROLE_HSM_SO; own != 0 && role <= ROLE_CO; role++) {
-            if (role != own) {
-                try_password(k, &rows[i], own, role);
-            }
-        }
-        if (own != 0) {
-            try_password(k, &rows[i], own, own);
+        const unsigned own = first_login(rows[i].logins);
+        if (own != 0 && !is_tested_end_to_end(rows[i].command)) {
+            try_roles(&rows[i], own);
         }
     }
 }

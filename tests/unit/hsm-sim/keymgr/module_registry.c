@@ -8,22 +8,9 @@
 #include "proto/module.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/module_samples.h"
 
 #define PIN "password-of-role"
-
-/* Two versions of "pay", from tests/lib/module.py. */
-static const char version_1[] =
-    "UktGTQEAAABwYXkAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAEAAACAlpgAEAAAAAQAAADNXUk1pIwGcssG"
-    "QHu0Q7wAh6/5R8a4ZLrIhpgsc7MCfwBhc21TU0hTSUcAAAABAAAAMwAAAAtzc2gtZWQyNTUxOQAAACCeTMLnj2sW"
-    "E7I8KqKuMMKKoi4JyuZUSB1RxANQ4r56VAAAAA9yaW5na2VlcC1tb2R1bGUAAAAAAAAABnNoYTUxMgAAAFMAAAAL"
-    "c3NoLWVkMjU1MTkAAABACTkmQ069mGcbysqbbFQ8CoOfWT83nQMwHdSKDOiV9Aa1mJXh5ynKJhhqlzBPueiKHWDO"
-    "nSJxvHqY+JeuCjilBw==";
-static const char version_2[] =
-    "UktGTQEAAABwYXkAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAIAAACAlpgAEAAAAAQAAADNXUk1pIwGcssG"
-    "QHu0Q7wAh6/5R8a4ZLrIhpgsc7MCfwBhc21TU0hTSUcAAAABAAAAMwAAAAtzc2gtZWQyNTUxOQAAACCeTMLnj2sW"
-    "E7I8KqKuMMKKoi4JyuZUSB1RxANQ4r56VAAAAA9yaW5na2VlcC1tb2R1bGUAAAAAAAAABnNoYTUxMgAAAFMAAAAL"
-    "c3NoLWVkMjU1MTkAAABAkmNKANl9l+j2ke4lKMTVRd6Fs046dmdxAvzGhBs7+WdeA2IoGn4mLgITIneOXdhLoCHA"
-    "Sdvd8GP0VKK7JH1+Cg==";
 
 static struct fixture c;
 static struct keymgr_fixture_keyring kr;
@@ -79,7 +66,7 @@ Test(module_registry, only_what_both_officers_named_is_loaded_and_never_an_older
     fixture_must_found(&c);
     fixture_must_keyring(&c, KEYMGR_IDENTITY_SINGLE, "first-password", &kr);
     cr_assert_eq(fixture_password(&c, &kr, ROLE_KRCO, "first-password", PIN, 0), ERR_OK);
-    const struct module_file one = decode(version_1, &a), two = decode(version_2, &b);
+    const struct module_file one = decode(module_sample_1, &a), two = decode(module_sample_2, &b);
     struct module_file altered = two;
     altered.entry.manifest.hash[0] ^= 1;
     cr_expect_eq(load(&two, &two, ROLE_KRSO, fixture_ts), ERR_POLICY);
