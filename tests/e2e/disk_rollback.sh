@@ -39,7 +39,7 @@ t "a key is made" make_key before
 t "all have it" digests_agree
 
 # -- one disk is put back ---------------------------------------------------------------
-no_alarm() { ! grep -q 'rollback detected' "$DIR"/m?/log/ringkeepd.log; }
+no_alarm() { no_match -q 'rollback detected' "$DIR"/m?/log/ringkeepd.log; }
 t "$back is stopped" stop_member "$back"
 t "its disk is copied" aside "$back"
 start_member "$back"
@@ -114,7 +114,7 @@ now=$(await_role leader)
 [ "$now" != "$back" ] || now=$first
 t "$now is stopped" stop_member "$now"
 t "the other two have a leader" wait_ok 30 "a leader" leader
-t "and write" wait_ok 60 "a key" make_key with-its-vote
+t "and write" retry_ok 60 "a key" make_key with-its-vote
 start_member "$now"
 t "$back votes" wait_ok 60 "votes" votes "$back" "$back" yes
 t "all are back" wait_ok 60 "authorized" member_is "$now" authorized
