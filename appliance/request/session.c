@@ -8,6 +8,7 @@
 #include "appliance/task/core_port.h"
 #include "appliance/request/ops.h"
 #include "appliance/rollover/rollover.h"
+#include "appliance/task/membership.h"
 #include "keyring/store/query.h"
 #include "proto/suite.h"
 #include "sks/blob.h"
@@ -236,16 +237,36 @@ static void on_challenge(struct request *r, enum err e, const struct core_reply 
     request_reply(r, &reply);
 }
 
-void op_challenge(struct request *r)
+static void ask_challenge(struct request *r, request_core_cb cb)
 {
     const Ringkeep__Challenge *m = r->message;
     const struct core_request q = { .command = CORE_CHALLENGE,
                                     .section = { wire_bytes(m->probe) } };
+    request_core(r, &q, cb);
+}
+
+static void on_membership_updated(void *arg, enum err e, const struct core_reply *core)
+{
+    (void)e;
+    (void)core;
+    ask_challenge(arg, on_challenge);
+}
+
+static void on_first_challenge(struct request *r, enum err e, const struct core_reply *core)
+{
+    if (e != ERR_OK || !task_update_membership(&r->task, core, on_membership_updated)) {
+        on_challenge(r, e, core);
+    }
+}
+
+void op_challenge(struct request *r)
+{
+    const Ringkeep__Challenge *m = r->message;
     if (m->has_probe && m->probe.len != 32) {
         request_fail(r, ERR_MALFORMED);
         return;
     }
-    request_core(r, &q, on_challenge);
+    ask_challenge(r, on_first_challenge);
 }
 
 /* -- open -------------------------------------------------------------------------------- */

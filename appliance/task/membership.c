@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Passes the store's membership list to a core that has presented an older one. */
+#include "appliance/task/membership.h"
+
+#include "keyring/store/query.h"
+#include "proto/envelope.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+bool task_update_membership(const struct task *t,
+                            const struct core_reply *challenge,
+                            core_reply_cb cb)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    struct envelope_identities presented;
+    const struct bytes identities = challenge->section[CORE_OUT(CHALLENGE, identities)];
+    if (envelope_identities_decode(identities, &presented) != ERR_OK ||
+        store_view_open(t->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
+        row->membership_version <= presented.membership_version) {
+        return false;
+    }
+    /* The request has no origin, so the audit log attributes it to the member, not the client. */
+    const struct core_request q = { .command = CORE_MEMBERSHIP_SEEN,
+                                    .section = { wire_bytes(row->membership) } };
+    return core_call(t->a->core, &q, task_remaining_ms(t), cb, t->owner) == ERR_OK;
+}
