@@ -6,6 +6,7 @@
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/periodic/certificate.h"
+#include "appliance/task/membership.h"
 #include "base/crypt/x509.h"
 #include "keyring/store/ca.h"
 #include "keyring/store/query.h"
@@ -108,16 +109,35 @@ static void on_login_key(struct admin_request *r, const struct core_reply *core)
     admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_PUT, &m, "saving the registration", on_put);
 }
 
+static void ask_login_key(struct admin_request *r, admin_core_cb cb)
+{
+    const struct core_request q = { .command = CORE_CHALLENGE }; /* for L and I */
+    admin_core(r, &q, "reading the login key", cb);
+}
+
+static void on_membership_updated(void *arg, enum err e, const struct core_reply *core)
+{
+    (void)e;
+    (void)core;
+    ask_login_key(arg, on_login_key);
+}
+
+static void on_first_login_key(struct admin_request *r, const struct core_reply *core)
+{
+    if (!task_update_membership(&r->task, core, on_membership_updated)) {
+        on_login_key(r, core);
+    }
+}
+
 static void on_issued(struct admin_request *r, const struct core_reply *core)
 {
     struct registration *g = r->state;
-    const struct core_request q = { .command = CORE_CHALLENGE }; /* for L and I */
     if (buf_append(&g->certificate, core->section[CORE_OUT(ISSUE, certificate)], LIMIT_BLOB) !=
         ERR_OK) {
         admin_fail(r, ERR_NOMEM, NULL);
         return;
     }
-    admin_core(r, &q, "reading the login key", on_login_key);
+    ask_login_key(r, on_first_login_key);
 }
 
 static void issue(struct admin_request *r)
