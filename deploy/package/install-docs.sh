@@ -45,7 +45,8 @@ rewrite() { # rewrite PAGE LINK: in the installed copy of the page
 
 umask 022
 mkdir -p "$target"
-cp -r --no-preserve=mode docs/. CHANGELOG.md NOTICE "$target"
+# `make deb` runs this in a tree of symbolic links. A copied link would make `rewrite` edit the source.
+cp -rL --no-preserve=mode docs/. CHANGELOG.md NOTICE "$target"
 while IFS= read -r -d '' page && IFS= read -r -d '' link; do
     rewrite "$page" "$link"
 done < <(grep -rzoHZP --include='*.md' '\[[^][]*\]\([^()\s]+\)' docs CHANGELOG.md)

@@ -48,6 +48,16 @@ printf 'run everywhere\nrun here %s\nrun elsewhere %s\ntest more\n' "$release" "
 installs() { [ "$(PATH=$DIR/bin:$PATH "$DIR/deploy/install.sh" run | tee /dev/stderr)" = "installing with apt: everywhere here" ]; }
 t "a package of one release is installed there alone" installs
 
+# -- documentation, installed from a tree of links as in `make deb` -----------------------------
+install_docs() {
+    mkdir -p "$DIR/source/docs" "$DIR/links" && touch "$DIR"/source/{NOTICE,docs/index.md} &&
+        echo '[page](docs/index.md)' >"$DIR/source/CHANGELOG.md" && ln -s "$DIR"/source/* "$DIR/links" &&
+        cd "$DIR/links" && "$here/deploy/package/install-docs.sh" "$DIR/installed" && is "$(cat "$DIR/installed/CHANGELOG.md")" '[page](index.md)'
+}
+t "the changelog is installed with its links rewritten" install_docs
+t "no installed document is a symbolic link" is "$(find "$DIR/installed" -type l)" ""
+t "the changelog in the source tree is unchanged" is "$(cat "$DIR/source/CHANGELOG.md")" '[page](docs/index.md)'
+
 # -- purge ------------------------------------------------------------------------------------
 root=$DIR/root info=$DIR/info
 export DEBCONF_SYSTEMRC=$DIR/debconf.conf DEBIAN_FRONTEND=noninteractive
