@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A PKCS#11 application: partition.py MODULE PIN_FILE TOKEN memory | fill | rate SECONDS | sign STOP_FILE"""
+"""A PKCS#11 application: partition.py MODULE PIN_FILE TOKEN ACTION
+
+ACTION is memory, fill, rate SECONDS, sign STOP_FILE, or work FILE, which creates keys and signs while the file exists.
+"""
 import ctypes
 import struct
 import sys
@@ -58,6 +61,17 @@ elif sys.argv[4] == "rate":
         sign()
         done += 1
     print(done)
+elif sys.argv[4] == "work":
+    signatures = {}
+    while Path(sys.argv[5]).exists():
+        must(generate())
+        signatures[key.value] = sign()
+        print(len(signatures), flush=True)
+        key.value = next(iter(signatures))
+        assert sign() == signatures[key.value]
+        time.sleep(0.02)
+    for key.value, signature in signatures.items():
+        assert sign() == signature
 else:
     must(generate())
     first, end = sign(), time.monotonic() + 60
