@@ -3,12 +3,15 @@
 # Tests compatibility with the data of each release (tests/vectors/release-*, recorded by
 # tests/run/record_release.sh). The data must open and the keys must work through both the released and the current
 # PKCS#11 module. Recordings from 4db5461 on also cover accounts, a deleted keyring, backups, an export, the audit
-# log and the command line.
+# log and the command line. Those from 55745ca on add tests/lib/released_features.sh.
+# RELEASES is a pattern that selects commits. DAYS_LATER=n sets the clock to n days after each recording.
 CORE=shipped
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/released_features.sh
+. "$here/tests/lib/released_features.sh"
 command -v pkcs11-tool >/dev/null || { skip "released data" "no pkcs11-tool"; e2e_finish; exit; }
 
 lay() { # RELEASE: its cluster's folders, as its administrator has them
@@ -26,8 +29,10 @@ lay() { # RELEASE: its cluster's folders, as its administrator has them
 in_date() {
     openssl x509 -in "$DIR/client/client.crt" -checkend 86400 >/dev/null && return 0
     rm -rf "$DIR/client"
-    admin m1 client register anew --out "$DIR/client" --po-pin-file "$(pin po)" &&
-        admin m1 keyring assign demo anew --po-pin-file "$(pin po)"
+    admin m1 client register anew --out "$DIR/client" --po-pin-file "$(pin po)" || return 1
+    local keyring keyrings=(demo)
+    [ ! -e "$made/blob" ] || keyrings+=(shop quorum)
+    for keyring in "${keyrings[@]}"; do admin m1 keyring assign "$keyring" anew --po-pin-file "$(pin po)" || return 1; done
 }
 use() { # MODULE: what was made then opens, by each key
     local module=$1 made=$DIR/made-with
@@ -49,11 +54,10 @@ use() { # MODULE: what was made then opens, by each key
     user --keypairgen --key-type EC:prime256v1 --label later --id 09 && user --delete-object --type privkey --id 09 && user --delete-object --type pubkey --id 09
 }
 # `make backup-test`: all is lost then, and restored into another core.
-# Its clients trust what a recovery key signed once they logged in beside it.
-heard() { client key list demo --pin-file "$(pin demo)" && has_pinned_recovery_key; }
+# A single login must be enough for the client to pin the new recovery key.
 restored() {
     local file=$DIR/all.rkbackup
-    admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)" && wait_for 20 "the client to hear of the recovery key" heard &&
+    admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)" && client key list demo --pin-file "$(pin demo)" &&
         admin m1 backup create --out "$file" || return 1
     stop_member m1 && rm -rf "$DIR"/m1/{store,raft,core,tls,backup,log,ctl,run.pid} "$DIR/secrets/cores"
     start_member m1
@@ -83,9 +87,11 @@ signs_as_then() { # signs_as_then KEYRING PIN-FILE
 }
 accounts() {
     is "$(admin m1 --json account list | json '[(r["account"], r["role"], r["ssh_keys"], r["tokens"]) for r in d["rows"]]')" \
-        "[('alice', 'operator', 1, 0), ('robot', 'keyrings', 0, 1)]" &&
-        curl -sf --noproxy '*' --max-time 60 --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(json 'd["token"]' <"$made/token.json")" \
-            "https://127.0.0.1:$((8443 + BASE))/api/v1/keyring/list" | grep '"demo"'
+        "[('alice', 'operator', 1, 0), ('robot', 'keyrings', 0, 1)]"
+}
+account_token() {
+    curl -sf --noproxy '*' --max-time 60 --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(json 'd["token"]' <"$made/token.json")" \
+        "https://127.0.0.1:$((8443 + BASE))/api/v1/keyring/list" | grep '"demo"'
 }
 old() { "$DIR/ringkeep-then" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" --config "$DIR/client/ringkeep.conf" "$@"; }
 old_command_line() {
@@ -127,23 +133,41 @@ restore_backup() {
 clock_shift_begin && shifts=yes
 go_back() {
     [ -n "${shifts:-}" ] && [ -e "$made/time" ] || return 0
-    clock_shift 0 && clock_shift $(($(cat "$made/time") + 3600 - $(date +%s)))
+    clock_shift 0 && clock_shift $(($(cat "$made/time") + 3600 + ${DAYS_LATER:-0} * 86400 - $(date +%s)))
 }
-in_its_week() { # in_its_week NAME COMMAND...
-    if [ "$(date +%s)" -lt $(($(cat "$made/time") + 6 * 86400)) ]; then t "$@"; else skip "$1" "the clock cannot be shifted here"; fi
+within_days() { # within_days DAYS NAME COMMAND...
+    if [ "$(date +%s)" -lt $(($(cat "$made/time") + $1 * 86400)) ]; then t "${@:2}"; else skip "$2" "it has expired, and the clock was not set back"; fi
 }
 since_4db5461() {
     t "$1: accounts keep their roles, keys and tokens" accounts
-    in_its_week "$1: the deleted keyring can be recovered" admin m1 keyring undelete third "${co[@]}"
+    within_days 3649 "$1: the account's token is accepted" account_token
+    within_days 6 "$1: the deleted keyring can be recovered" admin m1 keyring undelete third "${co[@]}"
     t "$1: its command line works with this member" old_command_line
     t "$1: its audit export and proof verify" audit_files
     t "$1: its audit log continues" wait_ok 30 "a verified log" audit_goes_on
-    in_its_week "$1: its keyring export is imported" import_keyring
+    within_days 6 "$1: its keyring export is imported" import_keyring
     t "$1: its SMK backup restores the master key" restore_smk
     t "$1: its backup and shares restore the cluster" restore_backup
 }
 
-for release in "$here"/tests/vectors/release-*; do
+# -- from 55745ca on -----------------------------------------------------------------------------
+same_logs() { cd "$here/tests/vectors" && sha256sum --check "$1/logs.sha256"; }
+since_55745ca() {
+    t "$1: its recorded Raft logs are unchanged" same_logs "$1"
+    t "$1: they cannot be recorded again" refused_text 1 'log-v6 is released' "$here/tests/run/record_log.sh" "$DIR/log-v6"
+    t "$1: its named key rotates again, and every version decrypts" use_named_key
+    t "$1: a gateway serves its keyring" start_gateway
+    t "$1: its gateway tokens and AppRole keep their permissions" use_tokens
+    t "$1: its KMIP key is found, decrypts and is destroyed" use_kmip
+    gateway_stop gateway
+    t "$1: its blob is inserted, and the key signs" use_blob
+    t "$1: its partition archive restores a key that signs" use_archive
+    t "$1: its modules keep their state and their bound keys" use_module
+    t "$1: its guarded key signs only after approval" use_approval
+    t "$1: its key holders activate the enrolled role" use_enrollment
+}
+
+for release in "$here"/tests/vectors/release-${RELEASES:-*}; do
     name=$(basename "$release")
     rm -rf "${DIR:?}"/*
     t "$name: its folders are laid" lay "$release"
@@ -157,6 +181,7 @@ for release in "$here"/tests/vectors/release-*; do
     t "$name: every object is there" same_objects
     t "$name: programs go on with the module of then" use "$DIR/module-then.so"
     t "$name: and with this one" use "$BUILD/libringkeep-pkcs11.so"
+    [ ! -e "$made/blob" ] || since_55745ca "$name"
     [ ! -e "$DIR/ringkeep-then" ] || since_4db5461 "$name"
     [ -z "${WITH_BACKUP:-}" ] || t "$name: a backup brings all of it back" restored "$BUILD/libringkeep-pkcs11.so"
     t "$name: the member stops in order" stop_member m1

@@ -2,13 +2,22 @@
 # SPDX-License-Identifier: Apache-2.0
 # Records a release's data for tests/e2e/released_data.sh: the directories of a one-member cluster with keys of every
 # type, output made with those keys, accounts, backups, a keyring export and the cluster that requested it, an audit
-# log, the PKCS#11 module and the CLI. Run it in a checkout of that release, built with `make programs`, and pass the
-# output directory as the argument. The recorded passwords and keys protect nothing else.
-set -euo pipefail
-out=$(realpath -m "$1")
-repo=$PWD
+# log, the PKCS#11 module, the CLI, and what tests/lib/released_features.sh adds. `record_release.sh COMMIT` builds that
+# commit and creates tests/vectors/release-COMMIT. Afterwards, set LAST_RELEASE in tests/lib/release_build.sh. The
+# recorded passwords and keys protect nothing else.
+# shellcheck source=deploy/lib.sh
+. "$(dirname "$0")/../../deploy/lib.sh"
+here=$repo
+# shellcheck source=tests/lib/release_build.sh
+. "$here/tests/lib/release_build.sh"
+# shellcheck source=tests/lib/released_features.sh
+. "$here/tests/lib/released_features.sh"
+commit=$(git -C "$here" rev-parse --verify "${1:?usage: record_release.sh COMMIT}^{commit}")
+out=$here/tests/vectors/release-${commit:0:7}
+[ ! -e "$out" ] || fail "$out exists, and a release is never recorded again"
+repo=$(release_build "$commit" programs)
 work=$(mktemp -d)
-export MEMBERS=1 DIR=$work/run BASE=4000 BUILD=$repo/build/dev
+export MEMBERS=1 DIR=$work/run BASE=4000 BUILD=$repo/build/dev BIN=$repo/build/dev
 end() {
     "$repo/deploy/down.sh" >/dev/null 2>&1 || true
     DIR=$DIR/other "$repo/deploy/down.sh" >/dev/null 2>&1 || true
@@ -56,6 +65,19 @@ rk client revoke other "${po[@]}"
 rk keyring create second --identity dual "${co[@]}" --password-pin-file "$work/first"
 rk keyring create third "${co[@]}" --password-pin-file "$work/first"
 rk keyring delete third delete "${co[@]}"
+
+record_named_key
+start_gateway
+record_tokens
+record_kmip
+gateway_stop gateway
+rm -r "$DIR/gateway"
+record_partition
+record_blob
+record_archive
+record_module
+record_approval
+record_enrollment
 "$BUILD/ringkeep" key list demo --pin-file "$DIR/secrets/demo.pin" | awk '{print $1}' | sort >"$made/objects"
 
 # Accounts: a key, a token, a custom role and a delegation.
@@ -93,4 +115,5 @@ strip -o "$work/module.so" "$module"
 xz -9e <"$work/module.so" >"$out/module.so.xz"
 strip -o "$work/ringkeep" "$BUILD/ringkeep"
 xz -9e <"$work/ringkeep" >"$out/ringkeep.xz"
+(cd "$repo/tests/vectors" && sha256sum log-v*) >"$out/logs.sha256"
 ls -l "$out"

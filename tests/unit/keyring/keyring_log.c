@@ -4,8 +4,7 @@
  * and the last is "digest HEX". A mismatch means that a released command changed its meaning: add a
  * new command version instead of editing these files.
  *
- * `make record-log` rewrites the file for this build's version. Use it only until that version is
- * released. */
+ * `make record-log` rewrites the file for this build's version, unless that version is released. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>

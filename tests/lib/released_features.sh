@@ -1,0 +1,151 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash disable=SC2154 # the caller sets here and made
+# The stored data of the features that 0.4.0 introduced. tests/run/record_release.sh runs each record_* function with a
+# release's programs and `set -e`, and tests/e2e/released_data.sh runs the matching use_* function with this build.
+# Nothing that they record expires. The gateway's certificates would, so each run creates its own.
+# shellcheck source=tests/lib/blobs.sh
+. "$here/tests/lib/blobs.sh"
+# shellcheck source=tests/lib/kms_kmip.sh
+. "$here/tests/lib/kms_kmip.sh"
+
+# -- a rotated named key ------------------------------------------------------------------------
+record_named_key() {
+    as_user key generate demo --type aes:256 --label files
+    as_user encrypt demo files --in "$made/data" --out "$made/files.v1"
+    as_user key rotate demo files
+    as_user encrypt demo files --in "$made/data" --out "$made/files.v2"
+}
+use_named_key() {
+    local file
+    refused_text 0 'latest_version +3' as_user key rotate demo files &&
+        as_user encrypt demo files --in "$made/data" --out "$DIR/files.v3" || return 1
+    for file in "$made"/files.v{1,2} "$DIR/files.v3"; do cmp "$made/data" <(as_user decrypt demo --in "$file") || return 1; done
+}
+
+# -- gateway tokens and a KMIP object -------------------------------------------------------------
+start_gateway() { both_up gateway $((BASE + 1797)); }
+vault() { # vault TOKEN_FILE PATH [BODY]
+    curl -sS --fail-with-body --noproxy '*' --max-time 60 --cacert "$DIR/gateway/ca.crt" -H "X-Vault-Token: $(cat "$1")" \
+        ${3:+-d "$3"} "https://127.0.0.1:$((BASE + 1797))/v1/$2"
+}
+as_root() { vault "$made/root.token" "$@"; }
+reply_field() { python3 -c 'import json, sys; print(json.load(sys.stdin)[sys.argv[1]][sys.argv[2]])' "$@"; }
+record_tokens() {
+    local name role secret
+    cp "$DIR/gateway/token" "$made/root.token"
+    as_root sys/policies/acl/reader '{"policy": "path \"transit/decrypt/files\" { capabilities = [\"update\"] }"}'
+    for name in reader revoked; do
+        as_root auth/token/create-orphan '{"policies": ["reader"], "no_expiry": true}' | reply_field auth client_token >"$made/$name.token"
+    done
+    vault "$made/revoked.token" auth/token/revoke-self '{}'
+    as_root auth/approle/role/shop '{"token_policies": ["reader"], "secret_id_ttl": 0}'
+    role=$(as_root auth/approle/role/shop/role-id | reply_field data role_id)
+    secret=$(as_root auth/approle/role/shop/secret-id '{}' | reply_field data secret_id)
+    printf '{"role_id": "%s", "secret_id": "%s"}\n' "$role" "$secret" >"$made/approle.json"
+    as_root transit/encrypt/files "{\"plaintext\": \"$(base64 -w0 "$made/short")\"}" | reply_field data ciphertext >"$made/transit.enc"
+}
+transit_decrypt() { vault "$1" transit/decrypt/files "{\"ciphertext\": \"$(cat "$made/transit.enc")\"}"; }
+use_tokens() {
+    local token
+    vault /dev/null auth/approle/login "@$made/approle.json" | reply_field auth client_token >"$DIR/approle.token" || return 1
+    for token in "$made"/{root,reader}.token "$DIR/approle.token"; do
+        transit_decrypt "$token" | reply_field data plaintext | base64 -d | cmp - "$made/short" || return 1
+    done
+    refused_text 22 'error: 403' transit_decrypt "$made/revoked.token" &&
+        refused_text 22 'error: 403' vault "$made/reader.token" transit/encrypt/files '{"plaintext": "aGk="}'
+}
+kmip_object() { /usr/bin/python3 -B -W ignore "$here/tests/lib/released_kmip.py" "$1" "$DIR/gateway" $((BASE + 1799)) "$made"; }
+record_kmip() { kmip_object record; }
+use_kmip() { kmip_object use; }
+
+# -- a blob and an archive of a partition, whose keys are then destroyed --------------------------
+key_pair() { as_user key generate "$1" --label "$2" "${@:3}" && as_user key export-public "$1" "$2" --out "$made/$2.pem"; }
+record_partition() {
+    local secrets=$DIR/secrets conf=(--config "$DIR/client/ringkeep.conf")
+    local change=(--pin-file "$secrets/po.pin" --new-pin-file "$secrets/demo.pin")
+    admin m1 partition create shop --size 1M --version 1 --policy={private,secret}_{masking,cloning}=1 \
+        --co-pin-file "$secrets/co.pin" --password-pin-file "$secrets/po.pin"
+    admin m1 keyring assign shop demo-client --po-pin-file "$secrets/po.pin"
+    "$BUILD/ringkeep" "${conf[@]}" keyring passwd shop --role krso "${change[@]}"
+    as_user role set shop krco --new-pin-file "$secrets/po.pin"
+    "$BUILD/ringkeep" "${conf[@]}" keyring passwd shop "${change[@]}"
+    "$BUILD/ringkeep" "${conf[@]}" domain new "$made/europe"
+    add_domain shop "$made/europe"
+}
+record_blob() {
+    key_pair shop extracted
+    as_user key extract shop extracted --out "$made/blob" --destroy
+}
+use_blob() { as_user key insert shop "$made/blob" && signs_as shop extracted "$made/extracted.pem"; }
+record_archive() {
+    key_pair shop archived
+    mkdir "$made/archives"
+    as_user partition archive backup shop "$made/archives/one"
+    as_user key destroy shop archived
+}
+use_archive() { as_user partition archive restore shop "$made/archives/one" && signs_as shop archived "$made/archived.pem"; }
+
+# -- a functionality module with a bound key and a counter ----------------------------------------
+# These run in subshells because their helper files define functions of the same names.
+record_module() (
+    # shellcheck source=tests/lib/module.sh
+    . "$here/tests/lib/module.sh"
+    cd "$DIR" || exit 1
+    set_policy_50 1
+    build_modules probe payment
+    install_module probe
+    install_module payment
+    user key export-public demo payment --out "$made/payment.pem"
+    [ "$(call probe c)" = 01 ]
+    sign_module probe 2
+    mv probe.rkm publisher.pub "$made"
+    rm probe.* payment.* publisher input.*
+)
+use_module() (
+    # shellcheck source=tests/lib/module.sh
+    . "$here/tests/lib/module.sh"
+    cd "$DIR" && gives 02 probe c && PUBLISHER=$made/publisher.pub load "$made/probe.rkm" &&
+        call payment '1 to alice' --out signature && second der signature >signature.der &&
+        printf '1 to alice' | openssl dgst -sha256 -verify "$made/payment.pem" -signature signature.der &&
+        refused_text 1 'bound to a module' signs_as demo payment "$made/payment.pem"
+)
+
+# -- a key under an approval rule -----------------------------------------------------------------
+record_approval() {
+    local name object
+    for name in alice bob; do ssh-keygen -q -N '' -t ed25519 -C "$name" -f "$made/$name"; done
+    key_pair shop guarded
+    object=$(as_user key list shop | awk '/guarded/ && /private/ { print $1 }')
+    admin m1 approval rule key 2 "$made/alice.pub,$made/bob.pub" shop "$object" --po-pin-file "$DIR/secrets/po.pin"
+}
+use_approval() (
+    # shellcheck source=tests/lib/approval.sh
+    . "$here/tests/lib/approval.sh"
+    cd "$DIR" && cp -p "$made"/{alice,bob}{,.pub} . && approved signs_as shop guarded "$made/guarded.pem"
+)
+
+# -- a role that is enrolled with two of three key holders ----------------------------------------
+with_holders() { # with_holders "HOLDER..." COMMAND...: the first run opens a request, and the second completes it
+    local name id command=(admin m1 "${@:2}" --ped-credential "$DIR/credential")
+    id=$("${command[@]}" 2>&1) || true
+    [[ $id =~ [0-9a-f]{32} ]] || { echo "$id" && return 1; }
+    id=${BASH_REMATCH[0]}
+    for name in $1; do
+        admin m1 ped present "$id" --holder-key "$made/$name.ped" --pin-file "$DIR/secrets/demo.pin" --yes || return 1
+    done
+    "${command[@]}" && rm -f "$DIR/credential"
+}
+record_enrollment() {
+    local name
+    new_keyring quorum
+    key_pair quorum enrolled
+    for name in alice bob carol; do
+        "$BUILD/ringkeep" ped key create "$name" --out "$made/$name.ped" --new-pin-file "$DIR/secrets/demo.pin"
+    done
+    with_holders "alice bob" ped enroll krco --need 2 "$made"/{alice,bob,carol}.ped.pub --keyring quorum --pin-file "$DIR/secrets/demo.pin"
+}
+use_enrollment() {
+    refused_text 4 'activat' signs_as quorum enrolled "$made/enrolled.pem" &&
+        with_holders "alice carol" role activate quorum krco --new-pin-file "$DIR/secrets/demo.pin" &&
+        signs_as quorum enrolled "$made/enrolled.pem"
+}
