@@ -174,10 +174,9 @@ sim:
 	@$(BUILD)/ringkeep-sim $(if $(SEED),--seed=$(SEED) $(if $(TRACE),--trace),--seeds=$(or $(SEEDS),1000) --first=$(or $(FIRST),1)) \
 	  $(if $(filter command line,$(origin MEMBERS)),--members=$(MEMBERS)) $(if $(MUTANT),--mutant=$(MUTANT)) \
 	  $(if $(WITH),--with=$(WITH)) $(if $(ONLY),--only=$(ONLY))
-# Records the golden log of this build's command version. Never do so once that version is released.
+# Records the golden log of this build's command version, unless that version is released.
 record-log:
-	@$(MAKE) -s $(BUILD)/tests/unit/keyring_log
-	@RINGKEEP_LOG=tests/vectors/log-v$$(sed -n 's/^#define COMMAND_VERSION \([0-9]*\)u$$/\1/p' keyring/store/store.h) $(BUILD)/tests/unit/keyring_log
+	@tests/run/record_log.sh tests/vectors/log-v$$(sed -n 's/^#define COMMAND_VERSION \([0-9]*\)u$$/\1/p' keyring/store/store.h)
 .PHONY: record-log
 # A mutant that no seed finds must be a libraft workaround whose unit tests fail without it.
 mutants:

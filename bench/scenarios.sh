@@ -40,17 +40,13 @@ login_figure() {
 
 # AES-256-GCM beside a build of an earlier release, which runs its own benchmark on its own cluster.
 release_figure() {
-    local release=4db5461 theirs
-    local tree=$here/build/release-$release
-    if [ ! -x "$tree/build/dev/ringkeep-bench" ]; then
-        git -C "$here" cat-file -e "$release" 2>/dev/null || { say "skip aes_gcm_1k_release: this checkout lacks commit $release"; return; }
-        say "building $release"
-        mkdir -p "$tree" && git -C "$here" archive "$release" | tar -x -C "$tree"
-        "$tree/deploy/install.sh" build >&2
-        make -s -C "$tree" -j"$(nproc)" programs >&2
-        make -s -C "$tree" -j"$(nproc)" build/dev/ringkeep-bench >&2
-    fi
-    theirs=$(BUILD=build/dev BASE=$((BASE + 100)) SECONDS_EACH=$SECONDS_EACH SPEED_SECONDS=1 FIGURES=aes_gcm_1k P11_THREADS='' "$tree/bench/quick.sh" |
+    local release=4db5461 theirs tree
+    # shellcheck source=tests/lib/release_build.sh
+    . "$here/tests/lib/release_build.sh"
+    tree=$(release_tree "$release") || { say "skip aes_gcm_1k_release: this checkout lacks commit $release"; return; }
+    "$tree/deploy/install.sh" build >&2
+    release_build "$release" programs build/dev/ringkeep-bench >/dev/null
+    theirs=$(BUILD=build/dev BIN='' BASE=$((BASE + 100)) SECONDS_EACH=$SECONDS_EACH SPEED_SECONDS=1 FIGURES=aes_gcm_1k P11_THREADS='' "$tree/bench/quick.sh" |
         sed -n 's/^bench aes_gcm_1k .* ops=\([0-9]*\) .*/\1/p')
     line aes_gcm_1k_release "$theirs" 0 "$(load aes_gcm_1k)" ratio:1.5
 }
