@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/config.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 static const char system_path[] = "/etc/ringkeep/client.conf";
 static const char user_path[] = ".config/ringkeep/client.conf";

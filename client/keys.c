@@ -9,7 +9,7 @@
 #include "client/base/text.h"
 #include "client/ops.h"
 #include "client/route.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/internal.h"
 #include "proto/envelope.h"
 #include "proto/slow.h"

@@ -10,7 +10,7 @@
 #include "client/base/text.h"
 #include "client/batch.h"
 #include "client/ha/group.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/pool.h"
 #include "client/route.h"
 #include "client/link/internal.h"

@@ -8,7 +8,7 @@
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/base/text.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/login.h"
 #include "client/ops.h"
 #include "client/route.h"

@@ -11,7 +11,7 @@
 
 #include "client.pb-c.h"
 #include "client/base/pb.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/call.h"
 #include "client/link/internal.h"
 

@@ -7,7 +7,7 @@
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/base/text.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/internal.h"
 #include "client/link/session.h"
 #include "client/route.h"

@@ -2,7 +2,7 @@
 /* Token buckets that limit a client's hedged requests and retries. */
 #include "client/base/budget.h"
 
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define ONE 100u /* token */
 

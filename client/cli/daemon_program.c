@@ -16,7 +16,7 @@
 #include "client/config.h"
 #include "client/cli/backup/backup.h"
 #include "client/cli/internal.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define CONFIG_SIZE 1048576u
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Splits a typed line into words, and expands and completes command names. */
 #include "client/cli/line.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #define RINGKEEP_CLIENT_CLI_LINE_H
 
 #include "client/cli/cli.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define LINE_WORDS 64u
 #define LINE_UNKNOWN "is not a command that you may use here"

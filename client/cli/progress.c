@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define MIB 1048576.0
 

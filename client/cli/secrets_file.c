@@ -7,7 +7,7 @@
 
 #include "base/file.h"
 #include "base/text.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 static const struct secret_kind kinds[] = {
     { "so", "HSM SO password",

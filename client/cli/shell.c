@@ -11,7 +11,7 @@
 #include "client/cli/help.h"
 #include "client/cli/internal.h"
 #include "client/cli/ssh_key.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define HISTORY 500
 #define PROMPT 160u

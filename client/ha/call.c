@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "client/ha/group.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/ringkeep_blobs.h"
 
 struct write {

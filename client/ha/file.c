@@ -11,7 +11,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "client/base/text.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 void ha_file_drop(struct ha_file *f)
 {

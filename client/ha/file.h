@@ -4,7 +4,7 @@
 #define RINGKEEP_CLIENT_HA_FILE_H
 
 #include "client/config.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/ringkeep_ha.h"
 
 #define HA_PATH (CLIENT_PATH + 4)

@@ -3,7 +3,7 @@
 #include <poll.h>
 
 #include "client/ha/group.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"
 

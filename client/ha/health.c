@@ -3,7 +3,7 @@
 #include <stdatomic.h>
 
 #include "client/ha/group.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 static void forget_password(struct ha_group *g)
 {

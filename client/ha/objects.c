@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "client/ha/group.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define HANDLE_RANGE 0x3ffffff0u /* PKCS#11 shows token objects below 2^30 */
 #define BLOB_MAGIC 0x41480000u   /* plus the member's bit */

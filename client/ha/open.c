@@ -5,7 +5,7 @@
 
 #include "base/crypt/digest.h"
 #include "client/ha/group.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 struct groups {
     struct virtual_slots base; /* first */

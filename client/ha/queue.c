@@ -6,7 +6,7 @@
 #include <sys/epoll.h>
 
 #include "client/ha/group.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define OUTPUT_MAX ((size_t)2 * LIMIT_DATA)
 

@@ -6,7 +6,7 @@
 
 #include "base/crypt/digest.h"
 #include "client/ha/group.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/named/record.h"
 #include "client/ringkeep_blobs.h"
 #include "proto/key/pkcs11_numbers.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/internal.h"
 
 #define PAGE_ROWS 64u

@@ -20,7 +20,7 @@
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/text.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/stc/channel.h"
 
 _Static_assert(EAGAIN == EWOULDBLOCK, "one name is enough");

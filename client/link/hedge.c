@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "client.pb-c.h"
 #include "client/base/text.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/hello.h"
 #include "client/link/pool.h"
 #include "client/link/session.h"

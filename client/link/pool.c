@@ -11,7 +11,7 @@
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/base/text.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/memory.h"
 
 #define ASIDE_FIRST_MS 200u

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "client/base/text.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/named/key.h"
 
 #define TEXT_SIZE 512u

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/base/text.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/named/key.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"

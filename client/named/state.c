@@ -4,7 +4,7 @@
 
 #include "base/crypt/digest.h"
 #include "client/base/text.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/named/key.h"
 
 #define FORMAT 1u

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/ringkeep_pkcs11.h"
 #include "base/clock.h"
 #include "proto/password.h"

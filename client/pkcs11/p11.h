@@ -418,7 +418,7 @@ CK_RV p11_material_encode(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct
 bool p11_material_attribute(CK_ATTRIBUTE_TYPE type);
 
 /* The functions of the list, by subject; signatures are the standard's. */
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/pkcs11/functions.h"
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Slots and tokens (PKCS#11 2.40, 5.5): a slot is a keyring that the client has. */
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/pkcs11/p11.h"
 
 #include <string.h>

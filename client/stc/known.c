@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 struct stc_known_row {
     uint8_t id[ID_SIZE];

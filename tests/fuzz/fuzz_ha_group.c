@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzzes the HA group file and the blobs of a group's session objects. */
 #include "client/ha/group.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

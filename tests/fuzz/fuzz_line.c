@@ -2,7 +2,7 @@
 /* Fuzzes input lines of an account's shell. Fuzzers are linked without client/cli, so this file
  * includes the one source file it needs and defines a few commands. */
 #include "client/cli/line.c" /* NOLINT(bugprone-suspicious-include) */
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "tests/fuzz/fuzz.h"
 
 const struct cli_command *command_at(size_t n)

@@ -9,7 +9,7 @@
 
 #include "base/file.h"
 #include "client/cli/backup/smk.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define LIST_MAX (LIMIT_ARCHIVES * sizeof(struct archive_slot))
 

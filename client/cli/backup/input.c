@@ -15,7 +15,7 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define ENDING ".rkbackup"
 

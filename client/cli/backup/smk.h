@@ -7,7 +7,7 @@
 #include <limits.h>
 
 #include "client/cli/internal.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "proto/backup/archive.h"
 #include "proto/backup/smk.h"
 

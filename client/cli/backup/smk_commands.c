@@ -9,7 +9,7 @@
 #include "client/base/pb.h"
 #include "client/cli/backup/smk.h"
 #include "client/cli/format.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #include <admin.pb-c.h>
 

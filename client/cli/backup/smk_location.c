@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/cli/backup/smk.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define OK "ok\n"
 #define OK_SIZE 3u

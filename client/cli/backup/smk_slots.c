@@ -10,7 +10,7 @@
 
 #include "base/crypt/crypt.h"
 #include "client/cli/backup/smk.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define LIST_MAX ((size_t)LIMIT_SMK_SLOTS * SMK_SLOT)
 

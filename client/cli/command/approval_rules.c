@@ -5,7 +5,7 @@
 
 #include "admin.pb-c.h"
 #include "client/cli/backup/backup.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "proto/account.h"
 
 #define APPROVERS 2u /* its place among the arguments */

@@ -9,7 +9,7 @@
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_source.h"
 #include "client/cli/progress.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 struct exporting {
     struct progress progress; /* unused unless the output goes to a file */

@@ -7,7 +7,7 @@
 
 #include "admin.pb-c.h"
 #include "client/cli/internal.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 static bool is_keyring(const struct audit_name *n)
 {

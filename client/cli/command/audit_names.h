@@ -5,7 +5,7 @@
 #define RINGKEEP_CLIENT_CLI_COMMAND_AUDIT_NAMES_H
 
 #include "client/cli/cli.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define AUDIT_ID_TEXT 65u
 struct json_t;

@@ -10,7 +10,7 @@
 #include "client/cli/command/audit_heads.h"
 #include "client/cli/command/audit_names.h"
 #include "client/cli/command/audit_source.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define HEX_DIGITS "0123456789abcdefABCDEF"
 #define ID_DIGITS 32u /* so many hex digits are an id; fewer may also be a name, such as "ca" */

@@ -15,7 +15,7 @@
 #include "client/base/pb.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_heads.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define CHUNK 65536u
 #define END_OF_FILE bytes_of("", 0)

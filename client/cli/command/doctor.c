@@ -15,7 +15,7 @@
 #include "base/crypt/x509.h"
 #include "base/file.h"
 #include "base/syserr.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/pins.h"
 #include "client/link/internal.h"
 #include "client/login.h"

@@ -6,7 +6,7 @@
 #include "base/crypt/tls.h"
 #include "client/config.h"
 #include "client/cli/internal.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define DOCTOR_FINDINGS 160u
 #define DOCTOR_KEYRINGS 64u /* whose roles are looked at */

@@ -16,7 +16,7 @@
 #include "base/syserr.h"
 #include "client/cli/backup/backup.h"
 #include "client/cli/command/machine.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 const char *machine_path(const struct cli *s, const char *name, char out[CLI_PATH])
 {

@@ -11,7 +11,7 @@
 #include "client/cli/format.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "proto/key/template.h"
 
 static const char *class_name(uint64_t class)

@@ -11,7 +11,7 @@
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
 #include "client/cli/key/template.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define PUBLIC_SCOPED __attribute__((cleanup(x509_keyfile_drop_public))) struct keyfile_public

@@ -7,7 +7,7 @@
 
 #include "base/crypt/base64.h"
 #include "client/cli/staged_file.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/ringkeep.h"
 
 #define STEP 49152u /* a multiple of 3, so that base64 pads only the end */

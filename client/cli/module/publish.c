@@ -7,7 +7,7 @@
 #include "base/crypt/sshsig.h"
 #include "base/text.h"
 #include "client/cli/internal.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "proto/account.h"
 #include "proto/module.h"
 

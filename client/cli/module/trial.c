@@ -10,7 +10,7 @@
 
 #include "admin.pb-c.h"
 #include "client/cli/backup/backup.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define WORDS 24u
 #define ADMIN "--socket", "ctl/admin.sock", "--pins", "cores"

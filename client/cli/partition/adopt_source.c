@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/cli/partition/adopt.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "proto/password.h"
 
 enum err adopt_refuse(struct adoption *a, const char *why)

@@ -6,7 +6,7 @@
 #include "client/cli/backup/smk.h"
 #include "client/cli/key/match.h"
 #include "client/cli/progress.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/transfer.h"
 #include "proto/key/pkcs11_numbers.h"
 

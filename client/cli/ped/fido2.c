@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client/cli/ped/ped.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define RELYING_PARTY "ringkeep-ped"
 

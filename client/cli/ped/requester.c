@@ -7,7 +7,7 @@
 
 #include "admin.pb-c.h"
 #include "client/cli/ped/ped.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 #define ID_TEXT (2 * ID_SIZE + 1)
 

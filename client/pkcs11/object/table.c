@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/catalogue.h"
 #include "client/link/internal.h"
 #include "proto/key/search.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "proto/key/template.h"
 
 #define STATE_MAGIC 0x31445052u /* "RPD1" */

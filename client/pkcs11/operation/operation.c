@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/ringkeep_module.h"
 #include "client/ringkeep_pkcs11.h"
 #include "proto/key/curve.h"

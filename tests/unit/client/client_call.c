@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/pool.h"
 #include "client/link/internal.h"
 #include "proto/frame.h"

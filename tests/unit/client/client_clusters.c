@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/internal.h"
 #include "proto/frame.h"
 #include "tests/lib/fake/fake_cluster.h"

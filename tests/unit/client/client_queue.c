@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "base/err.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/internal.h"
 #include "proto/frame.h"
 #include "tests/lib/fake/fake_cluster.h"

@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 #include "client.pb-c.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "client/link/state.h"
 #include "client/ops.h"
 #include "tests/lib/fake/fake_cluster.h"

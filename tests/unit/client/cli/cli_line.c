@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/cli/line.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 static struct line_words w;
 

@@ -6,7 +6,7 @@
 
 #include "client/cli/line.h"
 #include "client/cli/cli.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 
 TestSuite(options, .timeout = 120);
 

@@ -8,7 +8,7 @@
 
 #include "client.pb-c.h"
 #include "client/base/pb.h"
-#include "client/limits.h"
+#include "client/base/limits.h"
 #include "proto/frame.h"
 #include "tests/lib/fake/p11_fake.h"
 
