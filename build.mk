@@ -170,9 +170,10 @@ TEST_LIB := $(BUILD)/libtests.a
 $(TEST_LIB): $(patsubst %.c,$(BUILD)/%.o,$(call sources,tests/lib))
 	@rm -f $@
 	@ar qcs $@ $^
-$(UNIT): $(BUILD)/tests/unit/%: $$(call unit_object,$$*) $(TEST_LIB) $(ALL_LIBS)
+include tests/unit/layers.mk
+$(UNIT): $(BUILD)/tests/unit/%: $$(call unit_object,$$*) $$(call unit_archives,$$*)
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST) -lcriterion
+	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(filter %.a,$^)) $(LIBS_TEST) -lcriterion
 $(BUILD)/tests/standalone/%: $(BUILD)/tests/standalone/%.o $(TEST_LIB) $(ALL_LIBS)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST)
