@@ -3,7 +3,8 @@
 # Installs the packages on three minimal systemd machines (tests/lib/service.sh). The commands in
 # docs/operations/install.md, run verbatim, must produce a cluster that signs. Then tests an upgrade while keys are
 # in use, removal, purge, and data from a released version. Skipped unless `make service-test` has built the
-# machines' root file system. RELEASE selects the Debian release (default: the host's).
+# machines' root file system. RELEASE selects the Debian release (default: the host's). RELEASED_PACKAGES names a
+# directory with the last release's packages, to test an upgrade from them.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export SERVICE_NET=192.0.2 # as in the page
@@ -23,7 +24,7 @@ why=$(service_hindrance)
 [ -e "$RELEASE_ROOTS/$release/service-root" ] || none "there is no bare Debian $release with systemd: make service-test makes one"
 machines_end() {
     local m
-    for m in m1 m2 m3 m4; do machine_down "$m"; done
+    for m in m1 m2 m3; do machine_down "$m"; done
     e2e_end
 }
 trap machines_end EXIT
@@ -32,12 +33,13 @@ trap machines_end EXIT
 packages() {
     mkdir -p "$DIR/packages/1" "$DIR/packages/2"
     [ -n "${SERVICE_PACKAGES:-}" ] || { "$here/deploy/package/build.sh" && SERVICE_PACKAGES=$here/build/deb; } || return 1
+    [ -z "${RELEASED_PACKAGES:-}" ] || cp -r "$RELEASED_PACKAGES" "$DIR/packages/released" || return 1
     cp "$SERVICE_PACKAGES"/*.deb "$DIR/packages/1"
 }
 newer() { # the same with another version
     local p
     for p in "$DIR"/packages/1/*.deb; do
-        dpkg-deb -R "$p" "$DIR/packages/tree" && sed -i 's/0-1~/0-2~/' "$DIR/packages/tree/DEBIAN/control" &&
+        dpkg-deb -R "$p" "$DIR/packages/tree" && sed -i 's/-1~deb/-2~deb/' "$DIR/packages/tree/DEBIAN/control" &&
             dpkg-deb --root-owner-group -Znone -b "$DIR/packages/tree" "$DIR/packages/2" >/dev/null && rm -r "$DIR/packages/tree" || return 1
     done
 }
@@ -241,7 +243,7 @@ fi
 
 # -- away with it ---------------------------------------------------------------------------
 holds_keys() { on m3 test -e /var/lib/ringkeep/store/CURRENT; }
-remove() { on m3 apt-get remove -y -qq ringkeep && holds_keys && ! on m3 pgrep ringkeepd; }
+remove() { on m3 apt-get remove -y -qq ringkeep && holds_keys && ! pgrep --ns "$(machine_lead m3)" --nslist pid -x ringkeepd; }
 t "removal stops the member and keeps its keys" remove
 back() { install_on m3 2 && wait_ok 60 "m3 authorized" all_well m3; }
 t "installed again it goes on" back
@@ -262,14 +264,43 @@ t "the core makes its key on another medium" elsewhere
 forget() { destroy && on m3 sh -c 'rm -rf /mnt/mtk /etc/ringkeep /etc/systemd/system/ringkeep.service.d && systemctl daemon-reload'; }
 t "and is purged again" forget
 
-# -- data of a released version -------------------------------------------------------------
-released() {
-    mkdir "$DIR/old" && tar -C "$DIR/old" -xJf "$1/data.tar.xz" && tar -C "$DIR/old" -c m1 secrets | on m3 tar -C /root -x &&
-        on m3 sh -c 'mkdir -p /var/lib/ringkeep && cp -a m1/. /var/lib/ringkeep && cd /var/lib/ringkeep && chown root: . &&
-            chown -R ringkeep: store raft tls && chown -R ringkeep-core: core && chmod 711 .' && install_on m3 2 || return 1
-    on m3 ringkeep status --verbose | grep -E '^state +sealed' && on m3 ringkeep cluster authorize --co-pin-file secrets/co.pin --pins secrets/cores-of-then && on m3 ringkeep keyring list | grep demo
+# -- an upgrade from the last release's packages -----------------------------------------------
+old_cluster() {
+    install_on m3 released && on m3 sh -ec '
+        mkdir upgrade && cd upgrade && umask 077 && for role in so po co first user; do echo "a password of the $role" >$role; done
+        export HOME=$PWD RINGKEEP_CONF=web/ringkeep.conf
+        ringkeep setup m3 --address 192.0.2.3 --cluster old --so-pin-file so --po-pin-file po --co-pin-file co --domain-out domain
+        ringkeep client register web --out web --po-pin-file po
+        ringkeep keyring create files --co-pin-file co --password-pin-file first
+        ringkeep keyring assign files web --po-pin-file po
+        ringkeep keyring passwd files --pin-file first --new-pin-file user
+        ringkeep key generate files --type aes:256 --label key --pin-file user
+        ringkeep encrypt files key --in /etc/os-release --out sealed --pin-file user' </dev/null
 }
-for r in "$here"/tests/vectors/release-*; do t "$(basename "$r"): its data go on under the package" released "$r"; done
+is_sealed() { on m3 ringkeep status --verbose | grep -E '^state +sealed'; }
+from_release() { install_on m3 1 && wait_ok 30 "the restart" is_sealed && on m3 ringkeep --version | grep -F "$(cat "$here/VERSION")"; }
+decrypts() {
+    on m3 sh -ec 'cd upgrade && HOME=$PWD ringkeep cluster authorize --co-pin-file co
+        ringkeep --config web/ringkeep.conf decrypt files --in sealed --pin-file user | cmp - /etc/os-release'
+}
+if [ -n "${RELEASED_PACKAGES:-}" ]; then
+    t "the client package is purged, too" on m3 apt-get purge ringkeep-client
+    t "the last release's packages set up a member and encrypt a file" old_cluster
+    t "these packages replace them and restart the service" from_release
+    t "the upgraded member decrypts the file" decrypts
+    t "the installed changelog is readable" on m3 grep -q '^# Changelog' /usr/share/doc/ringkeep/CHANGELOG.md
+fi
+
+# -- data of a released version -------------------------------------------------------------
+released() { # released DIRECTORY: its member takes the place of the previous one
+    local old=/root/${1##*/}
+    forget && on m3 mkdir "$old" && xz -dc "$1/data.tar.xz" | on m3 tar -C "$old" -x ./m1 ./secrets &&
+        on m3 sh -c 'mkdir -p /var/lib/ringkeep && cp -a "$0/m1/." /var/lib/ringkeep && cd /var/lib/ringkeep && chown root: . &&
+            rm -rf log && chown -R ringkeep: ./*/ && chown -R ringkeep-core: core && chmod 711 .' "$old" && install_on m3 2 || return 1
+    wait_ok 30 "the member" is_sealed && on m3 ringkeep cluster authorize --co-pin-file "$old/secrets/co.pin" --pins "$old/secrets/cores" &&
+        on m3 ringkeep keyring list | grep demo
+}
+for r in "$here"/tests/vectors/release-*; do t "$(basename "$r"): the packages serve its data" released "$r"; done
 
 if [ -n "${WHOLE:-}" ]; then
     t "one more account" type_line m1 "ringkeep account create bob monitor"
