@@ -359,6 +359,17 @@ static void check_ccm_length(size_t size, size_t declared)
     IS(p11->C_DecryptFinal(token.session, buffer, &got), CKR_ENCRYPTED_DATA_LEN_RANGE);
 }
 
+static void check_ccm_tolerated_lengths(size_t size)
+{
+    choose_parameter(size);
+    const size_t n = reference_encrypt(&ref, bytes_of(plain, size), right);
+    parameter.ccm.ulDataLen = 0;
+    expect(run_cipher(true, true, plain, size), right, n);
+    expect(run_cipher(false, true, right, n), plain, size);
+    parameter.ccm.ulDataLen = n;
+    expect(run_cipher(false, true, right, n), plain, size);
+}
+
 static void check_ciphers(unsigned rounds)
 {
     static const size_t pieces[] = { CHUNK - 16, CHUNK - 1,  CHUNK,
@@ -374,7 +385,8 @@ static void check_ciphers(unsigned rounds)
     }
     fixed_piece = 0;
     if (ref.row->number == CKM_AES_CCM) {
-        check_ccm_length(100, 0);
+        check_ccm_tolerated_lengths(100);
+        check_ccm_length(100, 99);
         check_ccm_length(100, 101);
         check_ccm_length(2 * CHUNK, 2 * CHUNK - 1);
     }

@@ -384,12 +384,14 @@ static CK_RV send_directly(struct p11_session *s,
     return CKR_OK;
 }
 
+/* Applications written for releases that ignored ulDataLen may leave it 0, or count the MAC of a
+ * ciphertext. Neither contradicts the data. */
 static CK_RV check_ccm_size(const struct p11_work *w, size_t size)
 {
     const bool decrypts = w->kind == P11_DECRYPT;
     const size_t tag =
         decrypts ? p11_size_of_result(P11_ENCRYPT, w->mechanism, buf_bytes(&w->parameter), 0) : 0;
-    if (size >= tag && size - tag == w->ccm_size) {
+    if (w->ccm_size == 0 || w->ccm_size == size || (size >= tag && size - tag == w->ccm_size)) {
         return CKR_OK;
     }
     return p11_refuse(decrypts ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE,
