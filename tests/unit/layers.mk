@@ -16,7 +16,7 @@ LAYERS_gateway := gateway http client proto base
 
 # Tests that also use other layers.
 LAYERS_base_copied := $(LAYERS_hsm-sim)
-LAYERS_proto_stc := client $(LAYERS_hsm-sim)
+LAYERS_proto_stc := client $(LAYERS_appliance)
 LAYERS_store_blobs := hsm-sim
 LAYERS_hsm_deaths := $(LAYERS_appliance)
 LAYERS_kat_digest := client-pkcs11 client
