@@ -45,13 +45,13 @@ old=$(leader)
 followers=$(for m in $(members); do [ "$m" = "$old" ] || daemon_pid "$m"; done)
 last=$(member_field "$old" last)
 has_appended() { [ "$(member_field "$old" last)" -gt "$last" ]; }
-xargs kill -STOP <<<"$followers"
+for pid in $followers; do kill -STOP "$pid"; done
 echo '70 lost' >&"${to[$old]}"
 t "the leader proposes the state" wait_ok 5 "its log" has_appended
 read -r -t 1 -u "${from[$old]}" line
 t "no signature leaves without a majority" is "$line" ""
 kill -KILL "$(daemon_pid "$old")"
-xargs kill -CONT <<<"$followers"
+for pid in $followers; do kill -CONT "$pid"; done
 rival=$(members | grep -v "$old" | head -n 1)
 echo '70 rival' >&"${to[$rival]}"
 for m in "$old" "$rival"; do read -r -t 60 -u "${from[$m]}" line && echo "$line"; done >race

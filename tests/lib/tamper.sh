@@ -11,4 +11,4 @@ tamper_is() { admin "$1" --json tamper show | grep -F "\"tamper\": \"$2\""; }
 shows() { wait_ok 10 "$1 $2" tamper_is "$1" "$2"; }
 audited() { grep -aqE -- "$2" "$DIR/$1/core/audit"; }
 signs() { client key list demo --pin-file "$(pin demo)" && client sign demo kept --in "$DIR/m1/ringkeepd.conf" --out "$DIR/signature" --pin-file "$(pin demo)"; }
-erased() { [ -z "$(find "$DIR/$1/core" \( -name 'state.?' -o -name mtk \) -size +0)" ]; }
+erased() { prints_nothing find "$DIR/$1/core" \( -name 'state.?' -o -name mtk \) -size +0; }

@@ -19,17 +19,21 @@ check() { # check NAME COMMAND...
     fi
 }
 make -s build/gen/client.pb-c.h build/gen/command.pb-c.h build/gen/admin.pb-c.h build/gen/peer.pb-c.h build/gen/command_ops.def build/borrowed/raft/rows build/borrowed/llhttp/rows || exit 1
-# unjudged TOOL CHECK: CHECK for the sources that TOOL has not passed as they are now. A change of anything
-# else that it reads, a header for one, makes all of them new.
-unjudged() {
-    local passed=build/lint/$1.passed included others now sources
-    mapfile -t included < <(git grep -hoP '^#include "\K[^"]+\.(c|inc)(?=")')
-    others=$({ "$1" --version && echo "${nodes[*]}" && git ls-files -co --exclude-standard -z '*.h' '*.def' '*.proto' '*.clang-tidy' \
-        tests/lint/lint.sh deploy/borrowed.txt "${included[@]}" | xargs -0 sha256sum; } | sha256sum)
-    now=$(git ls-files -z '*.c' | xargs -0 sha256sum | sed "s/^/${others%% *} /")
+# check_changed TOOL CHECK INPUTS PATTERN...: runs CHECK on `sources`, the files that TOOL has not passed as they are now.
+# The function INPUTS describes what else the tool reads, such as headers. If that changes, all files are checked.
+check_changed() {
+    local passed=build/lint/$1.passed others now sources
+    others=$({ "$1" --version && cat tests/lint/lint.sh && "$3"; } | sha256sum)
+    now=$(git ls-files -z "${@:4}" | xargs -0 sha256sum | sed "s/^/${others%% *} /")
     mkdir -p build/lint && touch "$passed"
     mapfile -t sources < <(grep -vxFf "$passed" <<<"$now" | awk '{ print $3 }')
     { [ "${#sources[@]}" -eq 0 ] || "$2"; } && echo "$now" >"$passed"
+}
+analyzer_inputs() {
+    local included
+    mapfile -t included < <(git grep -hoP '^#include "\K[^"]+\.(c|inc)(?=")')
+    echo "${nodes[*]}"
+    git ls-files -co --exclude-standard -z '*.h' '*.def' '*.proto' '*.clang-tidy' deploy/borrowed.txt "${included[@]}" | xargs -0 sha256sum
 }
 # How far the analyzer follows the paths of one function (clang's own bound is 225,000): a few
 # files take most of its time. `make test` looks less deep than `make lint`. "Optimistic" has it
@@ -55,9 +59,13 @@ formatted() {
     git ls-files '*.c' '*.h' | xargs -P "$(nproc)" -n 200 clang-format --dry-run --Werror --ferror-limit=1 ||
         { echo "run clang-format -i on these files"; return 1; }
 }
+shell_inputs() { find build/lint/outlines -type f -exec sha256sum {} + | sort; }
+shell_check() {
+    printf '%s\n' "${sources[@]/#/$PWD/}" | (cd build/lint/outlines && xargs -P "$(nproc)" -n 32 shellcheck -x -S warning -e SC1091)
+}
 scripts() { # those of tests/e2e are programs, too
     ! git ls-files -s 'tests/e2e/*.sh' | grep -v '^100755' && tests/lint/outlines.py build/lint/outlines &&
-        git ls-files '*.sh' .ci/run | sed "s|^|$PWD/|" | (cd build/lint/outlines && xargs shellcheck -x -S warning -e SC1091)
+        check_changed shellcheck shell_check shell_inputs '*.sh' .ci/run
 }
 check includes tests/lint/includes.py
 if [ -e build/dev/ringkeepd ]; then check calls tests/lint/calls.py; else echo "skip lint calls: it reads the objects of make programs"; fi
@@ -79,8 +87,8 @@ if [ -x /usr/bin/eslint ] && [ -x /usr/bin/tsc ]; then check console tests/lint/
 if grep -q '^VERSION_ID="12"' /etc/os-release; then
     check format formatted
     if [ "${ANALYZERS:-yes}" = yes ]; then
-        check cppcheck unjudged cppcheck cpp_check
-        check clang-tidy unjudged clang-tidy clang_tidy
+        check cppcheck check_changed cppcheck cpp_check analyzer_inputs '*.c'
+        check clang-tidy check_changed clang-tidy clang_tidy analyzer_inputs '*.c'
     fi
 else
     echo "skip lint format, cppcheck and clang-tidy: only the versions of Debian 12 count"
