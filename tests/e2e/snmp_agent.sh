@@ -18,6 +18,10 @@ end() {
     e2e_end
 }
 trap end EXIT
+start_agent() { # NAME COMMAND...: logs to NAME.log, and reports a crash
+    WATCH_PID_FILE=$DIR/snmp/$1.pid "$here/deploy/watch.sh" "$DIR/snmp" "${@:2}" 2>"$DIR/snmp/$1.log" &
+    wait_ok 10 "the agent's process" test -s "$DIR/snmp/$1.pid" && pids+=("$(cat "$DIR/snmp/$1.pid")")
+}
 
 # As on plain Debian: no IETF module is there, and snmp.conf loads none.
 cp "$here/deploy/monitoring/RINGKEEP-MIB.txt" "$DIR/mibs"
@@ -52,8 +56,7 @@ snmptrapd -m RINGKEEP-MIB -f -Lf "$DIR/snmp/traps" -C -c "$DIR/snmp/snmptrapd.co
 pids+=($!)
 snmpd -m '' -f -Lf "$DIR/snmp/snmpd.log" -C -c "$DIR/snmp/snmpd.conf" &
 pids+=($!)
-"${as[@]}" "$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix:$DIR/snmp/agentx" --every 1 2>"$DIR/snmp/agent.log" &
-pids+=($!)
+start_agent agent "${as[@]}" "$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix:$DIR/snmp/agentx" --every 1
 
 walk() { snmpwalk "${user[@]}" -t 5 "127.0.0.1:$SNMP" "RINGKEEP-MIB::${1:-ringkeepMIB}"; }
 has() { walk "$1" | tee "$DIR/walk" | grep -qE -- "$2"; }
@@ -88,8 +91,7 @@ t "m1 stops" stop_member m1
 gone() { prints_no 'ringkeepReady.0 = Counter64' walk ringkeepValues; }
 t "a member that does not answer has no values" wait_ok 60 "that to be noticed" gone
 t "the log has the system's reason" grep -q "cannot fetch $HTTP: .*Connection re" "$DIR/snmp/agent.log"
-"$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix:$DIR/snmp/absent" --token "$DIR/no-token" 2>"$DIR/snmp/token.log" &
-pids+=($!)
+start_agent token "$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix:$DIR/snmp/absent" --token "$DIR/no-token"
 t "so does a missing token file" wait_ok 30 "the message" grep -q "$DIR/no-token: No such file or directory" "$DIR/snmp/token.log"
 usage() { refused_text 2 "usage" "$BUILD/ringkeep-snmp" "$@"; }
 t "wrong options are refused" usage --port 5
