@@ -131,7 +131,7 @@ static void bring_in(const char *command, char *label, const char *path)
     if (strcmp(command, "unwrap") == 0) {
         unwrap(pair, label);
     } else {
-        (void)token_create(&template);
+        (void)token_create_object(&template);
     }
     check_signs(pair, label);
 }
@@ -142,7 +142,7 @@ static void run_beside_encryptions(int argc, char **argv)
     token_begin(&template, CKO_SECRET_KEY, CKK_AES);
     token_put(&template, CKA_VALUE, secret, sizeof secret);
     token_put_true(&template, CKA_ENCRYPT);
-    CK_OBJECT_HANDLE key = token_create(&template);
+    CK_OBJECT_HANDLE key = token_create_object(&template);
     const uint64_t start_ms = clock_mono_ms(clock_system());
     OK(pthread_create(&thread, NULL, keep_encrypting, &key));
     if (argc == 5) {

@@ -207,7 +207,7 @@ static void use_secret(bool ciphers, bool restricted)
     if (restricted) {
         token_put_number(&template, CKA_ALLOWED_MECHANISMS, ref.row->number);
     }
-    private_key = public_key = token_create(&template);
+    private_key = public_key = token_create_object(&template);
 }
 
 static CK_OBJECT_HANDLE import_half(CK_OBJECT_CLASS class, CK_KEY_TYPE type, const EVP_PKEY *pair)
@@ -217,7 +217,7 @@ static CK_OBJECT_HANDLE import_half(CK_OBJECT_CLASS class, CK_KEY_TYPE type, con
     if (type == CKK_RSA) {
         token_put_true(&template, class == CKO_PUBLIC_KEY ? CKA_ENCRYPT : CKA_DECRYPT);
     }
-    return token_create(&template);
+    return token_create_object(&template);
 }
 
 /* Consecutive rows share a pair. Returns false if OpenSSL is too old for a post-quantum key. */
@@ -503,7 +503,7 @@ static void use_stored(const char *command, const char *name, char *label)
     if (strcmp(command, "store") == 0) {
         token_put_true(&template, CKA_TOKEN);
         token_put(&template, CKA_LABEL, label, strlen(label));
-        (void)token_create(&template);
+        (void)token_create_object(&template);
         return;
     }
     private_key = public_key = token_find(label);
