@@ -3,9 +3,10 @@
 # Decides which tests belong to each suite of tests/run/run.sh.
 
 # Slow tests of code that rarely changes. Like the scripts named *_long, they run before a release.
-rare=(other_debian)
+rare=(other_debian benchmarks libraft_workarounds spin_models)
 # Unit tests that take more than a few seconds.
-slow_units=()
+slow_units=(cluster_members cluster_transfer hsm_key_checks hsm_pqc keymgr_clone log_check p11_shared raft_chaos
+    raft_membership raft_replica raft_snapshots)
 
 is_long() { [[ $1 == *_long && -e tests/e2e/$1.sh ]] || is_one_of "$1" "${rare[@]}"; }
 
