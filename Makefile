@@ -53,6 +53,10 @@ LIBS_CLIENT := -lprotobuf-c -lssl -lcrypto
 LIBS_CLI := $(LIBS_CLIENT) -ljansson -lbsd -ledit -lfido2 -ldl
 
 include build.mk
+ifeq ($(MODE),asan)
+LDFLAGS += $(BUILD)/tests/run/asan_options.o
+$(call archive,base): $(BUILD)/tests/run/asan_options.o
+endif
 
 .DEFAULT_GOAL := help
 .PHONY: help deps up down status demo clean-run test sim mutants workarounds chaos soak asan lint clean install bench-quick bench-peers bench-plot join-scale compose-bench
