@@ -29,7 +29,7 @@ cd "$DIR" || exit
 
 prepare_root() {
     local name
-    (release_make 13) && inside "$here/deploy/install.sh" build run release && mkdir bin || return
+    (release_make 13) && inside flock /build/lock "$here/deploy/install.sh" build run release && mkdir bin || return
     for name in ringkeep ringkeep-core; do
         id "$name" || useradd --system --no-create-home --shell /usr/sbin/nologin "$name"
         inside useradd --system --no-create-home -o --uid "$(id -u "$name")" "$name" || inside usermod -o --uid "$(id -u "$name")" "$name"
@@ -44,11 +44,11 @@ prepare_root() {
 if [ "$(debian_release)" = 12 ]; then
     why=$(release_hindrance)
     [ -z "$why" ] || { skip "suite 2" "$why"; e2e_finish; }
-    root=(in_release 13) build=$here/build/quick BUILD=$DIR/bin BIN=$here/build/quick/tests/quick
-    mode=(MODE=quick OPT_quick="-O0 -g0 -Wno-maybe-uninitialized -Wno-format-truncation")
+    root=(in_release 13) build=$here/build/dev BUILD=$DIR/bin BIN=$here/build/dev/tests/quick
+    mode=(MODE=dev)
     t "there is a Debian 13 root" prepare_root
 fi
-t "the programs are built" "${root[@]}" make -C "$here" -s -j"$(nproc)" "${mode[@]}" programs \
+t "the programs are built" "${root[@]}" flock "$here/build/lock" make -C "$here" -s -j"$(nproc)" "${mode[@]}" programs \
     "build/${build##*/}"/tests/{quick/ringkeep-hsm,unit/sks_hybrid}
 t "known answers with ML-KEM" inside env -C "$here" "$build/tests/unit/sks_hybrid"
 

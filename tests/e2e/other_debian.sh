@@ -3,8 +3,7 @@
 # Tests Debian 12 and 13 together. Installs the release that the host does not run into a directory
 # (tests/lib/release_root.sh), builds Ringkeep there, signs, and serves nginx with keys from a keyring. Then switches
 # the members of a running cluster to that build one by one, and back, while keys are created and used. `make
-# test-release` runs every test in that release; to save time, this script skips the unit tests and compiles without
-# optimization.
+# test-release` runs every test in that release, and shares the build.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/release_root.sh
@@ -32,18 +31,14 @@ t "no root is removed while something is mounted below it" mounted
 # -- that release ---------------------------------------------------------------------------
 (release_make "$other") >"$DIR/root.log" 2>&1 || none "$(tail -n 1 "$DIR/root.log")"
 there() { in_release "$other" "$@"; }
-if ! there "$here/deploy/install.sh" build run release >"$DIR/packages.log" 2>&1; then
+if ! there flock /build/lock "$here/deploy/install.sh" build run release >"$DIR/packages.log" 2>&1; then
     there apt-get update -qq -o APT::Update::Error-Mode=any >/dev/null 2>&1 || none "its mirror cannot be reached"
     tail -n 20 "$DIR/packages.log"
     echo "not ok Debian $other has the packages"
     exit 1
 fi
-build=$here/build/quick
-# Without optimising the compiler knows less of what texts hold.
-builds() {
-    there make -C "$here" -s -j"$(nproc)" MODE=quick OPT_quick="-O0 -g0" WARN="-Wall -Wextra -Werror -Wno-format-truncation" programs
-}
-t "it builds on Debian $other" builds
+build=$here/build/dev # the root's own
+t "it builds on Debian $other" there flock /build/lock make -C "$here" -s -j"$(nproc)" programs
 there env RINGKEEP_TEST_BUILD="$build" "$here/tests/run/release_light.sh" >"$DIR/light.log" 2>&1 || e2e_failed=1
 sed -E "s/^(ok|not ok|skip) /&Debian $other: /" "$DIR/light.log"
 
