@@ -246,13 +246,14 @@ $(BUILD)/tests/stc/bin/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(BUILD)/t
 	$(CC) $(LDFLAGS) -Wl,--wrap=core_rings_core,--wrap=server_send -o $@ $(filter %.o,$^) $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON)
 	@ln -sf ../../quick/ringkeep-hsm $(@D)/ringkeep-hsm
 
-# A daemon that acts as an older release, supporting one command version less.
-OLDER := $(BUILD)/tests/older/ringkeepd
+# Daemons that act as older releases: of the previous command version, and of version 4, which lacks peer queries.
+OLDER := $(BUILD)/tests/older/ringkeepd $(BUILD)/tests/version4/ringkeepd
 OLDER_VERSION = $(shell awk '/^.define COMMAND_VERSION/ { print $$3 - 1 }' keyring/store/store.h)
-$(BUILD)/tests/older/old_store.o: keyring/store/store.c $(BUILD)/compile.flags | $(MADE)
+$(BUILD)/tests/version4/old_store.o: OLDER_VERSION = 4
+$(OLDER:ringkeepd=old_store.o): keyring/store/store.c $(BUILD)/compile.flags | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) -DCOMMAND_VERSION=$(OLDER_VERSION)u -c $< -o $@
-$(OLDER): $(BUILD)/appliance/ringkeepd_main.o $(BUILD)/tests/older/old_store.o $(DAEMON_LIBS) $(QUICK_CORE)
+$(OLDER): %/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o %/old_store.o $(DAEMON_LIBS) $(QUICK_CORE)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON)
 	@ln -sf ../quick/ringkeep-hsm $(@D)/ringkeep-hsm
 

@@ -176,7 +176,7 @@ t "a member without files is named" refused_text 3 'm2: this member has no such 
 if [ -n "${FULL:-}" ]; then
     t "the cluster stops" "$here/deploy/down.sh"
     rm -rf "${DIR:?}"/*
-    t "members of the previous command version are up" eval "BIN='$BUILD/tests/older' MEMBERS=2 up"
-    t "one of them is asked in vain" refused_text 3 'its release serves the audit log only locally' admin m1 audit verify --all-members
+    t "members of command version 4 are up" eval "BIN='$BUILD/tests/version4' MEMBERS=2 up"
+    t "one cannot read the log of the other" refused_text 3 'its release serves the audit log only locally' admin m1 audit verify --all-members
     t "and verifies its own log" admin m2 audit verify
 fi

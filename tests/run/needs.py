@@ -21,6 +21,7 @@ PROGRAMS = {
     "tests/conformance/conformance": ["tests/conformance/conformance"],
     "tests/stc/bin": ["tests/stc/bin/ringkeepd"],
     "tests/older": ["tests/older/ringkeepd"],
+    "tests/version4": ["tests/version4/ringkeepd"],
 }
 
 
