@@ -191,9 +191,12 @@ def load():
                 p.socket.sendall(b"a")
             check(f"a {what} that trickles gets 408", (time.monotonic() < end, p.ask(), p.ask()), (True, 408, 0))
         check("a peer without a handshake is dropped", silent.ask(), 0)
-        check("a client that sends all of 33 MiB first still reads 413", Peer().ask(put("/", bytes(33 << 20))), 413)
+        # Built before connecting: on a busy machine that takes longer than the server waits for a first byte.
+        too_large = put("/", bytes(33 << 20))
+        chunks = request("PUT /", CHUNKED, body=(b"10000\r\n" + bytes(65536) + b"\r\n") * 512 + b"0\r\n\r\n")
+        check("a client that sends all of 33 MiB first still reads 413", Peer().ask(too_large), 413)
         p = Peer()
-        p.ask(request("PUT /", CHUNKED, body=(b"10000\r\n" + bytes(65536) + b"\r\n") * 512 + b"0\r\n\r\n"))
+        p.ask(chunks)
         check("32 MiB in chunks", p.body == bytes(LARGEST))
     resource.setrlimit(resource.RLIMIT_NOFILE, (6000, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
     with server(5100) as process:
