@@ -86,7 +86,7 @@ t "status warns" wait_ok 20 "the warning" warns m1 m2
 t "until they are set again" auditor m2 audit classes "$few,external"
 t "and agree" wait_ok 20 "no warning" agree
 if [ -n "${FULL:-}" ]; then
-    rm "$DIR/made" # otherwise up keeps the size of the cluster
+    mkdir "$DIR/m3" # otherwise up keeps the size of the cluster
     MEMBERS=3 t "a third member joins" eval 'up && member_is m3 authorized'
     t "and takes the cluster's classes" wait_ok 30 "its classes" classes_are m3 access,manage,external,logmanage,failure,success
 fi
