@@ -45,19 +45,19 @@ old=$(leader)
 followers=$(for m in $(members); do [ "$m" = "$old" ] || daemon_pid "$m"; done)
 last=$(member_field "$old" last)
 has_appended() { [ "$(member_field "$old" last)" -gt "$last" ]; }
-for pid in $followers; do kill -STOP "$pid"; done
+for follower in $followers; do kill -STOP "$follower"; done
 echo '70 lost' >&"${to[$old]}"
 t "the leader proposes the state" wait_ok 5 "its log" has_appended
 read -r -t 1 -u "${from[$old]}" line
 t "no signature leaves without a majority" is "$line" ""
 kill -KILL "$(daemon_pid "$old")"
-for pid in $followers; do kill -CONT "$pid"; done
+for follower in $followers; do kill -CONT "$follower"; done
 rival=$(members | grep -v "$old" | head -n 1)
 echo '70 rival' >&"${to[$rival]}"
 for m in "$old" "$rival"; do read -r -t 60 -u "${from[$m]}" line && echo "$line"; done >race
 t "after its death, one of the two blocks is signed" is "$(grep -c '^signed' race) $(grep -c MODULE_REFUSED race)" "1 1"
 kill "${pid[@]}"
-t "the old leader returns" wait_ok 30 "$old" member_is "$old" authorized
+t "the old leader returns" wait_ok 30 "all members to see $old" all_connected
 AS=at-$old t "and knows that height" refuses '70 third'
 
 t "an SMK rollover starts" po smk rollover start "${officers[@]}"
