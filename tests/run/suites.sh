@@ -12,6 +12,9 @@ is_long() { [[ $1 == *_long && -e tests/e2e/$1.sh ]] || is_one_of "$1" "${rare[@
 
 # `make test`
 in_default_suite() { ! is_long "$1"; }
+# Its two halves, each of which is a release stage under ASan.
+in_scripts_suite() { [ -e "tests/e2e/$1.sh" ] && in_default_suite "$1"; }
+in_programs_suite() { [ ! -e "tests/e2e/$1.sh" ] && in_default_suite "$1"; }
 # `make test-long`: also the scripts that check more when FULL is set. The upgrade has a release stage of its own.
 in_long_suite() { [ "$1" != release_upgrade_long ] && { is_long "$1" || grep -qs '{FULL' "tests/e2e/$1.sh"; }; }
 # `make check`
