@@ -34,7 +34,7 @@ t "each call made one version" is "$(wc -l <"$DIR/versions")" $((3 * each + 1))
 all_open() { sort -n "$DIR/versions" | named open; }
 t "every ciphertext decrypts" all_open
 t "no object is left over" is "$(user key list demo | wc -l)" $((2 * (3 * each + 1) + 1))
-t "all members are back" wait_ok 30 "the members" all_authorized
+t "all members are back" wait_ok 30 "the members" all_connected
 t "and agree" digests_agree
 
 t "a file is encrypted" user encrypt demo raced --in "$0" --out "$top/sealed"

@@ -75,6 +75,7 @@ t "and added to the keyring" both domain add demo europe --ped co --ped domain=d
 t "a member restarts" restart m3 authorized
 t "auto-activation survives that" wait_ok 20 "a signature" signs "$(at m3)"
 
+t "all members see it again" wait_ok 30 "the members" all_connected
 t "both quorums start an SMK rollover" both smk rollover start --ped po --ped co
 t "and it finishes" finish_rollover
 t "the activation holds" wait_ok 20 "a signature" signs
