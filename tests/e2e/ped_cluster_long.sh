@@ -61,7 +61,10 @@ t "and daily work needs no quorum" admin m1 affinity create south --po-pin-file 
 says 1 "the KRSO cannot be activated" admin m1 role activate demo krso --new-pin-file other.pin
 t "the KRSO logs in by quorum" both ped login demo krso --out krso.pin
 t "the KRCO is activated" both role activate demo krco --out challenge.pin
-for n in {1..10}; do client key list demo --pin-file other.pin >/dev/null 2>&1; done
+guess() { client key list demo --pin-file other.pin >/dev/null 2>&1; }
+for _ in {1..10}; do guess; done
+# The first lockout lasts 2 s, less than a busy machine needs for the check. Each failure after a lockout doubles it.
+for seconds in 3 5; do sleep "$seconds" && guess; done
 t "wrong challenge secrets lock the role out" refused 4 signs
 t "a new activation clears that" both role activate demo krco --new-pin-file challenge.pin
 t "the KRSO logs in again" both ped login demo krso --new-pin-file krso.pin
