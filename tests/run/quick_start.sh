@@ -23,10 +23,12 @@ release_make "$release"
 mkdir "$tree"
 tar -C "$repo" --anchored --exclude={./.git,./build,./run,'./run-*'} -cf - . | tar -C "$tree" -xf -
 
+# Unlike -v and -x, this does not print the gateway's token.
+show_commands="trap 'echo \"+ \$BASH_COMMAND\"' DEBUG"
 # apt needs this machine's network, so BASE moves the ports away from a cluster that may run here. The process
 # namespace ends whatever a failure leaves running.
 if in_release "$release" env -C /root/ringkeep BASE=$((10000 + (RANDOM % 50) * 100)) DEBIAN_FRONTEND=noninteractive \
-    timeout -k 10 "$DEADLINE_S" unshare --pid --mount-proc --kill-child bash -evc "$commands" </dev/null; then
+    timeout -k 10 "$DEADLINE_S" unshare --pid --mount-proc --kill-child bash -ec "$show_commands; $commands" </dev/null; then
     echo "ok the quick start runs on a bare Debian $release ($SECONDS s)"
 else
     tail -n 10 "$tree"/run/m*/log/run.log 2>/dev/null || true
