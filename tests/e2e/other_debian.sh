@@ -4,6 +4,7 @@
 # (tests/lib/release_root.sh), builds Ringkeep there, signs, and serves nginx with keys from a keyring. Then switches
 # the members of a running cluster to that build one by one, and back, while keys are created and used. `make
 # test-release` runs every test in that release, and shares the build.
+CORE=shipped # as in the root: a core with cheap password hashing derives another key from the domain secret
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/release_root.sh
