@@ -8,6 +8,7 @@ cd "$(dirname "$0")/../.." || exit 1
 MODE=${MODE:-dev}
 BUILD=build/$MODE
 ONLY=${ONLY:-}
+ONLY=$(tr -s , <<<"$ONLY") ONLY=${ONLY#,} ONLY=${ONLY%,} # an empty pattern would match every test
 SUITE=${SUITE:-default}
 export -n ONLY SUITE # the scripts have variables of their own by these names
 out=$BUILD/test-results
