@@ -20,7 +20,7 @@ fairness_figure() {
     admin m1 keyring assign demo greedy --po-pin-file "$DIR/secrets/po.pin" >/dev/null
     alone=$(DEPTH=8 load p256_sign)
     # It generates its keys first, then runs until after the measurement.
-    "$BUILD/ringkeep-bench" rsa2048_sign "$DIR/greedy/ringkeep.conf" demo "$DIR/secrets/demo.pin" $((SECONDS_EACH + 6)) 540 0 $$ $$ >"$DIR/greedy.out" &
+    "$BUILD/ringkeep-bench" rsa2048_sign "$DIR/greedy/ringkeep.conf" demo "$DIR/secrets/demo.pin" $((SECONDS_EACH + 10)) 540 0 $$ $$ >"$DIR/greedy.out" &
     bench_pids+=($!)
     sleep 4
     beside=$(DEPTH=8 load p256_sign)
