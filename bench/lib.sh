@@ -23,7 +23,8 @@ stop_started() {
 }
 bench_end() {
     local code=$?
-    trap - EXIT INT TERM
+    trap - EXIT
+    trap '' INT TERM # a second signal must not leave the cluster running
     for pid in "${bench_pids[@]}"; do kill -TERM "$pid" 2>/dev/null || true; done
     "$here/deploy/down.sh" >/dev/null 2>&1 || true
     rm -rf "$DIR"
