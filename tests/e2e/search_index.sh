@@ -56,7 +56,8 @@ t "the keyring is exported to the other cluster" moved
 t "it arrives without an index" test "$(there unindexed moved)" -gt 64
 t "a key is found all the same" there index_client moved sign label-of-key-149
 t "the resealer indexes it, and searches agree" there agree moved
-t "with new objects beside them, under that cluster's SMK" there user key generate moved --type aes:256 --label label-of-many
+# index_client compares ids as text, and a random one may contain a zero byte.
+t "with new objects beside them, under that cluster's SMK" there user key generate moved --type aes:256 --label label-of-many --id 6e6577
 t "they still agree" there agree moved
 t "the other cluster stops" there "$here/deploy/down.sh"
 
