@@ -34,8 +34,8 @@ static void set_up(void)
     group.count = FAKE_KEYRINGS;
     group.all = ALL;
     group.role = RINGKEEP_ROLE_KRCO;
-    for (uint8_t i = 0; i < FAKE_KEYRINGS; i++) {
-        keyrings[i].id[0] = i;
+    for (unsigned i = 0; i < FAKE_KEYRINGS; i++) {
+        keyrings[i].id[0] = (uint8_t)i;
         group.member[i].id = keyrings[i].id;
         group.member[i].bit = 1u << i;
         group.member[i].name[0] = (char)('A' + i);

@@ -57,7 +57,7 @@ static struct bytes json(const char *text)
     const size_t size = strlen(text);
     cr_assert_leq(size, sizeof out);
     for (size_t i = 0; i < size; i++) {
-        out[i] = text[i] == '\'' ? '"' : text[i];
+        out[i] = (char)(text[i] == '\'' ? '"' : text[i]);
     }
     return bytes_of(out, size);
 }
