@@ -3,7 +3,7 @@
 # Decides which tests belong to each suite of tests/run/run.sh.
 
 # Slow tests of code that rarely changes. Like the scripts named *_long, they run before a release.
-rare=(other_debian benchmarks libraft_workarounds spin_models)
+rare=(other_debian benchmarks libraft_workarounds spin_models systemd_service)
 # Unit tests that take more than a few seconds.
 slow_units=(cluster_members cluster_transfer hsm_key_checks hsm_pqc keymgr_clone log_check p11_shared raft_chaos
     raft_membership raft_replica raft_snapshots)
