@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Groups objects into keys. */
+#include "proto/stored/inventory.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/crypt/digest.h"
+#include "base/limits.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+/* A row of a sorted index. */
+struct entry {
+    uint8_t key[ID_SIZE];
+    size_t item;
+};
+
+void inventory_drop(struct inventory *v)
+{
+    for (size_t i = 0; i < v->count; i++) {
+        free(v->item[i].name);
+        free(v->item[i].space);
+        buf_drop(&v->item[i].value);
+    }
+    buf_drop(&v->storage);
+    buf_drop(&v->by_id);
+    *v = (struct inventory){ 0 };
+}
+
+static bool is_key(enum stored_kind kind)
+{
+    return kind == STORED_KEY || kind == STORED_BOUND_KEY;
+}
+
+/* Without a CKA_ID, only the halves of a pair belong together, by their label. */
+static void set_link(struct inventory_item *item, struct bytes attributes, struct bytes label)
+{
+    struct bytes id = { 0 };
+    uint8_t hash[DIGEST_SIZE];
+    uint64_t class = CKO_DATA;
+    (void)!template_get_u64(attributes, CKA_CLASS, &class);
+    const bool has_id = template_get(attributes, CKA_ID, &id) == ERR_OK && id.size > 0;
+    if (has_id || (label.size > 0 && (class == CKO_PRIVATE_KEY || class == CKO_PUBLIC_KEY))) {
+        const struct bytes parts[] = { bytes_of(has_id ? "i" : "l", 1), has_id ? id : label };
+        digest_sha256(parts, 2, hash);
+        memcpy(item->link, hash, ID_SIZE);
+    }
+}
+
+enum err inventory_add(struct inventory *v, const uint8_t id[ID_SIZE], struct bytes attributes)
+{
+    struct stored_name n;
+    const struct inventory_item blank = { .kind = stored_kind_of(id, attributes, &n),
+                                          .part = KEY_PARTS };
+    TRY(buf_append(&v->storage, bytes_of(&blank, sizeof blank),
+                   sizeof blank * LIMIT_OBJECTS_PER_KEYRING));
+    v->item = (void *)v->storage.data;
+    struct inventory_item *item = &v->item[v->count++];
+    memcpy(item->id, id, ID_SIZE);
+    stored_fingerprint(attributes, item->fingerprint);
+    set_link(item, attributes, n.name);
+    item->name = strndup((const char *)n.name.data, n.name.size);
+    item->space = n.space.size > 0 ? strndup((const char *)n.space.data, n.space.size) : NULL;
+    return item->name == NULL || (n.space.size > 0 && item->space == NULL) ? ERR_NOMEM : ERR_OK;
+}
+
+bool inventory_needs_value(enum stored_kind kind)
+{
+    return kind == STORED_KEY_STATE || kind == STORED_KMIP_NAME || kind == STORED_KMIP_PUBLIC_NAME;
+}
+
+/* -- indexes -- */
+
+static int by_key(const void *a, const void *b)
+{
+    return memcmp(a, b, ID_SIZE);
+}
+
+static enum err index_add(struct buf *index, const uint8_t key[ID_SIZE], size_t item)
+{
+    struct entry e = { .item = item };
+    memcpy(e.key, key, ID_SIZE);
+    return buf_append(index, bytes_of(&e, sizeof e), sizeof e * LIMIT_OBJECTS_PER_KEYRING);
+}
+
+static void index_sort(struct buf *index)
+{
+    if (index->size > 0) {
+        qsort(index->data, index->size / sizeof(struct entry), sizeof(struct entry), by_key);
+    }
+}
+
+static const struct entry *index_find(const struct buf *index, const uint8_t key[ID_SIZE])
+{
+    return index->size == 0 ? NULL
+                            : bsearch(key, index->data, index->size / sizeof(struct entry),
+                                      sizeof(struct entry), by_key);
+}
+
+static bool is_unique(const struct buf *index, const struct entry *e)
+{
+    const struct entry *first = (const void *)index->data, *end = first + index->size / sizeof *e;
+    return (e == first || by_key(e - 1, e) != 0) && (e + 1 == end || by_key(e + 1, e) != 0);
+}
+
+struct inventory_item *inventory_find(const struct inventory *v, const uint8_t id[ID_SIZE])
+{
+    const struct entry *e = index_find(&v->by_id, id);
+    return e == NULL ? NULL : &v->item[e->item];
+}
+
+struct inventory_item *inventory_find_named(const struct inventory *v,
+                                            struct bytes name,
+                                            uint32_t *version)
+{
+    const struct key_label label = key_label_parse(name);
+    uint8_t id[ID_SIZE];
+    stored_record_id(bytes_of_text(stored_row(STORED_KEY_STATE)->space), label.name, id);
+    struct inventory_item *head = inventory_find(v, id);
+    *version = label.version;
+    return head != NULL && head->kind == STORED_KEY_STATE && !label.hmac ? head : NULL;
+}
+
+/* -- grouping -- */
+
+bool inventory_subject(const struct inventory_item *item, uint8_t out[ID_SIZE])
+{
+    if (item->kind == STORED_KMIP_STATE) {
+        return hex_to(item->name, out, ID_SIZE) == ERR_OK;
+    }
+    if ((item->kind != STORED_KMIP_NAME && item->kind != STORED_KMIP_PUBLIC_NAME) ||
+        item->value.size != ID_SIZE) {
+        return false;
+    }
+    memcpy(out, item->value.data, ID_SIZE);
+    return true;
+}
+
+static void attach(struct inventory_item *item, const struct inventory_item *to)
+{
+    item->head = to->head;
+    item->version = to->version;
+    item->next = to->head->next;
+    to->head->next = item;
+}
+
+/* Attaches in descending order, so that the list ascends by version and then by part. */
+static void attach_versions(const struct inventory *v, struct inventory_item *head)
+{
+    struct key_state k;
+    uint8_t id[ID_SIZE];
+    if (head->kind != STORED_KEY_STATE || key_state_decode(buf_bytes(&head->value), &k) != ERR_OK) {
+        return;
+    }
+    for (uint32_t version = k.latest + 1; version >= k.oldest; version--) {
+        for (unsigned part = KEY_PARTS; part-- > 0;) {
+            struct inventory_item *item =
+                key_part_id(&k, version, part, id) ? inventory_find(v, id) : NULL;
+            if (item != NULL && item->head == item &&
+                (part == KEY_PART_PUBLIC ? item->kind == STORED_PUBLIC_KEY : is_key(item->kind))) {
+                attach(item, head);
+                item->version = version;
+                item->part = part;
+            }
+        }
+    }
+}
+
+static enum err attach_linked(const struct inventory *v)
+{
+    BUF_SCOPED keys = { 0 };
+    for (size_t i = 0; i < v->count; i++) {
+        if (is_key(v->item[i].kind) && !bytes_all_zero(bytes_of(v->item[i].link, ID_SIZE))) {
+            TRY(index_add(&keys, v->item[i].link, i));
+        }
+    }
+    index_sort(&keys);
+    for (size_t i = 0; i < v->count; i++) {
+        struct inventory_item *item = &v->item[i];
+        if (item->head == item &&
+            (item->kind == STORED_PUBLIC_KEY || item->kind == STORED_CERTIFICATE)) {
+            const struct entry *e = index_find(&keys, item->link);
+            if (e != NULL && is_unique(&keys, e)) {
+                attach(item, &v->item[e->item]);
+            }
+        }
+    }
+    return ERR_OK;
+}
+
+enum err inventory_group(struct inventory *v)
+{
+    buf_clear(&v->by_id);
+    for (size_t i = 0; i < v->count; i++) {
+        struct inventory_item *item = &v->item[i];
+        item->head = item;
+        item->next = NULL;
+        item->version = 0;
+        item->part = KEY_PARTS;
+        TRY(index_add(&v->by_id, item->id, i));
+    }
+    index_sort(&v->by_id);
+    for (size_t i = 0; i < v->count; i++) {
+        attach_versions(v, &v->item[i]);
+    }
+    TRY(attach_linked(v));
+    for (size_t i = 0; i < v->count; i++) {
+        uint8_t id[ID_SIZE];
+        const struct inventory_item *subject =
+            inventory_subject(&v->item[i], id) ? inventory_find(v, id) : NULL;
+        if (subject != NULL && !stored_is_record(subject->kind)) {
+            attach(&v->item[i], subject);
+        }
+    }
+    return ERR_OK;
+}

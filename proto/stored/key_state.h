@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The record of a named key, and the ids and labels of its versions (docs/internals/named-keys.md).
+ * Thread-safe. */
+#ifndef RINGKEEP_PROTO_STORED_KEY_STATE_H
+#define RINGKEEP_PROTO_STORED_KEY_STATE_H
+
+#include "proto/stored/kind.h"
+
+#define KEY_VERSIONS_MAX 4096u
+#define KEY_PERIOD_MIN_S 3600u
+#define KEY_PERIOD_MAX_S 3155760000u /* 100 years */
+#define KEY_LABEL_SIZE (STORED_NAME_MAX + 32u)
+
+/* These bits are stored. */
+enum key_flag {
+    KEY_DELETION_ALLOWED = 1 << 0,
+    KEY_DERIVED = 1 << 1,
+    KEY_IMPORTED = 1 << 2,
+    KEY_EXPORTABLE = 1 << 3,
+    KEY_ENCRYPTS = 1 << 4,
+    KEY_SIGNS = 1 << 5,
+    KEY_IS_PAIR = 1 << 6,
+    KEY_DELETING = 1 << 7,
+    KEY_LACKS_HMAC = 1 << 8,
+    KEY_FLAGS_ALL = (1 << 9) - 1
+};
+struct key_state {
+    unsigned flags;
+    uint32_t key_type, key_size;
+    uint32_t latest, oldest; /* latest is 0 while the key is being created */
+    uint32_t min_decryption, min_encryption, min_available;
+    uint64_t period_s, rotated_s;
+    uint64_t configured; /* orders changes of the settings: at least their Unix time, or 0 */
+    uint8_t instance[ID_SIZE];
+    uint8_t adopted[ID_SIZE], adopted_public[ID_SIZE];
+    char type[20];
+    struct bytes created; /* borrowed: a u64 for each version from `oldest` on */
+};
+/* *out borrows from the value. ERR_UNSUPPORTED for a newer format, ERR_BAD_CONTENT. */
+enum err key_state_decode(struct bytes value, struct key_state *out) MUST_USE;
+/* Appends to *out. */
+enum err key_state_encode(const struct key_state *k, struct buf *out) MUST_USE;
+/* Returns why the minimums or the period are invalid, or NULL. */
+const char *key_state_problem(const struct key_state *k);
+/* False while the key is being created or deleted. */
+bool key_state_is_usable(const struct key_state *k);
+/* 0 if unknown. */
+uint64_t key_state_created(const struct key_state *k, uint32_t version);
+
+enum key_part { KEY_PART_KEY, KEY_PART_PUBLIC, KEY_PART_HMAC, KEY_PARTS };
+/* The id that an instance gives to a part, unless that is an adopted key. */
+void key_part_derive_id(const uint8_t instance[ID_SIZE],
+                        uint32_t version,
+                        enum key_part part,
+                        uint8_t out[ID_SIZE]);
+/* The id of a part of any version, even a future one. False, with zeros, if there is no such part.
+ */
+bool key_part_id(const struct key_state *k,
+                 uint32_t version,
+                 enum key_part part,
+                 uint8_t out[ID_SIZE]);
+void key_part_label(const char *name,
+                    uint32_t version,
+                    enum key_part part,
+                    char out[KEY_LABEL_SIZE]);
+
+/* Splits NAME@2 or NAME@2/hmac. Any other text is a name with version 0. A label is only a hint:
+ * confirm it with key_part_id. */
+struct key_label {
+    struct bytes name;
+    uint32_t version;
+    bool hmac;
+};
+struct key_label key_label_parse(struct bytes label);
+
+#endif
