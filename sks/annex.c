@@ -93,6 +93,26 @@ enum err annex_put(struct annex *a, enum annex_type type, struct bytes content)
     return ERR_OK;
 }
 
+enum annex_action annex_action_of(enum annex_type type, enum annex_event event)
+{
+    static const enum annex_action actions[ANNEX_TYPES][ANNEX_EVENTS] = {
+#define ANNEX(name, number, copy, export, restore, reinitialize, rekey)                            \
+    [number] = { ANNEX_##copy, ANNEX_##export, ANNEX_##restore, ANNEX_##reinitialize,              \
+                 ANNEX_##rekey },
+#include "sks/annex.def"
+    };
+    return actions[type][event];
+}
+
+void annex_carry(struct annex *a, enum annex_event event)
+{
+    for (enum annex_type type = ANNEX_DOMAINS; type < ANNEX_TYPES; type++) {
+        if (annex_action_of(type, event) == ANNEX_DROP) {
+            annex_remove(a, type);
+        }
+    }
+}
+
 uint32_t annex_types(const struct annex *a)
 {
     uint32_t types = 0;

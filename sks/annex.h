@@ -8,21 +8,21 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
-/* These numbers are stored. */
 enum annex_type {
-    ANNEX_DOMAINS = 1,
-    ANNEX_MASKING_KEY = 2,
-    ANNEX_KEY_HOLDERS = 3,
-    ANNEX_ACTIVATION = 4,
-    ANNEX_APPROVAL = 5,
-    ANNEX_STC = 6,
-    ANNEX_MODULES = 7,
-    ANNEX_SUITE = 8,
-    ANNEX_ROLLOVER = 9,
-    ANNEX_CA = 10,
-    ANNEX_PARTITION = 11,
+#define ANNEX(name, number, ...) ANNEX_##name = (number),
+#include "sks/annex.def"
     ANNEX_TYPES
 };
+/* The columns of annex.def, and their values. */
+enum annex_event {
+    ANNEX_ON_COPY,
+    ANNEX_ON_EXPORT,
+    ANNEX_ON_RESTORE,
+    ANNEX_ON_REINITIALIZE,
+    ANNEX_ON_REKEY,
+    ANNEX_EVENTS
+};
+enum annex_action { ANNEX_KEEP, ANNEX_DROP, ANNEX_REWRAP };
 #define ANNEX_BIT(type) (UINT32_C(1) << (type))
 #define ANNEX_HEAD 4u
 
@@ -45,6 +45,9 @@ struct bytes annex_find(struct bytes encoded, enum annex_type type);
  * ERR_FULL leaves the annex unchanged. */
 enum err annex_put(struct annex *a, enum annex_type type, struct bytes content) MUST_USE;
 void annex_remove(struct annex *a, enum annex_type type);
+enum annex_action annex_action_of(enum annex_type type, enum annex_event event);
+/* Removes the sections that do not survive the event. */
+void annex_carry(struct annex *a, enum annex_event event);
 /* ANNEX_BIT of every section present. */
 uint32_t annex_types(const struct annex *a);
 

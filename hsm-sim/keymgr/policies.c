@@ -171,6 +171,7 @@ static void erase_keyring(struct record *r)
 {
     const bool krso_generates = r->identity_mode != KEYMGR_IDENTITY_DUAL;
     ped_deactivate_all(r);
+    annex_carry(&r->annex, ANNEX_ON_REINITIALIZE);
     record_row_remove(r, RECORD_LCO);
     record_row_remove(r, RECORD_CU);
     if (r->identity_mode == KEYMGR_IDENTITY_DUAL_RESET) {

@@ -255,6 +255,7 @@ enum err keymgr_job_compare(struct keymgr_job *job)
 enum err keymgr_job_generate_kk(struct keymgr_job *job)
 {
     TRY(crypt_random(job->kk, CRYPT_KEY));
+    annex_carry(&job->record.annex, ANNEX_ON_REKEY);
     return smk_kk_id(job->kk, job->owner_id, job->record.kk_id);
 }
 

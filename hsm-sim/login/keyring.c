@@ -387,6 +387,7 @@ static enum err give_copy(struct keymgr_job *job, struct ticket *t, struct keymg
     MASKING_SCOPED masking = { 0 };
     TRY(masking_unwrap(annex_get(&r->annex, ANNEX_MASKING_KEY), r->kk_id, job->kk, &masking));
     TRY(masking_wrap(&masking, job->copy.kk_id, job->copy.kk, &r->annex));
+    annex_carry(&r->annex, ANNEX_ON_COPY);
     memcpy(r->owner_id, job->copy.id, ID_SIZE);
     memcpy(r->kk_id, job->copy.kk_id, ID_SIZE);
     bytes_wipe(r->share, sizeof r->share);

@@ -214,6 +214,7 @@ static enum err work_init_token(struct keymgr_job *job)
     const struct envelope_pin *pin = &job->pin[0];
     TRY(keymgr_job_compare(job));
     memset(r->kk_id, 0, ID_SIZE);
+    annex_carry(&r->annex, ANNEX_ON_REINITIALIZE);
     if (wrap) {
         TRY(keymgr_job_generate_kk(job));
     }

@@ -318,6 +318,7 @@ enum err keymgr_migration_take(struct keymgr_call *call, struct keymgr_out *out)
     }
     enum err e = spend(k, run);
     if (e == ERR_OK) {
+        annex_carry(&run->record.annex, ANNEX_ON_EXPORT);
         run->record.version = smk_lk_version_next(run->record.version, keymgr_now_s(k));
         run->record.epoch = smk_lk_version_next(run->record.epoch, keymgr_now_s(k));
         e = keymgr_record_give(k, &run->record, out);

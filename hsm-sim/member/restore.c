@@ -260,6 +260,7 @@ enum err keymgr_keyring_restore(struct keymgr_call *call, struct keymgr_out *out
     e = e == ERR_OK ? smk_shares_store(&shares, k->smk_id, &record) : e;
     if (e == ERR_OK) {
         ped_deactivate_all(&record);
+        annex_carry(&record.annex, ANNEX_ON_RESTORE);
         record.version = smk_lk_version_next(record.version, keymgr_now_s(k));
         record.epoch = smk_lk_version_next(record.epoch, keymgr_now_s(k));
         e = keymgr_record_give(k, &record, out);

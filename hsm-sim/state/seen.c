@@ -12,7 +12,6 @@
 #include "hsm-sim/state/shares.h"
 #include "hsm-sim/state/ticket_keys.h"
 #include "hsm-sim/stc/identities.h"
-#include "sks/masking.h"
 
 /* The floor is of this version and this content, or does not know its content. */
 static bool fits_digest(const struct keymgr_floor *f,
@@ -153,9 +152,6 @@ enum err keymgr_record_give(struct keymgr *k, struct record *r, struct keymgr_ou
     size_t size = 0;
     TRY(keymgr_shares_carry(k, r));
     r->version++;
-    if (!masking_exists(annex_get(&r->annex, ANNEX_MASKING_KEY), r->kk_id)) {
-        annex_remove(&r->annex, ANNEX_MASKING_KEY); /* it is erased with KK */
-    }
     TRY(record_seal(r, &k->opener[SMK_RECORD], sealed, &size));
     keymgr_out_put(out, sealed, size);
     keymgr_out_put(out, r->kk_id, ID_SIZE);
