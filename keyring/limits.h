@@ -28,6 +28,7 @@
 #define LIMIT_ROLLOVER_CENSUS 4096u /* objects counted per command; part of the log format */
 
 /* Backups (docs/internals/formats.md 10) */
-#define LIMIT_DESTROYED 1000000u /* tombstones that stop a restore of destroyed objects */
+#define LIMIT_DESTROYED 1000000u        /* tombstones that stop a restore of destroyed objects */
+#define LIMIT_DESTROYED_INDEXED 100000u /* indexed by one command; part of the log format */
 
 #endif

@@ -7,6 +7,7 @@
 #include "keyring/store/command.h"
 #include "keyring/store/internal.h"
 #include "keyring/store/rollover.h"
+#include "proto/destroys.h"
 #include "sks/blob.h"
 
 #define CLUSTER_VERSION 1u /* of a new one; the leader raises it (cluster/health/raise.c) */
@@ -165,6 +166,10 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
     Ringkeep__ClusterRow row = *a->cluster;
     row.cluster_version = raise->version;
     a->out->number = raise->version;
+    if (a->cluster->cluster_version < COMMAND_WITH_REVOKED &&
+        raise->version >= COMMAND_WITH_REVOKED) {
+        TRY(apply_tombstone_index(a));
+    }
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 

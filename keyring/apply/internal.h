@@ -63,11 +63,24 @@ enum err apply_clients_remember(struct apply *a,
 enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Resets the failed login counts of all of a keyring's roles. */
 enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id) MUST_USE;
-/* Writes a tombstone for a destroyed object, or with a zero id for all of a keyring's objects, if
- * backups exist that could restore it. */
-enum err apply_restore_note(struct apply *a,
-                            struct bytes keyring_id,
-                            struct bytes object_id) MUST_USE;
+/* tombstones.c. `object` is keyring id || object id. _add and _revoke write the tombstone of an
+ * object or a credential, if backups may exist. _cancel is called for every object that is stored.
+ */
+struct Ringkeep__ObjectRow;
+enum err apply_tombstone_add(struct apply *a,
+                             const struct rows_key *object,
+                             struct bytes value) MUST_USE;
+enum err apply_tombstone_revoke(struct apply *a,
+                                const struct rows_key *object,
+                                const struct Ringkeep__ObjectRow *row) MUST_USE;
+enum err apply_tombstone_cancel(struct apply *a,
+                                const struct rows_key *object,
+                                uint64_t generation) MUST_USE;
+enum err apply_tombstone_remove(struct apply *a,
+                                const struct rows_key *object,
+                                uint64_t position) MUST_USE;
+/* Indexes the newest tombstones of an upgraded or restored cluster. */
+enum err apply_tombstone_index(struct apply *a) MUST_USE;
 /* Whether a STORE_PURGING row stands for staged objects that await their keyring's row
  * (KeyringStage). */
 bool apply_restore_waits(const struct apply *a, struct bytes purging);

@@ -11,11 +11,13 @@
 #include "command.pb-c.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/command.h"
+#include "keyring/store/lifecycle.h"
 #include "proto/role.h"
 #include "keyring/store/tags.h"
 #include "sks/blob.h"
 
 #define SWEEP_ROWS 32u
+#define RESET_ROWS (LIMIT_RESET_OBJECTS * (TAGS_ROWS + STORE_TABLES)) /* more means damage */
 #define ROLE_FIRST ROLE_KRSO
 #define ROLE_LAST ROLE_CU
 #define MAX_FAIL_BOUND 255u
@@ -311,6 +313,18 @@ static enum err sweep_table(struct apply *a,
     return ERR_OK;
 }
 
+/* The same for every table that belongs to a keyring's objects. */
+static enum err sweep_objects(struct apply *a, struct bytes keyring_id, unsigned budget)
+{
+    enum err e = ERR_NOTFOUND;
+    for (enum store_table table = 0; table < STORE_TABLES && e == ERR_NOTFOUND; table++) {
+        if (lifecycle_owner(table) == TABLE_OF_OBJECT) {
+            e = sweep_table(a, table, keyring_id, &budget);
+        }
+    }
+    return e;
+}
+
 /* -- reset ----------------------------------------------------------------------------------- */
 
 static enum err check_reset(const struct apply *a,
@@ -338,19 +352,10 @@ static enum err check_reset(const struct apply *a,
     return old->object_count <= LIMIT_RESET_OBJECTS ? ERR_OK : ERR_TOO_LARGE;
 }
 
-/* Objects, their handles and their tags. */
 static enum err forget_objects(struct apply *a, struct bytes keyring_id)
 {
-    const struct rows_key id = rows_key_pair(keyring_id, bytes_of(NULL, 0));
-    unsigned objects = LIMIT_RESET_OBJECTS + 1, handles = LIMIT_RESET_OBJECTS + 1;
-    const enum err e = sweep_table(a, STORE_OBJECTS, rows_key_bytes(&id), &objects);
-    const enum err f = sweep_table(a, STORE_HANDLES, rows_key_bytes(&id), &handles);
-    if (e != ERR_NOTFOUND || f != ERR_NOTFOUND) {
-        return e == ERR_OK || f == ERR_OK ? ERR_CORRUPT : e != ERR_NOTFOUND ? e : f;
-    }
-    unsigned tags = LIMIT_RESET_OBJECTS * TAGS_ROWS + 2; /* the cursor's row, and one more */
-    const enum err g = sweep_table(a, STORE_TAGS, rows_key_bytes(&id), &tags);
-    return g == ERR_NOTFOUND ? ERR_OK : g == ERR_OK ? ERR_CORRUPT : g;
+    const enum err e = sweep_objects(a, keyring_id, RESET_ROWS);
+    return e == ERR_NOTFOUND ? ERR_OK : e == ERR_OK ? ERR_CORRUPT : e;
 }
 
 enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
@@ -392,7 +397,8 @@ enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
     a->out->number = old->object_count;
     TRY(forget_objects(a, id));
     static const uint8_t all[ID_SIZE];
-    TRY(apply_restore_note(a, id, bytes_of(all, ID_SIZE)));
+    const struct rows_key everything = rows_key_pair(id, bytes_of(all, ID_SIZE));
+    TRY(apply_tombstone_add(a, &everything, bytes_of(NULL, 0)));
     TRY(changes_cut(a->t, id, a->index));
     TRY(move_label(a, id, old->label, reset->label));
     TRY(apply_keyrings_clear(a, id));
@@ -417,19 +423,15 @@ static enum err find_purging(const struct apply *a, struct rows_key *out)
 
 enum err apply_keyrings_sweep(struct apply *a)
 {
-    static const enum store_table tables[] = { STORE_OBJECTS, STORE_HANDLES, STORE_TAGS };
     struct rows_key id;
-    unsigned budget = SWEEP_ROWS;
     TRY(changes_sweep(a->t)); /* own budget: the other steps must match on every member */
     enum err e = find_purging(a, &id);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
-    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
-        e = sweep_table(a, tables[i], rows_key_bytes(&id), &budget);
-        if (e != ERR_NOTFOUND) {
-            return e; /* out of budget, or a local failure */
-        }
+    e = sweep_objects(a, rows_key_bytes(&id), SWEEP_ROWS);
+    if (e != ERR_NOTFOUND) {
+        return e; /* out of budget, or a local failure */
     }
     return store_txn_delete(a->t, STORE_PURGING, rows_key_bytes(&id));
 }

@@ -11,6 +11,7 @@
 #include "keyring/store/changes.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
+#include "proto/destroys.h"
 #include "sks/blob.h"
 
 /* The keyring's row, where its objects may be written. */
@@ -172,6 +173,7 @@ static enum err write_object(struct apply *a,
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
     TRY(store_txn_put(a->t, STORE_HANDLES, rows_key_bytes(&handle_key),
                       apply_bytes(object->object_id)));
+    TRY(apply_tombstone_cancel(a, &key, h.generation));
     if (object->has_tags) {
         TRY(tags_put(a->t, keyring_id.data, handle, apply_bytes(object->tags)));
         TRY(tags_advance(a->t, keyring_id.data, LIMIT_OBJECTS_PER_COMMAND));
@@ -180,8 +182,8 @@ static enum err write_object(struct apply *a,
                        h.kind != BLOB_PUBLIC);
 }
 
-/* The object keeps its id and gets a new handle. It leaves no tombstone, so a restore brings back
- * the value that the backup has. */
+/* The object keeps its id and gets a new handle. Unless the command revokes it, a restore brings
+ * back the value that the backup has. */
 static enum err replace_object(struct apply *a,
                                const Ringkeep__ObjectsCreate *create,
                                Ringkeep__KeyringRow *keyring)
@@ -205,6 +207,7 @@ static enum err replace_object(struct apply *a,
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, create->keyring_id.data, old->handle));
     TRY(note_change(a, create->keyring_id, object->object_id, old->handle, 0, was_private));
+    TRY(create->revokes ? apply_tombstone_revoke(a, &key, old) : ERR_OK);
     TRY(write_object(a, create->keyring_id, object, keyring->next_handle));
     return write_keyring(a, keyring, keyring->object_count, 1);
 }
@@ -287,13 +290,6 @@ enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c
 
 /* -- restore ------------------------------------------------------------------------------- */
 
-static enum err forget_tombstone(struct apply *a, uint64_t stamp, const struct rows_key *object)
-{
-    const struct rows_key key = rows_key_order(stamp, rows_key_bytes(object));
-    const enum err e = store_txn_delete(a->t, STORE_DESTROYED, rows_key_bytes(&key));
-    return e == ERR_NOTFOUND ? ERR_OK : e;
-}
-
 static enum err set_failed(struct apply *a, const struct rows_key *key, uint32_t failed)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
@@ -324,7 +320,7 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     a->out->number = keyring->next_handle;
     TRY(write_object(a, m->keyring_id, m->object, keyring->next_handle));
     TRY(m->failed > 0 ? set_failed(a, &key, m->failed) : ERR_OK);
-    TRY(m->has_destroyed_s ? forget_tombstone(a, m->destroyed_s, &key) : ERR_OK);
+    TRY(m->has_destroyed_s ? apply_tombstone_remove(a, &key, m->destroyed_s) : ERR_OK);
     return write_keyring(a, keyring, keyring->object_count + 1, 1);
 }
 
@@ -375,7 +371,8 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     const Ringkeep__ObjectDestroy *destroy = c->object_destroy;
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
-    if (!apply_sized(destroy->keyring_id, ID_SIZE) || !apply_sized(destroy->object_id, ID_SIZE)) {
+    if (!apply_sized(destroy->keyring_id, ID_SIZE) || !apply_sized(destroy->object_id, ID_SIZE) ||
+        destroy->destroys >= DESTROYS_KINDS) {
         return ERR_MALFORMED;
     }
     TRY(rows_get_keyring(a->v, apply_bytes(destroy->keyring_id), &keyring));
@@ -397,7 +394,10 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     TRY(store_txn_delete(a->t, STORE_OBJECTS, rows_key_bytes(&key)));
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
-    TRY(apply_restore_note(a, apply_bytes(destroy->keyring_id), apply_bytes(destroy->object_id)));
+    const uint8_t kind = (uint8_t)destroy->destroys;
+    TRY(kind >= DESTROYS_CREDENTIAL
+            ? apply_tombstone_revoke(a, &key, old)
+            : apply_tombstone_add(a, &key, bytes_of(&kind, destroy->has_destroys ? 1 : 0)));
     TRY(note_change(a, destroy->keyring_id, destroy->object_id, old->handle, 0,
                     h.kind != BLOB_PUBLIC));
     return write_keyring(a, keyring, keyring->object_count - (mutant(count_kept) ? 0 : 1), 0);

@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Applies rows from a backup: all rows of a restored cluster, or the objects of one keyring, which
- * stay invisible until the keyring's row arrives. Also writes the tombstones that keep a restore
- * from reviving destroyed objects. */
+ * stay invisible until the keyring's row arrives. */
 #include "keyring/apply/internal.h"
 
 #include <string.h>
 
 #include "command.pb-c.h"
-#include "keyring/limits.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/export.h"
+#include "keyring/store/tombstones.h"
+#include "proto/destroys.h"
 #include "sks/blob.h"
 
 #define WAITS 16u /* expiry u64, objects u64 */
-#define ORDERED_TOMBSTONES_SINCE 5u
 
 /* -- rows of each table ------------------------------------------------------------------------ */
 
@@ -106,6 +105,12 @@ static enum err take_plain(
     return write ? store_txn_put(a->t, table, key, value) : ERR_OK;
 }
 
+static enum err take_revoked(struct apply *a, struct bytes key, struct bytes value, bool write)
+{
+    return value.size == TOMBSTONE_REVOKED_VALUE ? take_plain(a, STORE_REVOKED, key, value, write)
+                                                 : ERR_MALFORMED;
+}
+
 /* Tables whose rows need more than being stored: a check, or rows derived from them. */
 typedef enum err (*restorer)(struct apply *a, struct bytes key, struct bytes value, bool write);
 static const restorer restorers[STORE_TABLES] = {
@@ -113,6 +118,7 @@ static const restorer restorers[STORE_TABLES] = {
     [STORE_OBJECTS] = take_object,
     [STORE_SOFT_DELETED] = take_soft_deleted,
     [STORE_KEYRINGS] = take_keyring,
+    [STORE_REVOKED] = take_revoked,
 };
 
 /* Validates or writes a row. A row that cannot be unpacked is bad input, not a local failure. */
@@ -155,6 +161,7 @@ enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
     }
     Ringkeep__ClusterRow row = *a->cluster;
     row.has_restoring = 0;
+    TRY(row.cluster_version >= COMMAND_WITH_REVOKED ? apply_tombstone_index(a) : ERR_OK);
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
@@ -261,57 +268,4 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
         TRY(store_txn_delete(a->t, STORE_PURGING, id));
     }
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &cluster);
-}
-
-/* -- what was destroyed
- * ---------------------------------------------------------------------------- */
-
-/* Whether a tombstone has this position or a later one. */
-static enum err is_taken(const struct apply *a, uint64_t position, bool *out)
-{
-    struct bytes key, value;
-    const struct bytes none = bytes_of(NULL, 0);
-    const struct rows_key from = rows_key_order(position, bytes_of("", 0));
-    const enum err e = store_seek(a->v, STORE_DESTROYED, none, rows_key_bytes(&from), &key, &value);
-    *out = e == ERR_OK;
-    return e == ERR_NOTFOUND ? ERR_OK : e;
-}
-
-/* The stamp, or the position after the last tombstone if that is higher. Tombstones thus stay in
- * log order when the cluster's time stands still or is set back. Cursors only move forward, so the
- * end of the table is found by doubling a step and then halving it. */
-static enum err next_position(const struct apply *a, uint64_t *out)
-{
-    bool taken = false;
-    *out = a->stamp;
-    if (a->cluster->cluster_version < ORDERED_TOMBSTONES_SINCE) {
-        return ERR_OK;
-    }
-    bool growing = true;
-    for (uint64_t step = 1; step > 0; step = growing ? step * 2 : step / 2) {
-        TRY(is_taken(a, *out + step - 1, &taken));
-        taken = taken && step <= UINT64_MAX - *out;
-        *out += taken ? step : 0;
-        growing = growing && taken;
-    }
-    return ERR_OK;
-}
-
-enum err apply_restore_note(struct apply *a, struct bytes keyring_id, struct bytes object_id)
-{
-    struct bytes oldest, value;
-    const struct bytes none = bytes_of(NULL, 0);
-    if (!a->cluster->has_recovery) {
-        return ERR_OK; /* there is no backup that could bring it back */
-    }
-    if (store_count(a->v, STORE_DESTROYED) >= LIMIT_DESTROYED) {
-        TRY(store_seek(a->v, STORE_DESTROYED, none, none, &oldest, &value));
-        TRY(store_txn_delete(a->t, STORE_DESTROYED, oldest));
-    }
-    uint64_t position = 0;
-    TRY(next_position(a, &position));
-    struct rows_key key = rows_key_order(position, keyring_id);
-    memcpy(key.data + key.size, object_id.data, ID_SIZE);
-    key.size += ID_SIZE;
-    return store_txn_put(a->t, STORE_DESTROYED, rows_key_bytes(&key), none);
 }

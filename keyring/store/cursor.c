@@ -14,7 +14,7 @@ static const struct {
     bool in_digest;
 } tables[STORE_TABLES] = {
 #define RECORDS(id, name, ...) [STORE_##id] = { name, true },
-#define RAW(id, name, backup, digest) [STORE_##id] = { name, digest },
+#define RAW(id, name, backup, owner, sealed, digest) [STORE_##id] = { name, digest },
 #include "keyring/store/tables.def"
 };
 

@@ -33,7 +33,7 @@ static const struct export_kind kinds[] = {
     ,
 #define NO_BACKUP(id)
 #define RECORDS(id, name, backup, ...) backup(STORE_##id)
-#define RAW(id, name, backup, digest) backup(STORE_##id)
+#define RAW(id, name, backup, owner, sealed, digest) backup(STORE_##id)
 #include "keyring/store/tables.def"
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])

@@ -13,7 +13,7 @@ enum export_table {
 #define BACKUP(kind, number, min, max) EXPORT_##kind = (number),
 #define NO_BACKUP
 #define RECORDS(id, name, backup, ...) backup
-#define RAW(id, name, backup, digest) backup
+#define RAW(id, name, backup, owner, sealed, digest) backup
 #include "keyring/store/tables.def"
 #undef BACKUP
 #undef NO_BACKUP

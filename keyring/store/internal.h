@@ -30,11 +30,12 @@ struct store {
     struct store_test options;
     uint64_t window; /* indexes whose outcomes are remembered */
     uint64_t mark_every;
-    uint64_t changes;   /* rows of a keyring in STORE_CHANGES */
-    uint32_t knows;     /* highest command version */
-    struct scrub scrub; /* the writer's */
-    unsigned fail_in;   /* test: puts until one fails */
-    unsigned crash_at;  /* test: the step at which store_adopt exits */
+    uint64_t tombstones; /* capacity of each table of tombstones */
+    uint64_t changes;    /* rows of a keyring in STORE_CHANGES */
+    uint32_t knows;      /* highest command version */
+    struct scrub scrub;  /* the writer's */
+    unsigned fail_in;    /* test: puts until one fails */
+    unsigned crash_at;   /* test: the step at which store_adopt exits */
 };
 
 enum err store_env_open_file(struct store_env *v, const char *path, bool all) MUST_USE;

@@ -284,7 +284,7 @@ static enum err next_row(struct store_cursor *c,
     return rows_unpack(table, value, out);
 }
 
-#define RECORDS(id, name, backup, word, type)                                                      \
+#define RECORDS(id, name, backup, owner, sealed, word, type)                                       \
     enum err query_each_##word(const struct store_view *v, struct bytes prefix,                    \
                                query_each_##word##_cb cb, void *arg)                               \
     {                                                                                              \

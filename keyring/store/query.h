@@ -82,7 +82,7 @@ enum err query_account_role(const struct store_view *v,
  * keyring id as the prefix, a deleted keyring's objects are skipped; without one, they may appear
  * until they are purged. cb returns ERR_OK to continue, or ERR_NOTFOUND to stop without an
  * error. */
-#define RECORDS(id, name, backup, word, type)                                                      \
+#define RECORDS(id, name, backup, owner, sealed, word, type)                                       \
     typedef enum err (*query_each_##word##_cb)(void *arg, struct bytes key,                        \
                                                const struct Ringkeep__##type *row);                \
     enum err query_each_##word(const struct store_view *v, struct bytes prefix,                    \

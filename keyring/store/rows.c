@@ -11,7 +11,8 @@
 #include "proto/frame.h"
 
 static const ProtobufCMessageDescriptor *const row_types[STORE_TABLES] = {
-#define RECORDS(id, name, backup, word, type) [STORE_##id] = &ringkeep__##word##_row__descriptor,
+#define RECORDS(id, name, backup, owner, sealed, word, type)                                       \
+    [STORE_##id] = &ringkeep__##word##_row__descriptor,
 #define RAW(...)
 #include "keyring/store/tables.def"
 };
@@ -59,7 +60,7 @@ static enum err get(const struct store_view *v, enum store_table table, struct b
     return rows_unpack(table, value, out);
 }
 
-#define RECORDS(id, name, backup, word, type)                                                      \
+#define RECORDS(id, name, backup, owner, sealed, word, type)                                       \
     enum err rows_get_##word(const struct store_view *v, struct bytes key, Ringkeep__##type **out) \
     {                                                                                              \
         return get(v, STORE_##id, key, out);                                                       \

@@ -19,7 +19,7 @@ void rows_drop(void *message); /* NULL is fine; no wiping, since the data is sea
  * caller casts); set on success to a heap message. */
 enum err rows_unpack(enum store_table table, struct bytes value, void *out) MUST_USE;
 /* *out is a heap message. ERR_NOTFOUND. */
-#define RECORDS(id, name, backup, word, type)                                                      \
+#define RECORDS(id, name, backup, owner, sealed, word, type)                                       \
     struct Ringkeep__##type;                                                                       \
     enum err rows_get_##word(const struct store_view *v, struct bytes key,                         \
                              struct Ringkeep__##type **out) MUST_USE;

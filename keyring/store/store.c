@@ -290,6 +290,7 @@ enum err store_open_test(const char *dir, const struct store_test *test, struct 
     s->window = test->window != 0 ? test->window : LIMIT_OUTCOME_WINDOW;
     s->mark_every = test->mark_every != 0 ? test->mark_every : LIMIT_MARK_EVERY;
     s->changes = test->changes != 0 ? test->changes : LIMIT_CHANGES;
+    s->tombstones = test->tombstones != 0 ? test->tombstones : LIMIT_DESTROYED;
     s->knows = test->knows != 0 ? test->knows : COMMAND_VERSION;
     enum err e = strlen(dir) < STORE_DIR ? ERR_OK : ERR_TOO_LARGE;
     if (e == ERR_OK) {

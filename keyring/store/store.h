@@ -21,7 +21,7 @@ struct store_view; /* a reader's snapshot */
 #define STORE_FORMAT 1u
 /* The highest version of commands that this build knows (proto/table/command.proto). */
 #ifndef COMMAND_VERSION /* tests override it to build a future release */
-#define COMMAND_VERSION 6u
+#define COMMAND_VERSION 7u
 #endif
 
 /* Opens or creates the store in the existing directory `dir`. ERR_VERSION: the format is newer, or
@@ -36,6 +36,7 @@ struct store_test {
     uint64_t window;
     uint64_t mark_every; /* LIMIT_MARK_EVERY (the same on every member) */
     uint64_t changes;    /* LIMIT_CHANGES */
+    uint64_t tombstones; /* LIMIT_DESTROYED (the same on every member) */
     uint32_t knows;      /* instead of COMMAND_VERSION */
     bool no_sync;
 };

@@ -170,6 +170,9 @@ void sample_keyring_stage(
 /* destroyed_s 0: no tombstone is named. */
 void sample_object_restore(
     struct buf *out, struct sample *s, unsigned keyring, unsigned object, uint64_t destroyed_s);
+/* destroys: enum destroys. */
+void sample_object_destroy_as(
+    struct buf *out, struct sample *s, unsigned keyring, unsigned object, unsigned destroys);
 /* Objects `first` and the next one. */
 void sample_objects_insert(struct buf *out, struct sample *s, unsigned keyring, unsigned first);
 void sample_keyring_rename(struct buf *out, struct sample *s, unsigned keyring, const char *label);

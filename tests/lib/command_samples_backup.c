@@ -160,6 +160,20 @@ void sample_object_restore(
     sample_command(out, s, RINGKEEP__COMMAND__OP_OBJECT_RESTORE, &m);
 }
 
+void sample_object_destroy_as(
+    struct buf *out, struct sample *s, unsigned keyring, unsigned object, unsigned destroys)
+{
+    Ringkeep__ObjectDestroy m = RINGKEEP__OBJECT_DESTROY__INIT;
+    uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
+    sample_id(keyring_id, 'K', keyring);
+    sample_id(object_id, 'O', object);
+    m.keyring_id = binary(bytes_of(keyring_id, ID_SIZE));
+    m.object_id = binary(bytes_of(object_id, ID_SIZE));
+    m.has_destroys = 1;
+    m.destroys = destroys;
+    sample_command(out, s, RINGKEEP__COMMAND__OP_OBJECT_DESTROY, &m);
+}
+
 void sample_objects_insert(struct buf *out, struct sample *s, unsigned keyring, unsigned first)
 {
     Ringkeep__ObjectsCreate m = RINGKEEP__OBJECTS_CREATE__INIT;
@@ -169,7 +183,7 @@ void sample_objects_insert(struct buf *out, struct sample *s, unsigned keyring, 
     sample_id(keyring_id, 'K', keyring);
     for (unsigned i = 0; i < 2; i++) {
         sample_id(object_id[i], 'O', first + i);
-        sample_blob(&blob[i], BLOB_TOKEN, keyring, first + i, 1000, 60);
+        sample_blob(&blob[i], BLOB_TOKEN, keyring, first + i, s->stamp_s * 1000000u, 60);
         ringkeep__new_object__init(&o[i]);
         o[i].object_id = binary(bytes_of(object_id[i], ID_SIZE));
         o[i].blob = binary(buf_bytes(&blob[i]));

@@ -14,6 +14,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "proto/ca.h"
+#include "proto/destroys.h"
 #include "proto/frame.h"
 #include "sks/blob.h"
 #include "tests/lib/command_samples_rollover.h"
@@ -396,6 +397,27 @@ ENTRY(ca_started_twice, ca_change(o, s, 4, CA_OVERLAP))
 ENTRY(ca_installed, RECOVERED(EDIT(edit_ca_generation, sample_client_put(o, s, 3, "east client"))))
 ENTRY(ca_ended, ca_change(o, s, 4, CA_IDLE))
 
+/* Version 7. */
+static void edit_recovery_key(void *op)
+{
+    static uint8_t manifest[] = "manifest";
+    Ringkeep__MembershipPut *put = op;
+    put->has_recovery = 1;
+    put->recovery = (ProtobufCBinaryData){ sizeof manifest, manifest };
+}
+static void edit_revoking(void *op)
+{
+    Ringkeep__ObjectsCreate *create = op;
+    create->condition = condition_of(3);
+    create->has_revokes = create->revokes = 1;
+}
+ENTRY(recovery_key, RECOVERED(EDIT(edit_recovery_key, sample_membership_put(o, s, 91, 32, 0, 0))))
+ENTRY(unindexed_tombstone, RECOVERED(sample_object_destroy(o, s, 9, 70)))
+ENTRY(raise_7, RECOVERED(sample_cluster_raise(o, s, 7, 91)))
+ENTRY(login_replaced, RECOVERED(EDIT(edit_revoking, sample_objects_create(o, s, 63, 1, 1))))
+ENTRY(credential_deleted, RECOVERED(sample_object_destroy_as(o, s, 63, 1, DESTROYS_CREDENTIAL)))
+ENTRY(settings_deleted, RECOVERED(sample_object_destroy_as(o, s, 63, 1, DESTROYS_RECORD)))
+
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,
     reset,
@@ -500,6 +522,15 @@ static void (*const more[])(struct buf *, struct sample *) = {
     ca_started_twice,
     ca_installed,
     ca_ended,
+    recovery_key,
+    unindexed_tombstone,
+    raise_7,
+    record_created,
+    login_replaced,
+    credential_deleted,
+    record_created,
+    settings_deleted,
+    record_created,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 

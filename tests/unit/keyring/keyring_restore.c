@@ -170,7 +170,8 @@ Test(keyring_restore, a_row_that_is_none_changes_nothing)
     } rows[] = {
         { 0, 16, ERR_MALFORMED },
         { EXPORT_CLUSTER, 0, ERR_MALFORMED },
-        { EXPORT_KEYRING + 1, 16, ERR_MALFORMED },
+        { EXPORT_REVOKED + 1, 16, ERR_MALFORMED },
+        { EXPORT_REVOKED, 40, ERR_MALFORMED },
         { EXPORT_CLIENT, 31, ERR_MALFORMED },
         { EXPORT_CLIENT, 32, ERR_MALFORMED },
         { EXPORT_OBJECT, 32, ERR_MALFORMED },

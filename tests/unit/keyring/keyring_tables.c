@@ -20,7 +20,7 @@ static const struct {
 #define BACKUP(kind, number, min, max) (number)
 #define NO_BACKUP 0
 #define RECORDS(id, name, backup, ...) [STORE_##id] = { true, true, backup },
-#define RAW(id, name, backup, digest) [STORE_##id] = { false, digest, backup },
+#define RAW(id, name, backup, owner, sealed, digest) [STORE_##id] = { false, digest, backup },
 #include "keyring/store/tables.def"
 };
 

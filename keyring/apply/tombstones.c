@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Writes the tombstones that keep a restore from reviving destroyed objects and revoked credentials
+ * (keyring/store/tombstones.h). */
+#include "keyring/store/tombstones.h"
+
+#include <string.h>
+
+#include "command.pb-c.h"
+#include "keyring/apply/internal.h"
+#include "keyring/limits.h"
+#include "keyring/store/internal.h"
+#include "proto/destroys.h"
+#include "sks/blob.h"
+
+#define ORDERED_TOMBSTONES_SINCE 5u
+/* An inserted, cloned or restored object has the time as its generation. */
+#define RETURNED_GENERATION_MIN 1000000000u
+
+/* Whether a tombstone has this position or a later one. */
+static enum err is_taken(const struct apply *a,
+                         enum store_table table,
+                         uint64_t position,
+                         bool *out)
+{
+    struct bytes key, value;
+    const struct bytes none = bytes_of(NULL, 0);
+    const struct rows_key from = rows_key_order(position, bytes_of("", 0));
+    const enum err e = store_seek(a->v, table, none, rows_key_bytes(&from), &key, &value);
+    *out = e == ERR_OK;
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+/* The stamp, or the position after the last tombstone if that is higher. Tombstones thus stay in
+ * log order when the cluster's time stands still or is set back. Cursors only move forward, so the
+ * end of the table is found by doubling a step and then halving it. */
+static enum err next_position(const struct apply *a, enum store_table table, uint64_t *out)
+{
+    bool taken = false;
+    *out = a->stamp;
+    if (a->cluster->cluster_version < ORDERED_TOMBSTONES_SINCE) {
+        return ERR_OK;
+    }
+    bool growing = true;
+    for (uint64_t step = 1; step > 0; step = growing ? step * 2 : step / 2) {
+        TRY(is_taken(a, table, *out + step - 1, &taken));
+        taken = taken && step <= UINT64_MAX - *out;
+        *out += taken ? step : 0;
+        growing = growing && taken;
+    }
+    return ERR_OK;
+}
+
+static enum err put_index(struct apply *a, struct bytes object, uint64_t position, bool returned)
+{
+    uint8_t value[TOMBSTONE_INDEX_VALUE];
+    put_u64(value, position);
+    value[8] = returned ? 1 : 0;
+    return store_txn_put(a->t, STORE_DESTROYED_IDS, object, bytes_of(value, sizeof value));
+}
+
+/* -- objects ----------------------------------------------------------------------------------- */
+
+enum err apply_tombstone_remove(struct apply *a, const struct rows_key *object, uint64_t position)
+{
+    struct tombstone_index index;
+    const struct rows_key key = rows_key_order(position, rows_key_bytes(object));
+    TRY(tombstones_find(a->v, rows_key_bytes(object), &index));
+    if (index.position != 0 && index.position == position) {
+        TRY(store_txn_delete(a->t, STORE_DESTROYED_IDS, rows_key_bytes(object)));
+    }
+    const enum err e = store_txn_delete(a->t, STORE_DESTROYED, rows_key_bytes(&key));
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+static enum err drop_oldest(struct apply *a)
+{
+    struct bytes key, value;
+    const struct bytes none = bytes_of(NULL, 0);
+    TRY(store_seek(a->v, STORE_DESTROYED, none, none, &key, &value));
+    TRY(key.size == TOMBSTONE_KEY ? ERR_OK : ERR_CORRUPT);
+    const struct rows_key object = rows_key_pair(tombstones_object(key), none);
+    return apply_tombstone_remove(a, &object, rows_get_be64(key.data));
+}
+
+enum err apply_tombstone_add(struct apply *a, const struct rows_key *object, struct bytes value)
+{
+    struct tombstone_index index;
+    uint64_t position = 0;
+    if (!a->cluster->has_recovery) {
+        return ERR_OK; /* there is no backup that could bring it back */
+    }
+    /* Chosen first: a backup may have the canceled tombstone, so its position must not recur. */
+    TRY(next_position(a, STORE_DESTROYED, &position));
+    TRY(tombstones_find(a->v, rows_key_bytes(object), &index));
+    TRY(index.returned ? apply_tombstone_remove(a, object, index.position) : ERR_OK);
+    TRY(store_count(a->v, STORE_DESTROYED) >= a->v->store->tombstones ? drop_oldest(a) : ERR_OK);
+    if (a->cluster->cluster_version >= COMMAND_WITH_REVOKED) {
+        TRY(put_index(a, rows_key_bytes(object), position, false));
+    }
+    const struct rows_key key = rows_key_order(position, rows_key_bytes(object));
+    return store_txn_put(a->t, STORE_DESTROYED, rows_key_bytes(&key), value);
+}
+
+/* A new key under an old id is not the destroyed one. A record's id follows from its name. */
+static bool is_return(struct bytes tombstone, uint64_t generation)
+{
+    return generation >= RETURNED_GENERATION_MIN ||
+           (tombstone.size == 1 && tombstone.data[0] == DESTROYS_RECORD);
+}
+
+enum err apply_tombstone_cancel(struct apply *a, const struct rows_key *object, uint64_t generation)
+{
+    struct tombstone_index index;
+    struct bytes value;
+    TRY(tombstones_find(a->v, rows_key_bytes(object), &index));
+    if (index.position == 0 || index.returned) {
+        return ERR_OK;
+    }
+    const struct rows_key key = rows_key_order(index.position, rows_key_bytes(object));
+    const enum err e = store_get(a->v, STORE_DESTROYED, rows_key_bytes(&key), &value);
+    TRY(e == ERR_NOTFOUND ? ERR_CORRUPT : e);
+    return is_return(value, generation) ? put_index(a, rows_key_bytes(object), index.position, true)
+                                        : ERR_OK;
+}
+
+static enum err index_one(struct apply *a, struct bytes key, struct bytes value)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    struct blob_header h;
+    TRY(key.size == TOMBSTONE_KEY ? ERR_OK : ERR_CORRUPT);
+    const struct rows_key object = rows_key_pair(tombstones_object(key), bytes_of(NULL, 0));
+    const enum err e = rows_get_object(a->v, rows_key_bytes(&object), &row);
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    const bool returned = e == ERR_OK && blob_parse(apply_bytes(row->blob), &h) == ERR_OK &&
+                          is_return(value, h.generation);
+    return put_index(a, rows_key_bytes(&object), rows_get_be64(key.data), returned);
+}
+
+enum err apply_tombstone_index(struct apply *a)
+{
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    const struct bytes none = bytes_of(NULL, 0);
+    struct bytes key, value;
+    uint64_t remaining = store_count(a->v, STORE_DESTROYED);
+    enum err e = store_cursor_open(a->v, STORE_DESTROYED, none, none, &cursor);
+    while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
+        TRY(remaining <= LIMIT_DESTROYED_INDEXED ? index_one(a, key, value) : ERR_OK);
+        remaining--;
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+/* -- credentials ------------------------------------------------------------------------------- */
+
+/* The summary lets a restore of an older backup withhold every object that may be such a
+ * credential. All tokens have attributes of one size, so they share one row. */
+static enum err summarize_oldest(struct apply *a)
+{
+    struct bytes key, value;
+    uint8_t size[ID_SIZE] = { 0 }, last[TOMBSTONE_REVOKED_VALUE] = { 0 };
+    const struct rows_key from = rows_key_order(1, bytes_of("", 0));
+    const enum err e =
+        store_seek(a->v, STORE_REVOKED, bytes_of(NULL, 0), rows_key_bytes(&from), &key, &value);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    TRY(key.size == TOMBSTONE_KEY && value.size == sizeof last ? ERR_OK : ERR_CORRUPT);
+    put_u32(size, get_u32(value.data + 8));
+    put_u64(last, rows_get_be64(key.data));
+    const struct rows_key id =
+        rows_key_pair(bytes_of(key.data + 8, ID_SIZE), bytes_of(size, ID_SIZE));
+    const struct rows_key summary = rows_key_order(0, rows_key_bytes(&id));
+    TRY(store_txn_delete(a->t, STORE_REVOKED, key));
+    return store_txn_put(a->t, STORE_REVOKED, rows_key_bytes(&summary),
+                         bytes_of(last, sizeof last));
+}
+
+enum err apply_tombstone_revoke(struct apply *a,
+                                const struct rows_key *object,
+                                const struct Ringkeep__ObjectRow *row)
+{
+    struct blob_header h;
+    uint8_t value[TOMBSTONE_REVOKED_VALUE];
+    uint64_t position = 0;
+    if (!a->cluster->has_recovery) {
+        return ERR_OK;
+    }
+    TRY(next_position(a, STORE_REVOKED, &position));
+    TRY(store_count(a->v, STORE_REVOKED) >= a->v->store->tombstones ? summarize_oldest(a) : ERR_OK);
+    put_u64(value, row->handle);
+    put_u32(value + 8, blob_parse(apply_bytes(row->blob), &h) == ERR_OK ? h.len_a : 0);
+    const struct rows_key key = rows_key_order(position, rows_key_bytes(object));
+    return store_txn_put(a->t, STORE_REVOKED, rows_key_bytes(&key), bytes_of(value, sizeof value));
+}

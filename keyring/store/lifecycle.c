@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks at compile time that every table gets the handling that its row in tables.def declares. */
+#include "keyring/store/lifecycle.h"
+
+/* What export_keyring, apply_keyring_stage and apply_keyring_restore carry. A restored keyring
+ * starts without failed logins, and takes its assignments from the cluster. */
+#define RESTORE_HANDLES(t)                                                                         \
+    ((t) == STORE_KEYRINGS || (t) == STORE_SOFT_DELETED || (t) == STORE_OBJECTS ||                 \
+     (t) == STORE_LOGINS || (t) == STORE_ASSIGNMENTS)
+/* What apply_smk_switch, rollover_each_keyring and rollover_each_object reach. */
+#define ROLLOVER_HANDLES(t)                                                                        \
+    ((t) == STORE_CLUSTER || (t) == STORE_KEYRINGS || (t) == STORE_SOFT_DELETED ||                 \
+     (t) == STORE_OBJECTS)
+
+#define BACKUP(...) 1
+#define NO_BACKUP 0
+#define RECORDS(id, name, backup, owner, sealed, ...)                                              \
+    _Static_assert(!(backup) || TABLE_OF_##owner < TABLE_OF_KEYRING ||                             \
+                       RESTORE_HANDLES(STORE_##id),                                                \
+                   "exporting or restoring a keyring would lose the table " name);                 \
+    _Static_assert((TABLE_##sealed == TABLE_RESEALED) == ROLLOVER_HANDLES(STORE_##id),             \
+                   "an SMK rollover must reseal the table " name);
+#define RAW RECORDS
+#include "keyring/store/tables.def"
+
+enum table_owner lifecycle_owner(enum store_table table)
+{
+    static const enum table_owner owners[STORE_TABLES] = {
+#define RECORDS(id, name, backup, owner, ...) [STORE_##id] = TABLE_OF_##owner,
+#define RAW RECORDS
+#include "keyring/store/tables.def"
+    };
+    return owners[table];
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rows that keep a restore from reviving what was destroyed (docs/internals/replication.md 19).
+ * Credentials have a table of their own, so that they never displace the tombstones of keys.
+ *
+ * STORE_DESTROYED      position u64 || keyring id || object id: u8 enum destroys, or empty if that
+ *                      is unknown. The zero id stands for every object at that time.
+ * STORE_DESTROYED_IDS  keyring id || object id: the position of its newest tombstone, then u8 1 if
+ *                      the object has returned since, which cancels that tombstone.
+ * STORE_REVOKED        position u64 || keyring id || object id: u64 handle, u32 size of section A.
+ *                      Position 0 summarizes dropped rows. Its object id is their size of section
+ *                      A, padded with zeros, and its value has their last position as the handle.
+ *
+ * Positions in keys are big-endian, and all other numbers little-endian. */
+#ifndef RINGKEEP_KEYRING_STORE_TOMBSTONES_H
+#define RINGKEEP_KEYRING_STORE_TOMBSTONES_H
+
+#include "keyring/store/store.h"
+
+#define TOMBSTONE_KEY (8u + 2u * ID_SIZE)
+#define TOMBSTONE_INDEX_VALUE 9u
+#define TOMBSTONE_REVOKED_VALUE 12u
+
+struct tombstone_index {
+    uint64_t position; /* 0: the object has no entry */
+    bool returned;
+};
+/* object: keyring id || object id. */
+enum err tombstones_find(const struct store_view *v,
+                         struct bytes object,
+                         struct tombstone_index *out) MUST_USE;
+/* The keyring id and object id of a key of TOMBSTONE_KEY bytes. */
+static inline struct bytes tombstones_object(struct bytes key)
+{
+    return bytes_of(key.data + 8, TOMBSTONE_KEY - 8);
+}
+
+#endif
