@@ -38,12 +38,14 @@ struct process {
 static const char usage[] =
     "usage: ringkeep-gateway [--config FILE]\n"
     "       ringkeep-gateway [--config FILE] check\n"
-    "       ringkeep-gateway [--config FILE] root-token [--ttl DURATION]\n\n"
+    "       ringkeep-gateway [--config FILE] root-token [--ttl DURATION]\n"
+    "       ringkeep-gateway [--config FILE] revoke-tokens\n\n"
     "Serves Ringkeep's keyrings over the network. FILE defaults to "
     "/etc/ringkeep-gateway/gateway.conf.\n"
-    "  check       Check the configuration and log in to every mount\n"
-    "  root-token  Print a new transit token that may do everything. It expires after\n"
-    "              DURATION (default 1h), or never if that is 0\n";
+    "  check          Check the configuration and log in to every mount\n"
+    "  root-token     Print a new transit token that may do everything. It expires after\n"
+    "                 DURATION (default 1h), or never if that is 0\n"
+    "  revoke-tokens  Revoke every token and secret id, for example after a restore\n";
 
 static void on_stopping(uv_timer_t *timer)
 {
@@ -134,6 +136,22 @@ static enum err print_root_token(struct gateway *g, uint64_t ttl_s)
     return puts(token.text) >= 0 && fflush(stdout) == 0 ? ERR_OK : ERR_IO;
 }
 
+static enum err revoke_tokens(struct gateway *g)
+{
+    struct gateway_mount *m = gateway_mount_find(g, g->config->transit.auth_mount);
+    size_t count = 0;
+    TRY(gateway_mount_check(m));
+    const enum err e = auth_revoke_all(m, &count);
+    if (e != ERR_OK) {
+        log_error("revoked %zu tokens and secret ids, but others remain: %s %s; stop the gateways "
+                  "and repeat the command",
+                  count, err_text(e), ringkeep_last_text());
+        return e;
+    }
+    log_info("revoked %zu tokens and secret ids; roles and policies are unchanged", count);
+    return ERR_OK;
+}
+
 /* JSON values may hold tokens and plaintext. */
 static void wipe_and_free(void *memory)
 {
@@ -186,14 +204,18 @@ int main(int count, char **arguments)
     }
     const char *command = optind + 1 == count ? arguments[optind] : "";
     const bool issues = strcmp(command, "root-token") == 0, checks = strcmp(command, "check") == 0;
-    if ((optind < count && !issues && !checks) ||
+    const bool revokes = strcmp(command, "revoke-tokens") == 0;
+    if ((optind < count && !issues && !checks && !revokes) ||
         (ttl != NULL && (!issues || !duration_parse(ttl, &ttl_s)))) {
         (void)fputs(usage, stderr);
         return EXIT_USAGE;
     }
     enum err e = set_up(&p, path);
     if (e == ERR_OK) {
-        e = issues ? print_root_token(&p.gateway, ttl_s) : checks ? check(&p.gateway) : serve(&p);
+        e = issues    ? print_root_token(&p.gateway, ttl_s)
+            : revokes ? revoke_tokens(&p.gateway)
+            : checks  ? check(&p.gateway)
+                      : serve(&p);
     }
     if (e == ERR_NOMEM) {
         log_error("cannot start: out of memory or threads");

@@ -80,6 +80,8 @@ enum credential_naming { BY_SELF, BY_SECRET, BY_ACCESSOR };
 enum err credential_select(struct call *c, const char *field, enum credential_naming by) MUST_USE;
 /* Deletes the credentials that can no longer be used. */
 enum err auth_tidy(struct gateway_mount *m) MUST_USE;
+/* Deletes every token and secret id, and counts them. ERR_BUSY: new ones keep appearing. */
+enum err auth_revoke_all(struct gateway_mount *m, size_t *count) MUST_USE;
 
 /* -- documents.c: policies, roles and issuers ------------------------------------------- */
 

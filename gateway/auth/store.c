@@ -155,6 +155,32 @@ enum err credential_select(struct call *c, const char *field, enum credential_na
     return ERR_OK;
 }
 
+static enum err revoke_space(struct gateway_mount *m, const char *space, size_t *count)
+{
+    json_auto_t *names = json_array();
+    TRY(store_names(m, space, names));
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        TRY(store_delete(m, space, text_at(names, i)));
+        (*count)++;
+    }
+    return ERR_OK;
+}
+
+/* A credential can issue others until it is deleted, so only an empty round proves that none is
+ * left. */
+enum err auth_revoke_all(struct gateway_mount *m, size_t *count)
+{
+    for (unsigned round = 0; round < LIMIT_GATEWAY_ATTEMPTS; round++) {
+        const size_t before = *count;
+        TRY(revoke_space(m, SPACE_SECRET_ID, count));
+        TRY(revoke_space(m, SPACE_TOKEN, count));
+        if (*count == before) {
+            return ERR_OK;
+        }
+    }
+    return ERR_BUSY;
+}
+
 /* -- tidying ---------------------------------------------------------------------------- */
 
 static enum err tidy_one(struct gateway_mount *m, struct ringkeep_record r, unsigned *counts)
