@@ -4,6 +4,8 @@
 #ifndef RINGKEEP_PROTO_DESTROYS_H
 #define RINGKEEP_PROTO_DESTROYS_H
 
+#include "proto/stored/kind.h"
+
 #define COMMAND_WITH_REVOKED 7u /* the first command version that records it */
 
 /* The reply number of DESTROY_CHECK. These numbers are stored. */
@@ -15,5 +17,6 @@ enum destroys {
     DESTROYS_LOGIN = 4,      /* a credential that is also revoked by replacing it */
     DESTROYS_KINDS
 };
+enum destroys destroys_of(enum stored_kind kind);
 
 #endif

@@ -7,12 +7,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define KEY_SIZE (8u + 2u * ID_SIZE) /* stamp, keyring, object */
+#include "keyring/store/tombstones.h"
+#include "proto/destroys.h"
+#include "proto/module.h"
+#include "sks/blob.h"
+
+enum tombstone_kind { OF_OBJECT, OF_CREDENTIAL, OF_SIZE };
 
 /* The zero id stands for every object that the keyring had (C_InitToken). */
 struct tombstone {
-    uint8_t object_id[ID_SIZE], stamp[8];
+    uint8_t kind, object_id[ID_SIZE], stamp[8];
     bool cancelled;
+    bool unclassified; /* the object may have been a credential */
+    uint64_t handle;   /* OF_SIZE: the position of the last dropped tombstone */
 };
 
 static int order(const void *a, const void *b)
@@ -23,7 +30,7 @@ static int order(const void *a, const void *b)
 /* False: the key is of another keyring. */
 static bool parse(const struct restore *x, struct bytes key, struct tombstone *out)
 {
-    if (key.size != KEY_SIZE || memcmp(key.data + 8, x->source_id, ID_SIZE) != 0) {
+    if (key.size != TOMBSTONE_KEY || memcmp(key.data + 8, x->source_id, ID_SIZE) != 0) {
         return false;
     }
     memcpy(out->stamp, key.data, 8);
@@ -31,23 +38,62 @@ static bool parse(const struct restore *x, struct bytes key, struct tombstone *o
     return true;
 }
 
-enum err restore_destroyed_load(struct restore *x)
+static enum err load_object(const struct store_view *view,
+                            struct bytes key,
+                            struct bytes value,
+                            struct tombstone *t)
 {
-    STORE_VIEW_SCOPED *view = NULL;
+    struct tombstone_index index;
+    TRY(tombstones_find(view, tombstones_object(key), &index));
+    t->cancelled = index.returned && index.position == rows_get_be64(t->stamp);
+    t->unclassified = value.size != TOMBSTONE_VALUE || value.data[0] == DESTROYS_DAMAGED;
+    t->handle = t->unclassified ? UINT64_MAX : get_u64(value.data + 1);
+    return ERR_OK;
+}
+
+static enum err load_credential(struct restore *x, struct bytes value, struct tombstone *t)
+{
+    if (value.size != TOMBSTONE_REVOKED_VALUE) {
+        return ERR_CORRUPT;
+    }
+    t->kind = rows_get_be64(t->stamp) == 0 ? OF_SIZE : OF_CREDENTIAL;
+    t->handle = get_u64(value.data);
+    if (t->kind == OF_CREDENTIAL && t->handle > x->max_revoked_handle) {
+        x->max_revoked_handle = t->handle;
+    }
+    return ERR_OK;
+}
+
+static enum err load_table(struct restore *x, const struct store_view *view, enum store_table table)
+{
     STORE_CURSOR_SCOPED *cursor = NULL;
     const struct bytes none = bytes_of(NULL, 0);
     struct bytes key, value;
+    enum err e = store_cursor_open(view, table, none, none, &cursor);
+    while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
+        struct tombstone *t = &x->destroyed[x->destroyed_count];
+        if (parse(x, key, t)) {
+            e = table == STORE_DESTROYED ? load_object(view, key, value, t)
+                                         : load_credential(x, value, t);
+            x->destroyed_count++;
+        }
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+enum err restore_destroyed_load(struct restore *x)
+{
+    STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(x->b->a->store, &view));
-    x->destroyed = calloc((size_t)store_count(view, STORE_DESTROYED) + 1, sizeof *x->destroyed);
+    const uint64_t count = store_count(view, STORE_DESTROYED) + store_count(view, STORE_REVOKED);
+    x->destroyed = calloc((size_t)count + 1, sizeof *x->destroyed);
     if (x->destroyed == NULL) {
         return ERR_NOMEM;
     }
-    enum err e = store_cursor_open(view, STORE_DESTROYED, none, none, &cursor);
-    while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
-        x->destroyed_count += parse(x, key, &x->destroyed[x->destroyed_count]) ? 1 : 0;
-    }
+    TRY(load_table(x, view, STORE_DESTROYED));
+    TRY(load_table(x, view, STORE_REVOKED));
     qsort(x->destroyed, x->destroyed_count, sizeof *x->destroyed, order);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    return ERR_OK;
 }
 
 void restore_destroyed_cancel(struct restore *x, struct bytes key)
@@ -64,18 +110,22 @@ void restore_destroyed_cancel(struct restore *x, struct bytes key)
 }
 
 /* The newest tombstone of this id that is not cancelled, or NULL. */
-static const struct tombstone *find(const struct restore *x, const uint8_t id[ID_SIZE])
+static const struct tombstone *find(const struct restore *x,
+                                    enum tombstone_kind kind,
+                                    const uint8_t id[ID_SIZE])
 {
+    uint8_t wanted[offsetof(struct tombstone, stamp)] = { (uint8_t)kind };
+    memcpy(wanted + 1, id, ID_SIZE);
     size_t low = 0, high = x->destroyed_count;
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
-        if (memcmp(x->destroyed[middle].object_id, id, ID_SIZE) <= 0) {
+        if (memcmp(&x->destroyed[middle], wanted, sizeof wanted) <= 0) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    for (; low > 0 && memcmp(x->destroyed[low - 1].object_id, id, ID_SIZE) == 0; low--) {
+    for (; low > 0 && memcmp(&x->destroyed[low - 1], wanted, sizeof wanted) == 0; low--) {
         if (!x->destroyed[low - 1].cancelled) {
             return &x->destroyed[low - 1];
         }
@@ -87,12 +137,47 @@ bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SI
 {
     static const uint8_t all[ID_SIZE];
     /* An exported keyring has no tombstones that could place it before or after a reset. */
-    return find(x, object_id) != NULL || (x->kind != RESTORE_MIGRATION && find(x, all) != NULL);
+    return find(x, OF_OBJECT, object_id) != NULL ||
+           (x->kind != RESTORE_MIGRATION && find(x, OF_OBJECT, all) != NULL);
+}
+
+/* Either the object was destroyed before cluster version 7, or tombstones of credentials with its
+ * size were dropped, and the file is older than those. */
+static bool may_be_revoked(const struct restore *x, const struct blob_header *h)
+{
+    uint8_t size[ID_SIZE] = { 0 };
+    put_u32(size, h->len_a);
+    const struct tombstone *own = find(x, OF_OBJECT, h->object_id),
+                           *dropped = find(x, OF_SIZE, size);
+    return h->kind == BLOB_TOKEN && ((own != NULL && own->unclassified) ||
+                                     (dropped != NULL && dropped->handle > x->last_revocation));
+}
+
+enum restore_omission restore_omission_of(const struct restore *x,
+                                          struct bytes blob,
+                                          uint64_t handle)
+{
+    struct blob_header h;
+    /* The restored record lists the modules of the backup, which need their code and state. */
+    if (blob_parse(blob, &h) != ERR_OK || module_owns_id(h.object_id)) {
+        return OMIT_NOTHING;
+    }
+    const struct tombstone *revoked = find(x, OF_CREDENTIAL, h.object_id);
+    if (revoked != NULL && handle <= revoked->handle) { /* a higher handle: created again since */
+        return OMIT_REVOKED;
+    }
+    /* The other cluster may have created or inserted it again. */
+    const struct tombstone *own = find(x, OF_OBJECT, h.object_id);
+    const bool newer = x->kind == RESTORE_MIGRATION && own != NULL && handle > own->handle;
+    if (!x->with_destroyed && !newer && restore_is_destroyed(x, h.object_id)) {
+        return OMIT_DESTROYED;
+    }
+    return x->kind != RESTORE_COPY && may_be_revoked(x, &h) ? OMIT_UNCERTAIN : OMIT_NOTHING;
 }
 
 bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out)
 {
-    const struct tombstone *t = find(x, object_id);
+    const struct tombstone *t = find(x, OF_OBJECT, object_id);
     *out = t != NULL ? rows_get_be64(t->stamp) : 0;
     return t != NULL;
 }

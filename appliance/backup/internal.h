@@ -32,7 +32,7 @@ struct backup_job {
     const char *what;
     bool busy;
     enum err error;
-    char text[256], name[BACKUP_NAME];
+    char text[BACKUP_TEXT], name[BACKUP_NAME];
     uint64_t done, total;
 };
 
@@ -77,7 +77,7 @@ struct backups {
     const char *what;              /* "create", "restore" */
     struct command_record *record; /* of the command that started it; NULL: the schedule did */
     enum err error;
-    char text[256];               /* the failure message */
+    char text[BACKUP_TEXT];       /* the failure message */
     char name[BACKUP_NAME];       /* of the backup that was made */
     _Atomic uint64_t done, total; /* rows */
 };

@@ -96,7 +96,8 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     struct restore *x = restore_of(r);
     admin_text(r, "warning",
                "the keyring has the passwords, roles and policies of the backup: old passwords "
-               "work again and removed roles are back. Review them: ringkeep keyring roles");
+               "work again and removed roles are back. Review them: ringkeep keyring roles. "
+               "Restore any later key versions before you rotate");
     enum err e = restore_take_record(x, core->section[CORE_OUT(KEYRING_RESTORE, record)]);
     e = e == ERR_OK ? restore_feed(x, label_of(x)) : e;
     if (e != ERR_OK) {
@@ -228,8 +229,8 @@ static enum err take_names(struct restore *x, const char *names)
     if (count > LIMIT_RESTORE_NAMES || admin_argument(x->request, "label") != NULL) {
         return refuse(x, ERR_USAGE, "--key names at most 64 keys, and cannot be used with --label");
     }
-    x->reseal.names = strdup(names);
-    return x->reseal.names != NULL ? ERR_OK : ERR_NOMEM;
+    x->plan.names = strdup(names);
+    return x->plan.names != NULL ? ERR_OK : ERR_NOMEM;
 }
 
 static enum err check_label(struct restore *x, const struct store_view *view)

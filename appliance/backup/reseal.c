@@ -1,276 +1,399 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Passes the objects of a backup through the core under the KRCO's login. For a copy, each row of a
- * batch is replaced by the resealed one. Destroyed keys return one command each, in a second pass
- * over the file: the first makes sure that every name matches. Loop thread. */
+/* Restores keys into a live keyring under the KRCO's login. The core first describes the objects of
+ * the backup and of the keyring, from which plan.c selects. Each object then returns in one
+ * command, and the keys' records follow, so repeating an interrupted restore completes it. Loop
+ * thread. */
 #include "appliance/backup/restore.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include <p11-kit/pkcs11.h>
-#include <strings.h>
-
 #include "keyring/store/query.h"
-#include "proto/key/template.h"
+#include "sks/blob.h"
 
 #include <command.pb-c.h>
 
 #include "appliance/task/wire.h"
 
-static void next_object(struct restore *x);
+static void advance(struct restore *x, enum err e);
 
-static Ringkeep__RestoredRow *current(struct restore *x)
+/* -- the current object ------------------------------------------------------------------------ */
+
+static enum err take_blob(struct restore *x, struct bytes blob)
 {
-    return restore_batch_row(x, x->reseal.at);
+    buf_clear(&x->reseal.blob);
+    return buf_append(&x->reseal.blob, blob, LIMIT_BLOB);
 }
 
-static const uint8_t *current_id(struct restore *x)
+enum err restore_load_row(struct restore *x, const struct Ringkeep__RestoredRow *row)
 {
-    return current(x)->key.data + ID_SIZE;
+    ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
+    memcpy(x->reseal.id, row->key.data + ID_SIZE, ID_SIZE);
+    if (rows_unpack(STORE_OBJECTS, wire_bytes(row->value), &object) != ERR_OK) {
+        return ERR_DATA_INVALID;
+    }
+    x->reseal.handle = object->handle;
+    x->reseal.failed = object->failed;
+    return take_blob(x, wire_bytes(object->blob));
 }
 
-static enum err unpack_current(struct restore *x, Ringkeep__ObjectRow **out)
+enum err restore_find_live(const struct restore *x,
+                           const struct Ringkeep__RestoredRow *row,
+                           struct Ringkeep__ObjectRow **out)
 {
-    const enum err e = rows_unpack(STORE_OBJECTS, wire_bytes(current(x)->value), out);
-    return e == ERR_OK ? ERR_OK : ERR_DATA_INVALID;
+    STORE_VIEW_SCOPED *view = NULL;
+    TRY(store_view_open(x->b->a->store, &view));
+    const enum err e = rows_get_object(view, wire_bytes(row->key), out);
+    return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-static void fail(struct restore *x, enum err e)
+enum err restore_next_live(struct restore *x, struct Ringkeep__ObjectRow **out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct bytes key, value;
+    TRY(backup_job_stopped(x->b));
+    TRY(store_view_open(x->b->a->store, &view));
+    TRY(store_seek(view, STORE_OBJECTS, bytes_of(x->source_id, ID_SIZE),
+                   rows_key_bytes(&x->reseal.cursor), &key, &value));
+    TRY(key.size == 2 * (size_t)ID_SIZE ? ERR_OK : ERR_CORRUPT);
+    memcpy(x->reseal.id, key.data + ID_SIZE, ID_SIZE);
+    x->reseal.cursor = rows_key_pair(key, bytes_of("", 1)); /* sorts right after the key */
+    return rows_unpack(STORE_OBJECTS, value, out);
+}
+
+enum err restore_ask(struct restore *x, struct core_request q, core_reply_cb cb)
+{
+    TRY(backup_job_stopped(x->b));
+    q.handle = x->consent.handle[0];
+    q.section[CORE_IN(RESTORE_OBJECT, blob)] = buf_bytes(&x->reseal.blob);
+    task_extend(&x->b->task, LIMIT_CALL_MS);
+    return task_ask(&x->b->task, &q, cb, x);
+}
+
+void restore_object_failed(struct restore *x, enum err e)
 {
     char hex[2 * ID_SIZE + 1];
     (void)snprintf(x->text, sizeof x->text,
                    "cannot restore object %s: %s; objects that were added before it: %llu",
-                   hex_from(bytes_of(current_id(x), ID_SIZE), hex), err_text(e),
+                   hex_from(bytes_of(x->reseal.id, ID_SIZE), hex),
+                   e == ERR_CONFLICT ? "it changed meanwhile, so repeat the command" : err_text(e),
                    (unsigned long long)x->reseal.restored);
     restore_end(x, e, NULL);
 }
 
-static void step(struct restore *x, enum err e)
-{
-    if (e != ERR_OK) {
-        fail(x, e);
-        return;
-    }
-    x->reseal.at++;
-    next_object(x);
-}
+/* -- reading ----------------------------------------------------------------------------------- */
 
-static void ask(struct restore *x, unsigned command, core_reply_cb cb)
+static void on_inspected(void *arg, enum err e, const struct core_reply *reply)
 {
-    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
-    enum err e = backup_job_stopped(x->b);
-    e = e == ERR_OK ? unpack_current(x, &row) : e;
+    struct restore *x = arg;
+    struct plan_side *side = x->reseal.pass == PASS_READ_BACKUP ? &x->plan.backup : &x->plan.live;
+    struct plan_inspected o = { .id = x->reseal.id,
+                                .handle = x->reseal.handle,
+                                .blob = buf_bytes(&x->reseal.blob) };
     if (e == ERR_OK) {
-        const struct core_request q = { .command = command,
-                                        .handle = x->consent.handle[0],
-                                        .number = x->consent.handle[1],
-                                        .section = { wire_bytes(row->blob) } };
-        task_extend(&x->b->task, LIMIT_CALL_MS);
-        e = task_ask(&x->b->task, &q, cb, x);
+        o.attributes = reply->section[CORE_OUT(RESTORE_INSPECT, attributes)];
+        o.value = reply->section[CORE_OUT(RESTORE_INSPECT, value)];
+        o.tag = reply->section[CORE_OUT(RESTORE_INSPECT, tag)];
     }
-    if (e != ERR_OK) {
-        fail(x, e);
-    }
+    /* An object that does not open matters only if it is selected. */
+    const bool known = e == ERR_OK || e == ERR_REFUSED || e == ERR_FAULT;
+    advance(x, known ? restore_plan_add(&x->plan, side, &o) : e);
 }
 
-/* -- a copy ------------------------------------------------------------------------------------ */
-
-/* In place: a resealed blob has the size of the old one. */
-static enum err replace_current(struct restore *x, struct bytes blob)
+static enum err inspect(struct restore *x)
 {
-    ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
-    Ringkeep__ObjectRow row = RINGKEEP__OBJECT_ROW__INIT;
-    Ringkeep__RestoredRow *r = current(x);
-    TRY(unpack_current(x, &old));
-    row.blob = wire_data(blob);
-    row.handle = old->handle;
-    row.has_failed = old->has_failed;
-    row.failed = old->failed;
-    if (protobuf_c_message_get_packed_size(&row.base) > r->value.len) {
-        return ERR_TOO_LARGE;
+    return restore_ask(x, (struct core_request){ .command = CORE_RESTORE_INSPECT }, on_inspected);
+}
+
+static enum err inspect_row(struct restore *x, const Ringkeep__RestoredRow *row)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
+    TRY(restore_load_row(x, row));
+    TRY(restore_find_live(x, row, &live));
+    const bool same =
+        live != NULL && bytes_equal(wire_bytes(live->blob), buf_bytes(&x->reseal.blob));
+    x->reseal.handle = same ? live->handle : 0;
+    atomic_fetch_add(&x->b->done, 1u);
+    return inspect(x);
+}
+
+static bool was_destroyed(const void *arg, const uint8_t id[ID_SIZE])
+{
+    uint64_t position = 0;
+    return restore_destroyed_at(arg, id, &position);
+}
+
+/* On the job's thread: loads the next live object that the backup lacks. After the last, it makes
+ * the plan. */
+static enum err find_changed(struct restore *x)
+{
+    struct restore_plan *p = &x->plan;
+    TRY(x->reseal.cursor.size == 0 ? inventory_group(&p->backup.inventory) : ERR_OK);
+    for (;;) {
+        ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+        const enum err e = restore_next_live(x, &row);
+        if (e == ERR_NOTFOUND) {
+            break;
+        }
+        TRY(e);
+        const struct inventory_item *item = inventory_find(&p->backup.inventory, x->reseal.id);
+        if (item == NULL || plan_object_of(&p->backup, item)->handle != row->handle) {
+            x->reseal.handle = row->handle;
+            return take_blob(x, wire_bytes(row->blob));
+        }
     }
-    r->value.len = protobuf_c_message_pack(&row.base, r->value.data);
-    memcpy(r->key.data, x->keyring->keyring_id.data, ID_SIZE);
+    p->was_destroyed = was_destroyed;
+    p->arg = x;
+    TRY(restore_plan_make(p));
+    x->reseal.pass = p->has_copies ? PASS_TRY_COPIES : PASS_OBJECTS;
+    x->reseal.settings = p->settings;
     return ERR_OK;
 }
 
-static void on_copied(void *arg, enum err e, const struct core_reply *reply)
+static void run_find_changed(void *arg)
 {
-    step(arg,
-         e == ERR_OK ? replace_current(arg, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]) : e);
+    struct restore *x = arg;
+    x->error = find_changed(x);
 }
 
-/* -- destroyed keys ---------------------------------------------------------------------------- */
+static void on_changed(void *arg)
+{
+    struct restore *x = arg;
+    struct bytes name;
+    if (x->error != ERR_OK || x->reseal.pass == PASS_READ_LIVE) {
+        const enum err e = x->error == ERR_OK ? inspect(x) : x->error;
+        if (e != ERR_OK) {
+            restore_end(x, e, NULL);
+        }
+    } else if (restore_select_unmatched(&x->plan, &name)) {
+        (void)snprintf(x->text, sizeof x->text,
+                       "the backup has no destroyed object with the label or id '%.*s' in "
+                       "keyring %s%s; nothing was changed",
+                       name.size > 64 ? 64 : (int)name.size, (const char *)name.data, x->label,
+                       x->plan.credentials > 0 ? ", and revoked credentials never return" : "");
+        restore_end(x, ERR_NOTFOUND, NULL);
+    } else {
+        restore_rewind(x);
+    }
+}
+
+/* -- writing ----------------------------------------------------------------------------------- */
 
 static void write_object(void *arg);
 
 static void on_written(void *arg, enum err e, const struct outcome *outcome)
 {
     struct restore *x = arg;
-    e = e == ERR_OK ? outcome->error : e;
+    if (e == ERR_OK) {
+        x->last_index = outcome->index;
+        e = outcome->error;
+    }
     if (restore_again(x, e, write_object)) {
         return;
     }
-    if (e == ERR_OK || e == ERR_EXISTS) { /* by an attempt whose answer was lost */
-        x->reseal.restored++;
-        x->last_index = outcome != NULL ? outcome->index : x->last_index;
-        e = ERR_OK;
+    if (e == ERR_EXISTS) { /* by an attempt whose reply was lost, or else by another writer */
+        e = x->lost > 0 ? ERR_OK : ERR_CONFLICT;
     }
-    step(x, e);
+    x->lost = 0;
+    x->reseal.restored += e == ERR_OK && x->reseal.handle == 0 ? 1 : 0;
+    advance(x, e);
+}
+
+static enum err propose_replacement(struct restore *x, Ringkeep__NewObject *object)
+{
+    Ringkeep__ObjectsCreate m = RINGKEEP__OBJECTS_CREATE__INIT;
+    Ringkeep__ObjectCondition condition = RINGKEEP__OBJECT_CONDITION__INIT;
+    condition.object_id = object->object_id;
+    condition.handle = x->reseal.handle;
+    m.keyring_id = wire_array(x->source_id, ID_SIZE);
+    m.n_objects = 1;
+    m.objects = &object;
+    m.condition = &condition;
+    return task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_OBJECTS_CREATE, &m, on_written, x);
+}
+
+static enum err propose_return(struct restore *x, Ringkeep__NewObject *object)
+{
+    Ringkeep__ObjectRestore m = RINGKEEP__OBJECT_RESTORE__INIT;
+    m.keyring_id = wire_array(x->source_id, ID_SIZE);
+    m.object = object;
+    m.has_failed = x->reseal.failed > 0;
+    m.failed = x->reseal.failed;
+    m.has_destroyed_s = restore_destroyed_at(x, x->reseal.id, &m.destroyed_s);
+    return task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_OBJECT_RESTORE, &m, on_written, x);
 }
 
 static void write_object(void *arg)
 {
     struct restore *x = arg;
-    ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
-    Ringkeep__ObjectRestore m = RINGKEEP__OBJECT_RESTORE__INIT;
     Ringkeep__NewObject object = RINGKEEP__NEW_OBJECT__INIT;
-    enum err e = unpack_current(x, &old);
-    if (e == ERR_OK) {
-        object.object_id = wire_array(current_id(x), ID_SIZE);
-        object.blob = wire_data(buf_bytes(&x->reseal.blob));
-        m.keyring_id = wire_array(x->source_id, ID_SIZE);
-        m.object = &object;
-        m.has_failed = old->has_failed;
-        m.failed = old->failed;
-        m.has_destroyed_s = restore_destroyed_at(x, current_id(x), &m.destroyed_s);
-        task_extend(&x->b->task, LIMIT_CALL_MS);
-        e = task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_OBJECT_RESTORE, &m, on_written, x);
-    }
+    object.object_id = wire_array(x->reseal.id, ID_SIZE);
+    object.blob = wire_data(buf_bytes(&x->reseal.blob));
+    task_extend(&x->b->task, LIMIT_CALL_MS);
+    const enum err e =
+        x->reseal.handle != 0 ? propose_replacement(x, &object) : propose_return(x, &object);
     if (e != ERR_OK && !restore_again(x, e, write_object)) {
-        fail(x, e);
+        restore_object_failed(x, e);
     }
 }
 
 static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
-    buf_clear(&x->reseal.blob);
-    e = e == ERR_OK ? buf_append(&x->reseal.blob, reply->section[CORE_OUT(RESTORE_OBJECT, blob)],
-                                 LIMIT_BLOB)
-                    : e;
+    struct blob_header h;
+    e = e == ERR_OK ? take_blob(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]) : e;
+    e = e == ERR_OK ? blob_parse(buf_bytes(&x->reseal.blob), &h) : e;
     if (e != ERR_OK) {
-        fail(x, e);
+        restore_object_failed(x, e);
         return;
     }
+    memcpy(x->reseal.id, h.object_id, ID_SIZE);
     write_object(x);
 }
 
-/* Takes the first name off the list; *list is NULL behind the last. */
-static struct bytes next_name(const char **list)
-{
-    const char *name = *list, *end = strchr(name, '\n');
-    *list = end != NULL ? end + 1 : NULL;
-    return bytes_of(name, end != NULL ? (size_t)(end - name) : strlen(name));
-}
-
-static bool is_hex_of(struct bytes name, struct bytes value)
-{
-    char hex[3];
-    bool same = value.size > 0 && name.size == 2 * value.size;
-    for (size_t i = 0; same && i < value.size; i++) {
-        same = strncasecmp((const char *)name.data + 2 * i,
-                           hex_from(bytes_of(value.data + i, 1), hex), 2) == 0;
-    }
-    return same;
-}
-
-/* A name is a label, an object id or a CKA_ID. */
-static bool is_chosen(struct restore *x, struct bytes attributes)
-{
-    struct bytes label, id;
-    const bool has_label = template_get(attributes, CKA_LABEL, &label) == ERR_OK && label.size > 0;
-    const bool has_id = template_get(attributes, CKA_ID, &id) == ERR_OK;
-    uint64_t matched = 0;
-    const char *list = x->reseal.names;
-    for (unsigned i = 0; list != NULL; i++) {
-        const struct bytes name = next_name(&list);
-        if ((has_label && bytes_equal(name, label)) || (has_id && is_hex_of(name, id)) ||
-            is_hex_of(name, bytes_of(current_id(x), ID_SIZE))) {
-            matched |= UINT64_C(1) << i;
-        }
-    }
-    x->reseal.matched |= matched;
-    return matched != 0 || x->reseal.names == NULL;
-}
-
-static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
+/* If the core refuses to rename one part of a key, no part is stored. */
+static void on_tried(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
-    const bool chosen = is_chosen(x, e == ERR_OK ? reply->section[CORE_OUT(ATTRIBUTES, attributes)]
-                                                 : bytes_of(NULL, 0));
-    if (e == ERR_OK && chosen && x->reseal.writing) {
-        ask(x, CORE_RESTORE_OBJECT, on_resealed);
-    } else {
-        step(x, e == ERR_REFUSED && !chosen ? ERR_OK : e); /* damaged, but not asked for */
+    const struct plan_side *backup = &x->plan.backup;
+    (void)reply;
+    if (e == ERR_KEY_GUARDED || e == ERR_KEY_BOUND || e == ERR_PROHIBITED) {
+        plan_object_of(backup, inventory_find(&backup->inventory, x->reseal.id))->copy->refusal = e;
+        e = ERR_OK;
     }
+    advance(x, e);
 }
 
-/* Advances to the next object that the live keyring lacks, or to the end of the batch. */
-static enum err skip_live(struct restore *x)
+static enum err reseal_row(struct restore *x,
+                           const Ringkeep__RestoredRow *row,
+                           const struct inventory_item *item)
 {
-    STORE_VIEW_SCOPED *view = NULL;
-    TRY(store_view_open(x->b->a->store, &view));
-    for (; current(x) != NULL; x->reseal.at++) {
-        const enum err e = rows_exist(view, STORE_OBJECTS, wire_bytes(current(x)->key));
-        if (e != ERR_OK) {
-            return e == ERR_NOTFOUND ? ERR_OK : e;
+    const struct plan_object *o = plan_object_of(&x->plan.backup, item);
+    struct core_request q = { .command = CORE_RESTORE_OBJECT };
+    TRY(restore_load_row(x, row));
+    x->reseal.handle = o->replaces;
+    if (o->copy != NULL) {
+        q.command = CORE_RESTORE_CONFLICT;
+        q.number = (uint64_t)item->version * KEY_PARTS + item->part;
+        q.section[CORE_IN(RESTORE_CONFLICT, conflict)] =
+            bytes_of(&o->copy->conflict, sizeof o->copy->conflict);
+    }
+    return restore_ask(x, q, x->reseal.pass == PASS_TRY_COPIES ? on_tried : on_resealed);
+}
+
+static enum err reseal_settings(struct restore *x, const struct plan_settings *s)
+{
+    struct core_request q = { .command = CORE_RESTORE_SETTINGS };
+    q.section[CORE_IN(RESTORE_SETTINGS, conflict)] =
+        bytes_of(&s->conflict, s->renames ? sizeof s->conflict : 0);
+    q.section[CORE_IN(RESTORE_SETTINGS, value)] = buf_bytes(&s->value);
+    x->reseal.handle = s->replaces;
+    x->reseal.failed = 0;
+    TRY(take_blob(x, s->blob));
+    return restore_ask(x, q, on_resealed);
+}
+
+/* -- the result -------------------------------------------------------------------------------- */
+
+static void report_copies(struct restore_plan *p)
+{
+    for (const struct plan_settings *s = p->settings; s != NULL; s = s->next) {
+        if (s->is_copy && s->refusal == ERR_OK) {
+            restore_report_add(&p->problems,
+                               "conflict: key '%s' differs from the backup's and is unchanged, and "
+                               "the backup's versions are now key '%s'",
+                               s->conflict.name, s->copy_name);
+        } else if (s->is_copy) {
+            restore_report_add(&p->problems,
+                               "conflict: left out key '%s', which differs from the live key and "
+                               "cannot be renamed (%s): remove any approval rule, and restore a "
+                               "copy of the keyring with --label and --with-destroyed",
+                               s->conflict.name, err_text(s->refusal));
         }
     }
-    return ERR_OK;
 }
 
 static void on_visible(void *arg, enum err e, uint64_t index)
 {
     struct restore *x = arg;
+    struct restore_plan *p = &x->plan;
+    char text[BACKUP_TEXT];
     (void)e; /* they are committed, even if this member does not show them yet */
     (void)index;
-    (void)snprintf(x->text, sizeof x->text, "destroyed objects restored into keyring %s: %llu",
-                   x->label, (unsigned long long)x->reseal.restored);
-    restore_end(x, ERR_OK, NULL);
+    report_copies(p);
+    if (p->credentials > 0) {
+        restore_report_add(&p->notes, RESTORE_REVOKED_TEXT, (unsigned long long)p->credentials);
+    }
+    (void)snprintf(text, sizeof text, "destroyed objects restored into keyring %s: %llu%s%s",
+                   x->label, (unsigned long long)x->reseal.restored, p->problems.text,
+                   p->notes.text);
+    restore_end(x, p->problems.text[0] != '\0' ? ERR_CONFLICT : ERR_OK, text);
 }
 
-void restore_reseal_end(struct restore *x)
+/* -- the passes -------------------------------------------------------------------------------- */
+
+static enum err next_settings(struct restore *x)
 {
-    const char *list = x->reseal.writing ? NULL : x->reseal.names;
-    for (unsigned i = 0; list != NULL; i++) {
-        const struct bytes name = next_name(&list);
-        if ((x->reseal.matched >> i & 1) == 0) {
-            (void)snprintf(x->text, sizeof x->text,
-                           "the backup has no destroyed object with the label or id '%.*s' in "
-                           "keyring %s; nothing was changed",
-                           name.size > 64 ? 64 : (int)name.size, (const char *)name.data, x->label);
-            restore_end(x, ERR_NOTFOUND, NULL);
-            return;
+    while (x->reseal.settings != NULL) {
+        const struct plan_settings *s = x->reseal.settings;
+        x->reseal.settings = s->next;
+        if (s->value.size > 0 && s->refusal == ERR_OK) {
+            return reseal_settings(x, s);
         }
     }
-    if (!x->reseal.writing) {
-        x->reseal.writing = true;
-        restore_rewind(x);
-    } else if (cluster_wait_visible(x->b->a->cluster, x->last_index, LIMIT_CALL_MS, on_visible,
-                                    x) != ERR_OK) {
+    if (cluster_wait_visible(x->b->a->cluster, x->last_index, LIMIT_CALL_MS, on_visible, x) !=
+        ERR_OK) {
         on_visible(x, ERR_OK, 0);
     }
+    return ERR_OK;
 }
 
-/* -- the batch --------------------------------------------------------------------------------- */
-
-static void next_object(struct restore *x)
+static enum err next_row(struct restore *x)
 {
-    const enum err e = x->kind == RESTORE_KEYS ? skip_live(x) : ERR_OK;
+    const Ringkeep__RestoredRow *row = NULL;
+    while ((row = restore_batch_row(x, x->reseal.at++)) != NULL) {
+        if (x->reseal.pass == PASS_READ_BACKUP) {
+            return inspect_row(x, row);
+        }
+        const struct inventory_item *item =
+            inventory_find(&x->plan.backup.inventory, row->key.data + ID_SIZE);
+        if (item == NULL) {
+            return ERR_DATA_INVALID;
+        }
+        const struct plan_object *o = plan_object_of(&x->plan.backup, item);
+        if (o->write &&
+            (o->copy != NULL ? o->copy->refusal == ERR_OK : x->reseal.pass == PASS_OBJECTS)) {
+            return reseal_row(x, row, item);
+        }
+    }
+    restore_batch_ready(x);
+    return ERR_OK;
+}
+
+static void advance(struct restore *x, enum err e)
+{
+    if (e == ERR_OK && x->reseal.pass == PASS_READ_LIVE) {
+        e = backup_job_post(x->b, run_find_changed, on_changed, x);
+    } else if (e == ERR_OK) {
+        e = x->reseal.pass == PASS_SETTINGS ? next_settings(x) : next_row(x);
+    }
     if (e != ERR_OK) {
-        restore_end(x, e, NULL);
-    } else if (current(x) == NULL) {
-        restore_batch_ready(x);
-    } else if (x->kind == RESTORE_COPY) {
-        ask(x, CORE_RESTORE_OBJECT, on_copied);
-    } else {
-        ask(x, CORE_ATTRIBUTES, on_attributes);
+        restore_object_failed(x, e);
     }
 }
 
 void restore_reseal_batch(struct restore *x)
 {
     x->reseal.at = 0;
-    next_object(x);
+    advance(x, ERR_OK);
+}
+
+void restore_reseal_end(struct restore *x)
+{
+    x->reseal.pass++;
+    if (x->reseal.pass == PASS_OBJECTS) {
+        restore_rewind(x);
+    } else {
+        advance(x, ERR_OK);
+    }
 }

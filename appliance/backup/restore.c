@@ -36,7 +36,7 @@ static void drop(struct restore *x)
         }
     }
     buf_drop(&x->reseal.blob);
-    free(x->reseal.names);
+    restore_plan_drop(&x->plan);
     free(x->batch);
     free(x->destroyed);
     free(x);
@@ -114,6 +114,9 @@ static enum err note_row(struct restore *x, const struct backup_row *row)
 {
     if (row->table == EXPORT_CLUSTER && x->cluster == NULL) {
         return rows_unpack(STORE_CLUSTER, row->value, &x->cluster);
+    }
+    if (row->table == EXPORT_REVOKED && row->key.size >= sizeof(uint64_t)) {
+        x->last_revocation = rows_get_be64(row->key.data);
     }
     x->keyrings += row->table == EXPORT_KEYRING ? 1 : 0;
     if (x->kind == RESTORE_MIGRATION && x->keyring == NULL) {

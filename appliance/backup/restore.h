@@ -5,6 +5,7 @@
 
 #include "appliance/admin/keyring_login.h"
 #include "appliance/backup/internal.h"
+#include "appliance/backup/plan.h"
 #include "keyring/store/export.h"
 #include "keyring/store/rows.h"
 
@@ -30,6 +31,8 @@ enum restore_part {
     RESTORE_PARTS
 };
 
+#define RESTORE_REVOKED_TEXT                                                                       \
+    "revoked tokens, secret ids, roles and policies that were left out: %llu"
 #define RESTORE_TIMES 3u /* disk space for store and log, as a multiple of the file's size */
 
 /* The KRCO's login: consent.c. */
@@ -39,14 +42,36 @@ struct restore_consent {
     uint64_t handle[2]; /* of the live keyring, and of its copy */
 };
 
-/* Objects on their way through the core: reseal.c. */
+/* The steps of RESTORE_KEYS, in order. Only the last two write. */
+enum restore_pass {
+    PASS_READ_BACKUP,
+    PASS_READ_LIVE,
+    PASS_TRY_COPIES,
+    PASS_OBJECTS,
+    PASS_SETTINGS
+};
+
+/* Objects on their way through the core: reseal.c, copy.c. */
 struct restore_reseal {
-    size_t at;        /* row of the batch */
-    char *names;      /* owned; separated by newlines. NULL: every destroyed object */
-    uint64_t matched; /* a bit for each name */
-    bool writing;     /* RESTORE_KEYS: the second pass; the first only checks */
-    struct buf blob;  /* resealed, until it is committed */
+    enum restore_pass pass;
+    size_t at;                      /* row of the batch */
+    struct rows_key cursor;         /* of restore_next_live */
+    struct plan_settings *settings; /* the next to write */
+    /* The current object. */
+    uint8_t id[ID_SIZE];
+    struct buf blob;
+    uint64_t handle; /* of the live object that is read or replaced; 0: none */
+    uint32_t failed;
     uint64_t restored;
+};
+
+/* Why a restored keyring or copy lacks an object of the file. */
+enum restore_omission {
+    OMIT_NOTHING,
+    OMIT_DESTROYED,
+    OMIT_REVOKED,
+    OMIT_UNCERTAIN, /* only the KRCO's login can tell whether it is a revoked credential */
+    OMIT_KINDS
 };
 
 struct tombstone; /* destroyed.c */
@@ -79,14 +104,19 @@ struct restore {
     uint64_t keyrings;
     struct restore_consent consent;
     struct restore_reseal reseal;
+    struct restore_plan plan;
     /* its rows */
     struct backup_rows *rows;
     struct batch *batch;
-    uint64_t last_index, staged, left_out;
+    uint64_t last_index, staged, omitted[OMIT_KINDS];
+    struct restore_report omitted_ids;
+    bool file_ended;
     uint64_t waiting; /* objects that the members hold for this keyring */
     bool with_destroyed;
     struct tombstone *destroyed; /* of the keyring; NULL: not read yet */
     size_t destroyed_count;
+    uint64_t last_revocation; /* the highest position among the file's revoked credentials */
+    uint64_t max_revoked_handle;
     uint64_t reassigned; /* clients that got the keyring back */
     unsigned lost;       /* writes with an unknown outcome */
     char label[LIMIT_LABEL + 1];
@@ -113,6 +143,7 @@ enum err restore_take_record(struct restore *x, struct bytes record) MUST_USE;
 void restore_put_keyring(void *restore);
 /* Row i of the current batch; NULL behind the last. */
 struct Ringkeep__RestoredRow *restore_batch_row(struct restore *x, size_t i);
+void restore_batch_remove(struct restore *x, size_t i); /* the last row takes its index */
 /* The batch has been through the core: it is written, and the next one read. */
 void restore_batch_ready(void *restore);
 /* Reads the file from its beginning. */
@@ -134,11 +165,33 @@ void restore_consent_begin(struct restore *x);
 void restore_reseal_batch(struct restore *x);
 void restore_reseal_end(struct restore *x); /* RESTORE_KEYS: the file is at its end */
 
+/* The live keyring's next object at or after reseal.cursor; sets reseal.id. ERR_NOTFOUND. */
+enum err restore_next_live(struct restore *x, struct Ringkeep__ObjectRow **out) MUST_USE;
+/* The live keyring's object with the key of this row. *out stays NULL if there is none. */
+enum err restore_find_live(const struct restore *x,
+                           const struct Ringkeep__RestoredRow *row,
+                           struct Ringkeep__ObjectRow **out) MUST_USE;
+/* Makes this row the current object, with the backup's handle. */
+enum err restore_load_row(struct restore *x, const struct Ringkeep__RestoredRow *row) MUST_USE;
+/* Sends the current object to the core under the KRCO's login. */
+enum err restore_ask(struct restore *x, struct core_request q, core_reply_cb cb) MUST_USE;
+void restore_object_failed(struct restore *x, enum err e);
+
+/* -- copy.c ------------------------------------------------------------------------------- */
+void restore_copy_batch(struct restore *x);
+/* The copy has the live record's modules, so it needs their live code instead of the backup's.
+ * _next_code yields it after the file's rows, on the job's thread. ERR_NOTFOUND at the end. */
+bool restore_copy_is_code(const uint8_t id[ID_SIZE], struct bytes blob);
+enum err restore_copy_next_code(struct restore *x, struct backup_row *out) MUST_USE;
+
 /* -- what this cluster remembers as destroyed: destroyed.c -------------------------------- */
 enum err restore_destroyed_load(struct restore *x) MUST_USE;
 /* The file has this tombstone too, so the objects in the file are newer than it. */
 void restore_destroyed_cancel(struct restore *x, struct bytes key);
 bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SIZE]);
+enum restore_omission restore_omission_of(const struct restore *x,
+                                          struct bytes blob,
+                                          uint64_t handle);
 /* The stamp of the object's newest tombstone. False: it has none. */
 bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out);
 

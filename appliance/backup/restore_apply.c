@@ -24,6 +24,11 @@
 #define BUSY_MS 50u
 #define AGAIN 400u /* times that a write is sent once more while there is no leader */
 
+#define IDS_SHOWN 8u
+#define REVOCATIONS_UNKNOWN                                                                        \
+    "gateway tokens, secret ids, roles and policies that were revoked after the file was made "    \
+    "are valid again: end all tokens and secret ids with ringkeep-gateway revoke-tokens"
+
 struct batch {
     Ringkeep__RestoredRow row[ROWS], *pointer[ROWS];
     size_t count, used;
@@ -33,6 +38,25 @@ struct batch {
 
 /* -- the thread: rows into batches -------------------------------------------------------- */
 
+static bool keeps_object(struct restore *x, const struct backup_row *row)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
+    const uint8_t *id = row->key.data + ID_SIZE;
+    char hex[2 * ID_SIZE + 1];
+    x->error = rows_unpack(STORE_OBJECTS, row->value, &object);
+    if (x->error != ERR_OK ||
+        (x->kind == RESTORE_COPY && restore_copy_is_code(id, wire_bytes(object->blob)))) {
+        return false;
+    }
+    const enum restore_omission why =
+        restore_omission_of(x, wire_bytes(object->blob), object->handle);
+    if (x->omitted[why]++ < IDS_SHOWN && (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN)) {
+        restore_report_add(&x->omitted_ids, "left out %s", hex_from(bytes_of(id, ID_SIZE), hex));
+    }
+    return why == OMIT_NOTHING;
+}
+
+/* May set x->error. */
 static bool is_wanted(struct restore *x, const struct backup_row *row)
 {
     if (x->kind == RESTORE_CLUSTER) {
@@ -45,9 +69,7 @@ static bool is_wanted(struct restore *x, const struct backup_row *row)
         memcmp(row->key.data, x->source_id, ID_SIZE) != 0) {
         return false;
     }
-    const bool gone = !x->with_destroyed && restore_is_destroyed(x, row->key.data + ID_SIZE);
-    x->left_out += gone ? 1 : 0;
-    return !gone;
+    return x->kind == RESTORE_KEYS || keeps_object(x, row);
 }
 
 static void add(struct batch *b, const struct backup_row *row)
@@ -66,6 +88,13 @@ static void add(struct batch *b, const struct backup_row *row)
     b->used += row->key.size + row->value.size;
 }
 
+static enum err read_row(struct restore *x, struct backup_row *row, const char **why)
+{
+    const enum err e = x->file_ended ? ERR_NOTFOUND : backup_rows_next(x->rows, row, why);
+    x->file_ended = e == ERR_NOTFOUND;
+    return x->file_ended && x->kind == RESTORE_COPY ? restore_copy_next_code(x, row) : e;
+}
+
 static enum err fill(struct restore *x)
 {
     struct batch *b = x->batch;
@@ -75,7 +104,7 @@ static enum err fill(struct restore *x)
     TRY(x->kind != RESTORE_CLUSTER && x->destroyed == NULL ? restore_destroyed_load(x) : ERR_OK);
     TRY(x->rows == NULL ? backup_rows_open(x->path, x->key.data, &x->rows, &why) : ERR_OK);
     while (b->count < ROWS && b->used < BYTES) {
-        const enum err e = backup_rows_next(x->rows, &row, &why);
+        const enum err e = read_row(x, &row, &why);
         if (e == ERR_NOTFOUND) {
             b->last = true;
             return ERR_OK;
@@ -85,9 +114,10 @@ static enum err fill(struct restore *x)
                            why != NULL ? why : "");
             return ERR_DATA_INVALID;
         }
-        if (is_wanted(x, &row)) {
+        if (x->file_ended || is_wanted(x, &row)) {
             add(b, &row);
         }
+        TRY(x->error == ERR_CORRUPT ? ERR_DATA_INVALID : x->error);
     }
     return backup_job_stopped(x->b);
 }
@@ -197,8 +227,10 @@ void restore_batch_ready(void *restore)
 static void on_filled(void *arg)
 {
     struct restore *x = arg;
-    if (x->error == ERR_OK && (x->kind == RESTORE_KEYS || x->kind == RESTORE_COPY)) {
+    if (x->error == ERR_OK && x->kind == RESTORE_KEYS) {
         restore_reseal_batch(x);
+    } else if (x->error == ERR_OK && x->kind == RESTORE_COPY) {
+        restore_copy_batch(x);
     } else {
         restore_batch_ready(x);
     }
@@ -209,11 +241,16 @@ struct Ringkeep__RestoredRow *restore_batch_row(struct restore *x, size_t i)
     return i < x->batch->count ? &x->batch->row[i] : NULL;
 }
 
+void restore_batch_remove(struct restore *x, size_t i)
+{
+    x->batch->row[i] = x->batch->row[--x->batch->count];
+}
+
 void restore_rewind(struct restore *x)
 {
     backup_rows_close(x->rows);
     x->rows = NULL;
-    x->batch->last = false;
+    x->batch->last = x->file_ended = false;
     next_batch(x);
 }
 
@@ -235,7 +272,7 @@ static void on_certificate(void *arg, enum err e)
     (void)e; /* periodic.c tries again */
     restore_end(arg, ERR_OK,
                 "restored: this member is now the cluster's only member; add the others with "
-                "ringkeep member invite");
+                "ringkeep member invite; " REVOCATIONS_UNKNOWN);
 }
 
 static void on_known(void *arg)
@@ -382,24 +419,44 @@ void restore_cluster_begin(struct restore *x)
 
 /* -- one keyring -------------------------------------------------------------------------- */
 
+static void report_omissions(const struct restore *x, struct restore_report *r)
+{
+    const bool imported = x->kind == RESTORE_MIGRATION;
+    if (x->omitted[OMIT_REVOKED] > 0) {
+        restore_report_add(r, RESTORE_REVOKED_TEXT, (unsigned long long)x->omitted[OMIT_REVOKED]);
+    }
+    if (x->omitted[OMIT_DESTROYED] > 0) {
+        restore_report_add(
+            r, "%s: %llu",
+            imported
+                ? "objects destroyed in this cluster were not restored"
+                : "objects destroyed since the backup were not restored (see --with-destroyed)",
+            (unsigned long long)x->omitted[OMIT_DESTROYED]);
+    }
+    if (x->omitted[OMIT_UNCERTAIN] > 0) {
+        restore_report_add(r, "objects that may be revoked credentials were not restored%s: %llu",
+                           imported ? ""
+                                    : " (to add the keys among them, repeat with the KRCO password "
+                                      "and --with-destroyed or --key)",
+                           (unsigned long long)x->omitted[OMIT_UNCERTAIN]);
+    }
+}
+
 static void say_restored(struct restore *x, enum err e)
 {
-    char text[256], clients[80] = "assign it to its clients: ringkeep keyring assign";
+    struct restore_report omissions = { .size = 0 };
+    char text[BACKUP_TEXT], clients[80] = "assign it to its clients: ringkeep keyring assign";
     if (x->reassigned > 0) {
         (void)snprintf(clients, sizeof clients, "clients reassigned to the same slots: %llu",
                        (unsigned long long)x->reassigned);
     }
-    (void)snprintf(
-        text, sizeof text, "keyring %s is %s with %llu objects%s; %s", x->label,
-        x->kind == RESTORE_MIGRATION ? "here"
-        : x->kind == RESTORE_COPY    ? "a new copy"
-                                     : "back",
-        (unsigned long long)x->staged,
-        x->left_out == 0 ? ""
-        : x->kind == RESTORE_MIGRATION
-            ? "; objects destroyed in this cluster were not restored"
-            : "; objects destroyed since the backup were not restored (see --with-destroyed)",
-        clients);
+    report_omissions(x, &omissions);
+    (void)snprintf(text, sizeof text, "keyring %s is %s with %llu objects%s%s; %s%s", x->label,
+                   x->kind == RESTORE_MIGRATION ? "here"
+                   : x->kind == RESTORE_COPY    ? "a new copy"
+                                                : "back",
+                   (unsigned long long)x->staged, omissions.text, x->omitted_ids.text, clients,
+                   x->kind == RESTORE_MIGRATION ? "; " REVOCATIONS_UNKNOWN : "");
     restore_end(x, e,
                 e == ERR_OK ? text
                 : e == ERR_EXISTS
@@ -441,6 +498,9 @@ void restore_put_keyring(void *restore)
     Ringkeep__KeyringRow row = *x->keyring;
     row.label = x->label;
     row.object_count = x->staged;
+    if (row.next_handle <= x->max_revoked_handle) { /* or a new credential would seem revoked */
+        row.next_handle = x->max_revoked_handle + 1;
+    }
     m.keyring = &row;
     m.has_reassign = m.reassign =
         x->kind == RESTORE_KEYRING && cluster_version(x->b->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
@@ -506,8 +566,7 @@ enum err restore_take_record(struct restore *x, struct bytes record)
 
 enum err restore_feed(struct restore *x, const char *label)
 {
-    x->with_destroyed =
-        x->kind == RESTORE_KEYS || admin_argument(x->request, "with_destroyed") != NULL;
+    x->with_destroyed = admin_argument(x->request, "with_destroyed") != NULL;
     if (x->kind != RESTORE_COPY) {
         memcpy(x->source_id, x->keyring->keyring_id.data, ID_SIZE);
     }

@@ -9,6 +9,7 @@
 #include "appliance/object/ref.h"
 #include "appliance/request/dispatch.h"
 #include "keyring/store/query.h"
+#include "proto/destroys.h"
 #include "proto/envelope.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
@@ -177,7 +178,8 @@ static void on_destroyed(struct request *r, enum err e, const struct outcome *ou
     request_reply(r, &reply);
 }
 
-static void propose_destroy(struct request *r)
+/* check: the reply to DESTROY_CHECK, or NULL. */
+static void propose_destroy(struct request *r, const struct core_reply *check)
 {
     const struct destroy_op *op = r->state;
     Ringkeep__ObjectDestroy m = RINGKEEP__OBJECT_DESTROY__INIT;
@@ -185,18 +187,21 @@ static void propose_destroy(struct request *r)
     m.object_id = wire_array(op->object_id, ID_SIZE);
     Ringkeep__ObjectCondition condition;
     m.condition = op_condition_of(r, &condition);
+    if (check != NULL && cluster_version(r->a->cluster) >= COMMAND_WITH_REVOKED) {
+        m.has_destroys = 1;
+        m.destroys = (uint32_t)check->number;
+    }
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_DESTROY, &m, on_destroyed);
 }
 
 /* The core says whether it may go; an object that no core can open may. */
 static void on_checked(struct request *r, enum err e, const struct core_reply *core)
 {
-    (void)core;
     if (e != ERR_OK) {
         request_fail(r, e);
         return;
     }
-    propose_destroy(r);
+    propose_destroy(r, core);
 }
 
 void op_destroy(struct request *r)
@@ -228,7 +233,7 @@ void op_destroy(struct request *r)
         return;
     }
     if (found == ERR_NOTFOUND) {
-        propose_destroy(r); /* the first outcome of a retry, or ERR_NOTFOUND */
+        propose_destroy(r, NULL); /* the first outcome of a retry, or ERR_NOTFOUND */
         return;
     }
     if (found != ERR_OK) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "keyring/store/query.h"
+#include "proto/destroys.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
@@ -46,11 +47,13 @@ struct Ringkeep__ObjectCondition *op_condition_of(const struct request *r,
 
 static void on_checked(struct request *r, enum err e, const struct core_reply *core)
 {
-    (void)core;
+    struct create_op *op = r->state;
     if (e != ERR_OK) {
         request_fail(r, e);
         return;
     }
+    op->revokes =
+        core->number == DESTROYS_LOGIN && cluster_version(r->a->cluster) >= COMMAND_WITH_REVOKED;
     op_create_propose(r);
 }
 

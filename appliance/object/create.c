@@ -300,6 +300,7 @@ void op_create_propose(struct request *r)
     m.objects = pointers;
     m.has_needs = op->needs != 0;
     m.needs = op->needs;
+    m.has_revokes = m.revokes = op->revokes;
     Ringkeep__ObjectCondition condition;
     m.condition = op_condition_of(r, &condition);
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECTS_CREATE, &m, op_create_outcome);

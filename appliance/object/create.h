@@ -23,6 +23,7 @@ struct create_op { /* the request's state */
     unsigned section; /* of the core's reply: first attributes */
     struct command_origin origin;
     bool creates;    /* not a change */
+    bool revokes;    /* see ObjectsCreate */
     unsigned needs;  /* of each member's core, by what was made (proto/key/pqc.h) */
     struct buf sent; /* of an encapsulation, for the other side */
     unsigned next;   /* object whose attributes are asked for */

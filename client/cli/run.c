@@ -11,7 +11,7 @@
 #include "client/cli/progress.h"
 #include "proto/client_files.h"
 
-static char last_error[1024];
+static char last_error[4096];
 
 enum err cli_error(struct cli *s, enum err e, const char *format, ...)
 {

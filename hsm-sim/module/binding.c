@@ -15,7 +15,8 @@ enum err module_binding_gate(const struct key_use *u)
     }
     const unsigned command = r != NULL ? r->command : 0;
     if (command == CORE_OPEN_CHECK || command == CORE_RESTORE_OBJECT ||
-        command == CORE_OBJECT_TAGS || command == CORE_ATTRIBUTES) {
+        command == CORE_RESTORE_INSPECT || command == CORE_OBJECT_TAGS ||
+        command == CORE_ATTRIBUTES) {
         return ERR_OK;
     }
     if (reserved || r == NULL) {

@@ -8,6 +8,7 @@
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/worker/policy.h"
 #include "hsm-sim/worker/internal.h"
+#include "proto/destroys.h"
 #include "proto/envelope.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"
@@ -307,7 +308,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
         key_use_open(&use, w, r->handle, r->section[CORE_IN(DESTROY_CHECK, blob)], SEAL_A | SEAL_K);
     const bool limited = use.keys != NULL && use.keys->session_info.role == ROLE_LCO;
     if (e == ERR_REFUSED && !limited && r->section[CORE_IN(DESTROY_CHECK, blob)].size > 0) {
-        a->reply->number = 1;
+        a->reply->number = DESTROYS_DAMAGED;
         return ERR_OK;
     }
     TRY(e);
@@ -323,6 +324,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
     };
     TRY(worker_policy_check(use.keys->session_info.policies, &asked, worker_now_s(w, use.keys),
                             &w->denial));
+    a->reply->number = destroys_of(stored_kind_of(use.opened.header.object_id, use.opened.a, NULL));
     if (!limited || use.info->class < SEAL_CLASS_PRIVATE) {
         return ERR_OK;
     }

@@ -11,6 +11,7 @@
 #include "keyring/store/changes.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
+#include "keyring/store/tombstones.h"
 #include "proto/destroys.h"
 #include "sks/blob.h"
 
@@ -394,10 +395,12 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     TRY(store_txn_delete(a->t, STORE_OBJECTS, rows_key_bytes(&key)));
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
-    const uint8_t kind = (uint8_t)destroy->destroys;
-    TRY(kind >= DESTROYS_CREDENTIAL
+    uint8_t value[TOMBSTONE_VALUE] = { (uint8_t)destroy->destroys };
+    put_u64(value + 1, old->handle);
+    TRY(destroy->destroys >= DESTROYS_CREDENTIAL
             ? apply_tombstone_revoke(a, &key, old)
-            : apply_tombstone_add(a, &key, bytes_of(&kind, destroy->has_destroys ? 1 : 0)));
+            : apply_tombstone_add(a, &key,
+                                  bytes_of(value, destroy->has_destroys ? sizeof value : 0)));
     TRY(note_change(a, destroy->keyring_id, destroy->object_id, old->handle, 0,
                     h.kind != BLOB_PUBLIC));
     return write_keyring(a, keyring, keyring->object_count - (mutant(count_kept) ? 0 : 1), 0);

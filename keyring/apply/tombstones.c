@@ -105,7 +105,7 @@ enum err apply_tombstone_add(struct apply *a, const struct rows_key *object, str
 static bool is_return(struct bytes tombstone, uint64_t generation)
 {
     return generation >= RETURNED_GENERATION_MIN ||
-           (tombstone.size == 1 && tombstone.data[0] == DESTROYS_RECORD);
+           (tombstone.size == TOMBSTONE_VALUE && tombstone.data[0] == DESTROYS_RECORD);
 }
 
 enum err apply_tombstone_cancel(struct apply *a, const struct rows_key *object, uint64_t generation)

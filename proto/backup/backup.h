@@ -14,6 +14,7 @@
 
 /* -- the front: header, share manifest, box -------------------------------------------- */
 
+#define BACKUP_TEXT 4096u /* a job's result, which may name many keys */
 #define BACKUP_HEAD 200u
 struct backup_head {
     bool hybrid;    /* the box is of suite 2 */

@@ -40,8 +40,13 @@ enum stored_action {
 };
 /* An SMK rollover reseals it as an object, or with the keyring's record. */
 enum stored_rollover { STORED_RESEAL_OBJECT, STORED_RESEAL_ANNEX };
-/* Whether its destruction takes an entry in the cluster's deletion record. */
-enum stored_deletion { STORED_DELETE_TOMBSTONE, STORED_DELETE_FORGET };
+/* What its destruction means for a later restore of the entire keyring. */
+enum stored_deletion {
+    STORED_DELETE_TOMBSTONE, /* it returns only with --with-destroyed */
+    STORED_DELETE_REVOKE,    /* it never returns */
+    STORED_DELETE_SUPERSEDE, /* the same, also for a value that was replaced */
+    STORED_DELETE_FORGET     /* it returns with the keyring's record */
+};
 /* CHANGES: writes are audited under the kind's noun, and reads are not audited. */
 enum stored_audit { STORED_AUDIT_OBJECT, STORED_AUDIT_CHANGES };
 

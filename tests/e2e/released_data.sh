@@ -124,7 +124,7 @@ restore_backup() {
     stop_member m1 && rm -rf "$DIR"/m1/{store,raft,core,tls,audit,backup,log,ctl,run.pid}
     start_member m1
     wait_for 30 "the member" admin m1 --json status && new_core &&
-        admin m1 backup restore "$made/all.rkbackup" "${shares[@]}" --so-pin-file "$(pin so-m1)" &&
+        refused_text 0 'ringkeep-gateway revoke-tokens' admin m1 backup restore "$made/all.rkbackup" "${shares[@]}" --so-pin-file "$(pin so-m1)" &&
         wait_for 30 "the member" member_is m1 authorized && rm -rf "$DIR/client" &&
         admin m1 client register later --out "$DIR/client" "${po[@]}" && admin m1 keyring assign demo later "${po[@]}" &&
         signs_as_then demo "$(pin demo)" && same_objects
@@ -152,6 +152,11 @@ since_4db5461() {
 
 # -- from 55745ca on -----------------------------------------------------------------------------
 same_logs() { cd "$here/tests/vectors" && sha256sum --check "$1/logs.sha256"; }
+restore_named_key() {
+    as_user key config demo files --deletion allow && as_user key destroy demo files &&
+        admin m1 backup restore "$made/all.rkbackup" "${shares[@]}" --so-pin-file "$(pin so-m1)" "${co[@]}" \
+            --pin-file "$(pin demo)" --keyring demo --key files --key orders && use_named_key && use_kmip
+}
 since_55745ca() {
     t "$1: its recorded Raft logs are unchanged" same_logs "$1"
     t "$1: they cannot be recorded again" refused_text 1 'log-v6 is released' "$here/tests/run/record_log.sh" "$DIR/log-v6"
@@ -159,6 +164,7 @@ since_55745ca() {
     t "$1: a gateway serves its keyring" start_gateway
     t "$1: its gateway tokens and AppRole keep their permissions" use_tokens
     t "$1: its KMIP key is found, decrypts and is destroyed" use_kmip
+    t "$1: its backup restores the named key and the KMIP key" restore_named_key
     gateway_stop gateway
     t "$1: its blob is inserted, and the key signs" use_blob
     t "$1: its partition archive restores a key that signs" use_archive

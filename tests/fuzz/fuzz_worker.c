@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/backup/conflict.h"
 #include "proto/envelope.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/mechanism.h"
@@ -53,6 +54,7 @@ enum {
     ITEM_SPLIT,   /* the stream section that asks for two segments */
     ITEM_SEGMENT, /* the first of them, finished */
     ITEM_SEGMENT_2,
+    ITEM_CONFLICT,
     ITEMS
 };
 
@@ -124,6 +126,8 @@ static void make_chunks(void)
     const struct mechanism_oaep oaep = { CKM_SHA256, CKG_MGF1_SHA256, { NULL, 0 } };
     const struct mechanism_gcm gcm = { 128, bytes_of(sixteen, 12), bytes_of(digest, 5) };
     struct buf *import = &pool[ITEM_TEMPLATE_IMPORT], *cert = &pool[ITEM_TEMPLATE_CERT];
+    static const struct restore_conflict conflict = { .name = "orders" };
+    put(ITEM_CONFLICT, bytes_of(&conflict, sizeof conflict));
     put(ITEM_ID, bytes_of(sixteen, sizeof sixteen));
     put(ITEM_CHALLENGE, bytes_of(sixteen, sizeof sixteen));
     put(ITEM_IV, bytes_of(sixteen, sizeof sixteen));
@@ -315,6 +319,8 @@ static const struct fuzz_line others[] = {
     { CORE_OPEN_CHECK, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
     { CORE_OBJECT_TAGS, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
     { CORE_SEARCH_TAGS, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_TEMPLATE_CERT) } },
+    { CORE_RESTORE_INSPECT, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
+    { CORE_RESTORE_CONFLICT, FIXTURE_USER, 3, 0, 2, { ITEM(ITEM_OPEN), ITEM(ITEM_CONFLICT) } },
     { CORE_RESTORE_OBJECT, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
     { CORE_SET_ATTRIBUTES,
       FIXTURE_USER,

@@ -274,7 +274,7 @@ enum err cli_backup_restore(struct cli *s)
     struct backup_looked b;
     struct backup_says a;
     __attribute__((cleanup(wipe_keyring))) struct backup_keyring keyring = { .keys = NULL };
-    char said[256] = "", warning[512];
+    char said[BACKUP_TEXT] = "", warning[512];
     const struct backup_opening o = { .input = &in,
                                       .kind = s->options.keyring != NULL ? "keyring" : "cluster",
                                       .keyring = s->options.keyring != NULL ? &keyring : NULL,

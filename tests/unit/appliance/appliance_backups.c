@@ -2,6 +2,9 @@
 /* Tests the daemon's part of a backup: a shutdown in the middle, and an unresponsive directory. */
 #include <criterion/criterion.h>
 
+#include "command.pb-c.h"
+#include "proto/destroys.h"
+#include "sks/blob.h"
 #include "tests/lib/fixture/appliance.h"
 
 #include <malloc.h>
@@ -291,4 +294,68 @@ Test(appliance_backups, a_tombstone_counts_whatever_its_time_unless_the_backup_h
     cr_expect_not(restore_is_destroyed(&x, gone));
     free(x.destroyed);
     close_backups(k);
+}
+
+static void with_recovery_key(void *op)
+{
+    static uint8_t manifest[] = "manifest";
+    Ringkeep__MembershipPut *put = op;
+    put->has_recovery = 1;
+    put->recovery = (ProtobufCBinaryData){ sizeof manifest, manifest };
+}
+
+/* Objects 1 to 4 have attributes of 60 bytes. Only the last two revocations are remembered. */
+Test(appliance_backups, a_restore_withholds_what_may_be_a_revoked_credential)
+{
+    static const struct {
+        unsigned object, size, handle;
+        bool recent_backup;
+        enum restore_omission expected;
+    } rows[] = {
+        { 1, 90, 1, true, OMIT_UNCERTAIN }, { 2, 60, 2, false, OMIT_UNCERTAIN },
+        { 4, 60, 4, true, OMIT_REVOKED },   { 4, 60, 5, true, OMIT_NOTHING },
+        { 9, 90, 1, false, OMIT_NOTHING },  { 9, 60, 1, true, OMIT_NOTHING },
+    };
+    static struct appliance a;
+    static struct backups b = { .a = &a };
+    FIXTURE_SCOPED f;
+    BUF_SCOPED blob = { 0 };
+    struct restore x = { .b = &b, .kind = RESTORE_KEYRING, .with_destroyed = true };
+    fixture_keyring(&f, 0);
+    fixture_commit(&f);
+    f.options.tombstones = 2;
+    fixture_reopen(&f);
+    f.sample.edit = with_recovery_key;
+    sample_membership_put(&f.command, &f.sample, 2, 7, 0, 0);
+    cr_assert_eq(fixture_apply(&f), ERR_OK);
+    for (unsigned object = 1; object <= 4; object++) {
+        sample_objects_insert(&f.command, &f.sample, 1, object);
+        cr_assert_eq(fixture_apply(&f), ERR_OK);
+        if (object == 1) {
+            sample_object_destroy(&f.command, &f.sample, 1, object);
+        } else {
+            sample_object_destroy_as(&f.command, &f.sample, 1, object, DESTROYS_CREDENTIAL);
+        }
+        cr_assert_eq(fixture_apply(&f), ERR_OK);
+    }
+    fixture_commit(&f);
+    a.store = f.store;
+    sample_id(x.source_id, 'K', 1);
+    cr_assert_eq(restore_destroyed_load(&x), ERR_OK);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        x.last_revocation = rows[i].recent_backup ? UINT64_MAX : 0;
+        sample_blob(&blob, BLOB_TOKEN, 1, rows[i].object, 1, rows[i].size);
+        cr_expect_eq(restore_omission_of(&x, buf_bytes(&blob), rows[i].handle), rows[i].expected,
+                     "row %zu", i);
+    }
+    free(x.destroyed);
+}
+
+Test(appliance_backups, a_full_report_counts_the_remaining_entries)
+{
+    struct restore_report r = { .size = 0 };
+    restore_report_add(&r, "two\nlines");
+    restore_report_add(&r, "%*s", (int)REPORT_TEXT, "long");
+    restore_report_add(&r, "short");
+    cr_expect_str_eq(r.text, "; two?lines; and 2 more");
 }

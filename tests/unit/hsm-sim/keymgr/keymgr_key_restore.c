@@ -127,6 +127,12 @@ Test(keymgr_key_restore, needs_the_krco_at_the_admin_socket)
     struct blob_header before, after;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
     cr_expect_eq(restore(&w, w.application, 0), ERR_REFUSED);
+    for (unsigned command = CORE_RESTORE_INSPECT; command <= CORE_RESTORE_CONFLICT; command++) {
+        const struct core_request q = { .command = command,
+                                        .handle = w.application,
+                                        .section = { buf_bytes(&w.key) } };
+        cr_expect_eq(work(&w, &q), ERR_REFUSED);
+    }
     cr_expect_neq(restore(&w, w.co, 0), ERR_OK);
     cr_expect_eq(log_in(&w, CORE_KEYRING_COPY, PIN, fixture_spki), ERR_REFUSED);
     cr_expect_eq(log_in(&w, CORE_KEYRING_COPY, FIRST, admin_socket), ERR_PIN_INCORRECT);

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reseals the objects of a backup for a copy of their live keyring. Each row of a batch is replaced
+ * by the resealed one. Loop thread, except where restore.h says otherwise. */
+#include <string.h>
+
+#include "appliance/backup/restore.h"
+#include "proto/destroys.h"
+#include "proto/frame.h"
+#include "proto/module.h"
+#include "sks/blob.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+bool restore_copy_is_code(const uint8_t id[ID_SIZE], struct bytes blob)
+{
+    struct blob_header h;
+    return module_owns_id(id) && blob_parse(blob, &h) == ERR_OK && h.kind == BLOB_PUBLIC;
+}
+
+enum err restore_copy_next_code(struct restore *x, struct backup_row *out)
+{
+    for (;;) {
+        ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+        TRY(restore_next_live(x, &row));
+        if (restore_copy_is_code(x->reseal.id, wire_bytes(row->blob))) {
+            row->handle = x->keyring->next_handle++;
+            buf_clear(&x->reseal.blob);
+            TRY(message_pack(&x->reseal.blob, row, LIMIT_COMMAND));
+            *out = (struct backup_row){ EXPORT_OBJECT,
+                                        bytes_of(x->reseal.cursor.data, 2 * (size_t)ID_SIZE),
+                                        buf_bytes(&x->reseal.blob) };
+            return ERR_OK;
+        }
+    }
+}
+
+static void advance(struct restore *x, enum err e);
+
+static Ringkeep__RestoredRow *current(struct restore *x)
+{
+    return restore_batch_row(x, x->reseal.at);
+}
+
+/* In place: a resealed blob has the size of the old one. */
+static enum err replace_current(struct restore *x, struct bytes blob)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
+    Ringkeep__ObjectRow row = RINGKEEP__OBJECT_ROW__INIT;
+    Ringkeep__RestoredRow *r = current(x);
+    TRY(rows_unpack(STORE_OBJECTS, wire_bytes(r->value), &old));
+    row.blob = wire_data(blob);
+    row.handle = old->handle;
+    row.has_failed = old->has_failed;
+    row.failed = old->failed;
+    if (protobuf_c_message_get_packed_size(&row.base) > r->value.len) {
+        return ERR_TOO_LARGE;
+    }
+    r->value.len = protobuf_c_message_pack(&row.base, r->value.data);
+    memcpy(r->key.data, x->keyring->keyring_id.data, ID_SIZE);
+    return ERR_OK;
+}
+
+static void on_copied(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct restore *x = arg;
+    e = e == ERR_OK ? replace_current(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]) : e;
+    x->reseal.at++;
+    advance(x, e);
+}
+
+static enum err copy_current(struct restore *x)
+{
+    const struct core_request q = { .command = CORE_RESTORE_OBJECT,
+                                    .number = x->consent.handle[1] };
+    return restore_ask(x, q, on_copied);
+}
+
+/* For an object that was deleted or replaced since the backup. */
+static enum err copy_unless_revoked(struct restore *x, struct bytes attributes)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
+    const enum destroys kind = destroys_of(stored_kind_of(x->reseal.id, attributes, NULL));
+    TRY(restore_find_live(x, current(x), &live));
+    const bool deleted = live == NULL || restore_is_destroyed(x, x->reseal.id);
+    if (kind != DESTROYS_LOGIN && (kind != DESTROYS_CREDENTIAL || !deleted)) {
+        return copy_current(x);
+    }
+    x->omitted[OMIT_REVOKED]++;
+    restore_batch_remove(x, x->reseal.at);
+    advance(x, ERR_OK);
+    return ERR_OK;
+}
+
+static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
+{
+    e = e == ERR_OK ? copy_unless_revoked(arg, reply->section[CORE_OUT(ATTRIBUTES, attributes)])
+                    : e;
+    if (e != ERR_OK) {
+        restore_object_failed(arg, e);
+    }
+}
+
+static enum err begin_object(struct restore *x)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
+    const struct core_request q = { .command = CORE_ATTRIBUTES };
+    TRY(restore_load_row(x, current(x)));
+    TRY(restore_find_live(x, current(x), &live));
+    return live != NULL && live->handle == x->reseal.handle ? copy_current(x)
+                                                            : restore_ask(x, q, on_attributes);
+}
+
+static void advance(struct restore *x, enum err e)
+{
+    if (e == ERR_OK && current(x) == NULL) {
+        restore_batch_ready(x);
+        return;
+    }
+    e = e == ERR_OK ? begin_object(x) : e;
+    if (e != ERR_OK) {
+        restore_object_failed(x, e);
+    }
+}
+
+void restore_copy_batch(struct restore *x)
+{
+    x->reseal.at = 0;
+    advance(x, ERR_OK);
+}

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Resolves the names of `backup restore --key` to the objects of a backup. */
+#include <string.h>
+#include <strings.h>
+
+#include "appliance/backup/plan.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+/* Takes the first name off the list; *list is NULL behind the last. */
+static struct bytes next_name(const char **list)
+{
+    const char *name = *list, *end = strchr(name, '\n');
+    *list = end != NULL ? end + 1 : NULL;
+    return bytes_of(name, end != NULL ? (size_t)(end - name) : strlen(name));
+}
+
+static bool is_hex_of(struct bytes name, struct bytes value)
+{
+    char hex[3];
+    bool same = value.size > 0 && name.size == 2 * value.size;
+    for (size_t i = 0; same && i < value.size; i++) {
+        same = strncasecmp((const char *)name.data + 2 * i,
+                           hex_from(bytes_of(value.data + i, 1), hex), 2) == 0;
+    }
+    return same;
+}
+
+uint64_t restore_select_object(const char *names,
+                               const struct inventory_item *item,
+                               struct bytes attributes)
+{
+    struct bytes id = { 0 }, label = { 0 };
+    uint64_t matched = names == NULL ? 1 : 0;
+    const bool has_name =
+        item->name[0] != '\0' &&
+        (item->space == NULL || stored_row(item->kind)->owner == STORED_OWNER_KEY);
+    (void)!template_get(attributes, CKA_ID, &id);
+    (void)!template_get(attributes, CKA_LABEL, &label);
+    for (unsigned i = 0; names != NULL; i++) {
+        const struct bytes name = next_name(&names);
+        const struct key_label parsed = key_label_parse(name);
+        const bool first_version = parsed.version == 1 && !parsed.hmac && item->space == NULL;
+        if ((has_name &&
+             bytes_equal(first_version ? parsed.name : name, bytes_of_text(item->name))) ||
+            (label.size > 0 && bytes_equal(name, label)) || is_hex_of(name, id) ||
+            is_hex_of(name, bytes_of(item->id, ID_SIZE))) {
+            matched |= UINT64_C(1) << i;
+        }
+    }
+    return matched;
+}
+
+/* NAME@2 finds its version even if that was relabeled. */
+static void select_versions(const struct restore_plan *p)
+{
+    const char *names = p->names;
+    for (unsigned bit = 0; names != NULL; bit++) {
+        uint32_t version = 0;
+        const struct inventory_item *i =
+            inventory_find_named(&p->backup.inventory, next_name(&names), &version);
+        for (; i != NULL; i = i->next) {
+            plan_object_of(&p->backup, i)->names |= i->version == version ? UINT64_C(1) << bit : 0;
+        }
+    }
+}
+
+/* A KMIP record and its object select each other. */
+static void select_subjects(const struct plan_side *side)
+{
+    for (size_t i = 0; i < side->inventory.count; i++) {
+        uint8_t id[ID_SIZE];
+        const struct inventory_item *record = &side->inventory.item[i];
+        const struct inventory_item *subject =
+            inventory_subject(record, id) ? inventory_find(&side->inventory, id) : NULL;
+        if (subject != NULL) {
+            plan_object_of(side, subject)->names |= plan_object_of(side, record)->names;
+            plan_object_of(side, record)->names = plan_object_of(side, subject)->names;
+        }
+    }
+}
+
+/* A secret or private key selects its version. A public key or certificate revives no secret. */
+static void select_members(const struct plan_side *side, const struct inventory_item *head)
+{
+    struct key_state state;
+    uint8_t id[ID_SIZE];
+    const bool named = head->kind == STORED_KEY_STATE &&
+                       key_state_decode(buf_bytes(&head->value), &state) == ERR_OK;
+    for (const struct inventory_item *i = head->next; i != NULL; i = i->next) {
+        const struct inventory_item *key =
+            named && key_part_id(&state, i->version, KEY_PART_KEY, id)
+                ? inventory_find(&side->inventory, id)
+                : NULL;
+        plan_object_of(side, i)->names |= plan_object_of(side, head)->names |
+                                          (key != NULL ? plan_object_of(side, key)->names : 0);
+    }
+}
+
+void restore_select_keys(const struct restore_plan *p)
+{
+    const struct inventory *v = &p->backup.inventory;
+    select_versions(p);
+    select_subjects(&p->backup);
+    for (size_t i = 0; i < v->count; i++) {
+        if (v->item[i].head == &v->item[i]) {
+            select_members(&p->backup, &v->item[i]);
+        }
+    }
+    select_subjects(&p->backup);
+}
+
+bool restore_select_unmatched(const struct restore_plan *p, struct bytes *name)
+{
+    const char *names = p->names;
+    for (unsigned i = 0; names != NULL; i++) {
+        *name = next_name(&names);
+        if ((p->effective >> i & 1) == 0) {
+            return true;
+        }
+    }
+    return false;
+}

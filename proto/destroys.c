@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Maps the deletion column of stored.def to what the log records. */
+#include "proto/destroys.h"
+
+enum destroys destroys_of(enum stored_kind kind)
+{
+    switch (stored_row(kind)->deletion) {
+        case STORED_DELETE_REVOKE: return DESTROYS_CREDENTIAL;
+        case STORED_DELETE_SUPERSEDE: return DESTROYS_LOGIN;
+        case STORED_DELETE_TOMBSTONE:
+        case STORED_DELETE_FORGET: break;
+    }
+    return stored_is_record(kind) ? DESTROYS_RECORD : DESTROYS_OBJECT;
+}
