@@ -23,11 +23,7 @@
 #define BYTES (LIMIT_RESTORE_ROWS - LIMIT_BLOB) /* then no more rows go in */
 #define BUSY_MS 50u
 #define AGAIN 400u /* times that a write is sent once more while there is no leader */
-
 #define IDS_SHOWN 8u
-#define REVOCATIONS_UNKNOWN                                                                        \
-    "gateway tokens, secret ids, roles and policies that were revoked after the file was made "    \
-    "are valid again: end all tokens and secret ids with ringkeep-gateway revoke-tokens"
 
 struct batch {
     Ringkeep__RestoredRow row[ROWS], *pointer[ROWS];
@@ -272,7 +268,7 @@ static void on_certificate(void *arg, enum err e)
     (void)e; /* periodic.c tries again */
     restore_end(arg, ERR_OK,
                 "restored: this member is now the cluster's only member; add the others with "
-                "ringkeep member invite; " REVOCATIONS_UNKNOWN);
+                "ringkeep member invite; " BACKUP_REVOCATIONS_UNKNOWN);
 }
 
 static void on_known(void *arg)
@@ -456,7 +452,7 @@ static void say_restored(struct restore *x, enum err e)
                    : x->kind == RESTORE_COPY    ? "a new copy"
                                                 : "back",
                    (unsigned long long)x->staged, omissions.text, x->omitted_ids.text, clients,
-                   x->kind == RESTORE_MIGRATION ? "; " REVOCATIONS_UNKNOWN : "");
+                   x->kind == RESTORE_MIGRATION ? "; " BACKUP_REVOCATIONS_UNKNOWN : "");
     restore_end(x, e,
                 e == ERR_OK ? text
                 : e == ERR_EXISTS

@@ -14,6 +14,9 @@
 
 /* -- the front: header, share manifest, box -------------------------------------------- */
 
+#define BACKUP_REVOCATIONS_UNKNOWN                                                                 \
+    "gateway tokens, secret ids, roles and policies that were revoked after the file was made "    \
+    "are valid again: end all tokens and secret ids with ringkeep-gateway revoke-tokens"
 #define BACKUP_TEXT 4096u /* a job's result, which may name many keys */
 #define BACKUP_HEAD 200u
 struct backup_head {

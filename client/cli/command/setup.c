@@ -137,7 +137,9 @@ static enum err enter_cluster(struct setup *x)
 {
     struct cli *s = x->s;
     if (s->options.restore != NULL) {
-        return run_command(s, "backup", "restore", s->options.restore);
+        TRY(run_command(s, "backup", "restore", s->options.restore));
+        (void)fputs("ringkeep: " BACKUP_REVOCATIONS_UNKNOWN "\n", s->err);
+        return ERR_OK;
     }
     return x->token != NULL ? run_command(s, "member", "join", x->token)
                             : run_command(s, "cluster", "create", x->cluster);

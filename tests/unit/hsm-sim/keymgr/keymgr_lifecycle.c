@@ -8,6 +8,7 @@
 #include "proto/backup/backup.h"
 #include "proto/backup/migration.h"
 #include "proto/envelope_purpose.h"
+#include "proto/ped/quorum.h"
 #include "proto/policy.h"
 #include "sks/smk/rollover.h"
 #include "tests/lib/fixture/keymgr.h"
@@ -21,13 +22,17 @@ static struct keymgr_fixture_keyring keyring;
 static struct record before, after;
 static struct fixture_reply reply;
 
-/* No event parses a section but the masking key, so the others need only be distinct. */
+/* No event parses these sections, so they need only be distinct. */
 static const char *const samples[ANNEX_TYPES] = {
-    [ANNEX_DOMAINS] = "domains",       [ANNEX_MASKING_KEY] = "stale",
-    [ANNEX_KEY_HOLDERS] = "holders",   [ANNEX_ACTIVATION] = "activation",
-    [ANNEX_APPROVAL] = "approval",     [ANNEX_STC] = "\1",
-    [ANNEX_MODULES] = "modules",       [ANNEX_SUITE] = "suite",
-    [ANNEX_ROLLOVER] = "reserved 9",   [ANNEX_CA] = "ca",
+    [ANNEX_DOMAINS] = "domains",
+    [ANNEX_MASKING_KEY] = "stale",
+    [ANNEX_ACTIVATION] = "activation",
+    [ANNEX_APPROVAL] = "approval",
+    [ANNEX_STC] = "\1",
+    [ANNEX_MODULES] = "modules",
+    [ANNEX_SUITE] = "suite",
+    [ANNEX_ROLLOVER] = "reserved 9",
+    [ANNEX_CA] = "ca",
     [ANNEX_PARTITION] = "reserved 11",
 };
 
@@ -84,10 +89,20 @@ static void create_keyring(void)
 static void add_samples(struct bytes record)
 {
     struct smk_opener opener;
+    const struct ped_quorum quorum = { .format = PED_FORMAT,
+                                       .role = ROLE_CU,
+                                       .need = 1,
+                                       .count = 1,
+                                       .holder = { { .name = "alice" } } };
+    uint8_t holders[1 + KEYMGR_SALT + sizeof quorum] = { ROLE_CU };
+    memcpy(holders + 1 + KEYMGR_SALT, &quorum, sizeof quorum);
     open_record(&core, record, &before);
+    cr_assert_eq(annex_put(&before.annex, ANNEX_KEY_HOLDERS,
+                           bytes_of(holders, 1 + KEYMGR_SALT + ped_quorum_bytes(&quorum).size)),
+                 ERR_OK);
     for (enum annex_type type = ANNEX_DOMAINS; type < ANNEX_TYPES; type++) {
-        cr_assert_not_null(samples[type], "section %u needs a sample", type);
         if (annex_get(&before.annex, type).size == 0) {
+            cr_assert_not_null(samples[type], "section %u needs a sample", type);
             cr_assert_eq(annex_put(&before.annex, type, bytes_of_text(samples[type])), ERR_OK);
         }
     }
