@@ -86,7 +86,8 @@ void backup_job_end(struct backups *b, enum err e, const char *text)
     command_record_end_job(b->record, e);
     b->record = NULL;
     if (e != ERR_OK) {
-        log_warn("backup: %s failed: %s", b->what, b->text);
+        /* The report of conflicts has private labels, which must not reach the disk. */
+        log_warn("backup: %s failed: %s", b->what, e == ERR_CONFLICT ? err_name(e) : b->text);
     }
     backup_directory_scan(b);
 }
