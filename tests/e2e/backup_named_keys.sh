@@ -73,7 +73,7 @@ for name in trimmed deleted; do
     t "the $name version decrypts" opens "$name" "$name.2"
     t "the $name version verifies its HMAC" verifies "$name" "$name.hmac"
 done
-t "an unselected version stays trimmed" refused_text 1 'trimmed' opens trimmed trimmed.1
+t "an unselected version stays trimmed" refused_text 1 'too old' opens trimmed trimmed.1
 t "the pair verifies its signature" verifies pair pair.2
 t "a key that became version 1 after the backup decrypts" decrypts adopted adopted.1
 t "KMIP finds its key by name, and decrypts" kmip use

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "hsm-sim/state/state.h"
 #include "hsm-sim/worker/worker.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/migration.h"
