@@ -57,6 +57,7 @@ static enum err read_keys(const char *path, struct gateway_config *c)
         { "kmip", "allow", CONFIG_LIST, c->kmip.allow, LIMIT_KMIP_CLIENTS, 0, 0,
           &c->kmip.allow_count },
         { "kmip", "export_keys", CONFIG_BOOL, &c->kmip.export_keys, 0, 0, 0, NULL },
+        { "kmip", "accept_unreadable", CONFIG_BOOL, &c->kmip.accept_unreadable, 0, 0, 0, NULL },
     };
     struct config_key
         keys[sizeof(fixed) / sizeof(fixed[0]) + (size_t)MOUNT_KEYS * LIMIT_GATEWAY_MOUNTS];

@@ -27,7 +27,7 @@ struct gateway_kmip_config {
     char certificate[GATEWAY_PATH], key[GATEWAY_PATH], clients[GATEWAY_PATH];
     char allow[LIMIT_KMIP_CLIENTS][LIMIT_ADDRESS];
     size_t allow_count;
-    bool export_keys;
+    bool export_keys, accept_unreadable;
 };
 
 struct gateway_config {

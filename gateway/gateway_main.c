@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "gateway/auth/auth.h"
 #include "gateway/kmip/kmip.h"
+#include "gateway/kmip/unreadable.h"
 #include "gateway/kms/kms.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
@@ -42,7 +43,8 @@ static const char usage[] =
     "       ringkeep-gateway [--config FILE] revoke-tokens\n\n"
     "Serves Ringkeep's keyrings over the network. FILE defaults to "
     "/etc/ringkeep-gateway/gateway.conf.\n"
-    "  check          Check the configuration and log in to every mount\n"
+    "  check          Check the configuration, log in to every mount, and list the registered\n"
+    "                 KMIP keys that Get cannot return\n"
     "  root-token     Print a new transit token that may do everything. It expires after\n"
     "                 DURATION (default 1h), or never if that is 0\n"
     "  revoke-tokens  Revoke every token and secret id, for example after a restore\n";
@@ -119,7 +121,8 @@ static enum err check(struct gateway *g)
     for (size_t i = 0; i < g->mount_count; i++) {
         TRY(gateway_mount_check(&g->mounts[i]));
     }
-    return ERR_OK;
+    const struct gateway_mount *m = gateway_mount_find(g, g->config->kmip.mount);
+    return m == NULL ? ERR_OK : kmip_unreadable_warn(m->client, m->keyring_id);
 }
 
 static enum err print_root_token(struct gateway *g, uint64_t ttl_s)

@@ -56,8 +56,9 @@
 #define LIMIT_KMIP_BATCH 32u
 #define LIMIT_KMIP_VALUE 32768u /* bytes of a stored object, and of an object's attributes */
 #define LIMIT_KMIP_ATTRIBUTES 128u
-#define LIMIT_KMIP_FILTERS 4096u /* bytes of a Locate request */
-#define LIMIT_KMIP_SCAN 10000u   /* keys that a Locate without a name reads */
-#define LIMIT_KMIP_ATTEMPTS 16u  /* of a conditional write */
+#define LIMIT_KMIP_FILTERS 4096u        /* bytes of a Locate request */
+#define LIMIT_KMIP_SCAN 10000u          /* keys that a Locate without a name reads */
+#define LIMIT_KMIP_WARNING_MS 86400000u /* between warnings about unreadable keys */
+#define LIMIT_KMIP_ATTEMPTS 16u         /* of a conditional write */
 
 #endif

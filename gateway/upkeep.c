@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Periodic tasks: checking each mount's login, scheduled rotation, and removing expired
- * credentials. Every gateway runs them; the cluster's conditional writes make that safe. */
+/* Periodic tasks: checking each mount's login, scheduled rotation, removing expired
+ * credentials, and warning of unreadable KMIP keys. Every gateway runs them; the cluster's
+ * conditional writes make that safe. */
 #include <stdlib.h>
 
 #include "base/log.h"
 #include "gateway/auth/auth.h"
+#include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
 
@@ -19,7 +21,7 @@ struct task {
 };
 
 struct upkeep {
-    struct task tasks[2 * LIMIT_GATEWAY_MOUNTS];
+    struct task tasks[2 * LIMIT_GATEWAY_MOUNTS + 1];
     size_t count;
 };
 
@@ -57,6 +59,17 @@ static void maintain(void *arg)
     }
 }
 
+static void warn_unreadable(void *arg)
+{
+    struct task *t = arg;
+    t->pause_ms = LIMIT_GATEWAY_CHECK_MS;
+    if (!t->mount->healthy) {
+        return;
+    }
+    const enum err e = kmip_unreadable_warn(t->mount->client, t->mount->keyring_id);
+    t->pause_ms = e == ERR_OK ? LIMIT_KMIP_WARNING_MS : LIMIT_GATEWAY_UPKEEP_MS;
+}
+
 static void on_due(uv_timer_t *timer);
 
 static void on_done(void *arg)
@@ -92,6 +105,11 @@ static enum err open_upkeep(struct gateway *g, void **out)
     for (struct gateway_mount *m = g->mounts; m < g->mounts + g->mount_count; m++) {
         start(&u->tasks[u->count++],
               (struct task){ .gateway = g, .mount = m, .pool = g->lookups, .work = check_login });
+        if (strcmp(m->config->name, g->config->kmip.mount) == 0) {
+            start(&u->tasks[u->count++],
+                  (struct task){
+                      .gateway = g, .mount = m, .pool = g->work, .work = warn_unreadable });
+        }
         if (m->config->role != RINGKEEP_ROLE_CU) {
             start(&u->tasks[u->count++],
                   (struct task){ .gateway = g, .mount = m, .pool = g->work, .work = maintain });

@@ -36,7 +36,8 @@ struct kmip_outcome {
 struct kmip_call {
     struct ringkeep_client *client;
     const uint8_t *keyring;
-    bool exports; /* [kmip] export_keys */
+    bool exports;            /* [kmip] export_keys */
+    bool accepts_unreadable; /* [kmip] accept_unreadable */
     uint64_t now_s;
     /* If set, every operation fails with this reason and text, and nothing blocks. */
     enum kmip_reason refusal;

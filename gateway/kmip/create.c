@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "client/base/key_id.h"
-#include "gateway/kmip/object.h"
+#include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
@@ -111,11 +111,16 @@ static uint64_t symmetric_type(const struct kmip_object *o)
     return hmac && bits % 8 == 0 && bits >= 128 && bits <= 4096 ? CKK_GENERIC_SECRET : 0;
 }
 
+static bool is_readable(const struct kmip_call *c, const struct kmip_object *o)
+{
+    return c->exports && !kmip_is_guarded(o);
+}
+
 static enum err symmetric_template(struct kmip_call *c,
                                    const struct kmip_object *o,
                                    struct buf *out)
 {
-    const bool readable = c->exports && !kmip_is_guarded(o);
+    const bool readable = is_readable(c, o);
     TRY(readable ? kmip_may_export(c) : ERR_OK);
     TRY(template_put_u64(out, CKA_CLASS, CKO_SECRET_KEY));
     TRY(template_put_u64(out, CKA_KEY_TYPE, symmetric_type(o)));
@@ -136,6 +141,7 @@ enum err kmip_create(struct kmip_call *c)
                          "Create makes a Symmetric Key: AES of 128, 192, 256 or 512 bits, or HMAC "
                          "of 128 to 4096");
     }
+    TRY(is_readable(c, &o) ? ERR_OK : kmip_unreadable_may_create(c, &o));
     TRY(symmetric_template(c, &o, &list));
     TRY(template_put_u64(&list, CKA_VALUE_LEN, kmip_number(&o.list, ATTR_LENGTH) / 8));
     TRY((enum err)ringkeep_generate(c->client, c->keyring, row->number, list.data, list.size, NULL,
@@ -205,6 +211,7 @@ enum err kmip_create_pair(struct kmip_call *c)
     if (!bytes_equal(buf_bytes(&private_list), buf_bytes(&public_list))) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the two keys differ in algorithm or length");
     }
+    TRY(kmip_unreadable_may_create(c, &private_key));
     TRY(put_usages(&private_key, false, &private_list));
     TRY(put_usages(&public_key, true, &public_list));
     TRY(client_key_id_default(&private_list, &public_list));
@@ -288,6 +295,7 @@ enum err kmip_register(struct kmip_call *c)
         TRY(kmip_only(c, ttlv_find(block, TAG_KEY_VALUE),
                       (const uint32_t[]){ TAG_KEY_MATERIAL, 0 }));
         TRY(take_field(c, &o, ATTR_LENGTH, 8 * value.value.size));
+        TRY(is_readable(c, &o) ? ERR_OK : kmip_unreadable_may_register(c, &o));
         TRY(symmetric_template(c, &o, &list));
     } else {
         value = object;

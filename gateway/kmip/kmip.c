@@ -115,6 +115,7 @@ static void submit(struct job *j, const char *defect)
     j->call.client = k->mount->client;
     j->call.keyring = k->mount->keyring_id;
     j->call.exports = k->g->config->kmip.export_keys;
+    j->call.accepts_unreadable = k->g->config->kmip.accept_unreadable;
     if (!authenticate(j, hash)) {
         refuse(j, KMIP_NOT_AUTHENTICATED,
                "the certificate has expired, or [kmip] allow does not list its key");

@@ -5,7 +5,7 @@
 #include "base/crypt/base64.h"
 #include "base/crypt/x509_keyfile.h"
 #include "client/base/public_key.h"
-#include "gateway/kmip/object.h"
+#include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -102,6 +102,7 @@ enum err kmip_get(struct kmip_call *c)
                          "this version is below the key's minimum decryption version");
     }
     if (type != KMIP_PUBLIC && type != KMIP_CERTIFICATE) {
+        TRY(kmip_unreadable_explain(c, &o));
         TRY(kmip_may_export(c));
         if (o.class == CKO_PRIVATE_KEY || kmip_is_guarded(&o)) {
             return KMIP_FAIL(c, KMIP_DENIED, "the key is sensitive and cannot leave the HSM");

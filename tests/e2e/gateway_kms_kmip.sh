@@ -37,6 +37,15 @@ readable() {
 t "both serve a keyring for readable keys" readable
 rules kmip exporting gateway gateway2
 
+restart() { gateway_stop gateway && gateway_start gateway; }
+unreadable() { "$BUILD/ringkeep-gateway" --config "$DIR/gateway/gateway.conf" check 2>&1 | sed -n 's/.*return the registered key [0-9a-f]* //p'; }
+echo "accept_unreadable = yes" >>"$DIR/gateway/gateway.conf"
+t "a gateway accepts unreadable keys" restart
+rules kmip unreadable gateway gateway2
+t "check lists only the key that nobody meant to be unreadable" is "$(unreadable)" "'master'"
+t "the gateway restarts" restart
+t "and warns of it" wait_ok 30 "the warning" grep -rqs -D skip "registered key .* 'master'" "$DIR/gateway"
+
 t "the keyring forbids changes of attributes" client policy set --keyring databases --policy change_attributes=0 --pin-file "$(pin demo)"
 rules kmip create gateway gateway2
 key_ids() { client key list databases --json --pin-file "$(pin demo)" | json "{len(r['id']) for r in d['rows'] if r['class'].endswith('key')}"; }

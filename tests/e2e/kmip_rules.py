@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Tests KMIP with PyKMIP, and with a small TTLV client for what PyKMIP cannot send:
-kmip_rules.py create|guarded|exporting|stress GATEWAY GATEWAY. Both serve one keyring; the second has export_keys."""
+kmip_rules.py create|guarded|exporting|unreadable|stress GATEWAY GATEWAY. Both serve one keyring; the second has export_keys."""
 import base64
 import concurrent.futures
 import hashlib
@@ -112,6 +112,10 @@ class Raw:
     def create(self, *more, **size):
         return self.get("unique_identifier", "create", **aes(*more, **size))[0]
 
+    def register(self, *more):
+        block = {"key_format_type": E.KeyFormatType(1), "key_value": {"key_material": KEY}}
+        return self.ask("register", **aes(*more), symmetric_key={"key_block": block})
+
     def value(self, uid, name):
         return self.get("attribute_value", "get_attributes", uid, attribute_name=name)
 
@@ -129,7 +133,7 @@ def reason(function, *arguments, **more):
 
 
 def ciphers(p, r):
-    uid = p.register(objects.SymmetricKey(AES, 256, KEY, [USE.ENCRYPT, USE.DECRYPT], "known"))
+    uid = r.register(named("known"), attribute("Cryptographic Usage Mask", 12), attribute("Sensitive", True))["unique_identifier"][0]
     check("a Pre-Active key does not encrypt", reason(p.encrypt, TEXT, uid, GCM), DENIED)
     p.activate(uid)
     for mode, pad in (("CBC", 16), ("CBC", 0), ("CTR", 0), ("ECB", 0)):
@@ -241,6 +245,28 @@ def bad_input(r):
         check("another CA's certificate" if who else "no certificate", accepted, False)
 
 
+def refuses_unreadable(r):
+    before, extractable = r.locate(), attribute("Extractable", True)
+    check("Register refuses a key that Get could not return", (r.register(), "export_keys" in r.last["result_message"][0]), (DENIED, True))
+    check("and one that expects a wrapped Get", r.register(attribute("Sensitive", True), extractable), DENIED)
+    for wish in (extractable, attribute("Sensitive", False), attribute("Cryptographic Usage Mask", 0x4c)):
+        check(f"Create does not override {wish['attribute_name']}", r.ask("create", **aes(wish)), DENIED)
+    check("the refusals store nothing", r.locate(), before)
+
+
+def unreadable():
+    """The first gateway has accept_unreadable. Without its consent attribute, a key is as 0.4.0 stored it."""
+    r, exporter = Raw(FIRST), Raw(SECOND)
+    with pykmip(FIRST) as p:
+        uid = p.register(objects.SymmetricKey(AES, 256, KEY, [USE.ENCRYPT, USE.DECRYPT], "intended"))
+        p.activate(uid)
+        check("accept_unreadable serves a client that only encrypts", len(p.encrypt(KEY, uid, {"block_cipher_mode": MODE.CTR})[0]), 32)
+        check("which can parse the key's attributes", p.get_attributes(uid)[0], uid)
+    uid = r.register(named("master"))["unique_identifier"][0]
+    r.get("unique_identifier", "delete_attribute", uid, attribute_name="x-ringkeep-unreadable")
+    check("an earlier key stays unreadable, with a warning", (exporter.ask("get", uid), "Do not stop" in exporter.last["result_message"][0]), (DENIED, True))
+
+
 def guarded():
     r = Raw(FIRST, newest=ssl.TLSVersion.TLSv1_2)
     check("DiscoverVersions", [r.get("protocol_version_minor", "discover_versions", protocol_version=v)[1:]
@@ -251,6 +277,7 @@ def guarded():
         check("an ordinary keyring gives no key out", (reason(p.get, uid), Raw(SECOND).ask("get", uid)), (DENIED,) * 2)
         check("nor does export_keys create one there", Raw(SECOND).ask("create", **aes()), DENIED)
         check("nor does it take a secret", reason(p.register, objects.SecretData(b"x", E.SecretDataType.PASSWORD)), DENIED)
+        refuses_unreadable(r)
         ciphers(p, r)
         pairs(p, r)
     attributes(r)
@@ -258,6 +285,7 @@ def guarded():
 
 
 def exporting():
+    refuses_unreadable(Raw(FIRST))
     r = Raw(SECOND)
     for minor in range(5):
         with pykmip(SECOND, minor) as p:
@@ -317,5 +345,5 @@ def create():
         peer.create_key_pair(RSA, 2048, public_usage_mask=[USE.VERIFY], private_usage_mask=[USE.SIGN])
 
 
-{"create": create, "guarded": guarded, "exporting": exporting, "stress": stress}[sys.argv[1]]()
+{"create": create, "guarded": guarded, "exporting": exporting, "unreadable": unreadable, "stress": stress}[sys.argv[1]]()
 sys.exit(1 if failed else 0)
