@@ -268,6 +268,11 @@ static uint32_t audit_classes(void *impl)
     return atomic_load(&((struct cluster *)impl)->outside->audit_classes);
 }
 
+static uint32_t audit_blocks(void *impl)
+{
+    return atomic_load(&((struct cluster *)impl)->outside->audit_blocks);
+}
+
 static uint32_t restarting(void *impl)
 {
     return atomic_load(&((struct cluster *)impl)->outside->restarting);
@@ -284,6 +289,7 @@ static void check_at_core(struct cluster *c)
     atomic_store(&o->abilities, core->abilities != NULL ? core->abilities(core->impl) : UINT32_MAX);
     atomic_store(&o->audit_classes,
                  core->audit_classes != NULL ? core->audit_classes(core->impl) : 0);
+    atomic_store(&o->audit_blocks, core->audit_blocks != NULL ? core->audit_blocks(core->impl) : 0);
     atomic_store(&o->restarting, core->restarting != NULL ? core->restarting(core->impl) : 0);
     atomic_store(&o->turned_ms, cluster_now_ms(c));
 }
@@ -310,8 +316,8 @@ static void stand_between(struct cluster *c)
 {
     struct outside *o = c->outside;
     o->theirs = c->o;
-    o->core = (struct cluster_core){ ask,       authorized,    c,         policies, healthy,
-                                     abilities, audit_classes, restarting };
+    o->core = (struct cluster_core){ ask,       authorized,    c,          policies,    healthy,
+                                     abilities, audit_classes, restarting, audit_blocks };
     c->o.core = &o->core;
     c->o.fatal = fatal;
     c->o.stay_down = o->theirs.stay_down != NULL ? stay_down : NULL;

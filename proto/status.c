@@ -54,6 +54,8 @@ static const struct {
     { "copy", "sound", "in doubt", "may have diverged: no majority agrees on the data" },
     { "copy", "sound", NULL, "has diverged from the majority" },
     { "votes", "yes", "no: quarantine", "is in quarantine after a disk rollback" },
+    { "audit_blocks", "nothing", "changes", "refuses changes: its audit log is full" },
+    { "audit_blocks", "nothing", NULL, "refuses key use and changes: its audit log is full" },
 };
 
 static const char *text_of(Ringkeep__AdminField *const *fields, size_t count, const char *name)
@@ -166,9 +168,14 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
 
 /* -- the verdict --------------------------------------------------------------------------- */
 
+static bool is_unsealed(const Ringkeep__AdminRow *row)
+{
+    return status_row_is(row, "alive", "yes") && status_row_is(row, "state", "authorized");
+}
+
 bool status_serves(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
-    bool serves = status_row_is(row, "alive", "yes") && status_row_is(row, "state", "authorized");
+    bool serves = is_unsealed(row) && !status_row_is(row, "audit_blocks", "key use");
     if (status_is_self(reply, row)) {
         serves = serves && !is_bad(status_text(reply, "state"), "authorized");
         for (size_t i = 0; i < COUNT(own); i++) {
@@ -181,7 +188,8 @@ bool status_serves(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *
 
 struct quorum {
     unsigned serving, voters;
-    unsigned working; /* voters that can acknowledge a write */
+    unsigned working;               /* voters that can acknowledge a write */
+    unsigned audit_full, accepting; /* unsealed members that refuse changes, and the others */
     bool diverged;
 };
 
@@ -196,6 +204,11 @@ static struct quorum count_members(const Ringkeep__AdminReply *reply)
                            !status_row_is(row, "disk", "full");
         q.serving += status_serves(reply, row) ? 1 : 0;
         q.voters += voter ? 1 : 0;
+        if (is_unsealed(row)) {
+            const bool full = is_bad(status_row_text(row, "audit_blocks"), "nothing");
+            q.audit_full += full ? 1 : 0;
+            q.accepting += full ? 0 : 1;
+        }
         q.working += voter && works ? 1 : 0;
         q.diverged = q.diverged || status_row_is(row, "copy", "in doubt");
     }
@@ -210,6 +223,10 @@ static bool describe_writes(const struct quorum *q, bool healthy, char *out, siz
         (void)snprintf(out, size, "%s",
                        q->diverged ? "data diverged, writes wait"
                                    : "no quorum, writes and logins wait");
+        return false;
+    }
+    if (q->audit_full > 0 && q->accepting == 0) {
+        (void)snprintf(out, size, "the audit log is full, changes are refused");
         return false;
     }
     const unsigned spare = q->working - needed;

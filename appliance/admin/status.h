@@ -16,6 +16,7 @@ struct status_tally {
     uint32_t newest;            /* the highest cluster version that a member supports */
     char old[STATUS_NAMES];     /* members that do not support it */
     char away[STATUS_NAMES], sealed[STATUS_NAMES], differing[STATUS_NAMES];
+    char audit_full[STATUS_NAMES]; /* other members whose full audit log refuses work */
     char restarting[STATUS_NAMES]; /* other members with a process that keeps restarting */
     char full[STATUS_NAMES], low[STATUS_NAMES]; /* by disk space */
 };

@@ -8,6 +8,7 @@
 #include "appliance/task/core_port.h"
 #include "base/crypt/tls.h"
 #include "base/launcher_report.h"
+#include "proto/audit/audit.h"
 #include "proto/key/pqc.h"
 
 #define DIGEST_SHOWN 8u
@@ -160,6 +161,10 @@ static void put_member(struct admin_request *r,
     admin_text(r, "post_quantum", algorithms_text(m, algorithms, sizeof algorithms));
     admin_text(r, "links", links_text(m, all, count, links));
     admin_text(r, "restarting", launcher_restarting_text(m->restarting, restarting));
+    admin_text(r, "audit_blocks",
+               m->audit_blocks == AUDIT_BLOCKS_NOTHING   ? "nothing"
+               : m->audit_blocks == AUDIT_BLOCKS_CHANGES ? "changes"
+                                                         : "key use and changes");
     admin_row_end(r);
 }
 
@@ -192,6 +197,9 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
     }
     if (!m->self && !m->authorized && !m->damaged) {
         add_name(t->sealed, m->name, "");
+    }
+    if (!m->self && m->audit_blocks != AUDIT_BLOCKS_NOTHING) {
+        add_name(t->audit_full, m->name, "");
     }
     if (m->differs) {
         add_name(t->differing, m->name, "");

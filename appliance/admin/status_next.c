@@ -120,6 +120,8 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
           "; if they are running, check the network; if one is permanently lost, run: ringkeep "
           "member delete NAME" },
         { t->restarting, "a process keeps restarting on ", ": read the logs there" },
+        { t->audit_full, "the audit log is full on ",
+          ": run 'ringkeep status' there for the remedy" },
         { t->sealed, "unseal ",
           " with 'ringkeep cluster authorize' there, unless a peer does so "
           "within a few seconds" },

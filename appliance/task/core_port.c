@@ -22,7 +22,7 @@ struct core_port {
     bool holds;
     struct cluster_core cluster;
     struct core_status status;
-    uint32_t abilities, audit_classes, restarting;
+    uint32_t abilities, audit_classes, audit_blocks, restarting;
     bool known, asking;
     uint64_t asked_ms;
     bool hangs;
@@ -112,6 +112,12 @@ static uint32_t audit_classes_of(void *impl)
     return core_port_answering(p) ? p->audit_classes : 0;
 }
 
+static uint32_t audit_blocks_of(void *impl)
+{
+    const struct core_port *p = impl;
+    return p->audit_blocks;
+}
+
 static uint32_t restarting_of(void *impl)
 {
     const struct core_port *p = impl;
@@ -141,8 +147,8 @@ enum err core_port_open(const struct core *core, struct core_port **out)
     p->core = core;
     p->gate = (struct core){ pass, p };
     p->cluster = (struct cluster_core){
-        ask,          is_authorized, p, policies_of, is_healthy, abilities_of, audit_classes_of,
-        restarting_of
+        ask,           is_authorized,  p, policies_of, is_healthy, abilities_of, audit_classes_of,
+        restarting_of, audit_blocks_of
     };
     core_port_read_restarting(p);
     *out = p;
@@ -172,6 +178,11 @@ void core_port_hold(struct core_port *p, bool holds)
 void core_port_set_audit_classes(struct core_port *p, uint32_t classes)
 {
     p->audit_classes = classes;
+}
+
+void core_port_set_audit_blocks(struct core_port *p, uint32_t blocks)
+{
+    p->audit_blocks = blocks;
 }
 
 void core_port_read_restarting(struct core_port *p)

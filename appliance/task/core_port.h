@@ -23,6 +23,7 @@ void core_port_hold(struct core_port *p, bool holds);
 bool core_port_holds(const struct core_port *p);
 /* Sets the core's audit classes, as last read by the export, for reporting to the other members. */
 void core_port_set_audit_classes(struct core_port *p, uint32_t classes);
+void core_port_set_audit_blocks(struct core_port *p, uint32_t blocks); /* likewise */
 /* Rereads which process keeps restarting, likewise for the other members. */
 void core_port_read_restarting(struct core_port *p);
 

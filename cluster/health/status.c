@@ -23,6 +23,11 @@ static uint32_t own_audit_classes(const struct cluster *c)
     return c->o.core->audit_classes == NULL ? 0 : c->o.core->audit_classes(c->o.core->impl);
 }
 
+static uint32_t own_audit_blocks(const struct cluster *c)
+{
+    return c->o.core->audit_blocks == NULL ? 0 : c->o.core->audit_blocks(c->o.core->impl);
+}
+
 static uint32_t own_restarting(const struct cluster *c)
 {
     return c->o.core->restarting == NULL ? 0 : c->o.core->restarting(c->o.core->impl);
@@ -82,6 +87,8 @@ static void send_status(struct cluster *c)
     m.policies = own_policies(c);
     m.has_audit_classes = 1;
     m.audit_classes = own_audit_classes(c);
+    m.audit_blocks = own_audit_blocks(c);
+    m.has_audit_blocks = m.audit_blocks != 0;
     m.restarting = own_restarting(c);
     m.has_restarting = m.restarting != 0;
     m.has_stale_s = 1;
@@ -131,6 +138,7 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     memcpy(p->digest, m->digest.data, DIGEST_SIZE);
     p->policies = m->policies;
     p->audit_classes = m->audit_classes;
+    p->audit_blocks = m->audit_blocks;
     p->restarting = m->restarting;
     p->stale_s = m->has_stale_s ? m->stale_s : UINT64_MAX;
     p->wall_s = m->wall_s;
@@ -176,6 +184,7 @@ static void fill_self(const struct cluster *c,
     m->last_index = s->last_index;
     m->policies = own_policies(c);
     m->audit_classes = own_audit_classes(c);
+    m->audit_blocks = own_audit_blocks(c);
     m->restarting = own_restarting(c);
     m->damaged = store_is_damaged(c->o.store) || s->stuck_index != 0;
     m->stale_s = contact_stale_s(&c->log->contact, c->o.clock);
@@ -202,6 +211,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     memcpy(m->digest, p->digest, DIGEST_SIZE);
     m->policies = p->policies;
     m->audit_classes = p->audit_classes;
+    m->audit_blocks = p->audit_blocks;
     m->stale_s = p->stale_s;
     m->space = p->space;
     if (m->rollback == REPLICA_ROLLBACK_COMPLETE) {
@@ -273,6 +283,7 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->heard_ms_ago = 0;
         m->policies = 0;
         m->audit_classes = 0;
+        m->audit_blocks = 0;
         m->restarting = 0;
         m->stale_s = 0;
         m->rollback_until = 0;

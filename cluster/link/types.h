@@ -37,6 +37,7 @@ struct cluster_core {
     uint32_t (*abilities)(void *impl);     /* proto/key/pqc.h; UINT32_MAX: unknown; may be NULL */
     uint32_t (*audit_classes)(void *impl); /* what it records; 0: unknown; may be NULL */
     uint32_t (*restarting)(void *impl);    /* base/launcher_report.h; may be NULL */
+    uint32_t (*audit_blocks)(void *impl);  /* enum audit_blocks; may be NULL */
 };
 
 struct cluster_options {
@@ -102,6 +103,7 @@ struct cluster_member {
     uint8_t digest[32];
     uint64_t policies;      /* of its core; 0: not known */
     uint32_t audit_classes; /* what its core records; 0: unknown */
+    uint32_t audit_blocks;  /* enum audit_blocks */
     uint32_t restarting;    /* as last reported: base/launcher_report.h */
     uint64_t stale_s;       /* self-reported; UINT64_MAX: unknown */
     enum cluster_space space;

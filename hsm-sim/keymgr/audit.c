@@ -23,6 +23,7 @@ enum err keymgr_audit_status(struct keymgr_call *call, struct keymgr_out *out)
     struct audit_status s;
     TRY(log_of(call->k, &log));
     audit_log_status(log, &s);
+    s.blocks = s.full != 0 ? call->k->state.policy.value[POLICY_HSM_AUDIT_FULL] : 0;
     audit_status_encode(&s, keymgr_out_space(out, AUDIT_STATUS));
     return ERR_OK;
 }

@@ -141,10 +141,13 @@ uint64_t audit_record_number(struct bytes line);
 /* -- the status of a core's log, 96 bytes ---------------------------------------------- */
 struct audit_status {
     uint32_t choice, full;   /* full: 1 if only logins and the log's own events are recorded */
+    uint32_t blocks;         /* enum audit_blocks */
     uint64_t size, from, to; /* bytes; the text from `from` to `to` is kept */
     uint64_t records, lost;
     uint8_t log[ID_SIZE];
 };
+/* What a full log currently refuses. The values are those of HSM policy 59. */
+enum audit_blocks { AUDIT_BLOCKS_NOTHING, AUDIT_BLOCKS_CHANGES, AUDIT_BLOCKS_USE };
 #define AUDIT_STATUS 96u
 void audit_status_encode(const struct audit_status *s, uint8_t out[AUDIT_STATUS]);
 enum err audit_status_decode(struct bytes b, struct audit_status *out) MUST_USE;

@@ -87,6 +87,7 @@ void audit_status_encode(const struct audit_status *s, uint8_t out[AUDIT_STATUS]
     put_u64(out + 32, s->records);
     put_u64(out + 40, s->lost);
     memcpy(out + 48, s->log, ID_SIZE);
+    put_u32(out + 64, s->blocks);
 }
 
 enum err audit_status_decode(struct bytes b, struct audit_status *out)
@@ -97,6 +98,7 @@ enum err audit_status_decode(struct bytes b, struct audit_status *out)
     }
     *out = (struct audit_status){ .choice = get_u32(b.data),
                                   .full = get_u32(b.data + 4),
+                                  .blocks = get_u32(b.data + 64),
                                   .size = get_u64(b.data + 8),
                                   .from = get_u64(b.data + 16),
                                   .to = get_u64(b.data + 24),
