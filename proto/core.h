@@ -22,6 +22,7 @@
 #include "proto/role.h"
 
 #define CORE_SECTIONS 8u
+#define CORE_DESTROY_REPLACES 1u /* number of a DESTROY_CHECK whose object gets a successor */
 #define CORE_REQUEST_HEAD 144u
 #define CORE_REPLY_HEAD 64u
 #define CORE_FRAME_HEAD 12u

@@ -45,6 +45,25 @@ struct Ringkeep__ObjectCondition *op_condition_of(const struct request *r,
     return out;
 }
 
+struct bytes op_condition_replaced(const struct request *r, struct Ringkeep__ObjectRow **row)
+{
+    const Ringkeep__Import *m = r->message;
+    Ringkeep__ObjectCondition condition;
+    if (!m->token || op_condition_of(r, &condition) == NULL ||
+        !bytes_equal(wire_bytes(condition.object_id), wire_bytes(m->object_id))) {
+        return bytes_of(NULL, 0);
+    }
+    const bool exists =
+        query_object(r->view, r->session.keyring_id, m->object_id.data, row) == ERR_OK;
+    if (!exists && condition.handle == 0) {
+        return bytes_of(NULL, 0);
+    }
+    /* Every record fits a ring entry twice. Another object may not, and needs no predecessor. */
+    const bool fits = m->template_.len + m->envelope.len <= LIMIT_IMPORT_MATERIAL;
+    return exists && fits && (*row)->handle == condition.handle ? wire_bytes((*row)->blob)
+                                                                : bytes_of("?", 1);
+}
+
 static void on_checked(struct request *r, enum err e, const struct core_reply *core)
 {
     struct create_op *op = r->state;
@@ -80,6 +99,7 @@ static enum err check_replaced(struct request *r)
     TRY(e);
     const struct core_request q = { .command = CORE_DESTROY_CHECK,
                                     .handle = r->session.handle,
+                                    .number = CORE_DESTROY_REPLACES,
                                     .section = { wire_bytes(row->blob) } };
     request_core(r, &q, on_checked);
     return ERR_OK;

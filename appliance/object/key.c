@@ -7,6 +7,7 @@
 #include "appliance/object/condition.h"
 #include "appliance/object/create.h"
 #include "appliance/object/ref.h"
+#include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -16,6 +17,7 @@
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
+#include <command.pb-c.h>
 
 #include "appliance/limits.h"
 #include "appliance/task/wire.h"
@@ -188,9 +190,35 @@ static enum err parse_import(struct request *r, struct create_op *op)
     return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
-void op_import(struct request *r)
+static void import(struct request *r, struct bytes replaced)
 {
     const Ringkeep__Import *m = r->message;
+    const struct core_request q = { .command = CORE_IMPORT,
+                                    .handle = r->session.handle,
+                                    .number = m->token ? BLOB_TOKEN : BLOB_SESSION,
+                                    .section = { wire_bytes(m->template_), wire_bytes(m->challenge),
+                                                 wire_bytes(m->envelope), wire_bytes(m->object_id),
+                                                 replaced } };
+    make(r, &q, m->token);
+}
+
+/* The store can lag behind the client's previous write, which this one replaces. */
+static void on_replaced_visible(struct request *r, enum err e, uint64_t index)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    (void)index;
+    e = e == ERR_OK ? op_view(r, r->session.keyring_id, &view) : e;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+        return;
+    }
+    r->view = view;
+    import(r, op_condition_replaced(r, &row));
+}
+
+void op_import(struct request *r)
+{
     struct create_op *op = begin(r);
     if (op == NULL) {
         return;
@@ -200,13 +228,13 @@ void op_import(struct request *r)
         request_fail(r, e);
         return;
     }
-    const struct core_request q = { .command = CORE_IMPORT,
-                                    .handle = r->session.handle,
-                                    .number = m->token ? BLOB_TOKEN : BLOB_SESSION,
-                                    .section = { wire_bytes(m->template_), wire_bytes(m->challenge),
-                                                 wire_bytes(m->envelope),
-                                                 wire_bytes(m->object_id) } };
-    make(r, &q, m->token);
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    const struct bytes replaced = op_condition_replaced(r, &row);
+    if (replaced.size == 1 && r->index < op->origin.base_index) {
+        request_visible(r, op->origin.base_index, on_replaced_visible);
+    } else {
+        import(r, replaced);
+    }
 }
 
 /* -- create public --------------------------------------------------------------------------- */

@@ -54,10 +54,19 @@ static bool holds(const struct audit_uses *u, unsigned i, uint64_t sum, const st
     return i < u->count && u->sum[i] == sum && is_same(&u->row[i], use);
 }
 
+static unsigned count_refusals(const struct audit_uses *u)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < u->count; i++) {
+        count += u->row[i].result != ERR_OK ? 1 : 0;
+    }
+    return count;
+}
+
 enum err audit_uses_add(struct audit_uses *u, const struct audit_use *use)
 {
     struct audit_use one = *use;
-    if (one.result != ERR_OK && u->count >= LIMIT_AUDIT_BATCH / 2) {
+    if (one.result != ERR_OK && count_refusals(u) >= LIMIT_AUDIT_BATCH / 2) {
         memset(one.object, 0, ID_SIZE);
         one.mechanism = 0;
     }

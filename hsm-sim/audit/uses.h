@@ -29,7 +29,7 @@ struct audit_uses {
     struct audit_use row[LIMIT_AUDIT_BATCH];
     uint64_t sum[LIMIT_AUDIT_BATCH]; /* hash of the fields that identify a row */
 };
-/* ERR_FULL: the use needs a new row and none is free. Once the table is half full, refusals omit
+/* ERR_FULL: the use needs a new row and none is free. Once refusals fill half the table, they omit
  * the object and mechanism, so that a client cannot fill it with invented values. */
 enum err audit_uses_add(struct audit_uses *u, const struct audit_use *use) MUST_USE;
 void audit_use_encode(const struct audit_use *use, uint8_t out[AUDIT_USE]);

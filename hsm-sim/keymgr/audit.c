@@ -205,8 +205,11 @@ enum err keymgr_audit_uses(struct keymgr_call *call, struct keymgr_out *out)
     if (q->section[CORE_IN(AUDIT_USES, rows)].size % AUDIT_USE != 0) {
         return ERR_MALFORMED;
     }
-    TRY((q->mechanism & AUDIT_REPORT_EVENTS) != 0 ? keymgr_act_may(call->k, AUDIT_KEYMANAGE)
-                                                  : ERR_OK);
-    return keymgr_events_uses(call->k, q->section[CORE_IN(AUDIT_USES, rows)], q->number,
+    struct audit_event event;
+    TRY(audit_event_decode(q->section[CORE_IN(AUDIT_USES, event)], &event));
+    TRY((q->mechanism & AUDIT_REPORT_EVENTS) != 0
+            ? keymgr_act_may(call->k, audit_event_class(&event))
+            : ERR_OK);
+    return keymgr_events_uses(call->k, q->section[CORE_IN(AUDIT_USES, rows)], &event, q->number,
                               (q->mechanism & AUDIT_REPORT_HOLDS) != 0);
 }

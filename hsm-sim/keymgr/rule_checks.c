@@ -20,7 +20,7 @@
 #define NO no_section
 #define SUPPORTS_ALWAYS(name, object) true
 #define SUPPORTS_SUCCEEDED(name, object) (!in_worker_##name)
-#define SUPPORTS_REFUSED(name, object) in_worker_##name
+#define SUPPORTS_REFUSED(name, object) true
 #define SUPPORTS_WITH_OBJECT(name, object)                                                         \
     (in_worker_##name && CORE_IN(name, object) < CORE_SECTIONS)
 #define AUDIT_ROW(name, text)                                                                      \

@@ -192,6 +192,10 @@ static void take_facts(const struct audit_act *act,
     if (r->note_size > 0) {
         memcpy(r->note, note.data, r->note_size);
     }
+    if (q->command == CORE_MASKING_SEND) {
+        audit_note_destination(q->section[CORE_IN(MASKING_SEND, offer)], (char *)r->note);
+        r->note_size = strlen((const char *)r->note);
+    }
 }
 
 static void take_login(struct keymgr *k, uint64_t handle, struct audit_record *r)
@@ -277,8 +281,9 @@ bool keymgr_events_chosen(const struct keymgr *k, unsigned class, enum err resul
 enum err keymgr_act_end(struct keymgr *k, struct keymgr_act *act, enum err e)
 {
     struct audit_record *r = &act->record;
+    const struct audit_act *row = audit_act_of(act->command);
     if (k->acts.log == NULL || k->broken || act->silent ||
-        (e == ERR_OK ? audit_act_of(act->command) == NULL : !keymgr_is_refusal(e))) {
+        (e == ERR_OK ? row == NULL || row->when == AUDIT_WHEN_REFUSED : !keymgr_is_refusal(e))) {
         return e;
     }
     audit_record_result(r, act->command, e);
@@ -356,17 +361,20 @@ static bool is_known(struct keymgr *k, const struct audit_use *use)
     return known;
 }
 
-enum err keymgr_events_uses(struct keymgr *k, struct bytes rows, uint64_t run, bool holds)
+enum err keymgr_events_uses(
+    struct keymgr *k, struct bytes rows, const struct audit_event *event, uint64_t run, bool holds)
 {
     const uint64_t now = keymgr_now_s(k);
     hear_worker(k, run, holds);
     for (size_t at = 0; at + AUDIT_USE <= rows.size; at += AUDIT_USE) {
         struct audit_use use;
         struct audit_record r;
+        char text[AUDIT_EVENT_TEXT];
         audit_use_decode(rows.data + at, &use);
         if ((use.first != 0 && is_known(k, &use)) || !audit_use_record(&use, now, &r)) {
             continue;
         }
+        audit_event_apply(event, text, &r);
         TRY(keymgr_events_add(k, &r));
     }
     return ERR_OK;

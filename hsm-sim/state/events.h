@@ -5,6 +5,7 @@
 #ifndef RINGKEEP_HSM_SIM_STATE_EVENTS_H
 #define RINGKEEP_HSM_SIM_STATE_EVENTS_H
 
+#include "hsm-sim/audit/event.h"
 #include "hsm-sim/audit/log.h"
 #include "hsm-sim/audit/uses.h"
 #include "hsm-sim/state/commands.h"
@@ -72,7 +73,11 @@ enum err keymgr_events_commit(struct keymgr *k) MUST_USE;
 /* Applies the same failure handling to the result of any other log write. Returns e. */
 enum err keymgr_events_written(struct keymgr *k, enum err e) MUST_USE;
 /* Records a worker's rows. run: identifies the worker process. holds: it is still counting. */
-enum err keymgr_events_uses(struct keymgr *k, struct bytes rows, uint64_t run, bool holds) MUST_USE;
+enum err keymgr_events_uses(struct keymgr *k,
+                            struct bytes rows,
+                            const struct audit_event *event,
+                            uint64_t run,
+                            bool holds) MUST_USE;
 /* True if e is a refusal, and not merely a reason to retry later or at another member. */
 bool keymgr_is_refusal(enum err e);
 

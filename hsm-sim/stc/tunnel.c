@@ -112,7 +112,9 @@ static enum err take_request(const struct session_keys *k,
         return ERR_STC_CHANNEL;
     }
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
-        TRY(take_section(k, &asked->in, i, &r->section[i]));
+        /* No client knows this blob, which only selects the verb of an audit record. */
+        const bool is_hint = r->command == CORE_IMPORT && i == CORE_IN(IMPORT, replaced);
+        TRY(is_hint ? ERR_OK : take_section(k, &asked->in, i, &r->section[i]));
     }
     if (r->command != CORE_KEY_AUTH) { /* there it is the cluster's count of failed attempts */
         r->mechanism = asked->mechanism;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "hsm-sim/worker/container.h"
+#include "hsm-sim/worker/events.h"
 #include "sks/domain.h"
 
 static const struct container_gate cloning = { POLICY_PRIVATE_CLONING, POLICY_SECRET_CLONING };
@@ -37,6 +38,7 @@ enum err worker_domain_send(struct worker *w, const struct core_request *r, stru
     };
     DOMAIN_TRANSFER_SCOPED t = { 0 };
     CONTAINER_KEY_SCOPED key = { 0 };
+    audit_note_destination(r->section[CORE_IN(DOMAIN_SEND, offer)], w->audit.event.note);
     TRY(ask_key(&job, CONTAINER_SEND, r->section[CORE_IN(DOMAIN_SEND, offer)], &t, &key));
     TRY(worker_container_pack(&job, r->section[CORE_IN(DOMAIN_SEND, blobs)]));
     return worker_container_seal(&job, &key, NULL, domain_transfer_front(&t), a);
@@ -50,6 +52,7 @@ enum err worker_domain_receive(struct worker *w, const struct core_request *r, s
     struct bytes sealed;
     TRY(domain_transfer_parse(r->section[CORE_IN(DOMAIN_RECEIVE, transfer)], CONTAINER_CLONED, &t,
                               &job.header, &sealed));
+    worker_event_object(w, bytes_of(job.header.object_id, ID_SIZE));
     TRY(ask_key(&job, CONTAINER_RECEIVE, bytes_of(&t, sizeof t), &t, &key));
     return worker_container_unpack(&job, &key, NULL, sealed, a);
 }

@@ -6,6 +6,7 @@
 
 #include "base/crypt/digest.h"
 #include "hsm-sim/approval/key.h"
+#include "hsm-sim/worker/events.h"
 #include "hsm-sim/worker/policy.h"
 #include "proto/key/pqc.h"
 #include "proto/key/search.h"
@@ -73,6 +74,7 @@ static enum err check_wanted(const struct container_job *job, const struct blob_
 static enum err pack_one(struct container_job *job, struct bytes blob, struct container_load *load)
 {
     KEY_USE_SCOPED use = { 0 };
+    worker_event_object(job->w, blob);
     TRY(key_use_open(&use, job->w, job->request->handle, blob, SEAL_A | SEAL_K));
     TRY(check_wanted(job, &use.opened.header));
     TRY(may_leave(job, &use));
@@ -94,6 +96,7 @@ enum err worker_container_pack(struct container_job *job, struct bytes blobs)
     while (container_list_next(&blobs, &blob)) {
         TRY(pack_one(job, blob, &load));
     }
+    worker_event_object(job->w, bytes_of(job->header.object_id, ID_SIZE));
     job->header.count = job->count;
     return blobs.size == 0 && job->count > 0 ? worker_approval_transfer(job->w, job->request, all)
                                              : ERR_MALFORMED;
@@ -198,6 +201,7 @@ static enum err seal_one(struct container_job *job, struct unpacked *u)
 {
     struct seal_opened *o = &job->object;
     size_t size = 0;
+    worker_event_object(job->w, bytes_of(o->header.object_id, ID_SIZE));
     if (job->count == job->header.count ||
         seal_a_check(o->header.kind, o->a, o->has_info ? &o->info : NULL) != ERR_OK) {
         return ERR_BLOB_INVALID;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "hsm-sim/object/bounds.h"
+#include "hsm-sim/worker/events.h"
 #include "hsm-sim/worker/policy.h"
 #include "hsm-sim/worker/internal.h"
 #include "proto/destroys.h"
@@ -273,7 +274,8 @@ enum err worker_reveal(struct worker *w, const struct core_request *r, struct an
     if (r->number != CKA_VALUE || bytes_all_zero(bytes_of(r->request_id, ID_SIZE))) {
         return ERR_USAGE;
     }
-    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(REVEAL, blob)], SEAL_K));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(REVEAL, blob)], SEAL_A | SEAL_K));
+    worker_event_read(&use);
     TRY(may_reveal(&use));
     TRY(worker_auth_use(&use, r->section[CORE_IN(REVEAL, authorization)]));
     size = value_of(&use).size + ENVELOPE_REVEAL_OVERHEAD;
@@ -313,6 +315,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
     }
     TRY(e);
     assert(use.keys != NULL); /* a blob opened by them */
+    worker_event_destroyed(&use);
     (void)attributes_find_bool(use.opened.a, CKA_DESTROYABLE, &destroyable);
     if (!destroyable) {
         return ERR_PROHIBITED;

@@ -3,6 +3,7 @@
 #ifndef RINGKEEP_HSM_SIM_WORKER_INTERNAL_H
 #define RINGKEEP_HSM_SIM_WORKER_INTERNAL_H
 
+#include "hsm-sim/audit/event.h"
 #include "hsm-sim/audit/uses.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/mechanism/mechanism.h"
@@ -49,8 +50,10 @@ struct worker_audit {
     uint64_t *first;         /* owned: uses that were seen */
     uint64_t run;            /* random, chosen at startup */
     uint64_t reported_ns;
-    bool noted;  /* the handler has recorded the current request's success */
-    bool holds;  /* the key manager knows that uses may be pending */
+    struct audit_event event; /* of the current request (events.h) */
+    uint8_t object[ID_SIZE];  /* that its refusal concerns; zero: the one in audit.def */
+    bool noted;               /* its success needs no further record */
+    bool holds;               /* the key manager knows that uses may be pending */
     bool defers; /* key management events wait for worker_uses_flush, and so do their replies */
     bool owes;   /* there is such an event */
 };

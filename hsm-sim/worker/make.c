@@ -7,6 +7,7 @@
 #include "hsm-sim/limits.h"
 #include "hsm-sim/multibuf/multibuf.h"
 #include "hsm-sim/object/bounds.h"
+#include "hsm-sim/worker/events.h"
 #include "hsm-sim/worker/policy.h"
 #include "hsm-sim/worker/internal.h"
 #include "proto/key/curve.h"
@@ -732,7 +733,9 @@ enum err worker_import(struct worker *w, const struct core_request *r, struct an
     TRY(worker_envelope_open(w, r->handle, r->section[CORE_IN(IMPORT, template)],
                              r->section[CORE_IN(IMPORT, challenge)],
                              r->section[CORE_IN(IMPORT, envelope)], &size));
-    return worker_make_from(w, keys, &o, size, a);
+    TRY(worker_make_from(w, keys, &o, size, a));
+    worker_event_imported(w, &o, bytes_of(w->material.data, size));
+    return ERR_OK;
 }
 
 /* -- public objects, stored in clear but for the SMK -------------------------------------- */

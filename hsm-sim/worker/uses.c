@@ -56,8 +56,13 @@ static void fill(const struct core_request *r,
     memcpy(out->address, r->origin.address, sizeof out->address);
     memcpy(out->client, session_info->client_spki, sizeof out->client);
     memcpy(out->keyring, session_info->keyring_id, ID_SIZE);
-    if (act->object < CORE_SECTIONS) {
-        audit_object_of(r->section[act->object], out->object);
+    if (act->object == CORE_SECTIONS) {
+        return;
+    }
+    struct bytes list = r->section[act->object], object = list;
+    const bool is_list = r->command == CORE_BLOB_EXTRACT || r->command == CORE_DOMAIN_SEND;
+    if (!is_list || container_list_next(&list, &object)) {
+        audit_object_of(object, out->object);
     }
 }
 
@@ -88,19 +93,56 @@ static const struct audit_act *find_act(const struct core_request *r, enum err e
     return act;
 }
 
-enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e)
+static unsigned event_flags(const struct worker *w)
+{
+    return AUDIT_REPORT_EVENTS | (w->audit.holds ? AUDIT_REPORT_HOLDS : 0u);
+}
+
+/* Reports the current request's event for each of the ids, apart from the counted uses. */
+static enum err report_event(struct worker *w, struct audit_use use, struct bytes ids)
+{
+    uint8_t rows[LIMIT_AUDIT_BATCH * AUDIT_USE];
+    struct core_reply reply;
+    for (size_t at = 0; at < ids.size;) {
+        size_t size = 0;
+        for (; at < ids.size && size < sizeof rows; at += ID_SIZE, size += AUDIT_USE) {
+            memcpy(use.object, ids.data + at, ID_SIZE);
+            audit_use_encode(&use, rows + size);
+        }
+        const struct core_request q = {
+            .command = CORE_AUDIT_USES,
+            .number = w->audit.run,
+            .mechanism = event_flags(w),
+            .section = { bytes_of(rows, size), bytes_of(&w->audit.event, sizeof w->audit.event) }
+        };
+        TRY(worker_ask(w, &q, &reply));
+    }
+    return ERR_OK;
+}
+
+static enum err note(struct worker *w, const struct core_request *r, enum err e)
 {
     const struct audit_act *act = find_act(r, e);
     const struct session_keys *keys = act == NULL ? NULL : worker_keys_known(w, r->handle);
+    const struct audit_event *event = &w->audit.event;
+    const bool described = event->change != AUDIT_CHANGE_NONE || event->note[0] != '\0';
     struct audit_use use;
-    const bool noted = w->audit.noted && e == ERR_OK;
-    w->audit.noted = false;
-    if (noted || keys == NULL || (keys->session_info.audit & (act->class | AUDIT_FIRST)) == 0) {
+    if (keys == NULL) {
+        return ERR_OK;
+    }
+    const unsigned class = described ? audit_event_class(event) : act->class;
+    if ((keys->session_info.audit & (class | AUDIT_FIRST)) == 0) {
         return ERR_OK;
     }
     fill(r, act, &keys->session_info, e, &use);
-    if (!is_chosen(w, keys->session_info.audit, act->class, &use)) {
+    if (e != ERR_OK && !bytes_all_zero(bytes_of(w->audit.object, ID_SIZE))) {
+        memcpy(use.object, w->audit.object, ID_SIZE);
+    }
+    if (!is_chosen(w, keys->session_info.audit, class, &use)) {
         return ERR_OK;
+    }
+    if (described) {
+        return report_event(w, use, bytes_of(use.object, ID_SIZE));
     }
     if (!w->audit.holds && act->class != AUDIT_KEYMANAGE) {
         TRY(report(w, AUDIT_REPORT_HOLDS));
@@ -113,19 +155,34 @@ enum err worker_uses_note(struct worker *w, const struct core_request *r, enum e
     return w->audit.defers ? ERR_OK : worker_uses_flush(w);
 }
 
+enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e)
+{
+    const enum err noted = w->audit.noted && e == ERR_OK ? ERR_OK : note(w, r, e);
+    w->audit.noted = false;
+    w->audit.event.change = AUDIT_CHANGE_NONE;
+    w->audit.event.note[0] = '\0';
+    memset(w->audit.object, 0, ID_SIZE);
+    return noted;
+}
+
 enum err worker_uses_flush(struct worker *w)
 {
-    const bool owes = w->audit.owes;
+    const enum err e = w->audit.owes ? report(w, event_flags(w)) : ERR_OK;
     w->audit.defers = w->audit.owes = false;
-    return owes ? report(w, AUDIT_REPORT_EVENTS | (w->audit.holds ? AUDIT_REPORT_HOLDS : 0u))
-                : ERR_OK;
+    /* Their operations now fail, so the next report must not present them as successes. */
+    for (unsigned i = 0; e != ERR_OK && i < w->audit.uses->count; i++) {
+        struct audit_use *use = &w->audit.uses->row[i];
+        if (use->result == ERR_OK && audit_act_of(use->command)->class == AUDIT_KEYMANAGE) {
+            use->result = e;
+        }
+    }
+    return e;
 }
 
 enum err worker_uses_note_each(struct worker *w, const struct core_request *r, struct bytes ids)
 {
     const struct audit_act *act = audit_act_of(r->command);
     const struct session_keys *keys = worker_keys_known(w, r->handle);
-    const unsigned how = AUDIT_REPORT_EVENTS | (w->audit.holds ? AUDIT_REPORT_HOLDS : 0u);
     struct audit_use use;
     if (act == NULL || keys == NULL) {
         return ERR_LOGIN_REQUIRED;
@@ -135,15 +192,7 @@ enum err worker_uses_note_each(struct worker *w, const struct core_request *r, s
     if (!is_chosen(w, keys->session_info.audit, act->class, &use)) {
         return ERR_OK;
     }
-    for (size_t at = 0; at < ids.size; at += ID_SIZE) {
-        memcpy(use.object, ids.data + at, ID_SIZE);
-        if (audit_uses_add(w->audit.uses, &use) != ERR_FULL) {
-            continue;
-        }
-        TRY(report(w, how));
-        TRY(audit_uses_add(w->audit.uses, &use));
-    }
-    return report(w, how);
+    return report_event(w, use, ids);
 }
 
 void worker_tick(struct worker *w, uint64_t now_ns)

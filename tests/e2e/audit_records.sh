@@ -94,6 +94,7 @@ fi
 # -- a full log --------------------------------------------------------------------------------------
 t "the Auditor holds the log" auditor m1 audit classes "$few,external,hold" local
 t "it fills" table fill
+t "the other member reports it" wait_ok 20 "the problem" refused_text 8 "m1 refuses changes: its audit log is full" admin m2 status --check
 t "no command of the table succeeds" table full
 t "nor does a deletion with its password" refused_text 3 "did not run.*audit log is full" admin m1 keyring delete demo destroy "${co[@]}"
 t "nor a new account" refused_text 3 "audit log is full" admin m1 account create eve admin "${po[@]}"
