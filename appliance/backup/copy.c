@@ -24,15 +24,15 @@ enum err restore_copy_next_code(struct restore *x, struct backup_row *out)
     for (;;) {
         ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
         TRY(restore_next_live(x, &row));
-        if (restore_copy_is_code(x->reseal.id, wire_bytes(row->blob))) {
-            row->handle = x->keyring->next_handle++;
-            buf_clear(&x->reseal.blob);
-            TRY(message_pack(&x->reseal.blob, row, LIMIT_COMMAND));
-            *out = (struct backup_row){ EXPORT_OBJECT,
-                                        bytes_of(x->reseal.cursor.data, 2 * (size_t)ID_SIZE),
-                                        buf_bytes(&x->reseal.blob) };
-            return ERR_OK;
+        if (!restore_copy_is_code(x->reseal.id, wire_bytes(row->blob))) {
+            continue;
         }
+        const struct bytes key = bytes_of(x->reseal.cursor.data, 2 * (size_t)ID_SIZE);
+        row->handle = x->keyring->next_handle++;
+        buf_clear(&x->reseal.blob);
+        TRY(message_pack(&x->reseal.blob, row, LIMIT_COMMAND));
+        *out = (struct backup_row){ EXPORT_OBJECT, key, buf_bytes(&x->reseal.blob) };
+        return ERR_OK;
     }
 }
 

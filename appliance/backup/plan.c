@@ -97,11 +97,12 @@ static enum err index_new_labels(struct restore_plan *p)
 {
     for (size_t i = 0; i < p->live.inventory.count; i++) {
         const struct inventory_item *item = &p->live.inventory.item[i];
-        if (is_key(item) && item->name[0] != '\0' &&
-            inventory_find(&p->backup.inventory, item->id) == NULL) {
-            TRY(buf_append(&p->new_labels, bytes_of(&item->name, sizeof(char *)),
-                           sizeof(char *) * LIMIT_OBJECTS_PER_KEYRING));
+        if (!is_key(item) || item->name[0] == '\0' ||
+            inventory_find(&p->backup.inventory, item->id) != NULL) {
+            continue;
         }
+        TRY(buf_append(&p->new_labels, bytes_of(&item->name, sizeof(char *)),
+                       sizeof(char *) * LIMIT_OBJECTS_PER_KEYRING));
     }
     if (p->new_labels.size > 0) {
         qsort(p->new_labels.data, p->new_labels.size / sizeof(char *), sizeof(char *), by_label);
