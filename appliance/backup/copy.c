@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "appliance/backup/restore.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "proto/frame.h"
 #include "proto/module.h"
 #include "sks/blob.h"

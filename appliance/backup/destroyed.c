@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "keyring/store/tombstones.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "proto/module.h"
 #include "sks/blob.h"
 

@@ -9,7 +9,7 @@
 #include "appliance/object/ref.h"
 #include "appliance/request/dispatch.h"
 #include "keyring/store/query.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "proto/envelope.h"
 #include "proto/key/template.h"
 #include "proto/module.h"

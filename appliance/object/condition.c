@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "keyring/store/query.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>

@@ -9,7 +9,7 @@
 #include "hsm-sim/worker/events.h"
 #include "hsm-sim/worker/policy.h"
 #include "hsm-sim/worker/internal.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "proto/envelope.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"

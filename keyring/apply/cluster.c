@@ -7,7 +7,7 @@
 #include "keyring/store/command.h"
 #include "keyring/store/internal.h"
 #include "keyring/store/rollover.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
 #define CLUSTER_VERSION 1u /* of a new one; the leader raises it (cluster/health/raise.c) */

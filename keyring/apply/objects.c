@@ -12,7 +12,7 @@
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
 #include "keyring/store/tombstones.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
 /* The keyring's row, where its objects may be written. */

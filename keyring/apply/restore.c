@@ -9,7 +9,7 @@
 #include "keyring/store/changes.h"
 #include "keyring/store/export.h"
 #include "keyring/store/tombstones.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
 #define WAITS 16u /* expiry u64, objects u64 */

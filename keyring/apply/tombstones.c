@@ -9,7 +9,7 @@
 #include "keyring/apply/internal.h"
 #include "keyring/limits.h"
 #include "keyring/store/internal.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
 #define ORDERED_TOMBSTONES_SINCE 5u

@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "sks/blob.h"
 #include "tests/lib/fixture/appliance.h"
 

@@ -9,7 +9,7 @@
 #include "keyring/store/export.h"
 #include "keyring/store/lifecycle.h"
 #include "keyring/store/tombstones.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "tests/lib/command_samples_rollover.h"
 #include "tests/lib/keyring_fixture.h"
 

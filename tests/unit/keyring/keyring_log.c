@@ -14,7 +14,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "proto/ca.h"
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 #include "proto/frame.h"
 #include "sks/blob.h"
 #include "tests/lib/command_samples_rollover.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Maps the deletion column of stored.def to what the log records. */
-#include "proto/destroys.h"
+#include "proto/stored/destroys.h"
 
 enum destroys destroys_of(enum stored_kind kind)
 {

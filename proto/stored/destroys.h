@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the core reports about an object that is being destroyed or replaced. Members cannot open
  * the object, but a later restore must know whether it may return. */
-#ifndef RINGKEEP_PROTO_DESTROYS_H
-#define RINGKEEP_PROTO_DESTROYS_H
+#ifndef RINGKEEP_PROTO_STORED_DESTROYS_H
+#define RINGKEEP_PROTO_STORED_DESTROYS_H
 
 #include "proto/stored/kind.h"
 
