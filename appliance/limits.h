@@ -53,6 +53,7 @@
 #define LIMIT_CA_ROWS 256u          /* clients, and secrets, in one `ca rotate status` */
 
 /* Quorum approval (docs/operations/approvals.md) */
+#define LIMIT_RELATED_STEPS 4096u /* of the search for keys named like a CU's public key */
 #define LIMIT_APPROVAL_USUAL_S 86400u
 
 /* The audit log (docs/operations/audit.md) */

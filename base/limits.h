@@ -148,7 +148,10 @@
 /* Quorum approval (docs/operations/approvals.md) */
 #define LIMIT_APPROVERS 16u /* per rule */
 #define LIMIT_APPROVER_NAME 32u
-#define LIMIT_APPROVAL_RULE 1104u        /* all rules share one LIMIT_ANNEX_SECTION */
+#define LIMIT_APPROVAL_KEY_NAME 255u
+#define LIMIT_APPROVAL_OBJECTS 131072u   /* that one approval covers */
+#define LIMIT_APPROVAL_CHUNK 16384u      /* bytes of their ids in one request */
+#define LIMIT_APPROVAL_RULE 1359u        /* all rules share one LIMIT_ANNEX_SECTION */
 #define LIMIT_APPROVAL_TEXT 6144u        /* of a request */
 #define LIMIT_SSH_SIGNATURE 2304u        /* with its key; enough for RSA-8192 */
 #define LIMIT_APPROVAL_SIGNATURES 36896u /* one from each approver, each with a u16 size */

@@ -42,9 +42,12 @@
 #define LIMIT_RESTARTS_S 600u /* within this time */
 
 /* Quorum approval (docs/operations/approvals.md) */
-#define LIMIT_APPROVAL_DRAFTS 64u      /* guarded operations that a core has in progress */
-#define LIMIT_APPROVAL_READY_MS 60000u /* from presenting the signatures to the operation */
-#define LIMIT_APPROVALS_SPENT 1024u    /* executed requests that a core remembers singly */
+#define LIMIT_APPROVAL_DRAFTS 64u        /* guarded operations that a core has in progress */
+#define LIMIT_APPROVAL_READY_MS 60000u   /* from presenting the signatures to the operation */
+#define LIMIT_APPROVAL_GRANTS 32u        /* approved commands that a core has in progress */
+#define LIMIT_APPROVAL_IDLE_MS 300000u   /* between two requests of such a command */
+#define LIMIT_APPROVAL_GRANT_MS 3600000u /* for all of them */
+#define LIMIT_APPROVALS_SPENT 1024u      /* executed requests that a core remembers singly */
 
 /* Multifactor quorum authentication. */
 #define LIMIT_PED_REQUESTS 32u     /* pending in one core, shared fairly among accounts */

@@ -4,9 +4,14 @@
 
 #include <string.h>
 
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+#include "proto/stored/key_state.h"
+
 #define RULE_HEAD 64u
 #define APPROVER_HEAD (DIGEST_SIZE + 1u)
-_Static_assert(RULE_HEAD + LIMIT_APPROVERS * (APPROVER_HEAD + LIMIT_APPROVER_NAME) ==
+_Static_assert(RULE_HEAD + LIMIT_APPROVERS * (APPROVER_HEAD + LIMIT_APPROVER_NAME) +
+                       LIMIT_APPROVAL_KEY_NAME ==
                    LIMIT_APPROVAL_RULE,
                "the longest rule");
 
@@ -79,7 +84,7 @@ size_t approval_rule_encode(const struct approval_rule *r, uint8_t out[LIMIT_APP
     out[0] = r->target.operation;
     out[1] = r->need;
     out[2] = r->count;
-    out[3] = 0;
+    out[3] = (uint8_t)strlen(r->key_name);
     put_u32(out + 4, r->life_s);
     put_u64(out + 8, r->version);
     memcpy(out + 16, r->target.keyring_id, ID_SIZE);
@@ -92,7 +97,8 @@ size_t approval_rule_encode(const struct approval_rule *r, uint8_t out[LIMIT_APP
         memcpy(out + at + APPROVER_HEAD, name.data, name.size);
         at += APPROVER_HEAD + name.size;
     }
-    return at;
+    memcpy(out + at, r->key_name, out[3]);
+    return at + out[3];
 }
 
 static bool target_valid(const struct approval_target *t)
@@ -131,6 +137,16 @@ static enum err decode_approver(struct bytes *in, struct approval_rule *r)
     return valid ? ERR_OK : ERR_MALFORMED;
 }
 
+static enum err decode_key_name(struct bytes *in, size_t size, struct approval_rule *r)
+{
+    if (size > in->size || (size > 0 && !approval_names(r->target.object_id))) {
+        return ERR_MALFORMED;
+    }
+    memcpy(r->key_name, in->data, size);
+    *in = bytes_of(in->data + size, in->size - size);
+    return strlen(r->key_name) == size ? ERR_OK : ERR_MALFORMED;
+}
+
 enum err approval_rule_next(struct bytes *list, struct approval_rule *out)
 {
     const uint8_t *at = list->data;
@@ -146,8 +162,7 @@ enum err approval_rule_next(struct bytes *list, struct approval_rule *out)
     memcpy(out->target.keyring_id, at + 16, ID_SIZE);
     memcpy(out->target.object_id, at + 32, ID_SIZE);
     memcpy(out->recovery, at + 48, ID_SIZE);
-    if (at[3] != 0 || count > LIMIT_APPROVERS || out->need > count ||
-        out->life_s > LIMIT_APPROVAL_S ||
+    if (count > LIMIT_APPROVERS || out->need > count || out->life_s > LIMIT_APPROVAL_S ||
         (count > 0 && (out->need == 0 || out->life_s < LIMIT_APPROVAL_LEAST_S)) ||
         !target_valid(&out->target)) {
         return ERR_MALFORMED;
@@ -156,32 +171,84 @@ enum err approval_rule_next(struct bytes *list, struct approval_rule *out)
     while (out->count < count) {
         TRY(decode_approver(list, out));
     }
-    return ERR_OK;
+    return decode_key_name(list, at[3], out);
 }
 
-/* 0 if the rule does not cover the target; higher for a more specific rule. */
-static unsigned rank(const struct approval_target *rule, const struct approval_target *t)
+/* -- matching -- */
+
+/* Version 0 is the entire key. */
+static void hash_name(struct bytes name, uint32_t version, uint8_t out[ID_SIZE])
 {
-    const bool keyring = approval_names(rule->keyring_id), object = approval_names(rule->object_id);
-    if (rule->operation != t->operation || (keyring && !same_id(rule->keyring_id, t->keyring_id)) ||
-        (object && !same_id(rule->object_id, t->object_id))) {
-        return 0;
+    static const char domain[] = "ringkeep/1/approval-key";
+    uint8_t number[4], hash[DIGEST_SIZE];
+    put_u32(number, version);
+    const struct bytes parts[] = { bytes_of(domain, sizeof domain), bytes_of(number, sizeof number),
+                                   name };
+    digest_sha256(parts, sizeof parts / sizeof parts[0], hash);
+    memcpy(out, hash, ID_SIZE);
+}
+
+void approval_aliases_of(struct bytes attributes, struct approval_aliases *out)
+{
+    struct bytes value;
+    memset(out, 0, sizeof *out);
+    if (template_get(attributes, CKA_RINGKEEP_GUARD, &value) == ERR_OK && value.size == ID_SIZE) {
+        memcpy(out->inherited, value.data, ID_SIZE);
     }
-    return 1u + (keyring ? 1u : 0u) + (object ? 1u : 0u);
+    if (template_get(attributes, CKA_LABEL, &value) == ERR_OK && value.size > 0) {
+        value.size -= value.data[value.size - 1] == 0 ? 1 : 0; /* as C programs store it */
+        const struct key_label label = key_label_parse(value);
+        hash_name(label.name, 0, out->name);
+        hash_name(label.name, label.version > 0 ? label.version : 1, out->version);
+    }
+}
+
+void approval_rule_resolve(struct approval_rule *r)
+{
+    const struct key_label label = key_label_parse(bytes_of_text(r->key_name));
+    if (r->key_name[0] != '\0') {
+        hash_name(label.name, 0, r->target.aliases.name);
+        hash_name(label.name, label.version, r->target.aliases.version);
+        memcpy(r->target.object_id, r->target.aliases.version, ID_SIZE);
+    }
+}
+
+enum match { MATCH_NONE, MATCH_CLUSTER, MATCH_KEYRING, MATCH_OBJECT, MATCH_NAME, MATCH_VERSION };
+
+static enum match match(const struct approval_rule *rule, const struct approval_target *t)
+{
+    const uint8_t *id = rule->target.object_id;
+    const bool keyring = approval_names(rule->target.keyring_id), named = rule->key_name[0] != '\0';
+    if (rule->target.operation != t->operation ||
+        (keyring && !same_id(rule->target.keyring_id, t->keyring_id))) {
+        return MATCH_NONE;
+    }
+    if (!approval_names(id)) {
+        return keyring ? MATCH_KEYRING : MATCH_CLUSTER;
+    }
+    if (named && same_id(id, t->aliases.name)) {
+        return MATCH_NAME;
+    }
+    if (named && same_id(id, t->aliases.version)) {
+        return MATCH_VERSION;
+    }
+    return same_id(id, t->object_id) || same_id(id, t->aliases.inherited) ? MATCH_OBJECT
+                                                                          : MATCH_NONE;
 }
 
 enum err approval_rule_find(struct bytes list,
                             const struct approval_target *target,
                             struct approval_rule *out)
 {
-    unsigned best = 0;
+    enum match best = MATCH_NONE;
     while (list.size > 0) {
         struct approval_rule rule;
         TRY(approval_rule_next(&list, &rule));
-        if (rank(&rule.target, target) > best) {
-            best = rank(&rule.target, target);
+        const enum match m = match(&rule, target);
+        if (m > best && best != MATCH_OBJECT) {
+            best = m;
             *out = rule;
         }
     }
-    return best > 0 ? ERR_OK : ERR_NOTFOUND;
+    return best != MATCH_NONE ? ERR_OK : ERR_NOTFOUND;
 }

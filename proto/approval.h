@@ -7,6 +7,9 @@
 #include "base/crypt/digest.h"
 #include "base/limits.h"
 
+#define COMMAND_WITH_KEY_GUARDS 7u /* the command version that brought named and inherited rules   \
+                                    */
+
 /* The SSH signature namespaces of the two votes. */
 #define APPROVAL_APPROVE "ringkeep-approve"
 #define APPROVAL_REJECT "ringkeep-reject"
@@ -37,10 +40,18 @@ struct approval_operation_row {
 const struct approval_operation_row *approval_operations(size_t *count);
 const char *approval_operation_name(unsigned number); /* "" if unknown */
 
+/* The other ids by which rules can cover a key; zero if absent. */
+struct approval_aliases {
+    uint8_t inherited[ID_SIZE];              /* CKA_RINGKEEP_GUARD */
+    uint8_t name[ID_SIZE], version[ID_SIZE]; /* hashes of NAME and NAME@N, from its label */
+};
+void approval_aliases_of(struct bytes attributes, struct approval_aliases *out);
+
 /* What a rule guards, or what a request touches. In a rule, a zero id means all. */
 struct approval_target {
     uint8_t operation;
     uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
+    struct approval_aliases aliases; /* not stored */
 };
 static inline bool approval_names(const uint8_t id[ID_SIZE])
 {
@@ -61,15 +72,46 @@ struct approval_rule {
     uint64_t version;          /* of the cluster record that brought it */
     uint8_t recovery[ID_SIZE]; /* start of the recovery key's public key at that time, or zero */
     struct approver approver[LIMIT_APPROVERS];
+    char key_name[LIMIT_APPROVAL_KEY_NAME + 1]; /* NAME or NAME@N; empty in other rules */
 };
+/* Sets the target's object id and aliases from key_name, unless that is empty. */
+void approval_rule_resolve(struct approval_rule *r);
 size_t approval_rule_encode(const struct approval_rule *r, uint8_t out[LIMIT_APPROVAL_RULE]);
 /* Decodes the rule at the start of *list, and advances *list. ERR_MALFORMED. */
 enum err approval_rule_next(struct bytes *list, struct approval_rule *out) MUST_USE;
-/* The most specific rule that covers the target. ERR_NOTFOUND, ERR_MALFORMED. */
+/* The most specific rule that covers the target. Between an object id and a name, the earlier rule
+ * wins, because the later one was set without its quorum. ERR_NOTFOUND, ERR_MALFORMED. */
 enum err approval_rule_find(struct bytes list,
                             const struct approval_target *target,
                             struct approval_rule *out) MUST_USE;
 /* The index of the approver with this key, or r->count. */
 unsigned approval_rule_approver(const struct approval_rule *r, const uint8_t key[DIGEST_SIZE]);
+
+/* -- grants: one approval for the requests of one command -- */
+
+/* The comments give each action's argument. */
+enum approval_action {
+    APPROVAL_TO_DESTROY,
+    APPROVAL_TO_CLONE,        /* an offer of the destination, or CONTAINER_ARCHIVE */
+    APPROVAL_TO_BIND,         /* the module's name */
+    APPROVAL_TO_ENCRYPT_FILE, /* the file's SHA-256, or nothing for a stream */
+    APPROVAL_ACTIONS
+};
+static inline uint8_t approval_operation_of(unsigned action)
+{
+    return action == APPROVAL_TO_CLONE ? APPROVAL_CLONE : APPROVAL_KEY;
+}
+enum approval_step {
+    APPROVAL_STEP_LIST,   /* the first object ids, ascending; a zero id is the masking key */
+    APPROVAL_STEP_APPEND, /* further ones */
+    APPROVAL_STEP_CHECK,  /* as START, but only tells whether the command is approved */
+    APPROVAL_STEP_START,  /* spends the approval */
+    APPROVAL_STEP_END
+};
+struct approval_grant_head {
+    uint8_t step, action;
+    uint8_t number[8]; /* the client's, for this command */
+    uint8_t rule[8];   /* its version; a command needs one grant for each rule */
+};
 
 #endif

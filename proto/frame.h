@@ -11,9 +11,10 @@
 #define FRAME_REPLY 0x8000u
 #define PROTOCOL_MAJOR 1u
 /* The minor version in a hello says what the sender accepts.
- *   From a member:  1 Find.changes_after; 2 Encapsulate, Decapsulate; 3 the filters of Find
+ *   From a member:  1 Find.changes_after; 2 Encapsulate, Decapsulate; 3 the filters of Find;
+ *                   5 Guards, ApprovalGrant
  *   From a client:  2 ERR_ALGORITHM, ERR_ABILITY */
-#define PROTOCOL_MINOR 4u
+#define PROTOCOL_MINOR 5u
 
 enum frame_type {
 #define FRAME(number, name, message) FRAME_##name = (number),

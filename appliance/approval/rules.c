@@ -12,6 +12,7 @@
 #include "keyring/store/rollover.h"
 #include "proto/account.h"
 #include "proto/approval.h"
+#include "proto/stored/key_state.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -32,8 +33,9 @@ static bool is_recoverable(const struct approval_rule *rule, const struct core_r
            bytes_equal(bytes_of(key.data, ID_SIZE), bytes_of(rule->recovery, ID_SIZE));
 }
 
-static void put_target(struct admin_request *r, const struct approval_target *t)
+static void put_target(struct admin_request *r, const struct approval_rule *rule)
 {
+    const struct approval_target *t = &rule->target;
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     char hex[2 * ID_SIZE + 1];
@@ -46,7 +48,9 @@ static void put_target(struct admin_request *r, const struct approval_target *t)
     admin_text(r, "operation", approval_operation_name(t->operation));
     admin_text(r, "keyring", keyring);
     admin_text(r, "key",
-               approval_names(t->object_id) ? hex_from(bytes_of(t->object_id, ID_SIZE), hex) : "");
+               approval_names(t->object_id) && rule->key_name[0] == '\0'
+                   ? hex_from(bytes_of(t->object_id, ID_SIZE), hex)
+                   : rule->key_name);
 }
 
 static void put_rule(struct admin_request *r, const struct approval_rule *rule, bool recoverable)
@@ -61,7 +65,7 @@ static void put_rule(struct admin_request *r, const struct approval_rule *rule, 
                        account_key_text(ACCOUNT_SSH, rule->approver[i].key, key));
     }
     admin_row_begin(r);
-    put_target(r, &rule->target);
+    put_target(r, rule);
     admin_number(r, "need", rule->need);
     admin_number(r, "lifetime_s", rule->life_s);
     admin_text(r, "recoverable", recoverable ? "yes" : "no");
@@ -124,8 +128,24 @@ void admin_approval_rules(struct admin_request *r)
 
 /* -- arguments; these functions return what is wrong, or NULL -- */
 
+static const char *parse_key(const char *key, struct approval_rule *rule)
+{
+    if (hex_to(key, rule->target.object_id, ID_SIZE) == ERR_OK &&
+        approval_names(rule->target.object_id)) {
+        return NULL;
+    }
+    if (key[0] == '\0' || strlen(key) > LIMIT_APPROVAL_KEY_NAME ||
+        key_label_parse(bytes_of_text(key)).hmac) {
+        return "give a named key as NAME, one of its versions as NAME@2, or the object id that "
+               "'ringkeep key list' shows";
+    }
+    memcpy(rule->key_name, key, strlen(key) + 1);
+    approval_rule_resolve(rule);
+    return NULL;
+}
+
 static const char *parse_operation(const struct admin_request *r,
-                                   struct approval_target *t,
+                                   struct approval_rule *rule,
                                    char text[LIMIT_ERROR_TEXT])
 {
     const char *name = admin_argument(r, "operation"), *key = admin_argument(r, "key");
@@ -141,18 +161,17 @@ static const char *parse_operation(const struct admin_request *r,
     if (row == NULL) {
         return text;
     }
-    t->operation = (uint8_t)row->number;
+    rule->target.operation = (uint8_t)row->number;
     if (row->scope == APPROVAL_OF_CLUSTER && keyring) {
         return "this operation concerns the whole cluster: leave out the keyring";
     }
     if (row->scope != APPROVAL_OF_KEY) {
         return key != NULL ? "only the operation 'key' takes a key" : NULL;
     }
-    if (key != NULL &&
-        (hex_to(key, t->object_id, ID_SIZE) != ERR_OK || !approval_names(t->object_id))) {
-        return "give the key's object id, the 32 hex digits that 'ringkeep key list' shows";
+    if (!keyring) {
+        return "name the keyring whose keys are to be guarded";
     }
-    return keyring ? NULL : "name the keyring whose keys are to be guarded";
+    return key != NULL ? parse_key(key, rule) : NULL;
 }
 
 /* NAME=SHA256:DIGITS */
@@ -204,6 +223,7 @@ static const char *parse_quorum(const struct admin_request *r, struct approval_r
         return "give the lifetime of requests as in 30m, 8h or 2d; at most 7d";
     }
     checked = *rule;
+    checked.key_name[0] = '\0';
     checked.target =
         (struct approval_target){ .operation = APPROVAL_INVITE }; /* not resolved yet */
     struct bytes list = bytes_of(encoded, approval_rule_encode(&checked, encoded));
@@ -214,14 +234,41 @@ static const char *parse_quorum(const struct admin_request *r, struct approval_r
 
 /* -- changing -- */
 
+/* No officer can read labels, but the id of a named key's record follows from its name. */
+static bool check_key(struct admin_request *r,
+                      const struct store_view *view,
+                      const struct approval_rule *rule)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
+    const bool named = rule->key_name[0] != '\0';
+    uint8_t record_id[ID_SIZE];
+    struct blob_header h;
+    if (named && cluster_version(r->a->cluster) < COMMAND_WITH_KEY_GUARDS) {
+        admin_fail(r, ERR_RELEASE,
+                   "a rule for a key's name needs cluster version 7: upgrade every member");
+        return false;
+    }
+    stored_record_id(bytes_of_text(stored_row(STORED_KEY_STATE)->space),
+                     key_label_parse(bytes_of_text(rule->key_name)).name, record_id);
+    if (query_object(view, rule->target.keyring_id, named ? record_id : rule->target.object_id,
+                     &object) == ERR_OK &&
+        blob_parse(wire_bytes(object->blob), &h) == ERR_OK && h.kind != BLOB_PUBLIC) {
+        return true;
+    }
+    admin_fail(r, ERR_NOTFOUND,
+               named ? "the keyring has no named key of this name; for a key without versions, "
+                       "give the object id that 'ringkeep key show' prints"
+                     : "the keyring has no private or secret key with this object id: see ringkeep "
+                       "key list");
+    return false;
+}
+
 /* A rule outlives its keyring and key, so a removal takes any id. False: the request has ended. */
 static bool resolve_target(struct admin_request *r, struct approval_rule *rule)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
     struct approval_target *t = &rule->target;
     const char *keyring = admin_argument(r, "keyring");
-    struct blob_header h;
     if (keyring == NULL ||
         (rule->count == 0 && hex_to(keyring, t->keyring_id, ID_SIZE) == ERR_OK)) {
         return true;
@@ -229,15 +276,7 @@ static bool resolve_target(struct admin_request *r, struct approval_rule *rule)
     if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, t->keyring_id)) {
         return false;
     }
-    if (rule->count > 0 && approval_names(t->object_id) &&
-        (query_object(view, t->keyring_id, t->object_id, &object) != ERR_OK ||
-         blob_parse(wire_bytes(object->blob), &h) != ERR_OK || h.kind == BLOB_PUBLIC)) {
-        admin_fail(
-            r, ERR_NOTFOUND,
-            "the keyring has no private or secret key with this object id: see ringkeep key list");
-        return false;
-    }
-    return true;
+    return rule->count == 0 || !approval_names(t->object_id) || check_key(r, view, rule);
 }
 
 static void on_changed(struct admin_request *r, const struct core_reply *core)
@@ -287,7 +326,7 @@ void admin_approval_rule(struct admin_request *r)
 {
     struct approval_rule rule = { 0 };
     char text[LIMIT_ERROR_TEXT];
-    const char *problem = parse_operation(r, &rule.target, text);
+    const char *problem = parse_operation(r, &rule, text);
     begin_change(r, &rule, problem != NULL ? problem : parse_quorum(r, &rule));
 }
 
@@ -295,7 +334,7 @@ void admin_approval_remove_rule(struct admin_request *r)
 {
     struct approval_rule rule = { 0 };
     char text[LIMIT_ERROR_TEXT];
-    begin_change(r, &rule, parse_operation(r, &rule.target, text));
+    begin_change(r, &rule, parse_operation(r, &rule, text));
 }
 
 static void preview_removal(struct admin_request *r, const struct core_reply *core)
@@ -303,7 +342,7 @@ static void preview_removal(struct admin_request *r, const struct core_reply *co
     struct bytes list = core->section[CORE_OUT(APPROVAL_RULES, rules)];
     struct approval_rule named = { 0 }, rule;
     char text[LIMIT_ERROR_TEXT];
-    const char *problem = parse_operation(r, &named.target, text);
+    const char *problem = parse_operation(r, &named, text);
     if (problem != NULL) {
         admin_fail(r, ERR_USAGE, problem);
         return;
@@ -312,8 +351,7 @@ static void preview_removal(struct admin_request *r, const struct core_reply *co
         return;
     }
     while (list.size > 0 && approval_rule_next(&list, &rule) == ERR_OK) {
-        if (bytes_equal(bytes_of(&rule.target, sizeof rule.target),
-                        bytes_of(&named.target, sizeof named.target))) {
+        if (approval_same_target(&rule.target, &named.target)) {
             admin_preview(r, "remove the rule that %s requires %u of %u approvers",
                           approval_operation_name(rule.target.operation), rule.need, rule.count);
             return;

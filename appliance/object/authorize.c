@@ -208,6 +208,23 @@ void op_key_release(struct request *r)
     request_core(r, &q, on_released);
 }
 
+/* -- approvals ------------------------------------------------------------------------------- */
+
+void op_guards(struct request *r)
+{
+    const struct core_request q = { .command = CORE_APPROVAL_GUARDS, .handle = r->session.handle };
+    request_core(r, &q, request_reply_data);
+}
+
+void op_approval_grant(struct request *r)
+{
+    const Ringkeep__ApprovalGrant *m = r->message;
+    const struct core_request q = { .command = CORE_APPROVAL_GRANT,
+                                    .handle = r->session.handle,
+                                    .section = { wire_bytes(m->head), wire_bytes(m->data) } };
+    request_core(r, &q, on_released);
+}
+
 /* -- a message for the audit log ------------------------------------------------------------- */
 
 void op_audit_note(struct request *r)

@@ -6,7 +6,7 @@
 #define RINGKEEP_APPLIANCE_OBJECT_CREATE_H
 
 #include "appliance/request/ops.h"
-#include "proto/key/search.h"
+#include "keyring/store/tags.h"
 
 struct create_object {
     uint8_t object_id[ID_SIZE];
@@ -27,6 +27,11 @@ struct create_op { /* the request's state */
     unsigned needs;  /* of each member's core, by what was made (proto/key/pqc.h) */
     struct buf sent; /* of an encapsulation, for the other side */
     unsigned next;   /* object whose attributes are asked for */
+    struct {         /* related.c */
+        struct tags_query tags;
+        unsigned attribute, steps;
+        uint64_t after;
+    } search;
 };
 void op_create_drop(void *state);
 

@@ -7,6 +7,7 @@
 #include "appliance/object/condition.h"
 #include "appliance/object/create.h"
 #include "appliance/object/ref.h"
+#include "appliance/object/related.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "proto/key/mechanism.h"
@@ -14,6 +15,7 @@
 #include "proto/key/pqc.h"
 #include "proto/key/template.h"
 #include "proto/slow.h"
+#include "proto/stored/kind.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -44,7 +46,7 @@ static void on_stored_blobs(struct request *r, enum err e, const struct core_rep
         request_fail(r, e);
         return;
     }
-    op_condition_propose(r);
+    op_related_propose(r);
 }
 
 /* As far as the request tells; what was made is looked at once more. */
@@ -244,6 +246,9 @@ static enum err parse_public(struct request *r, struct create_op *op)
     const Ringkeep__CreatePublic *m = r->message;
     TRY(template_check(wire_bytes(m->template_)));
     TRY(wire_copy(m->object_id, op->object[0].object_id, ID_SIZE));
+    if (r->session.role == ROLE_CU && !r->session.stc) {
+        stored_crypto_user_id(m->object_id.data, op->object[0].object_id); /* as the core does */
+    }
     op->count = 1;
     const struct bytes chunks[] = { wire_bytes(m->template_), wire_bytes(m->object_id) };
     return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);

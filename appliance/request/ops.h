@@ -53,6 +53,8 @@ void op_key_release(struct request *r);
 /* appliance/object/uses.c */
 void op_uses(struct request *r);
 void op_audit_note(struct request *r);
+void op_guards(struct request *r);
+void op_approval_grant(struct request *r);
 /* appliance/stc/identity.c */
 void op_stc_identity(struct request *r);
 /* appliance/request/policy.c */

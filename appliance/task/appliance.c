@@ -148,7 +148,7 @@ static const struct advice advices[] = {
     { ERR_APPROVAL_EXPIRED, "repeat the operation to open a new request" },
     { ERR_APPROVAL_USED, "repeat the operation to open a new request" },
     { ERR_KEY_GUARDED, "a guarded key cannot be copied, wrapped, exported or used in several "
-                       "parts: see ringkeep approval rules" },
+                       "parts, or leave its rule by a new label: see ringkeep approval rules" },
     { ERR_CONFIRM,
       "run the command with --dry-run, then pass the confirmation code with --confirm" },
 };

@@ -11,4 +11,12 @@
  * again. *waited_s starts at 0. */
 bool client_approval_wait(uint64_t *waited_s);
 
+/* Only one member's core holds a command's approval (client/guard.h). While a keyring is pinned,
+ * this thread's requests that may need the approval go to that member. */
+bool client_approval_can_pin(void);
+void client_approval_pin(const uint8_t *keyring_id, unsigned member); /* borrows the id */
+void client_approval_unpin(const uint8_t *keyring_id);                /* the same pointer */
+/* The members that must not receive this request, one bit each. */
+uint64_t client_approval_excluded(const uint8_t *keyring_id, unsigned frame_type);
+
 #endif

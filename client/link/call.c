@@ -366,6 +366,7 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
 {
     TRY(client_call_real_only(c, r->keyring_id));
     uint64_t waited_s = 0;
+    r->never |= client_approval_excluded(r->keyring_id, r->type);
     enum err e = run_once(c, r);
     while (e == ERR_APPROVAL && client_approval_wait(&waited_s)) {
         message_drop(&r->arena);

@@ -182,6 +182,7 @@ static enum err inherit(const struct record_store *s, const uint8_t *id, struct 
         CKA_START_DATE,
         CKA_END_DATE,
         CKA_RINGKEEP_ASSIGNED,
+        CKA_RINGKEEP_GUARD, /* the core passes it on */
     };
     struct ringkeep_object o;
     TRY(record_find(s, id, 0, out, &o));

@@ -328,6 +328,19 @@ static void plan_audit_note(struct stc_plan *p, void *message)
     stc_hide(p, CORE_IN(AUDIT_NOTE, text), &m->text);
 }
 
+static void plan_guards(struct stc_plan *p, void *message)
+{
+    (void)message;
+    STC_RETURNS(p, CORE_OUT(APPROVAL_GUARDS, rules), data);
+}
+
+static void plan_approval_grant(struct stc_plan *p, void *message)
+{
+    Ringkeep__ApprovalGrant *m = message;
+    stc_hide(p, CORE_IN(APPROVAL_GRANT, head), &m->head);
+    stc_hide(p, CORE_IN(APPROVAL_GRANT, data), &m->data);
+}
+
 static void plan_trust(struct stc_plan *p, void *message)
 {
     const Ringkeep__Trust *m = message;
@@ -426,6 +439,8 @@ static const struct stc_row rows[FRAME_ADMIN] = {
     SEALED(KEY_RELEASE, KeyRelease, GRANT_END, plan_key_release),
     SEALED(CONTEXT, Login, CONTEXT, plan_context),
     SEALED(AUDIT_NOTE, AuditNote, AUDIT_NOTE, plan_audit_note),
+    SEALED(GUARDS, Guards, APPROVAL_GUARDS, plan_guards),
+    SEALED(APPROVAL_GRANT, ApprovalGrant, APPROVAL_GRANT, plan_approval_grant),
     SEALED(TRUST, Trust, TRUST, plan_trust),
     SEALED(ROLE_SET, RoleSet, KEYRING_ROLE_SET, plan_role_set),
     SEALED(ROLE_REMOVE, RoleRemove, KEYRING_ROLE_REMOVE, plan_role_remove),

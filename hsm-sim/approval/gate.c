@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "hsm-sim/approval/quorum.h"
+#include "hsm-sim/approval/grant.h"
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/memory.h"
 #include "proto/backup/migration.h"
@@ -228,13 +228,25 @@ static enum err refuse_escape(struct keymgr_call *call)
     return approval_names_keyring(call->k, copy ? 0 : APPROVAL_KEY, id) ? ERR_KEY_GUARDED : ERR_OK;
 }
 
+static bool is_granted(struct keymgr_call *call, const struct approval_rule *rule)
+{
+    static const uint8_t masking_key[ID_SIZE];
+    const struct core_request *q = call->request;
+    uint8_t scope[DIGEST_SIZE];
+    return q->command == CORE_MASKING_SEND &&
+           approval_scope_of_offer(q->section[CORE_IN(MASKING_SEND, offer)], scope) == ERR_OK &&
+           approval_grant_use(call, rule, bytes_of(scope, sizeof scope),
+                              bytes_of(masking_key, ID_SIZE));
+}
+
 static enum err require(struct keymgr_call *call, const struct guarded *row)
 {
     struct approval_target target = { .operation = row->operation };
     struct approval_text details = { 0 };
     struct approval_rule rule;
     TRY(find_keyring(call, row->keyring, target.keyring_id));
-    if (approval_rule_find(approval_rules(call->k), &target, &rule) == ERR_NOTFOUND) {
+    const enum err e = approval_rule_find(approval_rules(call->k), &target, &rule);
+    if (e == ERR_NOTFOUND || (e == ERR_OK && is_granted(call, &rule))) {
         return ERR_OK;
     }
     approval_text_line(&details, "Operation: %s", row->text);
@@ -282,14 +294,20 @@ enum err keymgr_approval_check(struct keymgr_call *call, struct keymgr_out *out)
     struct approval_text details = { 0 };
     struct approval_rule rule;
     TRY(keymgr_section(q, CORE_IN(APPROVAL_CHECK, object_id), ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(APPROVAL_CHECK, aliases), sizeof target.aliases));
+    memcpy(&target.aliases, q->section[CORE_IN(APPROVAL_CHECK, aliases)].data,
+           sizeof target.aliases);
     TRY(find_keyring(call, SESSION, target.keyring_id));
     memcpy(target.object_id, q->section[CORE_IN(APPROVAL_CHECK, object_id)].data, ID_SIZE);
     approval_text_add(&details, q->section[CORE_IN(APPROVAL_CHECK, details)]);
     call->act->silent = call->k->noted = true; /* the worker reports its own refusal */
-    if (details.size == 0) {
-        return approval_rule_find(approval_rules(call->k), &target, &rule) == ERR_NOTFOUND
-                   ? ERR_OK
-                   : ERR_KEY_GUARDED;
+    const enum err e = approval_rule_find(approval_rules(call->k), &target, &rule);
+    if (e != ERR_OK || details.size == 0) {
+        return e == ERR_NOTFOUND ? ERR_OK : ERR_KEY_GUARDED;
+    }
+    if (approval_grant_use(call, &rule, q->section[CORE_IN(APPROVAL_CHECK, scope)],
+                           q->section[CORE_IN(APPROVAL_CHECK, ids)])) {
+        return ERR_OK;
     }
     return approval_check(call, &target, &details, &out->number);
 }

@@ -3,13 +3,14 @@
 #include "hsm-sim/approval/key.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "hsm-sim/approval/text.h"
 #include "proto/envelope.h"
 #include "proto/key/container.h"
 #include "proto/key/mechanism.h"
-
-#define OBJECTS_SHOWN 64u
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
 
 #define ANY ""
 #define EMPTY NULL
@@ -76,18 +77,24 @@ static bool describe(const struct key_use_row *row,
     return !t->overflowed;
 }
 
-/* Without details, the key manager refuses whatever a rule covers. */
-static enum err ask(struct worker *w,
-                    uint64_t handle,
-                    unsigned operation,
-                    const uint8_t object_id[ID_SIZE],
-                    struct bytes details)
+struct question {
+    struct approval_target target;
+    struct approval_text details; /* empty: the key manager refuses whatever a rule covers */
+    uint8_t scope[DIGEST_SIZE];   /* zero: no grant covers the request */
+    struct bytes ids;
+};
+
+static enum err ask(struct worker *w, uint64_t handle, const struct question *x)
 {
     struct core_reply reply;
-    const struct core_request q = { .command = CORE_APPROVAL_CHECK,
-                                    .handle = handle,
-                                    .number = operation,
-                                    .section = { bytes_of(object_id, ID_SIZE), details } };
+    const struct core_request q = {
+        .command = CORE_APPROVAL_CHECK,
+        .handle = handle,
+        .number = x->target.operation,
+        .section = { bytes_of(x->target.object_id, ID_SIZE), approval_text_bytes(&x->details),
+                     bytes_of(&x->target.aliases, sizeof x->target.aliases),
+                     bytes_of(x->scope, sizeof x->scope), x->ids }
+    };
     const enum err e = worker_ask(w, &q, &reply);
     if (e == ERR_APPROVAL) {
         w->denial = reply.number;
@@ -110,62 +117,115 @@ static bool is_free(const struct key_use_row *row, const struct core_request *r,
            (r->command == CORE_KEY_AUTH && r->number == ENVELOPE_KEY_USE);
 }
 
+enum err worker_approval_rules(struct worker *w, uint64_t handle, struct buf *out)
+{
+    struct core_reply reply;
+    const struct core_request q = { .command = CORE_APPROVAL_GUARDS, .handle = handle };
+    TRY(worker_ask(w, &q, &reply));
+    return buf_append(out, reply.section[CORE_OUT(APPROVAL_GUARDS, rules)], LIMIT_ANNEX_SECTION);
+}
+
+/* Approvers see only a hash of the template, so a new label must not take a key from its rule. */
+static enum err check_relabel(const struct key_use *u,
+                              struct approval_target target,
+                              struct bytes template)
+{
+    BUF_SCOPED rules = { 0 };
+    struct approval_rule before, after;
+    struct approval_aliases relabeled;
+    struct bytes label;
+    if (template_get(template, CKA_LABEL, &label) != ERR_OK) {
+        return ERR_OK;
+    }
+    TRY(worker_approval_rules(u->worker, u->keys->handle, &rules));
+    memcpy(target.keyring_id, u->keys->session_info.keyring_id, ID_SIZE);
+    const enum err e = approval_rule_find(buf_bytes(&rules), &target, &before);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    approval_aliases_of(template, &relabeled);
+    memcpy(relabeled.inherited, target.aliases.inherited, ID_SIZE);
+    target.aliases = relabeled;
+    return approval_rule_find(buf_bytes(&rules), &target, &after) == ERR_OK &&
+                   after.version == before.version
+               ? ERR_OK
+               : ERR_KEY_GUARDED;
+}
+
+/* The counterpart of the actions in grant.c. */
+static void set_scope(const struct core_request *r, uint8_t scope[DIGEST_SIZE])
+{
+    if (r->command == CORE_DESTROY_CHECK) {
+        approval_scope(r->command, bytes_of_text(""), scope);
+    } else if (r->command == CORE_SET_ATTRIBUTES) {
+        approval_scope(r->command, r->section[CORE_IN(SET_ATTRIBUTES, template)], scope);
+    } else if (r->command == CORE_ENCRYPT && r->section[CORE_IN(ENCRYPT, data)].size == CRYPT_KEY &&
+               (r->mechanism == CKM_AES_GCM || r->mechanism == CKM_CHACHA20_POLY1305)) {
+        approval_scope(r->command, r->section[CORE_IN(ENCRYPT, parameter)], scope);
+    }
+}
+
 enum err worker_approval_key(const struct key_use *u, struct bytes blob)
 {
     const struct core_request *r = u->worker->request;
     const struct key_use_row *row = r != NULL ? find_use(r->command) : NULL;
     const bool is_private = u->info->class == SEAL_CLASS_PRIVATE;
-    struct approval_text details = { 0 };
+    struct question x = { .target.operation = APPROVAL_KEY,
+                          .ids = bytes_of(u->opened.header.object_id, ID_SIZE) };
     if (!is_private && u->info->class != SEAL_CLASS_SECRET) {
         return ERR_OK;
     }
     if (row != NULL && is_free(row, r, is_private)) {
         return ERR_OK;
     }
+    memcpy(x.target.object_id, x.ids.data, ID_SIZE);
+    approval_aliases_of(u->opened.a, &x.target.aliases);
     if (row == NULL || blob.data != r->section[CORE_IN(SIGN, blob)].data ||
-        blob.size != r->section[CORE_IN(SIGN, blob)].size || !describe(row, r, &details)) {
-        details.size = 0;
+        blob.size != r->section[CORE_IN(SIGN, blob)].size || !describe(row, r, &x.details)) {
+        x.details.size = 0;
+        return ask(u->worker, u->keys->handle, &x);
     }
-    return ask(u->worker, u->keys->handle, APPROVAL_KEY, u->opened.header.object_id,
-               approval_text_bytes(&details));
+    if (r->command == CORE_SET_ATTRIBUTES) {
+        TRY(check_relabel(u, x.target, r->section[CORE_IN(SET_ATTRIBUTES, template)]));
+    }
+    set_scope(r, x.scope);
+    return ask(u->worker, u->keys->handle, &x);
 }
 
 /* The headers are authenticated when the blobs are opened. */
-static enum err describe_objects(struct bytes blobs, struct approval_text *t)
+static enum err list_objects(struct bytes blobs, struct buf *ids)
 {
-    BUF_SCOPED ids = { 0 };
     struct bytes blob;
     while (container_list_next(&blobs, &blob)) {
         struct blob_header h;
         TRY(worker_blob_error(blob_parse(blob, &h)));
-        TRY(buf_append(&ids, bytes_of(h.object_id, ID_SIZE), LIMIT_BLOB));
-        if (ids.size / ID_SIZE <= OBJECTS_SHOWN) {
-            approval_text_hex(t, "Object", bytes_of(h.object_id, ID_SIZE));
-        }
+        TRY(buf_append(ids, bytes_of(h.object_id, ID_SIZE), LIMIT_BLOB));
     }
-    approval_text_line(t, "Objects in all: %zu", ids.size / ID_SIZE);
-    approval_text_digest(t, "Object ids", buf_bytes(&ids));
-    return t->overflowed ? ERR_TOO_LARGE : ERR_OK;
+    return ERR_OK;
 }
 
 enum err worker_approval_transfer(struct worker *w,
                                   const struct core_request *r,
                                   struct bytes blobs)
 {
-    static const uint8_t all[ID_SIZE];
+    BUF_SCOPED ids = { 0 };
     const bool clones = r->command == CORE_DOMAIN_SEND;
     struct session_keys *keys = NULL;
     TRY(worker_keys_get(w, r->handle, &keys));
     if ((keys->session_info.annex & APPROVAL_GUARDS_TRANSFERS) == 0) {
         return ERR_OK;
     }
-    struct approval_text details = { 0 };
-    approval_text_line(&details, "Operation: %s",
+    TRY(list_objects(blobs, &ids));
+    struct question x = { .target.operation = clones ? APPROVAL_CLONE : APPROVAL_EXTRACT,
+                          .ids = buf_bytes(&ids) };
+    approval_text_line(&x.details, "Operation: %s",
                        clones ? "clone objects to another keyring" : "extract objects into a blob");
-    TRY(clones ? approval_text_offer(&details, r->section[CORE_IN(DOMAIN_SEND, offer)]) : ERR_OK);
-    TRY(describe_objects(blobs, &details));
-    return ask(w, r->handle, clones ? APPROVAL_CLONE : APPROVAL_EXTRACT, all,
-               approval_text_bytes(&details));
+    if (clones) {
+        TRY(approval_text_offer(&x.details, r->section[CORE_IN(DOMAIN_SEND, offer)]));
+        TRY(approval_scope_of_offer(r->section[CORE_IN(DOMAIN_SEND, offer)], x.scope));
+    }
+    approval_text_objects(&x.details, x.ids);
+    return x.details.overflowed ? ERR_TOO_LARGE : ask(w, r->handle, &x);
 }
 
 enum err worker_approval_spend(struct worker *w, uint8_t *out, const struct answer *a)

@@ -11,7 +11,9 @@ static inline bool worker_approval_applies(const struct session_keys *keys)
 {
     return (keys->session_info.annex & ANNEX_BIT(ANNEX_APPROVAL)) != 0;
 }
-/* For a blob whose key material was opened. ERR_APPROVAL, ERR_KEY_GUARDED. */
+/* The encoded rules for the session's keyring. */
+enum err worker_approval_rules(struct worker *w, uint64_t handle, struct buf *out) MUST_USE;
+/* For a blob whose key material and attributes were opened. ERR_APPROVAL, ERR_KEY_GUARDED. */
 enum err worker_approval_key(const struct key_use *u, struct bytes blob) MUST_USE;
 /* Before a list of blobs (proto/key/container.h) is extracted or cloned. ERR_APPROVAL. */
 enum err worker_approval_transfer(struct worker *w,

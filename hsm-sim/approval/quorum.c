@@ -116,7 +116,12 @@ static void write_subject(const struct keymgr_call *call,
 {
     const struct audit_record *caller = &call->act->record;
     const size_t account = strnlen((const char *)caller->account, LIMIT_ACCOUNT);
-    if (approval_names(target->object_id)) {
+    const bool named = rule->key_name[0] != '\0';
+    if (named) {
+        approval_text_quoted(t, "Guarded name", bytes_of_text(rule->key_name));
+    }
+    if (approval_names(target->object_id) &&
+        !(named && approval_same_target(target, &rule->target))) {
         approval_text_hex(t, "Key", bytes_of(target->object_id, ID_SIZE));
     }
     if (approval_names(target->keyring_id)) {

@@ -48,7 +48,7 @@ static enum err check_shares(struct keymgr_call *call, const struct approval_rul
 
 /* -- changing a rule -- */
 
-/* Replaces the rule with the same target, which *old receives. */
+/* Replaces the rule with the same target, which *old receives. The order of rules is kept. */
 static enum err edit(struct annex *annex,
                      const struct approval_rule *rule,
                      struct approval_rule *old)
@@ -60,11 +60,12 @@ static enum err edit(struct annex *annex,
         TRY(approval_rule_next(&list, &other));
         if (approval_same_target(&other.target, &rule->target)) {
             *old = other;
+            size += rule->count > 0 ? approval_rule_encode(rule, edited + size) : 0;
         } else {
             size += approval_rule_encode(&other, edited + size);
         }
     }
-    if (rule->count > 0) {
+    if (rule->count > 0 && old->count == 0) {
         size += approval_rule_encode(rule, edited + size);
     } else if (old->count == 0) {
         return ERR_NOTFOUND;
@@ -79,6 +80,9 @@ static enum err require_quorum(struct keymgr_call *call, const struct approval_r
     approval_text_line(&t, "Operation: %s the approval rule for %s",
                        rule->count > 0 ? "set" : "remove",
                        approval_operation_name(rule->target.operation));
+    if (rule->key_name[0] != '\0') {
+        approval_text_quoted(&t, "Key name", bytes_of_text(rule->key_name));
+    }
     if (rule->count > 0) {
         approval_text_line(&t, "New quorum: %u of %u", rule->need, rule->count);
         approval_text_approvers(&t, "New approver", rule);
@@ -94,6 +98,9 @@ static enum err audit_change(struct keymgr_call *call,
 {
     const char *name = approval_operation_name(rule->target.operation);
     char note[LIMIT_AUDIT_TEXT], key[ACCOUNT_KEY_TEXT];
+    TRY(rule->key_name[0] != '\0'
+            ? approval_audit(call, &rule->target, "key of approval rule", rule->key_name)
+            : ERR_OK);
     if (rule->count == 0) {
         TRY(approval_audit(call, &rule->target,
                            by_shares ? "approval rule removed by recovery shares"
@@ -124,6 +131,7 @@ enum err keymgr_approval_rule(struct keymgr_call *call, struct keymgr_out *out)
     if (encoded.size != 0 || (by_shares && rule.count > 0)) {
         return ERR_MALFORMED;
     }
+    approval_rule_resolve(&rule);
     TRY(recovery_public(k, recovery));
     memcpy(rule.recovery, recovery, sizeof rule.recovery);
     rule.version = home.version + 1;
@@ -141,4 +149,24 @@ enum err keymgr_approval_rules(struct keymgr_call *call, struct keymgr_out *out)
     const struct bytes rules = approval_rules(call->k);
     keymgr_out_put(out, rules.data, rules.size);
     return recovery_public(call->k, keymgr_out_space(out, 32));
+}
+
+enum err keymgr_approval_guards(struct keymgr_call *call, struct keymgr_out *out)
+{
+    uint8_t rules[LIMIT_ANNEX_SECTION + LIMIT_APPROVAL_RULE];
+    struct keymgr_handle *session = NULL;
+    size_t size = 0;
+    TRY(keymgr_session(call->k, call->request->handle, &session));
+    for (struct bytes list = approval_rules(call->k); list.size > 0;) {
+        struct approval_rule rule;
+        const struct approval_target *t = &rule.target;
+        TRY(approval_rule_next(&list, &rule));
+        if ((t->operation == APPROVAL_KEY || t->operation == APPROVAL_CLONE) &&
+            (!approval_names(t->keyring_id) ||
+             keymgr_same_id(t->keyring_id, session->ticket.keyring_id))) {
+            size += approval_rule_encode(&rule, rules + size);
+        }
+    }
+    keymgr_out_put(out, rules, size);
+    return ERR_OK;
 }

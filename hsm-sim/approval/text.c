@@ -7,7 +7,10 @@
 #include <string.h>
 
 #include "proto/account.h"
+#include "proto/core.h"
 #include "sks/domain.h"
+
+#define OBJECTS_SHOWN 64u
 
 void approval_text_add(struct approval_text *t, struct bytes lines)
 {
@@ -85,6 +88,31 @@ enum err approval_text_offer(struct approval_text *t, struct bytes offer)
     TRY(domain_offer_read(offer, &target));
     approval_text_hex(t, "Destination keyring", bytes_of(target.keyring_id, ID_SIZE));
     approval_text_hex(t, "Destination login key", bytes_of(target.lk_pub, sizeof target.lk_pub));
+    return ERR_OK;
+}
+
+void approval_text_objects(struct approval_text *t, struct bytes ids)
+{
+    for (size_t i = 0; i < ids.size / ID_SIZE && i < OBJECTS_SHOWN; i++) {
+        approval_text_hex(t, "Object", bytes_of(ids.data + i * ID_SIZE, ID_SIZE));
+    }
+    approval_text_line(t, "Objects in all: %zu", ids.size / ID_SIZE);
+    approval_text_digest(t, "Object ids", ids);
+}
+
+void approval_scope(unsigned command, struct bytes argument, uint8_t out[DIGEST_SIZE])
+{
+    uint8_t number[4];
+    put_u32(number, command);
+    const struct bytes parts[] = { bytes_of(number, sizeof number), argument };
+    digest_sha256(parts, sizeof parts / sizeof parts[0], out);
+}
+
+enum err approval_scope_of_offer(struct bytes offer, uint8_t out[DIGEST_SIZE])
+{
+    struct approval_text destination = { 0 };
+    TRY(approval_text_offer(&destination, offer));
+    approval_scope(CORE_DOMAIN_SEND, approval_text_bytes(&destination), out);
     return ERR_OK;
 }
 

@@ -26,6 +26,12 @@ void approval_text_hex(struct approval_text *t, const char *name, struct bytes v
 void approval_text_digest(struct approval_text *t, const char *name, struct bytes value);
 /* The target of a cloning offer (sks/domain.h), without its challenge. */
 enum err approval_text_offer(struct approval_text *t, struct bytes offer) MUST_USE;
+/* The first ids, their number, and a hash of all. */
+void approval_text_objects(struct approval_text *t, struct bytes ids);
+/* Identifies a core operation with the argument that a grant fixes. */
+void approval_scope(unsigned command, struct bytes argument, uint8_t out[DIGEST_SIZE]);
+/* The same for cloning to the target of an offer. */
+enum err approval_scope_of_offer(struct bytes offer, uint8_t out[DIGEST_SIZE]) MUST_USE;
 /* One line for each approver. */
 void approval_text_approvers(struct approval_text *t,
                              const char *name,

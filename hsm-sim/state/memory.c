@@ -53,12 +53,20 @@ static void deauthorize(struct keymgr *k)
     k->list_version = 0;
 }
 
+static void drop_approvals(struct keymgr *k)
+{
+    secret_drop(&k->drafts);
+    for (unsigned i = 0; i < LIMIT_APPROVAL_GRANTS; i++) {
+        buf_drop(&k->approved[i].ids);
+    }
+}
+
 static void end_logins(struct keymgr *k)
 {
     keymgr_handles_clear(k->handles);
     keymgr_grants_clear(k->grants);
     keymgr_annexes_clear(k);
-    secret_drop(&k->drafts);
+    drop_approvals(k);
     keymgr_proofs_clear(k->proofs);
 }
 
@@ -244,7 +252,7 @@ void keymgr_memory_close(struct keymgr *k)
     keymgr_handles_close(k->handles);
     keymgr_grants_close(k->grants);
     keymgr_annexes_clear(k);
-    secret_drop(&k->drafts);
+    drop_approvals(k);
     keymgr_proofs_close(k->proofs);
     struct secret memory = k->memory;
     secret_drop(&memory);

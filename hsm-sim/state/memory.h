@@ -6,6 +6,7 @@
 #define RINGKEEP_HSM_SIM_STATE_MEMORY_H
 
 #include "base/clock.h"
+#include "base/crypt/digest.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/ped/ped.h"
 #include "hsm-sim/state/events.h"
@@ -23,6 +24,15 @@ struct keymgr_challenge {
 };
 
 #define KEYMGR_MARKER 32u /* test hook */
+
+/* hsm-sim/approval/grant.h */
+struct approval_grant {
+    struct buf ids; /* ascending; empty: the entry is free */
+    uint8_t keyring_id[ID_SIZE], family[ID_SIZE], scope[DIGEST_SIZE];
+    uint64_t client, number, rule;
+    uint64_t created_ms, used_ms;
+    bool active, single_use;
+};
 
 struct keymgr {
     struct secret memory; /* this struct */
@@ -71,6 +81,7 @@ struct keymgr {
     struct secret module_code[LIMIT_MODULE_CACHE]; /* hsm-sim/module/registry.c */
     unsigned module_chunks;                        /* cached so far */
     struct secret drafts; /* hsm-sim/approval/quorum.c; allocated at first use */
+    struct approval_grant approved[LIMIT_APPROVAL_GRANTS];
     struct ped_memory ped;
     struct keymgr_runs runs;
     struct keymgr_state state;

@@ -170,6 +170,7 @@ enum err key_use_open(
     if ((sections & SEAL_K) != 0 && is_faulty(w, header.object_id)) {
         return ERR_FAULT;
     }
+    sections |= worker_approval_applies(u->keys) ? (unsigned)SEAL_A : 0u; /* rules match labels */
     sections = header.kind == BLOB_PUBLIC ? (unsigned)SEAL_A : sections;
     e = seal_open(blob, &u->keys->ring, &source, sections, w->plain.data, w->plain.size,
                   &u->opened);

@@ -61,6 +61,15 @@ void stored_record_id(struct bytes space, struct bytes name, uint8_t out[ID_SIZE
     memcpy(out, hash, ID_SIZE);
 }
 
+void stored_crypto_user_id(const uint8_t requested[ID_SIZE], uint8_t out[ID_SIZE])
+{
+    static const char domain[] = "ringkeep/1/crypto-user";
+    const struct bytes parts[] = { bytes_of(domain, sizeof domain), bytes_of(requested, ID_SIZE) };
+    uint8_t hash[DIGEST_SIZE];
+    digest_sha256(parts, sizeof parts / sizeof parts[0], hash);
+    memcpy(out, hash, ID_SIZE);
+}
+
 enum err stored_record_value(const uint8_t id[ID_SIZE], struct bytes stored, struct bytes *out)
 {
     if (stored.size < ID_SIZE || memcmp(stored.data, id, ID_SIZE) != 0) {

@@ -73,6 +73,9 @@ enum stored_kind stored_kind_of(const uint8_t id[ID_SIZE],
                                 struct bytes attributes,
                                 struct stored_name *name);
 void stored_record_id(struct bytes space, struct bytes name, uint8_t out[ID_SIZE]);
+/* The id that a CU's object gets, so that it cannot occupy that of a record or a version. Not used
+ * with STC, whose clients reject any id but the requested one. */
+void stored_crypto_user_id(const uint8_t requested[ID_SIZE], uint8_t out[ID_SIZE]);
 /* Skips the id with which a record's CKA_VALUE starts. ERR_BAD_CONTENT. */
 enum err stored_record_value(const uint8_t id[ID_SIZE],
                              struct bytes stored,

@@ -45,20 +45,6 @@ static bool names_data(const char *text, const uint8_t hash[DIGEST_SIZE])
     return strstr(text, line) != NULL;
 }
 
-static enum err hash_file(int fd, enum digest_kind kind, uint8_t out[DIGEST_KIND_SIZE])
-{
-    uint8_t chunk[16384];
-    size_t size = sizeof chunk;
-    struct digest_run *run = digest_run_begin(kind);
-    enum err e = lseek(fd, 0, SEEK_SET) == 0 ? ERR_OK : ERR_IO;
-    while (e == ERR_OK && size == sizeof chunk) {
-        e = file_read(fd, chunk, sizeof chunk, &size);
-        digest_run_add(run, bytes_of(chunk, e == ERR_OK ? size : 0));
-    }
-    digest_run_end(run, out);
-    return e;
-}
-
 /* A mechanism that signs a digest must be given the file's digest, never the file itself, whose
  * first bytes could be the digest of something else. */
 static enum err match_file(int fd, const char *text)
@@ -76,7 +62,7 @@ static enum err match_file(int fd, const char *text)
             continue;
         }
         takes_digest = true;
-        TRY(hash_file(fd, h.hash->kind, digest));
+        TRY(key_hash_file(fd, h.hash->kind, digest));
         TRY(key_hash_input(&h, digest, &input));
         const struct bytes data = buf_bytes(&input);
         digest_sha256(&data, 1, digest);
@@ -84,7 +70,7 @@ static enum err match_file(int fd, const char *text)
             return ERR_OK;
         }
     }
-    TRY(takes_digest ? ERR_DATA_INVALID : hash_file(fd, DIGEST_SHA256, digest));
+    TRY(takes_digest ? ERR_DATA_INVALID : key_hash_file(fd, DIGEST_SHA256, digest));
     return names_data(text, digest) ? ERR_OK : ERR_DATA_INVALID;
 }
 

@@ -7,10 +7,12 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "client/cli/key/hash.h"
 #include "client/cli/key/owner.h"
 #include "client/cli/key/version.h"
 #include "client/cli/progress.h"
 #include "client/cli/staged_file.h"
+#include "client/guard.h"
 #include "proto/encrypted_file.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -148,9 +150,35 @@ static enum err use_key(struct job *j,
     return encrypted_begin(&j->stream, secret_bytes(&secret), j->encrypts, h);
 }
 
+/* Each run wraps a new secret, so the request describes the file instead. */
+static enum err obtain_approval(const struct job *j,
+                                struct ringkeep_client *c,
+                                const uint8_t *id,
+                                const struct key_match *m,
+                                struct client_grant *grant)
+{
+    CLIENT_GUARDS_SCOPED guards = { 0 };
+    struct client_intent intent = { .action = APPROVAL_TO_ENCRYPT_FILE,
+                                    .ids = bytes_of(m->found[0], ID_SIZE),
+                                    .guards = &guards };
+    struct client_guard guard;
+    uint8_t hash[DIGEST_KIND_SIZE];
+    TRY(client_guards_read(c, id, &guards));
+    if (!client_guard_of(&guards, m->found[0], buf_bytes(&m->attributes), &guard) ||
+        guard.module[0] != '\0') {
+        return ERR_OK;
+    }
+    if (progress_file_size(j->input) > 0) { /* a stream cannot be read twice */
+        TRY(key_hash_file(j->input, DIGEST_SHA256, hash));
+        intent.argument = bytes_of(hash, DIGEST_SIZE);
+    }
+    return client_grant_begin(grant, c, id, &intent);
+}
+
 static enum err begin_stream(struct job *j)
 {
     CLIENT_SCOPED *c = NULL;
+    CLIENT_GRANT_SCOPED grant = { 0 };
     KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY },
                            .produces = j->encrypts,
                            .version.version = j->header.key_version };
@@ -163,7 +191,8 @@ static enum err begin_stream(struct job *j)
     const bool by_public = j->encrypts && m.version.has_public;
     struct key_owned k = { .key = { .object_id = by_public ? m.version.public_id : m.found[0] } };
     TRY(by_public ? key_version_check_public(s, c, id, &m) : key_owner_authorize(s, c, id, &k));
-    enum err e = use_key(j, c, id, k.key);
+    enum err e = j->encrypts && !by_public ? obtain_approval(j, c, id, &m, &grant) : ERR_OK;
+    e = e == ERR_OK ? use_key(j, c, id, k.key) : e;
     if (!j->encrypts &&
         (e == ERR_DATA_INVALID || e == ERR_DATA_LENGTH || e == ERR_BAD_TAG || e == ERR_KEY_TYPE)) {
         e = cli_error(s, ERR_BAD_TAG, "%s %s", j->input_name,

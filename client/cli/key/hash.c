@@ -2,6 +2,9 @@
 /* Lets the CLI hash a file itself and send the core only the digest. */
 #include "client/cli/key/hash.h"
 
+#include <unistd.h>
+
+#include "base/file.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define INPUT_MAX 128u
@@ -42,4 +45,20 @@ enum err key_hash_parameter(const struct key_hash *h, bool digested, struct buf 
         return mechanism_hash_signing_append(out, &over);
     }
     return h->raw == CKM_RSA_PKCS_PSS ? mechanism_pss_append(out, &pss) : ERR_OK;
+}
+
+enum err key_hash_file(int fd, enum digest_kind kind, uint8_t out[DIGEST_KIND_SIZE])
+{
+    uint8_t chunk[16384];
+    size_t size = sizeof chunk;
+    struct digest_run *run = digest_run_begin(kind);
+    const off_t start = lseek(fd, 0, SEEK_CUR);
+    enum err e = start >= 0 ? ERR_OK : ERR_IO;
+    while (e == ERR_OK && size == sizeof chunk) {
+        e = file_read(fd, chunk, sizeof chunk, &size);
+        digest_run_add(run, bytes_of(chunk, e == ERR_OK ? size : 0));
+    }
+    digest_run_end(run, out);
+    bytes_wipe(chunk, sizeof chunk);
+    return e == ERR_OK && lseek(fd, start, SEEK_SET) != start ? ERR_IO : e;
 }

@@ -16,5 +16,7 @@ bool key_hash_find(uint64_t mechanism, struct key_hash *out);
 enum err key_hash_input(const struct key_hash *h, const uint8_t *digest, struct buf *out) MUST_USE;
 /* Of the mechanism, or where it is digested of `raw`. PSS: with a salt as long as the digest. */
 enum err key_hash_parameter(const struct key_hash *h, bool digested, struct buf *out) MUST_USE;
+/* Hashes the rest of a file, and returns to its position. ERR_IO sets errno. */
+enum err key_hash_file(int fd, enum digest_kind kind, uint8_t out[DIGEST_KIND_SIZE]) MUST_USE;
 
 #endif

@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Drives the core operations KEY_INHERIT and PUBLIC_CHECK. */
+#include "appliance/object/related.h"
+
+#include <string.h>
+
+#include "appliance/limits.h"
+#include "appliance/object/condition.h"
+#include "keyring/store/query.h"
+#include "proto/approval.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+/* ERR_OK: the core was asked. ERR_NOTFOUND: nothing is left to ask. */
+static void proceed(struct request *r, enum err e)
+{
+    if (e == ERR_NOTFOUND) {
+        op_condition_propose(r);
+    } else if (e != ERR_OK) {
+        request_fail(r, e);
+    }
+}
+
+/* -- a new version -- */
+
+static enum err ask_inherit(struct request *r, const uint8_t *source_id, request_core_cb cb)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
+    ROW_SCOPED Ringkeep__ObjectRow *record = NULL;
+    ROW_SCOPED Ringkeep__ObjectRow *source = NULL;
+    const struct create_op *op = r->state;
+    Ringkeep__ObjectCondition condition;
+    (void)op_condition_of(r, &condition);
+    TRY(store_view_open(r->a->store, &view));
+    TRY(query_keyring(view, r->session.keyring_id, &keyring));
+    if (condition.handle >= keyring->next_handle) {
+        return ERR_CONFLICT; /* a future record, which no core could check */
+    }
+    TRY(query_object(view, r->session.keyring_id, condition.object_id.data, &record));
+    if (record->handle != condition.handle) {
+        return ERR_NOTFOUND; /* the log gives a conflict, or the outcome of an earlier attempt */
+    }
+    const enum err e = source_id != NULL
+                           ? query_object(view, r->session.keyring_id, source_id, &source)
+                           : ERR_NOTFOUND;
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    const struct core_request q = {
+        .command = CORE_KEY_INHERIT,
+        .handle = r->session.handle,
+        .number = source_id != NULL,
+        .section = { buf_bytes(&op->object[0].blob), wire_bytes(record->blob),
+                     e == ERR_OK ? wire_bytes(source->blob) : bytes_of(NULL, 0) }
+    };
+    request_core(r, &q, cb);
+    return ERR_OK;
+}
+
+static void on_inherited(struct request *r, enum err e, const struct core_reply *core)
+{
+    struct create_op *op = r->state;
+    if (e == ERR_OK && core->section[CORE_OUT(KEY_INHERIT, blob)].size > 0) {
+        op->creates = false; /* the reply takes the attributes from the store */
+        buf_clear(&op->object[0].attributes);
+        buf_clear(&op->object[0].blob);
+        e = buf_append(&op->object[0].blob, core->section[CORE_OUT(KEY_INHERIT, blob)], LIMIT_BLOB);
+    }
+    proceed(r, e == ERR_OK ? ERR_NOTFOUND : e);
+}
+
+static void on_source_id(struct request *r, enum err e, const struct core_reply *core)
+{
+    if (e == ERR_OK) {
+        const struct bytes id = core->section[CORE_OUT(KEY_INHERIT, source_id)];
+        e = id.size == ID_SIZE ? ask_inherit(r, id.data, on_inherited) : ERR_NOTFOUND;
+    }
+    proceed(r, e);
+}
+
+static void on_record_visible(struct request *r, enum err e, uint64_t index)
+{
+    (void)index;
+    proceed(r, e == ERR_OK ? ask_inherit(r, NULL, on_source_id) : e);
+}
+
+/* -- a CU's public key -- */
+
+static void ask_public(struct request *r, struct bytes other, request_core_cb cb)
+{
+    const struct create_op *op = r->state;
+    const struct core_request q = { .command = CORE_PUBLIC_CHECK,
+                                    .handle = r->session.handle,
+                                    .section = { buf_bytes(&op->object[0].blob), other } };
+    request_core(r, &q, cb);
+}
+
+/* Searches by label, and then by CKA_ID. Leaves the handle in search.after. */
+static enum err find_candidate(struct request *r, const struct store_view *view)
+{
+    struct create_op *op = r->state;
+    while (op->search.attribute < SEARCH_ATTRIBUTES) {
+        struct tags_query one = op->search.tags;
+        struct tags_step step = { 0 };
+        one.count[op->search.attribute == SEARCH_LABEL ? SEARCH_ID : SEARCH_LABEL] = 0;
+        TRY(op->search.steps++ < LIMIT_RELATED_STEPS ? ERR_OK : ERR_BUSY);
+        const enum err e =
+            one.count[op->search.attribute] == 0
+                ? ERR_NOTFOUND
+                : tags_next(view, r->session.keyring_id, &one, op->search.after, &step);
+        op->search.after = e == ERR_OK ? step.handle : 0;
+        if (e == ERR_NOTFOUND) {
+            op->search.attribute++;
+        } else if (e != ERR_OK || step.candidate) {
+            return e;
+        }
+    }
+    return ERR_NOTFOUND;
+}
+
+static enum err compare_next(struct request *r, request_core_cb cb)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    const struct create_op *op = r->state;
+    struct bytes id;
+    TRY(store_view_open(r->a->store, &view));
+    TRY(find_candidate(r, view));
+    const struct rows_key key =
+        rows_key_number(bytes_of(r->session.keyring_id, ID_SIZE), op->search.after);
+    if (store_get(view, STORE_HANDLES, rows_key_bytes(&key), &id) != ERR_OK || id.size != ID_SIZE ||
+        query_object(view, r->session.keyring_id, id.data, &row) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    ask_public(r, wire_bytes(row->blob), cb);
+    return ERR_OK;
+}
+
+static void on_compared(struct request *r, enum err e, const struct core_reply *core)
+{
+    (void)core;
+    if (e == ERR_PROHIBITED) {
+        r->advice = strdup("another key has this label or CKA_ID: choose others, or store the "
+                           "public key as the KRCO");
+    }
+    proceed(r, e == ERR_OK ? compare_next(r, on_compared) : e);
+}
+
+static void on_keys_visible(struct request *r, enum err e, uint64_t index)
+{
+    (void)index;
+    on_compared(r, e, NULL);
+}
+
+static void on_tags(struct request *r, enum err e, const struct core_reply *core)
+{
+    struct create_op *op = r->state;
+    op->search.attribute = SEARCH_LABEL;
+    for (unsigned i = SEARCH_LABEL; i <= SEARCH_ID && e == ERR_OK; i++) {
+        const struct bytes tags =
+            core->section[CORE_OUT(PUBLIC_CHECK, label_tags) + i - SEARCH_LABEL];
+        e = tags.size <= sizeof op->search.tags.tag[i] ? ERR_OK : ERR_PROTOCOL;
+        if (e == ERR_OK && tags.size > 0) {
+            memcpy(op->search.tags.tag[i], tags.data, tags.size);
+            op->search.tags.count[i] = (unsigned)(tags.size / SEARCH_TAG);
+        }
+    }
+    if (e == ERR_OK) {
+        request_see(r, cluster_read_index, 0, on_keys_visible);
+    } else {
+        request_fail(r, e);
+    }
+}
+
+void op_related_propose(struct request *r)
+{
+    const struct create_op *op = r->state;
+    Ringkeep__ObjectCondition condition;
+    const bool enabled = cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_GUARDS;
+    if (enabled && r->type == FRAME_GENERATE && op_condition_of(r, &condition) != NULL) {
+        request_visible(r, op->origin.base_index, on_record_visible);
+    } else if (enabled && r->type == FRAME_CREATE_PUBLIC && r->session.role == ROLE_CU) {
+        ask_public(r, bytes_of(NULL, 0), on_tags);
+    } else {
+        op_condition_propose(r);
+    }
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps the public objects of a Crypto User (CU) from passing for parts of other keys. */
+#include "hsm-sim/worker/internal.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/search.h"
+#include "proto/key/template.h"
+#include "proto/stored/key_state.h"
+
+enum err worker_crypto_user_check(const struct object *o)
+{
+    struct stored_name name;
+    (void)stored_kind_of(o->id, buf_bytes(&o->a), &name);
+    const bool reserved = o->class == SEAL_CLASS_PUBLIC && key_label_parse(name.name).version > 0;
+    return reserved || (o->flags & SEAL_DESTROYABLE) == 0 ? ERR_ROLE : ERR_OK;
+}
+
+static bool share(struct bytes a, struct bytes b, uint32_t type)
+{
+    struct bytes x, y;
+    return template_get(a, type, &x) == ERR_OK && template_get(b, type, &y) == ERR_OK &&
+           x.size > 0 && bytes_equal(x, y);
+}
+
+/* A post-quantum private key shows nothing to compare. */
+static bool is_pair(struct bytes a, struct bytes b)
+{
+    return share(a, b, CKA_KEY_TYPE) &&
+           (share(a, b, CKA_EC_POINT) ||
+            (share(a, b, CKA_MODULUS) && share(a, b, CKA_PUBLIC_EXPONENT)));
+}
+
+static enum err compare(struct worker *w, const struct core_request *r, struct bytes own)
+{
+    KEY_USE_SCOPED use = { 0 };
+    uint64_t class = 0;
+    const enum err e =
+        key_use_open(&use, w, r->handle, r->section[CORE_IN(PUBLIC_CHECK, other)], SEAL_A);
+    if (e != ERR_OK) {
+        return e == ERR_REFUSED ? ERR_OK : e; /* a damaged object has no name */
+    }
+    const struct bytes other = use.opened.a;
+    TRY(object_class_of(other, &class));
+    const bool named_alike = share(own, other, CKA_LABEL) || share(own, other, CKA_ID);
+    return class >= SEAL_CLASS_PRIVATE && named_alike && !is_pair(own, other) ? ERR_PROHIBITED
+                                                                              : ERR_OK;
+}
+
+/* Leaves *out empty for anything but a public key. */
+static enum err read_public_key(struct worker *w, const struct core_request *r, struct buf *out)
+{
+    KEY_USE_SCOPED use = { 0 };
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(PUBLIC_CHECK, blob)], SEAL_A));
+    return use.opened.header.kind == BLOB_PUBLIC && use.info->class == SEAL_CLASS_PUBLIC
+               ? buf_append(out, use.opened.a, LIMIT_BLOB)
+               : ERR_OK;
+}
+
+enum err worker_public_check(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    BUF_SCOPED own = { 0 };
+    struct session_keys *keys = NULL;
+    TRY(read_public_key(w, r, &own));
+    TRY(worker_keys_get(w, r->handle, &keys));
+    if (own.size == 0 || keys->session_info.role != ROLE_CU) {
+        return ERR_OK;
+    }
+    if (r->section[CORE_IN(PUBLIC_CHECK, other)].size > 0) {
+        return compare(w, r, buf_bytes(&own));
+    }
+    for (unsigned i = SEARCH_LABEL; i <= SEARCH_ID; i++) {
+        uint8_t tags[SEARCH_KEYS][SEARCH_TAG];
+        const struct bytes value = search_value(buf_bytes(&own), i);
+        size_t count = 0;
+        for (const struct seal_key *k = keys->ring.key; k < keys->ring.key + keys->ring.count;
+             k++) {
+            TRY(k->role == SEAL_BLOB_KEY && value.size > 0
+                    ? seal_tag(k, search_type(i), value, tags[count++])
+                    : ERR_OK);
+        }
+        TRY(answer_copy(a, bytes_of(tags, count * SEARCH_TAG)));
+    }
+    return ERR_OK;
+}
