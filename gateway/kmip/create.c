@@ -295,7 +295,8 @@ enum err kmip_register(struct kmip_call *c)
         TRY(kmip_only(c, ttlv_find(block, TAG_KEY_VALUE),
                       (const uint32_t[]){ TAG_KEY_MATERIAL, 0 }));
         TRY(take_field(c, &o, ATTR_LENGTH, 8 * value.value.size));
-        TRY(is_readable(c, &o) ? ERR_OK : kmip_unreadable_may_register(c, &o));
+        TRY(is_readable(c, &o) ? kmip_unreadable_check_rules(c, &o)
+                               : kmip_unreadable_may_register(c, &o));
         TRY(symmetric_template(c, &o, &list));
     } else {
         value = object;

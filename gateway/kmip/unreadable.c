@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "client/guard.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -60,6 +61,22 @@ enum err kmip_unreadable_may_register(struct kmip_call *c, struct kmip_object *o
         return e;
     }
     return kmip_attribute_add(c, &o->list, &consent);
+}
+
+enum err kmip_unreadable_check_rules(struct kmip_call *c, const struct kmip_object *o)
+{
+    CLIENT_GUARDS_SCOPED guards = { 0 };
+    BUF_SCOPED list = { 0 };
+    const struct ttlv name = ttlv_find(kmip_value(&o->list, ATTR_NAME), TAG_NAME_VALUE);
+    TRY(client_guards_read(c->client, c->keyring, &guards));
+    TRY(template_put_u64(&list, CKA_CLASS, CKO_SECRET_KEY));
+    TRY(name.tag == 0 ? ERR_OK : template_put(&list, CKA_LABEL, name.value));
+    if (client_guard_of(&guards, o->id, buf_bytes(&list), NULL)) {
+        return KMIP_FAIL(c, KMIP_DENIED,
+                         "an approval rule would keep Get from returning this key: use a keyring "
+                         "without that rule");
+    }
+    return ERR_OK;
 }
 
 /* -- existing keys ------------------------------------------------------------------------- */

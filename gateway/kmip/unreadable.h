@@ -10,6 +10,8 @@
 /* Both check the template of a key that would be unreadable. The second also notes the consent. */
 enum err kmip_unreadable_may_create(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 enum err kmip_unreadable_may_register(struct kmip_call *c, struct kmip_object *o) MUST_USE;
+/* For a key that would be readable: fails if an approval rule would keep Get from returning it. */
+enum err kmip_unreadable_check_rules(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 /* Fails with an explanation if the key was registered as unreadable without that consent. */
 enum err kmip_unreadable_explain(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 /* Logs a warning for each such key of the keyring. */
