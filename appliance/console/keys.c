@@ -35,7 +35,12 @@ static const struct action {
         const char *field, *option;
     } options[OPTIONS];
 } actions[] = {
-    { "list", "key", "list", 1, on_list, { { "linearizable", "linearizable" } } },
+    { "list",
+      "key",
+      "list",
+      1,
+      on_list,
+      { { "linearizable", "linearizable" }, { "keys", "keys" } } },
     { "show", "key", "show", 2, console_cli_reply, { { NULL, NULL } } },
     { "create",
       "key",
@@ -70,7 +75,8 @@ static const struct action *find_action(const char *name)
 /* An option and its value are one argument, so that no value can become an option. */
 static bool add_option(json_t *arguments, const char *option, const json_t *value)
 {
-    const bool flag = strcmp(option, "dry-run") == 0 || strcmp(option, "linearizable") == 0;
+    const bool flag = strcmp(option, "dry-run") == 0 || strcmp(option, "linearizable") == 0 ||
+                      strcmp(option, "keys") == 0;
     json_t *argument = NULL;
     if (value == NULL || json_is_null(value) || json_is_false(value) ||
         (json_is_string(value) && json_string_length(value) == 0)) {

@@ -132,6 +132,11 @@ def keys(page):
     has("OpenSSL verifies the CSR", sh('openssl req -in "$1" -verify -noout -text -pubkey 2>&1', page.downloaded("tls.csr")),
         "verify OK", "DNS:pay.example.com", "IP Address:192.0.2.1", public)
     page.inspect("full-keys")
+    same("each key is one row", page.texts("tbody th"), ["orders", "tls"])
+    has("with its type, versions and guards", page.texts("tbody tr")[0], "AES 256", "1–2", "no deletion")
+    page.press("Show objects")
+    has("its objects are one step away", page.texts("tbody th"), "orders@2", "orders@2/hmac", "ringkeep/key")
+    page.inspect("full-objects")
     page.press("Log out")
     same("logging out hides the keys", page.texts("table"), [])
 

@@ -61,7 +61,21 @@ t "an empty list says so" shows '^\(no entries\)' affinity list
 t "smk list" shows '^SLOT +LABEL +CLUSTER +TIME' smk list "$DIR/client"
 t "slots" shows '^LABEL +SLOT +KEYRING ID +STATE' slots
 t "role list" shows '^ROLE +STATE +ATTEMPTS LEFT' role list demo
-t "key list" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +CKA_ID' key list demo "${user[@]}"
+key() { client key "$1" demo "${@:2}" "${user[@]}"; }
+rotated() { key create "$@" && key rotate "$1"; }
+day='[0-9]{4}-[0-9]{2}-[0-9]{2}'
+t "a secret key is rotated" rotated orders --rotate-every 90d
+t "and a key pair" rotated signer --type ec:P-256
+t "key list" shows '^LABEL +CLASS +TYPE +BITS +VERSIONS +CREATED +ROTATED +NEXT ROTATION +GUARDS' key list demo "${user[@]}"
+t "shows versions, dates and guards" on_screen "^orders +secret key +AES +256 +1-2 +$day +$day +$day +no deletion"
+t "in one row for each key" is "$(on_screen '^(orders|signer|as-RSA-2048|ringkeep/)' | cut -d' ' -f1 | xargs)" "as-RSA-2048 orders signer"
+signer() { key list --json "${@:2}" | json "sorted(($1) for r in d['rows'] if (r['label'] or '').startswith('signer'))"; }
+t "JSON keeps the objects, with type and size" is "$(signer "r['type'] + '/' + str(r['bits'])" | tr -d "[]',")" \
+    "P-256/256 P-256/256 P-256/256 P-256/256 generic/256 generic/256"
+t "unless it is asked for keys" is "$(signer "r['latest_version'], r['objects'], r['problem']" --keys)" "[(2, 7, None)]"
+t "key show keeps the transit type" is "$(key show signer --json | json "d['type']")" ecdsa-p256
+t "--keys excludes --objects" refused_text 2 'either --keys or --objects' key list --keys --objects
+t "key list --objects" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +CKA_ID' key list demo --objects "${user[@]}"
 t "with type and size" on_screen '^as-RSA-2048 +private key +RSA +2048 '
 piped() { "${@:2}" >"$DIR/piped" && grep -E "$1" "$DIR/piped" && ! grep -E '^(LABEL|ROLE)' "$DIR/piped"; }
 t "a piped key list keeps its columns" piped '^[0-9a-f]{32}  secret key   as-aes256 +[0-9a-f]{32}$' client key list demo "${user[@]}"

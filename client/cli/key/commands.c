@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands `slots`, `key list` and `key destroy`. */
+/* The commands `slots` and `key destroy`. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -86,23 +86,6 @@ enum err cli_slots(struct cli *s)
     }
     free(slots);
     return e == ERR_OK ? e : client_use_fail(s, e, "slots");
-}
-
-/* -- objects ---------------------------------------------------------------------------------- */
-
-enum err cli_key_list(struct cli *s)
-{
-    CLIENT_SCOPED *c = NULL;
-    KEY_USES_SCOPED uses = { 0 };
-    uint8_t id[ID_SIZE];
-    struct key_listing l = { .s = s, .uses = &uses, .streams = true };
-    TRY(key_use_keyring(s, &c, id));
-    TRY(s->options.verbose ? key_uses_ask(s, c, id, &uses) : ERR_OK);
-    l.rows = s->options.json ? json_array() : NULL;
-    const enum err e =
-        (enum err)ringkeep_list(c, id, s->options.linearizable, key_listing_object, &l);
-    key_listing_end(&l, e == ERR_OK);
-    return e == ERR_OK ? e : client_use_fail(s, e, "key list");
 }
 
 /* -- one object by name ------------------------------------------------------------------- */

@@ -14,7 +14,7 @@
 #include "client/base/limits.h"
 #include "proto/key/template.h"
 
-static const char *class_name(uint64_t class)
+const char *key_class_name(uint64_t class)
 {
     switch (class) {
         case CKO_DATA: return "data";
@@ -122,6 +122,23 @@ static void show_on_terminal(const struct key_listing *l,
     (void)fputs(id[0] == '\0' ? "-" : id, l->s->out);
 }
 
+void key_listing_type(json_t *row, struct key_type type)
+{
+    (void)json_object_set_new(row, "type",
+                              strcmp(type.name, "-") == 0 ? json_null() : json_string(type.name));
+    (void)json_object_set_new(row, "bits",
+                              type.bits == 0 ? json_null() : json_integer((json_int_t)type.bits));
+}
+
+bool key_listing_add(struct key_listing *l, json_t *row)
+{
+    (void)json_array_append_new(l->rows, row);
+    if (l->streams && json_array_size(l->rows) > (l->s->rows_open ? 0 : LIMIT_LIST_BUFFERED)) {
+        output_json_rows(l->s, l->rows);
+    }
+    return !l->streams || ferror(l->s->out) == 0;
+}
+
 bool key_listing_object(void *arg, const struct ringkeep_object *o)
 {
     struct key_listing *l = arg;
@@ -135,10 +152,10 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
     if (l->rows == NULL) {
         begin_layout(l);
         if (l->layout == KEY_LAYOUT_TERMINAL) {
-            show_on_terminal(l, o, class_name(class), label, id);
+            show_on_terminal(l, o, key_class_name(class), label, id);
         } else {
-            (void)fprintf(l->s->out, "%s  %-11s  %-24s  %s", object_id, class_name(class), label,
-                          id);
+            (void)fprintf(l->s->out, "%s  %-11s  %-24s  %s", object_id, key_class_name(class),
+                          label, id);
             show_uses(l, o, NULL);
         }
         (void)fputc('\n', l->s->out);
@@ -147,17 +164,14 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
     json_t *row = json_object();
     (void)json_object_set_new(row, "object", json_string(object_id));
     (void)json_object_set_new(row, "handle", json_integer((json_int_t)o->handle));
-    (void)json_object_set_new(row, "class", json_string(class_name(class)));
+    (void)json_object_set_new(row, "class", json_string(key_class_name(class)));
     if (json_object_set_new(row, "label", json_string(label)) != 0) {
         (void)json_object_set_new(row, "label", json_null());
     }
     (void)json_object_set_new(row, "id", json_string(id));
+    key_listing_type(row, key_type_of(list));
     show_uses(l, o, row);
-    (void)json_array_append_new(l->rows, row);
-    if (l->streams && json_array_size(l->rows) > (l->s->rows_open ? 0 : LIMIT_LIST_BUFFERED)) {
-        output_json_rows(l->s, l->rows);
-    }
-    return !l->streams || ferror(l->s->out) == 0;
+    return key_listing_add(l, row);
 }
 
 void key_listing_end(struct key_listing *l, bool good)

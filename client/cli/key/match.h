@@ -8,6 +8,7 @@
 
 #include "client/ringkeep.h"
 #include "client/cli/internal.h"
+#include "client/cli/key/type.h"
 #include "client/cli/key/uses.h"
 
 /* Opens, finds the keyring of the first argument, logs in. */
@@ -77,6 +78,11 @@ struct key_listing {
 };
 /* ringkeep_object_cb */
 bool key_listing_object(void *arg, const struct ringkeep_object *o);
+/* Takes a JSON row. False: the output has failed. */
+bool key_listing_add(struct key_listing *l, json_t *row);
+/* Sets a row's type and bits. */
+void key_listing_type(json_t *row, struct key_type type);
+const char *key_class_name(uint64_t class);
 void key_listing_end(struct key_listing *l, bool good);
 
 #endif

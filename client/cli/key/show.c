@@ -78,6 +78,8 @@ static void put_attributes(json_t *to, const struct key_match *m)
     const struct key_type type = key_type_of(buf_bytes(&m->attributes));
     memcpy(o.object_id, m->found[0], ID_SIZE);
     (void)(l.rows != NULL && key_listing_object(&l, &o));
+    (void)json_object_del(json_array_get(l.rows, 0), "type"); /* here it is the transit type */
+    (void)json_object_del(json_array_get(l.rows, 0), "bits");
     (void)json_object_update(to, json_array_get(l.rows, 0));
     (void)json_object_del(to, "handle");
     json_decref(l.rows);

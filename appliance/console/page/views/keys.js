@@ -3,11 +3,11 @@
 import { actionButton, openAction, rowButton } from "../action.js";
 import { asFailure, may, post } from "../api.js";
 import { download, fill, focus, h } from "../dom.js";
-import { commandLine, fileName } from "../format.js";
+import { commandLine, fileName, plural, time } from "../format.js";
 import { USER_ROLES, logIn, openWithAccess } from "../keyring_login.js";
 import { ROLE } from "../seal.js";
 import { list } from "../table.js";
-import { button, copyable, section, shortId } from "../widgets.js";
+import { badge, button, copyable, section, shortId } from "../widgets.js";
 import { keyringHeading } from "./keyring.js";
 
 /** Labels of the objects that accompany a named key. */
@@ -17,6 +17,34 @@ const TYPES = {
   "ec:P-256": "ECDSA P-256", "ec:P-384": "ECDSA P-384", ed25519: "Ed25519", "rsa:2048": "RSA 2048", "rsa:3072": "RSA 3072",
   "rsa:4096": "RSA 4096", "ml-dsa:65": "ML-DSA-65", "aes:256": "AES 256", chacha20: "ChaCha20", "hmac:256": "HMAC 256",
 };
+
+/** @param {Json} row */
+const typeOf = ({ type, bits }) => (bits && !/\d/.test(type) ? `${type} ${bits}` : type);
+
+/** @param {number | null} seconds */
+const day = (seconds) => (seconds ? time(seconds).slice(0, 10) : "");
+
+/** @param {string | false} text */
+const below = (text) => text && h("div", { class: "hint" }, text);
+
+/** @type {Column[]} */
+const KEY_COLUMNS = [
+  { title: "Label", field: "label", cell: (row) => [row.label || shortId(row.object), below(row.certificates > 0 && plural(row.certificates, "certificate"))] },
+  { title: "Type", field: "type", cell: (row) => [typeOf(row), below(row.class)] },
+  { title: "Versions", field: "latest_version", cell: ({ oldest_version: oldest, latest_version: latest, problem }) =>
+    [oldest === latest ? String(latest || "–") : `${oldest}–${latest}`, problem && h("div", {}, badge("warning", problem))] },
+  { title: "Created", field: "created", cell: (row) => [day(row.created) || "–", below(row.end_date && `expires ${row.end_date}`)] },
+  { title: "Rotated", field: "rotated", cell: (row) => [day(row.rotated) || "–", below(row.next_rotation && `next ${day(row.next_rotation)}`)] },
+  { title: "Guards", cell: ({ guards }) => guards.join(", ") },
+];
+
+/** @type {Column[]} */
+const OBJECT_COLUMNS = [
+  { title: "Label", field: "label", cell: ({ label }) => (AUXILIARY.test(label) ? h("span", { class: "hint" }, label) : label) },
+  { title: "Class", field: "class" },
+  { title: "Type", field: "type", cell: typeOf },
+  { title: "Object ID", field: "object", cell: ({ object }) => shortId(object) },
+];
 
 /**
  * Credentials by keyring. They are never stored, so a reload logs out.
@@ -115,17 +143,23 @@ function keyList(login, logOut) {
       throw thrown;
     }),
   };
-  return section(`Logged in as ${keys.role.toUpperCase()}`, list({
-    name: "Keys",
-    load: (query) => keys.call("list", query),
-    empty: "This keyring has no keys yet.",
-    columns: [
-      { title: "Label", field: "label", cell: ({ label }) => (AUXILIARY.test(label) ? h("span", { class: "hint" }, label) : label) },
-      { title: "Class", field: "class" },
-      { title: "Object ID", field: "object", cell: ({ object }) => shortId(object) },
-    ],
-    actions: (row) => actions(keys, row),
-  }), button("Log out", logOut), keys.role !== "cu" && actionButton(create(keys), true));
+  const rows = h("div");
+  const toggle = button("Show objects", () => show(!showsKeys));
+  let showsKeys = true;
+  /** @param {boolean} byKey */
+  function show(byKey) {
+    showsKeys = byKey;
+    fill(toggle, byKey ? "Show objects" : "Show keys");
+    fill(rows, list({
+      name: byKey ? "Keys" : "Objects",
+      load: (query) => keys.call("list", { ...query, keys: byKey }),
+      empty: "This keyring has no keys yet.",
+      columns: byKey ? KEY_COLUMNS : OBJECT_COLUMNS,
+      actions: (row) => actions(keys, row),
+    }));
+  }
+  show(true);
+  return section(`Logged in as ${keys.role.toUpperCase()}`, rows, toggle, button("Log out", logOut), keys.role !== "cu" && actionButton(create(keys), true));
 }
 
 /** @param {string} keyring @param {() => void} after @returns {Action} */

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `key list`: one row for each key on a terminal, and one for each object elsewhere. */
+#include <string.h>
+
+#include "client/cli/format.h"
+#include "client/cli/key/summary.h"
+
+#define CELL 256u
+#define WIDTH_MAX 48 /* a longer cell shifts only its own row */
+
+enum format { PLAIN, LABEL, VERSIONS, DATE, GUARDS };
+static const struct column {
+    const char *title, *field;
+    enum format format;
+    bool optional; /* shown only if some key has a value */
+} columns[] = {
+    { "LABEL", "label", LABEL, false },
+    { "CLASS", "class", PLAIN, false },
+    { "TYPE", "type", PLAIN, false },
+    { "BITS", "bits", PLAIN, false },
+    { "VERSIONS", "latest_version", VERSIONS, false },
+    { "CREATED", "created", DATE, false },
+    { "ROTATED", "rotated", DATE, true },
+    { "NEXT ROTATION", "next_rotation", DATE, true },
+    { "EXPIRES", "end_date", PLAIN, true },
+    { "CERTIFICATES", "certificates", PLAIN, true },
+    { "USES", "uses", PLAIN, true },
+    { "LAST USE", "last_used", DATE, true },
+    { "PROBLEM", "problem", PLAIN, true },
+    { "GUARDS", "guards", GUARDS, false },
+};
+#define COLUMNS (sizeof columns / sizeof columns[0])
+
+static void join(const json_t *texts, char out[CELL])
+{
+    for (size_t i = 0; i < json_array_size(texts); i++) {
+        const size_t used = strlen(out);
+        (void)snprintf(out + used, CELL - used, "%s%s", i == 0 ? "" : ", ",
+                       json_string_value(json_array_get(texts, i)));
+    }
+    output_clean(out);
+}
+
+/* Empty if the row has no value. */
+static void format_cell(const struct column *column, const json_t *row, char out[CELL])
+{
+    const json_t *value = json_object_get(row, column->field);
+    const long long number = json_integer_value(value);
+    const long long oldest = json_integer_value(json_object_get(row, "oldest_version"));
+    out[0] = '\0';
+    if (column->format == LABEL && !json_is_string(value)) {
+        value = json_object_get(row, "object");
+    }
+    if (column->format == GUARDS) {
+        join(value, out);
+    } else if (json_is_string(value)) {
+        (void)snprintf(out, CELL, "%s", json_string_value(value));
+    } else if (column->format == VERSIONS && oldest != number) {
+        (void)snprintf(out, CELL, "%lld-%lld", oldest, number);
+    } else if (column->format == DATE && number != 0) {
+        format_time((uint64_t)number, out);
+        out[strcspn(out, " ")] = '\0';
+    } else if (number != 0) {
+        (void)snprintf(out, CELL, "%lld", number);
+    }
+}
+
+/* A hidden column gets the width 0. */
+static void measure(const struct key_summaries *k, const struct key_uses *uses, int width[COLUMNS])
+{
+    char cell[CELL];
+    for (size_t i = 0; i < k->count; i++) {
+        json_auto_t *row = key_summaries_row(k, i, uses);
+        for (size_t c = 0; c < COLUMNS; c++) {
+            format_cell(&columns[c], row, cell);
+            const int size = (int)strnlen(cell, WIDTH_MAX);
+            width[c] = size > width[c] ? size : width[c];
+        }
+    }
+    for (size_t c = 0; c < COLUMNS; c++) {
+        const int title = width[c] == 0 && columns[c].optional ? 0 : (int)strlen(columns[c].title);
+        width[c] = title > width[c] ? title : width[c];
+    }
+}
+
+/* Prints the header if row is NULL. */
+static void print_row(FILE *out, const json_t *row, const int width[COLUMNS])
+{
+    char cell[CELL];
+    for (size_t c = 0; c < COLUMNS; c++) {
+        format_cell(&columns[c], row, cell);
+        const char *text = row == NULL ? columns[c].title : cell[0] == '\0' ? "-" : cell;
+        if (c + 1 == COLUMNS) {
+            (void)fprintf(out, "%s\n", text);
+        } else if (width[c] > 0) {
+            (void)fprintf(out, "%-*s  ", width[c], text);
+        }
+    }
+}
+
+static void print_table(struct cli *s, const struct key_summaries *k, const struct key_uses *uses)
+{
+    int width[COLUMNS] = { 0 };
+    measure(k, uses, width);
+    print_row(s->out, NULL, width);
+    for (size_t i = 0; i < k->count && ferror(s->out) == 0; i++) {
+        json_auto_t *row = key_summaries_row(k, i, uses);
+        print_row(s->out, row, width);
+    }
+    if (k->inventory.count > k->count && output_is_terminal(s)) {
+        (void)fprintf(s->out, "\nAdd --objects to list each object (%zu in all).\n",
+                      k->inventory.count);
+    }
+}
+
+static enum err list_keys(struct key_listing *l, struct ringkeep_client *c, const uint8_t *id)
+{
+    KEY_SUMMARIES_SCOPED k = { 0 };
+    TRY(key_summaries_read(c, id, l->s->options.linearizable, &k));
+    if (!l->s->options.json) {
+        print_table(l->s, &k, l->uses);
+        return ERR_OK;
+    }
+    l->rows = json_array();
+    for (size_t i = 0; i < k.count && key_listing_add(l, key_summaries_row(&k, i, l->uses));) {
+        i++;
+    }
+    key_listing_end(l, true);
+    return ERR_OK;
+}
+
+static enum err list_objects(struct key_listing *l, struct ringkeep_client *c, const uint8_t *id)
+{
+    l->rows = l->s->options.json ? json_array() : NULL;
+    const enum err e =
+        (enum err)ringkeep_list(c, id, l->s->options.linearizable, key_listing_object, l);
+    key_listing_end(l, e == ERR_OK);
+    return e;
+}
+
+enum err cli_key_list(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    KEY_USES_SCOPED uses = { 0 };
+    uint8_t id[ID_SIZE];
+    const struct cli_options *o = &s->options;
+    struct key_listing l = { .s = s, .uses = &uses, .streams = true };
+    if (o->keys && o->objects) {
+        return cli_error(s, ERR_USAGE, "key list takes either --keys or --objects");
+    }
+    TRY(key_use_keyring(s, &c, id));
+    TRY(o->verbose ? key_uses_ask(s, c, id, &uses) : ERR_OK);
+    const bool by_key = o->keys || (!o->objects && !o->json && output_is_terminal(s));
+    const enum err e = by_key ? list_keys(&l, c, id) : list_objects(&l, c, id);
+    return e == ERR_OK ? e : client_use_fail(s, e, "key list");
+}

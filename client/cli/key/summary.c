@@ -1,0 +1,269 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads a keyring's inventory, and summarizes the objects of each key. */
+#include "client/cli/key/summary.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/guard.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+/* What a row needs of an object's attributes. */
+struct detail {
+    struct key_type type;
+    uint64_t class;
+    struct client_guard guard;
+    bool assigned, destroyable;
+    char end_date[sizeof "2030-12-31"];
+};
+
+void key_summaries_drop(struct key_summaries *k)
+{
+    inventory_drop(&k->inventory);
+    buf_drop(&k->details);
+    free(k->order);
+}
+
+/* -- reading -- */
+
+struct reading {
+    struct key_summaries *k;
+    const struct client_guards *guards;
+    enum err error;
+};
+
+static bool take_object(void *arg, const struct ringkeep_object *o)
+{
+    struct reading *r = arg;
+    const struct bytes list = bytes_of(o->attributes, o->attributes_size);
+    struct detail d = { .type = key_type_of(list), .class = UINT64_MAX, .destroyable = true };
+    struct bytes date;
+    (void)!template_get_u64(list, CKA_CLASS, &d.class);
+    (void)!template_get_bool(list, CKA_RINGKEEP_ASSIGNED, &d.assigned);
+    (void)!template_get_bool(list, CKA_DESTROYABLE, &d.destroyable);
+    (void)client_guard_of(r->guards, o->object_id, list, &d.guard);
+    if (template_get(list, CKA_END_DATE, &date) == ERR_OK && date.size == 8 && date.data[0] > '0') {
+        const char *digits = (const char *)date.data;
+        (void)snprintf(d.end_date, sizeof d.end_date, "%.4s-%.2s-%.2s", digits, digits + 4,
+                       digits + 6);
+    }
+    r->error = inventory_add(&r->k->inventory, o->object_id, list);
+    if (r->error == ERR_OK) {
+        r->error = buf_append(&r->k->details, bytes_of(&d, sizeof d),
+                              sizeof d * LIMIT_OBJECTS_PER_KEYRING);
+    }
+    return r->error == ERR_OK;
+}
+
+/* A damaged or just deleted record must not hide the other keys. */
+static enum err read_state(struct ringkeep_client *c,
+                           const uint8_t *keyring_id,
+                           struct inventory_item *item)
+{
+    uint8_t stored[ID_SIZE + STORED_VALUE_MAX];
+    size_t size = sizeof stored;
+    struct bytes value;
+    enum err e = (enum err)ringkeep_reveal(
+        c, keyring_id, &(struct ringkeep_key){ .object_id = item->id }, stored, &size);
+    e = e == ERR_OK ? stored_record_value(item->id, bytes_of(stored, size), &value) : e;
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND || e == ERR_BAD_CONTENT || e == ERR_TOO_LARGE ? ERR_OK : e;
+    }
+    return buf_append(&item->value, value, STORED_VALUE_MAX);
+}
+
+static bool has_row(const struct inventory_item *item)
+{
+    const struct stored_row *row = stored_row(item->kind);
+    return item->head == item && row->owner != STORED_OWNER_KEYRING &&
+           (row->space == NULL || item->kind == STORED_KEY_STATE);
+}
+
+static int by_name(const void *a, const void *b, void *arg)
+{
+    const struct inventory_item *items = arg, *one = &items[*(const size_t *)a],
+                                *two = &items[*(const size_t *)b];
+    const int order = strverscmp(one->name, two->name);
+    return order != 0 ? order : memcmp(one->id, two->id, ID_SIZE);
+}
+
+enum err key_summaries_read(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            bool linearizable,
+                            struct key_summaries *out)
+{
+    CLIENT_GUARDS_SCOPED guards = { 0 };
+    struct reading r = { out, &guards, ERR_OK };
+    struct inventory *v = &out->inventory;
+    TRY(client_guards_read(c, keyring_id, &guards));
+    TRY((enum err)ringkeep_list(c, keyring_id, linearizable, take_object, &r));
+    TRY(r.error);
+    for (size_t i = 0; i < v->count; i++) {
+        TRY(v->item[i].kind == STORED_KEY_STATE ? read_state(c, keyring_id, &v->item[i]) : ERR_OK);
+    }
+    TRY(inventory_group(v));
+    out->order = calloc(v->count + 1, sizeof *out->order);
+    if (out->order == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < v->count; i++) {
+        if (has_row(&v->item[i])) {
+            out->order[out->count++] = i;
+        }
+    }
+    qsort_r(out->order, out->count, sizeof *out->order, by_name, v->item);
+    return ERR_OK;
+}
+
+/* -- rows -- */
+
+struct tally {
+    const struct inventory_item *newest; /* version, or else the head */
+    struct client_guard guard;           /* of the newest version that has one */
+    unsigned objects, certificates, versions;
+    unsigned approved, bound, assigned, permanent; /* versions with each guard */
+    struct ringkeep_use_count use;
+};
+
+static const struct detail *detail_of(const struct key_summaries *k,
+                                      const struct inventory_item *item)
+{
+    return (const struct detail *)(const void *)k->details.data + (item - k->inventory.item);
+}
+
+static void count_version(struct tally *t, const struct detail *d)
+{
+    t->versions++;
+    t->assigned += d->assigned ? 1 : 0;
+    t->permanent += d->destroyable ? 0 : 1;
+    if (d->guard.need > 0) {
+        t->approved++;
+        t->guard.need = d->guard.need;
+        t->guard.approvers = d->guard.approvers;
+    }
+    if (d->guard.module[0] != '\0') {
+        t->bound++;
+        memcpy(t->guard.module, d->guard.module, sizeof t->guard.module);
+    }
+}
+
+static struct tally count_objects(const struct key_summaries *k,
+                                  const struct inventory_item *head,
+                                  uint32_t latest,
+                                  const struct key_uses *uses)
+{
+    struct tally t = { .newest = head };
+    for (const struct inventory_item *item = head; item != NULL; item = item->next) {
+        const struct ringkeep_use_count use = key_uses_of(uses, item->id);
+        t.objects++;
+        if (stored_is_record(item->kind)) {
+            continue;
+        }
+        t.certificates += item != head && item->kind == STORED_CERTIFICATE ? 1 : 0;
+        t.use.count += use.count;
+        t.use.last_s = use.last_s > t.use.last_s ? use.last_s : t.use.last_s;
+        if (item == head || (item->part == KEY_PART_KEY && item->version <= latest)) {
+            t.newest = item;
+            count_version(&t, detail_of(k, item));
+        }
+    }
+    return t;
+}
+
+static void put_text(json_t *row, const char *field, const char *text)
+{
+    char clean[STORED_NAME_MAX + 1];
+    (void)snprintf(clean, sizeof clean, "%s", text);
+    output_clean(clean);
+    json_t *value = clean[0] == '\0' ? NULL : json_string(clean); /* NULL unless it is UTF-8 */
+    (void)json_object_set_new(row, field, value == NULL ? json_null() : value);
+}
+
+/* 0 becomes null. */
+static void put_number(json_t *row, const char *field, uint64_t number)
+{
+    (void)json_object_set_new(row, field,
+                              number == 0 ? json_null() : json_integer((json_int_t)number));
+}
+
+static json_t *guards_of(const struct tally *t, bool deletion_denied)
+{
+    char quorum[32];
+    (void)snprintf(quorum, sizeof quorum, "%u of %u", t->guard.need, t->guard.approvers);
+    const struct {
+        unsigned versions;
+        const char *text, *detail;
+    } guards[] = {
+        { t->approved, "approval ", quorum },
+        { t->bound, "module ", t->guard.module },
+        { t->assigned, "authorization data", "" },
+        { deletion_denied ? t->versions : t->permanent, "no deletion", "" },
+    };
+    json_t *all = json_array();
+    for (size_t i = 0; i < sizeof guards / sizeof guards[0]; i++) {
+        if (guards[i].versions > 0) {
+            (void)json_array_append_new(
+                all, json_sprintf("%s%s%s", guards[i].text, guards[i].detail,
+                                  guards[i].versions < t->versions ? " (some versions)" : ""));
+        }
+    }
+    return all;
+}
+
+static const char *problem_of(const struct key_state *state, const struct tally *t)
+{
+    if (state->oldest == 0) {
+        return "settings unreadable";
+    }
+    if (!key_state_is_usable(state)) {
+        return state->latest == 0 ? "being created" : "being deleted";
+    }
+    return t->versions <= state->latest - state->oldest ? "versions missing" : "";
+}
+
+/* The state is zero unless this is a named key. */
+static void put_versions(json_t *row, const struct key_state *state, bool is_key)
+{
+    const bool named = state->latest > 0;
+    put_number(row, "oldest_version", named ? state->oldest : is_key);
+    put_number(row, "latest_version", named ? state->latest : is_key);
+    put_number(row, "created", named ? key_state_created(state, state->oldest) : 0);
+    put_number(row, "rotated", state->latest > 1 ? key_state_created(state, state->latest) : 0);
+    put_number(row, "next_rotation", state->period_s > 0 ? state->rotated_s + state->period_s : 0);
+}
+
+json_t *key_summaries_row(const struct key_summaries *k, size_t index, const struct key_uses *uses)
+{
+    const struct inventory_item *head = &k->inventory.item[k->order[index]];
+    const bool named = head->kind == STORED_KEY_STATE;
+    struct key_state state;
+    char id[2 * ID_SIZE + 1];
+    if (!named || key_state_decode(buf_bytes(&head->value), &state) != ERR_OK) {
+        state = (struct key_state){ 0 };
+    }
+    const struct tally t = count_objects(k, head, state.latest, uses);
+    const struct detail *d = detail_of(k, t.newest);
+    json_t *row = json_object();
+    put_text(row, "label", head->name);
+    put_text(row, "object", hex_from(bytes_of(t.newest->id, ID_SIZE), id));
+    put_text(row, "class",
+             stored_is_record(t.newest->kind) ? stored_row(head->kind)->noun
+                                              : key_class_name(d->class));
+    key_listing_type(row, d->type);
+    if ((state.flags & KEY_DERIVED) != 0 || strcmp(state.type, "hmac") == 0) {
+        put_text(row, "type", state.type); /* its objects are only generic secrets */
+    }
+    put_versions(row, &state, d->class == CKO_SECRET_KEY || d->class == CKO_PRIVATE_KEY);
+    put_text(row, "end_date", d->end_date);
+    (void)json_object_set_new(row, "guards",
+                              guards_of(&t, named && (state.flags & KEY_DELETION_ALLOWED) == 0));
+    put_text(row, "problem", named ? problem_of(&state, &t) : "");
+    put_number(row, "objects", t.objects);
+    (void)json_object_set_new(row, "certificates", json_integer(t.certificates));
+    if (uses->counted) {
+        (void)json_object_set_new(row, "uses", json_integer((json_int_t)t.use.count));
+        put_number(row, "last_used", t.use.last_s);
+    }
+    return row;
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Describes each key of a keyring, with all its versions, in one JSON row. */
+#ifndef RINGKEEP_CLIENT_CLI_KEY_SUMMARY_H
+#define RINGKEEP_CLIENT_CLI_KEY_SUMMARY_H
+
+#include "client/cli/key/match.h"
+#include "proto/stored/inventory.h"
+
+struct key_summaries {
+    struct inventory inventory;
+    struct buf details; /* for each of its items */
+    size_t *order;      /* the items that get a row, by name */
+    size_t count;
+};
+void key_summaries_drop(struct key_summaries *k);
+#define KEY_SUMMARIES_SCOPED __attribute__((cleanup(key_summaries_drop))) struct key_summaries
+
+/* Any other object of an application also gets a row. Ringkeep's own bookkeeping gets none. */
+enum err key_summaries_read(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            bool linearizable,
+                            struct key_summaries *out) MUST_USE;
+/* Returns a new row. Its times are Unix seconds, and what does not apply is null. */
+json_t *key_summaries_row(const struct key_summaries *k, size_t index, const struct key_uses *uses);
+
+#endif
