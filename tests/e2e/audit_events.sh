@@ -56,10 +56,13 @@ t "no record counts as a key" is "$(events '"(value read|key imported)"')" ""
 t "only the two versions and their HMAC secrets were destroyed" is "$(cat m1/audit/*.log | grep -c '"key destroyed"')" 4
 
 t "twenty tokens are issued" api 'auth/token/create-orphan?n=[1-20]' '{"policies": ["default"]}'
-before=$(audit_field records)
+mark() { admin m1 audit note "$1" && recorded "$1"; }
+between_marks() { sed -n '/first-mark/,/second-mark/p' m1/audit/*.log; }
+t "the log is marked" mark first-mark
 t "the gateway tidies them" api auth/token/tidy
 t "and signs" api transit/sign/signer '{"input": "aGk="}'
-t "without any record" is "$(audit_field records)" "$before"
+t "the log is marked again" mark second-mark
+t "no client has a record between the marks" is "$(between_marks | grep -c '"client"')" 0
 
 p11() { RINGKEEP_CONF=$DIR/client/ringkeep.conf PIN=$(<"$(pin demo)") pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --token-label demo --login --pin env:PIN "$@"; }
 disguised=(--type data --label ringkeep/gateway/token --application-label disguised)

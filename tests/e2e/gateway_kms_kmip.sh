@@ -50,3 +50,7 @@ t "the keyring forbids changes of attributes" client policy set --keyring databa
 rules kmip create gateway gateway2
 key_ids() { client key list databases --json --pin-file "$(pin demo)" | json "{len(r['id']) for r in d['rows'] if r['class'].endswith('key')}"; }
 t "new KMIP keys still get a CKA_ID" is "$(key_ids)" "{32}"
+
+ssh-keygen -q -N '' -t ed25519 -f "$DIR/alice"
+t "an approval rule covers every key" admin m1 approval rule key 1 "alice=$DIR/alice.pub" databases --po-pin-file "$(pin po)"
+rules kmip withheld gateway gateway2

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Tests KMIP with PyKMIP, and with a small TTLV client for what PyKMIP cannot send:
-kmip_rules.py create|guarded|exporting|unreadable|stress GATEWAY GATEWAY. Both serve one keyring; the second has export_keys."""
+kmip_rules.py create|guarded|exporting|unreadable|withheld|stress GATEWAY GATEWAY. Both serve one keyring; the second has export_keys."""
 import base64
 import concurrent.futures
 import hashlib
@@ -267,6 +267,11 @@ def unreadable():
     check("an earlier key stays unreadable, with a warning", (exporter.ask("get", uid), "Do not stop" in exporter.last["result_message"][0]), (DENIED, True))
 
 
+def withheld():
+    r = Raw(SECOND)
+    check("Register refuses a key that the rule would withhold", (r.register(), "approval rule" in r.last["result_message"][0]), (DENIED, True))
+
+
 def guarded():
     r = Raw(FIRST, newest=ssl.TLSVersion.TLSv1_2)
     check("DiscoverVersions", [r.get("protocol_version_minor", "discover_versions", protocol_version=v)[1:]
@@ -345,5 +350,5 @@ def create():
         peer.create_key_pair(RSA, 2048, public_usage_mask=[USE.VERIFY], private_usage_mask=[USE.SIGN])
 
 
-{"create": create, "guarded": guarded, "exporting": exporting, "unreadable": unreadable, "stress": stress}[sys.argv[1]]()
+{"create": create, "guarded": guarded, "exporting": exporting, "unreadable": unreadable, "withheld": withheld, "stress": stress}[sys.argv[1]]()
 sys.exit(1 if failed else 0)

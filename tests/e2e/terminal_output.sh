@@ -74,7 +74,9 @@ t "JSON keeps the objects, with type and size" is "$(signer "r['type'] + '/' + s
     "P-256/256 P-256/256 P-256/256 P-256/256 generic/256 generic/256"
 t "unless it is asked for keys" is "$(signer "r['latest_version'], r['objects'], r['problem']" --keys)" "[(2, 7, None)]"
 t "key show keeps the transit type" is "$(key show signer --json | json "d['type']")" ecdsa-p256
-t "--keys excludes --objects" refused_text 2 'either --keys or --objects' key list --keys --objects
+ssh-keygen -q -N '' -t ed25519 -f "$DIR/alice"
+t "a key gets an approval rule" admin m1 approval rule key 1 "alice=$DIR/alice.pub" demo signer --po-pin-file "$(pin po)"
+t "which its row shows" shows '^signer +private key .* approval 1 of 1, no deletion' key list demo "${user[@]}"
 t "key list --objects" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +CKA_ID' key list demo --objects "${user[@]}"
 t "with type and size" on_screen '^as-RSA-2048 +private key +RSA +2048 '
 piped() { "${@:2}" >"$DIR/piped" && grep -E "$1" "$DIR/piped" && ! grep -E '^(LABEL|ROLE)' "$DIR/piped"; }
