@@ -96,6 +96,7 @@ help:
 ##   make models                     the Spin models of leases and logins at full size
 ##   make chaos [SECONDS=60] [SEED=x]  real processes under kills, partitions, bad disks and clocks
 ##   make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]  the same for hours
+##   make lifecycle [SEED=x] [SEEDS=4] [EVENTS=10]  random procedures while applications keep running
 ##   make backup-test [OBJECTS=20000]  backup and restore while daemons are killed
 ##   make admin-test                 every role with every command; Ansible
 ##   make service-test [RELEASE=13]  the packages on three machines with systemd
@@ -224,6 +225,11 @@ soak:
 	@$(MAKE) -s -j$$(nproc) tests-build
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/chaos/soak.sh
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) JUDGE_SPEED=yes tests/e2e/docker_compose.sh
+lifecycle:
+	@deploy/install.sh build run test
+	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/lifecycle/run.sh
+.PHONY: lifecycle
 export WRITES RACES SEEDS
 asan:
 	@deploy/install.sh build run test

@@ -19,6 +19,7 @@ stage asan-unit "SUITE=programs $make asan" "the unit and standalone tests under
 stage asan "SUITE=scripts $make asan" "the end-to-end scripts under ASan and UBSan"
 stage service "$make service-test" "the packages on three machines with systemd"
 stage backup "$make backup-test" "backup and restore under kills, and of earlier releases' data"
+stage lifecycle "$make lifecycle MINUTES=20" "random procedures while applications keep running"
 stage admin "$make admin-test" "every role with every command, and Ansible"
 stage compose tests/run/compose_demo.sh "the demo in containers"
 stage clients "$make clients" "real PKCS#11 applications"

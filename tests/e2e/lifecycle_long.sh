@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Sequences of events with which `make lifecycle` has found faults.
+cd "$(dirname "$0")/../.." || exit 1
+status=0
+replay() { tests/lifecycle/seed.sh "$@" || status=1; }
+
+# Running clients accept a log index that went back.
+replay 1 restore_cluster
+# Clients follow a CA rotation after most members have changed.
+replay 1 replace_two,ca_rotation
+replay 1 recover,ca_rotation
+replay 1 join,remove,theft
+# Running clients learn new addresses.
+replay 1 move_all
+# A login skips a member that has lost the activation.
+replay 1 tamper,clear
+# A returning member gets the new SMK from peers that it has never met.
+replay 1 tamper:m3,smk_rollover,replace_two,clear
+exit "$status"

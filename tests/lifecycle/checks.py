@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Compares the applications, the clients and each member with the model."""
+import shutil
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from commands import RECOVERY_SECONDS, Failure, eventually, note, require
+from model import ENCODED
+from world import ANCHOR, FIXED_PIN, GROUP, OPERATOR, copy_of_client
+
+LAPSED_LOGINS = 16  # a client picks a member at random
+
+
+def compare(things, live, works):
+    for thing in things:
+        require(works(thing) == (thing in live), f"{thing} does not work" if thing in live else f"{thing} works, but should be gone")
+
+
+def check_anchor(w, token, keyring):
+    require(w.anchors[keyring].works(token), f"{ANCHOR} of {keyring} does not work")
+
+
+def check_keys(w, token):
+    check_anchor(w, token, "demo")
+    compare(w.versions, w.state.versions, lambda version: version.works(token))
+
+
+def check_group_keys(w, token):
+    check_anchor(w, token, "shared")
+    compare(w.group_keys, w.live_group_keys, lambda key: key.works(token))
+
+
+def check_gateway(w):
+    w.gateway.request(f"transit/encrypt/{ANCHOR}", {"plaintext": ENCODED})
+    compare(w.versions + w.credentials, w.state.versions | w.state.credentials, lambda thing: thing.works_at_gateway(w.gateway))
+    w.gateway.request("sys/health")
+
+
+def check_applications(w):
+    """All have the same deadline. One may log in again only if the procedure is documented to end its login."""
+    def application(token, check, pin):
+        try:
+            check(w, token)
+        except Failure:
+            if token not in w.may_log_in:
+                raise
+            token.login(pin)
+            check(w, token)
+
+    def in_time(name, check, *arguments):
+        began = time.monotonic()
+        eventually(f"the running {name} works", lambda: check(*arguments), RECOVERY_SECONDS)
+        seconds = time.monotonic() - began
+        require(seconds <= RECOVERY_SECONDS, f"the running {name} works only after {seconds:.1f} s")
+
+    with ThreadPoolExecutor() as pool:
+        results = [pool.submit(in_time, "PKCS#11 application", application, w.pkcs11, check_keys, w.state.krco),
+                   pool.submit(in_time, "STC client", application, w.stc, check_keys, w.state.krco),
+                   pool.submit(in_time, "HA client", application, w.ha, check_group_keys, FIXED_PIN),
+                   pool.submit(in_time, "gateway", check_gateway, w)]
+    problems = [str(result.exception()) for result in results if result.exception()]
+    require(not problems, "; ".join(problems))
+    w.may_log_in.clear()
+
+
+def check_keyring(w, member=None):
+    with w.new_login(member=member) as token:
+        check_keys(w, token)
+        for check, per_member in w.sample_checks.items():
+            if per_member == (member is not None):
+                check(token)
+
+
+def check_activation(w, member=None):
+    with w.new_login("quorum", member) as token:
+        check_anchor(w, token, "quorum")
+
+
+def is_healthy(member):
+    return member.admin("status --check", codes=(0, 8), record=False).returncode == 0
+
+
+def check_members(w):
+    """The verdict is HEALTHY exactly if no member is absent, and each member then serves without the others' help."""
+    for member in w.serving:
+        eventually(f"{member} reports the cluster's health", lambda: member.admin("status --check", codes=(8 if w.absent else 0,), record=False))
+        eventually(f"{member} serves", lambda: check_keyring(w, member), RECOVERY_SECONDS)
+        eventually(f"{member} has the activation", lambda: check_activation(w, member), RECOVERY_SECONDS)
+
+
+def check_group(w):
+    def verdict(*codes):
+        return w.user("hagroup list group --check", FIXED_PIN, GROUP, codes=codes, record=False).returncode
+
+    if verdict(0, 8 if w.group_may_differ else 0) != 0:
+        w.user("hagroup synchronize group", FIXED_PIN, GROUP)
+        verdict(0)
+    w.group_may_differ = False
+    for config in (OPERATOR, "second/ringkeep.conf"):
+        try:
+            with w.new_login("shared", config=config) as token:
+                check_group_keys(w, token)
+        except Failure as failure:
+            raise Failure(f"'hagroup list --check' passes, but with {config}: {failure}") from None
+
+
+def check_lapsed_activation(w):
+    """Every login succeeds while any member has the activation. The key holder then renews it."""
+    for attempt in range(LAPSED_LOGINS if set(w.serving) - w.lapsed else 0):
+        try:
+            check_activation(w)
+        except Failure as failure:
+            raise Failure(f"login {attempt + 1} to the activated role: {failure}") from None
+    for member in (m for m in w.serving if m in w.lapsed):
+        eventually(f"{member} has the activation, or is not HEALTHY", lambda: is_healthy(member) and check_activation(w, member))
+    w.activate()
+
+
+def check_offline_client(w):
+    """Given an endpoint, it works, or its error names the one command that repairs it."""
+    if w.ca_started:
+        return  # the copy would take the client off the list of those that wait
+    config = copy_of_client("offline", w.serving)
+    result = w.user("key list demo", config=config, codes=None, record=False)
+    if result.returncode != 0:
+        require(w.offline_may_need_trust and "client trust" in result.stderr, f"the offline client: {result.stderr.strip()}")
+        w.trust_ca(config, record=False)
+    with w.new_login(config=config) as token:
+        check_keys(w, token)
+
+
+def check_all(w):
+    note("check")
+    check_applications(w)
+    w.settle()
+    if w.lapsed & set(w.serving):
+        check_lapsed_activation(w)
+    eventually("a new process works", lambda: check_keyring(w), RECOVERY_SECONDS)
+    check_members(w)
+    check_group(w)
+    check_offline_client(w)
+    compare(w.blobs, w.state.blobs, lambda blob: w.user(f"key insert demo {blob}", codes=(0, 1, 5), record=False).returncode == 0)
+    for name in w.revoked_clients:
+        config = copy_of_client(name, w.serving)
+        shutil.copy("operator/ca.crt", Path(config).parent)  # so that the member refuses, and not the client
+        w.user("key list demo", config=config, codes=(4,), record=False)

@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `make lifecycle`: runs seeds side by side, each in its own network namespace. See docs/internals/testing.md.
+set -uo pipefail
+cd "$(dirname "$0")/../.." || exit 1
+for name in SEEDS MINUTES JOBS; do
+    [[ ${!name:-1} =~ ^[1-9][0-9]*$ ]] || { echo "error: $name must be a positive number" >&2; exit 2; }
+done
+[[ ${SEED:-1} =~ ^[0-9]+(,[0-9]+)*$ ]] || { echo "error: SEED must be a number, or several separated by commas" >&2; exit 2; }
+out=${LOGS:-build/lifecycle}
+mkdir -p "$out" && out=$(realpath "$out") || exit 1
+JOBS=${JOBS:-$((2 * $(nproc)))}
+# shellcheck source=tests/run/parallel.sh
+. tests/run/parallel.sh
+parallel_excerpt() { grep -v '^ok ' "$out/$1.log"; }
+
+run_seed() { # seed-NUMBER
+    local failed=0 TIMEFORMAT='%0U + %0S'
+    : >"$out/$1.retries"
+    RINGKEEP_TEST_RETRIES=$out/$1.retries WAIT_FACTOR=${WAIT_FACTOR:-1} \
+        timeout -k 30 1h "${isolated[@]}" tests/lifecycle/seed.sh "${1#seed-}" "${EVENTS:-10}" >"$out/$1.log" 2>&1 </dev/null &
+    echo $! >"$out/$1.pid"
+    { time wait $! || failed=1; } 2>"$out/$1.times"
+    echo "$(grep -c '^ok ' "$out/$1.log") $failed 0 $(($(tail -n 1 "$out/$1.times")))" >"$out/$1.result"
+}
+
+parallel_open
+if [ -n "${SEED:-}" ] && [ -z "${SEEDS:-}${MINUTES:-}" ]; then
+    for seed in ${SEED//,/ }; do parallel_run run_seed "seed-$seed"; done
+else
+    for ((i = 0; ${MINUTES:-0} ? SECONDS < 60 * MINUTES : i < ${SEEDS:-4}; i++)); do parallel_run run_seed "seed-$((${SEED:-1} + i))"; done
+fi
+parallel_wait
+parallel_close

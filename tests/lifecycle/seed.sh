@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# seed.sh SEED EVENTS: prepares the files that need other tools, and runs one seed. EVENTS is a count or a list.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/kms_kmip.sh
+. "$here/tests/lib/kms_kmip.sh"
+# shellcheck source=tests/lib/module.sh
+. "$here/tests/lib/module.sh"
+# shellcheck source=tests/lib/ped.sh
+. "$here/tests/lib/ped.sh"
+
+prepare() {
+    chmod 711 . && mkdir -m 700 secrets && token_holders alice && build_modules probe ascii &&
+        gcc -D_GNU_SOURCE -shared -fPIC -o one_member.so "$here/tests/lifecycle/one_member.c" &&
+        gateway_configure gateway $((BASE + 1797)) &&
+        { recipe kmip ini | sed "s/0.0.0.0:5696/127.0.0.1:$((BASE + 1799))/" && kmip_certify gateway; } >>gateway/gateway.conf
+}
+prepare >prepare.log 2>&1 || { cat prepare.log; echo "not ok the files are prepared"; exit 1; }
+APPLICATION_PRELOAD=$(foreign printenv LD_PRELOAD) SOFTHSM=$SOFTHSM /usr/bin/python3 -B -u -W ignore "$here/tests/lifecycle/main.py" "$@"
