@@ -172,11 +172,10 @@ int ringkeep_extract(struct ringkeep_client *c,
     return (int)extract(c, keyring_id, with, out, out_size);
 }
 
-int ringkeep_insert(struct ringkeep_client *c,
-                    const uint8_t keyring_id[16],
-                    const struct ringkeep_insertion *with,
-                    ringkeep_object_cb cb,
-                    void *arg)
+enum err client_insert(struct ringkeep_client *c,
+                       const uint8_t keyring_id[ID_SIZE],
+                       const struct ringkeep_insertion *with,
+                       const struct client_unpacking *how)
 {
     CLIENT_TRANSFER_SCOPED t = { 0 };
     const struct bytes blob = bytes_of(with->blob, with->blob_size);
@@ -191,9 +190,10 @@ int ringkeep_insert(struct ringkeep_client *c,
                         (unsigned)h.needed, (unsigned)h.shares, p.count);
         return ERR_BLOB_PASSWORDS;
     }
-    TRY(client_transfer_begin(&t, c, keyring_id, key_only ? CONTAINER_UNLOCK : CONTAINER_INSERT,
-                              blob));
-    if ((with->flags & (RINGKEEP_SESSION_KEY | RINGKEEP_READ_ONLY)) == 0) {
+    const enum container_step step = how->preview ? CONTAINER_INSERT_PREVIEW : CONTAINER_INSERT;
+    TRY(client_transfer_begin(&t, c, keyring_id, key_only ? CONTAINER_UNLOCK : step, blob));
+    client_transfer_choose(&t, how->choices);
+    if (!how->preview && (with->flags & (RINGKEEP_SESSION_KEY | RINGKEEP_READ_ONLY)) == 0) {
         client_transfer_writes(&t);
     }
     const enum err e = run_with(&t, &p, CONTAINER_PASSWORDS_OPEN, h.nonce);
@@ -201,5 +201,16 @@ int ringkeep_insert(struct ringkeep_client *c,
         client_text_set("too many wrong blob passwords in this login: try again in ten seconds");
     }
     TRY(e);
-    return (int)client_transfer_show(&t, key_only ? 1 : h.count, &cb, arg);
+    ringkeep_object_cb cb = how->cb;
+    return client_transfer_show(&t, key_only ? 1 : h.count, &cb, how->arg);
+}
+
+int ringkeep_insert(struct ringkeep_client *c,
+                    const uint8_t keyring_id[16],
+                    const struct ringkeep_insertion *with,
+                    ringkeep_object_cb cb,
+                    void *arg)
+{
+    return (int)client_insert(c, keyring_id, with,
+                              &(struct client_unpacking){ .cb = cb, .arg = arg });
 }

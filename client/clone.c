@@ -13,6 +13,8 @@ struct round {
     struct ringkeep_keyring from, to;
     const struct ringkeep_key *objects; /* NULL: the masking key */
     size_t count;
+    const struct key_rename *renames; /* NULL, or one for each object */
+    struct buf choices;
     struct client_transfer source, target;
     size_t sent;
     /* Seen before the first round. No round waits until the previous one's write is visible. */
@@ -25,6 +27,7 @@ static void round_drop(struct round *x)
 {
     client_transfer_drop(&x->source);
     client_transfer_drop(&x->target);
+    buf_drop(&x->choices);
 }
 #define ROUND_SCOPED __attribute__((cleanup(round_drop))) struct round
 
@@ -59,7 +62,7 @@ static enum err ask_source(struct round *x)
 static enum err attempt(struct client_call *call, void *arg)
 {
     struct round *x = arg;
-    TRY(client_transfer_check_member(call));
+    TRY(client_transfer_check_member(call, x->renames != NULL));
     TRY(client_transfer_begin(&x->target, x->to.client, x->to.id, CONTAINER_OFFER,
                               bytes_of(NULL, 0)));
     client_transfer_since(&x->target, x->target_index);
@@ -74,6 +77,11 @@ static enum err attempt(struct client_call *call, void *arg)
                               client_transfer_result(&x->source)));
     client_transfer_since(&x->target, x->target_index);
     client_transfer_writes(&x->target);
+    buf_clear(&x->choices);
+    for (size_t i = 0; x->renames != NULL && i < x->sent; i++) {
+        TRY(key_choices_add(&x->choices, x->objects[i].object_id, &x->renames[i]));
+    }
+    client_transfer_choose(&x->target, buf_bytes(&x->choices));
     return client_call_ask(call, &x->target.request);
 }
 
@@ -147,6 +155,22 @@ int ringkeep_clone(const struct ringkeep_keyring *from,
     for (; x.count > 0; x.objects += x.sent, x.count -= x.sent) {
         TRY(run(&x));
         TRY(client_transfer_show(&x.target, x.sent, &cb, arg));
+    }
+    return ERR_OK;
+}
+
+enum err client_clone_renamed(const struct ringkeep_keyring *from,
+                              const struct ringkeep_keyring *to,
+                              const struct ringkeep_key *objects,
+                              const struct key_rename *renames,
+                              size_t count)
+{
+    ROUND_SCOPED x = { .from = *from, .to = *to, .objects = objects, .renames = renames };
+    ringkeep_object_cb none = NULL;
+    for (; count > 0; x.objects += x.sent, x.renames += x.sent, count -= x.sent) {
+        x.count = count < CONTAINER_RENAMES ? count : CONTAINER_RENAMES;
+        TRY(run(&x));
+        TRY(client_transfer_show(&x.target, x.sent, &none, NULL));
     }
     return ERR_OK;
 }

@@ -50,7 +50,7 @@ struct ringkeep_insertion {
 };
 /* Returns all of a blob's objects or none, with their ids, as the token or session objects that
  * they were. cb receives them in order. A stored object with the same id is kept, and passed
- * instead. */
+ * instead; if it is a version of a named key with another value, the result is ERR_CONFLICT. */
 RINGKEEP_API int ringkeep_insert(struct ringkeep_client *c,
                                  const uint8_t keyring_id[16],
                                  const struct ringkeep_insertion *with,

@@ -13,6 +13,7 @@
 #include "client/route.h"
 
 #define MINOR_OF_TRANSFERS 4u
+#define MINOR_OF_CHOICES 5u /* and of previews */
 
 struct transfer_wire {
     Ringkeep__Transfer message;
@@ -57,6 +58,7 @@ enum err client_transfer_begin(struct client_transfer *t,
                                           .request_ms = LIMIT_REQUEST_MS };
     t->request.type = row->frame;
     t->passwords = bytes_of(NULL, 0);
+    t->chosen = 0;
     return ERR_OK;
 }
 
@@ -96,20 +98,31 @@ enum err client_transfer_objects(struct client_transfer *t,
     return ERR_OK;
 }
 
-enum err client_transfer_check_member(const struct client_call *call)
+void client_transfer_choose(struct client_transfer *t, struct bytes choices)
 {
-    if (call->first.conn->minor >= MINOR_OF_TRANSFERS) {
+    t->wire->message.has_choices = choices.size > 0;
+    t->wire->message.choices = client_pb_of(choices.data, choices.size);
+    for (struct bytes one; container_list_next(&choices, &one);) {
+        t->chosen++;
+    }
+}
+
+enum err client_transfer_check_member(const struct client_call *call, bool chooses)
+{
+    if (call->first.conn->minor >= (chooses ? MINOR_OF_CHOICES : MINOR_OF_TRANSFERS)) {
         return ERR_OK;
     }
-    client_text_set("the member at %s runs an older release without blobs and cloning: upgrade it",
-                    call->first.conn->address);
+    client_text_set("the member at %s runs an older release without %s: upgrade it",
+                    call->first.conn->address,
+                    chooses ? "the merging of keys" : "blobs and cloning");
     return ERR_RELEASE;
 }
 
 static enum err prepare(struct client_call *call, void *arg)
 {
     struct client_transfer *t = arg;
-    TRY(client_transfer_check_member(call));
+    TRY(client_transfer_check_member(call,
+                                     t->chosen > 0 || container_is_preview(t->wire->message.step)));
     if (t->passwords.size == 0) {
         return ERR_OK;
     }
@@ -136,17 +149,55 @@ struct bytes client_transfer_result(const struct client_transfer *t)
 struct delivery {
     ringkeep_object_cb *cb;
     void *arg;
-    size_t count;
+    const struct ringkeep_object *sent;
+    enum err error;
 };
 
-static bool deliver(void *arg, const struct ringkeep_object *object)
+static void deliver(const struct delivery *d, const struct ringkeep_object *object)
 {
-    struct delivery *d = arg;
-    d->count++;
-    if (!(*d->cb)(d->arg, object)) {
+    if (*d->cb != NULL && !(*d->cb)(d->arg, object)) {
         *d->cb = NULL;
     }
+}
+
+/* Only the ids of a named key's versions can arise twice, in keyrings that rotate separately. */
+static bool is_version(const struct ringkeep_object *o)
+{
+    struct stored_name n;
+    const enum stored_kind kind =
+        stored_kind_of(o->object_id, bytes_of(o->attributes, o->attributes_size), &n);
+    return (kind == STORED_KEY || kind == STORED_PUBLIC_KEY) &&
+           key_label_parse(n.name).version != 0;
+}
+
+static bool on_stored(void *arg, const struct ringkeep_object *object)
+{
+    struct delivery *d = arg;
+    uint8_t sent[STORED_FINGERPRINT], stored[STORED_FINGERPRINT];
+    stored_fingerprint(bytes_of(d->sent->attributes, d->sent->attributes_size), sent);
+    stored_fingerprint(bytes_of(object->attributes, object->attributes_size), stored);
+    d->error =
+        is_version(d->sent) && memcmp(sent, stored, sizeof sent) != 0 ? ERR_CONFLICT : ERR_OK;
+    if (d->error == ERR_OK) {
+        deliver(d, object);
+    }
     return false;
+}
+
+/* The keyring may have had an object with this id already. */
+static enum err deliver_stored(const struct client_transfer *t, struct delivery *d)
+{
+    char hex[2 * ID_SIZE + 1];
+    TRY((enum err)ringkeep_find_object(t->client, t->request.keyring_id, d->sent->object_id,
+                                       on_stored, d));
+    if (d->error == ERR_NOTFOUND) {
+        client_text_set("an object was destroyed just after it was stored; repeat the call");
+    } else if (d->error == ERR_CONFLICT) {
+        client_text_set("conflict: the target has a different key under the id %s; copy the key by "
+                        "its name with the ringkeep command, which keeps both",
+                        hex_from(bytes_of(d->sent->object_id, ID_SIZE), hex));
+    }
+    return d->error;
 }
 
 /* `item` is the core's receipt and the attributes. The daemon supplied the blob and the handle. */
@@ -180,24 +231,20 @@ enum err client_transfer_show(const struct client_transfer *t,
 {
     const Ringkeep__Reply *reply = t->request.reply;
     struct bytes list = client_transfer_result(t), a;
-    struct delivery d = { cb, arg, 0 };
-    for (size_t i = 0; i < count && *cb != NULL; i++) {
+    count = t->chosen > 0 ? t->chosen : count;
+    for (size_t i = 0; i < count; i++) {
         struct ringkeep_object o;
+        struct delivery d = { cb, arg, &o, ERR_NOTFOUND };
         if (reply->n_objects != count || reply->n_blobs != count ||
             !container_list_next(&list, &a) ||
             !read_object(a, client_pb_bytes(reply->blobs[i]), reply->objects[i]->handle, &o)) {
             client_text_set("a member returned a malformed list of new objects; repeat the call");
             return ERR_PROTOCOL;
         }
-        if (o.handle != 0 || o.blob != NULL) {
-            (void)deliver(&d, &o);
-            continue;
-        }
-        TRY((enum err)ringkeep_find_object(t->client, t->request.keyring_id, o.object_id, deliver,
-                                           &d));
-        if (d.count <= i) {
-            client_text_set("an object was destroyed just after it was stored; repeat the call");
-            return ERR_NOTFOUND;
+        if (o.handle != 0 || o.blob != NULL || container_is_preview(t->wire->message.step)) {
+            deliver(&d, &o);
+        } else if (*cb != NULL || is_version(&o)) {
+            TRY(deliver_stored(t, &d));
         }
     }
     return ERR_OK;

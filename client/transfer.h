@@ -5,12 +5,14 @@
 
 #include "client/ops.h"
 #include "client/ringkeep_blobs.h"
+#include "proto/stored/merge.h"
 #include "proto/transfer.h"
 
 struct client_transfer {
     struct ringkeep_client *client; /* of the keyring's cluster */
     struct client_request request;
     size_t objects;                  /* that the request names */
+    size_t chosen;                   /* 0: all objects are unpacked */
     struct bytes purpose, passwords; /* if set, each attempt seals them in an envelope */
     struct transfer_wire *wire;      /* owned: the message */
 };
@@ -31,14 +33,35 @@ void client_transfer_writes(struct client_transfer *t);
 enum err client_transfer_objects(struct client_transfer *t,
                                  const struct ringkeep_key *objects,
                                  size_t count) MUST_USE;
+/* Unpacks only these objects (key_choices_add). `choices` is borrowed. */
+void client_transfer_choose(struct client_transfer *t, struct bytes choices);
 /* ERR_RELEASE if the attempt's member is too old. */
-enum err client_transfer_check_member(const struct client_call *call) MUST_USE;
+enum err client_transfer_check_member(const struct client_call *call, bool chooses) MUST_USE;
 enum err client_transfer_run(struct client_transfer *t) MUST_USE;
 struct bytes client_transfer_result(const struct client_transfer *t);
-/* Passes the reply's `count` new objects to *cb, and clears *cb once that returns false. */
+/* Passes the reply's objects to *cb, and clears *cb once that returns false. `count` is that of the
+ * container. ERR_CONFLICT: the keyring has a different key under one of the ids. */
 enum err client_transfer_show(const struct client_transfer *t,
                               size_t count,
                               ringkeep_object_cb *cb,
                               void *arg) MUST_USE;
+
+/* blobs.c: ringkeep_insert, as a preview or for some of the objects. */
+struct client_unpacking {
+    bool preview;
+    struct bytes choices;
+    ringkeep_object_cb cb;
+    void *arg;
+};
+enum err client_insert(struct ringkeep_client *c,
+                       const uint8_t keyring_id[ID_SIZE],
+                       const struct ringkeep_insertion *with,
+                       const struct client_unpacking *how) MUST_USE;
+/* clone.c: ringkeep_clone for stored objects, each of which gets another identity. */
+enum err client_clone_renamed(const struct ringkeep_keyring *from,
+                              const struct ringkeep_keyring *to,
+                              const struct ringkeep_key *objects,
+                              const struct key_rename *renames,
+                              size_t count) MUST_USE;
 
 #endif

@@ -51,8 +51,6 @@
 #define LIMIT_KMIP_CLIENTS 256u /* lines of [kmip] allow */
 #define LIMIT_KMIP_IDLE_MS 3600000u
 #define LIMIT_KMIP_REQUEST 1048576u
-#define LIMIT_KMIP_RESPONSE 2097152u
-#define LIMIT_KMIP_DEPTH 12u /* of nested structures */
 #define LIMIT_KMIP_BATCH 32u
 #define LIMIT_KMIP_VALUE 32768u /* bytes of a stored object, and of an object's attributes */
 #define LIMIT_KMIP_ATTRIBUTES 128u

@@ -66,8 +66,9 @@ static enum err take(struct insertion *x, const struct core_reply *core, Ringkee
                    LIMIT_RING_LARGE));
     struct bytes list = buf_bytes(&x->blobs), blob;
     for (size_t i = 0; container_list_next(&list, &blob); x->count = ++i) {
-        struct blob_header h;
-        if (i == MOST || tags.size < (i + 1) * SEARCH_TAGS || blob_parse(blob, &h) != ERR_OK) {
+        struct blob_header h = { .kind = BLOB_SESSION }; /* a preview omits blobs */
+        if (i == MOST || tags.size < (i + 1) * SEARCH_TAGS ||
+            (blob.size > 0 && blob_parse(blob, &h) != ERR_OK)) {
             return ERR_PROTOCOL;
         }
         memcpy(x->id[i], h.object_id, ID_SIZE);

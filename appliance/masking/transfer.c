@@ -98,6 +98,9 @@ static void ask(struct request *r, const struct transfer_step *step)
     if (step->data < CORE_SECTIONS) {
         q.section[step->data] = wire_bytes(m->data);
     }
+    if (m->has_choices && step->effect == TRANSFER_UNPACKS) {
+        q.section[CORE_IN(BLOB_INSERT, choices)] = wire_bytes(m->choices);
+    }
     if (m->has_envelope) {
         q.section[CORE_IN(BLOB_INSERT, challenge)] = wire_bytes(m->challenge);
         q.section[CORE_IN(BLOB_INSERT, envelope)] = wire_bytes(m->envelope);

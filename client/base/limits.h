@@ -31,8 +31,6 @@
 #define LIMIT_NAMED_PAUSE_MS 10u     /* longest pause after each */
 #define LIMIT_NAMED_CONTEXT 1024u    /* bytes of a derived key's context */
 #define LIMIT_CLI_RANDOM 1073741824u /* bytes of one `ringkeep random` */
-#define LIMIT_ROTATION_MIN_S 3600u
-#define LIMIT_ROTATION_MAX_S 3155760000u /* 100 years */
 
 /* Searching and resealing */
 #define LIMIT_SEARCH_LOCAL 1024u  /* objects that the PKCS#11 module compares one by one */

@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "client/base/text.h"
 #include "client/base/limits.h"
+#include "client/named/destroy.h"
 #include "client/named/key.h"
 
 #define TEXT_SIZE 512u
@@ -22,6 +23,11 @@ struct change {
     const struct ringkeep_named_settings *settings;
     uint8_t instance[ID_SIZE]; /* for a record that this call creates */
     bool committed;
+    uint64_t adopted_revision;    /* of the record that this call gave to an ordinary key */
+    struct ringkeep_record guard; /* the condition of each destruction */
+    size_t destroyed;
+    struct ringkeep_named_settings previous; /* before a trim */
+    uint64_t previous_configured;
 };
 /* k is blank, with no revision and no version, if the name is free. */
 typedef enum err (*step_cb)(struct change *x, struct named_key *k);
@@ -99,18 +105,23 @@ static enum err check_settings(const struct ringkeep_named_settings *s, uint32_t
 
 /* -- destroying ------------------------------------------------------------------------------ */
 
-/* A deletion can be withdrawn, so its writes are conditional. A trim cannot. */
-static enum err destroy_version(const struct change *x, const struct named_key *k, uint32_t version)
+/* Gathers the versions up to `last`, and raises the refusals that can be foreseen. */
+static enum err prepare_destruction(struct change *x, uint32_t last, struct inventory *v)
 {
-    const struct ringkeep_named_version v = named_version(k, version);
-    const struct ringkeep_record guard = named_record(k);
-    const uint8_t *const ids[] = { v.key_id, v.hmac_id, v.public_id };
-    for (unsigned i = 0; i < (v.has_public ? 3u : 2u); i++) {
-        const enum err e =
-            k->deleting ? record_destroy(&x->store, &guard, ids[i])
-                        : (enum err)ringkeep_destroy(x->store.client, x->store.keyring_id, ids[i]);
-        TRY(e == ERR_NOTFOUND ? ERR_OK : e);
-    }
+    const enum err e = named_gather_versions(&x->store, x->name, 1, last, v);
+    TRY(e == ERR_NOTFOUND ? ERR_CONFLICT : e);
+    return named_check_destroyable(v);
+}
+
+/* A deletion can be withdrawn, so its writes are conditional. Those of a trim are not, or frequent
+ * rotations would starve it. */
+static enum err destroy_item(void *arg, const struct inventory_item *item)
+{
+    struct change *x = arg;
+    TRY(x->guard.revision != 0
+            ? record_destroy(&x->store, &x->guard, item->id)
+            : (enum err)ringkeep_destroy(x->store.client, x->store.keyring_id, item->id));
+    x->destroyed++;
     return ERR_OK;
 }
 
@@ -123,19 +134,20 @@ static enum err withdraw_deletion(struct change *x, struct named_key *k)
 /* Includes the version that an interrupted rotation may have left. */
 static enum err purge(struct change *x, struct named_key *k)
 {
+    INVENTORY_SCOPED v = { 0 };
     if (!k->deleting) {
         k->deleting = true;
         TRY(save(x, k));
     }
-    for (uint64_t v = k->oldest; v <= (uint64_t)k->shown.latest_version + 1; v++) {
-        TRY(destroy_version(x, k, (uint32_t)v));
-    }
-    const struct ringkeep_record record = named_record(k);
-    return (enum err)ringkeep_record_delete(x->store.client, x->store.keyring_id, &record);
+    x->guard = named_record(k);
+    TRY(prepare_destruction(x, UINT32_MAX, &v));
+    TRY(named_destroy_items(&x->store, &v, destroy_item, x));
+    return (enum err)ringkeep_record_delete(x->store.client, x->store.keyring_id, &x->guard);
 }
 
 static enum err delete_step(struct change *x, struct named_key *k)
 {
+    INVENTORY_SCOPED v = { 0 };
     const bool same = memcmp(x->instance, k->instance, ID_SIZE) == 0;
     if (x->committed && !same) {
         return ERR_OK; /* another caller completed it */
@@ -148,6 +160,7 @@ static enum err delete_step(struct change *x, struct named_key *k)
             "deletion is not allowed for this key: allow it in the key's configuration");
         return ERR_PROHIBITED;
     }
+    TRY(prepare_destruction(x, UINT32_MAX, &v));
     k->deleting = true;
     TRY(save(x, k));
     x->committed = true;
@@ -163,10 +176,16 @@ int ringkeep_named_delete(struct ringkeep_client *c, const uint8_t keyring_id[16
 
 /* -- creating and rotating ------------------------------------------------------------------- */
 
-static enum err add_version(const struct change *x, struct named_key *k)
+static enum err begin_version(const struct change *x, struct named_key *k)
 {
     TRY(named_add_version(k, now_s()));
-    TRY(named_generate_key(&x->store, k, k->shown.latest_version));
+    return named_generate_key(&x->store, k, k->shown.latest_version);
+}
+
+static enum err commit_version(const struct change *x, struct named_key *k)
+{
+    TRY(k->lacks_hmac ? named_generate_hmac(&x->store, k, 1) : ERR_OK);
+    k->lacks_hmac = false;
     TRY(named_generate_hmac(&x->store, k, k->shown.latest_version));
     return save(x, k);
 }
@@ -192,7 +211,8 @@ static enum err create_step(struct change *x, struct named_key *k)
     }
     if (k->shown.latest_version == 0) {
         TRY(k->shown.revision == 0 ? reserve_name(x, k) : ERR_OK);
-        TRY(undo(x, k, purge, add_version(x, k)));
+        TRY(undo(x, k, purge, begin_version(x, k)));
+        TRY(undo(x, k, purge, commit_version(x, k)));
     }
     return memcmp(k->instance, x->instance, ID_SIZE) == 0 ? ERR_OK : ERR_EXISTS;
 }
@@ -210,14 +230,32 @@ int ringkeep_named_create(struct ringkeep_client *c,
     return (int)run(&x, create_step, out);
 }
 
-/* Gives an ordinary key its record and its HMAC secret. */
-static enum err adopt(const struct change *x, struct named_key *k)
+/* After a refusal, an ordinary key stays an ordinary key. */
+static enum err withdraw_adoption(struct change *x, struct named_key *k)
 {
-    TRY(k->shown.revision == 0 ? save(x, k) : ERR_OK);
+    const struct ringkeep_record record = named_record(k);
+    return x->adopted_revision == record.revision
+               ? (enum err)ringkeep_record_delete(x->store.client, x->store.keyring_id, &record)
+               : ERR_OK;
+}
+
+static enum err begin_adoption(struct change *x, struct named_key *k)
+{
+    if (k->shown.revision == 0) {
+        TRY(save(x, k));
+        x->adopted_revision = k->shown.revision;
+    }
+    return ERR_OK;
+}
+
+/* Gives an ordinary key its record and its HMAC secret. */
+static enum err adopt(struct change *x, struct named_key *k)
+{
+    TRY(begin_adoption(x, k));
     if (!k->lacks_hmac) {
         return ERR_OK;
     }
-    TRY(named_generate_hmac(&x->store, k, 1));
+    TRY(undo(x, k, withdraw_adoption, named_generate_hmac(&x->store, k, 1)));
     k->lacks_hmac = false;
     return save(x, k);
 }
@@ -235,8 +273,9 @@ static enum err rotate_step(struct change *x, struct named_key *k)
     if ((x->flags & RINGKEEP_NAMED_IF_DUE) != 0 && !is_due(k)) {
         return ERR_OK;
     }
-    TRY(adopt(x, k));
-    TRY(add_version(x, k));
+    TRY(begin_adoption(x, k));
+    TRY(undo(x, k, withdraw_adoption, begin_version(x, k)));
+    TRY(commit_version(x, k));
     x->committed = true;
     return ERR_OK;
 }
@@ -317,16 +356,18 @@ static enum err merge(const struct change *x, struct ringkeep_named_settings *to
     return ERR_OK;
 }
 
+static enum err withdraw_trim(struct change *x, struct named_key *k)
+{
+    k->shown.settings = x->previous;
+    k->configured = x->previous_configured;
+    return x->destroyed == 0 ? save(x, k) : ERR_OK;
+}
+
 /* Destroys the versions that the record has already given up, then notes that they are gone. */
-static enum err finish_trim(const struct change *x, struct named_key *k)
+static enum err finish_trim(struct change *x, struct named_key *k, const struct inventory *v)
 {
     const uint32_t keep = k->shown.settings.min_available_version;
-    if (k->oldest >= keep) {
-        return ERR_OK;
-    }
-    for (uint32_t v = keep - 1; v >= k->oldest; v--) {
-        TRY(destroy_version(x, k, v));
-    }
+    TRY(undo(x, k, withdraw_trim, named_destroy_items(&x->store, v, destroy_item, x)));
     buf_consume(&k->created, sizeof(uint64_t) * (keep - k->oldest));
     k->oldest = keep;
     const enum err e = save(x, k);
@@ -335,13 +376,23 @@ static enum err finish_trim(const struct change *x, struct named_key *k)
 
 static enum err configure_step(struct change *x, struct named_key *k)
 {
+    INVENTORY_SCOPED v = { 0 };
     struct ringkeep_named_settings wanted = k->shown.settings;
     TRY(named_is_usable(k) ? merge(x, &wanted) : ERR_NOTFOUND);
     TRY(check_settings(&wanted, k->shown.latest_version));
+    const bool trims =
+        (x->flags & RINGKEEP_SET_MIN_AVAILABLE) != 0 && wanted.min_available_version > k->oldest;
+    TRY(trims ? prepare_destruction(x, wanted.min_available_version - 1, &v) : ERR_OK);
     TRY(adopt(x, k));
+    if (x->flags == 0) {
+        return ERR_OK;
+    }
+    x->previous = k->shown.settings;
+    x->previous_configured = k->configured;
     k->shown.settings = wanted;
-    TRY(x->flags != 0 ? save(x, k) : ERR_OK);
-    return (x->flags & RINGKEEP_SET_MIN_AVAILABLE) != 0 ? finish_trim(x, k) : ERR_OK;
+    k->configured = k->configured < now_s() ? now_s() : k->configured + 1;
+    TRY(save(x, k));
+    return trims ? finish_trim(x, k, &v) : ERR_OK;
 }
 
 int ringkeep_named_configure(struct ringkeep_client *c,

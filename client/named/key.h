@@ -4,6 +4,7 @@
 #define RINGKEEP_CLIENT_NAMED_KEY_H
 
 #include "client/named/record.h"
+#include "proto/stored/key_state.h"
 
 struct named_key {
     struct ringkeep_named shown; /* first: callers hold a pointer to it */
@@ -13,6 +14,7 @@ struct named_key {
     uint32_t key_size;                                 /* bytes of a secret key */
     uint32_t oldest;                                   /* older versions are destroyed */
     uint64_t rotated_s;                                /* start of the rotation period */
+    uint64_t configured;                               /* see struct key_state */
     bool pair, deleting;
     bool lacks_hmac;    /* the adopted key has no HMAC secret yet */
     struct buf created; /* u64 for each version from `oldest` on */
@@ -21,6 +23,8 @@ void named_key_drop(struct named_key *k);
 #define NAMED_KEY_SCOPED __attribute__((cleanup(named_key_drop))) struct named_key
 
 /* -- state.c: no I/O -- */
+/* The result borrows from k. */
+struct key_state named_state(const struct named_key *k);
 enum err named_encode(const struct named_key *k, struct buf *out) MUST_USE;
 /* ERR_UNSUPPORTED for a newer format, ERR_BAD_CONTENT. */
 enum err named_decode(struct bytes value, struct named_key *k) MUST_USE;
@@ -46,6 +50,13 @@ bool named_is_pair(struct bytes private_key, struct bytes public_key);
  * destroyed a public key, any user can store another under its id. */
 enum err named_check_public(const struct record_store *s,
                             const struct ringkeep_named_version *v) MUST_USE;
+/* Passes this version of each conflict copy of a key to `attempt`, until that returns true. */
+typedef bool (*named_attempt_cb)(void *arg, const struct ringkeep_named_version *v);
+bool named_try_conflict_copies(const struct record_store *s,
+                               const char *name,
+                               uint32_t version,
+                               named_attempt_cb attempt,
+                               void *arg);
 bool named_is_usable(const struct named_key *k);
 /* Moves *k to the heap, unless out is NULL. */
 enum err named_give(struct named_key *k, struct ringkeep_named **out) MUST_USE;

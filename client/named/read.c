@@ -9,6 +9,7 @@
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/merge.h"
 
 struct ringkeep_record named_record(const struct named_key *k)
 {
@@ -215,4 +216,38 @@ int ringkeep_named_list(struct ringkeep_client *c,
         TRY((enum err)ringkeep_find(c, keyring_id, take_label, &names));
     }
     return (int)record_names_each(&names, cb, arg);
+}
+
+/* -- conflict copies ------------------------------------------------------------------------- */
+
+struct attempts {
+    const struct record_store *store;
+    const char *name;
+    uint32_t version;
+    named_attempt_cb attempt;
+    void *arg;
+    bool succeeded;
+};
+
+static bool try_copy(void *arg, const struct ringkeep_record *record)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    struct attempts *a = arg;
+    struct ringkeep_named_version v;
+    a->succeeded = key_conflict_is_copy(a->name, record->name) &&
+                   named_load(a->store, record->name, 0, &k) == ERR_OK && named_is_usable(&k) &&
+                   ringkeep_named_select(&k.shown, a->version, RINGKEEP_DECRYPT, &v) == ERR_OK &&
+                   a->attempt(a->arg, &v);
+    return !a->succeeded;
+}
+
+bool named_try_conflict_copies(const struct record_store *s,
+                               const char *name,
+                               uint32_t version,
+                               named_attempt_cb attempt,
+                               void *arg)
+{
+    struct attempts a = { s, name, version, attempt, arg, false };
+    (void)ringkeep_named_list(s->client, s->keyring_id, 0, try_copy, &a);
+    return a.succeeded;
 }

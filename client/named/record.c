@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crypt/digest.h"
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/base/text.h"
@@ -16,10 +15,9 @@
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/kind.h"
 
 #define MINOR_OF_CONDITIONS 4u
-#define SPACE_MAX 32u
-#define LABEL_PREFIX "ringkeep/"
 #define STORED_MAX (ID_SIZE + RINGKEEP_RECORD_MAX)
 
 _Static_assert(RINGKEEP_ERR_CONFLICT == ERR_CONFLICT && RINGKEEP_ERR_KEY_VERSION == ERR_KEY_VERSION,
@@ -32,26 +30,20 @@ static bool fits(const char *text, size_t most)
 
 static enum err id_of(const struct ringkeep_record *r, uint8_t out[ID_SIZE])
 {
-    static const char domain[] = "ringkeep/1/named-record";
-    uint8_t hash[DIGEST_SIZE];
-    if (!fits(r->space, SPACE_MAX) || !fits(r->name, RINGKEEP_NAME_MAX)) {
+    if (!fits(r->space, STORED_SPACE_MAX) || !fits(r->name, RINGKEEP_NAME_MAX)) {
         client_text_set("a name must have 1 to %u bytes, and a record's space 1 to %u",
-                        RINGKEEP_NAME_MAX, SPACE_MAX);
+                        RINGKEEP_NAME_MAX, STORED_SPACE_MAX);
         return ERR_USAGE;
     }
-    const struct bytes parts[] = { bytes_of(domain, sizeof domain),
-                                   bytes_of(r->space, strlen(r->space) + 1),
-                                   bytes_of_text(r->name) };
-    digest_sha256(parts, sizeof parts / sizeof parts[0], hash);
-    memcpy(out, hash, ID_SIZE);
+    stored_record_id(bytes_of_text(r->space), bytes_of_text(r->name), out);
     return ERR_OK;
 }
 
 /* All records of a space share one label, so the search index can list them. */
 static enum err space_template(const char *space, struct buf *out)
 {
-    char label[sizeof LABEL_PREFIX + SPACE_MAX];
-    (void)snprintf(label, sizeof label, LABEL_PREFIX "%.32s", space);
+    char label[sizeof STORED_LABEL_PREFIX + STORED_SPACE_MAX];
+    (void)snprintf(label, sizeof label, STORED_LABEL_PREFIX "%.32s", space);
     TRY(template_put_u64(out, CKA_CLASS, CKO_DATA));
     TRY(template_put_bool(out, CKA_PRIVATE, true));
     return template_put(out, CKA_LABEL, bytes_of_text(label));
@@ -98,20 +90,24 @@ enum err record_find(const struct record_store *s,
 }
 
 /* The stored value starts with the record's id, so one record cannot pass for another. */
-static enum err read_value(const struct record_store *s, const uint8_t *id, struct buf *out)
+enum err record_read_value(const struct record_store *s,
+                           const uint8_t id[ID_SIZE],
+                           struct bytes blob,
+                           struct buf *out)
 {
     BUF_SCOPED stored = { 0 };
-    const struct ringkeep_key key = { .object_id = id };
+    const struct ringkeep_key key = { .object_id = blob.size > 0 ? NULL : id,
+                                      .blob = blob.data,
+                                      .blob_size = blob.size };
+    struct bytes value;
     size_t size = STORED_MAX;
     uint8_t *at = NULL;
     TRY(buf_reserve(&stored, size, size, &at));
     TRY((enum err)ringkeep_reveal(s->client, s->keyring_id, &key, at, &size));
     stored.size = size;
-    if (size < ID_SIZE || memcmp(at, id, ID_SIZE) != 0) {
-        return ERR_BAD_CONTENT;
-    }
+    TRY(stored_record_value(id, buf_bytes(&stored), &value));
     buf_clear(out);
-    return buf_append(out, bytes_of(at + ID_SIZE, size - ID_SIZE), RINGKEEP_RECORD_MAX);
+    return buf_append(out, value, RINGKEEP_RECORD_MAX);
 }
 
 int ringkeep_record_get(struct ringkeep_client *c,
@@ -133,7 +129,7 @@ int ringkeep_record_get(struct ringkeep_client *c,
                         hex_from(bytes_of(id, ID_SIZE), hex));
         return ERR_BAD_CONTENT;
     }
-    TRY(value == NULL ? ERR_OK : read_value(&s, id, (struct buf *)value));
+    TRY(value == NULL ? ERR_OK : record_read_value(&s, id, bytes_of(NULL, 0), (struct buf *)value));
     record->revision = o.handle;
     return ERR_OK;
 }
@@ -333,7 +329,7 @@ static bool take_name(void *arg, const struct ringkeep_object *o)
 enum err record_names_read(const struct record_store *s, unsigned flags, struct record_names *n)
 {
     BUF_SCOPED list = { 0 };
-    TRY(fits(n->space, SPACE_MAX) ? space_template(n->space, &list) : ERR_USAGE);
+    TRY(fits(n->space, STORED_SPACE_MAX) ? space_template(n->space, &list) : ERR_USAGE);
     const struct ringkeep_filter filter = { .attributes = list.data,
                                             .attributes_size = list.size,
                                             .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0 };

@@ -19,6 +19,11 @@ enum err record_find(const struct record_store *s,
                      unsigned flags,
                      struct buf *attributes,
                      struct ringkeep_object *out) MUST_USE;
+/* Replaces *out with the value of the stored record, or of its session copy if there is a blob. */
+enum err record_read_value(const struct record_store *s,
+                           const uint8_t id[ID_SIZE],
+                           struct bytes blob,
+                           struct buf *out) MUST_USE;
 /* These writes take effect only while the record has guard->revision; otherwise ERR_CONFLICT. */
 enum err record_generate(const struct record_store *s,
                          const struct ringkeep_record *guard,

@@ -259,6 +259,7 @@ static void plan_transfer(struct stc_plan *p, void *message)
         edits_record(p, CORE_IN(MASKING_CREATE, record), CORE_OUT(MASKING_CREATE, record));
     } else if (step->effect == TRANSFER_UNPACKS) {
         p->expected->unpacks = true;
+        stc_hide(p, CORE_IN(BLOB_INSERT, choices), &m->choices);
         stc_shows(p, CORE_OUT(BLOB_INSERT, blobs));
         stc_shows(p, CORE_OUT(BLOB_INSERT, tags));
         STC_RETURNS(p, CORE_OUT(BLOB_INSERT, attributes), data);

@@ -4,7 +4,7 @@
 #define RINGKEEP_GATEWAY_KMIP_CALL_H
 
 #include "client/ringkeep.h"
-#include "gateway/kmip/ttlv.h"
+#include "proto/kmip/ttlv.h"
 #include "gateway/limits.h"
 
 #define KMIP_UID (2 * ID_SIZE + 1) /* a Unique Identifier is an object id in hex */

@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/syserr.h"
+#include "client/named/key.h"
 #include "gateway/kms/grpc.h"
 #include "gateway/limits.h"
 #include "kms.pb-c.h"
@@ -161,6 +162,40 @@ enum err kms_parse_ciphertext(struct bytes text, uint32_t *version, struct buf *
     return out->size >= NONCE + TAG && out->size <= SEALED ? ERR_OK : ERR_MALFORMED;
 }
 
+struct decryption {
+    struct job *j;
+    struct bytes sealed;
+    enum err error;
+};
+
+static bool decrypt_with(void *arg, const struct ringkeep_named_version *version)
+{
+    struct decryption *d = arg;
+    d->j->version = *version;
+    d->error = gcm(d->j, d->sealed.data, bytes_of(d->sealed.data + NONCE, d->sealed.size - NONCE));
+    return d->error == ERR_OK;
+}
+
+/* Kubernetes cannot name a conflict copy, so those are tried unless the version is retired. */
+static enum err decrypt(struct job *j, uint32_t version, struct bytes sealed)
+{
+    const struct record_store store = { j->kms->mount->client, j->kms->mount->keyring_id };
+    const struct bytes key_id = bytes_of(j->request->key_id.data, j->request->key_id.len);
+    struct decryption d = { j, sealed, ERR_OK };
+    const bool exists = version <= j->key->latest_version;
+    TRY(exists ? select_version(j, version, RINGKEEP_DECRYPT) : ERR_OK);
+    const bool same_id = exists && bytes_equal(key_id, bytes_of_text(j->key_id));
+    if (same_id && (decrypt_with(&d, &j->version) ||
+                    (d.error != ERR_BAD_TAG && d.error != ERR_DATA_INVALID))) {
+        return d.error;
+    }
+    if (named_try_conflict_copies(&store, j->key->name, version, decrypt_with, &d) || same_id) {
+        return d.error;
+    }
+    TRY(select_version(j, version, RINGKEEP_DECRYPT));
+    return fail(j, ERR_NOTFOUND, "the key id belongs to another key: check [kms] key and mount");
+}
+
 static enum err run_decrypt(struct job *j)
 {
     const Ringkeep__KmsRequest *q = j->request;
@@ -171,12 +206,7 @@ static enum err run_decrypt(struct job *j)
         return fail(j, ERR_MALFORMED, "the ciphertext was not made by this plugin");
     }
     TRY(version > j->key->latest_version ? load_key(j, RINGKEEP_LINEARIZABLE) : ERR_OK);
-    TRY(select_version(j, version, RINGKEEP_DECRYPT));
-    if (!bytes_equal(bytes_of(q->key_id.data, q->key_id.len), bytes_of_text(j->key_id))) {
-        return fail(j, ERR_NOTFOUND,
-                    "the key id belongs to another key: check [kms] key and mount");
-    }
-    TRY(gcm(j, sealed.data, bytes_of(sealed.data + NONCE, sealed.size - NONCE)));
+    TRY(decrypt(j, version, buf_bytes(&sealed)));
     out.data = (ProtobufCBinaryData){ j->size, j->data };
     return message_pack(&j->response, &out, LIMIT_KMS_MESSAGE);
 }

@@ -268,7 +268,8 @@ bool item_complete(struct item *item, enum err e, struct bytes result)
         e = keep_result(item, result);
     } else if (operation == RINGKEEP_DECRYPT && (e == ERR_BAD_TAG || e == ERR_DATA_INVALID)) {
         e = refuse(item, "message authentication failed:",
-                   "the ciphertext, key, context or associated data is wrong");
+                   "the ciphertext, key, context or associated data is wrong; if the key was also "
+                   "rotated in another keyring, clone it from there and use its conflict copy");
     }
     item->error = e;
     if (e != ERR_OK && call_status_of(e) != 400) {

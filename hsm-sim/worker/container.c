@@ -12,6 +12,7 @@
 #include "proto/key/search.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
+#include "proto/stored/merge.h"
 #include "sks/attributes.h"
 
 void worker_container_end(struct container_job *job)
@@ -172,7 +173,7 @@ static enum err may_enter(const struct container_job *job,
 /* The answer's three sections as they grow. Blobs are written in place. */
 struct unpacked {
     struct answer *a;
-    const struct session_keys *keys;
+    struct session_keys *keys;
     uint64_t generation;
     size_t size;
     struct buf attributes;
@@ -190,16 +191,57 @@ static enum err add_attributes(struct unpacked *u, const struct seal_opened *o, 
     memcpy(receipt, o->header.object_id, ID_SIZE);
     put_u64(receipt + CONTAINER_RECEIPT_GENERATION, u->generation + 1);
     receipt[CONTAINER_RECEIPT_PRIVATE] = o->has_info;
-    if (o->header.kind == BLOB_SESSION) {
+    if (o->header.kind == BLOB_SESSION && blob.size > 0) {
         digest_sha256(&blob, 1, receipt + CONTAINER_RECEIPT_HASH);
     }
     TRY(buf_append(&u->attributes, bytes_of(head, sizeof head), LIMIT_CONTAINER_REPLY));
     return buf_append(&u->attributes, o->a, LIMIT_CONTAINER_REPLY);
 }
 
-static enum err seal_one(struct container_job *job, struct unpacked *u)
+static enum err make_session_object(struct seal_opened *o, struct buf *attributes)
+{
+    TRY(buf_append(attributes, o->a, LIMIT_BLOB));
+    TRY(template_put_bool(attributes, ATTRIBUTES_TOKEN, false));
+    o->a = buf_bytes(attributes);
+    o->header.kind = BLOB_SESSION;
+    return ERR_OK;
+}
+
+/* An object under another id is a copy, so the rules of COPY apply to it. */
+static enum err rename_object(struct container_job *job,
+                              const struct unpacked *u,
+                              const struct key_rename *rename,
+                              struct buf *attributes)
 {
     struct seal_opened *o = &job->object;
+    const struct worker_asked asked = { .act = WORKER_COPY,
+                                        .mechanism = WORKER_NO_MECHANISM,
+                                        .other = &o->info };
+    const struct key_use use = { .worker = job->w,
+                                 .keys = u->keys,
+                                 .opened = { .header = o->header, .a = o->a },
+                                 .info = &o->info };
+    if (o->header.kind == BLOB_SESSION || (o->info.flags & SEAL_PKA_ASSIGNED) != 0 ||
+        bytes_all_zero(bytes_of(rename->object_id, ID_SIZE))) {
+        return ERR_PROHIBITED;
+    }
+    TRY(worker_policy_check(u->keys->session_info.policies, &asked, worker_now_s(job->w, u->keys),
+                            &job->w->denial));
+    TRY(worker_approval_applies(u->keys) ? worker_approval_key(&use, bytes_of(NULL, 0)) : ERR_OK);
+    TRY(buf_append(attributes, o->a, LIMIT_BLOB));
+    TRY(key_rename_apply(rename, attributes));
+    o->a = buf_bytes(attributes);
+    memcpy(o->header.object_id, rename->object_id, ID_SIZE);
+    return ERR_OK;
+}
+
+static enum err seal_one(struct container_job *job,
+                         struct unpacked *u,
+                         const struct key_rename *rename)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct seal_opened *o = &job->object;
+    const bool preview = container_is_preview(job->request->number);
     size_t size = 0;
     worker_event_object(job->w, bytes_of(o->header.object_id, ID_SIZE));
     if (job->count == job->header.count ||
@@ -210,6 +252,17 @@ static enum err seal_one(struct container_job *job, struct unpacked *u)
     TRY(may_enter(job, u->keys, &o->info));
     if (u->a->left - u->size < 4) {
         return ERR_BLOB_SIZE;
+    }
+    if (preview && !stored_is_record(stored_kind_of(o->header.object_id, o->a, NULL))) {
+        put_u32(u->a->at + u->size, 0);
+        u->size += 4;
+        count_object(job, o);
+        return add_attributes(u, o, bytes_of(NULL, 0));
+    }
+    if (preview) {
+        TRY(make_session_object(o, &attributes));
+    } else if (rename != NULL) {
+        TRY(rename_object(job, u, rename, &attributes));
     }
     if (o->header.kind == BLOB_SESSION) {
         memcpy(o->header.bind, u->keys->session_info.family, ID_SIZE);
@@ -229,11 +282,19 @@ static enum err seal_key_only(struct container_job *job, struct bytes body, stru
 {
     BUF_SCOPED attributes = { 0 };
     TRY(worker_container_key(body, &job->object));
-    TRY(buf_append(&attributes, job->object.a, LIMIT_BLOB));
-    TRY(template_put_bool(&attributes, ATTRIBUTES_TOKEN, false));
-    job->object.a = buf_bytes(&attributes);
-    job->object.header.kind = BLOB_SESSION;
-    return seal_one(job, u);
+    TRY(make_session_object(&job->object, &attributes));
+    return seal_one(job, u, NULL);
+}
+
+static enum err seal_if_chosen(struct container_job *job, struct unpacked *u)
+{
+    const struct key_rename *rename = NULL;
+    const enum err e = key_choices_find(job->request->section[CORE_IN(BLOB_INSERT, choices)],
+                                        job->object.header.object_id, &rename);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    return seal_one(job, u, rename);
 }
 
 enum err worker_container_unpack(struct container_job *job,
@@ -254,10 +315,14 @@ enum err worker_container_unpack(struct container_job *job,
     TRY(job->key_only ? seal_key_only(job, body, &u) : ERR_OK);
     while (!job->key_only && body.size > 0) {
         TRY(container_next(&body, &job->object));
-        TRY(seal_one(job, &u));
+        TRY(seal_if_chosen(job, &u));
     }
     answer_add(a, u.size);
     TRY(answer_copy(a, buf_bytes(&u.attributes)));
     TRY(answer_copy(a, bytes_of(u.tags, job->count * sizeof u.tags[0])));
+    if (container_is_preview(job->request->number)) {
+        job->w->audit.noted = true; /* no object has entered the keyring */
+        return ERR_OK;
+    }
     return audit(job);
 }

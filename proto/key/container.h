@@ -86,12 +86,23 @@ enum container_step {
     CONTAINER_ROLLOVER_START = 5,
     CONTAINER_ROLLOVER_END = 6,
     CONTAINER_KEY_STATUS = 7,
+    CONTAINER_INSERT_PREVIEW = 8,
     CONTAINER_OFFER = 16,
     CONTAINER_SEND = 17,
     CONTAINER_RECEIVE = 18,
     CONTAINER_KEY_SEND = 19,
-    CONTAINER_KEY_RECEIVE = 20
+    CONTAINER_KEY_RECEIVE = 20,
+    CONTAINER_RECEIVE_PREVIEW = 21
 };
+/* A preview stores nothing. It returns each object's attributes, and records as session objects. */
+static inline bool container_is_preview(uint64_t step)
+{
+    return step == CONTAINER_INSERT_PREVIEW || step == CONTAINER_RECEIVE_PREVIEW;
+}
+/* With a list of choices, only those objects are unpacked. A choice is an object id, optionally
+ * followed by a struct key_rename. Longer labels enlarge the reply, so a request has few renames.
+ */
+#define CONTAINER_RENAMES 16u
 /* What precedes the container in a transfer between keyrings (sks/domain.h). */
 #define CONTAINER_TRANSFER_HEAD 112u
 /* In place of an offer, this asks for a transfer to an archive. It also begins that transfer. */

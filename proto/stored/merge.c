@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "proto/key/container.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
@@ -172,4 +173,37 @@ enum err key_rename_apply(const struct key_rename *r, struct buf *attributes)
     TRY(template_put(attributes, CKA_ID, bytes_of(r->cka_id, ID_SIZE)));
     return template_put(attributes, CKA_UNIQUE_ID,
                         bytes_of_text(hex_from(bytes_of(r->object_id, ID_SIZE), hex)));
+}
+
+enum err key_choices_add(struct buf *choices,
+                         const uint8_t id[ID_SIZE],
+                         const struct key_rename *rename)
+{
+    uint8_t choice[ID_SIZE + sizeof *rename];
+    memcpy(choice, id, ID_SIZE);
+    if (rename != NULL) {
+        memcpy(choice + ID_SIZE, rename, sizeof *rename);
+    }
+    return container_list_add(choices, bytes_of(choice, rename != NULL ? sizeof choice : ID_SIZE));
+}
+
+enum err key_choices_find(struct bytes choices,
+                          const uint8_t id[ID_SIZE],
+                          const struct key_rename **rename)
+{
+    struct bytes choice;
+    *rename = NULL;
+    if (choices.size == 0) {
+        return ERR_OK;
+    }
+    while (container_list_next(&choices, &choice)) {
+        if (choice.size != ID_SIZE && choice.size != ID_SIZE + sizeof **rename) {
+            return ERR_MALFORMED;
+        }
+        if (memcmp(choice.data, id, ID_SIZE) == 0) {
+            *rename = choice.size > ID_SIZE ? (const void *)(choice.data + ID_SIZE) : NULL;
+            return ERR_OK;
+        }
+    }
+    return choices.size == 0 ? ERR_NOTFOUND : ERR_MALFORMED;
 }

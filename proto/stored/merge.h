@@ -46,4 +46,13 @@ void key_conflict_rename(const struct key_conflict *c,
 /* Rewrites an object's attributes. ERR_PROHIBITED if it is not copyable, or the id is reserved. */
 enum err key_rename_apply(const struct key_rename *r, struct buf *attributes) MUST_USE;
 
+/* A container's list of choices (proto/key/container.h). rename may be NULL. */
+enum err key_choices_add(struct buf *choices,
+                         const uint8_t id[ID_SIZE],
+                         const struct key_rename *rename) MUST_USE;
+/* An empty list chooses every object. ERR_NOTFOUND, ERR_MALFORMED. */
+enum err key_choices_find(struct bytes choices,
+                          const uint8_t id[ID_SIZE],
+                          const struct key_rename **rename) MUST_USE;
+
 #endif

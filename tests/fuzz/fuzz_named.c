@@ -5,6 +5,9 @@
 #include "base/crypt/x509_request.h"
 #include "client/named/key.h"
 #include "proto/encrypted_file.h"
+#include "proto/stored/inventory.h"
+#include "proto/stored/kmip_state.h"
+#include "proto/stored/merge.h"
 #include "tests/fuzz/fuzz.h"
 
 #define STREAM_SCOPED __attribute__((cleanup(encrypted_stream_drop))) struct encrypted_stream
@@ -46,6 +49,43 @@ static void record(struct bytes data)
     }
 }
 
+static void merge(struct bytes first, struct bytes second)
+{
+    struct key_state own, incoming, result;
+    if (key_state_decode(first, &own) != ERR_OK || key_state_decode(second, &incoming) != ERR_OK) {
+        return;
+    }
+    for (unsigned operation = 0; operation < STORED_OPERATIONS; operation++) {
+        BUF_SCOPED merged = { 0 };
+        fuzz_must(key_state_merge(&own, &incoming, operation, &merged) != ERR_OK ||
+                      key_state_decode(buf_bytes(&merged), &result) == ERR_OK,
+                  "a merged state is valid");
+    }
+}
+
+static void stored(struct bytes data)
+{
+    INVENTORY_SCOPED v = { 0 };
+    const struct key_rename *rename = NULL;
+    struct fuzz_input in = fuzz_open(data.data, data.size);
+    const struct bytes first = fuzz_bytes(&in, data.size / 2), second = fuzz_bytes(&in, data.size);
+    struct bytes attributes = kmip_state_attributes(data), name;
+    merge(first, second);
+    fuzz_must(kmip_state_compare(first, second) == -kmip_state_compare(second, first),
+              "KMIP records have an order");
+    while (kmip_state_next_name(&attributes, &name)) {
+        fuzz_must(name.size < data.size, "a name is part of its record");
+    }
+    fuzz_must(key_label_parse(data).name.size <= data.size, "a name is part of its label");
+    fuzz_must(inventory_add(&v, secret, data) == ERR_OK && inventory_group(&v) == ERR_OK &&
+                  !stored_is_record(v.item->kind),
+              "only its id makes an object a record");
+    if (key_choices_find(data, secret, &rename) == ERR_OK && rename != NULL) {
+        fuzz_must((const uint8_t *)(rename + 1) <= data.data + data.size,
+                  "a choice is part of its list");
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     BUF_SCOPED der = { 0 };
@@ -53,6 +93,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_must(crypt_init() == ERR_OK, "OpenSSL starts");
     file(bytes_of(data, size));
     record(bytes_of(data, size));
+    stored(bytes_of(data, size));
     if (size > 0 && size < sizeof text) {
         memcpy(text, data, size);
     }
@@ -79,6 +120,12 @@ void fuzz_seeds(void)
     fuzz_seed("file", bytes_of(out, size + sizeof plain + CRYPT_TAG));
     fuzz_must(named_add_version(&k, 1) == ERR_OK && named_encode(&k, &value) == ERR_OK, "a record");
     fuzz_seed("record", buf_bytes(&value));
+    fuzz_must(named_encode(&k, &value) == ERR_OK, "a second record");
+    fuzz_seed("records", buf_bytes(&value));
+    buf_clear(&value);
+    fuzz_must(key_choices_add(&value, secret, &(struct key_rename){ .label = "a" }) == ERR_OK,
+              "a choice");
+    fuzz_seed("choices", buf_bytes(&value));
     fuzz_seed("subject", bytes_of_text("/O=a\\/b/CN=c@2"));
     fuzz_seed("address", bytes_of_text("IP:::1"));
 }

@@ -16,9 +16,9 @@ LAYERS = """
 base
 base/crypt
 http
-proto/key
+proto/key proto/kmip
 proto
-proto/audit proto/backup proto/ped proto/stc
+proto/audit proto/backup proto/ped proto/stc proto/stored
 sks sks/membership sks/smk
 keyring/store
 keyring/apply

@@ -13,7 +13,20 @@
 
 #define LIST_MAX (LIMIT_ARCHIVES * sizeof(struct archive_slot))
 
-static enum err add(struct cli *s, const char *directory, const char *name, struct buf *out)
+static enum err mark_if_damaged(int fd, struct archive_head *head)
+{
+    BUF_SCOPED file = { 0 };
+    struct bytes transfers;
+    const enum err e = lseek(fd, 0, SEEK_SET) == 0 ? buf_read(&file, fd, LIMIT_ARCHIVE) : ERR_IO;
+    if (e != ERR_OK || archive_read(buf_bytes(&file), head, &transfers) != ERR_OK) {
+        memset(head->magic, 0, sizeof head->magic);
+        memset(head->objects, 0, sizeof head->objects);
+    }
+    return e == ERR_NOMEM ? e : ERR_OK;
+}
+
+static enum err add(
+    struct cli *s, const char *directory, const char *name, bool verify, struct buf *out)
 {
     struct archive_slot slot = { 0 };
     char path[PATH_MAX];
@@ -22,21 +35,22 @@ static enum err add(struct cli *s, const char *directory, const char *name, stru
     }
     TRY(smk_slots_path(s, directory, name, path));
     FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    if (fd < 0 || read(fd, &slot.head, sizeof slot.head) != (ssize_t)sizeof slot.head ||
+    if (fd < 0 || read(fd, &slot.head, sizeof slot.head) < 0 ||
         memcmp(slot.head.magic, ARCHIVE_MAGIC, sizeof slot.head.magic) != 0) {
         return ERR_OK;
     }
+    TRY(verify ? mark_if_damaged(fd, &slot.head) : ERR_OK);
     memcpy(slot.name, name, strnlen(name, sizeof slot.name));
     return buf_append(out, bytes_of(&slot, sizeof slot), LIST_MAX);
 }
 
-static enum err list(struct cli *s, const char *directory, struct buf *out)
+static enum err list(struct cli *s, const char *directory, bool verify, struct buf *out)
 {
     struct dirent **found = NULL;
     const int n = scandir(directory, &found, NULL, alphasort);
     enum err e = n < 0 ? cli_error(s, ERR_USAGE, "%s: %s", directory, strerror(errno)) : ERR_OK;
     for (int i = 0; i < n; i++) {
-        e = e == ERR_OK ? add(s, directory, found[i]->d_name, out) : e;
+        e = e == ERR_OK ? add(s, directory, found[i]->d_name, verify, out) : e;
         free(found[i]);
     }
     free(found);
@@ -63,7 +77,7 @@ enum err archive_slots_do(
     struct archive_head head;
     struct bytes transfers;
     if (strcmp(action, ARCHIVE_LIST) == 0) {
-        return list(s, directory, data);
+        return list(s, directory, true, data);
     }
     TRY(smk_slots_path(s, directory, name, path));
     if (strcmp(action, ARCHIVE_GET) == 0) {
@@ -71,7 +85,7 @@ enum err archive_slots_do(
         return archive_slots_check(s, buf_bytes(data), &head, &transfers);
     }
     TRY(archive_slots_check(s, buf_bytes(data), &head, &transfers));
-    TRY(list(s, directory, &all));
+    TRY(list(s, directory, false, &all));
     if (access(path, F_OK) == 0) {
         return cli_error(s, ERR_EXISTS, "%s already exists: choose another slot name", path);
     }

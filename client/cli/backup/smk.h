@@ -40,7 +40,7 @@ enum err smk_slots_list(struct cli *s, const char *directory, struct buf *out) M
 #define ARCHIVE_LIST "p-list"
 struct archive_slot {
     uint8_t name[LIMIT_SMK_NAME];
-    struct archive_head head;
+    struct archive_head head; /* of a damaged archive: the magic and the count are zero */
 };
 /* data is the file to put, or receives the file or the list of struct archive_slot. */
 enum err archive_slots_do(struct cli *s,

@@ -6,67 +6,15 @@
 #include "base/file.h"
 #include "base/syserr.h"
 #include "client/cli/attempts.h"
-#include "client/cli/key/match.h"
-#include "client/cli/key/owner.h"
-#include "client/ringkeep_blobs.h"
+#include "client/cli/key/selection.h"
+#include "client/named/destroy.h"
+#include "client/transfer.h"
 #include "proto/password.h"
 #include "proto/role.h"
 
 static enum err result(struct cli *s, int error)
 {
     return error == ERR_OK ? ERR_OK : client_use_fail(s, (enum err)error, s->command->name);
-}
-
-/* -- which objects -- */
-
-struct selection {
-    struct buf ids;
-    struct buf storage; /* of `keys` */
-    struct ringkeep_key *keys;
-    size_t count;
-    enum err error;
-};
-
-static void selection_drop(struct selection *x)
-{
-    buf_drop(&x->ids);
-    buf_drop(&x->storage);
-}
-#define SELECTION_SCOPED __attribute__((cleanup(selection_drop))) struct selection
-
-static bool on_listed(void *arg, const struct ringkeep_object *o)
-{
-    struct selection *x = arg;
-    x->error = buf_append(&x->ids, bytes_of(o->object_id, ID_SIZE),
-                          (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE);
-    return x->error == ERR_OK;
-}
-
-static enum err select_objects(struct cli *s,
-                               struct ringkeep_client *c,
-                               const uint8_t id[ID_SIZE],
-                               struct selection *x)
-{
-    KEY_MATCH_SCOPED m = { .class = { UINT64_MAX, UINT64_MAX } };
-    if (s->options.all_objects) {
-        TRY(result(s, ringkeep_list(c, id, true, on_listed, x)));
-        TRY(x->error);
-    } else {
-        m.rows = json_array();
-        const enum err e = m.rows == NULL ? ERR_NOMEM : key_match_whole(s, c, id, &m, "done");
-        json_decref(m.rows);
-        TRY(e);
-        TRY(buf_append(&x->ids, bytes_of(m.found, m.count * ID_SIZE), sizeof m.found));
-    }
-    x->count = x->ids.size / ID_SIZE;
-    const size_t size = (x->count + 1) * sizeof *x->keys;
-    uint8_t *room = NULL;
-    TRY(buf_reserve(&x->storage, size, size, &room));
-    x->keys = memset(room, 0, size);
-    for (size_t i = 0; i < x->count; i++) {
-        x->keys[i].object_id = x->ids.data + i * ID_SIZE;
-    }
-    return ERR_OK;
 }
 
 /* -- passwords -- */
@@ -118,35 +66,72 @@ static enum err read_needed(struct cli *s, size_t count, unsigned *out)
 /* -- extract and insert -- */
 
 static enum err destroy_extracted(struct cli *s,
-                                  struct ringkeep_client *c,
-                                  const uint8_t id[ID_SIZE],
-                                  const struct selection *x)
+                                  const struct record_store *store,
+                                  const struct inventory *v)
 {
     if (file_sync_name(s->options.out) != ERR_OK) {
         return cli_error(s, ERR_IO, "%s; nothing was destroyed", syserr_text(ERR_IO));
     }
-    for (size_t i = 0; i < x->count; i++) {
-        struct key_owned k = { .key = x->keys[i] };
-        enum err e = (enum err)ringkeep_destroy_key(c, id, &k.key);
-        if (e == ERR_KEY_AUTH && key_owner_authorize(s, c, id, &k) == ERR_OK) {
-            e = (enum err)ringkeep_destroy_key(c, id, &k.key);
-        }
-        if (e != ERR_OK) {
-            return client_use_fail(
-                s, e,
-                "key extract: keep the blob, which is complete; destroying its objects failed");
+    return key_destroy_selected(
+        s, store, v,
+        "key extract: keep the blob, which is complete; destroying its objects failed");
+}
+
+/* A key that stays behind keeps all its parts. */
+static void spare_guarded_keys(struct inventory *v)
+{
+    for (size_t i = 0; i < v->count; i++) {
+        struct inventory_item *item = v->item[i].head;
+        if ((v->item[i].tag & NAMED_GUARDED) != 0 && (item->tag & NAMED_CONTEXT) == 0) {
+            for (; item != NULL; item = item->next) {
+                item->tag |= NAMED_CONTEXT;
+            }
         }
     }
-    return ERR_OK;
+}
+
+static enum err extract_selected(struct key_copy *k,
+                                 struct inventory *v,
+                                 struct ringkeep_extraction with,
+                                 size_t *size)
+{
+    struct cli *s = k->s;
+    struct ringkeep_key keys[LIMIT_CONTAINER_OBJECTS + 1] = { 0 };
+    uint8_t blob[LIMIT_BLOB];
+    if (s->options.destroy) {
+        spare_guarded_keys(v);
+        TRY(result(s, named_check_deletions(&k->x.from, v)));
+        TRY(result(s, named_check_destroyable(v)));
+    }
+    for (size_t i = 0; i < v->count && with.count <= LIMIT_CONTAINER_OBJECTS; i++) {
+        if (named_is_selected(&v->item[i])) {
+            keys[with.count++].object_id = v->item[i].id;
+        }
+    }
+    with.objects = keys;
+    k->x.objects = with.count;
+    *size = sizeof blob;
+    const int e = ringkeep_extract(k->x.from.client, k->x.from.keyring_id, &with, blob, size);
+    if (e == ERR_BLOB_SIZE && !s->options.all_objects && v->item->kind == STORED_KEY_STATE) {
+        return cli_error(
+            s, ERR_BLOB_SIZE,
+            "key extract: '%s' is too large for one blob, so nothing was changed; extract each "
+            "version as NAME@N, or use 'ringkeep partition archive backup'",
+            s->argument[1]);
+    }
+    TRY(result(s, e));
+    /* An existing file may be the only copy of another key. */
+    return cli_file_write(s, s->options.out, bytes_of(blob, *size), 0600, false);
 }
 
 enum err cli_key_extract(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
     PASSWORDS_SCOPED p = { 0 };
-    SELECTION_SCOPED x = { 0 };
-    uint8_t id[ID_SIZE], blob[LIMIT_BLOB];
-    size_t size = sizeof blob;
+    INVENTORY_SCOPED v = { 0 };
+    KEY_COPY_SCOPED k = { 0 };
+    uint8_t id[ID_SIZE];
+    size_t size = 0;
     unsigned needed = 0;
     if (s->options.out == NULL || s->options.all_objects == (s->argument_count > 1)) {
         return cli_error(s, ERR_USAGE,
@@ -155,25 +140,24 @@ enum err cli_key_extract(struct cli *s)
     TRY(read_passwords(s, 0, &p));
     TRY(read_needed(s, p.count, &needed));
     TRY(key_use_keyring(s, &c, id));
-    TRY(select_objects(s, c, id, &x));
-    const struct ringkeep_extraction with = { x.keys, x.count, p.list, p.count, needed };
-    TRY(result(s, ringkeep_extract(c, id, &with, blob, &size)));
-    /* An existing file may be the only copy of another key. */
-    TRY(cli_file_write(s, s->options.out, bytes_of(blob, size), 0600, false));
-    TRY(s->options.destroy ? destroy_extracted(s, c, id, &x) : ERR_OK);
-    if (s->options.json) {
-        output_json(s, json_pack("{sbsisi}", "ok", 1, "objects", (int)x.count, "bytes", (int)size));
-    } else {
+    key_copy_init(&k, s, STORED_ARCHIVE);
+    k.x.from = (struct record_store){ c, id };
+    TRY(key_select_outgoing(s, &k.x, &v));
+    TRY(extract_selected(&k, &v, (struct ringkeep_extraction){ NULL, 0, p.list, p.count, needed },
+                         &size));
+    TRY(s->options.destroy ? destroy_extracted(s, &k.x.from, &v) : ERR_OK);
+    if (!key_copy_finish(
+            &k, json_pack("{sbsisi}", "ok", 1, "objects", (int)k.x.objects, "bytes", (int)size))) {
         (void)fprintf(s->out, "extracted %s%zu object%s (%zu bytes)\n",
-                      s->options.destroy ? "and destroyed " : "", x.count, x.count == 1 ? "" : "s",
-                      size);
+                      s->options.destroy ? "and destroyed " : "", k.x.objects,
+                      k.x.objects == 1 ? "" : "s", size);
     }
     return ERR_OK;
 }
 
 static bool on_inserted(void *arg, const struct ringkeep_object *o)
 {
-    struct key_listing *l = arg;
+    struct key_listing *l = ((struct key_copy *)arg)->arg;
     if (o->handle == 0) {
         (void)fprintf(l->s->err, "ringkeep: note: a session object in the blob is not stored, and "
                                  "ends with this command; keep the blob\n");
@@ -186,6 +170,7 @@ enum err cli_key_insert(struct cli *s)
     CLIENT_SCOPED *c = NULL;
     PASSWORDS_SCOPED p = { 0 };
     BUF_SCOPED blob = { 0 };
+    KEY_COPY_SCOPED k = { 0 };
     struct ringkeep_blob_info info = { 0 };
     uint8_t id[ID_SIZE];
     TRY(cli_file_read(s, s->argument[1], (size_t)2 * LIMIT_BLOB, &blob));
@@ -194,8 +179,15 @@ enum err cli_key_insert(struct cli *s)
     TRY(key_use_keyring(s, &c, id));
     const struct ringkeep_insertion with = { blob.data, blob.size, p.list, p.count, 0 };
     struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };
-    const int e = ringkeep_insert(c, id, &with, on_inserted, &l);
-    key_listing_end(&l, e == ERR_OK);
+    key_copy_init(&k, s, STORED_ARCHIVE);
+    k.x.to = (struct record_store){ c, id };
+    k.x.stored = on_inserted;
+    k.arg = &l;
+    const enum err e = named_copy_blob(&k.x, &with);
+    if (e == ERR_OK) {
+        (void)key_copy_finish(&k, json_pack("{sbsO?}", "ok", 1, "rows", l.rows));
+    }
+    json_decref(l.rows);
     return result(s, e);
 }
 
@@ -266,11 +258,36 @@ static enum err open_target(struct cli *s, struct ringkeep_client **c, uint8_t i
     return e == ERR_OK ? e : attempts_fail(s, *c, id, ROLE_KRCO, e, "login to the target");
 }
 
+/* The masking key is no object, and sharing it lets each keyring open the other's blobs. */
+static enum err report_masking_key(const struct named_copy *x)
+{
+    struct ringkeep_masking_status from = { 0 }, to = { 0 };
+    TRY((enum err)ringkeep_masking_status(x->from.client, x->from.keyring_id, &from));
+    TRY((enum err)ringkeep_masking_status(x->to.client, x->to.keyring_id, &to));
+    if (from.keys > 0 && memcmp(from.id, to.id, sizeof from.id) != 0) {
+        x->report(x->arg,
+                  "left out the masking key, which the source's blobs need; add --masking-key");
+    }
+    return ERR_OK;
+}
+
+static enum err clone_selected(struct cli *s, struct named_copy *x, struct inventory *v)
+{
+    const struct ringkeep_keyring from = { x->from.client, x->from.keyring_id },
+                                  to = { x->to.client, x->to.keyring_id };
+    TRY(s->options.masking_key ? result(s, ringkeep_clone_masking_key(&from, &to)) : ERR_OK);
+    x->lists_target = s->options.all_objects;
+    TRY(result(s, named_copy(x, v)));
+    return s->options.all_objects && !s->options.masking_key ? result(s, report_masking_key(x))
+                                                             : ERR_OK;
+}
+
 enum err cli_key_clone(struct cli *s)
 {
     CLIENT_SCOPED *source = NULL;
     CLIENT_SCOPED *target = NULL;
-    SELECTION_SCOPED x = { 0 };
+    INVENTORY_SCOPED v = { 0 };
+    KEY_COPY_SCOPED k = { 0 };
     uint8_t source_id[ID_SIZE], target_id[ID_SIZE];
     const bool named = s->argument_count > 1, objects = named || s->options.all_objects;
     if (s->options.to == NULL || (named && s->options.all_objects) ||
@@ -280,22 +297,21 @@ enum err cli_key_clone(struct cli *s)
                          "--masking-key");
     }
     TRY(key_use_keyring(s, &source, source_id));
-    TRY(objects ? select_objects(s, source, source_id, &x) : ERR_OK);
+    key_copy_init(&k, s, STORED_CLONE);
+    k.x.from = (struct record_store){ source, source_id };
+    TRY(objects ? key_select_outgoing(s, &k.x, &v) : ERR_OK);
     TRY(open_target(s, &target, target_id));
     if (s->options.target_config == NULL && memcmp(source_id, target_id, ID_SIZE) == 0) {
         return cli_error(s, ERR_USAGE,
                          "key clone: the source and the target are the same keyring; name the "
                          "target by its id, or give --target-config");
     }
-    const struct ringkeep_keyring from = { source, source_id }, to = { target, target_id };
-    TRY(s->options.masking_key ? result(s, ringkeep_clone_masking_key(&from, &to)) : ERR_OK);
-    TRY(result(s, ringkeep_clone(&from, &to, x.keys, x.count, NULL, NULL)));
-    if (s->options.json) {
-        output_json(s, json_pack("{sbsi}", "ok", 1, "objects", (int)x.count));
-    } else {
+    k.x.to = (struct record_store){ target, target_id };
+    TRY(clone_selected(s, &k.x, &v));
+    if (!key_copy_finish(&k, json_pack("{sbsi}", "ok", 1, "objects", (int)k.x.objects))) {
         (void)fprintf(s->out, "cloned %s%zu object%s\n",
-                      s->options.masking_key ? "the masking key and " : "", x.count,
-                      x.count == 1 ? "" : "s");
+                      s->options.masking_key ? "the masking key and " : "", k.x.objects,
+                      k.x.objects == 1 ? "" : "s");
     }
     return ERR_OK;
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands `slots` and `key destroy`. */
+/* The command `slots`. */
 #include <stdlib.h>
 #include <string.h>
 
 #include <jansson.h>
-#include <p11-kit/pkcs11.h>
 
 #include "client/cli/key/match.h"
-#include "client/cli/key/owner.h"
-#include "client/cli/key/version.h"
 
 /* -- slots and passwords ------------------------------------------------------------------ */
 
@@ -86,67 +83,4 @@ enum err cli_slots(struct cli *s)
     }
     free(slots);
     return e == ERR_OK ? e : client_use_fail(s, e, "slots");
-}
-
-/* -- one object by name ------------------------------------------------------------------- */
-
-static enum err destroy_one(struct cli *s,
-                            struct ringkeep_client *c,
-                            const uint8_t id[ID_SIZE],
-                            const uint8_t object_id[ID_SIZE],
-                            const json_t *row)
-{
-    char name[256];
-    struct key_owned k = { .key = { .object_id = object_id } };
-    TRY(key_owner_authorize(s, c, id, &k));
-    const enum err e = (enum err)ringkeep_destroy_key(c, id, &k.key);
-    if (e == ERR_NOTFOUND) { /* an id that no list has is the member's to know */
-        return key_match_none(s, json_string_value(json_object_get(row, "object")));
-    }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "key destroy");
-    }
-    (void)key_match_name(row, name, sizeof(name));
-    (void)fprintf(s->err, "ringkeep: destroyed %s\n",
-                  name); /* scripts expect "ok" alone in the output */
-    return ERR_OK;
-}
-
-static enum err destroy_all(struct cli *s,
-                            struct ringkeep_client *c,
-                            const uint8_t id[ID_SIZE],
-                            struct key_match *m)
-{
-    struct key_listing l = { .s = s, .rows = m->rows };
-    TRY(key_match_whole(s, c, id, m, "destroyed"));
-    if (s->options.dry_run) {
-        char list[KEY_NAMES];
-        return output_preview(s, "destroy %s", key_match_names(m->rows, list));
-    }
-    for (size_t i = 0; i < m->count; i++) {
-        TRY(destroy_one(s, c, id, m->found[i], json_array_get(m->rows, i)));
-    }
-    if (s->options.json) {
-        (void)json_incref(m->rows);
-        key_listing_end(&l, true);
-    } else {
-        client_use_ok(s);
-    }
-    return ERR_OK;
-}
-
-enum err cli_key_destroy(struct cli *s)
-{
-    CLIENT_SCOPED *c = NULL;
-    uint8_t id[ID_SIZE];
-    KEY_MATCH_SCOPED m = { .class = { UINT64_MAX, UINT64_MAX }, .unlisted = true };
-    TRY(key_use_keyring(s, &c, id));
-    TRY(key_named_find(s, c, id, s->argument[1], &m.named));
-    if (m.named != NULL) {
-        return key_named_destroy(s, c, id, m.named);
-    }
-    m.rows = json_array();
-    const enum err e = m.rows == NULL ? ERR_NOMEM : destroy_all(s, c, id, &m);
-    json_decref(m.rows);
-    return e;
 }

@@ -13,6 +13,7 @@
 #include "client/cli/progress.h"
 #include "client/cli/staged_file.h"
 #include "client/guard.h"
+#include "client/named/key.h"
 #include "proto/encrypted_file.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -175,6 +176,44 @@ static enum err obtain_approval(const struct job *j,
     return client_grant_begin(grant, c, id, &intent);
 }
 
+struct retry {
+    struct job *j;
+    struct record_store store;
+};
+
+static bool opens_with(void *arg, const struct ringkeep_named_version *v)
+{
+    const struct retry *r = arg;
+    encrypted_stream_drop(&r->j->stream);
+    return use_key(r->j, r->store.client, r->store.keyring_id,
+                   (struct ringkeep_key){ .object_id = v->key_id }) == ERR_OK;
+}
+
+/* The key did not open the header. Another keyring may have given its version to another key. */
+static enum err try_other_keys(struct retry r, const struct key_match *m)
+{
+    const struct job *j = r.j;
+    if (m->named != NULL && m->version.version == j->header.key_version &&
+        named_try_conflict_copies(&r.store, m->named->name, j->header.key_version, opens_with,
+                                  &r)) {
+        return ERR_OK;
+    }
+    if (memcmp(m->found[0], j->header.key_id, ID_SIZE) != 0) {
+        return cli_error(j->s, ERR_BAD_TAG,
+                         "%s names another key; omit the key argument to use that one",
+                         j->input_name);
+    }
+    if (m->named == NULL || m->version.version == 1) {
+        return cli_error(j->s, ERR_BAD_TAG, "%s has a damaged header; get an intact copy",
+                         j->input_name);
+    }
+    return cli_error(
+        j->s, ERR_BAD_TAG,
+        "%s was encrypted by a different key named '%s@%u', or has a damaged header; if the key "
+        "was also rotated in another keyring or before a restore, clone or restore it from there",
+        j->input_name, m->named->name, m->version.version);
+}
+
 static enum err begin_stream(struct job *j)
 {
     CLIENT_SCOPED *c = NULL;
@@ -195,10 +234,7 @@ static enum err begin_stream(struct job *j)
     e = e == ERR_OK ? use_key(j, c, id, k.key) : e;
     if (!j->encrypts &&
         (e == ERR_DATA_INVALID || e == ERR_DATA_LENGTH || e == ERR_BAD_TAG || e == ERR_KEY_TYPE)) {
-        e = cli_error(s, ERR_BAD_TAG, "%s %s", j->input_name,
-                      memcmp(m.found[0], j->header.key_id, ID_SIZE) == 0
-                          ? "has a damaged header; get an intact copy"
-                          : "names another key; omit the key argument to use that one");
+        e = try_other_keys((struct retry){ j, { c, id } }, &m);
     } else if (e != ERR_OK) {
         e = client_use_fail(s, e, s->command->name);
     }

@@ -4,18 +4,19 @@
 #include <time.h>
 
 #include "client/cli/backup/smk.h"
-#include "client/cli/key/match.h"
+#include "client/cli/key/selection.h"
 #include "client/cli/progress.h"
 #include "client/base/limits.h"
 #include "client/transfer.h"
-#include "proto/key/pkcs11_numbers.h"
 
 struct job {
     struct cli *s;
     struct ringkeep_client *client;
     uint8_t id[ID_SIZE];
     struct buf file, ids;
-    enum err error;
+    struct inventory objects;
+    struct key_copy copy;
+    struct progress bar; /* of a backup */
 };
 
 static void job_drop(struct job *j)
@@ -23,59 +24,51 @@ static void job_drop(struct job *j)
     client_use_close(&j->client);
     buf_drop(&j->file);
     buf_drop(&j->ids);
+    inventory_drop(&j->objects);
+    key_copy_drop(&j->copy);
 }
 #define JOB_SCOPED __attribute__((cleanup(job_drop))) struct job
 
-static enum err report(struct cli *s, const char *done, uint64_t objects)
+static enum err begin(struct job *j)
 {
-    if (s->options.json) {
-        output_json(s, json_pack("{sbsI}", "ok", 1, "objects", (json_int_t)objects));
-    } else {
-        (void)fprintf(s->out, "%s %llu object%s\n", done, (unsigned long long)objects,
+    TRY(key_use_keyring(j->s, &j->client, j->id));
+    key_copy_init(&j->copy, j->s, STORED_ARCHIVE);
+    j->copy.x.from = j->copy.x.to = (struct record_store){ j->client, j->id };
+    return ERR_OK;
+}
+
+static enum err report(struct job *j, const char *done, uint64_t objects)
+{
+    if (!key_copy_finish(&j->copy, json_pack("{sbsI}", "ok", 1, "objects", (json_int_t)objects))) {
+        (void)fprintf(j->s->out, "%s %llu object%s\n", done, (unsigned long long)objects,
                       objects == 1 ? "" : "s");
     }
     return ERR_OK;
 }
 
-static bool on_listed(void *arg, const struct ringkeep_object *o)
+static enum err select_objects(struct job *j)
 {
-    struct job *j = arg;
-    struct bytes module = { 0 };
-    char id[2 * ID_SIZE + 1];
-    if (ringkeep_get(o, CKA_RINGKEEP_MODULE, &module.data, &module.size) == ERR_OK &&
-        module.size > 0) {
-        (void)fprintf(
-            j->s->err,
-            "ringkeep: warning: key %s is bound to a module, so only a cluster backup holds it\n",
-            hex_from(bytes_of(o->object_id, ID_SIZE), id));
-        j->s->problem = true;
-        return true;
-    }
-    j->error = buf_append(&j->ids, bytes_of(o->object_id, ID_SIZE),
-                          (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE);
-    return j->error == ERR_OK;
+    TRY(named_gather_all(&j->copy.x.from, &j->objects));
+    named_copy_filter(&j->copy.x, &j->objects);
+    return named_selected_ids(&j->objects, &j->ids);
 }
 
-/* Adds the objects from *done on that fit in one transfer. done NULL: the masking key. */
-static enum err pack(struct job *j, size_t *done)
+/* Adds as many of the objects as fit in one transfer. Without objects, it adds the masking key. */
+static enum err pack(void *arg, const struct ringkeep_key *objects, size_t count, size_t *sent)
 {
     CLIENT_TRANSFER_SCOPED t = { 0 };
-    struct ringkeep_key keys[LIMIT_CONTAINER_OBJECTS] = { 0 };
+    struct job *j = arg;
     struct container_header h;
-    size_t n = 0;
-    for (; done != NULL && n < LIMIT_CONTAINER_OBJECTS && (*done + n) * ID_SIZE < j->ids.size;
-         n++) {
-        keys[n].object_id = j->ids.data + (*done + n) * ID_SIZE;
-    }
-    TRY(client_transfer_begin(&t, j->client, j->id,
-                              done != NULL ? CONTAINER_SEND : CONTAINER_KEY_SEND,
+    TRY(client_transfer_begin(&t, j->client, j->id, count > 0 ? CONTAINER_SEND : CONTAINER_KEY_SEND,
                               bytes_of_text(CONTAINER_ARCHIVE)));
-    TRY(client_transfer_objects(&t, keys, n));
+    TRY(client_transfer_objects(&t, objects, count));
     TRY(client_transfer_run(&t));
     TRY(archive_transfer(client_transfer_result(&t), &h));
-    if (done != NULL) {
-        TRY(h.count > 0 && h.count <= n ? ERR_OK : ERR_PROTOCOL);
-        *done += h.count;
+    if (count > 0) {
+        TRY(h.count > 0 && h.count <= count ? ERR_OK : ERR_PROTOCOL);
+        *sent = h.count;
+        j->copy.x.objects += h.count;
+        (void)progress_show(&j->bar, j->copy.x.objects);
     }
     return archive_add(&j->file, client_transfer_result(&t));
 }
@@ -85,23 +78,24 @@ static enum err pack_all(struct job *j)
     struct archive_head head = { 0 };
     struct ringkeep_masking_status masking = { 0 };
     const struct bytes magic = bytes_of_text(ARCHIVE_MAGIC);
-    TRY((enum err)ringkeep_list(j->client, j->id, true, on_listed, j));
-    TRY(j->error);
-    PROGRESS_SCOPED bar = {
+    TRY(select_objects(j));
+    TRY((enum err)ringkeep_masking_status(j->client, j->id, &masking));
+    const bool with_masking_key =
+        masking.keys > 0 &&
+        stored_row(STORED_MASKING_KEY)->action[STORED_ARCHIVE] == STORED_DO_COPY;
+    j->bar = (struct progress){
         .s = j->s, .what = "Backing up", .unit = "objects", .total = j->ids.size / ID_SIZE
     };
     memcpy(head.magic, magic.data, magic.size);
     memcpy(head.keyring_id, j->id, ID_SIZE);
     memcpy(head.label, j->s->argument[0], strnlen(j->s->argument[0], LIMIT_LABEL));
     put_u64(head.made_s, (uint64_t)time(NULL));
-    put_u64(head.objects, bar.total);
     TRY(buf_append(&j->file, bytes_of(&head, sizeof head), LIMIT_ARCHIVE));
-    TRY((enum err)ringkeep_masking_status(j->client, j->id, &masking));
-    TRY(masking.keys > 0 ? pack(j, NULL) : ERR_OK);
-    for (size_t done = 0; done < bar.total;) {
-        (void)progress_show(&bar, done);
-        TRY(pack(j, &done));
-    }
+    TRY(with_masking_key ? pack(j, NULL, 0, NULL) : ERR_OK);
+    const enum err e = named_send_unguarded(&j->copy.x, &j->objects, buf_bytes(&j->ids), pack, j);
+    progress_end(&j->bar);
+    TRY(e);
+    put_u64(j->file.data + offsetof(struct archive_head, objects), j->copy.x.objects);
     return archive_end(&j->file);
 }
 
@@ -110,7 +104,7 @@ enum err cli_archive_backup(struct cli *s)
     JOB_SCOPED j = { .s = s };
     struct smk_location place;
     TRY(smk_location_parse(s, s->argument[1], false, &place));
-    TRY(key_use_keyring(s, &j.client, j.id));
+    TRY(begin(&j));
     const enum err e = pack_all(&j);
     if (e == ERR_DOMAIN) {
         return cli_error(s, e,
@@ -122,24 +116,30 @@ enum err cli_archive_backup(struct cli *s)
     }
     TRY(e == ERR_OK ? e : client_use_fail(s, e, s->command->name));
     TRY(smk_location_archive(s, &place, ARCHIVE_PUT, &j.file));
-    return report(s, "backed up", j.ids.size / ID_SIZE);
+    return report(&j, "backed up", j.copy.x.objects);
 }
 
-static enum err unpack(struct job *j, struct bytes transfer, uint64_t *done)
+/* If the archive has one, it is the first transfer. */
+static enum err restore_masking_key(struct job *j, struct bytes transfers)
 {
     CLIENT_TRANSFER_SCOPED t = { 0 };
     struct container_header h;
-    TRY(archive_transfer(transfer, &h));
-    const bool objects = h.purpose == CONTAINER_CLONED;
-    if (!objects && j->s->options.objects_only) {
+    struct bytes first;
+    if (j->s->options.objects_only || !container_list_next(&transfers, &first)) {
         return ERR_OK;
     }
-    TRY(client_transfer_begin(&t, j->client, j->id,
-                              objects ? CONTAINER_RECEIVE : CONTAINER_KEY_RECEIVE, transfer));
+    TRY(archive_transfer(first, &h));
+    if (h.purpose == CONTAINER_CLONED) {
+        return ERR_OK;
+    }
+    TRY(client_transfer_begin(&t, j->client, j->id, CONTAINER_KEY_RECEIVE, first));
     client_transfer_writes(&t);
-    TRY(client_transfer_run(&t));
-    *done += objects ? h.count : 0;
-    return ERR_OK;
+    return client_transfer_run(&t);
+}
+
+static void on_progress(void *arg, size_t objects)
+{
+    (void)progress_show(((struct key_copy *)arg)->arg, objects);
 }
 
 enum err cli_archive_restore(struct cli *s)
@@ -147,32 +147,32 @@ enum err cli_archive_restore(struct cli *s)
     JOB_SCOPED j = { .s = s };
     struct smk_location place;
     struct archive_head head = { 0 };
-    struct bytes transfers = { 0 }, one;
-    uint64_t done = 0;
+    struct bytes transfers = { 0 };
     TRY(smk_location_parse(s, s->argument[1], false, &place));
     TRY(smk_location_archive(s, &place, ARCHIVE_GET, &j.file));
     TRY(archive_slots_check(s, buf_bytes(&j.file), &head, &transfers));
-    TRY(key_use_keyring(s, &j.client, j.id));
+    TRY(begin(&j));
     PROGRESS_SCOPED bar = {
         .s = s, .what = "Restoring", .unit = "objects", .total = get_u64(head.objects)
     };
-    while (container_list_next(&transfers, &one)) {
-        (void)progress_show(&bar, done);
-        const enum err e = unpack(&j, one, &done);
-        if (e == ERR_EXISTS) {
-            return cli_error(s, e,
-                             "the partition has a different masking key, which is never "
-                             "overwritten; add --objects-only, or restore into a new partition");
-        }
-        if (e != ERR_OK) {
-            return client_use_fail(
-                s, e,
-                done == 0 ? s->command->name
-                          : "only some objects were restored; run the command again to resume");
-        }
+    enum err e = restore_masking_key(&j, transfers);
+    if (e == ERR_EXISTS) {
+        return cli_error(s, e,
+                         "the partition has a different masking key, which is never "
+                         "overwritten; add --objects-only, or restore into a new partition");
     }
+    j.copy.arg = &bar;
+    j.copy.x.progress = on_progress;
+    j.copy.x.lists_target = true;
+    e = e == ERR_OK ? named_copy_archive(&j.copy.x, transfers) : e;
     progress_end(&bar);
-    return report(s, "restored", done);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e,
+                               j.copy.x.added == 0
+                                   ? s->command->name
+                                   : "the restore is incomplete; run the command again to resume");
+    }
+    return report(&j, "restored", j.copy.x.objects);
 }
 
 /* The head is not authenticated. */
@@ -210,9 +210,12 @@ enum err cli_archive_list(struct cli *s)
         cell[0] = printable(slot->name, sizeof slot->name, text[n][0]);
         cell[1] = printable(slot->head.label, sizeof slot->head.label, text[n][1]);
         cell[2] = text[n][2];
-        cell[3] = text[n][3];
-        (void)json_array_append_new(rows, json_pack("{sssssssI}", cells[0], cell[0], cells[1],
-                                                    cell[1], cells[2], cell[2], cells[3], objects));
+        const bool damaged = memcmp(slot->head.magic, ARCHIVE_MAGIC, sizeof slot->head.magic) != 0;
+        s->problem = s->problem || damaged;
+        cell[3] = damaged ? "damaged or incomplete" : text[n][3];
+        (void)json_array_append_new(rows, json_pack("{sssssssIsb}", cells[0], cell[0], cells[1],
+                                                    cell[1], cells[2], cell[2], cells[3], objects,
+                                                    "damaged", damaged));
     }
     if (s->options.json) {
         output_json(s, json_pack("{sbsO}", "ok", 1, "rows", rows));

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* KMIP's encoding: a tag of three bytes, a type, a big-endian u32 length, and a value that is
  * padded to a multiple of eight bytes. Reading allocates nothing. Any thread. */
-#ifndef RINGKEEP_GATEWAY_KMIP_TTLV_H
-#define RINGKEEP_GATEWAY_KMIP_TTLV_H
+#ifndef RINGKEEP_PROTO_KMIP_TTLV_H
+#define RINGKEEP_PROTO_KMIP_TTLV_H
 
 #include "base/bytes.h"
 
 #define TTLV_HEAD 8u
+#define LIMIT_KMIP_RESPONSE 2097152u /* bytes of a writer */
+#define LIMIT_KMIP_DEPTH 12u         /* of nested structures */
 
 enum ttlv_type {
     TTLV_ANY,
@@ -23,7 +25,7 @@ enum ttlv_type {
 };
 enum {
 #define TAG(name, number, type) TAG_##name = (number),
-#include "gateway/kmip/tag.def"
+#include "proto/kmip/tag.def"
 };
 
 /* An absent item is all zero, and reads as an empty structure, an empty string or 0. */

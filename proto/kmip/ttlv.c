@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads, validates and writes TTLV. */
-#include "gateway/kmip/ttlv.h"
-
-#include "gateway/limits.h"
+#include "proto/kmip/ttlv.h"
 
 #define FIRST_TAG 0x420000u
 
@@ -10,7 +8,7 @@ static unsigned type_of(uint32_t tag)
 {
     static const uint8_t types[] = {
 #define TAG(name, number, type) [number - FIRST_TAG] = TTLV_##type,
-#include "gateway/kmip/tag.def"
+#include "proto/kmip/tag.def"
     };
     return tag - FIRST_TAG < sizeof types ? types[tag - FIRST_TAG] : TTLV_ANY;
 }

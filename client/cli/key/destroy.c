@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command `key destroy`. */
+#include "client/named/destroy.h"
+#include "client/cli/key/selection.h"
+#include "client/cli/key/version.h"
+
+static enum err add_row(const struct record_store *store,
+                        const struct inventory_item *item,
+                        struct key_listing *l)
+{
+    char hex[2 * ID_SIZE + 1];
+    const size_t before = json_array_size(l->rows);
+    TRY((enum err)ringkeep_find_object(store->client, store->keyring_id, item->id,
+                                       key_listing_object, l));
+    if (json_array_size(l->rows) == before) {
+        (void)json_array_append_new(l->rows, json_pack("{ssss}", "object",
+                                                       hex_from(bytes_of(item->id, ID_SIZE), hex),
+                                                       "class", "object"));
+    }
+    return ERR_OK;
+}
+
+static enum err prepare(const struct record_store *store,
+                        struct inventory *v,
+                        struct key_listing *l)
+{
+    TRY(named_check_deletions(store, v));
+    TRY(named_check_destroyable(v));
+    for (size_t i = 0; i < v->count; i++) {
+        TRY((v->item[i].tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0 ? add_row(store, &v->item[i], l)
+                                                                    : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+static enum err destroy_objects(struct cli *s, const struct record_store *store, json_t *rows)
+{
+    INVENTORY_SCOPED v = { 0 };
+    struct key_listing l = { .s = s, .rows = rows };
+    char names[KEY_NAMES];
+    TRY(key_select(s, store, true, &v));
+    const enum err e = prepare(store, &v, &l);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "key destroy");
+    }
+    if (s->options.dry_run) {
+        return output_preview(s, "destroy %s", key_match_names(rows, names));
+    }
+    TRY(key_destroy_selected(s, store, &v, "key destroy"));
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        /* Scripts expect "ok" alone in the output. */
+        (void)key_match_name(json_array_get(rows, i), names, sizeof names);
+        (void)fprintf(s->err, "ringkeep: destroyed %s\n", names);
+    }
+    if (s->options.json) {
+        (void)json_incref(rows);
+        key_listing_end(&l, true);
+    } else {
+        client_use_ok(s);
+    }
+    return ERR_OK;
+}
+
+enum err cli_key_destroy(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    KEY_MATCH_SCOPED m = { 0 };
+    uint8_t id[ID_SIZE];
+    TRY(key_use_keyring(s, &c, id));
+    TRY(key_named_find(s, c, id, s->argument[1], &m.named));
+    if (m.named != NULL) {
+        return key_named_destroy(s, c, id, m.named);
+    }
+    json_t *rows = json_array();
+    const enum err e =
+        rows == NULL ? ERR_NOMEM : destroy_objects(s, &(struct record_store){ c, id }, rows);
+    json_decref(rows);
+    return e;
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* For commands that copy or destroy keys: NAME is an entire key, NAME@2 one version, and an object
+ * id one object. All functions report their errors. */
+#ifndef RINGKEEP_CLIENT_CLI_KEY_SELECTION_H
+#define RINGKEEP_CLIENT_CLI_KEY_SELECTION_H
+
+#include "client/cli/key/match.h"
+#include "client/named/copy.h"
+
+/* Selects the command's second argument, or --all-objects. */
+enum err key_select(struct cli *s,
+                    const struct record_store *store,
+                    bool to_destroy,
+                    struct inventory *v) MUST_USE;
+/* The same for what is to leave x->from. A guarded key is refused, or left out of --all-objects. */
+enum err key_select_outgoing(struct cli *s, struct named_copy *x, struct inventory *v) MUST_USE;
+/* Destroys the selected items. `what` begins an error message. */
+enum err key_destroy_selected(struct cli *s,
+                              const struct record_store *store,
+                              const struct inventory *v,
+                              const char *what) MUST_USE;
+
+/* A copy whose reports go to standard error, and into the JSON result. */
+struct key_copy {
+    struct named_copy x;
+    struct cli *s;
+    json_t *warnings;
+    void *arg; /* for the other callbacks, which receive this structure */
+};
+void key_copy_init(struct key_copy *k, struct cli *s, enum stored_operation operation);
+void key_copy_drop(struct key_copy *k);
+#define KEY_COPY_SCOPED __attribute__((cleanup(key_copy_drop))) struct key_copy
+/* Sets the exit code, and releases `object`. With --json, it prints that and returns true. */
+bool key_copy_finish(struct key_copy *k, json_t *object);
+
+#endif

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Copies keys into a keyring, from another keyring, a blob or an archive, as proto/table/stored.def
+ * prescribes. It destroys nothing, and repeating it is harmless (docs/internals/named-keys.md). */
+#ifndef RINGKEEP_CLIENT_NAMED_COPY_H
+#define RINGKEEP_CLIENT_NAMED_COPY_H
+
+#include "client/named/gather.h"
+#include "proto/stored/merge.h"
+
+struct named_copy {
+    struct record_store from, to; /* real keyrings */
+    enum stored_operation operation;
+    bool lists_target; /* one listing replaces the look-ups; for copying an entire keyring */
+    /* Optional callbacks. */
+    void (*report)(void *arg, const char *text); /* a conflict, or something that was left out */
+    bool (*excludes)(void *arg, const uint8_t id[ID_SIZE]);
+    ringkeep_object_cb stored;
+    void (*progress)(void *arg, size_t objects);
+    void *arg;
+    /* Replaces cloning from `from`. The items are sorted by address. renames may be NULL. */
+    enum err (*carry)(struct named_copy *x,
+                      struct inventory_item *const *items,
+                      const struct key_rename *renames,
+                      size_t count);
+    void *source;
+    /* Results, which accumulate. */
+    size_t objects;        /* that the target now has */
+    size_t added, changed; /* among those */
+    size_t problems; /* reports which mean that the target cannot do all that the source can */
+};
+
+/* Deselects and reports the items that the operation leaves out, whatever the target. */
+void named_copy_filter(struct named_copy *x, struct inventory *v);
+/* Passes all ids to `send`, which sets *sent to how many of them it took. If the core refuses a key
+ * as guarded, smaller batches isolate that key, which is then reported and deselected. */
+typedef enum err (*named_send_cb)(void *arg,
+                                  const struct ringkeep_key *objects,
+                                  size_t count,
+                                  size_t *sent);
+enum err named_send_unguarded(struct named_copy *x,
+                              const struct inventory *v,
+                              struct bytes ids,
+                              named_send_cb send,
+                              void *arg) MUST_USE;
+/* Copies the selected items. A conflict is a problem, not an error. */
+enum err named_copy(struct named_copy *x, struct inventory *v) MUST_USE;
+/* ERR_NOTFOUND: the source has no such named key. */
+enum err named_copy_key(struct named_copy *x, const char *name) MUST_USE;
+
+/* -- sealed.c. If the member is too old to list a container, its objects are stored as they are. */
+struct ringkeep_insertion;
+enum err named_copy_blob(struct named_copy *x, const struct ringkeep_insertion *blob) MUST_USE;
+/* `transfers` is an archive's list. Its masking key is not restored here. */
+enum err named_copy_archive(struct named_copy *x, struct bytes transfers) MUST_USE;
+
+#endif

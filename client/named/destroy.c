@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks deletion protection, and orders the destruction of a key's parts. */
+#include "client/named/destroy.h"
+
+#include <string.h>
+
+#include "client/base/text.h"
+
+static bool is_target(const struct inventory_item *item)
+{
+    return (item->tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0;
+}
+
+static bool is_key(const struct inventory_item *item)
+{
+    return item->kind == STORED_KEY || item->kind == STORED_BOUND_KEY;
+}
+
+static enum err check_allowed(struct bytes name, struct bytes value)
+{
+    struct key_state k;
+    const enum err e = key_state_decode(value, &k);
+    if (e != ERR_OK || !key_state_is_usable(&k) || (k.flags & KEY_DELETION_ALLOWED) != 0) {
+        return e == ERR_BAD_CONTENT ? ERR_OK : e;
+    }
+    client_text_set("key '%.*s' is protected from deletion, so nothing was destroyed; first run "
+                    "'ringkeep key config' with --deletion allow",
+                    (int)name.size, (const char *)name.data);
+    return ERR_PROHIBITED;
+}
+
+/* For an object that was selected without its key's record. */
+static enum err check_alone(const struct record_store *s, const struct inventory_item *item)
+{
+    BUF_SCOPED value = { 0 };
+    const struct key_label label = key_label_parse(bytes_of_text(item->name));
+    const uint32_t version = label.version == 0 ? 1 : label.version;
+    const enum key_part part = label.hmac     ? KEY_PART_HMAC
+                               : is_key(item) ? KEY_PART_KEY
+                                              : KEY_PART_PUBLIC;
+    char name[STORED_NAME_MAX + 1] = "";
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
+    struct key_state k;
+    uint8_t id[ID_SIZE];
+    if (label.name.size == 0 || label.name.size > STORED_NAME_MAX) {
+        return ERR_OK;
+    }
+    memcpy(name, label.name.data, label.name.size);
+    enum err e = (enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0,
+                                               (struct ringkeep_data *)&value);
+    e = e == ERR_OK ? key_state_decode(buf_bytes(&value), &k) : e;
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e;
+    }
+    const bool belongs = version >= k.min_available && version <= k.latest &&
+                         key_part_id(&k, version, part, id) && memcmp(id, item->id, ID_SIZE) == 0;
+    return belongs ? check_allowed(label.name, buf_bytes(&value)) : ERR_OK;
+}
+
+enum err named_check_deletions(const struct record_store *s, const struct inventory *v)
+{
+    for (size_t i = 0; i < v->count; i++) {
+        const struct inventory_item *item = &v->item[i], *head = item->head;
+        if (!is_target(item)) {
+            continue;
+        }
+        if (head->kind == STORED_KEY_STATE) {
+            TRY(check_allowed(bytes_of_text(head->name), buf_bytes(&head->value)));
+        } else if (is_key(item) || item->kind == STORED_PUBLIC_KEY) {
+            TRY(check_alone(s, item));
+        }
+    }
+    return ERR_OK;
+}
+
+enum err named_check_deletion(const struct record_store *s, const uint8_t object_id[ID_SIZE])
+{
+    INVENTORY_SCOPED v = { 0 };
+    TRY(named_gather_objects(s, bytes_of(object_id, ID_SIZE), &v));
+    return named_check_deletions(s, &v);
+}
+
+enum err named_check_destroyable(struct inventory *v)
+{
+    char hex[2 * ID_SIZE + 1];
+    for (size_t i = 0; i < v->count; i++) {
+        struct inventory_item *item = &v->item[i];
+        const bool refuses = (item->tag & NAMED_UNDESTROYABLE) != 0;
+        if (item->kind == STORED_CERTIFICATE && item->version != 0 &&
+            (refuses || !bytes_equal(key_label_parse(bytes_of_text(item->name)).name,
+                                     bytes_of_text(item->head->name)))) {
+            item->tag |= NAMED_CONTEXT;
+        }
+        if (refuses && is_target(item)) {
+            client_text_set(
+                "%s %s does not allow its destruction (CKA_DESTROYABLE), so nothing was destroyed",
+                stored_row(item->kind)->noun, hex_from(bytes_of(item->id, ID_SIZE), hex));
+            return ERR_PROHIBITED;
+        }
+    }
+    return ERR_OK;
+}
+
+/* An LCO may destroy only the keys that have authorization data. */
+enum phase {
+    PHASE_KEYS,
+    PHASE_ASSIGNED_KEYS,
+    PHASE_OBJECTS,
+    PHASE_RECORDS,
+    PHASE_KEY_STATES,
+    PHASES
+};
+
+static enum phase phase_of(const struct inventory_item *item)
+{
+    if (is_key(item)) {
+        return (item->tag & NAMED_ASSIGNED) != 0 ? PHASE_ASSIGNED_KEYS : PHASE_KEYS;
+    }
+    if (item->kind == STORED_KEY_STATE && item->value.size > 0) {
+        return PHASE_KEY_STATES;
+    }
+    return stored_is_record(item->kind) ? PHASE_RECORDS : PHASE_OBJECTS;
+}
+
+static enum err delete_unchanged(const struct record_store *s, const struct inventory_item *item)
+{
+    BUF_SCOPED value = { 0 };
+    struct ringkeep_record record = { item->space, item->name, 0 };
+    TRY((enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0,
+                                      (struct ringkeep_data *)&value));
+    return bytes_equal(buf_bytes(&value), buf_bytes(&item->value))
+               ? (enum err)ringkeep_record_delete(s->client, s->keyring_id, &record)
+               : ERR_CONFLICT;
+}
+
+enum err named_destroy_items(const struct record_store *s,
+                             const struct inventory *v,
+                             named_destroy_cb destroy,
+                             void *arg)
+{
+    for (unsigned phase = 0; phase < PHASES; phase++) {
+        for (size_t i = 0; i < v->count; i++) {
+            const struct inventory_item *item = &v->item[i];
+            if (!is_target(item) || phase_of(item) != phase) {
+                continue;
+            }
+            const enum err e =
+                phase == PHASE_KEY_STATES ? delete_unchanged(s, item) : destroy(arg, item);
+            TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+        }
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads keys from a keyring into an empty inventory, and groups it. Requires a majority. */
+#ifndef RINGKEEP_CLIENT_NAMED_GATHER_H
+#define RINGKEEP_CLIENT_NAMED_GATHER_H
+
+#include "client/named/record.h"
+#include "proto/stored/inventory.h"
+
+/* The bits of an item's tag. */
+enum named_mark {
+    NAMED_IGNORED = 1 << 0, /* not selected, or left out */
+    NAMED_CONTEXT =
+        1 << 1, /* copied but not destroyed, like the record when one version is selected */
+    NAMED_GUARDED = 1 << 2, /* an approval rule or a module keeps it in its keyring */
+    NAMED_UNDESTROYABLE = 1 << 3,
+    NAMED_ASSIGNED = 1 << 4 /* it has authorization data */
+};
+static inline bool named_is_selected(const struct inventory_item *item)
+{
+    return (item->tag & NAMED_IGNORED) == 0;
+}
+
+enum err named_gather_all(const struct record_store *s, struct inventory *v) MUST_USE;
+/* The same without the values of records, so only for inventory_find. */
+enum err named_gather_index(const struct record_store *s, struct inventory *v) MUST_USE;
+/* One version of a named key, or all with version 0. The key's record is the first item. The time
+ * does not depend on the keyring's size. ERR_NOTFOUND: no such named key. ERR_KEY_VERSION. */
+enum err named_gather_key(const struct record_store *s,
+                          const char *name,
+                          uint32_t version,
+                          struct inventory *v) MUST_USE;
+/* What exists of these versions, in any state of the key. */
+enum err named_gather_versions(const struct record_store *s,
+                               const char *name,
+                               uint32_t first,
+                               uint32_t last,
+                               struct inventory *v) MUST_USE;
+/* These objects and their KMIP records. An id that no search shows becomes a data object. */
+enum err named_gather_objects(const struct record_store *s,
+                              struct bytes ids,
+                              struct inventory *v) MUST_USE;
+/* Appends the ids of the selected items. */
+enum err named_selected_ids(const struct inventory *v, struct buf *ids) MUST_USE;
+
+#endif

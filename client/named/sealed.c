@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A blob or an archive as the source of a copy. The target's core opens each container twice: first
+ * to list its objects, and then to store the chosen ones. */
+#include "client/named/plan.h"
+#include "client/transfer.h"
+#include "proto/backup/archive.h"
+#include "proto/key/template.h"
+
+#define OFFSET_SHIFT 32u /* the upper half of an item's tag locates its transfer in the archive */
+_Static_assert(LIMIT_ARCHIVE <= UINT32_MAX, "an offset fits half a tag");
+
+struct sealed {
+    struct named_copy *x;
+    const struct ringkeep_insertion *blob; /* NULL: an archive */
+    struct bytes transfers;
+    struct inventory v;
+    uint64_t offset; /* of the current transfer */
+    enum err error;
+};
+static void sealed_drop(struct sealed *s)
+{
+    inventory_drop(&s->v);
+    s->x->source = NULL;
+    s->x->carry = NULL;
+}
+#define SEALED_SCOPED __attribute__((cleanup(sealed_drop))) struct sealed
+
+static enum err unpack(const struct sealed *s, const struct client_unpacking *how)
+{
+    CLIENT_TRANSFER_SCOPED t = { 0 };
+    const struct record_store *to = &s->x->to;
+    struct container_header h;
+    if (s->blob != NULL) {
+        return client_insert(to->client, to->keyring_id, s->blob, how);
+    }
+    struct bytes rest = bytes_of(s->transfers.data + s->offset, s->transfers.size - s->offset), one;
+    TRY(container_list_next(&rest, &one) ? archive_transfer(one, &h) : ERR_BLOB_INVALID);
+    if (h.purpose != CONTAINER_CLONED) {
+        return ERR_OK;
+    }
+    TRY(client_transfer_begin(&t, to->client, to->keyring_id,
+                              how->preview ? CONTAINER_RECEIVE_PREVIEW : CONTAINER_RECEIVE, one));
+    if (!how->preview) {
+        client_transfer_writes(&t);
+    }
+    client_transfer_choose(&t, how->choices);
+    TRY(client_transfer_run(&t));
+    ringkeep_object_cb cb = how->cb;
+    return client_transfer_show(&t, h.count, &cb, how->arg);
+}
+
+static enum err unpack_all(struct sealed *s, const struct client_unpacking *how)
+{
+    struct bytes rest = s->transfers, one;
+    s->offset = 0;
+    TRY(s->blob != NULL ? unpack(s, how) : ERR_OK);
+    for (; s->error == ERR_OK && container_list_next(&rest, &one);
+         s->offset = s->transfers.size - rest.size) {
+        TRY(unpack(s, how));
+    }
+    return s->error;
+}
+
+static enum err add_previewed(struct sealed *s, const struct ringkeep_object *o)
+{
+    BUF_SCOPED attributes = { 0 };
+    TRY(buf_append(&attributes, bytes_of(o->attributes, o->attributes_size), LIMIT_BLOB));
+    TRY(template_shorten(&attributes)); /* as a search shows the target's copy */
+    TRY(inventory_add(&s->v, o->object_id, buf_bytes(&attributes)));
+    struct inventory_item *item = &s->v.item[s->v.count - 1];
+    const enum stored_action action = stored_row(item->kind)->action[s->x->operation];
+    item->tag = s->offset << OFFSET_SHIFT;
+    s->x->lists_target = s->x->lists_target || action == STORED_DO_SEED;
+    if (o->blob == NULL || (action != STORED_DO_MERGE && action != STORED_DO_SEED)) {
+        return ERR_OK;
+    }
+    const enum err e =
+        record_read_value(&s->x->to, item->id, bytes_of(o->blob, o->blob_size), &item->value);
+    return e == ERR_BAD_CONTENT ? ERR_OK : e;
+}
+
+static bool on_previewed(void *arg, const struct ringkeep_object *o)
+{
+    struct sealed *s = arg;
+    s->error = add_previewed(s, o);
+    return s->error == ERR_OK;
+}
+
+static enum err carry(struct named_copy *x,
+                      struct inventory_item *const *items,
+                      const struct key_rename *renames,
+                      size_t count)
+{
+    struct sealed *s = x->source;
+    const size_t batch = renames != NULL ? CONTAINER_RENAMES : LIMIT_CONTAINER_OBJECTS;
+    for (size_t i = 0; i < count;) {
+        BUF_SCOPED choices = { 0 };
+        s->offset = items[i]->tag >> OFFSET_SHIFT;
+        for (size_t n = 0; n < batch && i < count && items[i]->tag >> OFFSET_SHIFT == s->offset;
+             n++, i++) {
+            TRY(key_choices_add(&choices, items[i]->id, renames != NULL ? &renames[i] : NULL));
+        }
+        TRY(unpack(s, &(struct client_unpacking){
+                          .choices = buf_bytes(&choices), .cb = x->stored, .arg = x->arg }));
+        if (x->progress != NULL && renames == NULL) {
+            x->progress(x->arg, i);
+        }
+    }
+    return ERR_OK;
+}
+
+static bool on_stored_unchecked(void *arg, const struct ringkeep_object *o)
+{
+    struct named_copy *x = arg;
+    struct stored_name n;
+    const enum stored_kind kind =
+        stored_kind_of(o->object_id, bytes_of(o->attributes, o->attributes_size), &n);
+    x->objects++;
+    if (kind == STORED_KEY_STATE || stored_row(kind)->owner == STORED_OWNER_GATEWAY) {
+        plan_report(
+            x, true,
+            "check %s '%.*s': a member of release 0.4.0 adds missing records and updates none",
+            stored_row(kind)->noun, (int)n.name.size, (const char *)n.name.data);
+    }
+    return x->stored == NULL || x->stored(x->arg, o);
+}
+
+static enum err copy(struct sealed *s)
+{
+    const enum err e =
+        unpack_all(s, &(struct client_unpacking){ .preview = true, .cb = on_previewed, .arg = s });
+    if (e == ERR_RELEASE) {
+        return unpack_all(s, &(struct client_unpacking){ .cb = on_stored_unchecked, .arg = s->x });
+    }
+    TRY(e);
+    TRY(inventory_group(&s->v));
+    s->x->carry = carry;
+    s->x->source = s;
+    return named_copy(s->x, &s->v);
+}
+
+enum err named_copy_blob(struct named_copy *x, const struct ringkeep_insertion *blob)
+{
+    SEALED_SCOPED s = { .x = x, .blob = blob };
+    return copy(&s);
+}
+
+enum err named_copy_archive(struct named_copy *x, struct bytes transfers)
+{
+    SEALED_SCOPED s = { .x = x, .transfers = transfers };
+    return copy(&s);
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the names in a KMIP record, and orders two records of one object. */
+#include "proto/stored/kmip_state.h"
+
+#include "proto/kmip/ttlv.h"
+
+struct bytes kmip_state_attributes(struct bytes value)
+{
+    struct ttlv all;
+    return ttlv_check(value) && ttlv_next(&value, &all) && all.type == TTLV_STRUCTURE
+               ? all.value
+               : bytes_of(NULL, 0);
+}
+
+static struct ttlv next_value(struct bytes *attributes, const char *name)
+{
+    for (struct ttlv t; ttlv_next(attributes, &t);) {
+        if (bytes_equal(ttlv_find(t, TAG_ATTRIBUTE_NAME).value, bytes_of_text(name))) {
+            return ttlv_find(t, TAG_ATTRIBUTE_VALUE);
+        }
+    }
+    return (struct ttlv){ 0 };
+}
+
+bool kmip_state_next_name(struct bytes *attributes, struct bytes *name)
+{
+    const struct ttlv value = next_value(attributes, "Name");
+    *name = ttlv_find(value, TAG_NAME_VALUE).value;
+    return value.tag != 0;
+}
+
+static struct ttlv value_of(struct bytes record, const char *name)
+{
+    struct bytes attributes = kmip_state_attributes(record);
+    return next_value(&attributes, name);
+}
+
+int kmip_state_compare(struct bytes a, struct bytes b)
+{
+    static const char *const stages[] = { "Compromise Date", "Revocation Reason",
+                                          "Activation Date" };
+    for (size_t i = 0; i < sizeof stages / sizeof stages[0]; i++) {
+        const int order = (value_of(a, stages[i]).tag != 0) - (value_of(b, stages[i]).tag != 0);
+        if (order != 0) {
+            return order;
+        }
+    }
+    const uint64_t a_s = ttlv_number(value_of(a, "Last Change Date"));
+    const uint64_t b_s = ttlv_number(value_of(b, "Last Change Date"));
+    return (a_s > b_s) - (a_s < b_s);
+}

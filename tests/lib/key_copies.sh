@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Keyrings of one cloning domain, and files that their keys encrypt. Source it after e2e.sh, and work in $DIR.
+# shellcheck source=tests/lib/blobs.sh
+. "${here:?}/tests/lib/blobs.sh"
+domain_keyring() {
+    { [ -e europe ] || client domain new europe; } && new_keyring "$1" {private,secret}_{masking,cloning}=1 && add_domain "$1" "$DIR/europe"
+}
+clone() { as_user key clone "$1" --to "$2" --target-pin-file "$(pin demo)" "${@:3}"; } # FROM TO ARGUMENT...
+seal() { as_user encrypt "$1" "$2" --in "$here/README.md" --out "$3"; }                # KEYRING KEY FILE
+opens() {                                                                              # KEYRING KEY FILE...
+    local file
+    for file in "${@:3}"; do as_user decrypt "$1" "$2" --in "$file" --out opened && cmp opened "$here/README.md" || return; done
+}
+rotate_and_seal() { as_user key rotate "$1" "$2" && seal "$@"; }
+three_versions() { # KEYRING KEY [ARGUMENT...]: writes KEY.1 to KEY.3
+    as_user key create "$@" && seal "$1" "$2" "$2.1" && rotate_and_seal "$1" "$2" "$2.2" && rotate_and_seal "$1" "$2" "$2.3"
+}
+conflict_copy() { as_user key list "$1" | grep -oE "$2\.conflict-[0-9a-f]{8}" | sort -u; }
+snapshot() { as_user --json key show "$1" "$2" && objects_of "$1"; }
+unchanged_by() { # KEYRING KEY COMMAND...
+    local before
+    before=$(snapshot "$1" "$2") && "${@:3}" && is "$(snapshot "$1" "$2")" "$before"
+}

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tests the recognition of records, and the merge of every pair of small key states. */
+#include <criterion/criterion.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+#include "proto/stored/merge.h"
+
+#define CANDIDATES (3u * 3 * 3 * 4 * 4 * 2 * 2)
+
+static uint32_t digit(unsigned *n, unsigned base)
+{
+    const unsigned value = *n % base;
+    *n /= base;
+    return value;
+}
+
+/* False if the nth combination of settings is invalid. */
+static bool candidate(unsigned n, struct key_state *k)
+{
+    static const uint64_t times[3];
+    *k = (struct key_state){ .latest = 1 + digit(&n, 3) };
+    k->oldest = 1 + digit(&n, 3);
+    k->min_decryption = 1 + digit(&n, 3);
+    k->min_encryption = digit(&n, 4);
+    k->min_available = digit(&n, 4);
+    k->configured = digit(&n, 2);
+    k->flags = digit(&n, 2) * KEY_DELETION_ALLOWED;
+    k->created = bytes_of(times, sizeof times[0] * (k->latest + 1 - k->oldest));
+    return key_state_problem(k) == NULL && k->oldest <= MAX(k->min_available, 1);
+}
+
+static bool merged(const struct key_state *own,
+                   const struct key_state *incoming,
+                   enum stored_operation operation,
+                   struct buf *value,
+                   struct key_state *out)
+{
+    return key_state_merge(own, incoming, operation, value) == ERR_OK &&
+           key_state_decode(buf_bytes(value), out) == ERR_OK;
+}
+
+static bool merges_correctly(const struct key_state *a,
+                             const struct key_state *b,
+                             enum stored_operation operation)
+{
+    BUF_SCOPED once = { 0 };
+    BUF_SCOPED twice = { 0 };
+    BUF_SCOPED reverse = { 0 };
+    struct key_state k, other;
+    if (!merged(a, b, operation, &once, &k) || !merged(&k, b, operation, &twice, &other) ||
+        !bytes_equal(buf_bytes(&once), buf_bytes(&twice)) ||
+        k.latest != MAX(a->latest, b->latest) || k.oldest > a->oldest) {
+        return false;
+    }
+    if (operation == STORED_SYNCHRONIZE) {
+        return merged(b, a, operation, &reverse, &other) && k.flags == other.flags &&
+               k.min_decryption == other.min_decryption &&
+               k.min_encryption == other.min_encryption && k.min_available == other.min_available;
+    }
+    const struct key_state *settings = operation == STORED_CLONE ? b : a;
+    return k.min_available <= MAX(b->min_available, 1) && k.min_available <= a->min_available &&
+           k.flags == settings->flags && k.min_decryption <= settings->min_decryption;
+}
+
+Test(stored, a_merge_is_valid_and_repeatable_and_loses_no_version)
+{
+    struct key_state a, b;
+    unsigned merges = 0;
+    for (unsigned n = 0; n < CANDIDATES * CANDIDATES; n++) {
+        if (!candidate(n / CANDIDATES, &a) || !candidate(n % CANDIDATES, &b)) {
+            continue;
+        }
+        for (unsigned operation = STORED_RESTORE; operation < STORED_OPERATIONS;
+             operation++, merges++) {
+            if (!merges_correctly(&a, &b, operation)) {
+                cr_assert_fail("pair %u, operation %u", n, operation);
+            }
+        }
+    }
+    cr_expect_gt(merges, 10000);
+}
+
+Test(stored, different_instances_and_distant_versions_do_not_merge)
+{
+    BUF_SCOPED out = { 0 };
+    struct key_state a, b;
+    cr_assert(candidate(0, &a) && candidate(0, &b));
+    a.latest = a.oldest = a.min_available = a.min_decryption = a.min_encryption =
+        KEY_VERSIONS_MAX + 1;
+    cr_expect_eq(key_state_merge(&a, &b, STORED_RESTORE, &out), ERR_FULL);
+    b.instance[0] = 1;
+    cr_expect_eq(key_state_merge(&a, &b, STORED_RESTORE, &out), ERR_CONFLICT);
+}
+
+Test(stored, a_label_does_not_make_a_record)
+{
+    BUF_SCOPED a = { 0 };
+    uint8_t id[ID_SIZE], other[ID_SIZE] = { 1 };
+    stored_record_id(bytes_of_text("key"), bytes_of_text("orders"), id);
+    cr_assert_eq(template_put(&a, CKA_LABEL, bytes_of_text("ringkeep/key")), ERR_OK);
+    cr_assert_eq(template_put(&a, CKA_APPLICATION, bytes_of_text("orders")), ERR_OK);
+    cr_assert_eq(template_put_u64(&a, CKA_CLASS, CKO_DATA), ERR_OK);
+    cr_expect_eq(stored_kind_of(id, buf_bytes(&a), NULL), STORED_DATA);
+    cr_assert_eq(template_put_bool(&a, CKA_PRIVATE, true), ERR_OK);
+    cr_expect_eq(stored_kind_of(id, buf_bytes(&a), NULL), STORED_KEY_STATE);
+    cr_expect_eq(stored_kind_of(other, buf_bytes(&a), NULL), STORED_DATA);
+    cr_assert_eq(template_put_u64(&a, CKA_CLASS, CKO_SECRET_KEY), ERR_OK);
+    cr_expect_eq(stored_kind_of(id, buf_bytes(&a), NULL), STORED_KEY);
+}
