@@ -1,0 +1,144 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Crosses each kind in proto/table/stored.def with each operation, and expects what the table declares.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/stored_samples.sh
+. "$here/tests/lib/stored_samples.sh"
+
+kinds=() columns=(noun space owner backup restore clone archive synchronize rollover deletion audit)
+declare -A cell
+while IFS=, read -ra row; do
+    kinds+=("${row[0]}")
+    for i in "${!columns[@]}"; do cell[${row[0]}.${columns[i]}]=${row[i + 1]}; done
+done < <(gcc -E -P -x c '-DSTORED(...)=__VA_ARGS__' "$here/proto/table/stored.def" | sed 's/, */,/g; s/"//g; /^ *$/d')
+t "every row of the table is read" is "${#kinds[@]}" "$(grep -c '^STORED(' "$here/proto/table/stored.def")"
+for kind in "${kinds[@]}"; do t "$kind has a sample" declare -F "make_$kind" "use_$kind"; done
+[ "$e2e_failed" -eq 0 ] || e2e_finish
+
+unusable() { ! "use_$1"; }
+# reporting CODE COMMAND...: keeps the output for `expect`.
+reporting() {
+    refused_text "$1" . "${@:2}" >report || { cat report && return 1; }
+}
+is_named() { grep -iE "${cell[$1.noun]/module-bound key/bound to a module}" report || { cat report && return 1; }; }
+# expect OPERATION COLUMN VALUES: exactly the kinds with one of these values work in the keyring $R.
+expect() {
+    local kind value
+    t "$1: a gateway serves the keyring" serve
+    for kind in "${kinds[@]}"; do
+        value=${cell[$kind.$2]}
+        if [[ $value =~ ^($3)$ ]] || [[ $2 == deletion && ${cell[$kind.owner]} == KEYRING ]]; then
+            t "$1: $kind works" "use_$kind"
+        else
+            t "$1: $kind is left out" unusable "$kind"
+            [[ ! $value =~ REPORT|SEED ]] || t "$1: $kind is named" is_named "$kind"
+        fi
+    done
+}
+
+MEMBERS=1 t "a cluster is up" up
+cd "$DIR" && umask 077 && mkdir vault || exit
+co=(--co-pin-file "$(pin co)")
+delete_keyring() { admin m1 keyring delete demo destroy "${co[@]}"; }
+t "the first keyring gives up its label" delete_keyring
+for k in demo cloned used archived inserted mirror single; do t "keyring $k joins a domain" domain_keyring $k; done
+t "two of them form an HA group" as_user hagroup create group demo mirror
+t "a gateway is up" both_up gateway $((BASE + 1797))
+for kind in "${kinds[@]}"; do t "$kind is created" "make_$kind"; done
+[ "$e2e_failed" -eq 0 ] || e2e_finish
+
+# -- audit ----------------------------------------------------------------------------------------
+stored kinds >objects
+expect "before" backup COPY
+exported() { is "$(admin m1 --json audit status | jq .kept_bytes)" 0; }
+t "the audit log is on disk" wait_ok 20 "the export" exported
+logged() { cat m1/audit/*.log | grep -E -- "$1"; }
+audited_as_declared() {
+    local ids
+    ids=$(awk -v kind="$1" '$1 == kind { print $2 }' objects | paste -sd '|')
+    case ${cell[$1.audit]}/${cell[$1.owner]} in
+    CHANGES/*) logged "\"what\":\"${cell[$1.noun]} " && no_match -E "\"value read\".*($ids)" m1/audit/*.log ;;
+    OBJECT/APPLICATION) logged "\"value read\".*(${ids:?})" ;;
+    OBJECT/KEYRING) logged "\"what\":\"[^\"]*${cell[$1.noun]%% *}" ;;
+    *) logged "${ids:?}" ;;
+    esac
+}
+for kind in "${kinds[@]}"; do t "audit: $kind" audited_as_declared "$kind"; done
+
+# -- copies, which exit with 8 because of the bound key -------------------------------------------
+t "the keyring is cloned" reporting 8 clone demo cloned --all-objects --masking-key
+R=cloned expect "clone" clone 'COPY|MERGE|SEED'
+t "another target has a key" as_user key generate used --label own
+t "the keyring is cloned there" reporting 8 clone demo used --all-objects --masking-key
+R=used expect "clone into a used keyring" clone 'COPY|MERGE'
+t "the keyring is archived" reporting 8 as_user partition archive backup demo vault/all
+t "the archive is restored" as_user partition archive restore archived vault/all
+R=archived expect "archive" archive 'COPY|MERGE|SEED'
+t "the keyring is extracted" reporting 8 as_user key extract demo --all-objects --out all.blob
+t "the target gets the masking key" clone demo inserted --masking-key
+t "the blob is inserted" as_user key insert inserted all.blob
+R=inserted expect "blob" archive 'COPY|MERGE|SEED'
+t "the group is synchronized" reporting 8 as_user hagroup synchronize group
+R=mirror expect "synchronize" synchronize 'COPY|MERGE'
+
+R=single
+unnamed=$(jq -r '.[0]' kmip.json)
+for key in etcd signer ca retiring private-half "$unnamed"; do t "key ${key/$unnamed/without a name} is cloned alone" clone demo single "$key"; done
+t "a gateway serves those keys" serve
+for kind in "${kinds[@]}"; do
+    [[ ${cell[$kind.owner]} != KEY || ${cell[$kind.clone]} == REPORT ]] || t "clone by name: $kind works" "use_$kind"
+done
+t "KMIP revokes the copy of a key" protocol kmip revoke
+t "a repeated clone keeps that state" refused_text 0 'left out KMIP state' clone demo single "$unnamed"
+t "the key stays revoked" protocol kmip revoked
+t "the revoked key is cloned onward" clone single used "$unnamed"
+t "this keyring creates a version 4" api transit/keys/etcd/rotate '{}'
+t "transit encrypts with it" transit_seal etcd conflict.transit
+t "KMS encrypts with it" protocol kms_encrypt conflict.kms
+R=used
+t "another keyring creates a version 4" as_user key rotate used etcd
+t "a clone reports the conflict" refused_text 8 conflict clone single used etcd
+t "a gateway serves the target" serve
+t "the revocation has arrived" protocol kmip revoked
+t "transit points to the conflict copy" refused_text 22 'conflict copy' api transit/decrypt/etcd @conflict.transit
+t "transit decrypts with the copy" transit_opens "$(conflict_copy used etcd)" conflict.transit
+t "KMS finds the copy" protocol kms_decrypt conflict.kms
+R=demo
+
+# -- rollover, backups and deletion ---------------------------------------------------------------
+t "a recovery key is created" po backup key 1 alice --out shares
+t "a gateway is logged in to the source" serve
+roll_over() (
+    # shellcheck source=tests/lib/rollover.sh
+    . "$here/tests/lib/rollover.sh"
+    roll
+)
+t "the SMK is replaced" roll_over
+expect "rollover" rollover 'OBJECT|ANNEX'
+
+restore() { admin m1 backup restore "$DIR/all.rkbackup" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" "$@"; }
+restore_keyring() { restore --keyring demo "${co[@]}" --pin-file "$(pin demo)" "$@"; }
+t "a backup is created" admin m1 backup create --out "$DIR/all.rkbackup"
+t "every object is destroyed" stored wipe
+t "the destroyed keys are restored" reporting 0 restore_keyring --with-destroyed
+expect "restore" restore 'COPY|MERGE'
+
+# Clients cannot destroy what the keyring itself owns, so that returns with it.
+t "every object is destroyed again" stored wipe
+t "the keyring is deleted" delete_keyring
+t "the keyring is restored" restore_keyring
+t "its client is assigned" po keyring assign demo demo-client
+expect "deletion" deletion FORGET
+
+gateway_stop gateway
+t "the member is stopped" stop_member m1
+rm -rf "$DIR"/m1/{store,raft,core,tls,backup,log,ctl,run.pid} "$DIR/secrets/cores"
+start_member m1
+t "it starts empty" wait_ok 20 "the admin socket of m1" admin m1 --json status
+t "its core is initialized" admin m1 init m1 --so-pin-file "$(pin so-m1)"
+t "an empty cluster is restored" restore
+t "the member is authorized" wait_ok 20 "m1 authorized" member_is m1 authorized
+t "it allows modules" set_policy_50 1
+expect "backup" backup COPY
+e2e_finish
