@@ -23,7 +23,8 @@ struct change {
     const struct ringkeep_named_settings *settings;
     uint8_t instance[ID_SIZE]; /* for a record that this call creates */
     bool committed;
-    uint64_t adopted_revision;    /* of the record that this call gave to an ordinary key */
+    uint64_t adopted_revision; /* of the record that this call gave to an ordinary key */
+    struct client_grant grant;
     struct ringkeep_record guard; /* the condition of each destruction */
     size_t destroyed;
     struct ringkeep_named_settings previous; /* before a trim */
@@ -46,7 +47,7 @@ static void back_off(void)
     (void)nanosleep(&pause, NULL);
 }
 
-static enum err run(struct change *x, step_cb step, struct ringkeep_named **out)
+static enum err repeat(struct change *x, step_cb step, struct ringkeep_named **out)
 {
     NAMED_KEY_SCOPED k = { .oldest = 0 };
     random_fill(random_system(), x->instance, ID_SIZE);
@@ -59,6 +60,13 @@ static enum err run(struct change *x, step_cb step, struct ringkeep_named **out)
         back_off();
     }
     return ERR_CONFLICT;
+}
+
+static enum err run(struct change *x, step_cb step, struct ringkeep_named **out)
+{
+    const enum err e = repeat(x, step, out);
+    client_grant_end(&x->grant);
+    return e;
 }
 
 static enum err save(const struct change *x, struct named_key *k)
@@ -110,7 +118,7 @@ static enum err prepare_destruction(struct change *x, uint32_t last, struct inve
 {
     const enum err e = named_gather_versions(&x->store, x->name, 1, last, v);
     TRY(e == ERR_NOTFOUND ? ERR_CONFLICT : e);
-    return named_check_destroyable(v);
+    return named_destroy_prepare(&x->store, v, &x->grant);
 }
 
 /* A deletion can be withdrawn, so its writes are conditional. Those of a trim are not, or frequent

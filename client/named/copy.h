@@ -32,7 +32,8 @@ struct named_copy {
 /* Deselects and reports the items that the operation leaves out, whatever the target. */
 void named_copy_filter(struct named_copy *x, struct inventory *v);
 /* Passes all ids to `send`, which sets *sent to how many of them it took. If the core refuses a key
- * as guarded, smaller batches isolate that key, which is then reported and deselected. */
+ * as guarded, smaller batches isolate that key, which is then reported and deselected. That happens
+ * at a member of 0.4.0, which does not list its rules. */
 typedef enum err (*named_send_cb)(void *arg,
                                   const struct ringkeep_key *objects,
                                   size_t count,

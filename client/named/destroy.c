@@ -101,6 +101,21 @@ enum err named_check_destroyable(struct inventory *v)
     return ERR_OK;
 }
 
+enum err named_destroy_prepare(const struct record_store *s,
+                               struct inventory *v,
+                               struct client_grant *grant)
+{
+    BUF_SCOPED ids = { 0 };
+    TRY(named_check_destroyable(v));
+    for (size_t i = 0; i < v->count; i++) {
+        if (is_target(&v->item[i]) && is_key(&v->item[i])) {
+            TRY(buf_append(&ids, bytes_of(v->item[i].id, ID_SIZE), v->count * ID_SIZE));
+        }
+    }
+    const struct client_intent intent = { .action = APPROVAL_TO_DESTROY, .ids = buf_bytes(&ids) };
+    return ids.size == 0 ? ERR_OK : client_grant_begin(grant, s->client, s->keyring_id, &intent);
+}
+
 /* An LCO may destroy only the keys that have authorization data. */
 enum phase {
     PHASE_KEYS,

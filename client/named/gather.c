@@ -5,8 +5,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/limits.h"
 #include "client/base/text.h"
+#include "client/guard.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/stored/kmip_state.h"
@@ -14,12 +14,14 @@
 struct gathering {
     const struct record_store *store;
     struct inventory *v;
+    struct client_guards guards;
     struct buf attributes;            /* of the last object that was fetched by its id */
     uint8_t part[KEY_PARTS][ID_SIZE]; /* of the current version */
     enum err error;
 };
 static void gathering_drop(struct gathering *g)
 {
+    client_guards_drop(&g->guards);
     buf_drop(&g->attributes);
 }
 #define GATHERING_SCOPED __attribute__((cleanup(gathering_drop))) struct gathering
@@ -37,7 +39,7 @@ static enum err add(struct gathering *g, const uint8_t *id, struct bytes attribu
     TRY(inventory_add(g->v, id, attributes));
     last_item(g)->tag = (destroyable ? 0u : NAMED_UNDESTROYABLE) |
                         (assigned ? NAMED_ASSIGNED : 0u) |
-                        (last_item(g)->kind == STORED_BOUND_KEY ? NAMED_GUARDED : 0u);
+                        (client_guard_of(&g->guards, id, attributes, NULL) ? NAMED_GUARDED : 0u);
     return ERR_OK;
 }
 
@@ -77,6 +79,7 @@ enum err named_gather_index(const struct record_store *s, struct inventory *v)
 enum err named_gather_all(const struct record_store *s, struct inventory *v)
 {
     GATHERING_SCOPED g = { .store = s, .v = v };
+    TRY(client_guards_read(s->client, s->keyring_id, &g.guards));
     TRY(list_all(&g));
     for (size_t i = 0; i < v->count; i++) {
         TRY(inventory_needs_value(v->item[i].kind) ? read_value(s, &v->item[i]) : ERR_OK);
@@ -131,6 +134,7 @@ static enum err fetch_kmip(struct gathering *g, const uint8_t *id)
 enum err named_gather_objects(const struct record_store *s, struct bytes ids, struct inventory *v)
 {
     GATHERING_SCOPED g = { .store = s, .v = v };
+    TRY(client_guards_read(s->client, s->keyring_id, &g.guards));
     for (size_t at = 0; at < ids.size; at += ID_SIZE) {
         const uint8_t *id = ids.data + at;
         buf_clear(&g.attributes);
@@ -190,6 +194,7 @@ enum err named_gather_versions(const struct record_store *s,
     TRY(fetch_record(&g, STORED_KEY_STATE, bytes_of_text(name)));
     TRY(named_is_selected(v->item) ? key_state_decode(buf_bytes(&v->item->value), &k)
                                    : ERR_NOTFOUND);
+    TRY(client_guards_read(s->client, s->keyring_id, &g.guards));
     v->item->tag |= NAMED_CONTEXT;
     last = MIN(last, k.latest + 1);
     for (uint64_t version = MAX(first, k.oldest); version <= last; version++) {

@@ -4,7 +4,7 @@
 
 static bool subject_of(const struct key_use *u, struct audit_subject *out)
 {
-    return u->opened.header.kind == BLOB_TOKEN && u->info->class == SEAL_CLASS_DATA &&
+    return u->info->class == SEAL_CLASS_DATA &&
            audit_subject_of(u->opened.header.object_id, u->opened.a, u->info->material, out);
 }
 
@@ -19,6 +19,7 @@ static void describe(struct worker *w, const struct audit_subject *s, enum audit
     }
 }
 
+/* Includes the session copy that the preview of a blob or archive returns. */
 void worker_event_read(const struct key_use *u)
 {
     struct audit_subject s;
@@ -28,7 +29,7 @@ void worker_event_read(const struct key_use *u)
 void worker_event_destroyed(const struct key_use *u)
 {
     struct audit_subject s;
-    if (!subject_of(u, &s)) {
+    if (u->opened.header.kind != BLOB_TOKEN || !subject_of(u, &s)) {
         return;
     }
     const bool replaces = u->worker->request->number == CORE_DESTROY_REPLACES;
@@ -51,7 +52,8 @@ void worker_event_imported(struct worker *w, const struct object *o, struct byte
     }
     const bool known =
         key_use_open(&use, w, w->request->handle, replaced, SEAL_A | SEAL_K) == ERR_OK &&
-        blob_id_order(use.opened.header.object_id, o->id) == 0 && subject_of(&use, &before);
+        blob_id_order(use.opened.header.object_id, o->id) == 0 &&
+        use.opened.header.kind == BLOB_TOKEN && subject_of(&use, &before);
     describe(w, &after, known ? audit_change_of(&before, &after) : AUDIT_CHANGE_ATTEMPTED);
 }
 

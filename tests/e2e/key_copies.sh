@@ -29,7 +29,7 @@ t "every inserted version decrypts" opens two orders orders.{1,2,3}
 
 for k in one two; do t "keyring $k creates its own version 4" rotate_and_seal $k orders $k.4; done
 t "the other keyring's file is not just called damaged" refused_text 1 'different key' opens two orders one.4
-t "a clone reports the conflict" refused_text 8 "conflict: 'orders@4'.*orders.conflict-" clone one two --all-objects
+t "a clone reports the conflict" refused_text 8 "warning: conflict: 'orders@4'.*orders.conflict-" clone one two --all-objects
 t "a repetition adds nothing" unchanged_by two orders refused_text 8 conflict clone one two orders
 t "the key's name decrypts the files of both" opens two orders {one,two}.4
 t "the conflict copy decrypts all of the source's files" opens two "$(conflict_copy two orders)" orders.1 one.4

@@ -96,6 +96,7 @@ new_approver alice && new_approver bob
 t "a rule guards one key" po m1 approval rule key 2 alice.pub,bob.pub one "$(as_user key list one | awk '$2 == "private" && $4 == "ca" { print $1 }')"
 t "it takes effect" wait_ok 20 "the rule" asks as_user sign one ca --in ca.crt --out signature
 t "an archive names the guarded key" refused_text 8 "left out key 'ca'.*approval rule" archive backup one vault/guarded
+t "it names the masking key too" refused_text 8 'left out the masking key' archive backup one vault/again
 t "an empty keyring joins" domain_keyring four
 t "the archive is restored" archive restore four vault/guarded
 t "it holds the other keys" opens four pair pair.{1,5}
@@ -105,4 +106,7 @@ t "a rule guards all keys" po m1 approval rule key 2 alice.pub,bob.pub one
 t "it takes effect too" wait_ok 20 "the rule" asks opens one twin twin.3
 t "a conflict copy cannot rename a guarded key" unchanged_by one twin refused_text 8 'cannot get another name' clone four one twin
 refusals "without approval" asks as_user
+t "one approval trims" approved as_user key trim one twin 3
+t "one approval destroys" approved as_user key destroy one twin
+t "the key is gone" prints_no twin objects_of one
 e2e_finish

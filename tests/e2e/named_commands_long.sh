@@ -35,7 +35,7 @@ t "nor do reordered chunks" bad modified
 t "nor a chunk of another file" bad 'after 65536 bytes'
 { cat sealed && echo; } >bad
 t "nor appended data" bad modified
-for at in 0:'not written by' 6:'newer format' 13:header 20:'another key' 40:'has a damaged header' 100:header 500:modified; do
+for at in 0:'not written by' 6:'newer format' 13:header 20:'another key' 40:'has a damaged header; get an intact copy' 100:header 500:modified; do
     cp sealed bad && flip_byte bad "${at%%:*}"
     t "nor a changed byte at ${at%%:*}" bad "${at#*:}"
 done

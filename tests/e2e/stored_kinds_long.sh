@@ -21,7 +21,11 @@ unusable() { ! "use_$1"; }
 reporting() {
     refused_text "$1" . "${@:2}" >report || { cat report && return 1; }
 }
-is_named() { grep -iE "${cell[$1.noun]/module-bound key/bound to a module}" report || { cat report && return 1; }; }
+is_named() { # KIND COLUMN
+    local words=${cell[$1.noun]/module-bound key/bound to a module}
+    [ "$2/${cell[$1.owner]}" != restore/GATEWAY ] || words='tokens, secret ids, roles and policies that were left out'
+    cat report && grep -F "$words" report
+}
 # expect OPERATION COLUMN VALUES: exactly the kinds with one of these values work in the keyring $R.
 expect() {
     local kind value
@@ -32,7 +36,7 @@ expect() {
             t "$1: $kind works" "use_$kind"
         else
             t "$1: $kind is left out" unusable "$kind"
-            [[ ! $value =~ REPORT|SEED ]] || t "$1: $kind is named" is_named "$kind"
+            [[ ! $value =~ REPORT|SEED ]] || t "$1: $kind is named" is_named "$kind" "$2"
         fi
     done
 }

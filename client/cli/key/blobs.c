@@ -273,8 +273,21 @@ static enum err report_masking_key(const struct named_copy *x)
 
 static enum err clone_selected(struct cli *s, struct named_copy *x, struct inventory *v)
 {
+    BUF_SCOPED ids = { 0 };
+    CLIENT_TRANSFER_SCOPED offer = { 0 };
+    CLIENT_GRANT_SCOPED grant = { 0 };
     const struct ringkeep_keyring from = { x->from.client, x->from.keyring_id },
                                   to = { x->to.client, x->to.keyring_id };
+    TRY(named_selected_ids(v, &ids));
+    TRY(result(
+        s, client_transfer_begin(&offer, to.client, to.id, CONTAINER_OFFER, bytes_of(NULL, 0))));
+    const enum err e = client_transfer_run(&offer);
+    TRY(e == ERR_OK ? e : client_use_fail(s, e, "key clone: target keyring"));
+    const struct client_intent intent = { .action = APPROVAL_TO_CLONE,
+                                          .ids = buf_bytes(&ids),
+                                          .argument = client_transfer_result(&offer),
+                                          .masking_key = s->options.masking_key };
+    TRY(result(s, client_grant_begin(&grant, from.client, from.id, &intent)));
     TRY(s->options.masking_key ? result(s, ringkeep_clone_masking_key(&from, &to)) : ERR_OK);
     x->lists_target = s->options.all_objects;
     TRY(result(s, named_copy(x, v)));

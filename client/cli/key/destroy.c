@@ -22,7 +22,8 @@ static enum err add_row(const struct record_store *store,
 
 static enum err prepare(const struct record_store *store,
                         struct inventory *v,
-                        struct key_listing *l)
+                        struct key_listing *l,
+                        struct client_grant *grant)
 {
     TRY(named_check_deletions(store, v));
     TRY(named_check_destroyable(v));
@@ -30,16 +31,17 @@ static enum err prepare(const struct record_store *store,
         TRY((v->item[i].tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0 ? add_row(store, &v->item[i], l)
                                                                     : ERR_OK);
     }
-    return ERR_OK;
+    return l->s->options.dry_run ? ERR_OK : named_destroy_prepare(store, v, grant);
 }
 
 static enum err destroy_objects(struct cli *s, const struct record_store *store, json_t *rows)
 {
     INVENTORY_SCOPED v = { 0 };
+    CLIENT_GRANT_SCOPED grant = { 0 };
     struct key_listing l = { .s = s, .rows = rows };
     char names[KEY_NAMES];
     TRY(key_select(s, store, true, &v));
-    const enum err e = prepare(store, &v, &l);
+    const enum err e = prepare(store, &v, &l, &grant);
     if (e != ERR_OK) {
         return client_use_fail(s, e, "key destroy");
     }

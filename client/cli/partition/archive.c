@@ -7,6 +7,7 @@
 #include "client/cli/key/selection.h"
 #include "client/cli/progress.h"
 #include "client/base/limits.h"
+#include "client/guard.h"
 #include "client/transfer.h"
 
 struct job {
@@ -73,16 +74,35 @@ static enum err pack(void *arg, const struct ringkeep_key *objects, size_t count
     return archive_add(&j->file, client_transfer_result(&t));
 }
 
+static enum err pack_masking_key(struct job *j)
+{
+    struct named_copy *x = &j->copy.x;
+    const enum err e = pack(j, NULL, 0, NULL);
+    if (e != ERR_KEY_GUARDED) {
+        return e;
+    }
+    x->problems++;
+    x->report(x->arg, "left out the masking key: it could open a blob of a guarded key, so only a "
+                      "cluster backup holds it");
+    return ERR_OK;
+}
+
 static enum err pack_all(struct job *j)
 {
     struct archive_head head = { 0 };
     struct ringkeep_masking_status masking = { 0 };
     const struct bytes magic = bytes_of_text(ARCHIVE_MAGIC);
+    CLIENT_GRANT_SCOPED grant = { 0 };
     TRY(select_objects(j));
     TRY((enum err)ringkeep_masking_status(j->client, j->id, &masking));
     const bool with_masking_key =
         masking.keys > 0 &&
         stored_row(STORED_MASKING_KEY)->action[STORED_ARCHIVE] == STORED_DO_COPY;
+    const struct client_intent intent = { .action = APPROVAL_TO_CLONE,
+                                          .ids = buf_bytes(&j->ids),
+                                          .argument = bytes_of_text(CONTAINER_ARCHIVE),
+                                          .masking_key = with_masking_key };
+    TRY(client_grant_begin(&grant, j->client, j->id, &intent));
     j->bar = (struct progress){
         .s = j->s, .what = "Backing up", .unit = "objects", .total = j->ids.size / ID_SIZE
     };
@@ -91,7 +111,7 @@ static enum err pack_all(struct job *j)
     memcpy(head.label, j->s->argument[0], strnlen(j->s->argument[0], LIMIT_LABEL));
     put_u64(head.made_s, (uint64_t)time(NULL));
     TRY(buf_append(&j->file, bytes_of(&head, sizeof head), LIMIT_ARCHIVE));
-    TRY(with_masking_key ? pack(j, NULL, 0, NULL) : ERR_OK);
+    TRY(with_masking_key ? pack_masking_key(j) : ERR_OK);
     const enum err e = named_send_unguarded(&j->copy.x, &j->objects, buf_bytes(&j->ids), pack, j);
     progress_end(&j->bar);
     TRY(e);
