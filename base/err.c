@@ -10,10 +10,12 @@ struct row {
     const char *name;
     const char *text;
     enum err_class class_of;
+    enum err_failover failover;
 };
 
 static const struct row rows[] = {
-#define X(number, name, class_name, text) [number] = { #name, text, ERR_CLASS_##class_name },
+#define X(number, name, class_name, failover, text)                                                \
+    [number] = { #name, text, ERR_CLASS_##class_name, FAILOVER_##failover },
     ERR_TABLE(X)
 #undef X
 };
@@ -43,6 +45,12 @@ enum err_class err_class_of(enum err e)
 {
     const struct row *row = row_of(e);
     return row == NULL ? ERR_CLASS_CALLER : row->class_of;
+}
+
+enum err_failover err_failover_of(enum err e)
+{
+    const struct row *row = row_of(e);
+    return row == NULL ? FAILOVER_STOP : row->failover;
 }
 
 bool err_is_refusal(enum err e)

@@ -141,7 +141,7 @@ struct section {
     struct client_config config;
 };
 
-#define KEYS_PER_CLUSTER 8u
+#define KEYS_PER_CLUSTER 9u
 
 struct file {
     struct section cluster[LIMIT_CLUSTERS];
@@ -182,6 +182,9 @@ static void add_cluster(struct file *f, unsigned index)
     add_text(f, files, "ca", config->ca);
     add_text(f, files, "state", config->state);
     add_key(f, files, "stc", CONFIG_BOOL, &config->stc, sizeof(config->stc), NULL);
+    config->discovery = true;
+    add_key(f, config->section, "discovery", CONFIG_BOOL, &config->discovery,
+            sizeof(config->discovery), NULL);
     if (index > 0) {
         add_text(f, config->section, "folder", c->directory);
     }

@@ -23,6 +23,7 @@ struct client_config {
     char members[LIMIT_MEMBERS][LIMIT_ADDRESS];
     size_t member_count;
     unsigned clusters; /* a bit for each index that the file has */
+    bool discovery;    /* also use the addresses that the members advertise */
     bool stc;          /* every login uses a Secure Trusted Channel */
 };
 

@@ -12,6 +12,7 @@
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/base/text.h"
+#include "client/link/lineage.h"
 #include "client/link/pins.h"
 #include "client/link/pool.h"
 #include "client/route.h"
@@ -151,6 +152,12 @@ static bool signs(const struct client_call *call,
                                       client_pb_bytes(reply->data)) == ERR_OK;
 }
 
+static bool is_pinned_list(const struct envelope_pinned *pins, struct bytes i)
+{
+    uint8_t known[ENVELOPE_IDENTITIES_MAX];
+    return bytes_equal(bytes_of(known, envelope_identities_encode(&pins->identities, known)), i);
+}
+
 /* Like a login key, a changed list is accepted only if previously known members signed it. */
 static bool list_counts(struct client_call *call,
                         const uint8_t keyring_id[ID_SIZE],
@@ -159,9 +166,8 @@ static bool list_counts(struct client_call *call,
 {
     struct envelope_login_key first, second;
     const struct bytes i = client_pb_bytes(reply->identities);
-    uint8_t known[ENVELOPE_IDENTITIES_MAX];
     uint64_t tried = 0;
-    if (bytes_equal(bytes_of(known, envelope_identities_encode(&pins->identities, known)), i)) {
+    if (is_pinned_list(pins, i)) {
         return true;
     }
     bool counts = signs(call, pins, reply, i, &first) && !envelope_wants_two(pins);
@@ -178,11 +184,13 @@ static bool list_counts(struct client_call *call,
     return counts;
 }
 
+/* published: statements of other members, which spare asking them. */
 static enum err choose_key(struct client_call *call,
                            const uint8_t keyring_id[ID_SIZE],
                            const struct envelope_pinned *pins,
                            bool login,
                            const struct Ringkeep__Reply *reply,
+                           struct bytes published,
                            struct envelope_chosen *out)
 {
     uint8_t second[ENVELOPE_LOGIN_KEY];
@@ -193,6 +201,11 @@ static enum err choose_key(struct client_call *call,
     const uint8_t *cluster = call->client->config.cluster_id;
     const uint64_t now = clock_wall_s(clock_system());
     enum err e = envelope_accept_two(pins, cluster, l, more, i, login, now, out);
+    for (size_t at = 0; e == ERR_WRONG_STATE && at + sizeof second <= published.size;
+         at += sizeof second) {
+        more = bytes_of(published.data + at, sizeof second);
+        e = envelope_accept_two(pins, cluster, l, more, i, login, now, out) == ERR_OK ? ERR_OK : e;
+    }
     while (e == ERR_WRONG_STATE && client_now_ms() < call->deadline_ms) {
         const enum err asked = ask_second(call, keyring_id, &tried, second);
         if (asked == ERR_NOTFOUND) {
@@ -205,6 +218,41 @@ static enum err choose_key(struct client_call *call,
         e = e == ERR_REFUSED || e == ERR_BAD_TAG ? ERR_WRONG_STATE : e; /* of that one: the next */
     }
     return e == ERR_WRONG_STATE ? ERR_REFUSED : e;
+}
+
+/* choose_key for a login. Advances *pins along the membership history if the cluster has changed.
+ * ERR_IDENTITY: the key is not trusted. */
+static enum err follow_to_key(struct client_call *call,
+                              const uint8_t keyring_id[ID_SIZE],
+                              struct envelope_pinned *pins,
+                              const struct Ringkeep__Reply *reply,
+                              struct envelope_chosen *out)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    Ringkeep__Reply *hello = NULL;
+    struct envelope_login_key l;
+    struct bytes published = { NULL, 0 };
+    TRY(envelope_login_key_parse(client_pb_bytes(reply->login_key), &l));
+    struct history_walk w = { .anchor = *pins, .new_key = l.lk_version != pins->lk_version };
+    const bool same = !w.new_key && is_pinned_list(pins, client_pb_bytes(reply->identities));
+    const enum err fetched = same ? ERR_NOTFOUND : client_lineage_fetch(call, &arena, &hello);
+    if (fetched != ERR_NOTFOUND) {
+        TRY(fetched);
+        published = client_pb_bytes(hello->trust->login_keys);
+        client_lineage_follow(call->client, hello, &w);
+        history_pins_for(&w, l.member_id, pins);
+        if (client_pins_older(&w.anchor, pins) &&
+            choose_key(call, keyring_id, pins, true, reply, published, out) == ERR_OK) {
+            return ERR_OK;
+        }
+        *pins = w.anchor; /* a shorter list may require fewer signers */
+    }
+    if (choose_key(call, keyring_id, pins, true, reply, published, out) != ERR_OK) {
+        client_text_set("too few members that this client knows have signed the cluster's new "
+                        "login key: " CLIENT_TRUST_ADVICE ", or register this client again");
+        return ERR_IDENTITY;
+    }
+    return ERR_OK;
 }
 
 /* All members may be others since a restore. Nothing is lost where they are not. */
@@ -263,15 +311,12 @@ enum err client_login_challenge(struct client_call *call,
     client_lock(call->client);
     const bool rotated = call->client->trust.rotated; /* logins then outlast their login key */
     client_unlock(call->client);
-    const enum err e = choose_key(call, keyring_id, &pins, login || rotated, reply, &out->key);
-    if (e == ERR_REFUSED && !login) {
+    if (login || rotated) {
+        TRY(follow_to_key(call, keyring_id, &pins, reply, &out->key));
+    } else if (choose_key(call, keyring_id, &pins, false, reply, bytes_of(NULL, 0), &out->key) !=
+               ERR_OK) {
         client_text_set("the cluster has a new login key: log in first");
         return ERR_LOGIN_REQUIRED;
-    }
-    if (e != ERR_OK) {
-        client_text_set("this client does not trust the member's login key; if the cluster was "
-                        "recovered, register this client again");
-        return ERR_IDENTITY;
     }
     TRY(choose_suite(pins.suite, probe_private.data, client_pb_bytes(reply->suite_offer), out));
     out->list_counts = login && list_counts(call, keyring_id, &pins, reply);
@@ -367,6 +412,7 @@ static enum err keep_ticket(struct ringkeep_client *c,
         k->login.got_ms = clock_boot_ms(clock_system());
         k->login.refresh_at_ms = k->login.got_ms + CLIENT_REFRESH_MS;
         k->login.role = a->role;
+        c->epoch_has_login = true;
         k->login.ticket = copy;
         memcpy(k->login.ts, ts, ENVELOPE_TS);
     }

@@ -204,7 +204,8 @@ struct envelope_pinned {
     uint8_t lk_pub[32];
     uint64_t lk_version;
     struct envelope_identities identities;
-    uint8_t suite; /* the highest enum suite_level seen */
+    uint8_t suite;    /* the highest enum suite_level seen */
+    bool two_signers; /* required however short the list is (proto/history.h); never saved */
 };
 /* The login key that an envelope is sealed to. */
 struct envelope_chosen {

@@ -212,7 +212,7 @@ bool envelope_wants_two(const struct envelope_pinned *pinned)
     for (unsigned n = 0; n < pinned->identities.count; n++) {
         members += envelope_is_recovery(pinned->identities.row[n].member_id) ? 0 : 1;
     }
-    return members >= TWO_SIGNERS_FROM;
+    return pinned->two_signers || members >= TWO_SIGNERS_FROM;
 }
 
 enum err envelope_successors_take(struct envelope_pinned *pinned,
@@ -411,7 +411,7 @@ enum err envelope_login_reply_open(struct bytes reply,
                                    struct envelope_pinned *out)
 {
     KEY_SCOPED(k);
-    struct envelope_pinned pin;
+    struct envelope_pinned pin = { 0 };
     uint8_t aad[REPLY_AAD];
     uint8_t plain[REPLY_PLAIN];
     uint8_t hash[32];

@@ -55,12 +55,13 @@ static void put_phase(struct admin_request *r, const struct waiting *w)
     const unsigned phase = ca_of(w->cluster)->phase;
     char text[NAMES + 256];
     if (w->count > 0) {
-        (void)snprintf(
-            text, sizeof text, "clients without the new CA (%u): %s. %s", w->count, w->names,
-            phase == CA_OVERLAP ? "Each learns it at its next request; if not, run there: ringkeep "
-                                  "client renew"
-                                : "Take the fingerprint from ringkeep ca rotate status, and run on "
-                                  "each: ringkeep client trust FINGERPRINT");
+        (void)snprintf(text, sizeof text, "clients without the new CA (%u): %s. %s", w->count,
+                       w->names,
+                       phase == CA_OVERLAP
+                           ? "Each learns it at its next request; if not, run there: ringkeep "
+                             "client renew, or after a recovery: ringkeep client trust FINGERPRINT"
+                           : "Take trust_fingerprint from ringkeep ca rotate status, and run on "
+                             "each: ringkeep client trust FINGERPRINT");
         admin_text(r, "next", text);
     } else if (phase == CA_OVERLAP) {
         admin_text(r, "next",

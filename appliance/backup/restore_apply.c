@@ -390,6 +390,8 @@ void restore_cluster_begin(struct restore *x)
     from.recovery = old->recovery;
     from.rollover = old->rollover;
     from.ca = old->ca;
+    from.has_history = old->has_history;
+    from.history = old->history;
     from.successors = wire_data(buf_bytes(&x->part[RESTORE_SUCCESSORS]));
     m.cluster_id = wire_array(x->head.cluster_id, ID_SIZE);
     m.recovery_epoch = wire_array(x->recovery_epoch, ID_SIZE);

@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "appliance/admin/handlers.h"
+#include "appliance/task/membership.h"
 #include "base/crypt/digest.h"
 #include "keyring/store/rollover.h"
+#include "proto/history.h"
 
 #include <command.pb-c.h>
 
@@ -49,7 +51,8 @@ static enum err add_client(void *arg, struct bytes key, const Ringkeep__ClientRo
     (void)key;
     if (admin_ca_client_waits(o->cluster, client) && o->clients++ < LIMIT_CA_ROWS && o->lists) {
         put_row(r, client->name, "client certificate",
-                ca_of(o->cluster)->phase == CA_OVERLAP ? "client renew" : "client trust");
+                ca_of(o->cluster)->phase == CA_OVERLAP ? "client renew, or client trust"
+                                                       : "client trust");
     }
     return ERR_OK;
 }
@@ -152,8 +155,9 @@ void ca_survey(struct admin_request *r, bool lists, admin_cb done)
     }
 }
 
-static void put_summary(struct admin_request *r)
+static void put_summary(void *arg, enum err e, const struct core_reply *core)
 {
+    struct admin_request *r = arg;
     const struct ca_order *o = r->state;
     const Ringkeep__CaRow *ca = ca_of(o->cluster);
     const struct bytes der = ca_certificate(o->cluster, 0);
@@ -163,6 +167,11 @@ static void put_summary(struct admin_request *r)
     digest_sha256(&der, 1, hash);
     admin_text(r, "phase", ca->phase == CA_IDLE ? idle : open);
     admin_hex(r, "ca_fingerprint", bytes_of(hash, sizeof hash));
+    if (e == ERR_OK &&
+        history_fingerprint(der, core->section[CORE_OUT(CHALLENGE, login_key)],
+                            core->section[CORE_OUT(CHALLENGE, identities)], hash) == ERR_OK) {
+        admin_hex(r, "trust_fingerprint", bytes_of(hash, sizeof hash));
+    }
     admin_number(r, "clients_waiting", o->clients);
     if (ca->phase == CA_FOR_CAUSE) {
         admin_number(r, "secrets_waiting", o->secrets);
@@ -176,9 +185,32 @@ static void put_summary(struct admin_request *r)
     admin_done(r);
 }
 
+static const struct core_request identities = { .command = CORE_CHALLENGE };
+
+static void on_membership_updated(void *arg, enum err e, const struct core_reply *core)
+{
+    struct admin_request *r = arg;
+    (void)e;
+    (void)core;
+    task_core(&r->task, &identities, put_summary);
+}
+
+static void on_identities(void *arg, enum err e, const struct core_reply *core)
+{
+    struct admin_request *r = arg;
+    if (e != ERR_OK || !task_update_membership(&r->task, core, on_membership_updated)) {
+        put_summary(r, e, core);
+    }
+}
+
+static void ask_identities(struct admin_request *r)
+{
+    task_core(&r->task, &identities, on_identities);
+}
+
 void ca_report(struct admin_request *r)
 {
-    ca_survey(r, true, put_summary);
+    ca_survey(r, true, ask_identities);
 }
 
 void admin_ca_status(struct admin_request *r)

@@ -25,6 +25,7 @@
 #include "keyring/store/ca.h"
 #include "keyring/store/query.h"
 #include "proto/audit/classes.h"
+#include "proto/history.h"
 
 #include <command.pb-c.h>
 
@@ -46,6 +47,7 @@
 enum question_number {
     ASK_SIGNED_HEARTBEAT,
     ASK_LOGIN_KEY,
+    ASK_IDENTITIES,
     REPORT_MEMBERSHIP,
     REPORT_CLUSTER,
     REPORT_CLASSES,
@@ -67,6 +69,7 @@ struct periodic {
     bool was_authorized, closing, core_hung;
     struct question question[QUESTIONS];
     uint64_t lk_version;
+    uint64_t unsigned_version;     /* of the membership list, if the history lacks our signature */
     uint32_t version_reported;     /* cluster version, sent with the membership list */
     unsigned reporting;            /* RECORD_SEEN under way */
     bool left_out;                 /* a keyring, because a batch was full */
@@ -121,41 +124,57 @@ static enum err propose(struct periodic *d, unsigned field, const void *message)
 
 /* -- signed heartbeat and login key ------------------------------------------------------- */
 
-static enum err put_signed_heartbeat(struct periodic *d, struct bytes signed_by_core)
+static enum err put_signed_heartbeat(struct periodic *d, const struct core_reply *core)
 {
     Ringkeep__SignedHeartbeatPut m = RINGKEEP__SIGNED_HEARTBEAT_PUT__INIT;
     uint8_t member[ID_SIZE];
     cluster_member_id(d->a->cluster, member);
     m.member_id = wire_array(member, sizeof member);
-    m.signed_heartbeat = wire_data(signed_by_core);
+    m.signed_heartbeat = wire_data(core->section[CORE_RESULT]);
     return propose(d, RINGKEEP__COMMAND__OP_SIGNED_HEARTBEAT_PUT, &m);
 }
 
-static enum err put_login_key(struct periodic *d, struct bytes signed_by_core)
+static enum err put_login_key(struct periodic *d, const struct core_reply *core)
 {
     Ringkeep__LoginKeyPut m = RINGKEEP__LOGIN_KEY_PUT__INIT;
     uint8_t member[ID_SIZE];
     cluster_member_id(d->a->cluster, member);
     m.member_id = wire_array(member, sizeof member);
-    m.login_key = wire_data(signed_by_core);
+    m.login_key = wire_data(core->section[CORE_RESULT]);
     return propose(d, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m);
+}
+
+static enum err put_identities(struct periodic *d, const struct core_reply *core)
+{
+    Ringkeep__LoginKeyPut m = RINGKEEP__LOGIN_KEY_PUT__INIT;
+    uint8_t member[ID_SIZE];
+    cluster_member_id(d->a->cluster, member);
+    m.member_id = wire_array(member, sizeof member);
+    m.login_key = wire_data(core->section[CORE_OUT(CHALLENGE, login_key)]);
+    m.has_identities = m.has_signature = 1;
+    m.identities = wire_data(core->section[CORE_OUT(CHALLENGE, identities)]);
+    m.signature = wire_data(core->section[CORE_OUT(CHALLENGE, signature)]);
+    return m.signature.len > 0 ? propose(d, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m) : ERR_SEALED;
 }
 
 /* `put` takes what the core has signed to all members; what has none only tells. */
 struct question_row {
     unsigned command;
     uint64_t every_s;
-    enum err (*put)(struct periodic *d, struct bytes signed_by_core);
+    enum err (*put)(struct periodic *d, const struct core_reply *core);
     const char *what;
 };
 static const struct question_row questions[QUESTIONS] = {
     [ASK_SIGNED_HEARTBEAT] = { CORE_SIGNED_HEARTBEAT, LIMIT_SIGNED_HEARTBEAT_S,
                                put_signed_heartbeat, NULL },
     [ASK_LOGIN_KEY] = { CORE_LOGIN_KEY, LOGIN_KEY_S, put_login_key, NULL },
+    [ASK_IDENTITIES] = { CORE_CHALLENGE, RETRY_S, put_identities, NULL },
     [REPORT_MEMBERSHIP] = { CORE_MEMBERSHIP_SEEN, 0, NULL, "roster" },
     [REPORT_CLUSTER] = { CORE_CLUSTER_RECORD_SEEN, 0, NULL, "cluster record" },
     [REPORT_CLASSES] = { CORE_AUDIT_CLASSES_SEEN, 0, NULL, "audit classes" },
 };
+
+static void sign_membership(struct periodic *d);
 
 static void on_answer(void *arg, enum err e, const struct core_reply *reply)
 {
@@ -168,10 +187,14 @@ static void on_answer(void *arg, enum err e, const struct core_reply *reply)
         return;
     }
     if (row->put != NULL) {
-        e = e == ERR_OK ? row->put(d, reply->section[CORE_RESULT]) : e;
+        e = e == ERR_OK ? row->put(d, reply) : e;
         q->due_ms = now_ms(d) + (e == ERR_OK ? row->every_s : RETRY_S) * 1000;
     } else if (e == ERR_OK) {
         q->reported = reply->number;
+        if (row->command == CORE_MEMBERSHIP_SEEN) {
+            d->question[ASK_IDENTITIES].due_ms = 0;
+            sign_membership(d);
+        }
     } else {
         q->due_ms = now_ms(d) + (uint64_t)RETRY_S * 1000;
         d->version_reported = row->command == CORE_MEMBERSHIP_SEEN ? 0 : d->version_reported;
@@ -189,6 +212,16 @@ static void ask(struct periodic *d, enum question_number n, uint64_t number, str
     if (!q->asking && task_ask(in_time(d), &request, on_answer, q) == ERR_OK) {
         q->asking = true;
         d->held++;
+    }
+}
+
+/* Adds the core's signature of the current membership list to the history that clients follow. */
+static void sign_membership(struct periodic *d)
+{
+    if (d->unsigned_version != 0 &&
+        d->question[REPORT_MEMBERSHIP].reported >= d->unsigned_version &&
+        now_ms(d) >= d->question[ASK_IDENTITIES].due_ms) {
+        ask(d, ASK_IDENTITIES, 0, bytes_of(NULL, 0));
     }
 }
 
@@ -217,6 +250,12 @@ static void report_cluster(struct periodic *d)
     if (query_cluster(d->view, &row) != ERR_OK) {
         return;
     }
+    uint8_t member[ID_SIZE];
+    cluster_member_id(d->a->cluster, member);
+    const bool lacks = version >= COMMAND_WITH_HISTORY &&
+                       history_lacks(wire_bytes(row->history), row->membership_version, member);
+    d->unsigned_version = lacks ? row->membership_version : 0;
+    sign_membership(d);
     d->ca_changed = ca_stage(row) != d->a->ca_stage;
     if (!d->question[REPORT_MEMBERSHIP].asking &&
         (row->membership_version > d->question[REPORT_MEMBERSHIP].reported ||

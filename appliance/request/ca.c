@@ -3,7 +3,9 @@
  * the same registered key. */
 #include "appliance/request/ca.h"
 
+#include "appliance/task/membership.h"
 #include "base/crypt/x509_chain.h"
+#include "proto/envelope.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
@@ -11,11 +13,14 @@
 #include "appliance/task/wire.h"
 
 #define MINOR_OF_CA 4u
+#define MINOR_OF_TRUST 5u
 
 struct rows {
     Ringkeep__ClusterRow *cluster;
     Ringkeep__ClientRow *client;
     request_ca_cb answer;
+    bool has_news, membership_updated;
+    struct buf certificate;
 };
 
 static void drop_rows(void *state)
@@ -23,6 +28,7 @@ static void drop_rows(void *state)
     struct rows *x = state;
     rows_scope(&x->cluster);
     rows_scope(&x->client);
+    buf_drop(&x->certificate);
 }
 
 static enum err read_rows(const struct request *r, struct rows *x)
@@ -77,32 +83,105 @@ struct core_request request_ca_renewal(const Ringkeep__ClusterRow *cluster,
     return q;
 }
 
-static void tell(struct request *r, struct bytes certificate)
+static bool is_installed(const struct rows *x)
+{
+    return x->client->ca_generation == ca_of(x->cluster)->generation;
+}
+
+static void send_answer(struct request *r, Ringkeep__Trust *trust)
 {
     const struct rows *x = r->state;
     Ringkeep__CaNews news = RINGKEEP__CA_NEWS__INIT;
     news.ca = x->cluster->ca_cert;
     news.link = ca_of(x->cluster)->link;
-    news.certificate = wire_data(certificate);
-    news.installed = x->client->ca_generation == ca_of(x->cluster)->generation;
+    news.certificate = wire_data(buf_bytes(&x->certificate));
+    news.installed = is_installed(x);
     news.retired = r->client->ca_retired;
-    x->answer(r, &news);
+    x->answer(r, x->has_news ? &news : NULL, trust);
+}
+
+static enum err add_login_key(void *arg, struct bytes key, const Ringkeep__MemberRow *member)
+{
+    (void)key;
+    return buf_append(arg, wire_bytes(member->login_key),
+                      (size_t)LIMIT_MEMBERS * ENVELOPE_LOGIN_KEY);
+}
+
+static enum err read_login_keys(const struct request *r, struct buf *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    TRY(store_view_open(r->a->store, &view));
+    return query_each_member(view, bytes_of(NULL, 0), add_login_key, out);
+}
+
+static void on_membership_updated(void *arg, enum err e, const struct core_reply *core);
+
+static void on_identities(struct request *r, enum err e, const struct core_reply *core)
+{
+    const struct rows *x = r->state;
+    Ringkeep__Trust trust = RINGKEEP__TRUST__INIT;
+    BUF_SCOPED login_keys = { 0 };
+    if (e != ERR_OK || core->section[CORE_OUT(CHALLENGE, login_key)].size == 0 ||
+        read_login_keys(r, &login_keys) != ERR_OK) {
+        send_answer(r, NULL);
+        return;
+    }
+    if (!x->membership_updated && task_update_membership(&r->task, core, on_membership_updated)) {
+        return;
+    }
+    trust.ca = x->cluster->ca_cert;
+    trust.login_key = wire_data(core->section[CORE_OUT(CHALLENGE, login_key)]);
+    trust.identities = wire_data(core->section[CORE_OUT(CHALLENGE, identities)]);
+    trust.history = x->cluster->history;
+    trust.successors = x->cluster->successors;
+    trust.login_keys = wire_data(buf_bytes(&login_keys));
+    send_answer(r, &trust);
+}
+
+static void tell(struct request *r)
+{
+    static const struct core_request q = { .command = CORE_CHALLENGE };
+    const struct rows *x = r->state;
+    const Ringkeep__Hello *hello = r->message;
+    const bool rotating =
+        x->has_news && (!is_installed(x) || ca_of(x->cluster)->phase == CA_OVERLAP);
+    if (hello->trust || (rotating && r->client->minor >= MINOR_OF_TRUST)) {
+        request_core(r, &q, on_identities);
+    } else {
+        send_answer(r, NULL);
+    }
+}
+
+static void on_membership_updated(void *arg, enum err e, const struct core_reply *core)
+{
+    struct request *r = arg;
+    struct rows *x = r->state;
+    (void)e;
+    (void)core;
+    x->membership_updated = true;
+    tell(r);
 }
 
 /* During an overlap, a failure only postpones the renewal. */
 static void on_issued(struct request *r, enum err e, const struct core_reply *core)
 {
+    struct rows *x = r->state;
+    if (e == ERR_OK) {
+        e = buf_append(&x->certificate, core->section[CORE_OUT(ISSUE, certificate)], LIMIT_BLOB);
+    }
     if (e != ERR_OK && r->client->ca_retired) {
         request_fail(r, e);
         return;
     }
-    tell(r, e == ERR_OK ? core->section[CORE_OUT(ISSUE, certificate)] : bytes_of(NULL, 0));
+    tell(r);
 }
 
 void request_ca_hello(struct request *r, request_ca_cb answer)
 {
-    if (r->client->minor < MINOR_OF_CA || (r->a->ca_stage == 0 && !r->client->ca_retired)) {
-        answer(r, NULL);
+    const Ringkeep__Hello *hello = r->message;
+    const bool rotated = r->a->ca_stage != 0 || r->client->ca_retired;
+    if (r->client->minor < MINOR_OF_CA || (!rotated && !hello->trust)) {
+        answer(r, NULL, NULL);
         return;
     }
     struct rows *x = open_rows(r);
@@ -110,10 +189,10 @@ void request_ca_hello(struct request *r, request_ca_cb answer)
         return;
     }
     x->answer = answer;
-    if (r->a->ca_stage != ca_stage(x->cluster) && !r->client->ca_retired) {
-        answer(r, NULL); /* this listener may not accept the new certificate yet */
-    } else if (r->client->ca_generation == ca_of(x->cluster)->generation) {
-        tell(r, bytes_of(NULL, 0));
+    /* A listener that is behind the store may not accept the new certificate yet. */
+    x->has_news = rotated && (r->a->ca_stage == ca_stage(x->cluster) || r->client->ca_retired);
+    if (!x->has_news || r->client->ca_generation == ca_of(x->cluster)->generation) {
+        tell(r);
     } else {
         const struct core_request q = request_ca_renewal(x->cluster, x->client);
         request_core(r, &q, on_issued);
@@ -140,6 +219,10 @@ void request_ca_installed(struct request *r, struct bytes certificate)
     }
     m.has_ca_generation = 1;
     m.ca_generation = ca_of(x->cluster)->generation;
+    if (certificate.size == 0 && ca_of(x->cluster)->phase == CA_OVERLAP) {
+        m.ca_generation--; /* the client withdraws its report */
+        certificate = wire_bytes(x->client->cert);
+    }
     m.spki_hash = wire_array(r->client->spki_hash, X509_SPKI_HASH);
     m.name = x->client->name;
     m.cert = wire_data(certificate);

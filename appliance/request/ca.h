@@ -7,6 +7,7 @@
 #include "keyring/store/ca.h"
 
 struct Ringkeep__CaNews;
+struct Ringkeep__Trust;
 
 /* After the handshake: notes which CA issued the client's certificate. */
 enum err request_ca_admit(struct client *c, const struct store_view *view) MUST_USE;
@@ -14,7 +15,9 @@ enum err request_ca_admit(struct client *c, const struct store_view *view) MUST_
 struct core_request request_ca_renewal(const struct Ringkeep__ClusterRow *cluster,
                                        const struct Ringkeep__ClientRow *client);
 /* Calls `answer` with what a hello's reply says about the CA, or NULL; or fails the request. */
-typedef void (*request_ca_cb)(struct request *r, struct Ringkeep__CaNews *news);
+typedef void (*request_ca_cb)(struct request *r,
+                              struct Ringkeep__CaNews *news,
+                              struct Ringkeep__Trust *trust);
 void request_ca_hello(struct request *r, request_ca_cb answer);
 /* Records that the client has stored this certificate and its CA. Ends the request. */
 void request_ca_installed(struct request *r, struct bytes certificate);

@@ -18,7 +18,8 @@
 
 #include "appliance/task/wire.h"
 
-#define FRESH_MS 1000u /* how long a first hello waits for the leader's word */
+#define MINOR_OF_FAILOVER 5u /* the client takes its ticket to a member with the activation */
+#define FRESH_MS 1000u       /* how long a first hello waits for the leader's word */
 
 /* -- hello ----------------------------------------------------------------------- */
 
@@ -72,7 +73,7 @@ static Ringkeep__AffinityRow *fill_affinity(struct request *r, Ringkeep__Map *ma
     return group;
 }
 
-static void answer_hello(struct request *r, Ringkeep__CaNews *news)
+static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Trust *trust)
 {
     struct cluster_member members[LIMIT_MEMBERS];
     Ringkeep__MapMember rows[LIMIT_MEMBERS], *pointers[LIMIT_MEMBERS];
@@ -95,6 +96,7 @@ static void answer_hello(struct request *r, Ringkeep__CaNews *news)
     cluster_member_id(r->a->cluster, member);
     reply.map = &map;
     reply.ca = news;
+    reply.trust = trust;
     reply.has_cluster_id = 1;
     reply.cluster_id = wire_array(id, sizeof id);
     reply.has_member_id = 1;
@@ -118,6 +120,11 @@ void op_hello(struct request *r)
         return;
     }
     r->client->minor = hello->minor;
+    if (hello->ping) {
+        Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+        request_reply(r, &reply);
+        return;
+    }
     if (hello->has_min_index || !cluster_is_member(r->a->cluster)) {
         request_ca_hello(r, answer_hello);
         return;
@@ -310,6 +317,9 @@ static void on_opened(struct request *r, enum err e, const struct core_reply *co
         op->barrier_done = true;
         request_see(r, cluster_barrier, 0, on_seen);
         return;
+    }
+    if (e == ERR_PED_INACTIVE && r->client->minor < MINOR_OF_FAILOVER) {
+        e = ERR_TICKET_EXPIRED;
     }
     if (e == ERR_OK && open->has_ticket) {
         role = core->section[CORE_OUT(OPEN, role)].size == 1

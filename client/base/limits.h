@@ -22,6 +22,8 @@
 #define LIMIT_IDS_TOGETHER 64u        /* a client's writes that share a request id prefix */
 
 /* Connections and queues */
+#define LIMIT_HOST_ADDRESSES 16u  /* of one host name */
+#define LIMIT_BALANCER_DIALS 8u   /* per round of a call, to find a member that serves it */
 #define LIMIT_SEND_TOGETHER 8u    /* requests of an application's threads per write */
 #define LIMIT_SEND_TOGETHER_MS 2u /* how long the first of them may wait */
 #define LIMIT_SEND_LOOP_US 100u   /* a thread that calls again this soon, */
@@ -58,6 +60,9 @@
 /* Times, milliseconds */
 #define LIMIT_NEXT_ADDRESS_MS 1000u /* a client's wait for TCP, if the name has more addresses */
 #define LIMIT_SILENCE_MS 1000u      /* for a member's host to acknowledge a client's data */
+#define LIMIT_PING_MS 200u          /* of silence before a ping, and before each new connection */
+#define LIMIT_PING_TIMEOUT_MS 1200u /* for its reply, if another member can serve */
+#define LIMIT_LOOKUP_MS 1000u       /* per name server, if another member can serve */
 #define LIMIT_SLOT_EVENT_MS 5000u   /* polling interval of C_WaitForSlotEvent */
 #define LIMIT_HEDGE_WRITE_MS 2000u  /* the same for a write, which is applied only once */
 #define LIMIT_HEDGE_PERCENT 5u      /* hedged requests, as a share of all requests */

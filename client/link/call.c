@@ -36,54 +36,20 @@ enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *i
 
 /* -- what an error means ---------------------------------------------------------- */
 
-enum verdict {
-    DONE, /* success, or nothing will change by trying again */
-    NEXT, /* this member is unfit: the others, once */
-    AGAIN /* may pass: the others, and again while time lasts */
-};
-
-static enum verdict evaluate_class(enum err e)
-{
-    switch (err_class_of(e)) {
-        case ERR_CLASS_RETRY: return AGAIN;
-        case ERR_CLASS_FATAL: return NEXT;
-        case ERR_CLASS_CALLER:
-        case ERR_CLASS_LOGIN:
-        default: return DONE;
-    }
-}
-
-/* Another member can, and this one is fit for all else: it is neither held nor is a budget spent.
- */
+/* The member serves other requests, so it is not avoided, and no retry budget is spent. */
 static bool is_elsewhere(enum err e)
 {
-    /* ERR_BLOB_FOREIGN: the member may not have the newest masking key yet. */
-    return e == ERR_KEY_AUTH_ELSEWHERE || e == ERR_APPROVAL_ELSEWHERE || e == ERR_BLOB_FOREIGN ||
-           e == ERR_ALGORITHM || e == ERR_MODULE_RETRY || e == ERR_MODULE_PROCESS;
+    return err_failover_of(e) == FAILOVER_OTHER || err_failover_of(e) == FAILOVER_OTHER_AGAIN;
 }
 
-static enum verdict evaluate(enum err e)
+static bool is_transient(enum err e)
 {
-    static const enum err unhealthy[] = { ERR_PROTOCOL,    ERR_IDENTITY, ERR_UNINITIALISED,
-                                          ERR_WRONG_STATE, ERR_NOMEM,    ERR_STC_CHANNEL };
-    if (e == ERR_OK || e == ERR_WORKER_DIED || e == ERR_QUARANTINED) {
-        return DONE; /* never elsewhere: it would end a worker there too */
-    }
-    if (is_elsewhere(e)) {
-        /* These two need a second request at the same member. */
-        return e == ERR_APPROVAL_ELSEWHERE || e == ERR_MODULE_RETRY ? AGAIN : NEXT;
-    }
-    for (size_t i = 0; i < sizeof(unhealthy) / sizeof(unhealthy[0]); i++) {
-        if (e == unhealthy[i]) {
-            return NEXT;
-        }
-    }
-    return evaluate_class(e);
+    return err_failover_of(e) == FAILOVER_AGAIN || err_failover_of(e) == FAILOVER_OTHER_AGAIN;
 }
 
 bool client_call_may_pass(enum err e)
 {
-    return evaluate(e) != DONE;
+    return e != ERR_OK && err_failover_of(e) != FAILOVER_STOP;
 }
 
 /* A failure to reach says less than any member's answer. */
@@ -98,7 +64,7 @@ void client_call_evaluate_member(struct ringkeep_client *c, unsigned member, enu
         client_pool_failed(c, member);
     } else if (is_transport(e)) {
         return; /* client/link/mux.c told it */
-    } else if (evaluate(e) != DONE && !is_elsewhere(e)) {
+    } else if (client_call_may_pass(e) && !is_elsewhere(e)) {
         client_pool_hold(c, member);
     } else {
         client_pool_worked(c, member);
@@ -222,7 +188,9 @@ static bool pause_call(struct client_call *call)
     struct ringkeep_client *c = call->client;
     const uint64_t left = c->now_ms < call->deadline_ms ? call->deadline_ms - c->now_ms : 0;
     const bool gone = c->in_group && patience_ms > 0 && call->kept == ERR_UNREACHABLE;
-    if (gone || !call->may_pass || left < (uint64_t)2 * PAUSE_FIRST_MS) {
+    /* Only key holders can end this, so members that are down get a few rounds, not the timeout. */
+    const bool inactive = call->kept == ERR_PED_INACTIVE && call->pause_ms == PAUSE_LAST_MS;
+    if (gone || inactive || !call->may_pass || left < (uint64_t)2 * PAUSE_FIRST_MS) {
         return false;
     }
     const uint64_t ms = call->pause_ms < left / 2 ? call->pause_ms : left / 2;
@@ -230,6 +198,7 @@ static bool pause_call(struct client_call *call)
     call->pause_ms = 2 * call->pause_ms < PAUSE_LAST_MS ? 2 * call->pause_ms : PAUSE_LAST_MS;
     call->tried = call->request->never;
     call->may_pass = false;
+    call->redials = 0;
     c->counters.retries++;
     return true;
 }
@@ -245,23 +214,59 @@ static bool goes_on_after_cut(struct client_call *call, enum err e)
     return true;
 }
 
+/* Behind a load balancer, another member means another connection to the same address. */
+static bool redials(struct client_call *call, enum err e)
+{
+    struct client_conn *conn = call->first.conn;
+    if (conn == NULL || !client_call_may_pass(e) || call->redials == LIMIT_BALANCER_DIALS) {
+        return false;
+    }
+    /* Sessions and key authorizations end with the connection, so it outlasts brief errors. */
+    const bool keeps = is_transport(e) || e == ERR_BUSY || e == ERR_KEY_AUTH_ELSEWHERE ||
+                       e == ERR_BLOB_FOREIGN || err_failover_of(e) == FAILOVER_OTHER_AGAIN ||
+                       (is_transient(e) && call->failed == 0);
+    if (!conn->replaced && (keeps || !call->client->members[conn->member].balanced)) {
+        return false;
+    }
+    conn->retired = call->client->mux.odd = true;
+    call->redials++;
+    return conn->replaced || !is_transient(e); /* a transient error has further rounds */
+}
+
 /* True: the error is final. */
 static bool end_attempt(struct client_call *call, enum err e)
 {
     const unsigned member = call->first.member;
     client_call_evaluate_member(call->client, member, e);
+    if (redials(call, e)) {
+        call->tried &= ~(1ull << member);
+    }
     client_try_end(call, &call->first);
     const bool again = goes_on_after_cut(call, e);
-    if (!again && evaluate(e) == DONE) {
+    if (!again && !client_call_may_pass(e)) {
         return true;
     }
     call->tried = again ? call->request->never : call->tried;
-    call->may_pass = call->may_pass || again || evaluate(e) == AGAIN;
+    call->may_pass = call->may_pass || again || is_transient(e);
     call->kept = is_transport(e) && !is_transport(call->kept) ? call->kept : e;
     call->failed += again || is_elsewhere(e) ? 0 : 1;
     call->client->counters.failovers++;
     client_debug("member %u: %s", member, err_text(e));
     return false;
+}
+
+static enum err give_up(struct client_call *call)
+{
+    client_trust_advise(&call->client->trust);
+    if (call->outcome_unknown) {
+        return ERR_UNKNOWN_OUTCOME;
+    }
+    if (call->kept == ERR_PED_INACTIVE && call->inactive_login != 0 &&
+        call->request->keyring_id != NULL) {
+        client_session_end_login(call);
+        return ERR_LOGIN_REQUIRED;
+    }
+    return call->kept;
 }
 
 /* ERR_OK: the next member is chosen. CLIENT_WAITS: all had their turn. Others: the end. */
@@ -274,9 +279,11 @@ static enum err choose_member(struct client_call *call)
             return ERR_OK;
         }
         call->may_pass = call->may_pass || !may;
+        if (is_transport(call->kept)) {
+            client_pool_recall(call->client); /* all may have moved while this process was idle */
+        }
         if (!pause_call(call)) {
-            client_trust_advise(&c->trust);
-            return call->outcome_unknown ? ERR_UNKNOWN_OUTCOME : call->kept;
+            return give_up(call);
         }
     }
     call->wake_ms = call->again_ms;
@@ -312,7 +319,8 @@ void client_call_begin(struct client_call *call,
     call->tried = r->never;
     call->avoid = call->again_ms = call->op = 0;
     call->pause_ms = PAUSE_FIRST_MS;
-    call->failed = 0;
+    call->failed = call->redials = 0;
+    call->inactive_login = 0;
     call->packed = call->may_pass = call->history_cut = call->lost = call->outcome_unknown = false;
     call->kept = ERR_UNREACHABLE;
     r->request_ms = r->request_ms == 0 ? call_ms : r->request_ms;

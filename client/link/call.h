@@ -96,7 +96,9 @@ struct client_call {
     enum err kept;     /* the most informative error */
     uint64_t again_ms; /* when the next round starts */
     unsigned pause_ms, failed;
-    bool history_cut; /* already continued once after a recovery epoch change */
+    unsigned redials;        /* in this round, for another member at the same address */
+    uint64_t inactive_login; /* serial of a login that a member refused as not activated */
+    bool history_cut;        /* already continued once after a recovery epoch change */
 };
 
 /* -- for a thread -------------------------------------------------------------------- */

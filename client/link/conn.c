@@ -5,7 +5,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -13,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -84,39 +84,9 @@ static void bound_silence(int fd)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof(silence_ms));
 }
 
-/* "host:port" or "[v6]:port" apart, in place. */
-static bool split_address(char *address, const char **host, const char **port)
+static bool has_next(const struct client_conn *c)
 {
-    char *colon = strrchr(address, ':');
-    if (colon == NULL || colon == address) {
-        return false;
-    }
-    *colon = '\0';
-    *port = colon + 1;
-    *host = address;
-    if (address[0] == '[' && colon[-1] == ']') {
-        colon[-1] = '\0';
-        *host = address + 1;
-    }
-    return true;
-}
-
-static enum err check_up(const char *address, struct addrinfo **out)
-{
-    char copy[LIMIT_ADDRESS];
-    const char *host = NULL, *port = NULL;
-    struct addrinfo hints = { 0 };
-    hints.ai_socktype = SOCK_STREAM;
-    hints.ai_flags = AI_NUMERICSERV | AI_NUMERICHOST;
-    (void)snprintf(copy, sizeof(copy), "%s", address);
-    if (!split_address(copy, &host, &port)) {
-        return ERR_UNREACHABLE;
-    }
-    if (getaddrinfo(host, port, &hints, out) == 0) {
-        return ERR_OK;
-    }
-    hints.ai_flags = AI_NUMERICSERV;
-    return getaddrinfo(host, port, &hints, out) == 0 ? ERR_OK : ERR_UNREACHABLE;
+    return c->phase != CLIENT_CONN_OPEN && c->dial_next < c->host.count;
 }
 
 /* epoll is told: a forked child may still have the socket, and epoll would go on. */
@@ -140,19 +110,18 @@ static void close_socket(struct client_conn *c)
 /* Begins with the next of the host's addresses that takes a beginning. */
 static enum err dial_next(struct client_conn *c)
 {
-    while (c->dial_next != NULL) {
-        const struct addrinfo *a = c->dial_next;
-        c->dial_next = a->ai_next;
-        c->fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK, a->ai_protocol);
+    while (has_next(c)) {
+        const union client_address *a = &c->host.address[c->dial_next++];
+        const socklen_t size = a->any.sa_family == AF_INET ? sizeof a->v4 : sizeof a->v6;
+        c->fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         if (c->fd < 0) {
             continue;
         }
         set_options(c->fd);
-        if (connect(c->fd, a->ai_addr, a->ai_addrlen) == 0 || errno == EINPROGRESS ||
-            errno == EINTR) {
+        if (connect(c->fd, &a->any, size) == 0 || errno == EINPROGRESS || errno == EINTR) {
             c->dialed_ms = client_now_ms();
             c->ready_by_ms = c->dialed_ms;
-            c->ready_by_ms += c->dial_next != NULL ? LIMIT_NEXT_ADDRESS_MS : LIMIT_CONNECT_MS;
+            c->ready_by_ms += has_next(c) ? LIMIT_NEXT_ADDRESS_MS : LIMIT_CONNECT_MS;
             return ERR_OK;
         }
         (void)snprintf(c->why, sizeof(c->why), "%s: %s", c->address, client_text_errno(errno));
@@ -161,16 +130,10 @@ static enum err dial_next(struct client_conn *c)
     return ERR_UNREACHABLE;
 }
 
-static void end_dialing(struct client_conn *c)
-{
-    if (c->dial != NULL) {
-        freeaddrinfo(c->dial);
-    }
-    c->dial = NULL;
-    c->dial_next = NULL;
-}
-
-enum err client_conn_begin(struct tls_context *tls, const char *address, struct client_conn **out)
+enum err client_conn_begin(struct tls_context *tls,
+                           const char *address,
+                           const struct client_host *host,
+                           struct client_conn **out)
 {
     struct client_conn *c = calloc(1, sizeof(*c));
     if (c == NULL) {
@@ -183,10 +146,7 @@ enum err client_conn_begin(struct tls_context *tls, const char *address, struct 
     (void)snprintf(c->address, sizeof(c->address), "%s", address);
     (void)snprintf(c->why, sizeof(c->why), "%s: no such host", c->address);
     enum err e = tls_conn_open(tls, &c->tls);
-    if (e == ERR_OK) {
-        e = check_up(address, &c->dial);
-    }
-    c->dial_next = c->dial;
+    c->host = *host;
     if (e == ERR_OK) {
         e = dial_next(c);
     }
@@ -398,7 +358,7 @@ enum err client_conn_exchange(struct client_conn *c,
 /* Gives up the present address of the host for the next one. `e` where there is none. */
 static enum err try_next(struct client_conn *c, enum err e)
 {
-    if (c->dial_next == NULL) {
+    if (!has_next(c)) {
         return e;
     }
     if (c->phase == CLIENT_CONN_SHAKING) {
@@ -435,7 +395,6 @@ static enum err shake(struct client_conn *c)
     }
     if (done) {
         c->phase = CLIENT_CONN_OPEN;
-        end_dialing(c);
         return pushed;
     }
     (void)snprintf(c->why, sizeof(c->why), "%s: the connection closed during the TLS handshake",
@@ -476,12 +435,14 @@ enum err client_conn_open(struct tls_context *tls,
 {
     struct client_conn *c = NULL;
     const uint64_t begun_ms = client_now_ms();
-    TRY(client_conn_begin(tls, address, &c));
+    struct client_host host = { 0 };
+    client_host_resolve(address, LOOKUP_FULL, &host);
+    TRY(client_conn_begin(tls, address, &host, &c));
     enum err e = ERR_OK;
     while (e == ERR_OK && c->phase != CLIENT_CONN_OPEN) {
         /* The lookup, and addresses that failed, do not count against the caller's deadline. */
         const uint64_t last_ms = deadline_ms + (c->dialed_ms - begun_ms);
-        e = wait_for(c, c->dial_next != NULL ? c->ready_by_ms : last_ms);
+        e = wait_for(c, has_next(c) ? c->ready_by_ms : last_ms);
         e = e == ERR_OK ? client_conn_advance(c) : e == ERR_TIMEOUT ? client_conn_expire(c) : e;
     }
     if (e != ERR_OK) {
@@ -494,6 +455,13 @@ enum err client_conn_open(struct tls_context *tls,
 }
 
 /* -- ends --------------------------------------------------------------------- */
+
+bool client_conn_delivered(const struct client_conn *c)
+{
+    int queued = 0;
+    return !c->sending && c->out.size == 0 && c->wire.size == 0 &&
+           (ioctl(c->fd, TIOCOUTQ, &queued) != 0 || queued == 0);
+}
 
 bool client_conn_ended(struct client_conn *c)
 {
@@ -513,7 +481,6 @@ void client_conn_cut(struct client_conn *c)
 
 static void free_conn(struct client_conn *c)
 {
-    end_dialing(c);
     tls_conn_close(c->tls);
     frames_drop(&c->in);
     buf_drop(&c->out);

@@ -9,10 +9,10 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "base/crypt/tls.h"
+#include "client/link/host.h"
 #include "proto/stream.h"
 
 struct Ringkeep__Reply;
-struct addrinfo;
 struct client_channel;
 struct client_conn;
 struct client_waiter;
@@ -57,8 +57,9 @@ struct client_conn {
     int fd, epoll;
     uint32_t watched; /* epoll events; 0: not registered */
     enum client_conn_phase phase;
-    struct addrinfo *dial, *dial_next; /* of the host, while dialing */
-    uint64_t dialed_ms;                /* when the present address was dialled */
+    struct client_host host;
+    unsigned dial_next; /* index of the next address to try */
+    uint64_t dialed_ms; /* when the present address was dialled */
     char address[LIMIT_ADDRESS];
     char why[256]; /* description of the failure */
     struct tls_conn *tls;
@@ -87,6 +88,9 @@ struct client_conn {
     uint32_t minor;              /* the version of requests that the member takes */
     enum err error;              /* why it is broken */
     uint64_t trust;              /* client_trust.swaps when it was dialed */
+    uint8_t member_id[ID_SIZE];  /* from its hello */
+    uint64_t pinged_ms; /* when it was found silent; 0: it is not (client/link/silence.h) */
+    bool replaced;      /* closed in favor of a newer connection, so the address is not down */
     struct client_conn *next_all;
 };
 
@@ -96,6 +100,7 @@ uint64_t client_now_ms(void);
  * is CLIENT_CONN_OPEN. A failure breaks the connection and sets `why`. */
 enum err client_conn_begin(struct tls_context *tls,
                            const char *address,
+                           const struct client_host *host,
                            struct client_conn **out) MUST_USE; /* tls_conn_resume may follow */
 enum err client_conn_advance(struct client_conn *c) MUST_USE;
 /* ready_by_ms has passed: dials the next address of the host. ERR_TIMEOUT: there is none. */
@@ -132,6 +137,7 @@ enum err client_conn_exchange(struct client_conn *c,
                               struct message_arena **arena,
                               struct Ringkeep__Reply **out) MUST_USE;
 
+bool client_conn_delivered(const struct client_conn *c); /* TCP has acknowledged all requests */
 bool client_conn_ended(struct client_conn *c); /* closed by the member, even if not yet read */
 void client_conn_cut(struct client_conn *c);   /* closes the socket but keeps the error */
 /* polite: shuts TLS down cleanly if that does not block. Accepts NULL. */

@@ -12,13 +12,27 @@
 #include "client/link/mux.h"
 #include "client/link/pool.h"
 
-static void fill(struct ringkeep_client *c, Ringkeep__Hello *hello)
+void client_hello_init(Ringkeep__Hello *hello)
 {
     static char software[] = "libringkeep " RINGKEEP_VERSION;
     ringkeep__hello__init(hello);
     hello->major = PROTOCOL_MAJOR;
     hello->minor = PROTOCOL_MINOR;
     hello->software = software;
+    hello->has_min_index = 1;
+}
+
+enum err client_hello_ping(struct ringkeep_client *c, struct client_conn *conn)
+{
+    Ringkeep__Hello hello;
+    client_hello_init(&hello);
+    hello.has_ping = hello.ping = conn->minor >= CLIENT_MINOR_OF_TRUST;
+    return client_mux_report(c, conn, FRAME_HELLO, &hello, NULL);
+}
+
+static void fill(struct ringkeep_client *c, Ringkeep__Hello *hello)
+{
+    client_hello_init(hello);
     hello->min_index = c->index;
     hello->has_min_index = hello->min_index != 0;
 }
@@ -30,10 +44,12 @@ enum err client_hello_put(struct ringkeep_client *c, struct client_conn *conn)
     return client_mux_send(c, conn, FRAME_HELLO, &hello, &conn->greeting);
 }
 
-static void learn(struct ringkeep_client *c, unsigned member, const Ringkeep__Reply *reply)
+static void learn(struct ringkeep_client *c, struct client_conn *conn, const Ringkeep__Reply *reply)
 {
+    const unsigned member = conn->member;
     if (reply->has_member_id && reply->member_id.len == ID_SIZE) {
-        memcpy(c->members[member].member_id, reply->member_id.data, ID_SIZE);
+        memcpy(conn->member_id, reply->member_id.data, ID_SIZE);
+        client_pool_identify(c, member, conn->member_id);
     }
     const uint64_t gone = reply->map == NULL ? 0 : client_pool_take_map(c, member, reply->map);
     for (unsigned i = 0; i < CLIENT_MEMBERS; i++) {
@@ -61,19 +77,55 @@ static enum err take(struct ringkeep_client *c,
     c->trust.other_ca = false;
     conn->minor = reply->has_minor ? reply->minor : 0;
     client_call_note(c, conn->member, reply);
-    learn(c, conn->member, reply);
-    return reply->ca != NULL ? client_trust_follow(c, conn, reply->ca) : ERR_OK;
+    learn(c, conn, reply);
+    return reply->ca != NULL ? client_trust_follow(c, conn, reply) : ERR_OK;
+}
+
+static bool epoch_serves(const struct ringkeep_client *c)
+{
+    for (struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
+        const struct client_member *m = &c->members[conn->member];
+        if (conn->ready && !conn->broken && !conn->retired && conn->pinged_ms == 0 &&
+            m->failures == 0 && m->aside_until_ms <= c->now_ms && !client_conn_ended(conn)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Indexes of different recovery epochs cannot be compared, so even a refused hello changes the
+ * epoch. But epochs have no order either: an abandoned member must not draw the client away from a
+ * cluster that serves its logins. */
+static enum err follow_epoch(struct ringkeep_client *c,
+                             struct client_conn *conn,
+                             const Ringkeep__Reply *reply)
+{
+    const struct bytes epoch = client_pb_bytes(reply->recovery_epoch);
+    if (!c->have_recovery_epoch || epoch.size != ID_SIZE || is_other_cluster(c, reply) ||
+        bytes_equal(epoch, bytes_of(c->recovery_epoch, ID_SIZE))) {
+        return ERR_OK;
+    }
+    if (c->epoch_has_login && epoch_serves(c)) {
+        return ERR_LAGGING;
+    }
+    for (struct client_conn *old = c->mux.all; old != NULL; old = old->next_all) {
+        old->retired = old->retired || old->ready;
+    }
+    client_call_note(c, conn->member, reply);
+    return ERR_OK;
 }
 
 enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn)
 {
     const Ringkeep__Reply *reply = conn->greeting.reply;
-    const enum err e =
-        conn->greeting.error != ERR_OK ? conn->greeting.error : err_from_wire(reply->error);
+    enum err e = conn->greeting.error;
+    e = e == ERR_OK ? follow_epoch(c, conn, reply) : e;
+    e = e == ERR_OK ? err_from_wire(reply->error) : e;
     if (e != ERR_OK) {
         (void)snprintf(conn->why, sizeof(conn->why), "%s: %s", conn->address, err_text(e));
         return e;
     }
+    c->members[conn->member].map_reported = 0; /* a restarted member counts from the start */
     return take(c, conn, reply);
 }
 

@@ -6,6 +6,14 @@
 
 #include "client/link/state.h"
 
+#define CLIENT_MINOR_OF_TRUST 5u /* the member knows Hello.trust and Hello.ping */
+
+struct Ringkeep__Hello;
+
+/* A hello that waits for no index and no barrier. */
+void client_hello_init(struct Ringkeep__Hello *hello);
+/* Requests any reply, as a sign of life. */
+enum err client_hello_ping(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
 /* Queues the hello as the connection's first request, to be sent once it is open. */
 enum err client_hello_put(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
 /* Processes the reply. ERR_IDENTITY: it is another cluster, as conn->why explains. */

@@ -17,9 +17,10 @@
 #include "client/base/limits.h"
 #include "client/link/hello.h"
 #include "client/link/pool.h"
+#include "client/link/silence.h"
 
 #define TURN_EVENTS 64
-#define TURN_MS 250u  /* the reader looks around at least so often */
+#define TURN_MS 100u  /* the reader looks around at least so often */
 #define LATE_MOST 16u /* a connection that owes more answers, and is silent, ends */
 #define LOOKED_MS 5u  /* so long an answer says that the connection is alive */
 #define PLACES LIMIT_REQUESTS_PER_CONNECTION
@@ -146,7 +147,7 @@ static void finish(struct ringkeep_client *c, struct client_slot *slot, enum err
 /* A member is not to blame for the end of a connection that nobody used. */
 static bool is_blamed(const struct client_conn *conn, enum err e)
 {
-    return e != ERR_UNREACHABLE || !conn->ready || conn->in_flight > 0;
+    return !conn->replaced && (e != ERR_UNREACHABLE || !conn->ready || conn->in_flight > 0);
 }
 
 static void fail_all(struct ringkeep_client *c, struct client_conn *conn, enum err e)
@@ -356,6 +357,7 @@ static void serve(struct ringkeep_client *c, const struct epoll_event *event)
     if (!conn->broken && brings(event)) {
         conn->pulled = client_conn_pull(conn);
         conn->unread = true;
+        conn->pinged_ms = 0;
     }
 }
 
@@ -453,16 +455,31 @@ static bool another_sends(const struct ringkeep_client *c)
     return s != NULL;
 }
 
+static enum err dial(struct ringkeep_client *c, unsigned member, struct client_conn **out);
+
+static void check_silence(struct ringkeep_client *c)
+{
+    struct client_conn *fresh = NULL;
+    const unsigned member = client_silence_check(c);
+    if (member != CLIENT_NO_MEMBER) {
+        (void)!dial(c, member, &fresh);
+    }
+}
+
 static void wait_once(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
     if (c->mux.reading) {
         sleep_for_reader(c, s, until_ms);
         return;
     }
-    if (!c->mux.unread) {
+    const bool reads = !c->mux.unread;
+    if (reads) {
         read_turn(c, until_ms);
     }
     hand_out(c, s);
+    if (reads && !c->mux.unread) {
+        check_silence(c);
+    }
     s->woken = s->woken || s->short_of;
 }
 
@@ -627,11 +644,19 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     struct tls_context *tls = client_trust_context(c);
     const uint64_t swaps = c->trust.swaps;
     c->mux.dialing[member] = true;
+    struct client_host host = c->members[member].host;
+    const enum client_lookup how = client_pool_lookup(c, member);
     const uint64_t begun_ms = client_now_ms();
+    c->members[member].outstanding++; /* keeps the entry */
     client_unlock(c);
-    enum err e = client_conn_begin(tls, address, &conn);
+    client_host_resolve(address, how, &host);
+    const uint64_t lookup_ms = client_now_ms() - begun_ms;
+    enum err e = client_conn_begin(tls, address, &host, &conn);
     client_lock(c);
     client_check_clock(c);
+    client_pool_release(c, member);
+    client_pool_looked_up(c, lookup_ms);
+    c->members[member].host = host;
     c->mux.dialing[member] = false;
     client_mux_notify_changed(c);
     if (e == ERR_OK) {
@@ -644,7 +669,6 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     if (e != ERR_OK) {
         client_conn_close(conn, false);
         client_pool_failed(c, member);
-        client_pool_stalled(c, member, client_now_ms() - begun_ms);
         return e;
     }
     conn->next_all = c->mux.all;

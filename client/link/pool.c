@@ -17,7 +17,8 @@
 #define ASIDE_FIRST_MS 200u
 #define ASIDE_LAST_MS 5000u
 #define HOLD_MS 250u
-#define STALL_TIMES 20u    /* a slow failed lookup rests this many times its duration */
+#define STALL_TIMES 20u    /* optional lookups pause this many times as long as a slow one */
+#define MOVED_FAILURES 3u  /* at a serving member, before its name is resolved again */
 #define FAILED_ONCE_MS 50u /* connections of one member that break together count once */
 #define EVEN_US 1000u      /* latencies below it are alike */
 #define TOGETHER 32u       /* calls for one member before the next, since they share wakeups */
@@ -39,15 +40,29 @@ static struct client_member *find_address(struct ringkeep_client *c, const char 
     return NULL;
 }
 
-static struct client_member *find_id(struct ringkeep_client *c, struct bytes id)
+/* A configured address may be another way to reach a member, and stands for it until it moves. It
+ * then remains as a fallback. */
+static struct client_member *find_seed(struct ringkeep_client *c, const Ringkeep__MapMember *row)
 {
-    for (unsigned i = 0; i < c->member_end; i++) {
+    const struct bytes id = client_pb_bytes(row->member_id);
+    for (unsigned i = 0; i < c->member_end && !bytes_all_zero(id); i++) {
         struct client_member *m = &c->members[i];
-        if (m->used && !bytes_all_zero(id) && bytes_equal(bytes_of(m->member_id, ID_SIZE), id)) {
+        if (m->seed && bytes_equal(bytes_of(m->member_id, ID_SIZE), id) &&
+            (m->advertised[0] == '\0' || strcmp(m->advertised, row->address) == 0)) {
             return m;
         }
     }
     return NULL;
+}
+
+void client_pool_identify(struct ringkeep_client *c, unsigned member, const uint8_t id[ID_SIZE])
+{
+    struct client_member *m = &c->members[member];
+    const bool other =
+        !bytes_all_zero(bytes_of(m->member_id, ID_SIZE)) && memcmp(m->member_id, id, ID_SIZE) != 0;
+    m->balanced = m->balanced || (other && strcmp(m->advertised, m->address) != 0);
+    m->advertised[0] = '\0';
+    memcpy(m->member_id, id, ID_SIZE);
 }
 
 static struct client_member *add_member(struct ringkeep_client *c, const char *address)
@@ -115,9 +130,17 @@ void client_pool_init(struct ringkeep_client *c)
             struct client_member *m = add_member(c, c->config.members[i]);
             assert(m != NULL);
             m->seed = true;
+            m->balanced = !c->config.discovery;
         }
     }
-    client_memory_load(c->config.members_file, remember, c);
+    client_pool_recall(c);
+}
+
+void client_pool_recall(struct ringkeep_client *c)
+{
+    if (c->config.discovery) {
+        client_memory_load(c->config.members_file, remember, c);
+    }
 }
 
 /* -- the map -------------------------------------------------------------------- */
@@ -131,19 +154,21 @@ static bool row_ok(const Ringkeep__MapMember *row)
 /* grouped: the client prefers some of the members, so that the others come after. */
 static void take_row(struct ringkeep_client *c, const Ringkeep__MapMember *row, bool grouped)
 {
-    struct client_member *m = find_id(c, client_pb_bytes(row->member_id));
+    struct client_member *m = find_seed(c, row);
     if (m == NULL) {
         m = find_address(c, row->address);
     }
-    if (m == NULL) {
+    if (m == NULL && c->config.discovery) {
         m = add_member(c, row->address);
     }
     if (m != NULL) {
         memcpy(m->member_id, row->member_id.data, ID_SIZE);
         c->members_changed = c->members_changed || (!m->seed && !m->remembered && !m->was_mapped);
+        (void)snprintf(m->advertised, sizeof(m->advertised), "%s", row->address);
+        m->balanced = m->balanced || m->mapped;
+        m->authorized = row->authorized || (m->mapped && m->authorized);
         m->mapped = true;
         m->was_mapped = true;
-        m->authorized = row->authorized;
         m->preferred = !grouped || row->preferred;
         m->standby = grouped && row->standby;
         (void)snprintf(m->name, sizeof(m->name), "%s", row->name);
@@ -349,11 +374,24 @@ void client_pool_failed(struct ringkeep_client *c, unsigned member)
     m->aside_until_ms = c->now_ms + (aside < ASIDE_LAST_MS ? aside : ASIDE_LAST_MS);
 }
 
-void client_pool_stalled(struct ringkeep_client *c, unsigned member, uint64_t took_ms)
+enum client_lookup client_pool_lookup(struct ringkeep_client *c, unsigned member)
 {
-    struct client_member *m = &c->members[member];
-    if (took_ms >= LIMIT_NEXT_ADDRESS_MS) {
-        m->aside_until_ms = c->now_ms + STALL_TIMES * took_ms;
+    const struct client_member *m = &c->members[member];
+    if (m->host.count > 0 && m->failures == 0) {
+        return LOOKUP_CACHED;
+    }
+    if (!client_pool_has_other(c, 1ull << member)) {
+        return LOOKUP_FULL;
+    }
+    const bool moved = m->mapped && m->authorized && m->failures >= MOVED_FAILURES;
+    return (m->host.count == 0 || moved) && c->now_ms >= c->lookups_at_ms ? LOOKUP_BRIEF
+                                                                          : LOOKUP_CACHED;
+}
+
+void client_pool_looked_up(struct ringkeep_client *c, uint64_t took_ms)
+{
+    if (took_ms >= LIMIT_LOOKUP_MS / 2) {
+        c->lookups_at_ms = c->now_ms + STALL_TIMES * took_ms;
     }
 }
 

@@ -13,6 +13,10 @@ struct Ringkeep__Map;
 
 /* Takes the members of the configuration file. Before any other thread. */
 void client_pool_init(struct ringkeep_client *c);
+/* Adds the addresses that any process of this client has saved. */
+void client_pool_recall(struct ringkeep_client *c);
+/* Notes who answered a hello at this entry's address. */
+void client_pool_identify(struct ringkeep_client *c, unsigned member, const uint8_t id[ID_SIZE]);
 /* Replaces the previous map's members with this member's map, ignoring invalid data. Returns the
  * set of entries that became free. */
 uint64_t client_pool_take_map(struct ringkeep_client *c,
@@ -41,8 +45,10 @@ unsigned client_pool_spare(struct ringkeep_client *c);
 /* Marks a member as down: unreachable, disconnected or silent. It is probed with exponential
  * backoff. */
 void client_pool_failed(struct ringkeep_client *c, unsigned member);
-/* The failure blocked a caller this long, in the resolver: delays the next probe. */
-void client_pool_stalled(struct ringkeep_client *c, unsigned member, uint64_t took_ms);
+/* How to resolve the member's name for a new connection. Lookups block the calling thread. */
+enum client_lookup client_pool_lookup(struct ringkeep_client *c, unsigned member);
+/* Resolving took this long. If that is slow, optional lookups are suspended. */
+void client_pool_looked_up(struct ringkeep_client *c, uint64_t took_ms);
 void client_pool_hold(struct ringkeep_client *c, unsigned member); /* answered "not now" */
 void client_pool_worked(struct ringkeep_client *c, unsigned member);
 void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us); /* one request */

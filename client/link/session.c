@@ -42,6 +42,13 @@ static void void_ticket(struct ringkeep_client *c, const struct client_session *
     }
 }
 
+void client_session_end_login(struct client_call *call)
+{
+    struct client_session s = { .serial = call->inactive_login };
+    memcpy(s.keyring_id, call->request->keyring_id, ID_SIZE);
+    void_ticket(call->client, &s);
+}
+
 static enum err take_ticket(struct ringkeep_client *c,
                             struct client_conn *conn,
                             const struct client_session *about,
@@ -207,6 +214,8 @@ static enum err take_answer(struct client_call *call, struct client_try *t)
                (e == ERR_TICKET_EXPIRED || e == ERR_LOGIN_REQUIRED)) {
         void_ticket(c, &t->session);
         e = ERR_LOGIN_REQUIRED;
+    } else if (answered && e == ERR_PED_INACTIVE) {
+        call->inactive_login = t->session.serial;
     }
     client_session_leave(c, t);
     t->by_ms = 0;

@@ -13,6 +13,8 @@ enum err client_session_enter(struct client_call *call, struct client_try *t) MU
 void client_session_leave(struct ringkeep_client *c, struct client_try *t);
 /* After an answer: the member did not look at the request itself, and is asked once more. */
 bool client_session_again(struct client_call *call, enum err *e);
+/* No member has the activation of the call's role: ends the login that it used. */
+void client_session_end_login(struct client_call *call);
 
 /* Of the present login, 0 for none. */
 uint64_t client_session_serial(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]);

@@ -53,6 +53,7 @@ void client_login_forget(struct client_login *l)
 void client_cut_history(struct ringkeep_client *c)
 {
     c->have_recovery_epoch = false;
+    c->epoch_has_login = false;
     c->index = 0;
     for (unsigned i = 0; i < CLIENT_MEMBERS; i++) { /* fetch the map again */
         c->members[i].map_taken = 0;

@@ -32,12 +32,15 @@ struct client_member {
     bool mapped;                 /* of the newest map */
     bool was_mapped, remembered; /* of one before; of an earlier run */
     bool authorized;
+    bool balanced; /* several members answer at this address */
     char address[LIMIT_ADDRESS];
-    char name[LIMIT_NAME + 1];  /* "": not known yet */
-    uint8_t member_id[ID_SIZE]; /* zero: not known yet */
-    bool preferred;             /* of the client's affinity group, or there is none */
-    bool standby;               /* serves when no other does */
-    uint64_t tie_breaker;       /* lowest wins a tie, so applications start at different members */
+    char advertised[LIMIT_ADDRESS]; /* by the member last seen here; "": not known yet */
+    struct client_host host;        /* as last resolved */
+    char name[LIMIT_NAME + 1];      /* "": not known yet */
+    uint8_t member_id[ID_SIZE];     /* zero: not known yet */
+    bool preferred;                 /* of the client's affinity group, or there is none */
+    bool standby;                   /* serves when no other does */
+    uint64_t tie_breaker; /* lowest wins a tie, so applications start at different members */
     unsigned outstanding;
     uint64_t weight, rank; /* of one of those; of the member without them (client/link/pool.c) */
     unsigned together;     /* so many of those weigh as one */
@@ -101,7 +104,8 @@ struct ringkeep_client {
     bool spare_wanted;             /* a second member is to be connected to */
     struct client_budget budget;
     uint64_t map_ask_at_ms;
-    bool have_recovery_epoch;
+    uint64_t lookups_at_ms; /* no optional name lookup before then */
+    bool have_recovery_epoch, epoch_has_login;
     uint8_t recovery_epoch[ID_SIZE];
     uint64_t index; /* highest seen in this recovery epoch */
     unsigned writes;

@@ -16,7 +16,8 @@
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/base/text.h"
-#include "client/link/state.h"
+#include "client/link/hello.h"
+#include "client/link/lineage.h"
 
 static uint64_t file_stamp(const char *path)
 {
@@ -147,12 +148,27 @@ static void refresh_soon(struct ringkeep_client *c)
     }
 }
 
+/* The cluster lists this client as waiting until it has the CA and can accept the next login key.
+ */
+static enum err report(struct ringkeep_client *c,
+                       struct client_conn *conn,
+                       const Ringkeep__Reply *hello,
+                       struct bytes certificate)
+{
+    Ringkeep__Renew m = RINGKEEP__RENEW__INIT;
+    const bool installed = hello->ca->installed;
+    const bool ready = hello->trust != NULL ? client_lineage_holds(c, hello, !installed)
+                                            : installed || conn->minor < CLIENT_MINOR_OF_TRUST;
+    m.has_installed = 1;
+    m.installed = client_pb_of(certificate.data, ready ? certificate.size : 0);
+    return ready != installed ? client_mux_report(c, conn, FRAME_RENEW, &m, NULL) : ERR_OK;
+}
+
 enum err client_trust_follow(struct ringkeep_client *c,
                              struct client_conn *conn,
-                             const Ringkeep__CaNews *news)
+                             const Ringkeep__Reply *hello)
 {
-    static const struct client_late unheard = { .take = NULL };
-    Ringkeep__Renew m = RINGKEEP__RENEW__INIT;
+    const Ringkeep__CaNews *news = hello->ca;
     BUF_SCOPED own = { 0 };
     if (news->link.len > 0 && !c->trust.overlap) {
         refresh_soon(c);
@@ -170,8 +186,5 @@ enum err client_trust_follow(struct ringkeep_client *c,
                        "directory, run: ringkeep client trust FINGERPRINT");
         return e == ERR_OK ? ERR_UNREACHABLE : ERR_IDENTITY; /* the next connection will do */
     }
-    m.has_installed = 1;
-    m.installed = client_pb_of(own.data, own.size);
-    return e == ERR_OK && !news->installed ? client_mux_report(c, conn, FRAME_RENEW, &m, &unheard)
-                                           : ERR_OK;
+    return e == ERR_OK ? report(c, conn, hello, buf_bytes(&own)) : ERR_OK;
 }

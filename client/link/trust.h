@@ -8,7 +8,7 @@
 
 struct client_conn;
 struct ringkeep_client;
-struct Ringkeep__CaNews;
+struct Ringkeep__Reply;
 
 struct client_trust {
     struct tls_context *current; /* for new connections; NULL: still that of the start */
@@ -32,6 +32,6 @@ void client_trust_advise(const struct client_trust *t);
 /* Takes the news of a hello's reply. An error ends the connection. */
 enum err client_trust_follow(struct ringkeep_client *c,
                              struct client_conn *conn,
-                             const struct Ringkeep__CaNews *news) MUST_USE;
+                             const struct Ringkeep__Reply *hello) MUST_USE;
 
 #endif

@@ -169,8 +169,7 @@ static enum err open_handle(struct keymgr *k,
     TRY(check_ticket(k, &h->ticket, record, q->section[CORE_IN(OPEN, client)].data));
     h->role = h->ticket.role;
     uint64_t until_s = 0;
-    const enum err admitted = ped_keyring_admit(k, record, h->role, &until_s);
-    TRY(admitted == ERR_PED_INACTIVE ? ERR_TICKET_EXPIRED : admitted);
+    TRY(ped_keyring_admit(k, record, h->role, &until_s));
     h->policies = keymgr_policies_bits(record);
     h->annex = annex_types(&record->annex);
     if (!policy_on(h->policies, POLICY_AUTO_ACTIVATION) && h->ticket.issued < k->started_s) {

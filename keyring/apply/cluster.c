@@ -91,6 +91,8 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
         row.has_recovery = row.has_successors = row.has_restoring = row.restoring = 1;
         row.recovery = from->recovery;
         row.ca = from->ca;
+        row.has_history = from->has_history;
+        row.history = from->history;
         row.successors = from->successors;
     }
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));

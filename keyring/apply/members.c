@@ -7,6 +7,7 @@
 
 #include "command.pb-c.h"
 #include "keyring/store/rollover.h"
+#include "proto/history.h"
 #include "sks/blob.h"
 
 #define SIGNED_HEARTBEAT_SIZE 128u /* b || signature; b begins with the member id */
@@ -344,6 +345,20 @@ enum err apply_member_tamper(struct apply *a, const struct Ringkeep__Command *c)
     return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
 }
 
+static enum err add_to_history(struct apply *a, const Ringkeep__LoginKeyPut *put)
+{
+    BUF_SCOPED history = { 0 };
+    Ringkeep__ClusterRow row = *a->cluster;
+    TRY(history_add(apply_bytes(row.history), apply_bytes(put->identities), put->member_id.data,
+                    apply_bytes(put->signature), &history));
+    if (get_u64(put->identities.data) > row.membership_version) {
+        return ERR_REFUSED;
+    }
+    row.has_history = 1;
+    row.history = apply_binary(buf_bytes(&history));
+    return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
+}
+
 enum err apply_login_key_put(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__LoginKeyPut *put = c->login_key_put;
@@ -353,6 +368,7 @@ enum err apply_login_key_put(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_MALFORMED;
     }
     TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(put->has_identities ? add_to_history(a, put) : ERR_OK);
     Ringkeep__MemberRow row = *m;
     row.has_login_key = 1;
     row.login_key = put->login_key;

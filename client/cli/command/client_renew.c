@@ -3,11 +3,16 @@
 #include "base/clock.h"
 #include "base/crypt/x509.h"
 #include "base/syserr.h"
-#include "client/link/state.h"
+#include "client/link/lineage.h"
 #include "client/cli/internal.h"
 #include "client/cli/format.h"
 
 #define CERTIFICATE 4096u
+
+static enum err check_lineage(struct client_call *call, void *arg)
+{
+    return client_lineage_check(call, arg);
+}
 
 /* At one cluster. With --json standard output is for the verdict. */
 static enum err renew_one(struct cli *s, struct ringkeep_client *c)
@@ -32,6 +37,14 @@ static enum err renew_one(struct cli *s, struct ringkeep_client *c)
     TRY(x509_cert_remaining_s(bytes_of(der, size), now_s, &left_s));
     format_time((uint64_t)((int64_t)now_s + left_s), end);
     (void)fprintf(s->options.json ? s->err : s->out, "written  %s\nends     %s\n", path, end);
+    bool stranded = false;
+    struct client_request r = { .attempt = check_lineage, .arg = &stranded };
+    if (client_call_run(c, &r) == ERR_OK && stranded) {
+        return cli_error(
+            s, ERR_IDENTITY,
+            "the certificate is renewed, but too few known members can sign the login key: %s",
+            CLIENT_TRUST_ADVICE);
+    }
     return ERR_OK;
 }
 

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `client trust`: installs the CA with a given fingerprint, and a certificate from it. The members
- * are not authenticated yet, so they are sent nothing but a hello. */
+/* `client trust`: installs the CA with a given fingerprint and a certificate from it, and with a
+ * trust fingerprint also the login key and the members. The CA's own does not suffice for those,
+ * since a removed member may have the CA's key. The members are not authenticated yet, so they are
+ * sent nothing but a hello. */
 #include <string.h>
 
 #include "base/crypt/digest.h"
 #include "base/crypt/x509_chain.h"
+#include "base/file.h"
 #include "base/syserr.h"
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/base/text.h"
 #include "client/cli/internal.h"
-#include "client/link/call.h"
+#include "client/link/lineage.h"
+#include "client/link/pins.h"
 
 /* Also as `openssl x509 -fingerprint -sha256` prints it. */
 static enum err parse_fingerprint(const char *text, uint8_t out[DIGEST_SIZE])
@@ -40,6 +44,7 @@ static enum err ask(const struct client_config *f,
     struct client_conn *conn = NULL;
     hello.major = PROTOCOL_MAJOR;
     hello.minor = PROTOCOL_MINOR;
+    hello.has_trust = hello.trust = 1;
     TRY(tls_context_open(&options, &tls));
     enum err e = client_conn_open(tls, address, deadline_ms, &conn);
     e = e == ERR_OK ? client_conn_exchange(conn, FRAME_HELLO, &hello, deadline_ms, arena, reply)
@@ -49,28 +54,66 @@ static enum err ask(const struct client_config *f,
     return e == ERR_OK ? err_from_wire((*reply)->error) : e;
 }
 
-/* ERR_REFUSED: the member has another CA, or that CA does not know this client's key. */
-static enum err install(const struct client_config *f, const char *address, const uint8_t *wanted)
+static enum err install_ca(const struct client_config *f, const Ringkeep__CaNews *news)
 {
-    MESSAGE_SCOPED *arena = NULL;
-    Ringkeep__Reply *reply = NULL;
     BUF_SCOPED own = { 0 };
-    uint8_t hash[DIGEST_SIZE];
-    TRY(ask(f, address, &arena, &reply));
-    if (reply->ca == NULL) {
-        return ERR_REFUSED;
-    }
     TRY(x509_cert_read(f->certificate, &own));
-    const struct bytes ca = client_pb_bytes(reply->ca->ca);
+    const struct bytes ca = client_pb_bytes(news->ca);
     const struct bytes fresh =
-        reply->ca->certificate.len > 0 ? client_pb_bytes(reply->ca->certificate) : buf_bytes(&own);
-    digest_sha256(&ca, 1, hash);
-    if (memcmp(hash, wanted, sizeof hash) != 0 || !x509_cert_signed_by(fresh, ca) ||
-        !x509_cert_same_key(fresh, buf_bytes(&own))) {
+        news->certificate.len > 0 ? client_pb_bytes(news->certificate) : buf_bytes(&own);
+    if (!x509_cert_signed_by(fresh, ca) || !x509_cert_same_key(fresh, buf_bytes(&own))) {
         return ERR_REFUSED;
     }
     TRY(x509_cert_write(f->ca, ca));
     return x509_cert_write(f->certificate, fresh);
+}
+
+/* Replaces even pins with higher versions, which an impostor may have left. The suite stays. */
+static enum err install_pins(const struct client_config *f, const Ringkeep__Trust *trust)
+{
+    struct envelope_pinned old, pins;
+    uint8_t content[CLIENT_PINS_MAX];
+    const enum err e = client_pins_load(f->state, &old);
+    if (e != ERR_OK) {
+        client_text_set("%s is missing, damaged or unprotected: register this client again",
+                        f->state);
+        return e == ERR_IO ? e : ERR_CONFIG;
+    }
+    TRY(client_pins_first(client_pb_bytes(trust->login_key), client_pb_bytes(trust->identities),
+                          &pins));
+    pins.suite = old.suite;
+    return file_save(f->state, bytes_of(content, client_pins_encode(&pins, content)), 0600, 0);
+}
+
+struct order {
+    uint8_t fingerprint[DIGEST_SIZE];
+    bool wrote_ca, wrote_pins;
+    bool stranded; /* the client still cannot accept the login key */
+};
+
+/* ERR_REFUSED: the member has another fingerprint, or its CA does not know this client's key. */
+static enum err install(const struct client_config *f, const char *address, struct order *o)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    Ringkeep__Reply *reply = NULL;
+    uint8_t hash[DIGEST_SIZE];
+    TRY(ask(f, address, &arena, &reply));
+    const Ringkeep__Trust *t = reply->trust;
+    if (reply->ca == NULL && t == NULL) {
+        return ERR_REFUSED;
+    }
+    const struct bytes ca = client_pb_bytes(reply->ca != NULL ? reply->ca->ca : t->ca);
+    o->wrote_ca = reply->ca != NULL;
+    o->wrote_pins = t != NULL &&
+                    history_fingerprint(ca, client_pb_bytes(t->login_key),
+                                        client_pb_bytes(t->identities), hash) == ERR_OK &&
+                    memcmp(hash, o->fingerprint, sizeof hash) == 0;
+    digest_sha256(&ca, 1, hash);
+    if (!o->wrote_pins && (!o->wrote_ca || memcmp(hash, o->fingerprint, sizeof hash) != 0)) {
+        return ERR_REFUSED;
+    }
+    TRY(o->wrote_ca ? install_ca(f, reply->ca) : ERR_OK);
+    return o->wrote_pins ? install_pins(f, t) : ERR_OK;
 }
 
 /* Over a verified connection, so that the cluster stops listing this client. */
@@ -80,24 +123,40 @@ static enum err confirm(struct client_call *call, void *arg)
     Ringkeep__Reply *reply = NULL;
     Ringkeep__Renew m = RINGKEEP__RENEW__INIT;
     BUF_SCOPED own = { 0 };
-    (void)arg;
+    struct order *o = arg;
+    TRY(client_lineage_check(call, &o->stranded));
+    if (o->stranded) {
+        return ERR_OK;
+    }
     TRY(x509_cert_read(call->client->config.certificate, &own));
     m.has_installed = 1;
     m.installed = client_pb_of(own.data, own.size);
     return client_call_exchange(call, FRAME_RENEW, &m, &arena, &reply);
 }
 
-static enum err finish(struct cli *s, struct ringkeep_client *c)
+static enum err finish(struct cli *s, struct ringkeep_client *c, struct order *o)
 {
-    struct client_request r = { .attempt = confirm };
+    struct client_request r = { .attempt = confirm, .arg = o };
     const enum err e = client_call_run(c, &r);
     if (e != ERR_OK) {
         return client_use_fail(s, e, "the new CA is installed, but telling the cluster");
     }
+    if (o->stranded) {
+        return cli_error(
+            s, ERR_IDENTITY,
+            "the CA is installed, but too few known members can sign the login key: %s",
+            o->wrote_pins ? "start or delete the members that are down, and repeat this"
+                          : CLIENT_TRUST_ADVICE);
+    }
     if (s->options.json) {
         client_use_ok(s);
-    } else {
+        return ERR_OK;
+    }
+    if (o->wrote_ca) {
         (void)fprintf(s->out, "written  %s\nwritten  %s\n", c->config.ca, c->config.certificate);
+    }
+    if (o->wrote_pins) {
+        (void)fprintf(s->out, "written  %s\n", c->config.state);
     }
     return ERR_OK;
 }
@@ -111,8 +170,8 @@ static enum err explain(struct cli *s, enum err e)
     if (e == ERR_REFUSED) {
         return cli_error(
             s, e,
-            "no member offers a new CA with this fingerprint, and nothing was changed: "
-            "check it with your administrator (ringkeep ca rotate status)");
+            "no member offers this fingerprint, and nothing was changed: "
+            "check it with your administrator (trust_fingerprint in ringkeep ca rotate status)");
     }
     if (e == ERR_TLS || e == ERR_IDENTITY) {
         return cli_error(s, e,
@@ -125,19 +184,19 @@ static enum err explain(struct cli *s, enum err e)
 enum err cli_client_trust(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    uint8_t wanted[DIGEST_SIZE];
+    struct order o = { 0 };
     enum err kept = ERR_UNREACHABLE;
-    if (parse_fingerprint(s->argument[0], wanted) != ERR_OK) {
+    if (parse_fingerprint(s->argument[0], o.fingerprint) != ERR_OK) {
         return cli_error(s, ERR_USAGE,
-                         "give the CA's fingerprint: the 64 hexadecimal digits that ringkeep ca "
+                         "give the trust_fingerprint: the 64 hexadecimal digits that ringkeep ca "
                          "rotate status shows on a member");
     }
     TRY(client_use_open(s, &c));
     for (struct ringkeep_client *at = c; at != NULL; at = at->more) {
         for (const struct client_member *m = at->members; m < at->members + at->member_end; m++) {
-            const enum err e = m->used ? install(&at->config, m->address, wanted) : kept;
-            if (e == ERR_OK || e == ERR_IO) {
-                return e == ERR_OK ? finish(s, at) : explain(s, e);
+            const enum err e = m->used ? install(&at->config, m->address, &o) : kept;
+            if (e == ERR_OK || e == ERR_IO || e == ERR_CONFIG) {
+                return e == ERR_OK ? finish(s, at, &o) : explain(s, e);
             }
             kept = e == ERR_UNREACHABLE || e == ERR_TIMEOUT ? kept : e;
         }

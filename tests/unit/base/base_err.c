@@ -7,7 +7,7 @@
 Test(err, every_number_has_a_name_and_a_text, .timeout = 20)
 {
     static const unsigned numbers[] = {
-#define X(number, name, class_name, text) number,
+#define X(number, name, class_name, failover, text) number,
         ERR_TABLE(X)
 #undef X
     };

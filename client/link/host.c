@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The library starts no threads, so a lookup is bounded by the resolver's own timeout. */
+#include "client/link/host.h"
+
+#include <netdb.h>
+#include <resolv.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+/* "host:port" or "[v6]:port" apart, in place. */
+static bool split_address(char *address, const char **host, const char **port)
+{
+    char *colon = strrchr(address, ':');
+    if (colon == NULL || colon == address) {
+        return false;
+    }
+    *colon = '\0';
+    *port = colon + 1;
+    *host = address;
+    if (address[0] == '[' && colon[-1] == ']') {
+        colon[-1] = '\0';
+        *host = address + 1;
+    }
+    return true;
+}
+
+static bool look_up(const char *name, const char *port, int flags, struct client_host *out)
+{
+    const struct addrinfo hints = { .ai_socktype = SOCK_STREAM,
+                                    .ai_flags = AI_NUMERICSERV | flags };
+    struct addrinfo *found = NULL;
+    if (getaddrinfo(name, port, &hints, &found) != 0) {
+        return false;
+    }
+    out->count = 0;
+    for (const struct addrinfo *a = found; a != NULL; a = a->ai_next) {
+        if (out->count < LIMIT_HOST_ADDRESSES && a->ai_addrlen <= sizeof out->address[0]) {
+            memcpy(&out->address[out->count++], a->ai_addr, a->ai_addrlen);
+        }
+    }
+    freeaddrinfo(found);
+    return true;
+}
+
+/* _res belongs to this thread. */
+static void look_up_briefly(const char *name, const char *port, struct client_host *out)
+{
+    if ((_res.options & RES_INIT) == 0 && res_init() != 0) {
+        return;
+    }
+    const int timeout_s = _res.retrans, attempts = _res.retry;
+    _res.retrans = LIMIT_LOOKUP_MS / 1000;
+    _res.retry = 1;
+    (void)look_up(name, port, 0, out);
+    _res.retrans = timeout_s;
+    _res.retry = attempts;
+}
+
+void client_host_resolve(const char *address, enum client_lookup how, struct client_host *host)
+{
+    char copy[LIMIT_ADDRESS];
+    const char *name = NULL, *port = NULL;
+    (void)snprintf(copy, sizeof(copy), "%s", address);
+    if (!split_address(copy, &name, &port) || look_up(name, port, AI_NUMERICHOST, host)) {
+        return;
+    }
+    if (how == LOOKUP_BRIEF) {
+        look_up_briefly(name, port, host);
+    } else if (how == LOOKUP_FULL) {
+        (void)look_up(name, port, 0, host);
+    }
+}

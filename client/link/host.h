@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Resolves a member's address on the calling thread, which must not hold the client's lock. */
+#ifndef RINGKEEP_CLIENT_LINK_HOST_H
+#define RINGKEEP_CLIENT_LINK_HOST_H
+
+#include <netinet/in.h>
+
+#include "client/base/limits.h"
+
+union client_address {
+    struct sockaddr any;
+    struct sockaddr_in v4;
+    struct sockaddr_in6 v6;
+};
+
+struct client_host {
+    unsigned count;
+    union client_address address[LIMIT_HOST_ADDRESSES];
+};
+
+enum client_lookup {
+    LOOKUP_CACHED, /* asks no name server */
+    LOOKUP_BRIEF,  /* asks each once, for LIMIT_LOOKUP_MS */
+    LOOKUP_FULL    /* as the system is configured */
+};
+
+/* A failure leaves *host as it was. */
+void client_host_resolve(const char *address, enum client_lookup how, struct client_host *host);
+
+#endif

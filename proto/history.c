@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Extends and verifies the membership history. */
+#include "proto/history.h"
+
+#include <string.h>
+
+#include "base/crypt/digest.h"
+
+#define HEAD 5u /* u32 size of I, u8 signers */
+#define SIGNER ((size_t)ID_SIZE + ENVELOPE_IDENTITIES_SIGNATURE)
+#define L_KEY 40u /* the public key and its version */
+
+struct entry {
+    struct bytes i, signers;
+    struct envelope_identities list;
+};
+
+/* Leaves both arguments unchanged at the end, or at a malformed entry. */
+static bool next_entry(struct bytes *rest, struct entry *out)
+{
+    if (rest->size < HEAD) {
+        return false;
+    }
+    const struct bytes i = bytes_of(rest->data + HEAD, get_u32(rest->data));
+    const size_t count = rest->data[HEAD - 1], size = HEAD + i.size + count * SIGNER;
+    if (i.size > ENVELOPE_IDENTITIES_MAX || count > HISTORY_SIGNERS || size > rest->size ||
+        envelope_identities_decode(i, &out->list) != ERR_OK) {
+        return false;
+    }
+    out->i = i;
+    out->signers = bytes_of(i.data + i.size, count * SIGNER);
+    *rest = bytes_of(rest->data + size, rest->size - size);
+    return true;
+}
+
+static struct entry last_entry(struct bytes history)
+{
+    struct entry e = { 0 };
+    while (next_entry(&history, &e)) {
+    }
+    return e;
+}
+
+bool history_lacks(struct bytes history, uint64_t version, const uint8_t member_id[ID_SIZE])
+{
+    const struct entry e = last_entry(history);
+    bool lacks = version == e.list.membership_version && e.signers.size < HISTORY_SIGNERS * SIGNER;
+    for (size_t at = 0; lacks && at < e.signers.size; at += SIGNER) {
+        lacks = !bytes_equal(bytes_of(e.signers.data + at, ID_SIZE), bytes_of(member_id, ID_SIZE));
+    }
+    return lacks || version > e.list.membership_version;
+}
+
+enum err history_add(struct bytes history,
+                     struct bytes i,
+                     const uint8_t member_id[ID_SIZE],
+                     struct bytes signature,
+                     struct buf *out)
+{
+    struct envelope_identities list;
+    struct bytes signers = { NULL, 0 };
+    uint8_t head[HEAD];
+    TRY(envelope_identities_decode(i, &list));
+    if (signature.size != ENVELOPE_IDENTITIES_SIGNATURE ||
+        envelope_identities_find(&list, member_id) == NULL) {
+        return ERR_MALFORMED;
+    }
+    if (!history_lacks(history, list.membership_version, member_id)) {
+        return buf_append(out, history, HISTORY_MAX);
+    }
+    struct entry e = last_entry(history);
+    if (e.list.membership_version == list.membership_version) {
+        TRY(bytes_equal(e.i, i) ? ERR_OK : ERR_REFUSED);
+        signers = e.signers;
+        history.size -= HEAD + i.size + signers.size;
+    }
+    while (history.size + HEAD + i.size + signers.size + SIGNER > HISTORY_MAX) {
+        TRY(next_entry(&history, &e) ? ERR_OK : ERR_MALFORMED);
+    }
+    put_u32(head, (uint32_t)i.size);
+    head[HEAD - 1] = (uint8_t)(signers.size / SIGNER + 1);
+    const struct bytes parts[] = { history, bytes_of(head, HEAD),         i,
+                                   signers, bytes_of(member_id, ID_SIZE), signature };
+    for (size_t n = 0; n < sizeof parts / sizeof parts[0]; n++) {
+        TRY(buf_append(out, parts[n], HISTORY_MAX));
+    }
+    return ERR_OK;
+}
+
+void history_pins_for(const struct history_walk *w,
+                      const uint8_t signer[ID_SIZE],
+                      struct envelope_pinned *out)
+{
+    *out = w->end;
+    out->two_signers =
+        w->new_key && (envelope_wants_two(&w->anchor) ||
+                       envelope_identities_find(&w->anchor.identities, signer) == NULL);
+}
+
+static bool is_signed(const struct history_walk *w, const struct entry *e)
+{
+    const uint8_t *first = NULL;
+    for (size_t at = 0; at < e->signers.size; at += SIGNER) {
+        const uint8_t *id = e->signers.data + at;
+        struct envelope_pinned pins;
+        history_pins_for(w, id, &pins);
+        if (envelope_identities_signed(&pins, w->cluster_id, e->i, id,
+                                       bytes_of(id + ID_SIZE, SIGNER - ID_SIZE)) != ERR_OK) {
+            continue;
+        }
+        if (!envelope_wants_two(&pins) ||
+            (first != NULL && !bytes_equal(bytes_of(first, ID_SIZE), bytes_of(id, ID_SIZE)))) {
+            return true;
+        }
+        first = id;
+    }
+    return false;
+}
+
+static void follow_lists(struct history_walk *w)
+{
+    struct bytes rest = w->history;
+    struct entry e;
+    while (rest.size <= HISTORY_MAX && next_entry(&rest, &e)) {
+        if (e.list.membership_version > w->end.identities.membership_version && is_signed(w, &e)) {
+            w->end.identities = e.list;
+        }
+    }
+}
+
+void history_follow(struct history_walk *w)
+{
+    w->end = w->anchor;
+    follow_lists(w);
+    if (envelope_successors_take(&w->end, w->cluster_id, w->successors) == ERR_OK) {
+        w->anchor = w->end;
+        follow_lists(w);
+    }
+}
+
+enum err history_fingerprint(struct bytes ca, struct bytes l, struct bytes i, uint8_t out[32])
+{
+    uint8_t ca_hash[DIGEST_SIZE];
+    if (l.size != ENVELOPE_LOGIN_KEY) {
+        return ERR_MALFORMED;
+    }
+    digest_sha256(&ca, 1, ca_hash);
+    const struct bytes parts[] = { bytes_of_text("ringkeep/1/trust"),
+                                   bytes_of(ca_hash, sizeof ca_hash), bytes_of(l.data, L_KEY), i };
+    digest_sha256(parts, sizeof parts / sizeof parts[0], out);
+    return ERR_OK;
+}
