@@ -176,7 +176,7 @@ static void restored(struct admin_request *r)
 {
     admin_text(r, "state", appliance_state(r->a) == CORE_AUTHORIZED ? "authorized" : "sealed");
     admin_text(r, "next",
-               "applications must log in again; register a client again (ringkeep client register) "
+               "applications must log in again; run ringkeep client trust on a client "
                "if it has not logged in since the backup was created. Join the other members again "
                "with empty directories: ringkeep member invite");
     if (r->a->periodic != NULL) {

@@ -88,7 +88,7 @@ static bool is_installed(const struct rows *x)
     return x->client->ca_generation == ca_of(x->cluster)->generation;
 }
 
-static void send_answer(struct request *r, Ringkeep__Trust *trust)
+static void send_answer(struct request *r, Ringkeep__Lineage *trust)
 {
     const struct rows *x = r->state;
     Ringkeep__CaNews news = RINGKEEP__CA_NEWS__INIT;
@@ -119,7 +119,7 @@ static void on_membership_updated(void *arg, enum err e, const struct core_reply
 static void on_identities(struct request *r, enum err e, const struct core_reply *core)
 {
     const struct rows *x = r->state;
-    Ringkeep__Trust trust = RINGKEEP__TRUST__INIT;
+    Ringkeep__Lineage trust = RINGKEEP__LINEAGE__INIT;
     BUF_SCOPED login_keys = { 0 };
     if (e != ERR_OK || core->section[CORE_OUT(CHALLENGE, login_key)].size == 0 ||
         read_login_keys(r, &login_keys) != ERR_OK) {

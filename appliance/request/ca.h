@@ -7,7 +7,7 @@
 #include "keyring/store/ca.h"
 
 struct Ringkeep__CaNews;
-struct Ringkeep__Trust;
+struct Ringkeep__Lineage;
 
 /* After the handshake: notes which CA issued the client's certificate. */
 enum err request_ca_admit(struct client *c, const struct store_view *view) MUST_USE;
@@ -17,7 +17,7 @@ struct core_request request_ca_renewal(const struct Ringkeep__ClusterRow *cluste
 /* Calls `answer` with what a hello's reply says about the CA, or NULL; or fails the request. */
 typedef void (*request_ca_cb)(struct request *r,
                               struct Ringkeep__CaNews *news,
-                              struct Ringkeep__Trust *trust);
+                              struct Ringkeep__Lineage *trust);
 void request_ca_hello(struct request *r, request_ca_cb answer);
 /* Records that the client has stored this certificate and its CA. Ends the request. */
 void request_ca_installed(struct request *r, struct bytes certificate);

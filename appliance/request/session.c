@@ -73,7 +73,7 @@ static Ringkeep__AffinityRow *fill_affinity(struct request *r, Ringkeep__Map *ma
     return group;
 }
 
-static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Trust *trust)
+static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Lineage *trust)
 {
     struct cluster_member members[LIMIT_MEMBERS];
     Ringkeep__MapMember rows[LIMIT_MEMBERS], *pointers[LIMIT_MEMBERS];

@@ -261,7 +261,7 @@ static enum err give_up(struct client_call *call)
     if (call->outcome_unknown) {
         return ERR_UNKNOWN_OUTCOME;
     }
-    if (call->kept == ERR_PED_INACTIVE && call->inactive_login != 0 &&
+    if (call->kept == ERR_PED_INACTIVE && !call->may_pass && call->inactive_login != 0 &&
         call->request->keyring_id != NULL) {
         client_session_end_login(call);
         return ERR_LOGIN_REQUIRED;

@@ -206,6 +206,7 @@ uint64_t client_pool_take_map(struct ringkeep_client *c,
         c->members[i].remembered = c->members[i].remembered && c->members[i].mapped;
         gone |= (uint64_t)drop_unlisted(&c->members[i]) << i;
     }
+    c->members_changed = c->members_changed || gone != 0;
     c->have_map = false;
     for (unsigned i = 0; i < c->member_end; i++) {
         c->have_map = c->have_map || c->members[i].mapped;

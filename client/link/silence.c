@@ -9,8 +9,10 @@
 #include "client/link/hello.h"
 #include "client/link/pool.h"
 
+#define MAX_CONNS (2 * CLIENT_CONNS) /* per member: all the usual ones may be silent */
+
 struct siblings {
-    unsigned count;     /* still connecting */
+    unsigned count;
     uint64_t dialed_ms; /* of the newest */
     bool overtaken;     /* one was opened, and answered, during the silence */
 };
@@ -21,7 +23,7 @@ static struct siblings siblings_of(const struct ringkeep_client *c, const struct
     const uint64_t since_ms = conn->ready ? conn->pinged_ms : conn->dialed_ms;
     for (const struct client_conn *o = c->mux.all; o != NULL; o = o->next_all) {
         if (o->member == conn->member && !o->broken && !o->retired) {
-            s.count += o->ready ? 0 : 1;
+            s.count++;
             s.dialed_ms = o->dialed_ms > s.dialed_ms ? o->dialed_ms : s.dialed_ms;
             s.overtaken = s.overtaken || (o->ready && o->dialed_ms > since_ms);
         }
@@ -64,7 +66,7 @@ static bool check(struct ringkeep_client *c, struct client_conn *conn)
     const bool greeting = !conn->ready && conn->phase == CLIENT_CONN_OPEN &&
                           c->now_ms < conn->dialed_ms + LIMIT_PING_TIMEOUT_MS;
     const uint64_t last_ms = s.dialed_ms > conn->pinged_ms ? s.dialed_ms : conn->pinged_ms;
-    return !greeting && s.count < CLIENT_CONNS && c->now_ms >= last_ms + LIMIT_PING_MS &&
+    return !greeting && s.count < MAX_CONNS && c->now_ms >= last_ms + LIMIT_PING_MS &&
            c->now_ms >= c->members[conn->member].failed_at_ms + LIMIT_PING_MS;
 }
 

@@ -35,5 +35,8 @@ version=$(member_field m1 roster_version)
 t "a login pins the recovery key that was just created" pins_new_keys log_in $((version + 1)) $((version + 2)) $((version + 3))
 t "the cluster is lost and restored again" lose_and_restore "$DIR/second.rkbackup"
 t "the client signs after the second restore" signs client4
-t "a client that knows no recovery key is told what to do" refused_text 4 'register this client again' signs client
+t "a client that missed both restores is told what to do" refused_text 4 'register this client again' signs client
+fingerprint=$(admin m1 ca rotate status --json | json 'd["trust_fingerprint"]')
+t "one command repairs it" client client trust "$fingerprint"
+t "and it signs" signs client
 e2e_finish

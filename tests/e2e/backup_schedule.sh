@@ -134,7 +134,9 @@ t "restore reads standard input" from_file restore - "${share[@]}" "${so[@]}"
 t "the doctor passes the client that can log in" wait_ok 30 "the doctor" client client doctor
 t "which does" client key list demo --pin-file "$(pin demo)"
 unaware() { "$BUILD/ringkeep" --config "$DIR/unaware/ringkeep.conf" "$@"; }
-t "the other copy cannot" refused_text 4 'register this client again' unaware key list demo --pin-file "$(pin demo)"
+t "the other copy learns the recovery key from the membership history" unaware client doctor
+flip_byte "$DIR/unaware/login.state" 80 # the key of the only member that it knows
+t "a copy that knows no member cannot log in" refused_text 4 'register this client again' unaware key list demo --pin-file "$(pin demo)"
 t "the doctor fails it" refused_text 4 'FAIL +login +applications cannot log in' unaware client doctor
 t "and names the remedy" refused_text 4 'client revoke NAME; ringkeep client register NAME' unaware client doctor
 remedy() {

@@ -69,7 +69,7 @@ static enum err install_ca(const struct client_config *f, const Ringkeep__CaNews
 }
 
 /* Replaces even pins with higher versions, which an impostor may have left. The suite stays. */
-static enum err install_pins(const struct client_config *f, const Ringkeep__Trust *trust)
+static enum err install_pins(const struct client_config *f, const Ringkeep__Lineage *trust)
 {
     struct envelope_pinned old, pins;
     uint8_t content[CLIENT_PINS_MAX];
@@ -98,7 +98,7 @@ static enum err install(const struct client_config *f, const char *address, stru
     Ringkeep__Reply *reply = NULL;
     uint8_t hash[DIGEST_SIZE];
     TRY(ask(f, address, &arena, &reply));
-    const Ringkeep__Trust *t = reply->trust;
+    const Ringkeep__Lineage *t = reply->trust;
     if (reply->ca == NULL && t == NULL) {
         return ERR_REFUSED;
     }

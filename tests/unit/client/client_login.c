@@ -107,6 +107,34 @@ Test(client_login, a_change_whose_answer_is_lost_is_found_out, .timeout = 60)
     close_all();
 }
 
+Test(client_login, a_lapsed_activation_sends_the_login_to_another_member, .timeout = 60)
+{
+    open_all(2);
+    for (unsigned i = 0; i < 2; i++) {
+        fake_cluster_script(&f, i, FRAME_LOGIN, FAKE_ERROR, ERR_PED_INACTIVE, 0);
+        fake_cluster_script(&f, 1 - i, FRAME_LOGIN, FAKE_NONE, ERR_OK, 0);
+        cr_expect_eq(login_with(f.password), ERR_OK);
+    }
+    fake_cluster_stop(&f, 0);
+    cr_expect_eq(login_with(f.password), ERR_PED_INACTIVE);
+    close_all();
+}
+
+Test(client_login, a_refused_hello_reveals_a_new_recovery_epoch, .timeout = 60)
+{
+    open_all(1);
+    cr_assert_eq(login_with(f.password), ERR_OK);
+    fake_cluster_stop(&f, 0);
+    f.recovery_epoch[0] ^= 1;
+    f.index = 5;
+    fake_cluster_script(&f, 0, FRAME_HELLO, FAKE_ERROR, ERR_LAGGING, 0);
+    fake_cluster_start(&f, 0);
+    ringkeep_set_call_ms(c, 1000);
+    cr_expect_eq(login_with(f.password), ERR_LAGGING);
+    cr_expect_eq(c->index, 5);
+    close_all();
+}
+
 /* -- login keys ------------------------------------------------------------------------- */
 
 Test(client_login, a_new_login_key_needs_two_signers, .timeout = 60)

@@ -417,7 +417,7 @@ Test(ped, activation_survives_two_hours_of_downtime_and_no_more)
     restart_after(LIMIT_PED_DOWNTIME_S);
     IS(application(), OK);
     restart_after(LIMIT_PED_DOWNTIME_S + 1);
-    IS(keymgr_fixture_open(&c, &kr, ticket, fixture_spki, &handle), TICKET_EXPIRED);
+    IS(keymgr_fixture_open(&c, &kr, ticket, fixture_spki, &handle), PED_INACTIVE);
     restart_after(1);
     IS(application(), PED_INACTIVE);
     agree(PED_ACTIVATE, ROLE_KRCO, NULL, CHALLENGE);
