@@ -2,6 +2,7 @@
 /* Retry and failover: classifies errors and moves a call from member to member. */
 #include "client/link/call.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/random.h"
@@ -13,6 +14,7 @@
 #include "client/link/hedge.h"
 #include "client/link/virtual.h"
 
+#define KEPT_TEXT 512u
 #define PAUSE_FIRST_MS 25u
 #define PAUSE_LAST_MS 400u
 
@@ -233,6 +235,15 @@ static bool redials(struct client_call *call, enum err e)
     return conn->replaced || !is_transient(e); /* a transient error has further rounds */
 }
 
+static void keep_error(struct client_call *call, enum err e)
+{
+    call->kept = is_transport(e) && !is_transport(call->kept) ? call->kept : e;
+    if (!is_transport(e) && call->kept_text != NULL) {
+        (void)snprintf(call->kept_text, KEPT_TEXT, "%s", client_text_get());
+        call->kept_cause = client_text_states_cause(e);
+    }
+}
+
 /* True: the error is final. */
 static bool end_attempt(struct client_call *call, enum err e)
 {
@@ -247,8 +258,11 @@ static bool end_attempt(struct client_call *call, enum err e)
         return true;
     }
     call->tried = again ? call->request->never : call->tried;
-    call->may_pass = call->may_pass || again || is_transient(e);
-    call->kept = is_transport(e) && !is_transport(call->kept) ? call->kept : e;
+    /* A configured endpoint of a former member is not worth another round. */
+    const bool former = is_transport(e) && call->client->have_map &&
+                        call->client->config.discovery && !call->client->members[member].mapped;
+    call->may_pass = call->may_pass || again || (is_transient(e) && !former);
+    keep_error(call, e);
     call->failed += again || is_elsewhere(e) ? 0 : 1;
     call->client->counters.failovers++;
     client_debug("member %u: %s", member, err_text(e));
@@ -257,6 +271,11 @@ static bool end_attempt(struct client_call *call, enum err e)
 
 static enum err give_up(struct client_call *call)
 {
+    if (call->kept_cause) {
+        client_text_set("%s", call->kept_text);
+    } else if (call->kept_text != NULL && call->kept_text[0] != '\0') {
+        client_text_set_foreign(call->kept_text);
+    }
     client_trust_advise(&call->client->trust);
     if (call->outcome_unknown) {
         return ERR_UNKNOWN_OUTCOME;
@@ -321,6 +340,7 @@ void client_call_begin(struct client_call *call,
     call->pause_ms = PAUSE_FIRST_MS;
     call->failed = call->redials = 0;
     call->inactive_login = 0;
+    call->kept_cause = false;
     call->packed = call->may_pass = call->history_cut = call->lost = call->outcome_unknown = false;
     call->kept = ERR_UNREACHABLE;
     r->request_ms = r->request_ms == 0 ? call_ms : r->request_ms;
@@ -358,7 +378,9 @@ static enum err drive(struct client_call *call, enum err (*step)(struct client_c
 static enum err run_once(struct ringkeep_client *c, struct client_request *r)
 {
     struct client_sleeper sleeper = { .event = -1 };
-    struct client_call call = { .waiter.sleeper = &sleeper };
+    char text[KEPT_TEXT];
+    struct client_call call = { .waiter.sleeper = &sleeper, .kept_text = text };
+    text[0] = '\0';
     client_text_clear();
     client_lock(c);
     client_pool_save(c);

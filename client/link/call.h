@@ -94,6 +94,8 @@ struct client_call {
     uint64_t avoid;    /* members skipped while others are left */
     bool may_pass;     /* an error of this round was transient */
     enum err kept;     /* the most informative error */
+    char *kept_text;   /* its text, with KEPT_TEXT bytes of space; may be NULL */
+    bool kept_cause;   /* that text states the cause, not only advice */
     uint64_t again_ms; /* when the next round starts */
     unsigned pause_ms, failed;
     unsigned redials;        /* in this round, for another member at the same address */

@@ -19,7 +19,8 @@ printf '127.0.0.2%s m%s.test\n' 1 1 2 2 3 3 >hosts
 echo 'hosts: files dns' >nsswitch.conf
 echo 'nameserver 127.0.0.1' >resolv.conf
 for f in hosts nsswitch.conf resolv.conf; do chmod 644 $f && mount --bind $f /etc/$f || exit 1; done
-serving() { wait_ok 30 "three members" status_has m1 '3 of 3 members serve'; }
+all_serve() { admin m1 status | grep '3 of 3 members serve' && all_authorized; }
+serving() { wait_ok 20 "three members" all_serve; }
 while_silent() { # while_silent MEMBER COMMAND...: its kernel still accepts connections and acknowledges data
     local pid code
     pid=$(daemon_pid "$1") && kill -STOP "$pid" || return 1

@@ -9,7 +9,7 @@
 . "$here/tests/lib/tamper.sh"
 # shellcheck source=tests/lib/running.sh
 . "$here/tests/lib/running.sh"
-logs_in() { for _ in $(seq 12); do ringkeep --config "$1/ringkeep.conf" key list demo --pin-file "$(pin demo)" || return 1; done; }
+logs_in() { for _ in $(seq 12); do ringkeep --config "$1/ringkeep.conf" key list demo --pin-file "$(pin demo)" || return; done; }
 lapse() { machine "$1" tamper signal door && shows "$1" locked && wait_ok 20 "the clearing" as_so "$1" tamper clear && becomes "$1" authorized; }
 MEMBERS=2 t "a cluster of two is up" up
 clients_at m2
