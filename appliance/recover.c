@@ -15,12 +15,15 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "appliance/rollover/rollover.h"
 #include "base/crypt/digest.h"
 #include "base/random.h"
 #include "base/syserr.h"
 #include "keyring/store/store.h"
 #include "cluster/cluster.h"
 #include "raft-glue/recover.h"
+
+#include <command.pb-c.h>
 
 enum { DONE = 0, REFUSED = 1, FAILED = 70 };
 #define WORD_SIZE 17u /* 16 digits */
@@ -183,6 +186,23 @@ static void show(const struct cluster_remains *r)
         "them with their current data.\n");
 }
 
+/* Only a warning, because restoring an SMK backup starts with the recovery of such a member. */
+static void show_smk(const struct settings *s, struct store *store)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
+    if (store_view_open(store, &view) != ERR_OK || query_cluster(view, &c) != ERR_OK) {
+        give_up(FAILED, "cannot read the store: run ringkeep check on this member's directory");
+    }
+    const enum err e = rollover_check_held(s, c);
+    if (e == ERR_WRONG_KEY || (e != ERR_OK && rollover_of(c)->has_previous)) {
+        say("WARNING: after an SMK rollover, this member's core %s the SMK of its data.\n"
+            "Without it, the recovered cluster can use NO KEY. Recover another member, or restore a backup.\n"
+            "If you continue, erase no other member until ringkeep status shows that this one serves.\n",
+            e == ERR_WRONG_KEY ? "lacks" : "may lack");
+    }
+}
+
 /* -- doing it -------------------------------------------------------------------------------- */
 
 /* What root writes here the daemon must own. */
@@ -231,6 +251,7 @@ _Noreturn void recover_main(const struct settings *s, const char *word)
         give_up(REFUSED, text);
     }
     show(&remains);
+    show_smk(s, store);
     check_silence(s, &remains);
     make_confirm_code(&remains, wanted);
     check_confirm_code(word, wanted);
@@ -241,7 +262,9 @@ _Noreturn void recover_main(const struct settings *s, const char *word)
     say("Done: a new recovery epoch with %s as its only voter. Start it and run ringkeep cluster "
         "authorize.\n"
         "Then run ringkeep member delete for each lost member, and join them again with empty "
-        "cores and directories.\n",
+        "cores and directories.\n"
+"All logins and activations have ended: run ringkeep role activate for each quorum role.\n"
+"On each client, run ringkeep client trust with the trust_fingerprint of ringkeep ca rotate status.\n",
         remains.name);
     end(DONE);
 }

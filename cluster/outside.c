@@ -273,6 +273,11 @@ static uint32_t audit_blocks(void *impl)
     return atomic_load(&((struct cluster *)impl)->outside->audit_blocks);
 }
 
+static uint32_t service(void *impl)
+{
+    return atomic_load(&((struct cluster *)impl)->outside->service);
+}
+
 static uint32_t restarting(void *impl)
 {
     return atomic_load(&((struct cluster *)impl)->outside->restarting);
@@ -283,6 +288,7 @@ static void check_at_core(struct cluster *c)
     struct outside *o = c->outside;
     const struct cluster_core *core = o->theirs.core;
     const bool is = core->authorized(core->impl);
+    atomic_store(&o->service, core->service != NULL ? core->service(core->impl) : 0);
     atomic_store(&o->authorized, is);
     atomic_store(&o->healthy, core->healthy != NULL ? core->healthy(core->impl) : is);
     atomic_store(&o->policies, core->policies != NULL ? core->policies(core->impl) : 0);
@@ -317,7 +323,7 @@ static void stand_between(struct cluster *c)
     struct outside *o = c->outside;
     o->theirs = c->o;
     o->core = (struct cluster_core){ ask,       authorized,    c,          policies,    healthy,
-                                     abilities, audit_classes, restarting, audit_blocks };
+                                     abilities, audit_classes, restarting, audit_blocks, service };
     c->o.core = &o->core;
     c->o.fatal = fatal;
     c->o.stay_down = o->theirs.stay_down != NULL ? stay_down : NULL;

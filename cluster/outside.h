@@ -107,7 +107,7 @@ struct outside {
     struct cluster_core core;
     atomic_bool authorized, healthy;
     _Atomic uint64_t policies, turned_ms;
-    _Atomic uint32_t audit_classes, audit_blocks, restarting;
+    _Atomic uint32_t audit_classes, audit_blocks, restarting, service;
     _Atomic uint32_t abilities;
 };
 

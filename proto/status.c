@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
+#include "proto/service.h"
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
 
@@ -109,7 +110,17 @@ static const char *state_problem(const Ringkeep__AdminReply *reply, bool *not_se
     return is_bad(state, "authorized") ? "this member does not serve" : NULL;
 }
 
-static const char *row_problem(const Ringkeep__AdminRow *row)
+/* Whether the fields about the member that replied show that it serves nobody. */
+static bool is_stopped(const Ringkeep__AdminReply *reply)
+{
+    bool stopped = is_bad(status_text(reply, "state"), "authorized");
+    for (size_t i = 0; i < COUNT(own); i++) {
+        stopped |= own[i].stops_service && is_bad(status_text(reply, own[i].field), own[i].ok);
+    }
+    return stopped;
+}
+
+static const char *row_problem(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
     for (size_t i = 0; i < COUNT(each); i++) {
         if (is_bad(status_row_text(row, each[i].field), each[i].ok) &&
@@ -117,7 +128,9 @@ static const char *row_problem(const Ringkeep__AdminRow *row)
             return each[i].problem;
         }
     }
-    return NULL;
+    const char *service = status_row_text(row, "service");
+    const bool reported = status_is_self(reply, row) && is_stopped(reply);
+    return is_bad(service, "ok") && !reported ? service : NULL;
 }
 
 static unsigned report(
@@ -146,7 +159,7 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
     }
     for (size_t i = 0; i < reply->n_rows; i++) {
         const Ringkeep__AdminRow *row = reply->rows[i];
-        const char *problem = row_problem(row);
+        const char *problem = row_problem(reply, row);
         char line[STATUS_LINE];
         const bool reported = state != NULL && status_is_self(reply, row) &&
                               !status_row_is(row, "state", "authorized");
@@ -175,15 +188,9 @@ static bool is_unsealed(const Ringkeep__AdminRow *row)
 
 bool status_serves(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
-    bool serves = is_unsealed(row) && !status_row_is(row, "audit_blocks", "key use");
-    if (status_is_self(reply, row)) {
-        serves = serves && !is_bad(status_text(reply, "state"), "authorized");
-        for (size_t i = 0; i < COUNT(own); i++) {
-            serves = serves &&
-                     !(own[i].stops_service && is_bad(status_text(reply, own[i].field), own[i].ok));
-        }
-    }
-    return serves;
+    return is_unsealed(row) && !status_row_is(row, "audit_blocks", "key use") &&
+           !status_row_is(row, "service", SERVICE_STOPPED) &&
+           !(status_is_self(reply, row) && is_stopped(reply));
 }
 
 struct quorum {

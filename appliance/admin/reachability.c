@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/periodic/service.h"
 #include "appliance/task/core_port.h"
-#include "base/crypt/x509.h"
 #include "cluster/link/dns_names.h"
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
@@ -14,19 +14,6 @@
 #include "sks/blob.h"
 
 #define TEXT 768u
-
-/* NULL: it is valid now, or there is no such certificate. */
-static const char *date_problem(const struct appliance *a, const char *path)
-{
-    BUF_SCOPED der = { 0 };
-    int64_t left_s = 0;
-    const uint64_t now_s = clock_wall_s(a->clock);
-    if (x509_cert_read(path, &der) != ERR_OK || x509_cert_is_current(buf_bytes(&der), now_s) ||
-        x509_cert_remaining_s(buf_bytes(&der), now_s, &left_s) != ERR_OK) {
-        return NULL;
-    }
-    return left_s <= 0 ? "has expired" : "is not valid yet";
-}
 
 static bool tls_problem(const struct appliance *a, char out[TEXT])
 {
@@ -36,7 +23,7 @@ static bool tls_problem(const struct appliance *a, char out[TEXT])
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         char path[SETTINGS_PATH + 64];
         settings_tls_path(a->settings, files[i].file, path, sizeof path);
-        const char *problem = date_problem(a, path);
+        const char *problem = service_certificate_problem(a, path);
         if (problem != NULL) {
             (void)snprintf(out, TEXT,
                            "%s %s: check this member's clock; once unsealed, the member "
@@ -144,7 +131,7 @@ void admin_access_put_next(struct admin_request *r)
 {
     char text[TEXT];
     const char *own = r->a->settings->rest_certificate;
-    const char *problem = own[0] == '\0' ? NULL : date_problem(r->a, own);
+    const char *problem = own[0] == '\0' ? NULL : service_certificate_problem(r->a, own);
     if (tls_problem(r->a, text)) {
         admin_text(r, "next", text);
     }

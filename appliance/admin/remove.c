@@ -19,12 +19,15 @@
 
 /* Cluster version from which every core takes new keys from another while it works. */
 #define RENEWS_FROM 2u
+#define SETTLE_TIMEOUT_MS 20000u
+#define SETTLE_POLL_MS 100u
 
 struct removal {
     struct cluster_member member;
     bool orderly;
     bool for_cause; /* in wrong hands: not asked, refused at once */
     bool renews;    /* the cores generate new ticket and login keys */
+    unsigned waited_ms;
     uint64_t version;
     struct buf membership;
 };
@@ -63,7 +66,7 @@ static const char *next_text(const struct removal *m)
     return m->renews
                ? "every listener now rejects it, and the cores generate new ticket and login keys "
                  "within seconds: its copies of those keys become useless, and all existing logins "
-                 "end. Its copy of the SMK still decrypts everything stored so far, including the "
+                 "and activations end. Its copy of the SMK still decrypts everything stored so far, including the "
                  "keys of keyrings that were used there. Stop the machine, run ringkeep smk "
                  "rollover start --for-cause and "
                  "ringkeep ca rotate start --for-cause, change the passwords of "
@@ -191,11 +194,26 @@ static const char *objection(const struct admin_request *r, const struct removal
         *e = ERR_LAST_VOTER;
         return "all other members are non-voting: promote one first";
     }
-    *e = ERR_BUSY;
-    return cluster_members_settled(r->a->cluster)
-               ? NULL
-               : "another member is joining or leaving: try again when ringkeep member list shows "
-                 "none joining";
+    return NULL;
+}
+
+/* The leader changes the Raft configuration one step at a time, so the previous join, removal or
+ * recovery may still be in progress. */
+static void await_settled(struct admin_request *r)
+{
+    struct removal *m = r->state;
+    enum err e = ERR_OK;
+    const char *why = objection(r, m, &e);
+    if (why != NULL) {
+        admin_fail(r, e, why);
+    } else if (cluster_members_settled(r->a->cluster)) {
+        publish_head(r);
+    } else if (m->waited_ms < SETTLE_TIMEOUT_MS) {
+        m->waited_ms += SETTLE_POLL_MS;
+        admin_later(r, SETTLE_POLL_MS, await_settled);
+    } else {
+        admin_fail(r, ERR_BUSY, "another member is joining or leaving: try again when ringkeep member list shows none joining");
+    }
 }
 
 /* NULL: the request has ended. */
@@ -222,7 +240,7 @@ static const struct removal *find_removal(struct admin_request *r, bool orderly)
 static void begin(struct admin_request *r, bool orderly)
 {
     if (find_removal(r, orderly) != NULL) {
-        admin_act(r, "po", ROLE_PO, publish_head);
+        admin_act(r, "po", ROLE_PO, await_settled);
     }
 }
 
@@ -232,7 +250,7 @@ static void preview(struct admin_request *r, bool orderly)
     if (m != NULL) {
         admin_preview(r, "remove member %s from the cluster; %s", m->member.name,
                       m->orderly     ? "its core would erase its keys"
-                      : m->for_cause ? "its core would keep the SMK, and every login would end"
+                      : m->for_cause ? "its core would keep the SMK, and every login and activation would end"
                                      : "its core would keep the SMK");
     }
 }

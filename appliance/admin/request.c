@@ -26,6 +26,7 @@
 #include "proto/envelope.h"
 #include "proto/delegation.h"
 #include "proto/policy.h"
+#include "proto/service.h"
 
 #include <admin.pb-c.h>
 #include <command.pb-c.h>
@@ -396,18 +397,31 @@ static const char *full_counter(unsigned role)
     }
 }
 
+/* A sealed core cannot open the cluster's record, so it compares with the password that it last
+ * saw. If that record has changed, the given password may be the current one. */
+static const char *mismatch_text(const struct admin_request *r, const char **advice)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    const bool sealed = r->role >= ROLE_PO && core_port_status(r->a->port)->state == CORE_MEMBER;
+    *advice = sealed ? ". If it was changed while this member was down or sealed, give the previous password once, or let a peer unseal it" : "";
+    const bool changed = sealed && store_view_open(r->a->store, &view) == ERR_OK &&
+                         query_cluster(view, &row) == ERR_OK && row->cluster_record_version > 1;
+    return changed ? "this member had another password when it was last unsealed" : err_text(ERR_PIN_INCORRECT);
+}
+
 static void fail_password(struct admin_request *r, enum err e, uint64_t number)
 {
-    char text[256];
+    char text[LIMIT_ERROR_TEXT];
+    const char *advice = NULL, *mismatch = mismatch_text(r, &advice);
     const unsigned long long n = number;
     if (e == ERR_PIN_WAIT) {
         (void)snprintf(text, sizeof text, "%s: %llu seconds", err_text(e), n);
     } else if (number == 0) {
-        (void)snprintf(text, sizeof text, "%s; that was the last attempt: see ringkeep hsm roles",
-                       err_text(e));
+        (void)snprintf(text, sizeof text, "%s; that was the last attempt: see ringkeep hsm roles%s", mismatch, advice);
     } else {
-        (void)snprintf(text, sizeof text, "%s; %llu %s left, %s", err_text(e), n,
-                       n == 1 ? "attempt" : "attempts", full_counter(r->role));
+        (void)snprintf(text, sizeof text, "%s; %llu %s left, %s%s", mismatch, n,
+                       n == 1 ? "attempt" : "attempts", full_counter(r->role), advice);
     }
     admin_fail(r, e, text);
 }
@@ -437,6 +451,10 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
     e = e == ERR_APPROVAL ? ERR_APPROVAL_USED : e; /* an equal command was faster */
     if ((e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT) && reply != NULL && r->role != 0) {
         fail_password(r, e, reply->number);
+        return;
+    }
+    if (e == ERR_REFUSED && r->role >= ROLE_PO && core_port_service(r->a->port) == SERVICE_SMK) {
+        admin_fail(r, e, "this member is unsealed but lacks the current SMK: use another member, and see ringkeep status");
         return;
     }
     char denial[LIMIT_ERROR_TEXT];

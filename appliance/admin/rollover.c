@@ -162,10 +162,11 @@ static enum err choose_members(struct admin_request *r,
         return ERR_USAGE;
     }
     if (down != NULL) {
+        const bool may_omit = 2 * (o->absent + 1) < count;
         (void)snprintf(text, LIMIT_ERROR_TEXT,
                        "member %s is %s, so it cannot receive the new SMK; nothing was changed. "
-                       "Bring it back, delete it, or let it catch up later with --without %s",
-                       down->name, down->alive ? "sealed" : "not responding", down->name);
+                       "Bring it back or %s it%s%s",
+                       down->name, down->alive ? "sealed" : "not responding", down->alive ? "remove" : "delete", may_omit ? ", or let it catch up later with --without " : "", may_omit ? down->name : "");
         return ERR_WRONG_STATE;
     }
     return ERR_OK;

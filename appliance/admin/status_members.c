@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "appliance/admin/status.h"
+#include "appliance/periodic/service.h"
 #include "appliance/task/core_port.h"
 #include "base/crypt/tls.h"
 #include "base/launcher_report.h"
@@ -33,7 +34,7 @@ static const char *member_state_text(const struct cluster_member *m, bool author
     if (m->damaged) {
         return "damaged";
     }
-    return authorized ? "authorized" : "sealed";
+    return authorized || m->service == SERVICE_SMK ? "authorized" : "sealed";
 }
 
 void status_put_contact(struct admin_request *r, uint64_t ms)
@@ -165,6 +166,7 @@ static void put_member(struct admin_request *r,
                m->audit_blocks == AUDIT_BLOCKS_NOTHING   ? "nothing"
                : m->audit_blocks == AUDIT_BLOCKS_CHANGES ? "changes"
                                                          : "key use and changes");
+    admin_text(r, "service", m->self || m->alive ? service_fault_text(m->service) : "unknown");
     admin_row_end(r);
 }
 
@@ -195,7 +197,9 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
     if (m->space != CLUSTER_SPACE_ENOUGH) {
         add_name(m->space == CLUSTER_SPACE_SHORT ? t->full : t->low, m->name, "");
     }
-    if (!m->self && !m->authorized && !m->damaged) {
+    if (!m->self && m->service != SERVICE_OK) {
+        add_name(t->faulty, m->name, "");
+    } else    if (!m->self && !m->authorized && !m->damaged) {
         add_name(t->sealed, m->name, "");
     }
     if (!m->self && m->audit_blocks != AUDIT_BLOCKS_NOTHING) {
@@ -212,7 +216,7 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
     struct replica_status raft = { 0 };
     const struct cluster_core *core = core_port_cluster(r->a->port);
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
-    *t = (struct status_tally){ 0 };
+    *t = (struct status_tally){ .service = service_check(r->a) };
     note_versions(t, members, count);
     cluster_replica_status(r->a->cluster, &raft);
     for (unsigned i = 0; i < count; i++) {
@@ -228,6 +232,7 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
         t->alive += alive ? 1 : 0;
         t->behind += alive && m->rollback == REPLICA_ROLLBACK_BEHIND ? 1 : 0;
         if (m->self) {
+            m->service = t->service;
             m->applied_index = raft.visible_index;
             m->last_index = raft.last_index;
             admin_text(r, "role", role_text(m));

@@ -11,6 +11,7 @@
 #include "appliance/admin/status.h"
 #include "appliance/backup/backup.h"
 #include "appliance/periodic/periodic.h"
+#include "appliance/periodic/service.h"
 #include "appliance/request/client_listener.h"
 #include "appliance/state/attempts.h"
 #include "appliance/state/tamper.h"
@@ -18,6 +19,7 @@
 #include "base/launcher_report.h"
 #include "base/tpm.h"
 #include "keyring/store/query.h"
+#include "proto/role.h"
 
 #include <command.pb-c.h>
 
@@ -53,7 +55,7 @@ static void put_next_pair(struct admin_request *r, const struct status_tally *t)
                    "add a third member: with two voters, every write is stored on both disks, but "
                    "writes stop when either is down");
     }
-    if (t->voters == 1 && t->standbys == 1) {
+    if (t->voters == 1 && t->standbys == 1 && t->away[0] == '\0') {
         (void)snprintf(text, sizeof text,
                        "add a third member: only %s votes, so a write may be stored on its disk "
                        "alone, and writes stop when it is down; to let both members vote instead, "
@@ -113,12 +115,14 @@ static void put_next_logins(struct admin_request *r)
 
 static void put_next_members(struct admin_request *r, const struct status_tally *t)
 {
+    const bool has_quorum = (t->alive - t->behind) * 2 > t->voters;
     const struct {
         const char *names, *before, *after;
     } rows[] = {
         { t->away, "start the members that do not answer: ",
-          "; if they are running, check the network; if one is permanently lost, run: ringkeep "
-          "member delete NAME" },
+          has_quorum ? "; if they are running, check the network; if one is permanently lost, run: ringkeep "
+          "member delete NAME" : "; if they are running, check the network; if other members have replaced them, this one must join again; if they are permanently lost, stop the remaining members, and use 'ringkeep cluster recover' on the newest (docs/operations/disaster-recovery.md)" },
+        { t->faulty, "restore full service on ", ": run 'ringkeep status' there for the remedy" },
         { t->restarting, "a process keeps restarting on ", ": read the logs there" },
         { t->audit_full, "the audit log is full on ",
           ": run 'ringkeep status' there for the remedy" },
@@ -132,7 +136,7 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
           "with 'ringkeep check'" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        char text[STATUS_NAMES + 256];
+        char text[STATUS_NAMES + 384];
         if (rows[i].names[0] != '\0') {
             (void)snprintf(text, sizeof text, "%s%s%s", rows[i].before, rows[i].names,
                            rows[i].after);
@@ -256,6 +260,26 @@ static void put_next_data(struct admin_request *r)
     }
 }
 
+/* The other faults have their steps elsewhere, or end by themselves. */
+static void put_next_service(struct admin_request *r, uint32_t fault)
+{
+    char text[2 * LIMIT_LABEL + 256];
+    unsigned role = 0;
+    if (fault == SERVICE_ACTIVATION) {
+        const char *label = service_lapsed(r->a, &role);
+        (void)snprintf(text, sizeof text,
+                       "an activation in keyring %s has ended on this member: use 'ringkeep role deactivate' or, with the key holders, run: ringkeep role activate %s %s",
+                       label, label, role == ROLE_KRCO ? "krco" : role == ROLE_CU ? "cu" : "lco");
+        admin_text(r, "next", text);
+    } else if (fault == SERVICE_RECORD) {
+        (void)snprintf(text, sizeof text,
+                       "the core refuses the record of keyring %s: read the log of ringkeep-hsm; if this lasts, replace this member or restore the keyring", service_lapsed(r->a, &role));
+        admin_text(r, "next", text);
+    } else if (fault == SERVICE_LOGIN_KEYS || fault == SERVICE_BEHIND || fault == SERVICE_LEADER) {
+        admin_text(r, "next", "this member is catching up with the others: keep a majority unsealed and reachable; if this lasts, check the network and read this member's log");
+    }
+}
+
 static void put_next_restarting(struct admin_request *r, uint32_t restarting)
 {
     char process[LAUNCHER_REPORT_TEXT], text[sizeof process + 128];
@@ -301,6 +325,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     }
     put_next_quorum(r, t);
     put_next_members(r, t);
+    put_next_service(r, t->service);
     admin_access_put_next(r);
     put_next_clock(r);
     put_next_logins(r);

@@ -17,6 +17,7 @@
 #include "base/launcher_report.h"
 #include "appliance/monitoring/snapshot.h"
 #include "keyring/store/query.h"
+#include "proto/service.h"
 
 #include <command.pb-c.h>
 
@@ -44,6 +45,9 @@ const char *monitoring_unready(const struct appliance *a)
     struct replica_status raft = { 0 };
     if (why != NULL) {
         return why;
+    }
+    if (core_port_service(a->port) == SERVICE_SMK) {
+        return "the core does not use the current SMK";
     }
     if (a->clients == NULL || !client_listener_listening(a->clients)) {
         return "the client listener is not open yet";

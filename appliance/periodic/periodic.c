@@ -12,6 +12,7 @@
 #include "appliance/periodic/grace.h"
 #include "appliance/periodic/heads.h"
 #include "appliance/periodic/resealer.h"
+#include "appliance/periodic/service.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/ssh/user_list.h"
@@ -600,6 +601,7 @@ void periodic_run(struct periodic *d)
     if (cluster_is_member(d->a->cluster)) {
         as_member(d);
     }
+    (void)service_check(d->a);
     ssh_users_notes_check(&d->notes, d->a);
     expiry_check(&d->expiry, d->a);
 }
@@ -652,8 +654,9 @@ static void on_timer(uv_timer_t *timer)
 enum err periodic_open(struct appliance *a, struct periodic **out)
 {
     struct periodic *d = calloc(1, sizeof *d);
-    if (d == NULL || rollover_open(a) != ERR_OK || resealer_open(a) != ERR_OK ||
+    if (d == NULL || rollover_open(a) != ERR_OK || resealer_open(a) != ERR_OK || service_open(a) != ERR_OK ||
         audit_export_open(a, &a->audit) != ERR_OK || audit_heads_open(a, &a->heads) != ERR_OK) {
+        service_close(a);
         resealer_close(a);
         rollover_close(a);
         audit_export_close(a->audit);
@@ -693,6 +696,7 @@ void periodic_close(struct periodic *d)
         d->closing = true;
         audit_heads_close(d->a->heads);
         d->a->heads = NULL;
+        service_close(d->a);
         resealer_close(d->a);
         rollover_close(d->a);
         grace_save(&d->grace);

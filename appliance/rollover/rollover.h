@@ -22,6 +22,10 @@ void rollover_login(const struct appliance *a,
                     const struct store_view *view,
                     const struct Ringkeep__KeyringRow *k,
                     const struct core_request *open);
+/* Saves which SMKs the unsealed core holds, if that has changed. */
+void rollover_save_held(const struct appliance *a);
+/* Whether a stopped member's core has this row's SMK. ERR_WRONG_KEY; ERR_NOTFOUND: unknown. */
+enum err rollover_check_held(const struct settings *s, const struct Ringkeep__ClusterRow *c) MUST_USE;
 
 struct rollover_progress {
     unsigned keyrings;

@@ -29,6 +29,7 @@ struct audit_export;
 struct audit_heads;
 struct resealer;
 struct rollover;
+struct service;
 struct counts;
 struct uses;
 struct web;
@@ -57,6 +58,7 @@ struct appliance {
     struct audit_heads *heads;  /* likewise */
     struct resealer *resealer;  /* the same */
     struct rollover *rollover;  /* the same */
+    struct service *service; /* the same */
     /* The ca_stage that the TLS files reflect. It is added to the map epoch, so that connected
      * clients repeat their hello. */
     uint64_t ca_stage;

@@ -22,7 +22,7 @@ struct core_port {
     bool holds;
     struct cluster_core cluster;
     struct core_status status;
-    uint32_t abilities, audit_classes, audit_blocks, restarting;
+    uint32_t abilities, audit_classes, audit_blocks, restarting, service;
     bool known, asking;
     uint64_t asked_ms;
     bool hangs;
@@ -118,6 +118,11 @@ static uint32_t audit_blocks_of(void *impl)
     return p->audit_blocks;
 }
 
+static uint32_t service_of(void *impl)
+{
+    return core_port_service(impl);
+}
+
 static uint32_t restarting_of(void *impl)
 {
     const struct core_port *p = impl;
@@ -148,7 +153,7 @@ enum err core_port_open(const struct core *core, struct core_port **out)
     p->gate = (struct core){ pass, p };
     p->cluster = (struct cluster_core){
         ask,           is_authorized,  p, policies_of, is_healthy, abilities_of, audit_classes_of,
-        restarting_of, audit_blocks_of
+        restarting_of, audit_blocks_of, service_of
     };
     core_port_read_restarting(p);
     *out = p;
@@ -183,6 +188,16 @@ void core_port_set_audit_classes(struct core_port *p, uint32_t classes)
 void core_port_set_audit_blocks(struct core_port *p, uint32_t blocks)
 {
     p->audit_blocks = blocks;
+}
+
+void core_port_set_service(struct core_port *p, uint32_t fault)
+{
+    p->service = fault;
+}
+
+uint32_t core_port_service(const struct core_port *p)
+{
+    return p->service;
 }
 
 void core_port_read_restarting(struct core_port *p)

@@ -24,6 +24,9 @@ bool core_port_holds(const struct core_port *p);
 /* Sets the core's audit classes, as last read by the export, for reporting to the other members. */
 void core_port_set_audit_classes(struct core_port *p, uint32_t classes);
 void core_port_set_audit_blocks(struct core_port *p, uint32_t blocks); /* likewise */
+/* The last enum service_fault, likewise. */
+void core_port_set_service(struct core_port *p, uint32_t fault);
+uint32_t core_port_service(const struct core_port *p);
 /* Rereads which process keeps restarting, likewise for the other members. */
 void core_port_read_restarting(struct core_port *p);
 

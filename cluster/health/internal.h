@@ -76,6 +76,7 @@ bool retire_under_way(const struct cluster *c);
 
 struct status {
     uint64_t next_ms;
+    uint32_t service; /* as last sent */
     bool was_ok;
     uint64_t map_epoch;
     uint8_t map_digest[DIGEST_SIZE];

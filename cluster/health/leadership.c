@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "cluster/health/internal.h"
+#include "proto/service.h"
 #include "cluster/limits.h"
 
 #define WATCH_MS 500u
@@ -15,6 +16,9 @@ bool leadership_core_is_healthy(const struct cluster *c)
     const struct cluster_core *core = c->o.core;
     if (store_is_damaged(c->o.store)) {
         return false; /* clients are served from the state */
+    }
+    if (core->service != NULL && core->service(core->impl) == SERVICE_SMK) {
+        return false;
     }
     return core->healthy != NULL ? core->healthy(core->impl) : core->authorized(core->impl);
 }

@@ -28,6 +28,11 @@ static uint32_t own_audit_blocks(const struct cluster *c)
     return c->o.core->audit_blocks == NULL ? 0 : c->o.core->audit_blocks(c->o.core->impl);
 }
 
+static uint32_t own_service(const struct cluster *c)
+{
+    return c->o.core->service == NULL ? 0 : c->o.core->service(c->o.core->impl);
+}
+
 static uint32_t own_restarting(const struct cluster *c)
 {
     return c->o.core->restarting == NULL ? 0 : c->o.core->restarting(c->o.core->impl);
@@ -89,6 +94,8 @@ static void send_status(struct cluster *c)
     m.audit_classes = own_audit_classes(c);
     m.audit_blocks = own_audit_blocks(c);
     m.has_audit_blocks = m.audit_blocks != 0;
+    m.service = own_service(c);
+    m.has_service = m.service != 0;
     m.restarting = own_restarting(c);
     m.has_restarting = m.restarting != 0;
     m.has_stale_s = 1;
@@ -139,6 +146,7 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     p->policies = m->policies;
     p->audit_classes = m->audit_classes;
     p->audit_blocks = m->audit_blocks;
+    p->service = m->service;
     p->restarting = m->restarting;
     p->stale_s = m->has_stale_s ? m->stale_s : UINT64_MAX;
     p->wall_s = m->wall_s;
@@ -185,6 +193,7 @@ static void fill_self(const struct cluster *c,
     m->policies = own_policies(c);
     m->audit_classes = own_audit_classes(c);
     m->audit_blocks = own_audit_blocks(c);
+    m->service = own_service(c);
     m->restarting = own_restarting(c);
     m->damaged = store_is_damaged(c->o.store) || s->stuck_index != 0;
     m->stale_s = contact_stale_s(&c->log->contact, c->o.clock);
@@ -212,6 +221,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->policies = p->policies;
     m->audit_classes = p->audit_classes;
     m->audit_blocks = p->audit_blocks;
+    m->service = p->service;
     m->stale_s = p->stale_s;
     m->space = p->space;
     if (m->rollback == REPLICA_ROLLBACK_COMPLETE) {
@@ -284,6 +294,7 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->policies = 0;
         m->audit_classes = 0;
         m->audit_blocks = 0;
+        m->service = 0;
         m->restarting = 0;
         m->stale_s = 0;
         m->rollback_until = 0;
@@ -322,7 +333,8 @@ void status_tick(struct cluster *c, uint64_t now_ms)
 {
     struct status *s = &c->health->status;
     const bool ok = leadership_core_is_healthy(c);
-    if (now_ms >= s->next_ms || ok != s->was_ok) {
+    if (now_ms >= s->next_ms || ok != s->was_ok || own_service(c) != s->service) {
+ s->service = own_service(c);
         s->was_ok = ok;
         s->next_ms = now_ms + STATUS_MS;
         send_status(c);

@@ -127,9 +127,10 @@ static enum err check_at_key(void *arg, struct bytes key, const Ringkeep__Member
         return ERR_OK;
     }
     const uint64_t version = get_u64(m->login_key.data + LOGIN_KEY_VERSION);
+    const struct peer *p = peer_find(n->c, m->raft_id);
     if (m->raft_id == n->c->self.raft_id) {
         n->own = version;
-    } else if (version > n->version) {
+    } else if (version > n->version && p != NULL && p->heard && p->authorized && peer_is_up(n->c, m->raft_id)) {
         n->version = version;
         n->raft_id = m->raft_id;
     }
@@ -143,9 +144,7 @@ static bool find_newer(struct cluster *c)
     struct newest n = { .c = c };
     const bool found = store_view_open(c->o.store, &view) == ERR_OK &&
                        query_each_member(view, bytes_of(NULL, 0), check_at_key, &n) == ERR_OK;
-    const struct peer *p = found ? peer_find(c, n.raft_id) : NULL;
-    if (n.own == 0 || n.version <= n.own || p == NULL || !p->heard || !p->authorized ||
-        !peer_is_up(c, n.raft_id)) {
+    if (!found || n.own == 0 || n.version <= n.own) {
         return false;
     }
     c->join->peer_unseal.donor_raft_id = n.raft_id;

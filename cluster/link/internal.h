@@ -112,7 +112,7 @@ struct peer {
     struct store_mark marks[LIMIT_MARKS + 1]; /* and its present index */
     unsigned mark_count;
     uint64_t policies;
-    uint32_t audit_classes, audit_blocks, restarting;
+    uint32_t audit_classes, audit_blocks, restarting, service;
     struct peer_group links[LIMIT_MEMBERS]; /* its links to the other members */
     unsigned link_count;
     enum cluster_space space;

@@ -131,6 +131,23 @@ enum ped_role_state ped_activation_state(struct keymgr *k, const struct record *
     return policy_on(policies, POLICY_ACTIVATION) ? PED_ACTIVATED : PED_INACTIVE;
 }
 
+/* The end of a `ped login` is no lapse, nor is turning activation off. */
+enum err keymgr_ped_lapsed(struct keymgr_call *call, struct keymgr_out *out)
+{
+    PED_RECORD_SCOPED r = { 0 };
+    struct activation a;
+    TRY(keymgr_record_open(call->k, call->request->section[CORE_IN(PED_LAPSED, record)], &r));
+    const bool allowed = policy_on(keymgr_policies_bits(&r), POLICY_ACTIVATION);
+    for (unsigned role = ROLE_KRCO; allowed && role <= ROLE_CU; role++) {
+        if (find(&r, role, &a) && get_u64(a.until_s) == 0 &&
+            ped_activation_state(call->k, &r, role) == PED_INACTIVE) {
+            out->number = role;
+            break;
+        }
+    }
+    return ERR_OK;
+}
+
 enum err ped_keyring_admit(struct keymgr *k,
                            const struct record *r,
                            unsigned role,

@@ -111,7 +111,7 @@ joins_though_late() ( # MEMBER
     join_member "$1" m3 && [[ $1/$joins =~ ^(m1/2|m2/1)$ ]]
 )
 for m in m1 m2; do
-    t "$m is deleted" retry_ok 60 "deleted" po m3 member delete "$m"
+    t "$m is deleted" po m3 member delete "$m"
     start_member "$m"
     t "$m comes back empty" wait_ok 40 "initialised" member_is "$m" initialised
     t "its core is zeroized" admin "$m" hsm zeroize zeroize --so-pin-file "$(pin "so-$m")"

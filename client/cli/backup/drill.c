@@ -7,6 +7,7 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
+#include "client/cli/ped/ped.h"
 #include "proto/role.h"
 
 /* What the command was given, and what came of it. */
@@ -15,19 +16,26 @@ struct result {
     const uint8_t *cluster_id;
     const struct cli_password *shares, *password;
     uint64_t opened, objects;
+    bool needs_holders; /* the keyring is skipped for lack of them */
 };
 
-/* The HSM SO password is generated at random and never shown. */
+/* For the temporary member; it is never shown. */
+static enum err random_password(struct cli_password *out)
+{
+    char words[ENVELOPE_DOMAIN_TEXT];
+    TRY(envelope_domain_secret(words));
+    out->size = strlen(words);
+    memcpy(out->data, words, out->size);
+    bytes_wipe(words, sizeof(words));
+    return ERR_OK;
+}
+
 static enum err initialise(struct cli *s, struct cli_password *so)
 {
     REPLY_SCOPED r = { 0 };
     struct backup_line l;
-    char words[ENVELOPE_DOMAIN_TEXT];
     TRY(backup_line_begin(s, &l, "init"));
-    TRY(envelope_domain_secret(words));
-    so->size = strlen(words);
-    memcpy(so->data, words, so->size);
-    bytes_wipe(words, sizeof(words));
+    TRY(random_password(so));
     l.new_core = true;
     backup_line_text(&l, "label", "drill");
     TRY(backup_line_seal(s, &l, "so", 1, true, so));
@@ -46,13 +54,35 @@ enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE])
     return hex_to(backup_field(&r, "keyring"), id, ID_SIZE);
 }
 
+/* A restore ends activations, so only its key holders can open a keyring that has them. */
+static enum err ask_holders(struct cli *s, struct result *x)
+{
+    REPLY_SCOPED holders = { 0 };
+    REPLY_SCOPED status = { 0 };
+    struct backup_line l;
+    TRY(backup_line_begin(s, &l, "ped holders"));
+    backup_line_text(&l, "role", "krco");
+    backup_line_text(&l, "keyring", s->options.keyring);
+    TRY(admin_socket_ask(s, &l.m, &holders));
+    if (!ped_replaces(s, "krco")) {
+        x->needs_holders = ped_reply_data(&holders, "quorum").size > 0;
+        return ERR_OK;
+    }
+    TRY(backup_line_begin(s, &l, "status"));
+    TRY(admin_socket_ask(s, &l.m, &status));
+    (void)fprintf(s->err, "The key holders answer as root on this machine, and add:\n  --socket %s --core %s\n",
+                  s->options.socket, backup_field(&status, "fingerprint"));
+    s->options.ped_credential = NULL; /* it must wait: this member ends with the command */
+    return ped_drill_login(s, x->password);
+}
+
 static enum err ask_to_open(struct cli *s, int fd, struct result *x)
 {
     REPLY_SCOPED r = { 0 };
     struct backup_line l;
     uint8_t id[ID_SIZE];
     TRY(backup_line_begin(s, &l, "backup try"));
-    if (s->options.keyring != NULL) {
+    if (s->options.keyring != NULL && !x->needs_holders) {
         TRY(backup_find_keyring(s, id));
         l.new_core = true;
         l.keyring_id = id;
@@ -92,6 +122,7 @@ static enum err run(struct cli *s, struct drill *d, struct result *x)
     s->options.via = NULL;
     TRY(initialise(s, &so));
     TRY(backup_open(s, &o, said, sizeof(said)));
+    TRY(s->options.keyring != NULL ? ask_holders(s, x) : ERR_OK);
     return open_all(s, x);
 }
 
@@ -142,6 +173,9 @@ static enum err ask_secrets(struct cli *s,
     if (s->options.keyring == NULL) {
         return ERR_OK;
     }
+    if (ped_replaces(s, "krco")) {
+ return random_password(password);
+}
     (void)snprintf(what, sizeof(what), "password of keyring %.32s", s->options.keyring);
     return password_get(s, "", what, false, password);
 }
@@ -177,7 +211,9 @@ enum err cli_backup_drill(struct cli *s)
     backup_says_text(
         &a, "result",
         "restored, compared and removed: this backup and these shares can restore the cluster");
-    if (x.opened < x.objects) {
+    if (x.needs_holders) {
+        backup_says_text(&a, "next", "the keyring's private objects were NOT tested, because a restore ends its activation: to test them with its key holders, give --ped krco instead of the password");
+    } else    if (x.opened < x.objects) {
         backup_says_text(&a, "next",
                          "the other objects require their keyrings' passwords: test one keyring "
                          "with --keyring NAME");

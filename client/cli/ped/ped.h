@@ -29,6 +29,9 @@ bool ped_repeats(struct cli *s, enum err *e);
 /* Closes the command's requests, and wipes its credential. */
 void ped_finish(struct cli *s, enum err e);
 
+/* Has the holders of --keyring's KRCO make a password valid at a drill's temporary member. */
+enum err ped_drill_login(struct cli *s, const struct cli_password *password) MUST_USE;
+
 /* -- shared by the commands (common.c) -- */
 
 /* Sends an auxiliary request, also under `seal`. */

@@ -134,6 +134,9 @@ enum err cli_ped_enroll(struct cli *s)
     TRY(look_up(s, &t));
     plan.role = (uint8_t)t.change.role;
     TRY(check_out(s, plan.role));
+    if (t.enrolled && plan.role >= ROLE_KRSO) {
+        (void)fputs("ringkeep: note: changing the holders ends the keyring's sessions and this role's activation\n", s->err);
+    }
     TRY(present_password(s, &t));
     TRY(ped_credential_for(s, &plan, &t.change.next));
     struct cli_ask ask = ask_of("ped enroll", &t);
@@ -199,6 +202,20 @@ static enum err set_password(struct cli *s, const char *role, const char *keyrin
         (void)unlink(s->options.out);
     }
     return e == ERR_OK ? output_reply(s, &r) : e;
+}
+
+enum err ped_drill_login(struct cli *s, const struct cli_password *password)
+{
+    REPLY_SCOPED r = { 0 };
+    TARGET_SCOPED t = { .name = { "krco", s->options.keyring } };
+    const char *arguments[] = { t.name[1], t.name[0] };
+    TRY(look_up(s, &t));
+    TRY(ped_credential_for(s, NULL, &t.change.present));
+    t.change.next = *password;
+    struct cli_ask ask = ask_of("ped login", &t);
+    ask.argument = arguments;
+    ask.new_core = true;
+    return admin_command_ask(s, &ask, &r);
 }
 
 enum err cli_ped_remove(struct cli *s)

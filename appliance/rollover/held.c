@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps the ids of the core's current and next SMK in raft/smk-ids, because `cluster recover` runs
+ * while the core is stopped. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/rollover/internal.h"
+#include "appliance/task/core_port.h"
+#include "base/file.h"
+
+#define HELD_PATH (SETTINGS_PATH + 16u)
+
+static const char *path_of(const struct settings *s, char out[HELD_PATH])
+{
+    (void)snprintf(out, HELD_PATH, "%s/smk-ids", s->raft);
+    return out;
+}
+
+void rollover_save_held(const struct appliance *a)
+{
+    struct rollover *s = a->rollover;
+    uint8_t ids[2][ID_SIZE];
+    char path[HELD_PATH];
+    if (s == NULL || a->settings->raft[0] == '\0') {
+        return;
+    }
+    memcpy(ids[0], core_port_status(a->port)->smk_id, ID_SIZE);
+    memcpy(ids[1], s->usable, ID_SIZE);
+    if (memcmp(ids, s->saved, sizeof ids) != 0 &&
+        file_replace(path_of(a->settings, path), bytes_of(ids, sizeof ids), 0600) == ERR_OK) {
+        memcpy(s->saved, ids, sizeof ids);
+    }
+}
+
+enum err rollover_check_held(const struct settings *s, const struct Ringkeep__ClusterRow *c)
+{
+    uint8_t ids[2][ID_SIZE];
+    char path[HELD_PATH];
+    size_t size = 0;
+    __attribute__((cleanup(file_close))) const int fd = open(path_of(s, path), O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || file_read(fd, ids, sizeof ids, &size) != ERR_OK || size != sizeof ids) {
+        return ERR_NOTFOUND;
+    }
+    const uint8_t *needed = rollover_smk(c);
+    return memcmp(ids[0], needed, ID_SIZE) == 0 || memcmp(ids[1], needed, ID_SIZE) == 0
+               ? ERR_OK
+               : ERR_WRONG_KEY;
+}
