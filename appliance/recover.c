@@ -197,8 +197,10 @@ static void show_smk(const struct settings *s, struct store *store)
     const enum err e = rollover_check_held(s, c);
     if (e == ERR_WRONG_KEY || (e != ERR_OK && rollover_of(c)->has_previous)) {
         say("WARNING: after an SMK rollover, this member's core %s the SMK of its data.\n"
-            "Without it, the recovered cluster can use NO KEY. Recover another member, or restore a backup.\n"
-            "If you continue, erase no other member until ringkeep status shows that this one serves.\n",
+            "Without it, the recovered cluster can use NO KEY. Recover another member, or restore "
+            "a backup.\n"
+            "If you continue, erase no other member until ringkeep status shows that this one "
+            "serves.\n",
             e == ERR_WRONG_KEY ? "lacks" : "may lack");
     }
 }
@@ -263,8 +265,9 @@ _Noreturn void recover_main(const struct settings *s, const char *word)
         "authorize.\n"
         "Then run ringkeep member delete for each lost member, and join them again with empty "
         "cores and directories.\n"
-"All logins and activations have ended: run ringkeep role activate for each quorum role.\n"
-"On each client, run ringkeep client trust with the trust_fingerprint of ringkeep ca rotate status.\n",
+        "All logins and activations have ended: run ringkeep role activate for each quorum role.\n"
+        "On each client, run ringkeep client trust with the trust_fingerprint of ringkeep ca "
+        "rotate status.\n",
         remains.name);
     end(DONE);
 }

@@ -322,7 +322,7 @@ static void stand_between(struct cluster *c)
 {
     struct outside *o = c->outside;
     o->theirs = c->o;
-    o->core = (struct cluster_core){ ask,       authorized,    c,          policies,    healthy,
+    o->core = (struct cluster_core){ ask,       authorized,    c,          policies,     healthy,
                                      abilities, audit_classes, restarting, audit_blocks, service };
     c->o.core = &o->core;
     c->o.fatal = fatal;

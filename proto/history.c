@@ -108,7 +108,7 @@ static bool is_signed(const struct history_walk *w, const struct entry *e)
                                        bytes_of(id + ID_SIZE, SIGNER - ID_SIZE)) != ERR_OK) {
             continue;
         }
-        if (!envelope_wants_two(&pins) ||
+        if (w->one_signer || !envelope_wants_two(&pins) ||
             (first != NULL && !bytes_equal(bytes_of(first, ID_SIZE), bytes_of(id, ID_SIZE)))) {
             return true;
         }

@@ -25,6 +25,7 @@ struct history_walk {
     const uint8_t *cluster_id;
     struct bytes history, successors;
     bool new_key;                  /* the result is to vouch for a login key that is not pinned */
+    bool one_signer;               /* suffices for each list: a core trusts any one member */
     struct envelope_pinned anchor; /* the client's pins; successors replace them */
     struct envelope_pinned end;    /* the result */
 };

@@ -69,7 +69,9 @@ static void put_phase(struct admin_request *r, const struct waiting *w)
                    "12 hours after the start run: ringkeep ca rotate end");
     }
     if (phase == CA_FOR_CAUSE) {
-        admin_text(r, "next", "a rotation for cause ends all logins and activations: activate each quorum role again with 'ringkeep role activate'");
+        admin_text(r, "next",
+                   "a rotation for cause ends all logins and activations: activate each quorum "
+                   "role again with 'ringkeep role activate'");
         admin_text(r, "next",
                    "replace the passwords, domain secrets and masking keys that ringkeep ca rotate "
                    "status lists, then run: ringkeep ca rotate end");

@@ -139,7 +139,9 @@ void admin_domain_add(struct admin_request *r)
 static void on_removed(struct admin_request *r, const struct core_reply *core)
 {
     (void)core;
-    admin_text(r, "next", "archives made under this domain can be restored only into a keyring that has it: keep its secret, or create a new archive under another domain");
+    admin_text(r, "next",
+               "archives made under this domain can be restored only into a keyring that has it: "
+               "keep its secret, or create a new archive under another domain");
     admin_done(r);
 }
 
@@ -163,7 +165,10 @@ static void on_preview(struct admin_request *r, const struct core_reply *core)
     char label[LIMIT_LABEL + 1];
     for (size_t i = 0; listed(core, i, label) != NULL; i++) {
         if (bytes_equal(bytes_of_text(label), label_of(r))) {
-            admin_preview(r, "remove domain %s from the keyring; its keys stay, but archives made under this domain could no longer be restored into it", label);
+            admin_preview(r,
+                          "remove domain %s from the keyring; its keys stay, but archives made "
+                          "under this domain could no longer be restored into it",
+                          label);
             return;
         }
     }

@@ -12,6 +12,7 @@
 #include "appliance/admin/request.h"
 #include "base/log.h"
 #include "keyring/store/query.h"
+#include "proto/history.h"
 
 #include <command.pb-c.h>
 
@@ -20,6 +21,7 @@
 /* Cluster version from which every core takes new keys from another while it works. */
 #define RENEWS_FROM 2u
 #define SETTLE_TIMEOUT_MS 20000u
+#define SIGNATURE_TIMEOUT_MS 4000u
 #define SETTLE_POLL_MS 100u
 
 struct removal {
@@ -66,7 +68,8 @@ static const char *next_text(const struct removal *m)
     return m->renews
                ? "every listener now rejects it, and the cores generate new ticket and login keys "
                  "within seconds: its copies of those keys become useless, and all existing logins "
-                 "and activations end. Its copy of the SMK still decrypts everything stored so far, including the "
+                 "and activations end. Its copy of the SMK still decrypts everything stored so "
+                 "far, including the "
                  "keys of keyrings that were used there. Stop the machine, run ringkeep smk "
                  "rollover start --for-cause and "
                  "ringkeep ca rotate start --for-cause, change the passwords of "
@@ -197,6 +200,17 @@ static const char *objection(const struct admin_request *r, const struct removal
     return NULL;
 }
 
+/* Absent cores and clients may need the leaving member's signature to trust its successor. */
+static bool awaits_signature(const struct admin_request *r, const struct removal *m)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    return m->orderly && m->member.authorized && m->waited_ms < SIGNATURE_TIMEOUT_MS &&
+           cluster_version(r->a->cluster) >= COMMAND_WITH_HISTORY &&
+           store_view_open(r->a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
+           history_lacks(wire_bytes(row->history), row->membership_version, m->member.member_id);
+}
+
 /* The leader changes the Raft configuration one step at a time, so the previous join, removal or
  * recovery may still be in progress. */
 static void await_settled(struct admin_request *r)
@@ -206,13 +220,15 @@ static void await_settled(struct admin_request *r)
     const char *why = objection(r, m, &e);
     if (why != NULL) {
         admin_fail(r, e, why);
-    } else if (cluster_members_settled(r->a->cluster)) {
+    } else if (cluster_members_settled(r->a->cluster) && !awaits_signature(r, m)) {
         publish_head(r);
     } else if (m->waited_ms < SETTLE_TIMEOUT_MS) {
         m->waited_ms += SETTLE_POLL_MS;
         admin_later(r, SETTLE_POLL_MS, await_settled);
     } else {
-        admin_fail(r, ERR_BUSY, "another member is joining or leaving: try again when ringkeep member list shows none joining");
+        admin_fail(r, ERR_BUSY,
+                   "another member is joining or leaving: try again when ringkeep member list "
+                   "shows none joining");
     }
 }
 
@@ -249,9 +265,10 @@ static void preview(struct admin_request *r, bool orderly)
     const struct removal *m = find_removal(r, orderly);
     if (m != NULL) {
         admin_preview(r, "remove member %s from the cluster; %s", m->member.name,
-                      m->orderly     ? "its core would erase its keys"
-                      : m->for_cause ? "its core would keep the SMK, and every login and activation would end"
-                                     : "its core would keep the SMK");
+                      m->orderly ? "its core would erase its keys"
+                      : m->for_cause
+                          ? "its core would keep the SMK, and every login and activation would end"
+                          : "its core would keep the SMK");
     }
 }
 

@@ -404,10 +404,13 @@ static const char *mismatch_text(const struct admin_request *r, const char **adv
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     const bool sealed = r->role >= ROLE_PO && core_port_status(r->a->port)->state == CORE_MEMBER;
-    *advice = sealed ? ". If it was changed while this member was down or sealed, give the previous password once, or let a peer unseal it" : "";
+    *advice = sealed ? ". If it was changed while this member was down or sealed, give the "
+                       "previous password once, or let a peer unseal it"
+                     : "";
     const bool changed = sealed && store_view_open(r->a->store, &view) == ERR_OK &&
                          query_cluster(view, &row) == ERR_OK && row->cluster_record_version > 1;
-    return changed ? "this member had another password when it was last unsealed" : err_text(ERR_PIN_INCORRECT);
+    return changed ? "this member had another password when it was last unsealed"
+                   : err_text(ERR_PIN_INCORRECT);
 }
 
 static void fail_password(struct admin_request *r, enum err e, uint64_t number)
@@ -418,7 +421,8 @@ static void fail_password(struct admin_request *r, enum err e, uint64_t number)
     if (e == ERR_PIN_WAIT) {
         (void)snprintf(text, sizeof text, "%s: %llu seconds", err_text(e), n);
     } else if (number == 0) {
-        (void)snprintf(text, sizeof text, "%s; that was the last attempt: see ringkeep hsm roles%s", mismatch, advice);
+        (void)snprintf(text, sizeof text, "%s; that was the last attempt: see ringkeep hsm roles%s",
+                       mismatch, advice);
     } else {
         (void)snprintf(text, sizeof text, "%s; %llu %s left, %s%s", mismatch, n,
                        n == 1 ? "attempt" : "attempts", full_counter(r->role), advice);
@@ -454,7 +458,9 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
         return;
     }
     if (e == ERR_REFUSED && r->role >= ROLE_PO && core_port_service(r->a->port) == SERVICE_SMK) {
-        admin_fail(r, e, "this member is unsealed but lacks the current SMK: use another member, and see ringkeep status");
+        admin_fail(r, e,
+                   "this member is unsealed but lacks the current SMK: use another member, and see "
+                   "ringkeep status");
         return;
     }
     char denial[LIMIT_ERROR_TEXT];

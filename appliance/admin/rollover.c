@@ -166,7 +166,10 @@ static enum err choose_members(struct admin_request *r,
         (void)snprintf(text, LIMIT_ERROR_TEXT,
                        "member %s is %s, so it cannot receive the new SMK; nothing was changed. "
                        "Bring it back or %s it%s%s",
-                       down->name, down->alive ? "sealed" : "not responding", down->alive ? "remove" : "delete", may_omit ? ", or let it catch up later with --without " : "", may_omit ? down->name : "");
+                       down->name, down->alive ? "sealed" : "not responding",
+                       down->alive ? "remove" : "delete",
+                       may_omit ? ", or let it catch up later with --without " : "",
+                       may_omit ? down->name : "");
         return ERR_WRONG_STATE;
     }
     return ERR_OK;

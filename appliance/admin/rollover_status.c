@@ -142,10 +142,14 @@ static void put_next(const struct report *x)
         memcmp(core_port_status(a->port)->smk_id, rollover_smk(x->cluster), ID_SIZE) != 0) {
         admin_text(x->r, "next",
                    "this member's core does not use the current SMK yet, so it serves no clients: "
-                   "keep an unsealed member reachable until it has fetched the key. If that takes over a minute, remove this member and join it again; if no member has the key, restore a backup (docs/operations/disaster-recovery.md)");
+                   "keep an unsealed member reachable until it has fetched the key. If that takes "
+                   "over a minute, remove this member and join it again; if no member has the key, "
+                   "restore a backup (docs/operations/disaster-recovery.md)");
     }
     if (s->phase != ROLLOVER_IDLE && (s->flags & ROLLOVER_FOR_CAUSE) != 0) {
-        admin_text(x->r, "next", "a rollover for cause ends all logins and activations: activate each quorum role again with 'ringkeep role activate'");
+        admin_text(x->r, "next",
+                   "a rollover for cause ends all logins and activations: activate each quorum "
+                   "role again with 'ringkeep role activate'");
     }
     put_next_members(x);
     if (s->phase == ROLLOVER_RESEAL && x->progress.records_left == 0) {

@@ -17,8 +17,8 @@ struct status_tally {
     char old[STATUS_NAMES];     /* members that do not support it */
     char away[STATUS_NAMES], sealed[STATUS_NAMES], differing[STATUS_NAMES];
     char audit_full[STATUS_NAMES]; /* other members whose full audit log refuses work */
-    uint32_t service; /* this member's enum service_fault */
-    char faulty[STATUS_NAMES]; /* other members with such a fault */
+    uint32_t service;              /* this member's enum service_fault */
+    char faulty[STATUS_NAMES];     /* other members with such a fault */
     char restarting[STATUS_NAMES]; /* other members with a process that keeps restarting */
     char full[STATUS_NAMES], low[STATUS_NAMES]; /* by disk space */
 };

@@ -199,7 +199,7 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
     }
     if (!m->self && m->service != SERVICE_OK) {
         add_name(t->faulty, m->name, "");
-    } else    if (!m->self && !m->authorized && !m->damaged) {
+    } else if (!m->self && !m->authorized && !m->damaged) {
         add_name(t->sealed, m->name, "");
     }
     if (!m->self && m->audit_blocks != AUDIT_BLOCKS_NOTHING) {

@@ -120,8 +120,13 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
         const char *names, *before, *after;
     } rows[] = {
         { t->away, "start the members that do not answer: ",
-          has_quorum ? "; if they are running, check the network; if one is permanently lost, run: ringkeep "
-          "member delete NAME" : "; if they are running, check the network; if other members have replaced them, this one must join again; if they are permanently lost, stop the remaining members, and use 'ringkeep cluster recover' on the newest (docs/operations/disaster-recovery.md)" },
+          has_quorum ? "; if they are running, check the network; if one is permanently lost, run: "
+                       "ringkeep "
+                       "member delete NAME"
+                     : "; if they are running, check the network; if other members have replaced "
+                       "them, this one must join again; if they are permanently lost, stop the "
+                       "remaining members, and use 'ringkeep cluster recover' on the newest "
+                       "(docs/operations/disaster-recovery.md)" },
         { t->faulty, "restore full service on ", ": run 'ringkeep status' there for the remedy" },
         { t->restarting, "a process keeps restarting on ", ": read the logs there" },
         { t->audit_full, "the audit log is full on ",
@@ -268,15 +273,23 @@ static void put_next_service(struct admin_request *r, uint32_t fault)
     if (fault == SERVICE_ACTIVATION) {
         const char *label = service_lapsed(r->a, &role);
         (void)snprintf(text, sizeof text,
-                       "an activation in keyring %s has ended on this member: use 'ringkeep role deactivate' or, with the key holders, run: ringkeep role activate %s %s",
-                       label, label, role == ROLE_KRCO ? "krco" : role == ROLE_CU ? "cu" : "lco");
+                       "an activation in keyring %s has ended on this member: use 'ringkeep role "
+                       "deactivate' or, with the key holders, run: ringkeep role activate %s %s",
+                       label, label,
+                       role == ROLE_KRCO ? "krco"
+                       : role == ROLE_CU ? "cu"
+                                         : "lco");
         admin_text(r, "next", text);
     } else if (fault == SERVICE_RECORD) {
         (void)snprintf(text, sizeof text,
-                       "the core refuses the record of keyring %s: read the log of ringkeep-hsm; if this lasts, replace this member or restore the keyring", service_lapsed(r->a, &role));
+                       "the core refuses the record of keyring %s: read the log of ringkeep-hsm; "
+                       "if this lasts, replace this member or restore the keyring",
+                       service_lapsed(r->a, &role));
         admin_text(r, "next", text);
     } else if (fault == SERVICE_LOGIN_KEYS || fault == SERVICE_BEHIND || fault == SERVICE_LEADER) {
-        admin_text(r, "next", "this member is catching up with the others: keep a majority unsealed and reachable; if this lasts, check the network and read this member's log");
+        admin_text(r, "next",
+                   "this member is catching up with the others: keep a majority unsealed and "
+                   "reachable; if this lasts, check the network and read this member's log");
     }
 }
 

@@ -205,7 +205,10 @@ static void on_enrolled(struct admin_request *r, const struct core_reply *core)
 {
     const struct target *t = r->state;
     if (t->role >= ROLE_KRSO) {
-        admin_text(r, "next", "the keyring's sessions and any activation of this role have ended: applications can log in after 'ringkeep role activate', and a KRSO after 'ringkeep ped login'");
+        admin_text(
+            r, "next",
+            "the keyring's sessions and any activation of this role have ended: applications can "
+            "log in after 'ringkeep role activate', and a KRSO after 'ringkeep ped login'");
     }
     admin_data(r, "tag", core->section[CORE_OUT(PED_CHANGE, tag)]);
     finish_with_holders(r, core->section[CORE_OUT(PED_CHANGE, quorum)]);

@@ -654,8 +654,9 @@ static void on_timer(uv_timer_t *timer)
 enum err periodic_open(struct appliance *a, struct periodic **out)
 {
     struct periodic *d = calloc(1, sizeof *d);
-    if (d == NULL || rollover_open(a) != ERR_OK || resealer_open(a) != ERR_OK || service_open(a) != ERR_OK ||
-        audit_export_open(a, &a->audit) != ERR_OK || audit_heads_open(a, &a->heads) != ERR_OK) {
+    if (d == NULL || rollover_open(a) != ERR_OK || resealer_open(a) != ERR_OK ||
+        service_open(a) != ERR_OK || audit_export_open(a, &a->audit) != ERR_OK ||
+        audit_heads_open(a, &a->heads) != ERR_OK) {
         service_close(a);
         resealer_close(a);
         rollover_close(a);

@@ -22,11 +22,12 @@
 
 #define RECHECK_MS 200u
 #define RETRY_MS 1000u        /* before the scan asks about the same keyring again */
-#define REFUSED_MS 5000u /* more if the core refused its record, since that is logged */
+#define REFUSED_MS 5000u      /* more if the core refused its record, since that is logged */
 #define SCAN_MS 60000u        /* between scans; an unseal or new ticket keys start one at once */
 #define LOGIN_KEY_VERSION 32u /* its offset in a login key statement */
 
-/* A pass over the keyrings in search of a lapsed activation. It stays at the first that it finds. */
+/* A pass over the keyrings in search of a lapsed activation. It stays at the first that it finds.
+ */
 struct scan {
     enum service_fault result;
     uint64_t lk_version, due_ms;

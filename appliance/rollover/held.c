@@ -38,7 +38,8 @@ enum err rollover_check_held(const struct settings *s, const struct Ringkeep__Cl
     uint8_t ids[2][ID_SIZE];
     char path[HELD_PATH];
     size_t size = 0;
-    __attribute__((cleanup(file_close))) const int fd = open(path_of(s, path), O_RDONLY | O_CLOEXEC);
+    __attribute__((cleanup(file_close))) const int fd =
+        open(path_of(s, path), O_RDONLY | O_CLOEXEC);
     if (fd < 0 || file_read(fd, ids, sizeof ids, &size) != ERR_OK || size != sizeof ids) {
         return ERR_NOTFOUND;
     }

@@ -50,7 +50,7 @@ struct rollover {
     uint64_t index, serves_ms, changed_ms;
     uint8_t current[ID_SIZE], usable[ID_SIZE];
     uint8_t saved[2][ID_SIZE]; /* what held.c last wrote */
-    bool rolled; /* the cluster has replaced an SMK */
+    bool rolled;               /* the cluster has replaced an SMK */
     struct rollover_phases phases;
     struct rollover_queue census, records;
     struct rollover_pass *pass; /* ROLLOVER_ROWS of them; owned */

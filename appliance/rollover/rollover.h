@@ -25,7 +25,8 @@ void rollover_login(const struct appliance *a,
 /* Saves which SMKs the unsealed core holds, if that has changed. */
 void rollover_save_held(const struct appliance *a);
 /* Whether a stopped member's core has this row's SMK. ERR_WRONG_KEY; ERR_NOTFOUND: unknown. */
-enum err rollover_check_held(const struct settings *s, const struct Ringkeep__ClusterRow *c) MUST_USE;
+enum err rollover_check_held(const struct settings *s,
+                             const struct Ringkeep__ClusterRow *c) MUST_USE;
 
 struct rollover_progress {
     unsigned keyrings;

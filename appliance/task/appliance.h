@@ -58,7 +58,7 @@ struct appliance {
     struct audit_heads *heads;  /* likewise */
     struct resealer *resealer;  /* the same */
     struct rollover *rollover;  /* the same */
-    struct service *service; /* the same */
+    struct service *service;    /* the same */
     /* The ca_stage that the TLS files reflect. It is added to the map epoch, so that connected
      * clients repeat their hello. */
     uint64_t ca_stage;

@@ -151,10 +151,16 @@ enum err core_port_open(const struct core *core, struct core_port **out)
     }
     p->core = core;
     p->gate = (struct core){ pass, p };
-    p->cluster = (struct cluster_core){
-        ask,           is_authorized,  p, policies_of, is_healthy, abilities_of, audit_classes_of,
-        restarting_of, audit_blocks_of, service_of
-    };
+    p->cluster = (struct cluster_core){ ask,
+                                        is_authorized,
+                                        p,
+                                        policies_of,
+                                        is_healthy,
+                                        abilities_of,
+                                        audit_classes_of,
+                                        restarting_of,
+                                        audit_blocks_of,
+                                        service_of };
     core_port_read_restarting(p);
     *out = p;
     return ERR_OK;

@@ -334,7 +334,7 @@ void status_tick(struct cluster *c, uint64_t now_ms)
     struct status *s = &c->health->status;
     const bool ok = leadership_core_is_healthy(c);
     if (now_ms >= s->next_ms || ok != s->was_ok || own_service(c) != s->service) {
- s->service = own_service(c);
+        s->service = own_service(c);
         s->was_ok = ok;
         s->next_ms = now_ms + STATUS_MS;
         send_status(c);

@@ -130,7 +130,8 @@ static enum err check_at_key(void *arg, struct bytes key, const Ringkeep__Member
     const struct peer *p = peer_find(n->c, m->raft_id);
     if (m->raft_id == n->c->self.raft_id) {
         n->own = version;
-    } else if (version > n->version && p != NULL && p->heard && p->authorized && peer_is_up(n->c, m->raft_id)) {
+    } else if (version > n->version && p != NULL && p->heard && p->authorized &&
+               peer_is_up(n->c, m->raft_id)) {
         n->version = version;
         n->raft_id = m->raft_id;
     }
@@ -165,6 +166,19 @@ static bool choose_donor(struct cluster *c)
     return false;
 }
 
+/* The history lets the core accept a donor that has joined since it was last up to date. */
+static enum err ask_request(struct cluster *c)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    const bool found =
+        store_view_open(c->o.store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK;
+    const struct bytes history =
+        found ? bytes_of(row->history.data, row->history.len) : bytes_of(NULL, 0);
+    return c->o.core->ask(c->o.core->impl, CORE_PEER_UNSEAL_BEGIN, 0, 0, &history, 1, on_request,
+                          c);
+}
+
 static void try_peer_unseal(struct cluster *c, uint64_t now_ms)
 {
     struct peer_unseal *in = &c->join->peer_unseal;
@@ -180,8 +194,7 @@ static void try_peer_unseal(struct cluster *c, uint64_t now_ms)
     }
     in->busy = true;
     cluster_hold(c);
-    const enum err e =
-        c->o.core->ask(c->o.core->impl, CORE_PEER_UNSEAL_BEGIN, 0, 0, NULL, 0, on_request, c);
+    const enum err e = ask_request(c);
     if (e != ERR_OK) {
         end(c, PAUSE_MS);
         cluster_release(c);

@@ -38,7 +38,7 @@ struct cluster_core {
     uint32_t (*audit_classes)(void *impl); /* what it records; 0: unknown; may be NULL */
     uint32_t (*restarting)(void *impl);    /* base/launcher_report.h; may be NULL */
     uint32_t (*audit_blocks)(void *impl);  /* enum audit_blocks; may be NULL */
-    uint32_t (*service)(void *impl); /* enum service_fault; may be NULL */
+    uint32_t (*service)(void *impl);       /* enum service_fault; may be NULL */
 };
 
 struct cluster_options {
@@ -105,7 +105,7 @@ struct cluster_member {
     uint64_t policies;      /* of its core; 0: not known */
     uint32_t audit_classes; /* what its core records; 0: unknown */
     uint32_t audit_blocks;  /* enum audit_blocks */
-    uint32_t service; /* enum service_fault */
+    uint32_t service;       /* enum service_fault */
     uint32_t restarting;    /* as last reported: base/launcher_report.h */
     uint64_t stale_s;       /* self-reported; UINT64_MAX: unknown */
     enum cluster_space space;

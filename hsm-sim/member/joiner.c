@@ -11,6 +11,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/suite.h"
+#include "proto/history.h"
 
 static enum err fail(struct keymgr *k, const char *what, enum err cause)
 {
@@ -101,6 +102,22 @@ enum err keymgr_joiner_join(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- PEER_UNSEAL_BEGIN ---------------------------------------------------------- */
 
+/* A core that is sealed, or missed an SMK rollover, cannot open the current membership list, so it
+ * follows the signed history from its own. One signature per list suffices, since that member could
+ * be the donor itself. */
+static enum err find_donors(const struct membership *own,
+                            struct bytes history,
+                            struct envelope_identities *out)
+{
+    struct history_walk w = { .cluster_id = own->cluster_id,
+                              .history = history,
+                              .one_signer = true };
+    TRY(membership_identities(own, &w.anchor.identities));
+    history_follow(&w);
+    *out = w.end.identities;
+    return ERR_OK;
+}
+
 enum err keymgr_joiner_peer_unseal(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
@@ -113,6 +130,8 @@ enum err keymgr_joiner_peer_unseal(struct keymgr_call *call, struct keymgr_out *
     TRY(keymgr_state_membership(&k->state, &membership));
     const struct blob_membership_row *row = membership_find_active(&membership, k->state.core_id);
     keymgr_runs_end_joiner(j);
+    TRY(find_donors(&membership, call->request->section[CORE_IN(PEER_UNSEAL_BEGIN, history)],
+                    &j->donors));
     j->until_ms = clock_boot_ms(k->clock) + KEYMGR_CLONE_MS;
     j->own.purpose = CLONE_PEER_UNSEAL;
     describe_self(k, &j->own.request);
@@ -128,6 +147,24 @@ enum err keymgr_joiner_peer_unseal(struct keymgr_call *call, struct keymgr_out *
 
 /* -- M2 --------------------------------------------------------------------- */
 
+/* No history brings back a member that this core knows as removed. */
+static enum err list_donors(const struct keymgr *k, struct membership *out)
+{
+    const struct envelope_identities *donors = &k->runs.joiner.donors;
+    struct membership own;
+    TRY(keymgr_state_membership(&k->state, &own));
+    *out = (struct membership){ .count = 0 };
+    for (unsigned i = 0; i < donors->count; i++) {
+        const uint8_t *id = donors->row[i].member_id;
+        const bool removed = membership_knows(&own, id) && membership_find_active(&own, id) == NULL;
+        struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_ACTIVE };
+        memcpy(row.member_id, id, ID_SIZE);
+        memcpy(row.id_pub, donors->row[i].id_pub, sizeof row.id_pub);
+        TRY(removed || envelope_is_recovery(id) ? ERR_OK : membership_put(out, &row));
+    }
+    return ERR_OK;
+}
+
 static enum err answer_m1(struct keymgr *k, struct bytes m1, uint8_t m2[CLONE_M2])
 {
     struct keymgr_joiner *j = &k->runs.joiner;
@@ -135,7 +172,7 @@ static enum err answer_m1(struct keymgr *k, struct bytes m1, uint8_t m2[CLONE_M2
     struct membership membership;
     const bool join = j->own.purpose == CLONE_JOIN;
     if (!join) {
-        TRY(keymgr_state_membership(&k->state, &membership));
+        TRY(list_donors(k, &membership));
     }
     const struct clone_proof proof = {
         .id_private = k->state.id_private,

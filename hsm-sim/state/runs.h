@@ -29,6 +29,7 @@ struct keymgr_joiner {
     uint64_t until_ms; /* 0: none */
     bool begun;        /* M2 was sent */
     struct clone_own own;
+    struct envelope_identities donors; /* who may unseal this core; unused in a join */
     uint8_t dk[CRYPT_KEY], invite_secret[32];
     struct clone_joiner joiner;
 };

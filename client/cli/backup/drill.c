@@ -70,8 +70,10 @@ static enum err ask_holders(struct cli *s, struct result *x)
     }
     TRY(backup_line_begin(s, &l, "status"));
     TRY(admin_socket_ask(s, &l.m, &status));
-    (void)fprintf(s->err, "The key holders answer as root on this machine, and add:\n  --socket %s --core %s\n",
-                  s->options.socket, backup_field(&status, "fingerprint"));
+    (void)fprintf(
+        s->err,
+        "The key holders answer as root on this machine, and add:\n  --socket %s --core %s\n",
+        s->options.socket, backup_field(&status, "fingerprint"));
     s->options.ped_credential = NULL; /* it must wait: this member ends with the command */
     return ped_drill_login(s, x->password);
 }
@@ -174,8 +176,8 @@ static enum err ask_secrets(struct cli *s,
         return ERR_OK;
     }
     if (ped_replaces(s, "krco")) {
- return random_password(password);
-}
+        return random_password(password);
+    }
     (void)snprintf(what, sizeof(what), "password of keyring %.32s", s->options.keyring);
     return password_get(s, "", what, false, password);
 }
@@ -212,8 +214,11 @@ enum err cli_backup_drill(struct cli *s)
         &a, "result",
         "restored, compared and removed: this backup and these shares can restore the cluster");
     if (x.needs_holders) {
-        backup_says_text(&a, "next", "the keyring's private objects were NOT tested, because a restore ends its activation: to test them with its key holders, give --ped krco instead of the password");
-    } else    if (x.opened < x.objects) {
+        backup_says_text(
+            &a, "next",
+            "the keyring's private objects were NOT tested, because a restore ends its activation: "
+            "to test them with its key holders, give --ped krco instead of the password");
+    } else if (x.opened < x.objects) {
         backup_says_text(&a, "next",
                          "the other objects require their keyrings' passwords: test one keyring "
                          "with --keyring NAME");

@@ -42,8 +42,9 @@ enum err ped_check_options(struct cli *s)
     for (size_t i = 0; i < s->options.ped_count; i++) {
         const char *o = s->options.ped[i], *domain = match(o, "domain");
         const bool drills = strcmp(o, "krco") == 0 && strcmp(s->command->name, "backup drill") == 0;
-        if (!drills && match(o, "so") == NULL && match(o, "auditor") == NULL && match(o, "po") == NULL &&
-            match(o, "co") == NULL && (domain == NULL || domain[0] != '=')) {
+        if (!drills && match(o, "so") == NULL && match(o, "auditor") == NULL &&
+            match(o, "po") == NULL && match(o, "co") == NULL &&
+            (domain == NULL || domain[0] != '=')) {
             return cli_error(s, ERR_USAGE,
                              "--ped takes so, auditor, po, co or domain=FILE; for a keyring's "
                              "role, run ringkeep ped login first");

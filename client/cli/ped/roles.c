@@ -135,7 +135,9 @@ enum err cli_ped_enroll(struct cli *s)
     plan.role = (uint8_t)t.change.role;
     TRY(check_out(s, plan.role));
     if (t.enrolled && plan.role >= ROLE_KRSO) {
-        (void)fputs("ringkeep: note: changing the holders ends the keyring's sessions and this role's activation\n", s->err);
+        (void)fputs("ringkeep: note: changing the holders ends the keyring's sessions and this "
+                    "role's activation\n",
+                    s->err);
     }
     TRY(present_password(s, &t));
     TRY(ped_credential_for(s, &plan, &t.change.next));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/limits.h"
+#include "proto/history.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/keymgr_hooks.h"
 
@@ -184,6 +185,60 @@ Test(keymgr_clone, a_removed_member_does_not_peer_unseal)
     d.membership_size = old_size;
     cr_expect_eq(fixture_peer_unseal(&d, &j, bytes_of(signed_heartbeat, 128)), ERR_REFUSED);
     cr_expect_eq(fixture_membership_seen(&d, &d), ERR_REFUSED);
+    fixture_drop(&j);
+    fixture_drop(&d);
+}
+
+/* A history of one list: the one that this core has, with its signature. */
+static void sign_history(struct fixture *c, struct buf *out)
+{
+    struct fixture_reply r;
+    fixture_ask(c, CORE_CHALLENGE, 0, 0, NULL, 0, &r);
+    cr_assert_eq(history_add(none, r.section[CORE_OUT(CHALLENGE, identities)], c->status.core_id,
+                             r.section[CORE_OUT(CHALLENGE, signature)], out),
+                 ERR_OK);
+}
+
+static enum err answer_donor(struct fixture *d, struct fixture *j, struct bytes history)
+{
+    struct fixture_reply reply;
+    struct fixture_run r;
+    uint8_t heartbeat[128];
+    fixture_signed_heartbeat(j, heartbeat);
+    fixture_ask(j, CORE_PEER_UNSEAL_BEGIN, 0, 0, &history, 1, &reply);
+    cr_assert_eq(reply.error, ERR_OK);
+    memcpy(r.request, reply.section[0].data, sizeof r.request);
+    cr_assert_eq(fixture_m1(d, CLONE_PEER_UNSEAL, NULL, bytes_of(heartbeat, 128), &r), ERR_OK);
+    return fixture_m2(j, &r);
+}
+
+Test(keymgr_clone, a_new_donor_needs_the_signature_of_a_known_member)
+{
+    static const uint8_t largest[HISTORY_MAX];
+    struct fixture d, j, later;
+    BUF_SCOPED by_known = { 0 };
+    BUF_SCOPED by_itself = { 0 };
+    BUF_SCOPED after_removal = { 0 };
+    open_pair(&d, &j);
+    open_fresh(&later);
+    fixture_must_join(&d, &later);
+    sign_history(&d, &by_known);
+    sign_history(&later, &by_itself);
+    cr_expect_eq(answer_donor(&later, &j, none), ERR_REFUSED);
+    cr_expect_eq(answer_donor(&later, &j, buf_bytes(&by_itself)), ERR_REFUSED);
+    cr_expect_eq(answer_donor(&later, &j, buf_bytes(&by_known)), ERR_OK);
+    cr_expect_eq(answer_donor(&d, &j, bytes_of(largest, sizeof largest)), ERR_OK);
+
+    remove_from_membership(&d, &later);
+    cr_assert_eq(fixture_membership_seen(&d, &d), ERR_OK);
+    sign_history(&d, &after_removal);
+    BUF_SCOPED both = { 0 };
+    cr_assert_eq(buf_append(&both, buf_bytes(&by_known), HISTORY_MAX), ERR_OK);
+    cr_assert_eq(buf_append(&both, buf_bytes(&after_removal), HISTORY_MAX), ERR_OK);
+    cr_expect_eq(answer_donor(&later, &j, buf_bytes(&both)), ERR_REFUSED);
+    cr_assert_eq(fixture_membership_seen(&j, &d), ERR_OK);
+    cr_expect_eq(answer_donor(&later, &j, buf_bytes(&by_known)), ERR_REFUSED, "a replayed history");
+    fixture_drop(&later);
     fixture_drop(&j);
     fixture_drop(&d);
 }
