@@ -34,7 +34,7 @@ t "the cluster is healthy" healthy
 t "a recovery key is created" admin m1 backup key 1 erin --out "$DIR/shares" "${po[@]}"
 t "and a backup" admin m1 backup create --out "$DIR/full"
 says 0 "private objects were NOT tested" drill --pin-file other.pin
-says 0 "The key holders answer as root on this machine" drill_with_holders
+t "the holders answer at the temporary member" drill_with_holders
 t "with them the drill opens the private key" wait_ok 10 "the result" status_has m1 '2 of 2 objects opened'
 
 t "m2 restarts" restart m2 authorized
