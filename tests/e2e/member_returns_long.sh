@@ -23,7 +23,7 @@ t "three members are up" up
 t "and healthy" healthy m1
 clients_at m3
 t "m3 is tampered with" machine m3 tamper signal door
-t "m1 names the cause" wait_ok 20 "the report" status_has m1 'tamper response keeps it out'
+t "m1 names the cause" wait_ok 20 "the report" refused_text 0 'tamper response keeps it out' admin m1 --json status
 t "and does not advise unsealing it" status_lacks m1 'unseal m3'
 t "the SMK is replaced without it" roll --without m3
 t "a key is created under the new SMK" make_key later

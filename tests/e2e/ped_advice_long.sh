@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Whatever ends an activation says so, status reports it on every member, and a drill tests a keyring with its holders.
+# shellcheck disable=SC2034 # read by e2e.sh
+CORE=shipped # the core of the drill refuses cheap password hashes
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/ped.sh

@@ -68,8 +68,8 @@ t "its masking key is not overwritten" refused_text 6 'different masking key' cl
 
 t "a third domain is added" add_domain ab "$DIR/D"
 t "a fourth is refused" refused_text 1 'three domains already' add_domain ab "$DIR/C"
-t "a dry run removes nothing" admin m1 domain remove ab A --dry-run
-t "the CO removes a domain" admin m1 domain remove ab B --co-pin-file "$(pin co)"
+t "a dry run removes nothing" refused_text 0 archives admin m1 domain remove ab A --dry-run
+t "the CO removes a domain" refused_text 0 archives admin m1 domain remove ab B --co-pin-file "$(pin co)"
 t "once" refused_text 5 'no domain with this label' admin m1 domain remove ab B --co-pin-file "$(pin co)"
 t "the others are listed" is "$(admin m1 --json domain list ab | json '[r["label"] for r in d["rows"]]')" "['A', 'D']"
 t "and cloning through it ends" refused_text 1 'no cloning domain in common' clone bc ca
