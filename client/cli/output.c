@@ -18,7 +18,7 @@
 #include "proto/answer_json.h"
 
 #define CELL 160u
-#define COLUMNS 20u
+#define COLUMNS 24u
 #define HEX_SHOWN 64u /* longer bytes are shown as their size */
 #define STEP "ringkeep "
 
