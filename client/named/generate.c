@@ -244,6 +244,20 @@ static enum err put_names(struct buf *list, const char *label, const uint8_t *id
     return template_put(list, CKA_ID, bytes_of(id, ID_SIZE));
 }
 
+/* Guards depend on these attributes. */
+static bool has_guards_of(struct bytes found, struct bytes wanted)
+{
+    static const uint32_t compared[] = { CKA_LABEL, CKA_RINGKEEP_MODULE };
+    for (size_t i = 0; i < sizeof compared / sizeof compared[0]; i++) {
+        struct bytes a, b;
+        if (template_get(wanted, compared[i], &a) == ERR_OK &&
+            (template_get(found, compared[i], &b) != ERR_OK || !bytes_equal(a, b))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* If a concurrent or interrupted rotation has generated the key, that key is the version. */
 static enum err generate(const struct record_store *s,
                          const struct named_key *k,
@@ -269,8 +283,11 @@ static enum err generate(const struct record_store *s,
     e = record_find(s, id, RINGKEEP_LINEARIZABLE, &found, &o);
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
     if (e == ERR_OK && o.is_private && is_set(buf_bytes(&found), CKA_LOCAL) &&
-        family_of(buf_bytes(&found)) == family_of(own)) {
+        family_of(buf_bytes(&found)) == family_of(own) && has_guards_of(buf_bytes(&found), own)) {
         return ERR_OK;
+    }
+    if (record_evict(s, e == ERR_OK ? id : public_id) == ERR_OK) {
+        return ERR_CONFLICT; /* the caller starts again */
     }
     client_text_set("object %s occupies the new version's id: remove it with ringkeep key destroy",
                     hex_from(bytes_of(e == ERR_OK ? id : public_id, ID_SIZE), hex));

@@ -39,6 +39,7 @@ struct labeled {
     struct named_key *k;
     struct buf *attributes; /* of the secret or private key */
     unsigned keys, public_keys;
+    uint64_t public_handle;
     enum err error;
 };
 
@@ -79,14 +80,17 @@ enum err named_check_public(const struct record_store *s, const struct ringkeep_
     return named_is_pair(buf_bytes(&own), buf_bytes(&other)) ? ERR_OK : ERR_BAD_CONTENT;
 }
 
-/* Any user can store a public key under any label, so it must agree with the private key. */
+/* Any user can store a public key under any label, so it must agree with the private key. The
+ * oldest one counts, so that a later copy changes nothing. */
 static bool take_public(void *arg, const struct ringkeep_object *o)
 {
     struct labeled *l = arg;
     if (class_of(o) == CKO_PUBLIC_KEY &&
         named_is_pair(buf_bytes(l->attributes), bytes_of(o->attributes, o->attributes_size))) {
-        l->public_keys++;
-        memcpy(l->k->adopted_public, o->object_id, ID_SIZE);
+        if (l->public_keys++ == 0 || o->handle < l->public_handle) {
+            l->public_handle = o->handle;
+            memcpy(l->k->adopted_public, o->object_id, ID_SIZE);
+        }
     }
     return true;
 }
@@ -116,7 +120,9 @@ static enum err load_labeled(const struct record_store *s, struct named_key *k)
     TRY(l.keys == 0 ? ERR_NOTFOUND : named_add_version(k, 0));
     named_describe(k, buf_bytes(&attributes));
     TRY(k->pair ? each_labeled(s, take_public, &l) : ERR_OK);
-    if (l.public_keys > 1) {
+    struct bytes set; /* post-quantum keys can agree without being equal */
+    if (l.public_keys > 1 &&
+        template_get(buf_bytes(&attributes), CKA_PARAMETER_SET, &set) == ERR_OK) {
         memset(k->adopted_public, 0, ID_SIZE);
     }
     return ERR_OK;

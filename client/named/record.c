@@ -120,14 +120,11 @@ int ringkeep_record_get(struct ringkeep_client *c,
     const struct record_store s = { c, keyring_id };
     struct ringkeep_object o;
     uint8_t id[ID_SIZE];
-    char hex[2 * ID_SIZE + 1];
     record->revision = 0;
     TRY(id_of(record, id));
     TRY(record_find(&s, id, flags, &attributes, &o));
-    if (!o.is_private) { /* even a CU can create a public object */
-        client_text_set("public object %s occupies this name: remove it with ringkeep key destroy",
-                        hex_from(bytes_of(id, ID_SIZE), hex));
-        return ERR_BAD_CONTENT;
+    if (!o.is_private) {
+        return ERR_NOTFOUND; /* even a CU can create a public object; a write evicts it */
     }
     TRY(value == NULL ? ERR_OK : record_read_value(&s, id, bytes_of(NULL, 0), (struct buf *)value));
     record->revision = o.handle;
@@ -144,17 +141,28 @@ struct guarded {
     Ringkeep__Write write;
 };
 
-static enum err begin(const struct record_store *s,
-                      const struct ringkeep_record *guard,
-                      struct guarded *g)
+static void begin_on(const struct record_store *s,
+                     const uint8_t id[ID_SIZE],
+                     uint64_t handle,
+                     struct guarded *g)
 {
     g->client = client_route(s->client, s->keyring_id);
     client_ops_begin_write(g->client, &g->ids, &g->write);
     ringkeep__write_condition__init(&g->condition);
     g->condition.object_id = client_pb_of(g->record_id, ID_SIZE);
-    g->condition.handle = guard->revision;
+    g->condition.handle = handle;
     g->write.condition = &g->condition;
-    return id_of(guard, g->record_id);
+    memcpy(g->record_id, id, ID_SIZE);
+}
+
+static enum err begin(const struct record_store *s,
+                      const struct ringkeep_record *guard,
+                      struct guarded *g)
+{
+    uint8_t id[ID_SIZE];
+    TRY(id_of(guard, id));
+    begin_on(s, id, guard->revision, g);
+    return ERR_OK;
 }
 
 static enum err check_member(struct client_call *call, void *arg)
@@ -199,6 +207,26 @@ enum err record_destroy(const struct record_store *s,
     return memcmp(id, g.record_id, ID_SIZE) == 0
                ? ERR_OK
                : client_note_destroyed(s->client, s->keyring_id, id);
+}
+
+enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
+{
+    BUF_SCOPED attributes = { 0 };
+    Ringkeep__Destroy m = RINGKEEP__DESTROY__INIT;
+    struct guarded g = { 0 };
+    struct client_request r = { CLIENT_REQUEST(s->keyring_id, DESTROY, m), .write = &g.write };
+    struct ringkeep_object o;
+    bool generated = false;
+    TRY(record_find(s, id, 0, &attributes, &o));
+    (void)!template_get_bool(buf_bytes(&attributes), CKA_LOCAL, &generated);
+    if (o.is_private || generated) {
+        return ERR_NOTFOUND;
+    }
+    begin_on(s, id, o.handle, &g);
+    m.object_id = g.condition.object_id;
+    m.write = &g.write;
+    const enum err e = client_call_report(g.client, &r);
+    return e == ERR_CONFLICT ? ERR_OK : e; /* another caller was first */
 }
 
 struct putting {
@@ -254,7 +282,14 @@ int ringkeep_record_put(struct ringkeep_client *c,
     p.message.object_id = g.condition.object_id;
     p.message.token = true;
     p.message.write = &g.write;
-    return (int)client_ops_make(g.client, &r, 1, g.record_id, take_revision, &record->revision);
+    struct client_request again = r;
+    const enum err e =
+        client_ops_make(g.client, &r, 1, g.record_id, take_revision, &record->revision);
+    if (e != ERR_CONFLICT || record->revision != 0 || record_evict(&s, g.record_id) != ERR_OK) {
+        return (int)e;
+    }
+    TRY(begin(&s, record, &g));
+    return (int)client_ops_make(g.client, &again, 1, g.record_id, take_revision, &record->revision);
 }
 
 int ringkeep_record_delete(struct ringkeep_client *c,

@@ -33,6 +33,9 @@ enum err record_generate(const struct record_store *s,
 enum err record_destroy(const struct record_store *s,
                         const struct ringkeep_record *guard,
                         const uint8_t id[ID_SIZE]) MUST_USE;
+/* Destroys a public object that occupies the id of a record or a new version, unless a core
+ * generated it. ERR_NOTFOUND: there is none. */
+enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE]) MUST_USE;
 
 /* Collects names in order to report each once, with its highest revision. */
 struct record_names {

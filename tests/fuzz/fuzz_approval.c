@@ -27,10 +27,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         }
         fuzz_must(annex.size == 0, "an annex has only known sections");
     }
+    approval_aliases_of(input, &rule.target.aliases);
     if (approval_rule_next(&input, &rule) == ERR_OK) {
         fuzz_must(bytes_equal(bytes_of(encoded, approval_rule_encode(&rule, encoded)),
                               bytes_of(data, size - input.size)),
                   "a rule has one encoding");
+        approval_rule_resolve(&rule);
     }
     return 0;
 }
@@ -56,5 +58,10 @@ void fuzz_seeds(void)
     fuzz_seed("armored", bytes_of_text(armored));
     fuzz_seed("signature", buf_bytes(&signature));
     fuzz_seed("rule", bytes_of(encoded, approval_rule_encode(&rule, encoded)));
+    const struct approval_rule named = {
+        .target = { .operation = APPROVAL_KEY, .keyring_id = { 1 }, .object_id = { 2 } },
+        .key_name = "orders@2"
+    };
+    fuzz_seed("named", bytes_of(encoded, approval_rule_encode(&named, encoded)));
     fuzz_seed("annex", bytes_of("\1\0\1\0x\5\0\1\0y", 10));
 }

@@ -5,15 +5,20 @@
  *   named_client CONF PIN-FILE race COUNT   creates the key "raced", rotates it COUNT times, and
  *                                           prints each new version with a ciphertext
  *   named_client CONF PIN-FILE swap         creates the key "swapped" with a foreign public key
+ *   named_client CONF PIN-FILE occupy       stores public objects under a key's ids, also as CU
  *   named_client CONF PIN-FILE open         decrypts those lines from standard input */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client.pb-c.h"
 #include "client/base/limits.h"
+#include "client/base/pb.h"
 #include "client/named/key.h"
+#include "client/ops.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/kind.h"
 
 static struct ringkeep_client *c;
 static uint8_t ring[ID_SIZE];
@@ -340,6 +345,45 @@ static void swap_public(void)
     IS(named_check_public(&store, &v), ERR_BAD_CONTENT);
 }
 
+/* Returns whether the object got the requested id. */
+static bool store_under(const uint8_t id[ID_SIZE])
+{
+    BUF_SCOPED list = { 0 };
+    Ringkeep__CreatePublic m = RINGKEEP__CREATE_PUBLIC__INIT;
+    Ringkeep__Write write = RINGKEEP__WRITE__INIT;
+    struct client_ids ids;
+    struct client_request r = { CLIENT_REQUEST(ring, CREATE_PUBLIC, m), .write = &write };
+    struct ringkeep_object o;
+    OK(template_put_u64(&list, CKA_CLASS, CKO_DATA));
+    client_ops_begin_write(c, &ids, &write);
+    m.template_ = client_pb_of(list.data, list.size);
+    m.object_id = client_pb_of(id, ID_SIZE);
+    m.write = &write;
+    OK(client_call_report(c, &r));
+    return record_find(&(struct record_store){ c, ring }, id, 0, &list, &o) == ERR_OK;
+}
+
+/* The KRCO's objects stand for those that a CU stored with 0.4.0. */
+static void occupy(const char *password)
+{
+    KEY_SCOPED *key = NULL;
+    uint8_t id[ID_SIZE];
+    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text("occupied"), id);
+    IS(store_under(id), true);
+    OK(ringkeep_named_create(c, ring, "occupied",
+                             &(struct ringkeep_named_params){ .type = "ed25519" }, &key));
+    struct ringkeep_named_version v = named_version((const struct named_key *)key, 2);
+    IS(store_under(v.key_id) && store_under(v.public_id) && store_under(v.hmac_id), true);
+    OK(ringkeep_named_rotate(c, ring, "occupied", 0, NULL));
+    OK(named_check_public(&(struct record_store){ c, ring }, &v));
+    OK(ringkeep_destroy(c, ring, v.public_id));
+    ringkeep_logout(c, ring);
+    OK(ringkeep_login(c, ring, RINGKEEP_ROLE_CU, password, strcspn(password, "\n")));
+    IS(store_under(v.public_id), false);
+    v = named_version((const struct named_key *)key, 3);
+    IS(store_under(v.key_id), false);
+}
+
 int main(int argc, char **argv)
 {
     struct ringkeep_slot slot;
@@ -361,6 +405,8 @@ int main(int argc, char **argv)
         race(strtoul(argv[4], NULL, 10));
     } else if (strcmp(argv[3], "swap") == 0) {
         swap_public();
+    } else if (strcmp(argv[3], "occupy") == 0) {
+        occupy(password);
     } else {
         (strcmp(argv[3], "api") == 0 ? api : open_lines)();
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The client commands `module bind` and `module call`. */
+/* The client command `module call`. */
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
@@ -7,7 +7,6 @@
 #include "client/cli/key/owner.h"
 #include "client/cli/staged_file.h"
 #include "client/ringkeep_module.h"
-#include "proto/key/template.h"
 #include "proto/module.h"
 
 #define FIRST_KEY 2u /* among the arguments */
@@ -16,11 +15,6 @@ static enum err fail(struct cli *s, enum err e)
 {
     if (e == ERR_MODULE_REFUSED || e == ERR_MODULE_FAILED) {
         return cli_error(s, e, "%s", ringkeep_last_text());
-    }
-    if (e == ERR_ATTRIBUTE_READ_ONLY) {
-        return cli_error(s, e,
-                         "the key is bound to another module, or is not modifiable: generate a new "
-                         "one with --module");
     }
     return client_use_fail(s, e, s->command->name);
 }
@@ -56,26 +50,6 @@ static enum err target_open(struct cli *s, struct target *t)
     }
     t->first.key.object_id = t->key_ids;
     return count > 0 ? key_owner_authorize(s, t->client, t->keyring_id, &t->first) : ERR_OK;
-}
-
-enum err cli_module_bind(struct cli *s)
-{
-    TARGET_SCOPED t = { 0 };
-    BUF_SCOPED list = { 0 };
-    char hex[2 * ID_SIZE + 1];
-    TRY(target_open(s, &t));
-    if (s->options.dry_run) {
-        return output_preview(s, "bind key %s to module %s; this cannot be undone",
-                              hex_from(bytes_of(t.key_ids, ID_SIZE), hex), s->argument[1]);
-    }
-    TRY(template_put(&list, RINGKEEP_CKA_MODULE, bytes_of_text(s->argument[1])));
-    const enum err e = (enum err)ringkeep_change(t.client, t.keyring_id, &t.first.key, list.data,
-                                                 list.size, NULL, NULL);
-    if (e != ERR_OK) {
-        return fail(s, e);
-    }
-    client_use_ok(s);
-    return ERR_OK;
 }
 
 static enum err show(struct cli *s, struct bytes output)

@@ -117,10 +117,13 @@ static enum err approve(const char *who)
     return present(collect(who, APPROVAL_APPROVE));
 }
 
+static const char *key_name = "";
+
 static enum err set_rule(struct approval_target target, uint8_t need, const char *who)
 {
     struct approval_rule rule = { .target = target, .need = need, .life_s = LIFE_S };
     uint8_t encoded[LIMIT_APPROVAL_RULE];
+    (void)snprintf(rule.key_name, sizeof rule.key_name, "%s", key_name);
     for (; *who != '\0'; who++, rule.count++) {
         BUF_SCOPED key = key_of(*who);
         digest_sha256(&(struct bytes){ key.data, key.size }, 1, rule.approver[rule.count].key);
@@ -338,6 +341,87 @@ Test(keymgr_approval, key_is_used_once_and_never_leaves)
     IS(fixture_login_core(core, ROLE_CO, FIXTURE_CO, &co), ERR_OK);
     IS(ask(CORE_MIGRATION_SEAL, co, 0, s, 3), ERR_KEY_GUARDED);
     IS(ask(CORE_KEYRING_COPY, co, 0, s, 3), ERR_KEY_GUARDED);
+    worker_close(worker);
+}
+
+static struct buf generate(uint8_t number, const char *label)
+{
+    BUF_SCOPED template = { 0 };
+    struct buf blob = { 0 };
+    const uint8_t id[ID_SIZE] = { number };
+    IS(template_put_u64(&template, CKA_VALUE_LEN, 32), ERR_OK);
+    IS(template_put(&template, CKA_LABEL, bytes_of_text(label)), ERR_OK);
+    IS(work(CORE_GENERATE_KEY, CKM_GENERIC_SECRET_KEY_GEN, BLOB_TOKEN, buf_bytes(&template),
+            bytes_of(id, ID_SIZE), bytes_of(NULL, 0)),
+       ERR_OK);
+    put(&blob, result.section[0].data, result.section[0].size);
+    return blob;
+}
+
+static enum err destroy(const struct buf *key)
+{
+    return work(CORE_DESTROY_CHECK, 0, 0, buf_bytes(key), bytes_of(NULL, 0), bytes_of(NULL, 0));
+}
+
+/* For destroying the objects 1 to count, under the keyring's first rule. */
+static enum err grant(enum approval_step step, size_t count)
+{
+    static const uint8_t ids[][ID_SIZE] = { { 1 }, { 2 }, { 3 } };
+    struct approval_grant_head head = { .step = APPROVAL_STEP_LIST, .action = APPROVAL_TO_DESTROY };
+    const struct bytes s[] = { bytes_of(&head, sizeof head), bytes_of(ids, count * ID_SIZE) };
+    struct approval_rule rule;
+    IS(ask(CORE_APPROVAL_GUARDS, user, 0, NULL, 0), ERR_OK);
+    IS(approval_rule_next(&reply.section[0], &rule), ERR_OK);
+    put_u64(head.rule, rule.version);
+    IS(ask(CORE_APPROVAL_GRANT, user, 0, s, 2), ERR_OK);
+    head.step = (uint8_t)step;
+    return ask(CORE_APPROVAL_GRANT, user, 0, s, 1);
+}
+
+Test(keymgr_approval, a_name_covers_versions_and_a_grant_only_its_list)
+{
+    static struct keymgr_fixture_keyring kr;
+    struct approval_target target = { .operation = APPROVAL_KEY, .object_id = { 1 } };
+    const struct bytes none = { 0 };
+    BUF_SCOPED label = { 0 };
+    fixture_must_keyring(core, KEYMGR_IDENTITY_SINGLE, "first-password", &kr);
+    IS(fixture_password(core, &kr, ROLE_KRCO, "first-password", PIN, 0), ERR_OK);
+    IS(fixture_handle(core, &kr, ROLE_KRCO, PIN, &user), ERR_OK);
+    memcpy(target.keyring_id, kr.id, ID_SIZE);
+    key_name = "orders";
+    IS(set_rule(target, 2, "abc"), ERR_OK);
+    key_name = "orders@2";
+    IS(set_rule(target, 1, "x"), ERR_APPROVAL);
+    key_name = "";
+    IS(set_rule(target, 1, "x"), ERR_OK);
+    IS(worker_open(&one.clock, &(struct keymgr_link){ fixture_link, core }, &worker), ERR_OK);
+    BUF_SCOPED first = generate(1, "orders"), hmac = generate(2, "orders@2/hmac"),
+               later = generate(3, "orders@3"), other = generate(4, "orders2");
+    IS(destroy(&other), ERR_OK);
+    IS(destroy(&first), ERR_APPROVAL);
+    IS(approve("x"), ERR_APPROVAL_INVALID); /* the later rule for its id does not apply */
+    IS(template_put(&label, CKA_LABEL, bytes_of_text("free")), ERR_OK);
+    IS(work(CORE_SET_ATTRIBUTES, 0, 0, buf_bytes(&later), buf_bytes(&label), none),
+       ERR_KEY_GUARDED);
+
+    IS(grant(APPROVAL_STEP_START, 2), ERR_APPROVAL);
+    IS(approve("ab"), ERR_OK);
+    IS(grant(APPROVAL_STEP_START, 3), ERR_APPROVAL);
+    IS(grant(APPROVAL_STEP_CHECK, 2), ERR_OK);
+    IS(destroy(&hmac), ERR_APPROVAL);
+    IS(grant(APPROVAL_STEP_START, 2), ERR_OK);
+    IS(grant(APPROVAL_STEP_START, 3), ERR_OK); /* taken for a retry */
+    IS(destroy(&first), ERR_OK);
+    IS(destroy(&hmac), ERR_OK);
+    IS(destroy(&later), ERR_APPROVAL);
+    IS(work(CORE_SIGN, CKM_SHA256_HMAC, 0, buf_bytes(&first), none, none), ERR_APPROVAL);
+    const uint64_t own = user;
+    IS(fixture_handle(core, &kr, ROLE_KRCO, PIN, &user), ERR_OK);
+    IS(destroy(&first), ERR_APPROVAL);
+    user = own;
+    IS(grant(APPROVAL_STEP_END, 2), ERR_OK);
+    IS(destroy(&first), ERR_APPROVAL);
+    IS(grant(APPROVAL_STEP_START, 2), ERR_APPROVAL);
     worker_close(worker);
 }
 
