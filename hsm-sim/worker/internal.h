@@ -267,10 +267,6 @@ enum err worker_auth_use(struct key_use *u, struct bytes authorization) MUST_USE
 /* For changes and destruction of an assigned key. */
 enum err worker_auth_owner(struct key_use *u, struct bytes authorization) MUST_USE;
 
-/* hsm-sim/worker/crypto_user.c: ERR_ROLE for a public key with the label of a version, and for an
- * object that no officer could destroy. */
-enum err worker_crypto_user_check(const struct object *o) MUST_USE;
-
 /* hsm-sim/worker/guess.c: throttles a login that may be using errors as an oracle.
  * ERR_THROTTLED. */
 enum err worker_guess_may(const struct key_use *u) MUST_USE;

@@ -14,7 +14,6 @@
 #include "proto/envelope.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
-#include "proto/stored/kind.h"
 
 #define RSA_E_USUAL 65537u
 
@@ -780,24 +779,4 @@ enum err worker_make_public(struct worker *w,
     TRY(o->private ? ERR_TEMPLATE : ERR_OK); /* its value comes in an envelope: IMPORT */
     TRY(may_make(w, keys, o));
     return creates[row].create(w, o);
-}
-
-enum err worker_create_public(struct worker *w, const struct core_request *r, struct answer *a)
-{
-    OBJECT_SCOPED o = { .kind = BLOB_PUBLIC,
-                        .template = r->section[CORE_IN(CREATE_PUBLIC, template)] };
-    struct session_keys *keys;
-    TRY(worker_keys_get(w, r->handle, &keys));
-    TRY(worker_may_make(keys));
-    const bool crypto_user = keys->session_info.role == ROLE_CU;
-    struct bytes id = r->section[CORE_IN(CREATE_PUBLIC, object_id)];
-    uint8_t derived[ID_SIZE];
-    if (crypto_user && r->exchange == NULL && id.size == ID_SIZE) {
-        stored_crypto_user_id(id.data, derived);
-        id = bytes_of(derived, ID_SIZE);
-    }
-    TRY(worker_make_public(w, keys, id, &o));
-    TRY(crypto_user ? worker_crypto_user_check(&o) : ERR_OK);
-    TRY(worker_seal(&keys->ring, &o, keys->session_info.family, NULL, a));
-    return answer_copy(a, buf_bytes(&o.a));
 }

@@ -33,10 +33,12 @@ t "public objects block no name or rotation" "$BUILD/tests/standalone/named_clie
 t "a key pair" user key generate demo --label ca --id c0ffee
 user key export-public demo ca --out own.pem >/dev/null
 openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout -out foreign.pem
+t "loses its public key" user key destroy demo "$(object_id ca public)"
 t "a CU cannot reuse its label" refused_text 1 'another key has this label' cu key import demo foreign.pem --label ca
 t "nor its CKA_ID" refused_text 1 'another key has this label' cu key import demo foreign.pem --label x --id c0ffee
 t "nor the label of a later version" refused_text 1 role cu key import demo foreign.pem --label ca@2
 t "it stores the true public key" cu key import demo own.pem --label ca
+t "and a duplicate" cu key import demo own.pem --label ca --id 02
 t "which blocks no signature" user sign demo ca --in file --out out
 t "and no verification" user verify demo ca --in file --signature out
 t "it stores other keys, also with 0.4.0" old key import demo foreign.pem --label peer --role cu

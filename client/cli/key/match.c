@@ -377,6 +377,9 @@ enum err key_match_one(struct cli *s,
     }
     m->rows = json_array();
     enum err e = m->rows == NULL ? ERR_NOMEM : key_match_find(s, c, id, m);
+    e = e == ERR_OK && m->count > 1 && m->class[0] == CKO_PUBLIC_KEY
+            ? key_version_narrow(s, c, id, m)
+            : e;
     if (e == ERR_OK && m->count > 1) {
         e = cli_error(s, ERR_USAGE, "'%s' names several keys; select one by its object id: %s",
                       m->name, key_match_names(m->rows, names));

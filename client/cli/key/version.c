@@ -67,6 +67,23 @@ enum err key_version_take(struct cli *s,
     return e == ERR_OK ? e : client_use_fail(s, e, "find");
 }
 
+enum err key_version_narrow(struct cli *s,
+                            struct ringkeep_client *c,
+                            const uint8_t id[ID_SIZE],
+                            struct key_match *m)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    const struct record_store store = { c, id };
+    const bool unique = named_load(&store, m->name, 0, &k) == ERR_OK;
+    const uint8_t *own = k.pair ? k.adopted_public : k.adopted;
+    for (size_t i = 0; unique && i < m->count; i++) {
+        if (memcmp(m->found[i], own, ID_SIZE) == 0) {
+            return key_version_take(s, c, id, own, m);
+        }
+    }
+    return ERR_OK;
+}
+
 enum err key_version_check_public(struct cli *s,
                                   struct ringkeep_client *c,
                                   const uint8_t id[ID_SIZE],

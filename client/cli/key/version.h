@@ -44,5 +44,11 @@ enum err key_version_check_public(struct cli *s,
                                   struct ringkeep_client *c,
                                   const uint8_t id[ID_SIZE],
                                   const struct key_match *m) MUST_USE;
+/* Even a CU can store public keys. Of several matches, this keeps the one that belongs to the only
+ * private or secret key with that label, if there is one. */
+enum err key_version_narrow(struct cli *s,
+                            struct ringkeep_client *c,
+                            const uint8_t id[ID_SIZE],
+                            struct key_match *m) MUST_USE;
 
 #endif

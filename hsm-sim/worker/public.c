@@ -1,17 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps the public objects of a Crypto User (CU) from passing for parts of other keys. */
+/* Creates public objects, and keeps those of a Crypto User (CU) from passing for parts of other
+ * keys. */
 #include "hsm-sim/worker/internal.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
 #include "proto/stored/key_state.h"
 
-enum err worker_crypto_user_check(const struct object *o)
+/* Refuses a public key with the label of a version, and an object that no officer could destroy. */
+static enum err check_crypto_user(const struct object *o)
 {
     struct stored_name name;
     (void)stored_kind_of(o->id, buf_bytes(&o->a), &name);
     const bool reserved = o->class == SEAL_CLASS_PUBLIC && key_label_parse(name.name).version > 0;
     return reserved || (o->flags & SEAL_DESTROYABLE) == 0 ? ERR_ROLE : ERR_OK;
+}
+
+enum err worker_create_public(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    OBJECT_SCOPED o = { .kind = BLOB_PUBLIC,
+                        .template = r->section[CORE_IN(CREATE_PUBLIC, template)] };
+    struct session_keys *keys;
+    TRY(worker_keys_get(w, r->handle, &keys));
+    TRY(worker_may_make(keys));
+    const bool crypto_user = keys->session_info.role == ROLE_CU;
+    struct bytes id = r->section[CORE_IN(CREATE_PUBLIC, object_id)];
+    uint8_t derived[ID_SIZE];
+    if (crypto_user && r->exchange == NULL && id.size == ID_SIZE) {
+        stored_crypto_user_id(id.data, derived);
+        id = bytes_of(derived, ID_SIZE);
+    }
+    TRY(worker_make_public(w, keys, id, &o));
+    TRY(crypto_user ? check_crypto_user(&o) : ERR_OK);
+    TRY(worker_seal(&keys->ring, &o, keys->session_info.family, NULL, a));
+    return answer_copy(a, buf_bytes(&o.a));
 }
 
 static bool share(struct bytes a, struct bytes b, uint32_t type)
