@@ -16,6 +16,7 @@
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/key_rule.h"
 
 #define MINOR_OF_GUARDS 5u
 #define TEXT_SIZE 512u

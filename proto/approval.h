@@ -7,8 +7,9 @@
 #include "base/crypt/digest.h"
 #include "base/limits.h"
 
-#define COMMAND_WITH_KEY_GUARDS 7u /* the command version that brought named and inherited rules   \
-                                    */
+#define COMMAND_WITH_KEY_GUARDS                                                                    \
+    7u /* the command version that brought named and inherited rules                               \
+        */
 
 /* The SSH signature namespaces of the two votes. */
 #define APPROVAL_APPROVE "ringkeep-approve"
@@ -45,7 +46,6 @@ struct approval_aliases {
     uint8_t inherited[ID_SIZE];              /* CKA_RINGKEEP_GUARD */
     uint8_t name[ID_SIZE], version[ID_SIZE]; /* hashes of NAME and NAME@N, from its label */
 };
-void approval_aliases_of(struct bytes attributes, struct approval_aliases *out);
 
 /* What a rule guards, or what a request touches. In a rule, a zero id means all. */
 struct approval_target {
@@ -74,8 +74,6 @@ struct approval_rule {
     struct approver approver[LIMIT_APPROVERS];
     char key_name[LIMIT_APPROVAL_KEY_NAME + 1]; /* NAME or NAME@N; empty in other rules */
 };
-/* Sets the target's object id and aliases from key_name, unless that is empty. */
-void approval_rule_resolve(struct approval_rule *r);
 size_t approval_rule_encode(const struct approval_rule *r, uint8_t out[LIMIT_APPROVAL_RULE]);
 /* Decodes the rule at the start of *list, and advances *list. ERR_MALFORMED. */
 enum err approval_rule_next(struct bytes *list, struct approval_rule *out) MUST_USE;

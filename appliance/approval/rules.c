@@ -13,6 +13,7 @@
 #include "proto/account.h"
 #include "proto/approval.h"
 #include "proto/stored/key_state.h"
+#include "proto/stored/key_rule.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>

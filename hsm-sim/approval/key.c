@@ -11,6 +11,7 @@
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/key_rule.h"
 
 #define ANY ""
 #define EMPTY NULL

@@ -11,6 +11,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/seen.h"
 #include "proto/account.h"
+#include "proto/stored/key_rule.h"
 #include "sks/recovery.h"
 
 /* -- the recovery shares -- */

@@ -8,6 +8,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/stored/key_state.h"
+#include "proto/stored/key_rule.h"
 
 struct inheritance {
     struct worker *w;

@@ -77,6 +77,22 @@ static enum err read_public_key(struct worker *w, const struct core_request *r, 
                : ERR_OK;
 }
 
+/* Adds one section: the tags of private objects with the same value of this attribute. */
+static enum err answer_tags(const struct seal_ring *ring,
+                            struct bytes list,
+                            unsigned attribute,
+                            struct answer *a)
+{
+    uint8_t tags[SEARCH_KEYS][SEARCH_TAG];
+    const struct bytes value = search_value(list, attribute);
+    size_t count = 0;
+    for (const struct seal_key *k = ring->key; k < ring->key + ring->count && value.size > 0; k++) {
+        TRY(k->role == SEAL_BLOB_KEY ? seal_tag(k, search_type(attribute), value, tags[count++])
+                                     : ERR_OK);
+    }
+    return answer_copy(a, bytes_of(tags, count * SEARCH_TAG));
+}
+
 enum err worker_public_check(struct worker *w, const struct core_request *r, struct answer *a)
 {
     BUF_SCOPED own = { 0 };
@@ -89,17 +105,6 @@ enum err worker_public_check(struct worker *w, const struct core_request *r, str
     if (r->section[CORE_IN(PUBLIC_CHECK, other)].size > 0) {
         return compare(w, r, buf_bytes(&own));
     }
-    for (unsigned i = SEARCH_LABEL; i <= SEARCH_ID; i++) {
-        uint8_t tags[SEARCH_KEYS][SEARCH_TAG];
-        const struct bytes value = search_value(buf_bytes(&own), i);
-        size_t count = 0;
-        for (const struct seal_key *k = keys->ring.key; k < keys->ring.key + keys->ring.count;
-             k++) {
-            TRY(k->role == SEAL_BLOB_KEY && value.size > 0
-                    ? seal_tag(k, search_type(i), value, tags[count++])
-                    : ERR_OK);
-        }
-        TRY(answer_copy(a, bytes_of(tags, count * SEARCH_TAG)));
-    }
-    return ERR_OK;
+    TRY(answer_tags(&keys->ring, buf_bytes(&own), SEARCH_LABEL, a));
+    return answer_tags(&keys->ring, buf_bytes(&own), SEARCH_ID, a);
 }

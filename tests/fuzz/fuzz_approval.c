@@ -6,6 +6,7 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/sshsig.h"
 #include "proto/approval.h"
+#include "proto/stored/key_rule.h"
 #include "sks/annex.h"
 #include "tests/fuzz/fuzz.h"
 
