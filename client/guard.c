@@ -176,6 +176,9 @@ static enum err send_ids(struct client_call *call, void *arg)
     struct plan *p = arg;
     struct approval_grant_head head = p->head;
     p->member = call->first.member;
+    if (p->error == ERR_APPROVAL && call->kept == ERR_APPROVAL_ELSEWHERE) {
+        return ERR_EXISTS; /* this rule has approved, but the command cannot run yet */
+    }
     TRY(check_member(call, NULL) == ERR_OK ? ERR_OK : ERR_APPROVAL_ELSEWHERE);
     for (size_t at = 0; at < p->ids.size; at += LIMIT_APPROVAL_CHUNK) {
         Ringkeep__ApprovalGrant m = RINGKEEP__APPROVAL_GRANT__INIT;
@@ -224,7 +227,7 @@ static enum err ask_rules(struct plan *p, enum approval_step step)
     p->head.step = (uint8_t)step;
     while (next < end) {
         const enum err e = ask_rule(p, &next, end);
-        TRY(e == ERR_APPROVAL && step == APPROVAL_STEP_CHECK ? ERR_OK : e);
+        TRY((e == ERR_APPROVAL || e == ERR_EXISTS) && step == APPROVAL_STEP_CHECK ? ERR_OK : e);
         if (e == ERR_APPROVAL) {
             (void)snprintf(text, sizeof text, "%.400s%s", client_text_get(),
                            p->error != ERR_OK

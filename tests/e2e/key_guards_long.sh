@@ -91,7 +91,7 @@ t "its rule is removed by name" approved po m1 approval remove-rule key demo ord
 t "a key gets a second rule" rule key demo single
 t "and may be deleted" user key config demo single --deletion allow
 for round in 1 2; do
-    t "its destruction needs approval $round" asks user key destroy demo single
+    for try in {1..6}; do t "its destruction needs approval $round at any member ($try)" asks user key destroy demo single; done
     t "which is given" consent
 done
 t "both together destroy it" user key destroy demo single
