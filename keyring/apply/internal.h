@@ -79,6 +79,8 @@ enum err apply_tombstone_cancel(struct apply *a,
 enum err apply_tombstone_remove(struct apply *a,
                                 const struct rows_key *object,
                                 uint64_t position) MUST_USE;
+/* Cancels the tombstones of the destroyed objects that a restored keyring has brought back. */
+enum err apply_tombstone_cancel_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Indexes the newest tombstones of an upgraded or restored cluster. */
 enum err apply_tombstone_index(struct apply *a) MUST_USE;
 /* Whether a STORE_PURGING row stands for staged objects that await their keyring's row

@@ -263,6 +263,7 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     row.order = cluster.next_order++;
     TRY(apply_partition_recount(a, &row)); /* destroyed objects may have been left out */
     TRY(write_keyring(a, &row));
+    TRY(apply_tombstone_cancel_restored(a, id));
     TRY(c->keyring_restore->reassign ? apply_clients_reassign(a, id) : ERR_OK);
     if (waiting > 0) {
         TRY(store_txn_delete(a->t, STORE_PURGING, id));

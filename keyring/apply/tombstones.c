@@ -123,6 +123,38 @@ enum err apply_tombstone_cancel(struct apply *a, const struct rows_key *object, 
                                         : ERR_OK;
 }
 
+/* An object with a higher handle than the destroyed one only reuses its id. */
+static enum err cancel_if_restored(struct apply *a, struct bytes object)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    struct tombstone_index index;
+    struct bytes value;
+    TRY(tombstones_find(a->v, object, &index));
+    if (index.position == 0 || index.returned) {
+        return ERR_OK;
+    }
+    const struct rows_key key = rows_key_order(index.position, object);
+    const enum err e = store_get(a->v, STORE_DESTROYED, rows_key_bytes(&key), &value);
+    TRY(e == ERR_NOTFOUND ? ERR_CORRUPT : e);
+    TRY(rows_get_object(a->v, object, &row));
+    const bool restored = value.size == TOMBSTONE_VALUE && row->handle <= get_u64(value.data + 1);
+    return restored ? put_index(a, object, index.position, true) : ERR_OK;
+}
+
+enum err apply_tombstone_cancel_restored(struct apply *a, struct bytes keyring_id)
+{
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    const struct bytes none = bytes_of(NULL, 0);
+    struct bytes key, value;
+    enum err e = store_seek(a->v, STORE_DESTROYED_IDS, keyring_id, none, &key, &value);
+    e = e == ERR_OK ? store_cursor_open(a->v, STORE_OBJECTS, keyring_id, none, &cursor) : e;
+    while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
+        const struct rows_key object = rows_key_pair(key, none);
+        TRY(cancel_if_restored(a, rows_key_bytes(&object)));
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
 static enum err index_one(struct apply *a, struct bytes key, struct bytes value)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
