@@ -179,6 +179,21 @@ static void publish_head(struct admin_request *r)
     }
 }
 
+/* A standby does not help, because promoting it takes a majority of the remaining voters. */
+static bool costs_majority(const struct admin_request *r, const struct cluster_member *leaving)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    unsigned up = 0, down = 0;
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    for (unsigned i = 0; i < count; i++) {
+        if (members[i].vote == REPLICA_VOTER && members[i].raft_id != leaving->raft_id) {
+            up += members[i].alive ? 1 : 0;
+            down += members[i].alive ? 0 : 1;
+        }
+    }
+    return leaving->vote == REPLICA_VOTER && down > 0 && down == up;
+}
+
 static const char *objection(const struct admin_request *r, const struct removal *m, enum err *e)
 {
     *e = ERR_WRONG_STATE;
@@ -192,6 +207,10 @@ static const char *objection(const struct admin_request *r, const struct removal
     }
     if (!m->orderly && !m->for_cause && m->member.alive) {
         return "the member is still running: use ringkeep member remove, or stop it first";
+    }
+    if (m->orderly && costs_majority(r, &m->member)) {
+        return "the remaining voters would have no majority: first start those that are down, or "
+               "run ringkeep member delete for those that are lost";
     }
     if (admin_find_last_voter(r, &m->member)) {
         *e = ERR_LAST_VOTER;
