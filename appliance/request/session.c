@@ -94,7 +94,8 @@ static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Li
     reply.software = software;
     cluster_id(r->a->cluster, id);
     cluster_member_id(r->a->cluster, member);
-    reply.map = &map;
+    /* A removed member's map would make the client forget the current members. */
+    reply.map = count > 0 && !members[0].from_welcome ? &map : NULL;
     reply.ca = news;
     reply.trust = trust;
     reply.has_cluster_id = 1;

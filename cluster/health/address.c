@@ -175,20 +175,43 @@ static enum err stored_address(struct cluster *c, uint64_t raft_id, char out[LIM
     return ERR_OK;
 }
 
-enum err moving_find(struct cluster *c, uint64_t raft_id, const char *peer_address)
+static enum err set_override(struct cluster *c, uint64_t raft_id, const char *peer_address)
 {
     struct moving *m = &c->health->moving;
     unsigned n = 0;
     char was[LIMIT_ADDRESS];
     TRY(stored_address(c, raft_id, was));
-    while (n < LIMIT_MEMBERS - 1 && m->found[n].raft_id != 0 && m->found[n].raft_id != raft_id) {
-        n++;
+    for (unsigned i = 0; i < LIMIT_MEMBERS && m->found[n].raft_id != raft_id; i++) {
+        const uint64_t owner = m->found[i].raft_id;
+        n = owner == raft_id || directory_by_raft_id(&c->directory, owner) == NULL ? i : n;
     }
     m->found[n].raft_id = raft_id;
     memcpy(m->found[n].was, was, LIMIT_ADDRESS);
     memset(m->found[n].is, 0, LIMIT_ADDRESS); /* rows are compared as bytes */
     memcpy(m->found[n].is, peer_address, strlen(peer_address));
     c->stale = true;
+    return ERR_OK;
+}
+
+enum err moving_find(struct cluster *c, uint64_t raft_id, const char *peer_address)
+{
+    TRY(set_override(c, raft_id, peer_address));
     cluster_refresh(c);
     return ERR_OK;
+}
+
+/* The log cannot carry the new address if the majority needs the member that moved, or if this
+ * member was down while the leader moved. The peer's key stays pinned. */
+void moving_heard(struct cluster *c, const struct peer *p)
+{
+    const char *peer_address = p->hello_address;
+    for (unsigned i = 0; i < c->directory.count; i++) {
+        if (strcmp(c->directory.row[i].peer_address, peer_address) == 0) {
+            return;
+        }
+    }
+    if (address_is_valid(peer_address) && (!dns_names_has(peer_address) || dns_names_usable(c)) &&
+        set_override(c, p->row.raft_id, peer_address) == ERR_OK) {
+        log_debug("member %s reports a new address", p->row.name);
+    }
 }

@@ -136,6 +136,8 @@ struct moving {
 void moving_tick(struct cluster *c, uint64_t now_ms); /* of this member */
 /* Implements cluster_find_at on the loop. The address is already validated. */
 enum err moving_find(struct cluster *c, uint64_t raft_id, const char *peer_address) MUST_USE;
+/* Follows the address in a peer's latest hello, from the next tick on. */
+void moving_heard(struct cluster *c, const struct peer *p);
 void moving_correct(struct cluster *c, struct directory *rows); /* applies the overrides */
 
 struct health_state {

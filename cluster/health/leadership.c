@@ -10,6 +10,7 @@
 #include "cluster/limits.h"
 
 #define WATCH_MS 500u
+#define UNANSWERED_HELLOS_MAX 2u
 
 bool leadership_core_is_healthy(const struct cluster *c)
 {
@@ -69,14 +70,14 @@ static void on_handed(void *arg, enum err e, uint64_t index)
     cluster_release(c);
 }
 
-static enum err hand_over(struct cluster *c, bool any, const char *why)
+static enum err hand_over_to(struct cluster *c,
+                             const uint64_t *ids,
+                             unsigned count,
+                             const char *why)
 {
-    uint64_t ids[LIMIT_MEMBERS];
     if (c->health->leadership.busy) {
         return ERR_BUSY;
     }
-    unsigned count = find_targets(c, true, ids, 0);
-    count = any ? find_targets(c, false, ids, count) : count;
     cluster_hold(c);
     const enum err e = replica_hand_over(c->replica, ids, count, LIMIT_HAND_OVER_MS, on_handed, c);
     if (e != ERR_OK) {
@@ -86,6 +87,43 @@ static enum err hand_over(struct cluster *c, bool any, const char *why)
     c->health->leadership.busy = true;
     log_info("transferring leadership: %s", why);
     return ERR_OK;
+}
+
+static enum err hand_over(struct cluster *c, bool any, const char *why)
+{
+    uint64_t ids[LIMIT_MEMBERS];
+    unsigned count = find_targets(c, true, ids, 0);
+    count = any ? find_targets(c, false, ids, count) : count;
+    return hand_over_to(c, ids, count, why);
+}
+
+static bool has_link(const struct peer *from, uint64_t raft_id)
+{
+    for (unsigned i = 0; i < from->link_count; i++) {
+        if (from->links[i].raft_id == raft_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A member that was down when this one joined refuses its key, and can learn it only from the log.
+ * It therefore needs a leader that it knows. */
+static void hand_over_if_unknown(struct cluster *c, struct peer *p)
+{
+    uint64_t ids[LIMIT_MEMBERS];
+    unsigned known = 0;
+    const unsigned count = find_targets(c, false, ids, find_targets(c, true, ids, 0));
+    for (unsigned i = 0; i < count; i++) {
+        if (has_link(peer_find(c, ids[i]), p->row.raft_id)) {
+            ids[known++] = ids[i];
+        }
+    }
+    if (known == 0 ||
+        (p->unanswered_hellos > UNANSWERED_HELLOS_MAX &&
+         hand_over_to(c, ids, known, "a returning member does not know this one") == ERR_OK)) {
+        p->unanswered_hellos = 0;
+    }
 }
 
 enum err leadership_hand_over(struct cluster *c, const char *why)
@@ -211,6 +249,11 @@ void leadership_tick(struct cluster *c, uint64_t now_ms)
     const char *why = s.role == REPLICA_LEADER ? unhealthy_to_lead(c, &s, now_ms) : NULL;
     if (why != NULL) {
         (void)hand_over(c, false, why);
+    }
+    for (unsigned i = 0; i < c->peer_count && s.role == REPLICA_LEADER; i++) {
+        if (c->peers[i]->unanswered_hellos > 0) {
+            hand_over_if_unknown(c, c->peers[i]);
+        }
     }
 }
 

@@ -154,6 +154,7 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     p->space = m->space > CLUSTER_SPACE_SHORT ? CLUSTER_SPACE_SHORT : (enum cluster_space)m->space;
     hear_marks(p, m);
     links_heard(p, m);
+    moving_heard(c, p);
     compare_heard(c);
     status_check_map(c);
 }
@@ -255,6 +256,7 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
         m->rollback = rollback_sync_rollback(c, row->raft_id, &m->rollback_until);
         m->knows = peer_knows(c, row->raft_id);
         m->abilities = row->abilities;
+        m->from_welcome = !c->directory.complete;
         m->listed_index = c->listed_index;
         if (row->raft_id == c->self.raft_id) {
             fill_self(c, &s, m);

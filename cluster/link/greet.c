@@ -95,6 +95,10 @@ static enum err check(struct cluster *c,
     TRY(greet_check(c, h, row, why));
     check_skew(c, h, row);
     rollback_sync_hello(c, row, h);
+    struct peer *p = peer_find(c, row->raft_id);
+    if (p != NULL && h->raft_address != NULL && strlen(h->raft_address) < LIMIT_ADDRESS) {
+        (void)snprintf(p->hello_address, LIMIT_ADDRESS, "%s", h->raft_address);
+    }
     return ERR_OK;
 }
 

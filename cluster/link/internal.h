@@ -100,6 +100,8 @@ struct peer {
     bool unresolved; /* the last dial failed to resolve the name; already logged */
     uint64_t retry_at_ms;
     unsigned backoff_ms;
+    unsigned unanswered_hellos;
+    char hello_address[LIMIT_ADDRESS]; /* as it is configured, which its row may not show yet */
     struct call *first, **end;
     unsigned calls;
     uint64_t next_request;

@@ -187,12 +187,14 @@ void peer_send_all(struct cluster *c, unsigned type, const void *message)
 static void on_ready(void *arg, struct link *l)
 {
     struct peer *p = arg;
+    p->unanswered_hellos++;
     greet_begin(&p->greeting, l);
 }
 
 static void came_up(struct peer *p)
 {
     p->up = true;
+    p->unanswered_hellos = 0;
     p->backoff_ms = BACKOFF_FIRST_MS;
     link_set_limit(p->link, LIMIT_FRAME_PEER);
     log_info("member %s: linked", p->row.name);

@@ -100,6 +100,7 @@ struct cluster_member {
     enum replica_vote vote;
     bool non_voting; /* never votes */
     uint64_t applied_index, last_index, heard_ms_ago;
+    bool from_welcome; /* the row dates from this member's join: it is joining, or was removed */
     uint64_t listed_index; /* the list includes all members as of this index */
     uint8_t digest[32];
     uint64_t policies;      /* of its core; 0: not known */

@@ -414,6 +414,29 @@ Test(cluster_members, a_reader_answers_reads_forwards_writes_and_never_votes)
     cluster_fixture_close(&k);
 }
 
+Test(cluster_members, a_returning_member_catches_up_under_a_leader_that_joined_since)
+{
+    static struct cluster_fixture k;
+    three(&k);
+    cluster_fixture_down(&k, 2);
+    for (unsigned i = 3; i < 5; i++) {
+        cluster_fixture_up(&k, i);
+        cluster_fixture_must_join(&k, i, 0);
+    }
+    expect_votes(&k, 0, 5, 0);
+    for (unsigned n = 0; n < 20 && cluster_fixture_leader(&k) < 3; n++) {
+        const unsigned old = cluster_fixture_leader(&k);
+        cluster_fixture_down(&k, old);
+        cr_assert(cluster_fixture_until(&k, has_leader, &k, 15000));
+        cluster_fixture_up(&k, old);
+    }
+    cr_assert_geq(cluster_fixture_leader(&k), 3u);
+    cluster_fixture_up(&k, 2);
+    struct on_member returned = { .k = &k, .i = 2, .vote = REPLICA_VOTER, .wanted = 5 };
+    cr_expect(cluster_fixture_until(&k, has_votes, &returned, 40000));
+    cluster_fixture_close(&k);
+}
+
 Test(cluster_members, a_leader_that_becomes_a_reader_leads_and_votes_no_more)
 {
     static struct cluster_fixture k;
@@ -677,6 +700,10 @@ static bool all_know(void *arg)
     struct cluster_member member[LIMIT_MEMBERS];
     unsigned known = 0;
     for (unsigned observer = 0; observer < 3; observer++) {
+        if (!o->k->member[observer].up) {
+            known++;
+            continue;
+        }
         const unsigned n = cluster_members(o->k->member[observer].cluster, member, LIMIT_MEMBERS);
         for (unsigned i = 0; i < n; i++) {
             known += strcmp(member[i].peer_address, o->k->member[o->i].peer) == 0 &&
@@ -722,6 +749,24 @@ Test(cluster_members, a_new_one_joins_where_a_moved_one_was)
     cluster_fixture_must_join(&k, 3, 0);
     struct on_member standby = { .k = &k, .vote = REPLICA_STANDBY, .wanted = 1 };
     cr_expect(cluster_fixture_until(&k, has_votes, &standby, 20000));
+    cluster_fixture_close(&k);
+}
+
+/* The majority needs the member that moves, and the one that was down knows neither address. */
+Test(cluster_members, members_move_while_another_is_down)
+{
+    static struct cluster_fixture k;
+    three(&k);
+    cluster_fixture_down(&k, 2);
+    for (unsigned i = 0; i < 2; i++) {
+        struct on_member moved = { .k = &k, .i = i };
+        move(&k, i);
+        cluster_fixture_up(&k, i);
+        cr_assert(cluster_fixture_until(&k, all_know, &moved, 30000), "m%u", i);
+    }
+    struct on_member last = { .k = &k, .i = 1 };
+    cluster_fixture_up(&k, 2);
+    cr_expect(cluster_fixture_until(&k, all_know, &last, 30000));
     cluster_fixture_close(&k);
 }
 
