@@ -122,9 +122,12 @@ def check_offline_client(w):
     if w.ca_started:
         return  # the copy would take the client off the list of those that wait
     config = copy_of_client("offline", w.serving)
-    result = w.user("key list demo", config=config, codes=None, record=False)
-    if result.returncode != 0:
-        require(w.offline_may_need_trust and "client trust" in result.stderr, f"the offline client: {result.stderr.strip()}")
+    if not w.offline_needs_trust:  # the error may take a client's full timeout, so it is checked once
+        result = w.user("key list demo", config=config, codes=None, record=False)
+        w.offline_needs_trust = result.returncode != 0
+        require(result.returncode == 0 or (w.offline_may_need_trust and "client trust" in result.stderr),
+                f"the offline client: {result.stderr.strip()}")
+    if w.offline_needs_trust:
         w.trust_ca(config, record=False)
     with w.new_login(config=config) as token:
         check_keys(w, token)

@@ -65,11 +65,6 @@ def eventually(what, check, seconds=PROCEDURE_SECONDS):
         pause = min(1.5 * pause, 0.5)
 
 
-def retried(reason):
-    with open(os.environ.get("RINGKEEP_TEST_RETRIES", "/dev/stderr"), "a") as log:
-        print("retry", reason, file=log)
-
-
 def new_password(name):
     """Returns the file of a new password. Such files never change, so the model can refer to earlier ones."""
     path = Path(f"secrets/{name}.pin")

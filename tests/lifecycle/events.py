@@ -20,7 +20,7 @@ EVENTS = {}
 
 
 def event(weight, possible=lambda w: True, targets=None):
-    """`targets` lists the members or keys from which the event takes one as its argument."""
+    """`targets` lists the members, keys or modes from which the event takes one as its argument."""
     def register(function):
         EVENTS[function.__name__] = Event(function, weight, lambda w: possible(w) and (not targets or targets(w)), targets)
         return function
@@ -33,6 +33,17 @@ def serving(w):
 
 def can_spare_one(w):
     return len(w.members) >= 3 and not w.absent
+
+
+def stopped(w):
+    return [m for m in w.members if not m.process]
+
+
+def can_remove_from(w, count):
+    """Whether a cluster of this size keeps its majority without a running member, whoever votes."""
+    if any(len(m.known_peers & set(w.members)) < 3 for m in stopped(w)):
+        return False  # a stopped member must still know a voter afterward, and one peer may be the standby
+    return count >= (5 if stopped(w) else 4 if w.absent else 3)
 
 
 def key_names(w):
@@ -64,9 +75,17 @@ def join(w):
     w.join()
 
 
-@event(2, lambda w: len(w.serving) >= 3, serving)
+@event(2, lambda w: can_remove_from(w, len(w.members)), serving)
 def remove(w, member):
+    peer = next(m for m in w.serving if m is not member)
+    eventually("enough members vote", lambda: peer.admin(f"member remove {member} --dry-run", record=False))
     w.drop(member, "remove")
+
+
+@event(2, lambda w: len(w.members) == 3 and stopped(w))
+def remove_needed_voter(w):
+    at, needed = w.serving
+    require("no majority" in at.admin(f"member remove {needed} {w.po}", codes=(1,)).stderr, "the refusal gives another reason")
 
 
 @event(1, can_spare_one, serving)
@@ -77,7 +96,7 @@ def expel(w, member):
     logins_and_activations_end(w)
 
 
-@event(4, lambda w: len(w.members) >= 3, lambda w: w.members)
+@event(4, lambda w: len(w.members) >= 3, lambda w: w.members if can_remove_from(w, len(w.members) + 1) else w.absent)
 def replace(w, member):
     """The member is lost, unless that would cost the majority."""
     lost = w.absent in ([], [member])
@@ -85,10 +104,13 @@ def replace(w, member):
         member.stop(crash=True)
         w.settle()
     w.join()
-    w.drop(member, "delete" if lost else "remove")
+    if lost:
+        w.drop(member, "delete")
+    else:
+        remove(w, member)
 
 
-@event(2, lambda w: len(w.members) >= 3)
+@event(2, lambda w: len(w.members) >= 3 and not stopped(w))
 def replace_two(w):
     first, second = w.serving[:2]
     replace(w, first)
@@ -123,7 +145,7 @@ def crash(w, member):
     member.stop(crash=True)
 
 
-@event(12, targets=lambda w: [m for m in w.members if not m.process])
+@event(12, targets=stopped)
 def start(w, member):
     member.start()
     member.wait_unsealed()
@@ -254,9 +276,9 @@ def restore_smk(w, survivor):
 
 # -- restores into the running cluster --
 
-@event(3)
-def restore_keyring(w):
-    old, with_destroyed = w.backup_state, w.random.random() < 0.5
+@event(3, targets=lambda w: ["plain", "with-destroyed"])
+def restore_keyring(w, mode):
+    old, with_destroyed = w.backup_state, mode == "with-destroyed"
     w.admin(f"keyring delete demo destroy {w.co}")
     logins_have_ended(w)
     w.state = dataclasses.replace(old, po=w.state.po, co=w.state.co, credentials=old.credentials & w.state.credentials,

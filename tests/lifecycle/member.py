@@ -12,6 +12,7 @@ SO = "--so-pin-file secrets/so.pin"
 class Member:
     def __init__(self, name, host):
         self.name, self.process, self.tampered = name, None, False
+        self.known_peers = set()
         Path(name).mkdir()
         self.configure(host)
         self.start()

@@ -16,8 +16,7 @@ parallel_excerpt() { grep -v '^ok ' "$out/$1.log"; }
 
 run_seed() { # seed-NUMBER
     local failed=0 TIMEFORMAT='%0U + %0S'
-    : >"$out/$1.retries"
-    RINGKEEP_TEST_RETRIES=$out/$1.retries WAIT_FACTOR=${WAIT_FACTOR:-1} \
+    WAIT_FACTOR=${WAIT_FACTOR:-1} \
         timeout -k 30 1h "${isolated[@]}" tests/lifecycle/seed.sh "${1#seed-}" "${EVENTS:-10}" >"$out/$1.log" 2>&1 </dev/null &
     echo $! >"$out/$1.pid"
     { time wait $! || failed=1; } 2>"$out/$1.times"

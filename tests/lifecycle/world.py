@@ -9,12 +9,11 @@ import copy
 import os
 import re
 import shutil
-import time
 from contextlib import contextmanager
 from pathlib import Path
 
 from application import Application
-from commands import RECOVERY_SECONDS, eventually, fields, new_password, note, require, retried, run
+from commands import RECOVERY_SECONDS, eventually, fields, new_password, note, require, run
 from gateway import Gateway
 from member import SO, Member
 from model import AesVersion, State
@@ -25,7 +24,6 @@ ONLINE_CLIENTS = ("operator", "pkcs11", "stc", "ha", "client")  # the last is th
 FIXED_PIN = "secrets/fixed.pin"  # of everything whose password no event changes
 DOMAIN = "--domain-pin-file secrets/domain.pin"
 ANCHOR = "anchor"  # a key in each keyring that no event removes
-MAX_BUSY_ATTEMPTS = 10
 
 
 class World:
@@ -44,7 +42,7 @@ class World:
         self.lapsed = set()  # the members that have lost the activation
         self.group_may_differ = False
         self.ca_started = None
-        self.offline_may_need_trust, self.offline_missed_rotations = False, 0
+        self.offline_may_need_trust, self.offline_needs_trust, self.offline_missed_rotations = False, False, 0
 
     def unique(self, prefix):
         self.serials[prefix] += 1
@@ -97,6 +95,7 @@ class World:
                 row = rows[other.name]
                 require((row["alive"], row["state"], row["address"]) == ("yes", "authorized", other.endpoint), f"it shows {row}")
             require(any(rows[m.name]["role"] == "leader" for m in self.members if m.process), "it has no leader")
+            member.known_peers = set(self.members) - {member}
             return status["applied"]
         applied = {m: eventually(f"{m} sees its peers", lambda: check(m)) for m in self.serving}
         latest = max(applied.values())
@@ -112,17 +111,9 @@ class World:
         self.settle()
 
     def drop(self, member, command):
-        """Removes or deletes a member. The manual says to repeat the command if it reports `busy`."""
         self.members.remove(member)
         self.offline_may_need_trust = True
-        at = self.random.choice(self.serving)
-        for _ in range(MAX_BUSY_ATTEMPTS):
-            result = at.admin(f"member {command} {member} {self.po}", codes=None)
-            if result.returncode == 0 or "busy" not in result.stderr:
-                break
-            retried(f"member {command}: busy")
-            time.sleep(1)
-        require(result.returncode == 0, f"member {command} {member}: {result.stderr.strip()}")
+        self.admin(f"member {command} {member} {self.po}")
         member.stop()
 
     # -- clients and keyrings --
@@ -135,7 +126,7 @@ class World:
 
     def register_offline(self):
         self.register("offline")
-        self.offline_may_need_trust, self.offline_missed_rotations = False, 0
+        self.offline_may_need_trust, self.offline_needs_trust, self.offline_missed_rotations = False, False, 0
 
     def trust_ca(self, config, **options):
         status = self.serving[0].query("ca rotate status")
