@@ -243,9 +243,9 @@ enum err client_transfer_show(const struct client_transfer *t,
         }
         if (o.handle != 0 || o.blob != NULL || container_is_preview(t->wire->message.step)) {
             deliver(&d, &o);
-        } else if (*cb != NULL || is_version(&o)) {
-            TRY(deliver_stored(t, &d));
+            continue;
         }
+        TRY(*cb != NULL || is_version(&o) ? deliver_stored(t, &d) : ERR_OK);
     }
     return ERR_OK;
 }

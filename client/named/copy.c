@@ -75,8 +75,8 @@ enum err named_send_unguarded(struct named_copy *x,
             keys[i].object_id = ids.data + i * ID_SIZE;
         }
         const enum err e = send(arg, keys, batch, &sent);
-        if (e != ERR_KEY_GUARDED) {
-            TRY(e);
+        TRY(e == ERR_KEY_GUARDED ? ERR_OK : e);
+        if (e == ERR_OK) {
             batch = MIN(2 * batch, LIMIT_CONTAINER_OBJECTS);
         } else if (batch > 1) {
             batch /= 2;
@@ -229,9 +229,10 @@ static enum err clone_unguarded(const struct plan *p)
 {
     BUF_SCOPED ids = { 0 };
     for (size_t i = 0; i < p->v->count; i++) {
-        if ((p->v->item[i].tag & PLAN_SEND) != 0) {
-            TRY(buf_append(&ids, bytes_of(p->v->item[i].id, ID_SIZE), p->v->count * ID_SIZE));
+        if ((p->v->item[i].tag & PLAN_SEND) == 0) {
+            continue;
         }
+        TRY(buf_append(&ids, bytes_of(p->v->item[i].id, ID_SIZE), p->v->count * ID_SIZE));
     }
     TRY(named_send_unguarded(p->x, p->v, buf_bytes(&ids), clone_batch, p->x));
     for (size_t i = 0; i < p->v->count; i++) {
@@ -251,10 +252,11 @@ static enum err send_items(const struct plan *p)
     for (size_t i = 0; i < p->v->count; i++) {
         struct inventory_item *item = &p->v->item[i];
         TRY(plan_includes(item) && !is_orphan(p, item) ? plan_item(p, item) : ERR_OK);
-        if ((item->tag & PLAN_SEND) != 0) {
-            TRY(plan_list_add(&list, item));
-            seeded += action_of(p->x, item) == STORED_DO_SEED ? 1 : 0;
+        if ((item->tag & PLAN_SEND) == 0) {
+            continue;
         }
+        TRY(plan_list_add(&list, item));
+        seeded += action_of(p->x, item) == STORED_DO_SEED ? 1 : 0;
     }
     const enum err e = plan_carry(p, &list, NULL);
     const bool continues =

@@ -146,11 +146,12 @@ static enum err store_copy(const struct plan *p,
     for (struct inventory_item *item = head; item != NULL && !m.other_key; item = item->next) {
         struct key_rename rename;
         enum plan_presence presence = PLAN_SAME;
-        if (plan_includes(item) && !stored_is_record(item->kind) &&
-            item->version >= m.result.min_available) {
-            plan_rename(c, item, &rename);
-            TRY(plan_compare(p, rename.object_id, item, &presence));
+        if (!plan_includes(item) || stored_is_record(item->kind) ||
+            item->version < m.result.min_available) {
+            continue;
         }
+        plan_rename(c, item, &rename);
+        TRY(plan_compare(p, rename.object_id, item, &presence));
         m.other_key = presence == PLAN_DIFFERENT;
         TRY(presence == PLAN_ABSENT ? plan_list_add(&missing, item) : ERR_OK);
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/base/text.h"
+#include "client/link/internal.h"
 
 static bool is_target(const struct inventory_item *item)
 {
@@ -42,7 +43,8 @@ static enum err check_alone(const struct record_store *s, const struct inventory
     struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
     struct key_state k;
     uint8_t id[ID_SIZE];
-    if (label.name.size == 0 || label.name.size > STORED_NAME_MAX) {
+    if ((!is_key(item) && item->kind != STORED_PUBLIC_KEY) || label.name.size == 0 ||
+        label.name.size > STORED_NAME_MAX) {
         return ERR_OK;
     }
     memcpy(name, label.name.data, label.name.size);
@@ -59,16 +61,18 @@ static enum err check_alone(const struct record_store *s, const struct inventory
 
 enum err named_check_deletions(const struct record_store *s, const struct inventory *v)
 {
+    if (ringkeep_login_role(s->client, s->keyring_id) == RINGKEEP_ROLE_CU) {
+        client_text_set("the CU role cannot destroy stored objects: log in as the KRCO");
+        return ERR_ROLE;
+    }
     for (size_t i = 0; i < v->count; i++) {
         const struct inventory_item *item = &v->item[i], *head = item->head;
         if (!is_target(item)) {
             continue;
         }
-        if (head->kind == STORED_KEY_STATE) {
-            TRY(check_allowed(bytes_of_text(head->name), buf_bytes(&head->value)));
-        } else if (is_key(item) || item->kind == STORED_PUBLIC_KEY) {
-            TRY(check_alone(s, item));
-        }
+        TRY(head->kind == STORED_KEY_STATE
+                ? check_allowed(bytes_of_text(head->name), buf_bytes(&head->value))
+                : check_alone(s, item));
     }
     return ERR_OK;
 }
@@ -108,9 +112,10 @@ enum err named_destroy_prepare(const struct record_store *s,
     BUF_SCOPED ids = { 0 };
     TRY(named_check_destroyable(v));
     for (size_t i = 0; i < v->count; i++) {
-        if (is_target(&v->item[i]) && is_key(&v->item[i])) {
-            TRY(buf_append(&ids, bytes_of(v->item[i].id, ID_SIZE), v->count * ID_SIZE));
+        if (!is_target(&v->item[i]) || !is_key(&v->item[i])) {
+            continue;
         }
+        TRY(buf_append(&ids, bytes_of(v->item[i].id, ID_SIZE), v->count * ID_SIZE));
     }
     const struct client_intent intent = { .action = APPROVAL_TO_DESTROY, .ids = buf_bytes(&ids) };
     return ids.size == 0 ? ERR_OK : client_grant_begin(grant, s->client, s->keyring_id, &intent);
@@ -161,7 +166,9 @@ enum err named_destroy_items(const struct record_store *s,
             }
             const enum err e =
                 phase == PHASE_KEY_STATES ? delete_unchanged(s, item) : destroy(arg, item);
-            TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+            if (e != ERR_OK && e != ERR_NOTFOUND) {
+                return e;
+            }
         }
     }
     return ERR_OK;

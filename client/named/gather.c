@@ -183,6 +183,14 @@ static enum err fetch_part(struct gathering *g,
     return part == KEY_PART_HMAC ? ERR_OK : fetch_kmip(g, id);
 }
 
+static enum err fetch_version(struct gathering *g, const struct key_state *k, uint32_t version)
+{
+    for (unsigned part = 0; part < KEY_PARTS; part++) {
+        TRY(unless_absent(fetch_part(g, k, version, part)));
+    }
+    return ERR_OK;
+}
+
 enum err named_gather_versions(const struct record_store *s,
                                const char *name,
                                uint32_t first,
@@ -198,9 +206,7 @@ enum err named_gather_versions(const struct record_store *s,
     v->item->tag |= NAMED_CONTEXT;
     last = MIN(last, k.latest + 1);
     for (uint64_t version = MAX(first, k.oldest); version <= last; version++) {
-        for (unsigned part = 0; part < KEY_PARTS; part++) {
-            TRY(unless_absent(fetch_part(&g, &k, (uint32_t)version, part)));
-        }
+        TRY(fetch_version(&g, &k, (uint32_t)version));
     }
     TRY(inventory_group(v));
     for (size_t i = 1; i < v->count; i++) {
@@ -235,10 +241,11 @@ enum err named_gather_key(const struct record_store *s,
 enum err named_selected_ids(const struct inventory *v, struct buf *ids)
 {
     for (size_t i = 0; i < v->count; i++) {
-        if (named_is_selected(&v->item[i])) {
-            TRY(buf_append(ids, bytes_of(v->item[i].id, ID_SIZE),
-                           (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE));
+        if (!named_is_selected(&v->item[i])) {
+            continue;
         }
+        TRY(buf_append(ids, bytes_of(v->item[i].id, ID_SIZE),
+                       (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE));
     }
     return ERR_OK;
 }

@@ -91,19 +91,21 @@ static enum err carry(struct named_copy *x,
                       const struct key_rename *renames,
                       size_t count)
 {
+    BUF_SCOPED choices = { 0 };
     struct sealed *s = x->source;
     const size_t batch = renames != NULL ? CONTAINER_RENAMES : LIMIT_CONTAINER_OBJECTS;
-    for (size_t i = 0; i < count;) {
-        BUF_SCOPED choices = { 0 };
+    for (size_t i = 0, chosen = 0; i < count; i++) {
         s->offset = items[i]->tag >> OFFSET_SHIFT;
-        for (size_t n = 0; n < batch && i < count && items[i]->tag >> OFFSET_SHIFT == s->offset;
-             n++, i++) {
-            TRY(key_choices_add(&choices, items[i]->id, renames != NULL ? &renames[i] : NULL));
+        TRY(key_choices_add(&choices, items[i]->id, renames != NULL ? &renames[i] : NULL));
+        if (++chosen < batch && i + 1 < count && items[i + 1]->tag >> OFFSET_SHIFT == s->offset) {
+            continue;
         }
         TRY(unpack(s, &(struct client_unpacking){
                           .choices = buf_bytes(&choices), .cb = x->stored, .arg = x->arg }));
+        buf_clear(&choices);
+        chosen = 0;
         if (x->progress != NULL && renames == NULL) {
-            x->progress(x->arg, i);
+            x->progress(x->arg, i + 1);
         }
     }
     return ERR_OK;

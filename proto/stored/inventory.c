@@ -171,9 +171,10 @@ static enum err attach_linked(const struct inventory *v)
 {
     BUF_SCOPED keys = { 0 };
     for (size_t i = 0; i < v->count; i++) {
-        if (is_key(v->item[i].kind) && !bytes_all_zero(bytes_of(v->item[i].link, ID_SIZE))) {
-            TRY(index_add(&keys, v->item[i].link, i));
+        if (!is_key(v->item[i].kind) || bytes_all_zero(bytes_of(v->item[i].link, ID_SIZE))) {
+            continue;
         }
+        TRY(index_add(&keys, v->item[i].link, i));
     }
     index_sort(&keys);
     for (size_t i = 0; i < v->count; i++) {

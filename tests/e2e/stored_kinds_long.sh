@@ -43,8 +43,8 @@ expect() {
 
 MEMBERS=1 t "a cluster is up" up
 cd "$DIR" && umask 077 && mkdir vault || exit
-co=(--co-pin-file "$(pin co)")
-delete_keyring() { admin m1 keyring delete demo destroy "${co[@]}"; }
+as_co=(--co-pin-file "$(pin co)")
+delete_keyring() { admin m1 keyring delete demo destroy "${as_co[@]}"; }
 t "the first keyring gives up its label" delete_keyring
 for k in demo cloned used archived inserted mirror single; do t "keyring $k joins a domain" domain_keyring $k; done
 t "two of them form an HA group" as_user hagroup create group demo mirror
@@ -116,13 +116,13 @@ t "a gateway is logged in to the source" serve
 roll_over() (
     # shellcheck source=tests/lib/rollover.sh
     . "$here/tests/lib/rollover.sh"
-    roll
+    roll "$@"
 )
 t "the SMK is replaced" roll_over
 expect "rollover" rollover 'OBJECT|ANNEX'
 
 restore() { admin m1 backup restore "$DIR/all.rkbackup" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" "$@"; }
-restore_keyring() { restore --keyring demo "${co[@]}" --pin-file "$(pin demo)" "$@"; }
+restore_keyring() { restore --keyring demo "${as_co[@]}" --pin-file "$(pin demo)" "$@"; }
 t "a backup is created" admin m1 backup create --out "$DIR/all.rkbackup"
 t "every object is destroyed" stored wipe
 t "the destroyed keys are restored" reporting 0 restore_keyring --with-destroyed

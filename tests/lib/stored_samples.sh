@@ -65,7 +65,7 @@ make_MODULE_CODE() { load probe.rkm && printf c >count; }
 use_MODULE_CODE() { as_user module call "$R" probe --in count; }
 # A counter that was lost would not reach 8 again within one round of checks.
 make_MODULE_STATE() { for _ in {1..8}; do use_MODULE_CODE || return; done; }
-use_MODULE_STATE() { [[ $(use_MODULE_CODE) > 08 ]]; }
+use_MODULE_STATE() { local count; count=$(use_MODULE_CODE) && ((16#$count > 8)); }
 make_MASKING_KEY() { three_versions demo outside && as_user key config demo outside --deletion allow && as_user key extract demo outside --out outside.blob; }
 use_MASKING_KEY() { as_user key insert "$R" outside.blob && opens "$R" outside outside.3; }
 
