@@ -61,6 +61,7 @@ t "another rotation starts" rotate start
 t "which a client completes" wait_ok 15 "its report" reports offline offline
 t "m1 is recovered" recover
 t "the application logs in again" resumes
+t "the lost members must be deleted first" refused_text 4 'start or delete the members' trusts client trust_fingerprint
 for m in m2 m3; do t "$m is deleted" delete $m m1; done
 for c in client offline; do t "$c still signs" signs $c; done
 t "but one survivor cannot vouch for a login key, so both wait" ca_reaches clients_waiting 2

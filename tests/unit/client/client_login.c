@@ -135,6 +135,28 @@ Test(client_login, a_refused_hello_reveals_a_new_recovery_epoch, .timeout = 60)
     close_all();
 }
 
+Test(client_login, a_member_of_another_epoch_is_refused_while_the_cluster_serves, .timeout = 60)
+{
+    open_all(2);
+    fake_cluster_stop(&f, 1);
+    cr_assert_eq(login_with(f.password), ERR_OK);
+    f.recovery_epoch[0] ^= 1; /* only member 1 is asked from here on */
+    fake_cluster_start(&f, 1);
+    struct client_sleeper sleeper = { .event = -1 };
+    struct client_conn *conn = NULL;
+    client_lock(c);
+    client_mux_retire(c, 1, NULL);
+    cr_assert_eq(client_mux_take(c, 1, false, &conn), ERR_OK);
+    while (!conn->ready && !conn->broken) {
+        client_mux_wait(c, &sleeper, c->now_ms + 10);
+    }
+    cr_expect_eq(conn->error, ERR_LAGGING);
+    cr_expect_neq(c->recovery_epoch[0], f.recovery_epoch[0]);
+    client_mux_give(c, conn);
+    client_unlock(c);
+    close_all();
+}
+
 /* -- login keys ------------------------------------------------------------------------- */
 
 Test(client_login, a_new_login_key_needs_two_signers, .timeout = 60)
