@@ -51,6 +51,7 @@ struct find_op {
     bool by_change;                     /* what changed after `last`, which is an index then */
     uint64_t at;                        /* the index whose changes are being taken */
     uint64_t gone[2 * LIMIT_FIND_ROWS]; /* and rows that went while they were being read */
+    uint8_t gone_id[2 * LIMIT_FIND_ROWS][ID_SIZE];
     unsigned gone_count;
     bool paused;                   /* the chunk ended before the page was full */
     const struct store_view *view; /* while changes are taken */
@@ -153,18 +154,25 @@ static void go_on(struct request *r)
     wait_for_turn(r);
 }
 
+static void add_gone(struct find_op *op, uint64_t handle, const uint8_t object_id[ID_SIZE])
+{
+    memcpy(op->gone_id[op->gone_count], object_id, ID_SIZE);
+    op->gone[op->gone_count++] = handle;
+}
+
 static void answer(struct request *r)
 {
     struct find_op *op = r->state;
     Ringkeep__ObjectInfo info[LIMIT_FIND_ROWS], *pointers[LIMIT_FIND_ROWS];
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    size_t size = 1024, count = 0;
+    reply.has_gone_ids = ((const Ringkeep__Find *)r->message)->with_ids;
+    size_t size = 1024 + (reply.has_gone_ids ? sizeof op->gone_id : 0), count = 0;
     for (unsigned i = 0; i < op->count; i++) {
         const struct find_row *row = &op->row[i];
         if (row->gone) {
             /* Left out of changes, it would stay with the client as it was before them. */
             if (op->by_change) {
-                op->gone[op->gone_count++] = row->handle;
+                add_gone(op, row->handle, row->object_id);
             }
             continue;
         }
@@ -198,6 +206,7 @@ static void answer(struct request *r)
     reply.changes_until = op->last;
     reply.n_gone = op->gone_count;
     reply.gone = op->gone;
+    reply.gone_ids = wire_data(bytes_of(op->gone_id, (size_t)op->gone_count * ID_SIZE));
     reply.has_changed_index = op->filter.kind != FILTER_NONE;
     reply.changed_index = op->changed_index;
     r->index = op->index;
@@ -417,8 +426,12 @@ static enum err take_change(void *arg, const struct change *c)
     if (is_hidden(r, c->is_private) || module_owns_id(c->object_id)) {
         return ERR_OK;
     }
+    if (op->count == LIMIT_FIND_ROWS || op->gone_count == LIMIT_FIND_ROWS) {
+        op->full = op->more = true; /* a large insertion: the next page repeats this index */
+        return ERR_NOTFOUND;
+    }
     if (c->generation == 0) {
-        op->gone[op->gone_count++] = c->handle;
+        add_gone(op, c->handle, c->object_id);
         return ERR_OK;
     }
     return take_changed(r, c);
@@ -501,6 +514,9 @@ static void look(struct request *r, const struct store_view *view)
     }
     if (e != ERR_OK && e != ERR_NOTFOUND) {
         request_fail(r, e);
+    } else if (op->by_change && op->full &&
+               op->last == ((const Ringkeep__Find *)r->message)->changes_after) {
+        start_over(r);
     } else if (!op->paused || task_expired(&r->task)) {
         op->more = op->more || op->paused;
         ask_more(r);
