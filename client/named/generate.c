@@ -6,6 +6,7 @@
 #include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/named/key.h"
+#include "proto/key/change_times.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -182,6 +183,7 @@ static enum err inherit(const struct record_store *s, const uint8_t *id, struct 
         CKA_START_DATE,
         CKA_END_DATE,
         CKA_RINGKEEP_ASSIGNED,
+        CHANGE_TIMES_ATTRIBUTE,
         CKA_RINGKEEP_GUARD, /* the core passes it on */
     };
     struct ringkeep_object o;

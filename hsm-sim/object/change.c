@@ -5,8 +5,10 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
+#include "hsm-sim/object/bounds.h"
 #include "hsm-sim/object/object.h"
 #include "hsm-sim/object/rules.h"
+#include "proto/key/change_times.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
 #include "sks/attributes.h"
@@ -112,6 +114,30 @@ enum err object_change(struct bytes template, struct buf *a, struct key_info *in
     bool modifiable = true;
     (void)attributes_find_bool(buf_bytes(a), CKA_MODIFIABLE, &modifiable);
     return modifiable ? change_all(template, NULL, a, info) : ERR_ATTRIBUTE_READ_ONLY;
+}
+
+enum err object_note_changes(struct bytes before,
+                             uint64_t now_us,
+                             struct buf *a,
+                             const struct key_info *info)
+{
+    BUF_SCOPED noted = { 0 };
+    struct template_entry entry;
+    enum err e = buf_append(&noted, buf_bytes(a), LIMIT_BLOB);
+    for (size_t at = 0; e == ERR_OK && template_next(buf_bytes(a), &at, &entry) == ERR_OK;) {
+        const struct object_rule *rule = object_rule_find(entry.type);
+        struct bytes old;
+        if (rule != NULL && rule->change == OBJECT_FREE &&
+            (template_get(before, entry.type, &old) != ERR_OK || !bytes_equal(old, entry.value))) {
+            e = change_times_put(&noted, entry.type, now_us);
+        }
+    }
+    if (e != ERR_OK || template_check(buf_bytes(&noted)) != ERR_OK ||
+        object_bounds_size(buf_bytes(&noted), info, 0) != ERR_OK) {
+        return e == ERR_NOMEM ? e : ERR_OK;
+    }
+    buf_clear(a);
+    return buf_append(a, buf_bytes(&noted), LIMIT_BLOB);
 }
 
 enum err object_copy(struct bytes template,

@@ -8,6 +8,7 @@
 #include "hsm-sim/mechanism/mechanism.h"
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/object/rules.h"
+#include "proto/key/change_times.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
@@ -166,6 +167,10 @@ enum err object_next(struct bytes template,
     uint32_t before = entry->type;
     bool first = *at == 0;
     enum err e = template_next(template, at, entry);
+    /* A client of 0.4.0 copies it into the template of a key's next version. */
+    if (e == ERR_OK && entry->type == CHANGE_TIMES_ATTRIBUTE) {
+        e = template_next(template, at, entry);
+    }
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? e : ERR_TEMPLATE;
     }

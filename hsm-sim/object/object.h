@@ -59,6 +59,12 @@ enum err object_info_from_public(struct bytes a, struct key_info *out) MUST_USE;
  * and flags only become narrower. change: SET_ATTRIBUTES. copy: A of the new object,
  * of this id, stored or not; ERR_PROHIBITED where the object is not COPYABLE. */
 enum err object_change(struct bytes template, struct buf *a, struct key_info *info) MUST_USE;
+/* Adds the change times of the freely changeable attributes that differ from `before`, if they fit.
+ */
+enum err object_note_changes(struct bytes before,
+                             uint64_t now_us,
+                             struct buf *a,
+                             const struct key_info *info) MUST_USE;
 enum err object_copy(struct bytes template,
                      const uint8_t id[ID_SIZE],
                      bool token,

@@ -382,6 +382,18 @@ static enum err may_change(const struct key_use *use, uint64_t now_s)
                                &use->worker->denial);
 }
 
+/* Only a keyring that allows cloning can be in an HA group. */
+static enum err note_changes(const struct key_use *use, struct buf *changed)
+{
+    const struct seal_opened *o = &use->opened;
+    if (o->header.kind == BLOB_SESSION ||
+        !policy_on(use->keys->session_info.policies, POLICY_SECRET_CLONING)) {
+        return ERR_OK;
+    }
+    return object_note_changes(o->a, worker_later_generation(use->worker, use->keys), changed,
+                               o->has_info ? &o->info : NULL);
+}
+
 enum err worker_set_attributes(struct worker *w, const struct core_request *r, struct answer *a)
 {
     KEY_USE_SCOPED use = { 0 };
@@ -396,6 +408,7 @@ enum err worker_set_attributes(struct worker *w, const struct core_request *r, s
     TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
     TRY(object_change(r->section[CORE_IN(SET_ATTRIBUTES, template)], &changed,
                       use.opened.has_info ? &use.opened.info : NULL));
+    TRY(note_changes(&use, &changed));
     before = use.opened.a.size + use.opened.info.material.size;
     use.opened.a = buf_bytes(&changed);
     TRY(object_bounds_size(use.opened.a, use.opened.has_info ? &use.opened.info : NULL, before));

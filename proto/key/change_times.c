@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The change times are a nested attribute list of u64 values. */
+#include "proto/key/change_times.h"
+
+#include "base/limits.h"
+#include "proto/key/template.h"
+
+static struct bytes list_of(struct bytes attributes)
+{
+    struct bytes list;
+    return template_get(attributes, CHANGE_TIMES_ATTRIBUTE, &list) == ERR_OK ? list
+                                                                             : bytes_of("", 0);
+}
+
+uint64_t change_times_get(struct bytes attributes, uint32_t type)
+{
+    uint64_t time_us = 0;
+    return template_get_u64(list_of(attributes), type, &time_us) == ERR_OK ? time_us : 0;
+}
+
+enum err change_times_put(struct buf *attributes, uint32_t type, uint64_t now_us)
+{
+    BUF_SCOPED list = { 0 };
+    const uint64_t previous_us = change_times_get(buf_bytes(attributes), type);
+    TRY(buf_append(&list, list_of(buf_bytes(attributes)), LIMIT_TEMPLATE));
+    TRY(template_put_u64(&list, type, now_us > previous_us ? now_us : previous_us + 1));
+    return template_put(attributes, CHANGE_TIMES_ATTRIBUTE, buf_bytes(&list));
+}

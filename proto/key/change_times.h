@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* An attribute in which the core notes when an object's other attributes last changed. It travels
+ * with clones and backups, so an HA group can order two labels (docs/internals/ha-groups.md). */
+#ifndef RINGKEEP_PROTO_KEY_CHANGE_TIMES_H
+#define RINGKEEP_PROTO_KEY_CHANGE_TIMES_H
+
+#include "base/bytes.h"
+
+#define CHANGE_TIMES_ATTRIBUTE 0xd24b0080u /* ignored in templates */
+
+/* Unix time in microseconds, or 0 if the attribute never changed. */
+uint64_t change_times_get(struct bytes attributes, uint32_t type);
+/* The new time exceeds the previous one, whatever now_us is. */
+enum err change_times_put(struct buf *attributes, uint32_t type, uint64_t now_us) MUST_USE;
+
+#endif
