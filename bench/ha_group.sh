@@ -45,3 +45,7 @@ idle=$(timed "${synchronize[@]}")
 created=$(timed "$BUILD/tests/standalone/ha_client" "$DIR/client/ringkeep.conf" demo "$HA_PIN" fill "$KEYS")
 copied=$(timed "${synchronize[@]}")
 awk -v n="$KEYS" '{ printf "bench ha_synchronize ratio=%.2f keys=%d seconds=%s create_seconds=%s rss_kib=%d idle_rss_kib=%d goal=2.0\n", $1 / $3, n, $1, $3, $2, $6 }' <<<"$copied $created $idle"
+# A new process, including its logins, beside one that reads every key of one member.
+agreed=$(timed "$BUILD/ringkeep" --config "$HA_CONF" --pin-file "$HA_PIN" hagroup list demo-ha --check)
+listed=$(timed "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" --pin-file "$HA_PIN" key list demo)
+awk -v n="$KEYS" '{ printf "bench ha_compare ratio=%.2f keys=%d seconds=%s idle_seconds=%s list_seconds=%s\n", $1 / $3, n, $1, $3, $5 }' <<<"$agreed $idle $listed"

@@ -42,8 +42,11 @@ enum err client_guards_read(struct ringkeep_client *c,
     struct client_request r = { CLIENT_REQUEST(keyring_id, GUARDS, m), .prepare = check_member };
     memcpy(out->keyring_id, keyring_id, ID_SIZE);
     buf_clear(&out->rules);
-    if (client_is_virtual(c, keyring_id) || ringkeep_login_role(c, keyring_id) == 0) {
+    if (ringkeep_login_role(c, keyring_id) == 0) {
         return ERR_OK;
+    }
+    if (client_is_virtual(c, keyring_id)) {
+        return (enum err)VIRTUAL_CALL(c, keyring_id, VIRTUAL_GUARDS, .out = out);
     }
     enum err e = client_call_run(client_route(c, keyring_id), &r);
     e = e == ERR_OK ? buf_append(&out->rules, client_pb_bytes(r.reply->data), LIMIT_ANNEX_SECTION)
@@ -247,8 +250,11 @@ enum err client_grant_begin(struct client_grant *g,
 {
     CLIENT_GUARDS_SCOPED guards = { 0 };
     BUF_SCOPED entries = { 0 };
-    if (g->client != NULL || client_is_virtual(c, keyring_id)) {
+    if (g->client != NULL || g->members != NULL) {
         return ERR_OK;
+    }
+    if (client_is_virtual(c, keyring_id)) {
+        return (enum err)VIRTUAL_CALL(c, keyring_id, VIRTUAL_GRANT, .with = intent, .out = g);
     }
     struct plan p = { .client = client_route(c, keyring_id),
                       .grant = g,
@@ -277,7 +283,7 @@ enum err client_grant_begin(struct client_grant *g,
     return e;
 }
 
-void client_grant_end(struct client_grant *g)
+static void end_one(struct client_grant *g)
 {
     Ringkeep__ApprovalGrant m = RINGKEEP__APPROVAL_GRANT__INIT;
     struct client_request r = { CLIENT_REQUEST(g->keyring_id, APPROVAL_GRANT, m),
@@ -299,4 +305,14 @@ void client_grant_end(struct client_grant *g)
     } else {
         client_text_set_foreign(text);
     }
+}
+
+void client_grant_end(struct client_grant *g)
+{
+    while (g->member_count > 0) {
+        end_one(&g->members[--g->member_count]);
+    }
+    free(g->members);
+    g->members = NULL;
+    end_one(g);
 }

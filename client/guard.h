@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reports the guards of keys, and obtains one approval for a command of several requests. The core
- * enforces both (docs/internals/approval-format.md). For an HA group, use its keyrings. */
+ * enforces both (docs/internals/approval-format.md). An HA group has the rules of all its members.
+ */
 #ifndef RINGKEEP_CLIENT_GUARD_H
 #define RINGKEEP_CLIENT_GUARD_H
 
@@ -14,7 +15,7 @@ struct client_guards {
 };
 void client_guards_drop(struct client_guards *g);
 #define CLIENT_GUARDS_SCOPED __attribute__((cleanup(client_guards_drop))) struct client_guards
-/* One request. It finds no rules without a login, in a virtual slot, or at a member of 0.4.0. */
+/* One request. It finds no rules without a login, or at a member of 0.4.0. */
 enum err client_guards_read(struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],
                             struct client_guards *out) MUST_USE;
@@ -41,6 +42,8 @@ struct client_grant {
     struct ringkeep_client *client; /* NULL: nothing to end */
     uint8_t keyring_id[ID_SIZE];
     uint64_t number;
+    struct client_grant *members; /* of an HA group; owned */
+    unsigned member_count;
 };
 /* Call it after all other checks and before the first change, because it spends the approval. With
  * ERR_OK, no rule holds back what this thread does with those objects until client_grant_end. With

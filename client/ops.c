@@ -371,8 +371,8 @@ int ringkeep_destroy_key(struct ringkeep_client *c,
     m.has_authorization = key->authorization != NULL;
     m.authorization = client_pb_of(key->authorization, m.has_authorization ? ID_SIZE : 0);
     m.write = &write;
-    TRY(client_call_report(c, &r));
-    return (int)client_note_destroyed(root, keyring_id, key->object_id);
+    return (int)(root->groups != NULL ? root->groups->destroy(root, &r, key->object_id)
+                                      : client_call_report(c, &r));
 }
 
 /* -- use ---------------------------------------------------------------------------------- */

@@ -16,7 +16,7 @@ struct ringkeep_ha_member {
     char label[33];
     unsigned cluster; /* its number in the configuration */
     bool standby;
-    bool behind;   /* missed a change, and serves nothing until synchronized; known after a login */
+    bool behind;   /* lacks a change that another member has; known after a login */
     int error;     /* 0: reachable */
     uint64_t uses; /* key operations that it served for this client */
 };
@@ -24,14 +24,15 @@ struct ringkeep_ha_state {
     unsigned count;
     struct ringkeep_ha_member member[RINGKEEP_HA_MEMBERS];
 };
-/* Contacts every member. ERR_NOTFOUND: this is not a group's id. */
+/* Contacts and compares the members. ERR_NOTFOUND: this is not a group's id. */
 RINGKEEP_API int ringkeep_ha_state(struct ringkeep_client *c,
                                    const uint8_t group_id[16],
                                    struct ringkeep_ha_state *out);
 
 struct ringkeep_ha_sync {
     bool prune; /* remove the tombstones if every member is reachable and obeys them */
-    /* Optional. Receives each object that a member would not store, change or destroy. */
+    /* Optional. Receives each object that a member would not store, change or destroy. For a
+     * named key or the masking key, the object has only a label. */
     void (*on_refused)(void *arg,
                        const char *member,
                        const struct ringkeep_object *object,

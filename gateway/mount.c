@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/syserr.h"
+#include "client/ha/group.h"
 #include "gateway/gateway.h"
 #include "gateway/limits.h"
 #include "proto/password.h"
@@ -114,10 +115,33 @@ static enum err read_policies(struct gateway_mount *m)
     return ringkeep_logged_in(m->client, m->keyring_id) ? ERR_OK : ERR_LOGIN_REQUIRED;
 }
 
+/* Checks an HA group in this thread, because the event loop must not wait for a silent cluster. */
+static void supervise_group(struct gateway_mount *m, struct ha_group *g)
+{
+    SECRET_SCOPED password = { 0 };
+    if (ha_reachable(g) != g->all && read_password(m->config->pin_file, &password) == ERR_OK) {
+        (void)!ha_password_keep(g, secret_bytes(&password));
+    }
+    ha_supervise(g);
+    const unsigned degraded = (g->all & ~ha_reachable(g)) | (g->lasting > 0 ? ha_behind(g) : 0);
+    HA_EACH_OF (g, degraded & ~m->degraded, member) {
+        log_warn("mount %s: group member %s: %s; see 'ringkeep hagroup list'", m->config->name,
+                 member->name, member->error != 0 ? ringkeep_error_text(member->error) : "behind");
+    }
+    HA_EACH_OF (g, m->degraded & ~degraded, member) {
+        log_info("mount %s: group member %s is available again", m->config->name, member->name);
+    }
+    m->degraded = degraded;
+}
+
 static enum err connect_mount(struct gateway_mount *m)
 {
     if (!m->opened) {
         TRY(find_keyring(m));
+    }
+    struct ha_group *group = ha_find(m->client, m->keyring_id);
+    if (group != NULL && ringkeep_logged_in(m->client, m->keyring_id)) {
+        supervise_group(m, group);
     }
     enum err e = read_policies(m);
     if (err_class_of(e) == ERR_CLASS_LOGIN || e == ERR_PIN_MUST_CHANGE) {

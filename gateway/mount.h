@@ -21,6 +21,7 @@ struct gateway_mount {
     /* For the checking thread only. */
     struct secret rejected; /* not tried again, so that the gateway cannot lock the role */
     enum err last_error;
+    unsigned degraded; /* the members of its HA group that cannot serve everything */
 };
 
 /* Reads the client's configuration and checks the password file. Logs why it fails. */

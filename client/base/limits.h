@@ -75,11 +75,18 @@
 /* HA groups */
 #define LIMIT_HA_GROUPS 16u /* per client */
 #define LIMIT_HA_FILE 65536u
-#define LIMIT_HA_SILENCE_MS 400u  /* before a key operation moves to another cluster */
-#define LIMIT_HA_CHECK_MS 2000u   /* between health checks */
-#define LIMIT_HA_RETRY_MS 30000u  /* between automatic synchronizations that fail */
-#define LIMIT_HA_BATCH 1024u      /* objects per cloning call */
-#define LIMIT_HA_HANDLES 4194304u /* objects that one process has seen in a group */
+#define LIMIT_HA_SILENCE_MS 400u       /* before a key operation moves to another cluster */
+#define LIMIT_HA_CHECK_MS 2000u        /* between health checks */
+#define LIMIT_HA_RETRY_MS 30000u       /* between automatic synchronizations that fail */
+#define LIMIT_HA_REFUSED_MS 600000u    /* between attempts to repair the same differences */
+#define LIMIT_HA_SUPERVISED_MS 10000u  /* before calls take over the checks from a supervisor */
+#define LIMIT_HA_COMPARE_MS 1000u      /* for each request of a routine comparison */
+#define LIMIT_HA_LOOK_UPS 512u         /* in one comparison; beyond that it lists the members */
+#define LIMIT_HA_CHECKPOINT_READS 128u /* objects compared before a new checkpoint is stored */
+#define LIMIT_HA_GUARD_CACHE 256u      /* keys whose strictest members are remembered */
+#define LIMIT_HA_FAILED_LOGINS 3u      /* that a group causes at a member with another password */
+#define LIMIT_HA_BATCH 1024u           /* objects per cloning call */
+#define LIMIT_HA_HANDLES 4194304u      /* objects that one process has seen in a group */
 
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_SMK_SLOTS 100u                /* SMK backups per Backup HSM, as in Thales Luna 7 */

@@ -1,194 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs a call on a virtual slot, and carries a write to every reachable member. */
-#include <stdio.h>
-
+/* Dispatches a call on a virtual slot. */
 #include "client/ha/group.h"
-#include "client/base/limits.h"
-#include "client/ringkeep_blobs.h"
-
-struct write {
-    struct ha_group *group;
-    struct virtual_call call;
-    struct ha_member *first;
-    struct ha_objects made;                     /* by the first member */
-    struct buf blob[LIMIT_OBJECTS_PER_COMMAND]; /* virtual */
-    unsigned done;
-    bool buried; /* a member has the tombstone */
-};
-
-static void write_drop(struct write *w)
-{
-    ha_objects_drop(&w->made);
-    for (unsigned i = 0; i < LIMIT_OBJECTS_PER_COMMAND; i++) {
-        buf_drop(&w->blob[i]);
-    }
-}
-
-static enum err finish_at(struct write *w, const struct ha_member *m, const struct ha_objects *x)
-{
-    TRY(x->error);
-    for (unsigned i = 0; i < x->count; i++) {
-        TRY(x->blob[i].size > 0 ? ha_blob_add(&w->blob[i], m->bit, buf_bytes(&x->blob[i]))
-                                : ERR_OK);
-    }
-    if (w->call.op == VIRTUAL_DESTROY) {
-        /* A tombstone can be larger than its object, and a full member must be able to shrink. */
-        const enum err e = ha_tombstone_put(w->group, m, w->call.key->object_id);
-        TRY(e == ERR_FULL ? ERR_OK : e);
-        w->buried = w->buried || e == ERR_OK;
-    }
-    w->done |= m->bit;
-    return ERR_OK;
-}
-
-static enum err repeat_at(struct write *w, const struct ha_member *m)
-{
-    HA_OBJECTS_SCOPED copies = { 0 };
-    if (w->call.op >= VIRTUAL_CHANGE) {
-        struct virtual_call call = w->call;
-        call.arg = &copies;
-        const enum err e = ha_forward(m, &call);
-        TRY(e == ERR_NOTFOUND ? ERR_OK : e);
-        return finish_at(w, m, &copies);
-    }
-    const struct ringkeep_keyring from = { w->first->client, w->first->id },
-                                  to = { m->client, m->id };
-    struct ringkeep_key keys[LIMIT_OBJECTS_PER_COMMAND] = { 0 };
-    unsigned n = 0;
-    /* The public key of a session pair comes last, and has no blob to clone. */
-    for (; n < w->made.count && (w->call.token || w->made.blob[n].size > 0); n++) {
-        const struct ringkeep_object *o = &w->made.object[n];
-        keys[n] = (struct ringkeep_key){ o->object_id, o->blob, o->blob_size, NULL };
-    }
-    TRY((enum err)ringkeep_clone(&from, &to, keys, n, w->call.token ? NULL : ha_objects_keep,
-                                 &copies));
-    return finish_at(w, m, &copies);
-}
-
-/* Returns the last refusal by a healthy member, and its text. Outages are not errors. */
-static enum err replicate(struct write *w, char text[LIMIT_ERROR_TEXT])
-{
-    struct ha_group *g = w->group;
-    enum err refusal = ERR_OK;
-    HA_EACH (g, m) {
-        const uint64_t probe_ms = m->error == 0 ? LIMIT_CONNECT_MS : LIMIT_HA_SILENCE_MS;
-        if (m != w->first && (w->call.token ? ha_check(g, m->bit, probe_ms) == 0 : m->error != 0)) {
-            continue;
-        }
-        const uint64_t before =
-            client_call_patience(w->call.token ? LIMIT_CALL_MS : LIMIT_CONNECT_MS);
-        const enum err e = m == w->first ? finish_at(w, m, &w->made) : repeat_at(w, m);
-        (void)client_call_patience(before);
-        if (e != ERR_OK && !ha_failed(g, m, e)) {
-            refusal = ha_blame(m, e, "");
-            client_debug("%s", client_text_get());
-            (void)snprintf(text, LIMIT_ERROR_TEXT, "%s", client_text_get());
-        }
-    }
-    return refusal;
-}
-
-static bool undo_creation(struct write *w)
-{
-    bool undone = true;
-    HA_EACH (w->group, m) {
-        for (unsigned i = 0; i < w->made.count && (w->done & m->bit) != 0; i++) {
-            undone =
-                ringkeep_destroy(m->client, m->id, w->made.object[i].object_id) == ERR_OK && undone;
-        }
-    }
-    return undone;
-}
-
-static bool mark_missed(struct write *w)
-{
-    bool marked = false;
-    HA_EACH (w->group, m) {
-        if ((w->done & m->bit) != 0 &&
-            ha_markers_put(w->group, m, w->group->all & ~w->done) == ERR_OK) {
-            marked = true;
-        }
-    }
-    return marked;
-}
-
-static enum err replicate_stored(struct write *w)
-{
-    char text[LIMIT_ERROR_TEXT] = "no member could record the change for the absent ones";
-    const enum err e = replicate(w, text);
-    if (e != ERR_OK && w->call.op < VIRTUAL_CHANGE && undo_creation(w)) {
-        client_text_set("%s; nothing was created", text);
-        return e;
-    }
-    const bool marked = mark_missed(w);
-    if (w->call.op == VIRTUAL_DESTROY && !w->buried && w->done != w->group->all) {
-        client_text_set("no member could store the tombstone, so the object may return; destroy it "
-                        "again when every member is reachable");
-        return e == ERR_OK ? ERR_UNKNOWN_OUTCOME : e;
-    }
-    if (marked && e == ERR_OK) {
-        return ERR_OK;
-    }
-    client_text_set("%s; the members differ: run ringkeep hagroup synchronize", text);
-    return e == ERR_OK ? ERR_UNKNOWN_OUTCOME : e;
-}
-
-/* A session object stays usable at the members that have it. Only the KRCO can clone. */
-static enum err replicate_session(struct write *w)
-{
-    char text[LIMIT_ERROR_TEXT];
-    if (w->group->role != RINGKEEP_ROLE_KRCO) {
-        return finish_at(w, w->first, &w->made);
-    }
-    const enum err e = replicate(w, text);
-    return w->done != 0 ? ERR_OK : e != ERR_OK ? e : ERR_NOMEM;
-}
-
-static enum err deliver(struct write *w, const struct virtual_call *call)
-{
-    bool going = call->cb != NULL;
-    for (unsigned i = 0; i < w->made.count && going; i++) {
-        struct ringkeep_object o = w->made.object[i];
-        o.blob = w->blob[i].data;
-        o.blob_size = w->blob[i].size;
-        TRY(call->token ? ha_handle_of(w->group, o.object_id, &o.handle) : ERR_OK);
-        going = call->cb(call->arg, &o);
-    }
-    return ERR_OK;
-}
-
-static enum err write_all(struct ha_group *g, const struct virtual_call *call)
-{
-    __attribute__((cleanup(write_drop))) struct write w = { .group = g, .call = *call };
-    if (call->token && g->role != RINGKEEP_ROLE_KRCO) {
-        client_text_set(
-            "only the KRCO can change the stored objects of an HA group; log in as the KRCO");
-        return g->role == 0 ? ERR_LOGIN_REQUIRED : ERR_ROLE;
-    }
-    w.call.cb = ha_objects_keep;
-    w.call.arg = &w.made;
-    TRY(ha_serve(g, &w.call, &w.first));
-    TRY(call->token ? replicate_stored(&w) : replicate_session(&w));
-    return deliver(&w, call);
-}
-
-static enum err search(struct ha_group *g, const struct virtual_call *call)
-{
-    struct virtual_call real = *call;
-    struct client_catalogue *found = NULL;
-    struct ha_member *by = NULL;
-    uint8_t id[ID_SIZE];
-    const struct ringkeep_filter *filter = call->with, by_id = { .object_id = id };
-    if (filter != NULL && filter->handle != 0) {
-        TRY(ha_handle_find(g, filter->handle, id) ? ERR_OK : ERR_UNSUPPORTED);
-        real.with = &by_id;
-    }
-    real.out = (void *)&found;
-    TRY(ha_serve(g, &real, &by));
-    const enum err e = ha_translate(g, found, filter == NULL, call->out);
-    client_catalogue_drop(found);
-    return e;
-}
 
 enum err ha_call(struct ha_group *g, const struct virtual_call *call)
 {
@@ -201,7 +13,16 @@ enum err ha_call(struct ha_group *g, const struct virtual_call *call)
     }
     ha_maintain(g);
     if (call->op == VIRTUAL_CHECK) {
-        return search(g, call);
+        return ha_search(g, call);
     }
-    return call->op >= VIRTUAL_GENERATE ? write_all(g, call) : ha_serve(g, call, &by);
+    if (call->op == VIRTUAL_GUARDS) {
+        return ha_guards_read(g, call->out);
+    }
+    if (call->op == VIRTUAL_GRANT) {
+        return ha_grant_begin(g, call->out, call->with);
+    }
+    if (call->record != NULL) {
+        return ha_record_call(g, call);
+    }
+    return call->op >= VIRTUAL_GENERATE ? ha_write(g, call, NULL) : ha_serve(g, call, &by);
 }

@@ -52,7 +52,55 @@ static int derive(const struct ha_member *m,
                : ringkeep_encapsulate(m->client, m->id, &with, v->out, v->out_size, v->cb, v->arg);
 }
 
-static int dispatch(const struct ha_member *m,
+/* v->number counts the members that have already destroyed the object. v->out points to a bool
+ * that becomes true once a member has the tombstone or needs none. */
+static enum err destroy(struct ha_group *g, const struct ha_member *m, const struct virtual_call *v)
+{
+    const struct record_store store = { m->client, m->id };
+    struct ha_destruction d = { .group = g, .at = m, .object_id = v->key->object_id };
+    bool *recorded = v->out;
+    enum err e = ha_destruction_begin(&d);
+    TRY(e == ERR_FULL ? ERR_OK : e); /* a full member must be able to shrink */
+    HA_EACH_OF (g, e == ERR_FULL && v->number == 0 ? ~m->bit : 0, other) {
+        if (ha_ping(other, LIMIT_CONNECT_MS) != ERR_OK ||
+            !ringkeep_logged_in(other->client, other->id)) {
+            client_text_set("%s has no space for a tombstone, so %s would bring the object back; "
+                            "nothing was destroyed: "
+                            "enlarge the partition, or wait for that member",
+                            m->name, other->name);
+            return ERR_FULL;
+        }
+    }
+    e = v->record != NULL ? record_destroy(&store, v->record, d.object_id)
+                          : (enum err)ringkeep_destroy_key(m->client, m->id, v->key);
+    e = e == ERR_NOTFOUND && v->number > 0 ? ERR_OK : e;
+    const enum err stored = ha_destruction_end(&d, e);
+    *recorded = *recorded || (e == ERR_OK && stored == ERR_OK);
+    return e;
+}
+
+static enum err access_record(const struct ha_member *m, const struct virtual_call *v)
+{
+    const struct record_store store = { m->client, m->id };
+    if (v->op == VIRTUAL_RECORD_GENERATE) {
+        return record_generate(&store, v->record, v->with, v->key->object_id, v->other->object_id);
+    }
+    if (v->op == VIRTUAL_RECORD_DESTROY) {
+        return v->key != NULL ? record_destroy(&store, v->record, v->key->object_id)
+                              : (enum err)ringkeep_record_delete(m->client, m->id, v->record);
+    }
+    if (v->op == VIRTUAL_RECORD_PUT) {
+        return (enum err)ringkeep_record_put(m->client, m->id, v->record, v->data.data,
+                                             v->data.size);
+    }
+    return v->op == VIRTUAL_RECORD_LIST
+               ? record_names_read(&store, (unsigned)v->number, v->out)
+               : (enum err)ringkeep_record_get(m->client, m->id, v->record, (unsigned)v->number,
+                                               v->out);
+}
+
+static int dispatch(struct ha_group *g,
+                    const struct ha_member *m,
                     const struct virtual_call *v,
                     const struct ringkeep_key *key)
 {
@@ -92,7 +140,14 @@ static int dispatch(const struct ha_member *m,
         case VIRTUAL_ENCAPSULATE: return derive(m, v, key);
         case VIRTUAL_COPY: return ringkeep_copy(c, id, key, data, size, v->token, v->cb, v->arg);
         case VIRTUAL_CHANGE: return ringkeep_change(c, id, key, data, size, v->cb, v->arg);
-        case VIRTUAL_DESTROY: return ringkeep_destroy_key(c, id, key);
+        case VIRTUAL_DESTROY: return (int)destroy(g, m, v);
+        case VIRTUAL_RECORD_GET:
+        case VIRTUAL_RECORD_LIST:
+        case VIRTUAL_RECORD_PUT:
+        case VIRTUAL_RECORD_GENERATE:
+        case VIRTUAL_RECORD_DESTROY: return (int)access_record(m, v);
+        case VIRTUAL_GUARDS:
+        case VIRTUAL_GRANT:
         case VIRTUAL_LOGIN:
         case VIRTUAL_LOGOUT:
         case VIRTUAL_LOGIN_ROLE:
@@ -100,10 +155,10 @@ static int dispatch(const struct ha_member *m,
     }
 }
 
-enum err ha_forward(const struct ha_member *m, const struct virtual_call *call)
+enum err ha_forward(struct ha_group *g, const struct ha_member *m, const struct virtual_call *call)
 {
     struct ringkeep_key key = { 0 };
-    return ha_key_at(call->key, m->bit, &key) ? (enum err)dispatch(m, call, &key) : ERR_NOTFOUND;
+    return ha_key_at(call->key, m->bit, &key) ? (enum err)dispatch(g, m, call, &key) : ERR_NOTFOUND;
 }
 
 bool ha_is_slow(const struct virtual_call *call)
@@ -123,10 +178,10 @@ bool ha_is_elsewhere(enum err e)
            e == ERR_BLOB_FOREIGN || e == ERR_ALGORITHM;
 }
 
-static enum err attempt(struct ha_group *g,
-                        struct ha_member *m,
-                        const struct virtual_call *call,
-                        uint64_t ms)
+enum err ha_attempt(struct ha_group *g,
+                    struct ha_member *m,
+                    const struct virtual_call *call,
+                    uint64_t ms)
 {
     /* Without its login, a member would answer searches with public objects only. */
     if (call->op != VIRTUAL_OPERATE && g->role != 0 && !ringkeep_logged_in(m->client, m->id) &&
@@ -137,10 +192,66 @@ static enum err attempt(struct ha_group *g,
     TRY(slow ? ha_ping(m, ms) : ERR_OK);
     const uint64_t before = client_call_patience(slow ? LIMIT_CALL_MS : ms);
     m->busy++;
-    const enum err e = ha_forward(m, call);
+    const enum err e = ha_forward(g, m, call);
     m->busy--;
     (void)client_call_patience(before);
     return e;
+}
+
+static bool is_stored(const struct ringkeep_key *key)
+{
+    return key != NULL && key->blob == NULL && key->object_id != NULL;
+}
+
+unsigned ha_avoid(struct ha_group *g, const struct ringkeep_key *key)
+{
+    if ((g->avoided | g->unguarded) == 0 || !is_stored(key)) {
+        return 0;
+    }
+    return ha_difference_of(g, key->object_id).avoid |
+           (g->unguarded != 0 ? ha_settings_weaker(g, key->object_id) : 0);
+}
+
+static unsigned unfit_members(struct ha_group *g, const struct virtual_call *call)
+{
+    if (call->op != VIRTUAL_RECORD_GET) {
+        return ha_avoid(g, call->key) | ha_avoid(g, call->other);
+    }
+    const struct ha_difference r = ha_difference_of(g, call->key->object_id);
+    const unsigned holders = r.at[HA_OBJECT] & ~(unsigned)r.avoid,
+                   current = holders & ~(unsigned)r.behind;
+    return r.behind == 0 || (holders & ha_reachable(g)) == 0 ? r.avoid
+                                                             : ~(current != 0 ? current : holders);
+}
+
+static enum ha_choice choice_for(const struct virtual_call *call)
+{
+    if (call->op == VIRTUAL_OPERATE && call->key->authorization == NULL) {
+        return HA_BALANCED;
+    }
+    if (call->record != NULL) {
+        return HA_IN_ORDER;
+    }
+    /* A stricter member cannot clone a new object to a more permissive one. */
+    const bool uses_key = call->op <= VIRTUAL_REVEAL ||
+                          (call->op >= VIRTUAL_KEY_RELEASE && call->op <= VIRTUAL_CONTEXT_LOGIN) ||
+                          (call->key != NULL && !call->token);
+    return uses_key ? HA_STRICTEST : HA_CURRENT;
+}
+
+/* Whether this member's ERR_NOTFOUND holds for the group, even if another still has the key. */
+static bool is_gone(struct ha_group *g, const struct ha_member *m, const struct virtual_call *call)
+{
+    if (call->op == VIRTUAL_RECORD_GET) {
+        return true;
+    }
+    const uint64_t before = client_call_patience(LIMIT_HA_SILENCE_MS);
+    const bool gone =
+        call->op != VIRTUAL_DESTROY &&
+        ((is_stored(call->key) && ha_tombstone_find(g, m, call->key->object_id) == ERR_OK) ||
+         (is_stored(call->other) && ha_tombstone_find(g, m, call->other->object_id) == ERR_OK));
+    (void)client_call_patience(before);
+    return gone;
 }
 
 /* Tries each member once. *again: one that timed out, or any at all, may yet answer. */
@@ -150,23 +261,28 @@ static enum err one_round(struct ha_group *g,
                           struct ha_member **by,
                           bool *again)
 {
-    const bool balance = call->op == VIRTUAL_OPERATE && call->key->authorization == NULL;
+    const enum ha_choice choice = choice_for(call);
+    const unsigned unfit = unfit_members(g, call);
     enum err e = ERR_UNREACHABLE, answer = ERR_OK;
-    unsigned skip = 0;
+    unsigned skip = unfit;
     bool transient = false, late = false;
     *again = false;
-    for (struct ha_member *m = ha_choose(g, 0, balance); m != NULL;
-         m = ha_choose(g, skip, balance)) {
+    if (unfit != 0 && is_stored(call->key) &&
+        (ha_difference_of(g, call->key->object_id).flags & HA_DESTROYED) != 0) {
+        answer = ERR_NOTFOUND;
+    }
+    for (struct ha_member *m = ha_choose(g, skip, choice); m != NULL;
+         m = ha_choose(g, skip, choice)) {
         const bool was_up = m->error == 0;
         skip |= m->bit;
-        e = attempt(g, m, call, ms);
+        e = ha_attempt(g, m, call, ms);
         if (ha_failed(g, m, e)) {
             if (e == ERR_UNKNOWN_OUTCOME) {
                 return e; /* repeating it elsewhere could create a second object */
             }
             transient = transient || err_class_of(e) == ERR_CLASS_RETRY;
             late = late || (was_up && e == ERR_TIMEOUT);
-        } else if (ha_is_elsewhere(e)) {
+        } else if (ha_is_elsewhere(e) && !(e == ERR_NOTFOUND && is_gone(g, m, call))) {
             answer = e;
         } else {
             m->error = e == ERR_OK ? 0 : m->error;
@@ -177,6 +293,10 @@ static enum err one_round(struct ha_group *g,
     }
     if (skip == 0) {
         client_text_set("every member of the group is strict or behind; see ringkeep hagroup list");
+    } else if (unfit != 0 && answer == ERR_OK) {
+        client_text_set("the available members have an outdated or less guarded copy of this key; "
+                        "see ringkeep hagroup list");
+        e = err_class_of(e) == ERR_CLASS_LOGIN && ha_login_role(g) != 0 ? ERR_UNREACHABLE : e;
     }
     *again = answer == ERR_OK ? transient : late;
     return answer != ERR_OK ? answer : e;

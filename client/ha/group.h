@@ -5,8 +5,11 @@
 #define RINGKEEP_CLIENT_HA_GROUP_H
 
 #include "client/base/text.h"
+#include "client/guard.h"
+#include "client/ha/difference.h"
 #include "client/ha/file.h"
 #include "client/link/virtual.h"
+#include "client/named/record.h"
 
 struct ha_member {
     struct ringkeep_client *client;
@@ -19,6 +22,16 @@ struct ha_member {
     _Atomic unsigned busy;
     _Atomic bool logging_in;
     _Atomic uint64_t uses;
+    _Atomic uint64_t rejected_at; /* 1 + the version of its record when it rejected the password */
+    _Atomic unsigned permissive;  /* how many policies on key use are at their looser value */
+    _Atomic bool knows_rules;
+    struct client_guards guards; /* under the root client's lock */
+};
+
+struct ha_guard_entry {
+    uint8_t id[ID_SIZE];
+    uint64_t epoch;
+    unsigned weaker;
 };
 
 struct ha_group {
@@ -28,7 +41,17 @@ struct ha_group {
     struct ha_member member[RINGKEEP_HA_MEMBERS];
     _Atomic unsigned role, turn;
     _Atomic uint64_t check_at_ms, sync_at_ms;
+    /* From the last comparison: */
+    _Atomic unsigned stale, avoided; /* the members in any row's `behind` and `avoid` */
+    _Atomic unsigned verified;       /* those that may serve despite a marker */
+    _Atomic size_t lasting;          /* differences that the comparison before it saw too */
+    _Atomic size_t unrepaired;       /* those that the last automatic synchronization left */
+    _Atomic unsigned unguarded;      /* the members that lack another's approval rule for keys */
+    _Atomic bool rules_changed;
     /* Under the root client's lock: */
+    struct ha_baseline baseline;
+    uint64_t comparisons, published, guard_epoch;
+    struct ha_guard_entry guard_cache[LIMIT_HA_GUARD_CACHE];
     struct secret password;
     struct ha_handle *handles;
     size_t handle_count, handle_capacity;
@@ -37,7 +60,34 @@ struct ha_group {
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): m is declared here */
 #define HA_EACH(g, m) for (struct ha_member *m = (g)->member; m < (g)->member + (g)->count; m++)
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): the same */
+#define HA_EACH_OF(g, set, m)                                                                      \
+    for (struct ha_member *m = ha_next(g, set, NULL); m != NULL; m = ha_next(g, set, m))
+/* NOLINTEND(bugprone-macro-parentheses) */
+
+static inline struct ha_member *ha_next(struct ha_group *g,
+                                        unsigned set,
+                                        const struct ha_member *after)
+{
+    set &= g->all & (after != NULL ? ~(2 * after->bit - 1) : ~0u);
+    return set != 0 ? &g->member[__builtin_ctz(set)] : NULL;
+}
+static inline unsigned ha_index(const struct ha_member *m)
+{
+    return (unsigned)__builtin_ctz(m->bit);
+}
+static inline unsigned ha_first_of(unsigned set)
+{
+    return set & (~set + 1);
+}
+static inline bool ha_is_user(const struct ha_group *g)
+{
+    return g->role != 0 && g->role != RINGKEEP_ROLE_KRSO;
+}
+
 /* -- open.c -- */
+/* NULL unless this is a group's id. */
+struct ha_group *ha_find(struct ringkeep_client *c, const uint8_t *id);
 typedef enum err (*ha_open_cb)(const char *config, unsigned cluster, struct ringkeep_client **out);
 /* Sets c->groups if the client has any. */
 enum err ha_open(struct ringkeep_client *c, ha_open_cb open_cluster) MUST_USE;
@@ -53,14 +103,38 @@ void ha_group_close(struct ha_group *g, void (*end)(struct ringkeep_client *c));
 bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e);
 /* Adds the member's name and a remark to the thread's error text. Returns e. */
 enum err ha_blame(const struct ha_member *m, enum err e, const char *remark);
+/* Does both, unless e is ERR_OK. */
+enum err ha_result(struct ha_group *g, struct ha_member *m, enum err e) MUST_USE;
+/* Keeps the thread's error text across a cleanup. */
+struct ha_text {
+    char text[2 * LIMIT_ERROR_TEXT];
+    bool own;
+};
+struct ha_text ha_text_save(void);
+void ha_text_restore(const struct ha_text *t);
+/* Both return ERR_REFUSED for a strict keyring. */
+enum err ha_policies(const struct ha_member *m,
+                     uint64_t ms,
+                     struct ringkeep_policies *out) MUST_USE;
 enum err ha_ping(const struct ha_member *m, uint64_t ms) MUST_USE;
+enum err ha_fetch(const struct ha_member *m, const uint8_t *id, struct buf *attributes) MUST_USE;
+/* An absent record has revision 0 and an empty value. value may be NULL. */
+enum err ha_record_read(const struct ha_member *m,
+                        struct ringkeep_record *r,
+                        unsigned flags,
+                        struct buf *value) MUST_USE;
+unsigned ha_reachable(struct ha_group *g);
+unsigned ha_marked(struct ha_group *g);
+/* The members that a comparison found behind, or whose markers it could not refute. */
 unsigned ha_behind(struct ha_group *g);
-/* The best member outside `skip`, or NULL. Without `balance`, the file's order decides. */
-struct ha_member *ha_choose(struct ha_group *g, unsigned skip, bool balance);
+/* Each choice adds criteria to the previous one. The file's order breaks ties. */
+enum ha_choice { HA_IN_ORDER, HA_CURRENT, HA_STRICTEST, HA_BALANCED };
+/* The best member outside `skip`, or NULL. */
+struct ha_member *ha_choose(struct ha_group *g, unsigned skip, enum ha_choice choice);
 
 /* -- journal.c -- */
-#define HA_TOMBSTONES "ha-destroyed" /* a space of records */
-enum ha_kind { HA_OBJECT, HA_TOMBSTONE, HA_FORGED, HA_RECORD };
+#define HA_TOMBSTONES (stored_row(STORED_HA_TOMBSTONE)->space)
+#define HA_MARKERS (stored_row(STORED_HA_MARKER)->space)
 bool ha_is_record(const struct ringkeep_object *o);
 /* id receives the object that a tombstone is for, and otherwise the object's own id. */
 enum ha_kind ha_kind_of(const struct ha_group *g,
@@ -72,6 +146,30 @@ enum err ha_tombstone_put(const struct ha_group *g,
 enum err ha_tombstone_delete(const struct ha_group *g,
                              const struct ha_member *at,
                              const uint8_t *object_id) MUST_USE;
+enum err ha_tombstone_find(const struct ha_group *g,
+                           const struct ha_member *at,
+                           const uint8_t *object_id) MUST_USE;
+/* ERR_REFUSED if the tombstone is that of a key with another fingerprint. */
+enum err ha_tombstone_check(const struct ha_group *g,
+                            const struct ha_member *at,
+                            const uint8_t *object_id,
+                            struct bytes attributes) MUST_USE;
+/* Adds a row for each genuine tombstone. */
+enum err ha_tombstones_list(const struct ha_group *g,
+                            const struct ha_member *at,
+                            struct ha_baseline *out) MUST_USE;
+/* A destruction at one member. Its tombstone is written first, so a crash cannot lose it. */
+struct ha_destruction {
+    const struct ha_group *group;
+    const struct ha_member *at;
+    const uint8_t *object_id;
+    bool exempt;  /* this kind needs no tombstone */
+    bool created; /* by this destruction */
+};
+enum err ha_destruction_begin(struct ha_destruction *d) MUST_USE;
+/* Withdraws the tombstone if `outcome` is a refusal. After a success, stores it if necessary, and
+ * returns the result of that. */
+enum err ha_destruction_end(struct ha_destruction *d, enum err outcome) MUST_USE;
 /* Records at one member that others have missed a change. */
 enum err ha_markers_put(struct ha_group *g, struct ha_member *at, unsigned behind) MUST_USE;
 struct ha_markers {
@@ -85,17 +183,101 @@ enum err ha_markers_clear(struct ha_member *at,
                           const struct ha_markers *seen,
                           unsigned members) MUST_USE;
 
+/* -- attributes.c -- */
+/* The attributes of an object, or the value of a record, by member. */
+struct ha_copies {
+    struct buf of[RINGKEEP_HA_MEMBERS];
+    unsigned holders;
+    unsigned preferred; /* index of the first holder without a marker */
+};
+uint64_t ha_attributes_digest(struct bytes attributes);
+/* Collects the changes that one copy needs. *weaker: they include a restriction. */
+enum err ha_attributes_missed(const struct ha_copies *x,
+                              unsigned index,
+                              struct buf *changes,
+                              bool *weaker) MUST_USE;
+
+/* -- verdict.c -- */
+void ha_copies_drop(struct ha_copies *x);
+#define HA_COPIES_SCOPED __attribute__((cleanup(ha_copies_drop))) struct ha_copies
+enum err ha_copies_read(struct ha_group *g,
+                        unsigned members,
+                        const struct ha_difference *r,
+                        struct ha_copies *out) MUST_USE;
+/* Asks the members for the object and its tombstone. */
+enum err ha_verdict_look_up(struct ha_group *g, unsigned present, struct ha_difference *r) MUST_USE;
+/* Sets `behind`, `avoid` and the flags. */
+enum err ha_verdict(struct ha_group *g, unsigned present, struct ha_difference *r) MUST_USE;
+
+/* -- checkpoint.c -- */
+enum err ha_checkpoint_load(struct ha_group *g, unsigned members, struct ha_baseline *out) MUST_USE;
+enum err ha_checkpoint_save(struct ha_group *g, const struct ha_baseline *b) MUST_USE;
+
+/* -- compare.c -- */
+enum ha_depth {
+    HA_PROBE, /* compares only if a member has returned */
+    HA_ROUTINE,
+    HA_EXACT, /* lists the members if their history leaves any doubt */
+    HA_LINEARIZABLE
+};
+/* Replaces *out and the group's baseline. */
+enum err ha_compare(struct ha_group *g,
+                    unsigned present,
+                    enum ha_depth depth,
+                    struct ha_baseline *out) MUST_USE;
+/* All zero if the members agree on this object. No I/O. */
+struct ha_difference ha_difference_of(struct ha_group *g, const uint8_t id[ID_SIZE]);
+/* Call it after a write, which may have ended a difference. */
+void ha_difference_refresh(struct ha_group *g, const uint8_t id[ID_SIZE]);
+
+/* -- settings.c -- */
+enum err ha_settings_read(struct ha_group *g,
+                          struct ha_member *m,
+                          const struct ringkeep_policies *p) MUST_USE;
+/* Stores a member's approval rules in those that lack them, and reads them there if it is absent.
+ */
+void ha_settings_share(struct ha_group *g, unsigned reachable);
+/* The members that guard this key less strictly than another. Call it only if g->unguarded. */
+unsigned ha_settings_weaker(struct ha_group *g, const uint8_t id[ID_SIZE]);
+typedef void (*ha_text_cb)(void *arg, const char *text);
+enum err ha_settings_differences(struct ha_group *g, ha_text_cb cb, void *arg) MUST_USE;
+
+/* -- approval.c: client/guard.h on a virtual slot -- */
+enum err ha_guards_read(struct ha_group *g, struct client_guards *out) MUST_USE;
+enum err ha_grant_begin(struct ha_group *g,
+                        struct client_grant *grant,
+                        const struct client_intent *intent) MUST_USE;
+
+/* -- password.c -- */
+/* Succeeds if any member accepts it. The others' `error` tells why they did not. */
+enum err ha_password_present(struct ha_group *g,
+                             unsigned role,
+                             struct bytes password,
+                             uint64_t ms) MUST_USE;
+/* Keeps it for ha_password_relogin. An empty one is not kept. */
+enum err ha_password_keep(struct ha_group *g, struct bytes password) MUST_USE;
+enum err ha_password_relogin(struct ha_group *g, struct ha_member *m, uint64_t ms) MUST_USE;
+
 /* -- health.c -- */
 enum err ha_login(struct ha_group *g, unsigned role, struct bytes password) MUST_USE;
 enum err ha_logout(struct ha_group *g);
 unsigned ha_login_role(struct ha_group *g);
-/* Contacts these members, waiting up to ms for each. Returns the reachable ones among them. */
-unsigned ha_check(struct ha_group *g, unsigned members, uint64_t ms);
+/* Contacts these members, waiting up to ms for each, and updates their `error`. Then compares all
+ * reachable ones, and returns the result of that. */
+enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_depth depth);
 
-/* -- sync.c -- */
+/* -- sync.c, sync_keys.c -- */
 enum err ha_synchronize(struct ha_group *g, struct ringkeep_ha_sync *report) MUST_USE;
+enum err ha_lacks_masking_key(struct ha_group *g,
+                              struct ha_member *m,
+                              struct ha_member *source,
+                              bool *out) MUST_USE;
+
+/* -- recovery.c -- */
 /* Runs the health check and automatic recovery when they are due. */
 void ha_maintain(struct ha_group *g);
+/* Runs them now. While a thread calls this regularly, no other call waits for them. */
+void ha_supervise(struct ha_group *g);
 
 /* -- objects.c -- */
 /* Copies of the objects that one call returned. */
@@ -114,14 +296,26 @@ enum err ha_blob_add(struct buf *all, unsigned bit, struct bytes blob) MUST_USE;
 bool ha_key_at(const struct ringkeep_key *key, unsigned bit, struct ringkeep_key *out);
 enum err ha_handle_of(struct ha_group *g, const uint8_t id[ID_SIZE], uint64_t *out) MUST_USE;
 bool ha_handle_find(struct ha_group *g, uint64_t handle, uint8_t id[ID_SIZE]);
-/* The same list with virtual handles, and without records. */
-enum err ha_translate(struct ha_group *g,
-                      struct client_catalogue *real,
-                      bool cache,
-                      struct client_catalogue **out) MUST_USE;
+
+/* -- search.c -- */
+/* The member among `sources` whose copy a search shows, or 0. */
+unsigned ha_search_source(struct ha_group *g,
+                          const uint8_t id[ID_SIZE],
+                          unsigned server,
+                          unsigned sources);
+enum err ha_search(struct ha_group *g, const struct virtual_call *call) MUST_USE;
 
 /* -- forward.c -- */
-enum err ha_forward(const struct ha_member *m, const struct virtual_call *call) MUST_USE;
+enum err ha_forward(struct ha_group *g,
+                    const struct ha_member *m,
+                    const struct virtual_call *call) MUST_USE;
+/* The same, but it gives up after ms of silence. */
+enum err ha_attempt(struct ha_group *g,
+                    struct ha_member *m,
+                    const struct virtual_call *call,
+                    uint64_t ms) MUST_USE;
+/* The members that must not use this key, which may be NULL. */
+unsigned ha_avoid(struct ha_group *g, const struct ringkeep_key *key);
 bool ha_is_slow(const struct virtual_call *call);
 /* Whether another member may succeed where a healthy one returned e. */
 bool ha_is_elsewhere(enum err e);
@@ -129,6 +323,16 @@ bool ha_is_elsewhere(enum err e);
 enum err ha_serve(struct ha_group *g,
                   const struct virtual_call *call,
                   struct ha_member **by) MUST_USE;
+
+/* -- write.c -- */
+enum err ha_check_writer(const struct ha_group *g) MUST_USE;
+/* Starts at `first`, or at the best member if that is NULL. */
+enum err ha_write(struct ha_group *g,
+                  const struct virtual_call *call,
+                  struct ha_member *first) MUST_USE;
+
+/* -- records.c -- */
+enum err ha_record_call(struct ha_group *g, const struct virtual_call *call) MUST_USE;
 
 /* -- call.c -- */
 enum err ha_call(struct ha_group *g, const struct virtual_call *call) MUST_USE;

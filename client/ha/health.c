@@ -1,26 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Logs in to a group's members, and finds out which of them are reachable and current. */
-#include <stdatomic.h>
-
+/* Keeps a group's login, and finds out which members are reachable and current. */
 #include "client/ha/group.h"
-#include "client/base/limits.h"
-
-static void forget_password(struct ha_group *g)
-{
-    client_lock(g->root);
-    secret_drop(&g->password);
-    client_unlock(g->root);
-}
 
 enum err ha_logout(struct ha_group *g)
 {
     const bool was = g->role != 0;
     g->role = 0;
-    forget_password(g);
+    (void)!ha_password_keep(g, bytes_of("", 0));
     HA_EACH (g, m) {
         (void)ringkeep_logout(m->client, m->id);
         m->ahead_of = 0;
     }
+    g->stale = g->avoided = 0;
     return was ? ERR_OK : ERR_LOGIN_REQUIRED;
 }
 
@@ -34,108 +25,69 @@ unsigned ha_login_role(struct ha_group *g)
     return 0;
 }
 
-static enum err login_again(struct ha_group *g, const struct ha_member *m)
+static enum err check_one(struct ha_group *g, struct ha_member *m, uint64_t ms, enum ha_depth depth)
 {
-    SECRET_SCOPED password = { 0 };
-    const unsigned role = g->role;
-    client_lock(g->root);
-    enum err e = g->password.size == 0 ? ERR_LOGIN_REQUIRED
-                                       : secret_copy(&password, secret_bytes(&g->password));
-    client_unlock(g->root);
-    TRY(e);
-    e = (enum err)ringkeep_login(m->client, m->id, role, password.data, password.size);
-    if (e == ERR_PIN_INCORRECT) {
-        forget_password(g); /* further attempts would lock the role */
-    }
-    if (g->role != role) {
-        (void)ringkeep_logout(m->client, m->id);
-    }
-    return e;
-}
-
-static enum err check_one(struct ha_group *g, struct ha_member *m, uint64_t ms)
-{
+    struct ringkeep_policies policies;
     struct ha_markers markers;
-    TRY(ha_ping(m, ms));
-    if (g->role == 0 || g->role == RINGKEEP_ROLE_KRSO) {
+    TRY(ha_policies(m, ms, &policies));
+    if (!ha_is_user(g)) {
         return ERR_OK;
     }
-    if (!ringkeep_logged_in(m->client, m->id)) {
-        /* One thread at a time: several attempts with an outdated password would lock the role. */
-        TRY(atomic_exchange(&m->logging_in, true) ? ERR_LOGIN_REQUIRED : ERR_OK);
-        const enum err login = login_again(g, m);
-        m->logging_in = false;
-        TRY(login);
-    }
+    TRY(ringkeep_logged_in(m->client, m->id) ? ERR_OK : ha_password_relogin(g, m, ms));
     const uint64_t before = client_call_patience(ms);
-    const enum err e = ha_markers_read(g, m, &markers);
+    enum err e = ha_markers_read(g, m, &markers);
+    if (e == ERR_OK && (depth > HA_PROBE || m->error != 0)) {
+        e = ha_settings_read(g, m, &policies);
+    }
     (void)client_call_patience(before);
     return e;
 }
 
-unsigned ha_check(struct ha_group *g, unsigned members, uint64_t ms)
+enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_depth depth)
 {
-    unsigned reachable = 0;
-    HA_EACH (g, m) {
-        if ((members & m->bit) == 0) {
-            continue;
-        }
-        const enum err e = check_one(g, m, ms);
-        if (e == ERR_OK) {
-            reachable |= m->bit;
-        } else {
-            m->error = (int)e;
-        }
-    }
-    HA_EACH (g, m) { /* only now are all markers known */
-        if ((reachable & m->bit) != 0) {
-            m->error = 0;
+    HA_BASELINE_SCOPED baseline = { 0 };
+    unsigned returned = 0;
+    enum err e = ERR_OK;
+    HA_EACH_OF (g, members, m) {
+        const enum err one = check_one(g, m, ms, depth);
+        if (one != ERR_OK) {
+            m->error = (int)one;
+        } else if (m->error != 0) {
+            m->error = ERR_LAGGING; /* until it has been compared */
+            returned |= m->bit;
         }
     }
-    return reachable;
-}
-
-static enum err login_each(
-    struct ha_group *g, unsigned role, struct bytes password, uint64_t ms, unsigned *entered)
-{
-    enum err e = ERR_UNREACHABLE;
-    HA_EACH (g, m) {
-        e = ha_ping(m, ms);
-        e = e == ERR_OK
-                ? (enum err)ringkeep_login(m->client, m->id, role, password.data, password.size)
-                : e;
-        if (e == ERR_PIN_INCORRECT) { /* a typo counts at one member only */
-            return *entered == 0 ? e
-                                 : ha_blame(m, e,
-                                            "; the group's passwords differ: align them with "
-                                            "ringkeep keyring passwd");
-        }
-        m->error = (int)e;
-        *entered |= e == ERR_OK ? m->bit : 0;
+    const unsigned present = ha_reachable(g) | returned;
+    if (ha_is_user(g) && present != 0 && (depth > HA_PROBE || returned != 0)) {
+        const uint64_t before = client_call_patience(ms);
+        ha_settings_share(g, present);
+        (void)client_call_patience(before);
+        e = ha_compare(g, present, depth, &baseline);
     }
-    return *entered != 0 ? ERR_OK : e;
+    HA_EACH_OF (g, returned, m) {
+        m->error = m->error == (int)ERR_LAGGING ? 0 : m->error;
+    }
+    return e;
 }
 
 enum err ha_login(struct ha_group *g, unsigned role, struct bytes password)
 {
-    unsigned entered = 0;
     (void)ha_logout(g);
-    enum err e = login_each(g, role, password, LIMIT_CONNECT_MS, &entered);
+    enum err e = ha_password_present(g, role, password, LIMIT_CONNECT_MS);
     if (e == ERR_TIMEOUT) {
-        e = login_each(g, role, password, LIMIT_REQUEST_MS, &entered);
+        e = ha_password_present(g, role, password, LIMIT_REQUEST_MS);
     }
     if (e == ERR_OK && g->definition->keep_password) {
-        client_lock(g->root);
-        secret_drop(&g->password);
-        e = secret_copy(&g->password, password);
-        client_unlock(g->root);
+        e = ha_password_keep(g, password);
     }
     if (e != ERR_OK) {
         (void)ha_logout(g);
         return e;
     }
     g->role = role;
-    g->check_at_ms = (ha_check(g, entered, LIMIT_CONNECT_MS) & ha_behind(g)) != 0
+    g->rules_changed = true;
+    e = ha_check(g, ha_reachable(g), LIMIT_CONNECT_MS, HA_ROUTINE);
+    g->check_at_ms = e != ERR_OK || (ha_reachable(g) & ha_marked(g)) != 0
                          ? 0
                          : client_now_ms() + LIMIT_HA_CHECK_MS;
     return ERR_OK;

@@ -8,8 +8,6 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-#define RECORDS "ringkeep/"
-#define MARKERS "ha-behind"
 #define HEX_ID ((size_t)2 * ID_SIZE)
 #define MARKER_TRIES 16u
 
@@ -28,7 +26,7 @@ static const char *tombstone_name(const struct ha_group *g,
     return out;
 }
 
-static bool is_record_of(const struct ringkeep_object *o, const char *prefix)
+bool ha_is_record(const struct ringkeep_object *o)
 {
     char label[RINGKEEP_NAME_MAX + 1];
     uint64_t class = 0;
@@ -36,39 +34,53 @@ static bool is_record_of(const struct ringkeep_object *o, const char *prefix)
            template_get_u64(bytes_of(o->attributes, o->attributes_size), CKA_CLASS, &class) ==
                ERR_OK &&
            class == CKO_DATA && record_name_of(o, CKA_LABEL, label) &&
-           strncmp(label, prefix, strlen(prefix)) == 0;
+           strncmp(label, STORED_LABEL_PREFIX, strlen(STORED_LABEL_PREFIX)) == 0;
 }
 
-bool ha_is_record(const struct ringkeep_object *o)
+static enum ha_kind parse_tombstone(const struct ha_group *g, const char *name, uint8_t id[ID_SIZE])
 {
-    return is_record_of(o, RECORDS);
-}
-
-enum ha_kind ha_kind_of(const struct ha_group *g,
-                        const struct ringkeep_object *o,
-                        uint8_t id[ID_SIZE])
-{
-    char name[RINGKEEP_NAME_MAX + 1] = "", genuine[2 * HEX_ID + 1] = "";
-    memcpy(id, o->object_id, ID_SIZE);
-    if (!is_record_of(o, RECORDS HA_TOMBSTONES) || !record_name_of(o, CKA_APPLICATION, name)) {
-        return ha_is_record(o) ? HA_RECORD : HA_OBJECT;
-    }
-    memcpy(genuine, name, HEX_ID);
+    char genuine[2 * HEX_ID + 1] = "";
+    memcpy(genuine, name, strnlen(name, HEX_ID));
     if (hex_to(genuine, id, ID_SIZE) != ERR_OK) {
-        return HA_RECORD;
+        return HA_LOCAL;
     }
     return secret_equal(bytes_of_text(name), bytes_of_text(tombstone_name(g, id, genuine)))
                ? HA_TOMBSTONE
                : HA_FORGED;
 }
 
+enum ha_kind ha_kind_of(const struct ha_group *g,
+                        const struct ringkeep_object *o,
+                        uint8_t id[ID_SIZE])
+{
+    char name[RINGKEEP_NAME_MAX + 1] = "";
+    memcpy(id, o->object_id, ID_SIZE);
+    const enum stored_kind kind =
+        stored_kind_of(id, bytes_of(o->attributes, o->attributes_size), NULL);
+    if (kind != STORED_HA_TOMBSTONE || !record_name_of(o, CKA_APPLICATION, name)) {
+        const bool local = stored_row(kind)->action[STORED_SYNCHRONIZE] == STORED_DO_SKIP ||
+                           (kind == STORED_DATA && ha_is_record(o));
+        return local ? HA_LOCAL : HA_OBJECT;
+    }
+    return parse_tombstone(g, name, id);
+}
+
+static enum err create_tombstone(const struct ha_group *g,
+                                 const struct ha_member *at,
+                                 const uint8_t *object_id,
+                                 struct bytes fingerprint)
+{
+    char name[2 * HEX_ID + 1];
+    struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
+    return (enum err)ringkeep_record_put(at->client, at->id, &r, fingerprint.data,
+                                         fingerprint.size);
+}
+
 enum err ha_tombstone_put(const struct ha_group *g,
                           const struct ha_member *at,
                           const uint8_t *object_id)
 {
-    char name[2 * HEX_ID + 1];
-    struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
-    const enum err e = (enum err)ringkeep_record_put(at->client, at->id, &r, "", 0);
+    const enum err e = create_tombstone(g, at, object_id, bytes_of("", 0));
     return e == ERR_CONFLICT ? ERR_OK : e;
 }
 
@@ -82,12 +94,109 @@ enum err ha_tombstone_delete(const struct ha_group *g,
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
+enum err ha_tombstone_find(const struct ha_group *g,
+                           const struct ha_member *at,
+                           const uint8_t *object_id)
+{
+    char name[2 * HEX_ID + 1];
+    struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
+    return (enum err)ringkeep_record_get(at->client, at->id, &r, 0, NULL);
+}
+
+enum err ha_tombstone_check(const struct ha_group *g,
+                            const struct ha_member *at,
+                            const uint8_t *object_id,
+                            struct bytes attributes)
+{
+    BUF_SCOPED value = { 0 };
+    char name[2 * HEX_ID + 1];
+    uint8_t fingerprint[STORED_FINGERPRINT];
+    struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
+    TRY(ha_record_read(at, &r, 0, &value));
+    stored_fingerprint(attributes, fingerprint);
+    if (value.size == 0 ||
+        bytes_equal(buf_bytes(&value), bytes_of(fingerprint, sizeof fingerprint))) {
+        return ERR_OK;
+    }
+    client_text_set("conflict: %s has destroyed a different key with this id; clone this one out "
+                    "of the group if you need it, and then destroy it",
+                    at->name);
+    return ERR_REFUSED;
+}
+
+struct tombstones {
+    const struct ha_group *group;
+    struct ha_baseline *rows;
+    enum err error;
+};
+
+static bool on_tombstone(void *arg, const struct ringkeep_record *record)
+{
+    struct tombstones *t = arg;
+    struct ha_difference row = { 0 };
+    t->error = parse_tombstone(t->group, record->name, row.id) == HA_TOMBSTONE
+                   ? ha_baseline_add(t->rows, &row)
+                   : ERR_OK;
+    return t->error == ERR_OK;
+}
+
+enum err ha_tombstones_list(const struct ha_group *g,
+                            const struct ha_member *at,
+                            struct ha_baseline *out)
+{
+    struct tombstones t = { g, out, ERR_OK };
+    TRY((enum err)ringkeep_record_list(at->client, at->id, HA_TOMBSTONES, RINGKEEP_LINEARIZABLE,
+                                       on_tombstone, &t));
+    ha_baseline_merge(out);
+    return t.error;
+}
+
+enum err ha_destruction_begin(struct ha_destruction *d)
+{
+    BUF_SCOPED attributes = { 0 };
+    const struct record_store store = { d->at->client, d->at->id };
+    struct ringkeep_object o;
+    uint8_t id[ID_SIZE], fingerprint[STORED_FINGERPRINT];
+    enum err e = record_find(&store, d->object_id, RINGKEEP_LINEARIZABLE, &attributes, &o);
+    if (e != ERR_OK) { /* without the object, a tombstone would take effect at once */
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    const enum stored_kind kind = stored_kind_of(o.object_id, buf_bytes(&attributes), NULL);
+    d->exempt = ha_kind_of(d->group, &o, id) != HA_OBJECT || kind == STORED_KEY_STATE;
+    if (d->exempt) {
+        return ERR_OK;
+    }
+    stored_fingerprint(buf_bytes(&attributes), fingerprint);
+    e = create_tombstone(d->group, d->at, d->object_id,
+                         bytes_of(fingerprint, kind == STORED_KEY || kind == STORED_BOUND_KEY
+                                                   ? sizeof fingerprint
+                                                   : 0));
+    d->created = e == ERR_OK;
+    return e == ERR_CONFLICT ? ERR_OK : e;
+}
+
+enum err ha_destruction_end(struct ha_destruction *d, enum err outcome)
+{
+    BUF_SCOPED attributes = { 0 };
+    if (outcome == ERR_OK) {
+        return d->exempt || d->created ? ERR_OK : ha_tombstone_put(d->group, d->at, d->object_id);
+    }
+    /* If this fails, the tombstone has no effect while the object exists. */
+    const struct ha_text text = ha_text_save();
+    if (d->created && outcome != ERR_UNKNOWN_OUTCOME && err_class_of(outcome) != ERR_CLASS_RETRY &&
+        ha_fetch(d->at, d->object_id, &attributes) == ERR_OK) {
+        (void)!ha_tombstone_delete(d->group, d->at, d->object_id);
+    }
+    ha_text_restore(&text);
+    return ERR_OK;
+}
+
 /* A new revision keeps a synchronization that is already running from deleting the marker. It does
  * not matter who writes it. */
 static enum err renew_marker(const struct ha_member *at, const struct ha_member *of)
 {
     char name[HEX_ID + 1];
-    struct ringkeep_record r = { MARKERS, hex_from(bytes_of(of->id, ID_SIZE), name), 0 };
+    struct ringkeep_record r = { HA_MARKERS, hex_from(bytes_of(of->id, ID_SIZE), name), 0 };
     enum err e = ERR_CONFLICT;
     for (unsigned i = 0; i < MARKER_TRIES && e == ERR_CONFLICT; i++) {
         e = (enum err)ringkeep_record_get(at->client, at->id, &r, RINGKEEP_LINEARIZABLE, NULL);
@@ -104,6 +213,7 @@ enum err ha_markers_put(struct ha_group *g, struct ha_member *at, unsigned behin
         TRY((behind & m->bit) != 0 ? renew_marker(at, m) : ERR_OK);
     }
     at->ahead_of |= behind;
+    g->verified &= ~behind;
     return ERR_OK;
 }
 
@@ -124,9 +234,9 @@ enum err ha_markers_read(struct ha_group *g, struct ha_member *at, struct ha_mar
 {
     *out = (struct ha_markers){ .group = g };
     /* Without a majority it cannot catch up, and no call should wait for the attempt. */
-    const unsigned flags = (ha_behind(g) & at->bit) != 0 ? RINGKEEP_LINEARIZABLE : 0;
+    const unsigned flags = (ha_marked(g) & at->bit) != 0 ? RINGKEEP_LINEARIZABLE : 0;
     const unsigned before = at->ahead_of;
-    TRY((enum err)ringkeep_record_list(at->client, at->id, MARKERS, flags, on_marker, out));
+    TRY((enum err)ringkeep_record_list(at->client, at->id, HA_MARKERS, flags, on_marker, out));
     at->ahead_of |= out->behind;
     at->ahead_of &= ~before | out->behind; /* keeps what another thread has just added */
     return ERR_OK;
@@ -136,7 +246,7 @@ enum err ha_markers_clear(struct ha_member *at, const struct ha_markers *seen, u
 {
     char name[HEX_ID + 1];
     HA_EACH (seen->group, m) {
-        const struct ringkeep_record r = { MARKERS, hex_from(bytes_of(m->id, ID_SIZE), name),
+        const struct ringkeep_record r = { HA_MARKERS, hex_from(bytes_of(m->id, ID_SIZE), name),
                                            seen->revision[m - seen->group->member] };
         const enum err e = (members & seen->behind & m->bit) != 0
                                ? (enum err)ringkeep_record_delete(at->client, at->id, &r)

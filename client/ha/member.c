@@ -38,13 +38,34 @@ enum err ha_blame(const struct ha_member *m, enum err e, const char *remark)
     return e;
 }
 
-enum err ha_ping(const struct ha_member *m, uint64_t ms)
+enum err ha_result(struct ha_group *g, struct ha_member *m, enum err e)
 {
-    struct ringkeep_policies policies;
+    (void)ha_failed(g, m, e);
+    return e == ERR_OK ? e : ha_blame(m, e, "");
+}
+
+struct ha_text ha_text_save(void)
+{
+    struct ha_text t = { .own = client_text_states_cause(ERR_USAGE) };
+    (void)snprintf(t.text, sizeof t.text, "%s", client_text_get());
+    return t;
+}
+
+void ha_text_restore(const struct ha_text *t)
+{
+    if (t->own) {
+        client_text_set("%s", t->text);
+    } else {
+        client_text_set_foreign(t->text);
+    }
+}
+
+enum err ha_policies(const struct ha_member *m, uint64_t ms, struct ringkeep_policies *out)
+{
     const uint64_t before = client_call_patience(ms);
-    enum err e = (enum err)ringkeep_policies(m->client, m->id, &policies);
+    enum err e = (enum err)ringkeep_policies(m->client, m->id, out);
     (void)client_call_patience(before);
-    if (e == ERR_OK && policies.keyring[POLICY_STRICT] != 0) {
+    if (e == ERR_OK && out->keyring[POLICY_STRICT] != 0) {
         client_text_set(
             "a strict keyring cannot be in an HA group, which is eventually consistent");
         e = ERR_REFUSED;
@@ -52,28 +73,76 @@ enum err ha_ping(const struct ha_member *m, uint64_t ms)
     return e;
 }
 
-unsigned ha_behind(struct ha_group *g)
+enum err ha_ping(const struct ha_member *m, uint64_t ms)
 {
-    unsigned behind = 0;
-    HA_EACH (g, m) {
-        behind |= m->ahead_of;
-    }
-    return behind;
+    struct ringkeep_policies policies;
+    return ha_policies(m, ms, &policies);
 }
 
-struct ha_member *ha_choose(struct ha_group *g, unsigned skip, bool balance)
+enum err ha_fetch(const struct ha_member *m, const uint8_t *id, struct buf *attributes)
 {
-    enum { STANDBY = 1 << 24, DOWN = 1 << 25 };
-    struct ha_member *best = NULL;
-    unsigned least = UINT_MAX;
-    const unsigned behind = ha_behind(g);
-    skip |= behind == g->all ? 0 : behind; /* after a split, each side is behind the other */
+    const struct record_store store = { m->client, m->id };
+    struct ringkeep_object o;
+    return record_find(&store, id, 0, attributes, &o);
+}
+
+enum err ha_record_read(const struct ha_member *m,
+                        struct ringkeep_record *r,
+                        unsigned flags,
+                        struct buf *value)
+{
+    if (value != NULL) {
+        buf_clear(value);
+    }
+    const enum err e =
+        (enum err)ringkeep_record_get(m->client, m->id, r, flags, (struct ringkeep_data *)value);
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+unsigned ha_reachable(struct ha_group *g)
+{
+    unsigned reachable = 0;
     HA_EACH (g, m) {
-        const int error = m->error;
-        const unsigned cost =
-            (error != 0 ? DOWN : 0u) + (m->standby ? STANDBY : 0u) + (balance ? m->busy : 0u);
-        if ((skip & m->bit) == 0 && cost < least && error != (int)ERR_REFUSED) {
-            least = cost;
+        reachable |= m->error == 0 ? m->bit : 0;
+    }
+    return reachable;
+}
+
+unsigned ha_marked(struct ha_group *g)
+{
+    unsigned marked = 0;
+    HA_EACH (g, m) {
+        marked |= m->ahead_of;
+    }
+    return marked;
+}
+
+unsigned ha_behind(struct ha_group *g)
+{
+    return (ha_marked(g) & ~g->verified) | g->stale;
+}
+
+static unsigned cost_of(const struct ha_group *g, const struct ha_member *m, enum ha_choice choice)
+{
+    enum { STALE = 1 << 20, STANDBY = 1 << 21, PERMISSIVE = 1 << 22, DOWN = 1 << 30 };
+    unsigned cost = m->error != 0 ? DOWN : 0u;
+    if (choice >= HA_CURRENT) {
+        cost += (m->standby ? STANDBY : 0u) + ((g->stale & m->bit) != 0 ? STALE : 0u);
+    }
+    return cost + (choice >= HA_STRICTEST ? m->permissive * PERMISSIVE : 0u) +
+           (choice == HA_BALANCED ? m->busy : 0u);
+}
+
+struct ha_member *ha_choose(struct ha_group *g, unsigned skip, enum ha_choice choice)
+{
+    struct ha_member *best = NULL;
+    unsigned min = UINT_MAX;
+    const unsigned marked = ha_marked(g) & ~g->verified;
+    skip |= marked == g->all ? 0 : marked; /* after a split, each side is behind the other */
+    HA_EACH (g, m) {
+        const unsigned cost = cost_of(g, m, choice);
+        if ((skip & m->bit) == 0 && cost < min && m->error != (int)ERR_REFUSED) {
+            min = cost;
             best = m;
         }
     }

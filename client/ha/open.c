@@ -5,7 +5,8 @@
 
 #include "base/crypt/digest.h"
 #include "client/ha/group.h"
-#include "client/base/limits.h"
+#include "client/link/call.h"
+#include "client/route.h"
 
 struct groups {
     struct virtual_slots base; /* first */
@@ -42,6 +43,7 @@ enum err ha_group_open(struct ringkeep_client *c,
         TRY(open_cluster(c->config.path, cluster->index_of_cluster, &m->client));
         m->client->in_group = true;
         m->id = k->id;
+        memcpy(m->guards.keyring_id, k->id, ID_SIZE);
         m->standby = k->standby;
         m->bit = 1u << g->count++;
         g->all |= m->bit;
@@ -55,7 +57,9 @@ void ha_group_close(struct ha_group *g, void (*end)(struct ringkeep_client *c))
 {
     HA_EACH (g, m) {
         end(m->client);
+        client_guards_drop(&m->guards);
     }
+    ha_baseline_drop(&g->baseline);
     secret_drop(&g->password);
     client_catalogue_drop(g->real);
     client_catalogue_drop(g->translated);
@@ -73,7 +77,7 @@ static void close_all(struct ringkeep_client *c, void (*end)(struct ringkeep_cli
     c->groups = NULL;
 }
 
-static struct ha_group *find(struct ringkeep_client *c, const uint8_t *id)
+struct ha_group *ha_find(struct ringkeep_client *c, const uint8_t *id)
 {
     struct groups *x = (struct groups *)c->groups;
     for (size_t i = 0; x != NULL && i < x->base.count; i++) {
@@ -86,7 +90,7 @@ static struct ha_group *find(struct ringkeep_client *c, const uint8_t *id)
 
 static int on_call(struct ringkeep_client *c, const uint8_t *id, const struct virtual_call *call)
 {
-    struct ha_group *g = find(c, id);
+    struct ha_group *g = ha_find(c, id);
     if (call->op == VIRTUAL_LOGIN_ROLE) {
         return g == NULL ? 0 : (int)ha_login_role(g);
     }
@@ -96,28 +100,40 @@ static int on_call(struct ringkeep_client *c, const uint8_t *id, const struct vi
 static enum err on_queue(
     struct ringkeep_client *c, const uint8_t *id, unsigned depth, int epoll, struct ha_queue **out)
 {
-    struct ha_group *g = find(c, id);
+    struct ha_group *g = ha_find(c, id);
     return g == NULL ? ERR_NOTFOUND : ha_queue_open(g, depth, epoll, out);
 }
 
-static enum err on_destroyed(struct ringkeep_client *c,
-                             const uint8_t *keyring_id,
-                             const uint8_t *object_id)
+/* A real slot destroys even if it cannot store the tombstone. */
+static enum err destroy_in_member(const struct ha_group *g,
+                                  const struct ha_member *m,
+                                  struct client_request *r,
+                                  const uint8_t *object_id)
+{
+    const struct ha_member real = { .client = g->root, .id = m->id };
+    struct ha_destruction d = { .group = g, .at = &real, .object_id = object_id };
+    (void)!ha_destruction_begin(&d);
+    const enum err e = client_call_report(client_route(g->root, m->id), r);
+    const enum err stored = ha_destruction_end(&d, e);
+    return stored == ERR_OK
+               ? e
+               : ha_blame(m, stored,
+                          "; the object has no tombstone: destroy it through its group too");
+}
+
+static enum err on_destroy(struct ringkeep_client *c,
+                           struct client_request *r,
+                           const uint8_t *object_id)
 {
     struct groups *x = (struct groups *)c->groups;
-    const struct ha_member real = { .client = c, .id = keyring_id };
     for (struct ha_group *g = x->group; g < x->group + x->base.count; g++) {
         HA_EACH (g, m) {
-            const enum err e = memcmp(m->id, keyring_id, ID_SIZE) == 0
-                                   ? ha_tombstone_put(g, &real, object_id)
-                                   : ERR_OK;
-            if (e != ERR_OK) {
-                return ha_blame(m, e,
-                                "; the object has no tombstone: destroy it through its group too");
+            if (memcmp(m->id, r->keyring_id, ID_SIZE) == 0) {
+                return destroy_in_member(g, m, r, object_id);
             }
         }
     }
-    return ERR_OK;
+    return client_call_report(client_route(c, r->keyring_id), r);
 }
 
 static void describe(const struct ha_definition *d, unsigned number, struct ringkeep_slot *out)
@@ -141,7 +157,7 @@ enum err ha_open(struct ringkeep_client *c, ha_open_cb open_cluster)
     }
     x->base = (struct virtual_slots){ .slot = x->slot,
                                       .call = on_call,
-                                      .destroyed = on_destroyed,
+                                      .destroy = on_destroy,
                                       .close = close_all,
                                       .queue_open = on_queue,
                                       .queue_submit = ha_queue_submit,
@@ -170,12 +186,12 @@ int ringkeep_ha_state(struct ringkeep_client *c,
                       const uint8_t group_id[16],
                       struct ringkeep_ha_state *out)
 {
-    struct ha_group *g = find(c, group_id);
+    struct ha_group *g = ha_find(c, group_id);
     *out = (struct ringkeep_ha_state){ 0 };
     if (g == NULL) {
         return ERR_NOTFOUND;
     }
-    (void)ha_check(g, g->all, LIMIT_CONNECT_MS);
+    (void)ha_check(g, g->all, LIMIT_CONNECT_MS, HA_EXACT);
     HA_EACH (g, m) {
         struct ringkeep_ha_member *row = &out->member[out->count];
         memcpy(row->keyring_id, m->id, ID_SIZE);
@@ -193,6 +209,6 @@ int ringkeep_ha_synchronize(struct ringkeep_client *c,
                             const uint8_t group_id[16],
                             struct ringkeep_ha_sync *sync)
 {
-    struct ha_group *g = find(c, group_id);
+    struct ha_group *g = ha_find(c, group_id);
     return (int)(g == NULL ? ERR_NOTFOUND : ha_synchronize(g, sync));
 }

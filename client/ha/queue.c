@@ -72,7 +72,8 @@ static void on_done(void *arg, const struct ringkeep_result *result)
 static bool pass_on(struct entry *x)
 {
     const struct ha_queue *q = x->queue;
-    if (x->synchronous || q->real == NULL) {
+    if (x->synchronous || q->real == NULL ||
+        (ha_avoid(q->group, &x->with.use.key) & q->member->bit) != 0) {
         return false;
     }
     struct ringkeep_use use = x->with.use;
@@ -116,12 +117,20 @@ static void leave_member(struct ha_queue *q)
     }
 }
 
+static bool is_as_good(const struct ha_group *g,
+                       const struct ha_member *m,
+                       const struct ha_member *best)
+{
+    const unsigned stale = g->lasting > 0 ? g->stale : 0;
+    return m->error == 0 && m->standby == best->standby && m->permissive == best->permissive &&
+           ((stale & m->bit) == 0 || (stale & best->bit) != 0);
+}
+
 static void choose_member(struct ha_queue *q)
 {
-    struct ha_member *best = ha_choose(q->group, 0, true);
-    if (q->real != NULL && best != NULL && q->member->error == 0 &&
-        q->member->standby == best->standby &&
-        ha_choose(q->group, ~q->member->bit, false) != NULL) {
+    struct ha_member *best = ha_choose(q->group, 0, HA_BALANCED);
+    if (q->real != NULL && best != NULL && is_as_good(q->group, q->member, best) &&
+        ha_choose(q->group, ~q->member->bit, HA_IN_ORDER) != NULL) {
         return;
     }
     leave_member(q);

@@ -1,269 +1,163 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Synchronizes a group: applies tombstones, reconciles attributes, then clones what is missing. */
-#include <stdatomic.h>
-#include <stdio.h>
+#include "client/ha/sync.h"
+
 #include <stdlib.h>
 
-#include "base/crypt/digest.h"
-#include "client/ha/group.h"
-#include "client/base/limits.h"
-#include "client/named/record.h"
 #include "client/ringkeep_blobs.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* Attributes that can change, and which value wins a conflict. */
-enum winner { FALSE_WINS, TRUE_WINS, CURRENT_WINS };
-static const struct {
-    uint32_t type;
-    enum winner winner;
-} rules[] = {
-    { CKA_SIGN, FALSE_WINS },
-    { CKA_VERIFY, FALSE_WINS },
-    { CKA_ENCRYPT, FALSE_WINS },
-    { CKA_DECRYPT, FALSE_WINS },
-    { CKA_SIGN_RECOVER, FALSE_WINS },
-    { CKA_VERIFY_RECOVER, FALSE_WINS },
-    { CKA_ENCAPSULATE, FALSE_WINS },
-    { CKA_DECAPSULATE, FALSE_WINS },
-    { CKA_WRAP, FALSE_WINS },
-    { CKA_UNWRAP, FALSE_WINS },
-    { CKA_DERIVE, FALSE_WINS },
-    { CKA_EXTRACTABLE, FALSE_WINS },
-    { CKA_COPYABLE, FALSE_WINS },
-    { CKA_MODIFIABLE, FALSE_WINS },
-    { CKA_DESTROYABLE, FALSE_WINS },
-    { CKA_SENSITIVE, TRUE_WINS },
-    { CKA_WRAP_WITH_TRUSTED, TRUE_WINS },
-    { CKA_RINGKEEP_MODULE, TRUE_WINS }, /* any name counts as true */
-    { CKA_LABEL, CURRENT_WINS },
-    { CKA_ID, CURRENT_WINS },
-    { CKA_SUBJECT, CURRENT_WINS },
-    { CKA_ISSUER, CURRENT_WINS },
-    { CKA_SERIAL_NUMBER, CURRENT_WINS },
-    { CKA_OBJECT_ID, CURRENT_WINS },
-    { CKA_APPLICATION, CURRENT_WINS },
-    { CKA_START_DATE, CURRENT_WINS },
-    { CKA_END_DATE, CURRENT_WINS },
-    { CKA_VALUE, CURRENT_WINS },
-};
-#define RULES (sizeof rules / sizeof rules[0])
-
-struct row {
-    uint8_t id[ID_SIZE];
-    uint64_t digest;        /* of the attributes in `rules` */
-    uint16_t at[HA_RECORD]; /* the members that hold each ha_kind */
-    bool differs;
-};
-
-struct sync {
-    struct ha_group *group;
-    struct ringkeep_ha_sync *report;
-    unsigned present;
-    unsigned unsafe; /* members that kept an object or a permission which the group has lost */
-    unsigned full;   /* members that lack an object for want of room */
-    unsigned listing;
-    enum err error;
-    struct buf table;
-    struct row *rows;
-    size_t count;
-    struct ha_markers markers[RINGKEEP_HA_MEMBERS];
-    struct ringkeep_key batch[LIMIT_HA_BATCH];
-};
-
-static struct bytes value_of(struct bytes list, uint32_t type)
+/* The first current holder, or else the first holder. */
+static unsigned source_of(const struct ha_sync *s, const struct ha_difference *r)
 {
-    struct bytes value;
-    return template_get(list, type, &value) == ERR_OK ? value : bytes_of("", 0);
+    const unsigned holders = r->at[HA_OBJECT] & s->present;
+    return ha_first_of((holders & ~(unsigned)r->behind) != 0 ? holders & ~(unsigned)r->behind
+                                                             : holders);
 }
 
-static bool on_listed(void *arg, const struct ringkeep_object *o)
-{
-    struct sync *s = arg;
-    struct row row = { 0 };
-    struct bytes parts[RULES + 1];
-    uint8_t hash[DIGEST_SIZE], sizes[RULES][4];
-    const enum ha_kind kind = ha_kind_of(s->group, o, row.id);
-    if (kind == HA_RECORD) {
-        return true;
-    }
-    for (size_t i = 0; i < RULES; i++) {
-        parts[i] = value_of(bytes_of(o->attributes, o->attributes_size), rules[i].type);
-        put_u32(sizes[i], (uint32_t)parts[i].size);
-    }
-    parts[RULES] = bytes_of(sizes, sizeof sizes);
-    digest_sha256(parts, RULES + 1, hash);
-    row.digest = get_u64(hash);
-    row.at[kind] = (uint16_t)s->listing;
-    s->error = buf_append(&s->table, bytes_of(&row, sizeof row),
-                          sizeof row * LIMIT_OBJECTS_PER_KEYRING * 3);
-    return s->error == ERR_OK;
-}
+/* -- copies that a member has -- */
 
-static int by_id(const void *a, const void *b)
-{
-    return memcmp(a, b, ID_SIZE);
-}
-
-static void merge_rows(struct sync *s)
-{
-    const size_t count = s->table.size / sizeof *s->rows;
-    if (count == 0) {
-        return;
-    }
-    s->rows = (void *)s->table.data;
-    qsort(s->rows, count, sizeof *s->rows, by_id);
-    struct row *last = s->rows;
-    for (const struct row *r = s->rows + 1; r < s->rows + count; r++) {
-        if (by_id(last, r) != 0) {
-            *++last = *r;
-            continue;
-        }
-        last->differs = last->differs || r->differs || last->digest != r->digest;
-        for (unsigned kind = 0; kind < HA_RECORD; kind++) {
-            last->at[kind] |= r->at[kind];
-        }
-    }
-    s->count = (size_t)(last - s->rows) + 1;
-    s->table.size = s->count * sizeof *s->rows;
-}
-
-static enum err read_member(struct sync *s, struct ha_member *m)
-{
-    s->listing = m->bit;
-    enum err e = ha_markers_read(s->group, m, &s->markers[m - s->group->member]);
-    e = e == ERR_OK ? (enum err)ringkeep_list(m->client, m->id, true, on_listed, s) : e;
-    merge_rows(s);
-    return e == ERR_OK ? s->error : ha_blame(m, e, "");
-}
-
-static enum err fetch(const struct ha_member *m, const uint8_t *id, struct buf *attributes)
-{
-    const struct record_store store = { m->client, m->id };
-    struct ringkeep_object o;
-    return record_find(&store, id, 0, attributes, &o);
-}
-
-/* Reports that m refused an object which `holder` has. Only an outage is returned as an error. */
-static enum err refuse(struct sync *s,
-                       struct ha_member *m,
-                       const struct ha_member *holder,
-                       const uint8_t *id,
-                       enum err e)
+/* The name of a record can be used again, so this judges the very revision that it changes. */
+static enum err update_record(struct ha_sync *s, const struct ha_member *m, struct ha_difference r)
 {
     BUF_SCOPED attributes = { 0 };
-    char why[LIMIT_ERROR_TEXT];
-    if (ha_failed(s->group, m, e)) {
-        return ha_blame(m, e, "");
+    BUF_SCOPED value = { 0 };
+    const struct record_store store = { m->client, m->id };
+    char label[RINGKEEP_NAME_MAX + 1] = "", name[RINGKEEP_NAME_MAX + 1] = "";
+    struct ringkeep_object o;
+    TRY(record_find(&store, r.id, 0, &attributes, &o));
+    TRY(record_name_of(&o, CKA_LABEL, label) && record_name_of(&o, CKA_APPLICATION, name)
+            ? ERR_OK
+            : ERR_BAD_CONTENT);
+    struct ringkeep_record own = { label + strlen(STORED_LABEL_PREFIX), name, o.handle },
+                           other = own;
+    const unsigned expected = r.flags & HA_STORED_FLAGS;
+    TRY(ha_verdict_look_up(s->group, s->present, &r));
+    TRY(ha_verdict(s->group, s->present, &r));
+    TRY((r.avoid & m->bit) != 0 && r.flags == expected ? ERR_OK : ERR_CONFLICT);
+    if (expected == HA_DESTROYED) {
+        return (enum err)ringkeep_record_delete(m->client, m->id, &own);
     }
-    (void)snprintf(why, sizeof why, "%s",
-                   client_text_states_cause(e) ? client_text_get() : err_text(e));
-    if (fetch(holder, id, &attributes) == ERR_NOTFOUND) {
-        return ERR_OK; /* destroyed meanwhile */
-    }
-    struct ringkeep_object o = { .attributes = attributes.data,
-                                 .attributes_size = attributes.size };
-    memcpy(o.object_id, id, ID_SIZE);
-    s->report->refused++;
-    s->full |= e == ERR_FULL ? m->bit : 0;
-    if (s->report->on_refused != NULL) {
-        s->report->on_refused(s->report->arg, m->name, &o, why);
-    }
+    TRY(ha_record_read(&s->group->member[__builtin_ctz(source_of(s, &r))], &other, 0, &value));
+    TRY(other.revision != 0
+            ? (enum err)ringkeep_record_put(m->client, m->id, &own, value.data, value.size)
+            : ERR_NOTFOUND);
+    s->report->changed++;
     return ERR_OK;
 }
 
-static enum err bury(struct sync *s, struct ha_member *m, const struct row *r)
+static enum err destroy_copy(struct ha_sync *s,
+                             const struct ha_member *m,
+                             const struct ha_difference *r)
 {
-    const enum err e = (r->at[HA_OBJECT] & m->bit) != 0
-                           ? (enum err)ringkeep_destroy(m->client, m->id, r->id)
-                           : ERR_NOTFOUND;
-    s->report->destroyed += e == ERR_OK ? 1 : 0;
+    BUF_SCOPED attributes = { 0 };
+    if (stored_is_record(r->kind)) {
+        return update_record(s, m, *r);
+    }
+    TRY(ha_fetch(m, r->id, &attributes));
+    HA_EACH_OF (s->group, s->present & r->at[HA_TOMBSTONE], other) {
+        TRY(ha_tombstone_check(s->group, other, r->id, buf_bytes(&attributes)));
+    }
+    TRY(ha_sync_check_deletion(s, m, r));
+    return (enum err)ringkeep_destroy(m->client, m->id, r->id);
+}
+
+static enum err apply_tombstone(struct ha_sync *s,
+                                struct ha_member *m,
+                                const struct ha_difference *r)
+{
+    const enum err e = (r->avoid & m->bit) != 0 ? destroy_copy(s, m, r) : ERR_NOTFOUND;
+    s->report->destroyed += e == ERR_OK && r->kind != STORED_KEY_STATE ? 1 : 0;
     if (e != ERR_OK && e != ERR_NOTFOUND) {
         s->unsafe |= m->bit;
-        return refuse(s, m, m, r->id, e);
+        return ha_refuse_object(s, m, m, r->id, e);
     }
-    const enum err put =
-        (r->at[HA_TOMBSTONE] & m->bit) != 0 ? ERR_OK : ha_tombstone_put(s->group, m, r->id);
+    const enum err put = (r->at[HA_TOMBSTONE] & m->bit) != 0 || r->kind == STORED_KEY_STATE
+                             ? ERR_OK
+                             : ha_tombstone_put(s->group, m, r->id);
     return put == ERR_FULL ? ERR_OK : put; /* another member has it */
 }
 
-/* The first holder that has missed nothing, or else the first holder. */
-static unsigned source_of(const struct row *r, unsigned behind)
+static enum err reconcile(struct ha_sync *s,
+                          const struct ha_member *m,
+                          const struct ha_difference *r)
 {
-    const unsigned current = r->at[HA_OBJECT] & ~behind;
-    const unsigned holders = current != 0 ? current : r->at[HA_OBJECT];
-    return holders & (~holders + 1);
-}
-
-static enum err collect_changes(struct bytes own,
-                                struct bytes other,
-                                bool other_is_current,
-                                struct buf *changes)
-{
-    for (size_t i = 0; i < RULES; i++) {
-        struct bytes value;
-        if (template_get(other, rules[i].type, &value) != ERR_OK ||
-            bytes_equal(value, value_of(own, rules[i].type))) {
-            continue;
-        }
-        const bool wins = rules[i].winner == CURRENT_WINS
-                              ? other_is_current
-                              : bytes_all_zero(value) == (rules[i].winner == FALSE_WINS);
-        TRY(wins ? template_put(changes, rules[i].type, value) : ERR_OK);
-    }
-    return ERR_OK;
-}
-
-static enum err reconcile(struct sync *s, struct ha_member *m, const struct row *r)
-{
-    BUF_SCOPED own = { 0 };
-    BUF_SCOPED theirs = { 0 };
+    HA_COPIES_SCOPED copies = { 0 };
     BUF_SCOPED changes = { 0 };
-    TRY(fetch(m, r->id, &own));
-    HA_EACH (s->group, other) {
-        if (other == m || (r->at[HA_OBJECT] & other->bit) == 0) {
-            continue;
-        }
-        TRY(fetch(other, r->id, &theirs));
-        TRY(collect_changes(buf_bytes(&own), buf_bytes(&theirs),
-                            source_of(r, ha_behind(s->group)) == other->bit, &changes));
-    }
+    bool weaker = false, assigned = false;
+    TRY(ha_copies_read(s->group, s->present, r, &copies));
+    TRY((copies.holders & m->bit) != 0
+            ? ha_attributes_missed(&copies, ha_index(m), &changes, &weaker)
+            : ERR_NOTFOUND);
+    (void)!template_get_bool(buf_bytes(&changes), CKA_RINGKEEP_ASSIGNED, &assigned);
+    TRY(assigned ? template_remove(&changes, CKA_RINGKEEP_ASSIGNED) : ERR_OK);
     if (changes.size > 0) {
-        TRY((enum err)ringkeep_set_attributes(m->client, m->id, r->id, changes.data, changes.size,
-                                              NULL, NULL));
+        const enum err e = (enum err)ringkeep_set_attributes(m->client, m->id, r->id, changes.data,
+                                                             changes.size, NULL, NULL);
+        s->unsafe |= e != ERR_OK ? m->bit : 0;
+        TRY(e);
         s->report->changed++;
     }
-    return ERR_OK;
+    if (assigned) {
+        client_text_set("another member's copy has authorization data; run 'ringkeep key assign' "
+                        "on this keyring too");
+    }
+    return assigned ? ERR_REFUSED : ERR_OK;
 }
 
-static enum err settle_row(struct sync *s, struct ha_member *m, const struct row *r)
+static enum err update_copy(struct ha_sync *s,
+                            const struct ha_member *m,
+                            const struct ha_difference *r)
 {
-    if (r->at[HA_TOMBSTONE] != 0) {
-        return bury(s, m, r);
-    }
-    if ((r->at[HA_OBJECT] & m->bit) == 0) {
-        return ERR_OK;
-    }
     if (r->at[HA_FORGED] != 0) {
         client_text_set("its tombstone was not written with this group file, so it is neither "
                         "copied nor destroyed; destroy it if that was intended");
-        return refuse(s, m, m, r->id, ERR_REFUSED);
+        return ERR_REFUSED;
     }
-    const enum err e = r->differs ? reconcile(s, m, r) : ERR_OK;
-    s->unsafe |= e != ERR_OK ? m->bit : 0;
-    return e == ERR_OK ? e : refuse(s, m, m, r->id, e);
+    if ((r->behind & m->bit) == 0 || r->kind == STORED_KEY_STATE) {
+        return ERR_OK;
+    }
+    if ((r->flags & HA_CONFLICT) == 0 && !stored_is_record(r->kind)) {
+        return reconcile(s, m, r);
+    }
+    if ((r->flags & HA_HANDLED) != 0) {
+        return ERR_OK;
+    }
+    if ((r->flags & HA_CONFLICT) == 0) {
+        return update_record(s, m, *r);
+    }
+    client_text_set("conflict: the group uses another member's value, and this one is kept; %s",
+                    stored_is_record(r->kind) ? "write the right value through the group"
+                                              : "clone it to a keyring outside the group");
+    return ERR_REFUSED;
 }
 
-static enum err settle_member(struct sync *s, struct ha_member *m)
+static enum err destroy_copies(struct ha_sync *s, struct ha_member *m)
 {
-    for (size_t i = 0; i < s->count; i++) {
-        TRY(settle_row(s, m, &s->rows[i]));
+    for (size_t i = 0; i < ha_row_count(&s->found); i++) {
+        const struct ha_difference *r = &ha_rows(&s->found)[i];
+        TRY((r->flags & (HA_DESTROYED | HA_HANDLED)) == HA_DESTROYED ? apply_tombstone(s, m, r)
+                                                                     : ERR_OK);
     }
     return ERR_OK;
 }
 
+static enum err update_copies(struct ha_sync *s, struct ha_member *m)
+{
+    for (size_t i = 0; i < ha_row_count(&s->found); i++) {
+        const struct ha_difference *r = &ha_rows(&s->found)[i];
+        if ((r->flags & HA_DESTROYED) == 0 && (r->at[HA_OBJECT] & m->bit) != 0) {
+            TRY(ha_refuse_object(s, m, m, r->id, update_copy(s, m, r)));
+        }
+    }
+    return ERR_OK;
+}
+
+/* -- copies that a member lacks -- */
+
 /* Halves a refused batch until the refused object is alone. */
-static enum err clone_batch(struct sync *s,
+static enum err clone_batch(struct ha_sync *s,
                             const struct ha_member *source,
                             struct ha_member *m,
                             size_t count)
@@ -282,96 +176,109 @@ static enum err clone_batch(struct sync *s,
             step /= 2;
             continue;
         }
-        TRY(refuse(s, m, source, s->batch[at++].object_id, e));
+        TRY(ha_refuse_object(s, m, source, s->batch[at++].object_id, e));
     }
     return ERR_OK;
 }
 
-static enum err fill_from(struct sync *s,
+static enum err fill_from(struct ha_sync *s,
                           const struct ha_member *source,
                           struct ha_member *m,
-                          unsigned behind)
+                          bool records)
 {
     size_t count = 0;
-    for (size_t i = 0; i < s->count; i++) {
-        const struct row *r = &s->rows[i];
-        if ((r->at[HA_TOMBSTONE] | r->at[HA_FORGED]) == 0 && (r->at[HA_OBJECT] & m->bit) == 0 &&
-            source_of(r, behind) == source->bit) {
+    for (size_t i = 0; i < ha_row_count(&s->found); i++) {
+        const struct ha_difference *r = &ha_rows(&s->found)[i];
+        if ((r->flags & (HA_DESTROYED | HA_HANDLED)) == 0 && r->at[HA_FORGED] == 0 &&
+            r->kind != STORED_KEY_STATE && stored_is_record(r->kind) == records &&
+            (r->at[HA_OBJECT] & m->bit) == 0 && source_of(s, r) == source->bit) {
             s->batch[count++].object_id = r->id;
         }
-        if (count < LIMIT_HA_BATCH && i + 1 < s->count) {
-            continue;
+        if (count == LIMIT_HA_BATCH) {
+            TRY(clone_batch(s, source, m, count));
+            count = 0;
         }
-        TRY(clone_batch(s, source, m, count));
-        count = 0;
+    }
+    return clone_batch(s, source, m, count);
+}
+
+/* Records come last, because they may describe the objects. */
+static enum err fill_member(struct ha_sync *s, struct ha_member *m)
+{
+    HA_EACH_OF (s->group, s->present, source) {
+        TRY(fill_from(s, source, m, false));
+        TRY(fill_from(s, source, m, true));
     }
     return ERR_OK;
 }
 
-static enum err fill_member(struct sync *s, struct ha_member *m)
+/* -- the run -- */
+
+static enum err read_markers(struct ha_sync *s, struct ha_member *m)
 {
-    const unsigned behind = ha_behind(s->group);
-    HA_EACH (s->group, source) {
-        TRY(fill_from(s, source, m, behind));
-    }
-    return ERR_OK;
+    return ha_result(s->group, m, ha_markers_read(s->group, m, &s->markers[ha_index(m)]));
 }
 
-/* Finds the tombstones of objects that were destroyed while their copies were on the way. */
-static enum err read_tombstones(struct sync *s, struct ha_member *m)
-{
-    BUF_SCOPED list = { 0 };
-    TRY(template_put(&list, CKA_LABEL, bytes_of_text("ringkeep/" HA_TOMBSTONES)));
-    const struct ringkeep_filter filter = { .attributes = list.data,
-                                            .attributes_size = list.size,
-                                            .linearizable = true };
-    s->listing = m->bit;
-    TRY((enum err)ringkeep_find_filtered(m->client, m->id, &filter, on_listed, s));
-    merge_rows(s);
-    return s->error;
-}
-
-static enum err bury_late(struct sync *s, struct ha_member *m)
-{
-    for (size_t i = 0; i < s->count; i++) {
-        const struct row *r = &s->rows[i];
-        TRY(r->at[HA_TOMBSTONE] != 0 && r->at[HA_OBJECT] != 0 ? bury(s, m, r) : ERR_OK);
-    }
-    return ERR_OK;
-}
-
-static enum err finish_member(struct sync *s, struct ha_member *m)
+static enum err finish_member(struct ha_sync *s, struct ha_member *m)
 {
     const bool prune = s->report->prune && s->report->absent == 0 && s->unsafe == 0;
-    for (size_t i = 0; i < s->count && prune; i++) {
-        TRY(s->rows[i].at[HA_TOMBSTONE] != 0 ? ha_tombstone_delete(s->group, m, s->rows[i].id)
-                                             : ERR_OK);
+    for (size_t i = 0; prune && i < ha_row_count(&s->prunable); i++) {
+        TRY(ha_tombstone_delete(s->group, m, ha_rows(&s->prunable)[i].id));
     }
-    TRY(ha_markers_put(s->group, m, ha_behind(s->group) & ~s->present & ~m->ahead_of));
-    return ha_markers_clear(m, &s->markers[m - s->group->member],
-                            s->present & ~(s->unsafe | s->full));
+    TRY(ha_markers_put(s->group, m, ha_marked(s->group) & ~s->present & ~m->ahead_of));
+    return ha_markers_clear(m, &s->markers[ha_index(m)], s->present & ~(s->unsafe | s->full));
 }
 
-static enum err each_present(struct sync *s, enum err (*step)(struct sync *s, struct ha_member *m))
+static enum err list_prunable(struct ha_sync *s, struct ha_member *m)
 {
-    HA_EACH (s->group, m) {
-        TRY((s->present & m->bit) != 0 ? step(s, m) : ERR_OK);
+    return ha_result(s->group, m, ha_tombstones_list(s->group, m, &s->prunable));
+}
+
+static enum err each_present(struct ha_sync *s,
+                             enum err (*step)(struct ha_sync *s, struct ha_member *m))
+{
+    HA_EACH_OF (s->group, s->present, m) {
+        TRY(step(s, m));
     }
     return ERR_OK;
 }
 
-static enum err run(struct sync *s)
+/* Handles what was destroyed while its copy was on the way, and spreads new conflict copies. */
+static enum err second_pass(struct ha_sync *s)
 {
-    s->present = ha_check(s->group, s->group->all, LIMIT_CONNECT_MS);
-    s->report->absent = (unsigned)__builtin_popcount(s->group->all & ~s->present);
-    TRY(s->present == 0 ? ERR_UNREACHABLE : each_present(s, read_member));
-    TRY(each_present(s, settle_member));
-    TRY(each_present(s, fill_member));
-    for (size_t i = 0; i < s->count; i++) {
-        s->rows[i].at[HA_OBJECT] = (uint16_t)(s->rows[i].at[HA_TOMBSTONE] == 0 ? s->present : 0);
+    HA_BASELINE_SCOPED first = s->found;
+    s->found = (struct ha_baseline){ 0 };
+    TRY(ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found));
+    for (size_t i = 0; i < ha_row_count(&s->found); i++) {
+        struct ha_difference *r = &ha_rows(&s->found)[i];
+        const struct ha_difference *earlier = ha_baseline_find(&first, r->id);
+        if (earlier != NULL && (r->flags & ~earlier->flags & HA_DESTROYED) == 0) {
+            r->flags |= HA_HANDLED;
+        }
     }
-    TRY(each_present(s, read_tombstones));
-    TRY(each_present(s, bury_late));
+    TRY(each_present(s, destroy_copies));
+    TRY(ha_sync_keys(s));
+    return ha_row_count(&s->found) > 0
+               ? ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found)
+               : ERR_OK;
+}
+
+static enum err run(struct ha_sync *s)
+{
+    (void)ha_check(s->group, s->group->all, LIMIT_CONNECT_MS, HA_PROBE);
+    s->present = ha_reachable(s->group);
+    s->report->absent = (unsigned)__builtin_popcount(s->group->all & ~s->present);
+    TRY(s->present == 0 ? ERR_UNREACHABLE : each_present(s, read_markers));
+    TRY(s->report->prune ? each_present(s, list_prunable) : ERR_OK);
+    TRY(ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found));
+    if (ha_row_count(&s->found) > 0) {
+        TRY(each_present(s, destroy_copies));
+        TRY(ha_sync_keys(s));
+        TRY(each_present(s, update_copies));
+        TRY(each_present(s, fill_member));
+        TRY(second_pass(s));
+    }
+    TRY(each_present(s, ha_sync_masking_key));
     return each_present(s, finish_member);
 }
 
@@ -381,7 +288,7 @@ enum err ha_synchronize(struct ha_group *g, struct ringkeep_ha_sync *report)
         client_text_set("only the KRCO can synchronize an HA group; log in as the KRCO");
         return g->role == 0 ? ERR_LOGIN_REQUIRED : ERR_ROLE;
     }
-    struct sync *s = calloc(1, sizeof *s);
+    struct ha_sync *s = calloc(1, sizeof *s);
     if (s == NULL) {
         return ERR_NOMEM;
     }
@@ -391,41 +298,8 @@ enum err ha_synchronize(struct ha_group *g, struct ringkeep_ha_sync *report)
     const uint64_t before = client_call_patience(LIMIT_CALL_MS);
     const enum err e = run(s);
     (void)client_call_patience(before);
-    buf_drop(&s->table);
+    ha_baseline_drop(&s->found);
+    ha_baseline_drop(&s->prunable);
     free(s);
     return e;
-}
-
-/* The reachable members, and one of the others in turn: a call waits for one silent cluster at
- * most. */
-static unsigned due_members(struct ha_group *g)
-{
-    unsigned up = 0, bit = 0;
-    HA_EACH (g, m) {
-        up |= m->error == 0 ? m->bit : 0;
-    }
-    for (unsigned i = 0; i < g->count && (bit & ~up) == 0; i++) {
-        bit = 1u << (g->turn++ % g->count);
-    }
-    return up | bit;
-}
-
-void ha_maintain(struct ha_group *g)
-{
-    uint64_t due = g->check_at_ms;
-    if (client_now_ms() < due ||
-        !atomic_compare_exchange_strong(&g->check_at_ms, &due, UINT64_MAX)) {
-        return;
-    }
-    struct ringkeep_ha_sync report = { 0 };
-    const unsigned reachable = ha_check(g, due_members(g), LIMIT_HA_SILENCE_MS);
-    bool repairable = false;
-    HA_EACH (g, m) {
-        repairable = repairable || ((reachable & m->bit) != 0 && (reachable & m->ahead_of) != 0);
-    }
-    if (repairable && !g->definition->manual && client_now_ms() >= g->sync_at_ms &&
-        (ha_synchronize(g, &report) != ERR_OK || report.refused > 0)) {
-        g->sync_at_ms = client_now_ms() + LIMIT_HA_RETRY_MS;
-    }
-    g->check_at_ms = client_now_ms() + LIMIT_HA_CHECK_MS;
 }

@@ -27,6 +27,14 @@ enum virtual_op {
     VIRTUAL_KEY_AUTHORIZE,
     VIRTUAL_CONTEXT_LOGIN,
     VIRTUAL_CHECK,
+    /* client/named/record.h and client/guard.h: */
+    VIRTUAL_RECORD_GET,
+    VIRTUAL_RECORD_LIST,
+    VIRTUAL_RECORD_PUT,
+    VIRTUAL_RECORD_GENERATE,
+    VIRTUAL_RECORD_DESTROY, /* without a key: the record itself */
+    VIRTUAL_GUARDS,
+    VIRTUAL_GRANT,
     /* Created by one member, and cloned: */
     VIRTUAL_GENERATE,
     VIRTUAL_IMPORT,
@@ -52,7 +60,8 @@ struct virtual_call {
     struct bytes data;                      /* input, template or password */
     uint64_t number;                        /* mechanism, role or capacity */
     enum ringkeep_operation operation;
-    bool token, linearizable;
+    bool token, linearizable, with_records;
+    struct ringkeep_record *record; /* also the condition of a write */
     const struct ringkeep_parts *parts;
     void *out, *second_out;
     size_t *out_size;
@@ -60,16 +69,17 @@ struct virtual_call {
     void *arg;
 };
 
+struct client_request;
 struct ha_queue;
 struct virtual_slots {
     bool only; /* real slots are hidden */
     size_t count;
     const struct ringkeep_slot *slot;
     int (*call)(struct ringkeep_client *c, const uint8_t *id, const struct virtual_call *call);
-    /* After an object was destroyed through a real slot. */
-    enum err (*destroyed)(struct ringkeep_client *c,
-                          const uint8_t *keyring_id,
-                          const uint8_t *object_id);
+    /* Runs a destruction on a real slot, with a tombstone if the keyring is in a group. */
+    enum err (*destroy)(struct ringkeep_client *c,
+                        struct client_request *r,
+                        const uint8_t *object_id);
     void (*close)(struct ringkeep_client *c, void (*end)(struct ringkeep_client *c));
     enum err (*queue_open)(struct ringkeep_client *c,
                            const uint8_t *id,
@@ -88,14 +98,6 @@ static inline bool client_is_virtual(const struct ringkeep_client *c, const uint
 {
     return c->groups != NULL && id != NULL &&
            memcmp(id + ID_SIZE / 2, VIRTUAL_SUFFIX, ID_SIZE / 2) == 0;
-}
-
-/* Leaves a tombstone if the keyring is in a group. */
-static inline enum err client_note_destroyed(struct ringkeep_client *c,
-                                             const uint8_t *keyring_id,
-                                             const uint8_t *object_id)
-{
-    return c->groups != NULL ? c->groups->destroyed(c, keyring_id, object_id) : ERR_OK;
 }
 
 #define VIRTUAL_CALL(c, id, ...)                                                                   \

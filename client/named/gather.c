@@ -65,7 +65,7 @@ static enum err read_value(const struct record_store *s, struct inventory_item *
 
 static enum err list_all(struct gathering *g)
 {
-    TRY((enum err)ringkeep_list(g->store->client, g->store->keyring_id, true, on_listed, g));
+    TRY(record_list_objects(g->store, true, on_listed, g));
     return g->error;
 }
 

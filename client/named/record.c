@@ -122,6 +122,8 @@ int ringkeep_record_get(struct ringkeep_client *c,
     uint8_t id[ID_SIZE];
     record->revision = 0;
     TRY(id_of(record, id));
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_RECORD_GET, .record = record, .number = flags,
+                      .out = value);
     TRY(record_find(&s, id, flags, &attributes, &o));
     if (!o.is_private) {
         return ERR_NOTFOUND; /* even a CU can create a public object; a write evicts it */
@@ -175,6 +177,15 @@ static enum err check_member(struct client_call *call, void *arg)
     return ERR_RELEASE;
 }
 
+static enum err write_virtual(const struct record_store *s,
+                              struct ringkeep_record guard,
+                              struct virtual_call call)
+{
+    call.record = &guard;
+    call.token = true;
+    return (enum err)s->client->groups->call(s->client, s->keyring_id, &call);
+}
+
 enum err record_generate(const struct record_store *s,
                          const struct ringkeep_record *guard,
                          const struct ringkeep_keygen_params *params,
@@ -185,6 +196,13 @@ enum err record_generate(const struct record_store *s,
     struct guarded g = { 0 };
     struct client_request r = { .keyring_id = s->keyring_id, .prepare = check_member };
     TRY(begin(s, guard, &g));
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        const struct ringkeep_key key = { .object_id = id }, other = { .object_id = public_id };
+        return write_virtual(
+            s, *guard,
+            (struct virtual_call){
+                .op = VIRTUAL_RECORD_GENERATE, .with = params, .key = &key, .other = &other });
+    }
     memcpy(g.ids.object, id, ID_SIZE);
     memcpy(g.ids.public_object, public_id, ID_SIZE);
     TRY(client_ops_generate(params, &g.ids, &g.write, &m, &r));
@@ -200,13 +218,15 @@ enum err record_destroy(const struct record_store *s,
     struct client_request r = { CLIENT_REQUEST(s->keyring_id, DESTROY, m), .write = &g.write,
                                 .prepare = check_member };
     TRY(begin(s, guard, &g));
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        const struct ringkeep_key key = { .object_id = id };
+        return write_virtual(s, *guard,
+                             (struct virtual_call){ .op = VIRTUAL_RECORD_DESTROY, .key = &key });
+    }
     m.object_id = client_pb_of(id, ID_SIZE);
     m.write = &g.write;
-    TRY(client_call_report(g.client, &r));
-    /* HA groups copy a named key's objects, but not its record. */
-    return memcmp(id, g.record_id, ID_SIZE) == 0
-               ? ERR_OK
-               : client_note_destroyed(s->client, s->keyring_id, id);
+    return s->client->groups != NULL ? s->client->groups->destroy(s->client, &r, id)
+                                     : client_call_report(g.client, &r);
 }
 
 enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
@@ -273,6 +293,8 @@ int ringkeep_record_put(struct ringkeep_client *c,
                                 .prepare = seal_value, .arg = &p };
     client_text_clear();
     TRY(begin(&s, record, &g));
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_RECORD_PUT, .record = record, .token = true,
+                      .data = bytes_of(value, size));
     TRY(space_template(record->space, &p.list));
     TRY(template_put(&p.list, CKA_APPLICATION, bytes_of_text(record->name)));
     TRY(template_put_bool(&p.list, CKA_MODIFIABLE, false));
@@ -299,11 +321,32 @@ int ringkeep_record_delete(struct ringkeep_client *c,
     const struct record_store s = { c, keyring_id };
     uint8_t id[ID_SIZE];
     TRY(id_of(record, id));
+    if (client_is_virtual(c, keyring_id)) {
+        return (int)write_virtual(&s, *record,
+                                  (struct virtual_call){ .op = VIRTUAL_RECORD_DESTROY });
+    }
     return record->revision == 0 ? ringkeep_destroy(c, keyring_id, id)
                                  : (int)record_destroy(&s, record, id);
 }
 
 /* -- listing --------------------------------------------------------------------------------- */
+
+enum err record_list_objects(const struct record_store *s,
+                             bool linearizable,
+                             ringkeep_object_cb cb,
+                             void *arg)
+{
+    struct client_catalogue *all = NULL;
+    if (!client_is_virtual(s->client, s->keyring_id)) {
+        return (enum err)ringkeep_list(s->client, s->keyring_id, linearizable, cb, arg);
+    }
+    TRY((enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_CHECK,
+                               .linearizable = linearizable, .with_records = true,
+                               .out = (void *)&all));
+    client_catalogue_each(all, cb, arg);
+    client_catalogue_drop(all);
+    return ERR_OK;
+}
 
 static struct ringkeep_record *rows_of(const struct record_names *n, size_t *count)
 {
@@ -365,6 +408,11 @@ enum err record_names_read(const struct record_store *s, unsigned flags, struct 
 {
     BUF_SCOPED list = { 0 };
     TRY(fits(n->space, STORED_SPACE_MAX) ? space_template(n->space, &list) : ERR_USAGE);
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        struct ringkeep_record all = { .space = n->space };
+        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RECORD_LIST, .record = &all,
+                                      .number = flags, .out = n);
+    }
     const struct ringkeep_filter filter = { .attributes = list.data,
                                             .attributes_size = list.size,
                                             .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0 };

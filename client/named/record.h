@@ -37,6 +37,12 @@ enum err record_destroy(const struct record_store *s,
  * generated it. ERR_NOTFOUND: there is none. */
 enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE]) MUST_USE;
 
+/* Like ringkeep_list, but a virtual slot includes the records that its members share. */
+enum err record_list_objects(const struct record_store *s,
+                             bool linearizable,
+                             ringkeep_object_cb cb,
+                             void *arg) MUST_USE;
+
 /* Collects names in order to report each once, with its highest revision. */
 struct record_names {
     const char *space;

@@ -53,7 +53,6 @@ t "too many groups" rejects "a client has at most 16 groups; remove one first" g
 sed 's/manual/manuel/' "$DIR/saved" >"$HA_CONF.ha"
 t "a misspelled setting" rejects 'conf.ha:5: unknown setting' grouped slots
 cp "$DIR/saved" "$HA_CONF.ha"
-t "named keys are refused" rejects 'HA group' grouped key create demo-ha orders --type aes:256
 
 t "a key that FIPS forbids" grouped key generate demo-ha --type ec:secp256k1 --label coin
 t "an approved key" grouped key generate demo-ha --label fine
@@ -85,7 +84,7 @@ t "forbid signing at the second member" driver "$DIR/second/client/ringkeep.conf
 t "the stricter attribute spreads" synchronizes '1 changed'
 t "to the first" rejects 'allow|permit' as_user sign demo fine --in "$HA_CONF" --out "$DIR/signature"
 t "a named key on a real slot" grouped key create demo orders --type aes:256
-t "is copied" synchronizes ' [12] copied'
+t "is copied with its HMAC secret and settings" synchronizes ' 3 copied'
 t "allow its deletion" grouped key config demo orders --deletion allow
 t "delete it" grouped key destroy demo orders
 t "it does not return" synchronizes '0 copied, 0 changed, [12] destroyed'
@@ -104,6 +103,16 @@ t "for which it has no room" refused_text 8 "small@0 refused 'surplus'" grouped 
 t "so it stays behind" refused_text 8 'small@0: behind' grouped hagroup list tight --check
 t "until it grows" partition resize small --size 64K
 t "and catches up" synchronizes '[12] copied' tight
+t "two small partitions" member_partition left 2K
+t "of one size" member_partition right 2K
+t "their group" grouped hagroup create full left right
+t "a key" grouped key generate full --type aes:256 --label last
+t "both fill up" driver "$HA_CONF" full "$HA_PIN" brim 100
+t "one is unavailable" away right
+t "a destruction that could not be recorded is refused" rejects 'nothing was destroyed' grouped key destroy full last
+t "the member returns" back right
+t "now the key is destroyed" grouped key destroy full last
+t "and does not return" synchronizes "$same" full
 
 cd "$DIR" || exit 1
 install_empty() { set_policy_50 1 && PUBLISHER=$PWD/publisher.pub load "$PWD/empty.rkm"; }

@@ -37,3 +37,6 @@ load_says() { cat "$DIR"/{sign,queue}.out && grep -qE "$1" "$DIR/sign.out" && gr
 holds() { as_user key list demo --linearizable | grep -w "$1"; }
 lacks() { local all; all=$(as_user key list demo --linearizable) && ! grep -w "$1" <<<"$all"; }
 both() { "$@" && second "$@"; }
+# An outage of one keyring as its client sees it, and its end.
+away() { admin m1 keyring unassign "$1" demo-client --po-pin-file "$(pin po)"; }
+back() { admin m1 keyring assign "$1" demo-client --po-pin-file "$(pin po)"; }

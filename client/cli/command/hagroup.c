@@ -28,7 +28,7 @@ struct edit {
     struct ha_file file;
     struct ha_definition *d; /* named by the first argument */
     struct ha_group group;
-    json_t *rows;
+    json_t *rows, *differences;
 };
 
 static void edit_drop(struct edit *x)
@@ -38,6 +38,7 @@ static void edit_drop(struct edit *x)
     ha_file_drop(&x->file);
     file_close(&x->lock);
     json_decref(x->rows);
+    json_decref(x->differences);
 }
 #define EDIT_SCOPED __attribute__((cleanup(edit_drop))) struct edit
 
@@ -61,6 +62,7 @@ static enum err begin(struct cli *s, struct edit *x, bool named)
     x->s = s;
     x->lock = -1;
     x->rows = json_array();
+    x->differences = json_array();
     TRY(client_use_open(s, &x->client));
     x->lock = open(x->client->config.path, O_RDONLY | O_CLOEXEC);
     if (s->command->effect != ANSWER_READS && flock(x->lock, LOCK_EX | LOCK_NB) != 0 &&
@@ -185,6 +187,10 @@ static enum err add_member(struct edit *x, const char *name)
 
 /* -- synchronizing -- */
 
+static const char other_password[] =
+    "the group's passwords differ, or logins have failed there: "
+    "run ringkeep keyring passwd on that keyring, or log in to it once";
+
 static enum err log_in(struct edit *x)
 {
     PASSWORD_SCOPED p = { .size = 0 };
@@ -199,16 +205,41 @@ static void on_refused(void *arg,
                        const char *why)
 {
     struct edit *x = arg;
-    char label[RINGKEEP_NAME_MAX + 1] = "", id[2 * ID_SIZE + 1];
+    char label[RINGKEEP_NAME_MAX + 1] = "", id[2 * ID_SIZE + 1], reason[2 * LIMIT_ERROR_TEXT];
     (void)record_name_of(o, CKA_LABEL, label);
     (void)hex_from(bytes_of(o->object_id, ID_SIZE), id);
     output_clean(label);
+    (void)snprintf(reason, sizeof reason, "%s", why);
+    output_clean(reason);
     if (x->s->options.json) {
         (void)json_array_append_new(x->rows,
                                     json_pack("{ssssso?ss}", "member", member, "object", id,
-                                              "label", json_string(label), "reason", why));
+                                              "label", json_string(label), "reason", reason));
     } else {
-        (void)fprintf(x->s->out, "%s refused '%s' (%s): %s\n", member, label, id, why);
+        (void)fprintf(x->s->out, "%s refused '%s' (%s): %s\n", member, label, id, reason);
+    }
+}
+
+static bool count_record(void *count, const struct ringkeep_record *record)
+{
+    (void)record;
+    ++*(size_t *)count;
+    return true;
+}
+
+static void note_credentials(const struct edit *x, const struct ha_member *m)
+{
+    size_t count = 0;
+    for (unsigned kind = 0; kind < STORED_KINDS && count == 0; kind++) {
+        if (stored_row(kind)->owner == STORED_OWNER_GATEWAY) {
+            (void)ringkeep_record_list(m->client, m->id, stored_row(kind)->space, 0, count_record,
+                                       &count);
+        }
+    }
+    if (count > 0) {
+        (void)fprintf(x->s->err,
+                      "ringkeep: note: the gateway's tokens, roles and policies stay in %s\n",
+                      m->name);
     }
 }
 
@@ -221,7 +252,10 @@ static enum err synchronize(struct edit *x)
     HA_EACH (&x->group, m) {
         if (m->error != 0) {
             (void)fprintf(s->err, "ringkeep: warning: %s was not synchronized: %s\n", m->name,
-                          ringkeep_error_text(m->error));
+                          m->error == (int)ERR_PIN_INCORRECT ? other_password
+                                                             : ringkeep_error_text(m->error));
+        } else {
+            note_credentials(x, m);
         }
     }
     if (s->options.json) {
@@ -268,6 +302,9 @@ static enum err check_member(const struct ha_member *first, const struct ha_memb
     HA_OBJECTS_SCOPED made = { 0 };
     struct ringkeep_policies p;
     TRY(ha_ping(m, LIMIT_REQUEST_MS));
+    if (m->error == (int)ERR_PIN_INCORRECT) {
+        client_text_set("%s", other_password);
+    }
     TRY((enum err)m->error);
     TRY((enum err)ringkeep_policies(m->client, m->id, &p));
     if (p.effective[POLICY_PRIVATE_CLONING] == 0 || p.effective[POLICY_SECRET_CLONING] == 0) {
@@ -336,7 +373,14 @@ enum err cli_hagroup_create(struct cli *s)
     (void)snprintf(x.d->label, sizeof x.d->label, "%s", s->argument[0]);
     TRY(secret_alloc(&x.d->secret, HA_SECRET));
     random_fill(random_system(), x.d->secret.data, HA_SECRET);
-    return join(&x);
+    x.d->keep_password = true;
+    TRY(join(&x));
+    (void)fprintf(s->err,
+                  "ringkeep: note: applications keep the password in locked memory to log in to a "
+                  "cluster that returns; "
+                  "'ringkeep hagroup recover %s automatic' turns that off\n",
+                  x.d->label);
+    return ERR_OK;
 }
 
 enum err cli_hagroup_add(struct cli *s)
@@ -402,6 +446,70 @@ static const char *state_of(const struct ringkeep_ha_member *m, bool logged_in)
     return m->behind ? "behind" : logged_in ? "current" : "reachable";
 }
 
+static void on_difference(void *arg, const char *text)
+{
+    struct edit *x = arg;
+    char clean[2 * LIMIT_ERROR_TEXT];
+    (void)snprintf(clean, sizeof clean, "%s", text);
+    output_clean(clean);
+    x->s->problem = x->s->problem || x->s->options.check;
+    (void)json_array_append_new(x->differences, json_string(clean));
+    if (!x->s->options.json) {
+        (void)fprintf(x->s->out, "  difference: %s\n", clean);
+    }
+}
+
+static enum err list_missed(struct edit *x,
+                            struct ha_group *g,
+                            struct ha_member *m,
+                            const struct ha_baseline *b)
+{
+    char text[LIMIT_ERROR_TEXT];
+    size_t missing = 0, destroyed = 0, conflicting = 0, outdated = 0;
+    bool lacks = false;
+    for (size_t i = 0; i < ha_row_count(b); i++) {
+        const struct ha_difference *r = &ha_rows(b)[i];
+        size_t *count = (r->flags & HA_DESTROYED) != 0  ? &destroyed
+                        : (r->flags & HA_CONFLICT) != 0 ? &conflicting
+                                                        : &outdated;
+        count = (r->at[HA_OBJECT] & m->bit) == 0 ? &missing : count;
+        *count += (r->behind & m->bit) != 0 ? 1 : 0;
+    }
+    if (missing + destroyed + conflicting + outdated > 0) {
+        (void)snprintf(
+            text, sizeof text,
+            "objects of %s: %zu missing, %zu destroyed elsewhere, %zu outdated, %zu in conflict; "
+            "run 'ringkeep hagroup synchronize'",
+            m->name, missing, destroyed, outdated, conflicting);
+        on_difference(x, text);
+    }
+    HA_EACH_OF (g, b->members & ~m->bit, other) {
+        TRY(ha_lacks_masking_key(g, m, other, &lacks));
+        if (lacks) {
+            (void)snprintf(text, sizeof text,
+                           "%s lacks the masking key of %s; run 'ringkeep hagroup synchronize'",
+                           m->name, other->name);
+            on_difference(x, text);
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err list_differences(struct edit *x, struct ha_group *g)
+{
+    HA_BASELINE_SCOPED b = { 0 };
+    char text[LIMIT_ERROR_TEXT];
+    TRY(ha_is_user(g) ? ha_compare(g, ha_reachable(g), HA_EXACT, &b) : ERR_OK);
+    HA_EACH (g, m) {
+        TRY((b.members & m->bit) != 0 ? list_missed(x, g, m, &b) : ERR_OK);
+        if (m->error == (int)ERR_PIN_INCORRECT) {
+            (void)snprintf(text, sizeof text, "%s: %s", m->name, other_password);
+            on_difference(x, text);
+        }
+    }
+    return ha_settings_differences(g, on_difference, x);
+}
+
 static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, bool login)
 {
     struct cli *s = x->s;
@@ -429,7 +537,9 @@ static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, boo
                           m->label, m->cluster, state_of(m, login));
         }
     }
-    return ERR_OK;
+    return login || s->options.check
+               ? result(x, list_differences(x, ha_find(x->client, slot->keyring_id)))
+               : ERR_OK;
 }
 
 enum err cli_hagroup_list(struct cli *s)
@@ -444,7 +554,8 @@ enum err cli_hagroup_list(struct cli *s)
                 : ERR_OK);
     }
     if (s->options.json) {
-        output_json(s, json_pack("{sbsbsO}", "ok", 1, "only", x.file.only, "rows", x.rows));
+        output_json(s, json_pack("{sbsbsOsO}", "ok", 1, "only", x.file.only, "rows", x.rows,
+                                 "differences", x.differences));
     } else if (all == NULL) {
         (void)fprintf(s->out, "no HA groups; create one with 'ringkeep hagroup create'\n");
     }

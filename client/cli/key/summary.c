@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/guard.h"
+#include "client/named/record.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -97,7 +98,8 @@ enum err key_summaries_read(struct ringkeep_client *c,
     struct reading r = { out, &guards, ERR_OK };
     struct inventory *v = &out->inventory;
     TRY(client_guards_read(c, keyring_id, &guards));
-    TRY((enum err)ringkeep_list(c, keyring_id, linearizable, take_object, &r));
+    TRY(record_list_objects(&(struct record_store){ c, keyring_id }, linearizable, take_object,
+                            &r));
     TRY(r.error);
     for (size_t i = 0; i < v->count; i++) {
         TRY(v->item[i].kind == STORED_KEY_STATE ? read_state(c, keyring_id, &v->item[i]) : ERR_OK);

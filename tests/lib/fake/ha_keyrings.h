@@ -5,10 +5,14 @@
 #ifndef RINGKEEP_TESTS_LIB_FAKE_HA_KEYRINGS_H
 #define RINGKEEP_TESTS_LIB_FAKE_HA_KEYRINGS_H
 
+#define client_guards_read fake_guards_read
+#define client_history_position fake_history_position
+#define client_history_read fake_history_read
 #define record_find fake_record_find
+#define record_read_value fake_read_value
+#define ringkeep_masking_status(...) fake_masking_status(__VA_ARGS__)
 #define ringkeep_clone fake_clone
 #define ringkeep_destroy fake_destroy
-#define ringkeep_find_filtered fake_find_filtered
 #define ringkeep_list fake_list
 #define ringkeep_logged_in fake_logged_in
 #define ringkeep_policies(...) fake_policies(__VA_ARGS__)
@@ -19,10 +23,17 @@
 #define ringkeep_set_attributes fake_set_attributes
 
 /* NOLINTBEGIN(bugprone-suspicious-include) */
+#include "client/ha/attributes.c"
+#include "client/ha/checkpoint.c"
+#include "client/ha/compare.c"
 #include "client/ha/health.c"
 #include "client/ha/journal.c"
 #include "client/ha/member.c"
+#include "client/ha/refusal.c"
+#include "client/ha/settings.c"
 #include "client/ha/sync.c"
+#include "client/ha/sync_keys.c"
+#include "client/ha/verdict.c"
 /* NOLINTEND(bugprone-suspicious-include) */
 
 #include <assert.h>
@@ -32,8 +43,9 @@ enum { FAKE_KEYRINGS = 3, FAKE_OBJECTS = LIMIT_HA_BATCH + 16 };
 struct fake_object {
     uint8_t id[ID_SIZE];
     uint64_t revision; /* 0: destroyed */
-    const char *space; /* NULL unless it is a record */
-    struct buf attributes;
+    const char *space; /* of a record that the table of kinds lists */
+    uint64_t changed;  /* index of its last change */
+    struct buf attributes, value;
     enum err refusal; /* of cloning, changing and destroying it */
 };
 
@@ -41,10 +53,14 @@ static struct fake_keyring {
     uint8_t id[ID_SIZE];
     enum err outage;            /* the result of every call */
     void (*before_clone)(void); /* runs once, while copies are on their way here */
+    uint64_t history_start;
+    bool confirmed; /* the last comparison was linearizable */
+    bool hides_ids; /* of destroyed objects, as 0.4.0 does */
     size_t count;
     struct fake_object object[FAKE_OBJECTS];
 } keyrings[FAKE_KEYRINGS];
 static uint64_t fake_revision;
+static size_t fake_reads; /* objects that were listed or looked up */
 
 static struct fake_object *fake_find(const uint8_t *keyring, const uint8_t *id)
 {
@@ -64,7 +80,8 @@ static struct fake_object *fake_store(const uint8_t *keyring, const uint8_t *id)
     assert(k->count < FAKE_OBJECTS);
     o = o != NULL ? o : &k->object[k->count++];
     memcpy(o->id, id, ID_SIZE);
-    o->revision = ++fake_revision;
+    o->revision = o->changed = ++fake_revision;
+    buf_clear(&o->value);
     buf_clear(&o->attributes);
     return o;
 }
@@ -106,27 +123,22 @@ int fake_policies(struct ringkeep_client *c,
     return (int)keyrings[*keyring].outage;
 }
 
-int fake_find_filtered(struct ringkeep_client *c,
-                       const uint8_t keyring[16],
-                       const struct ringkeep_filter *filter,
-                       ringkeep_object_cb cb,
-                       void *arg)
+enum err fake_guards_read(struct ringkeep_client *c,
+                          const uint8_t keyring[ID_SIZE],
+                          struct client_guards *out)
 {
-    const struct fake_keyring *k = &keyrings[*keyring];
-    const struct bytes label =
-        value_of(bytes_of(filter->attributes, filter->attributes_size), CKA_LABEL);
     (void)c;
-    assert(filter->linearizable); /* a stale list could miss a tombstone */
-    TRY(k->outage);
-    for (const struct fake_object *o = k->object; o < k->object + k->count; o++) {
-        const struct ringkeep_object view = fake_view(o);
-        const bool matches =
-            label.size == 0 || bytes_equal(label, value_of(buf_bytes(&o->attributes), CKA_LABEL));
-        if (o->revision != 0 && matches && !cb(arg, &view)) {
-            break;
-        }
-    }
-    return ERR_OK;
+    buf_clear(&out->rules);
+    return keyrings[*keyring].outage;
+}
+
+int fake_masking_status(struct ringkeep_client *c,
+                        const uint8_t keyring[16],
+                        struct ringkeep_masking_status *out)
+{
+    (void)c;
+    out->keys = 0;
+    return (int)keyrings[*keyring].outage;
 }
 
 int fake_list(struct ringkeep_client *c,
@@ -135,8 +147,52 @@ int fake_list(struct ringkeep_client *c,
               ringkeep_object_cb cb,
               void *arg)
 {
-    const struct ringkeep_filter all = { .linearizable = linearizable };
-    return fake_find_filtered(c, keyring, &all, cb, arg);
+    const struct fake_keyring *k = &keyrings[*keyring];
+    (void)c;
+    (void)linearizable;
+    TRY(k->outage);
+    for (const struct fake_object *o = k->object; o < k->object + k->count; o++) {
+        const struct ringkeep_object view = fake_view(o);
+        fake_reads++;
+        if (o->revision != 0 && !cb(arg, &view)) {
+            break;
+        }
+    }
+    return ERR_OK;
+}
+
+enum err fake_history_position(const struct client_history *h, struct client_position *out)
+{
+    out->index = fake_revision;
+    keyrings[*h->keyring_id].confirmed = h->linearizable;
+    return keyrings[*h->keyring_id].outage;
+}
+
+enum err fake_history_read(const struct client_history *h, struct client_position *position)
+{
+    const struct fake_keyring *k = &keyrings[*h->keyring_id];
+    TRY(position->index < k->history_start ? ERR_TOO_OLD : k->outage);
+    for (const struct fake_object *o = k->object; o < k->object + k->count; o++) {
+        const struct ringkeep_object view = fake_view(o);
+        if (o->changed > position->index) {
+            fake_reads++;
+            TRY(o->revision != 0 ? h->changed(h->arg, &view)
+                                 : h->destroyed(h->arg, k->hides_ids ? NULL : o->id));
+        }
+    }
+    return fake_history_position(h, position);
+}
+
+enum err fake_read_value(const struct record_store *s,
+                         const uint8_t id[ID_SIZE],
+                         struct bytes blob,
+                         struct buf *out)
+{
+    struct fake_object *o = NULL;
+    assert(blob.size == 0);
+    TRY(fake_open(s->client, s->keyring_id, id, &o));
+    buf_clear(out);
+    return buf_append(out, buf_bytes(&o->value), LIMIT_BLOB);
 }
 
 enum err fake_record_find(const struct record_store *s,
@@ -151,6 +207,7 @@ enum err fake_record_find(const struct record_store *s,
     if (o == NULL) {
         return ERR_NOTFOUND;
     }
+    fake_reads++;
     *out = fake_view(o);
     buf_clear(attributes);
     return buf_append(attributes, buf_bytes(&o->attributes), LIMIT_BLOB);
@@ -161,6 +218,7 @@ int fake_destroy(struct ringkeep_client *c, const uint8_t keyring[16], const uin
     struct fake_object *o = NULL;
     TRY(fake_open(c, keyring, id, &o));
     o->revision = 0;
+    o->changed = ++fake_revision;
     return ERR_OK;
 }
 
@@ -176,6 +234,7 @@ int fake_set_attributes(struct ringkeep_client *c,
     struct template_entry entry;
     assert(cb == NULL && arg == NULL);
     TRY(fake_open(c, keyring, id, &o));
+    o->changed = ++fake_revision;
     for (size_t at = 0; at < size;) {
         TRY(template_next(bytes_of(changes, size), &at, &entry));
         TRY(template_put(&o->attributes, entry.type, entry.value));
@@ -200,18 +259,19 @@ int fake_clone(const struct ringkeep_keyring *from,
             target->before_clone = NULL;
         }
         TRY(target->outage);
-        TRY(buf_append(&fake_store(to->id, o->id)->attributes, buf_bytes(&o->attributes),
-                       LIMIT_BLOB));
+        assert(target->confirmed); /* a stale comparison could miss a tombstone */
+        struct fake_object *copy = fake_store(to->id, o->id);
+        TRY(buf_append(&copy->attributes, buf_bytes(&o->attributes), LIMIT_BLOB));
+        TRY(buf_append(&copy->value, buf_bytes(&o->value), LIMIT_BLOB));
     }
     return ERR_OK;
 }
 
 static const uint8_t *fake_record_id(const struct ringkeep_record *r)
 {
-    static uint8_t hash[DIGEST_SIZE];
-    const struct bytes parts[] = { bytes_of_text(r->space), bytes_of_text(r->name) };
-    digest_sha256(parts, 2, hash);
-    return hash;
+    static uint8_t id[ID_SIZE];
+    stored_record_id(bytes_of_text(r->space), bytes_of_text(r->name), id);
+    return id;
 }
 
 int fake_record_get(struct ringkeep_client *c,
@@ -222,11 +282,12 @@ int fake_record_get(struct ringkeep_client *c,
 {
     struct fake_object *o = NULL;
     (void)flags;
-    assert(value == NULL);
+
     r->revision = 0;
     TRY(fake_open(c, keyring, fake_record_id(r), &o));
     r->revision = o->revision;
-    return ERR_OK;
+    return (int)(value == NULL ? ERR_OK
+                               : buf_append((struct buf *)value, buf_bytes(&o->value), LIMIT_BLOB));
 }
 
 int fake_record_put(struct ringkeep_client *c,
@@ -238,11 +299,13 @@ int fake_record_put(struct ringkeep_client *c,
     char label[64];
     struct fake_object *o = fake_find(keyring, fake_record_id(r));
     (void)c;
-    assert(value != NULL && size == 0);
+
     TRY(keyrings[*keyring].outage);
     TRY(r->revision == (o != NULL ? o->revision : 0) ? ERR_OK : ERR_CONFLICT);
     o = fake_store(keyring, fake_record_id(r));
-    o->space = r->space;
+    o->space = stored_row(stored_kind_of_space(bytes_of_text(r->space)))->space;
+    TRY(buf_append(&o->value, bytes_of(value, size), LIMIT_BLOB));
+    TRY(template_put_bool(&o->attributes, CKA_PRIVATE, true));
     r->revision = o->revision;
     (void)snprintf(label, sizeof label, "ringkeep/%s", r->space);
     TRY(template_put_u64(&o->attributes, CKA_CLASS, CKO_DATA));
@@ -258,6 +321,7 @@ int fake_record_delete(struct ringkeep_client *c,
     TRY(fake_open(c, keyring, fake_record_id(r), &o));
     TRY(r->revision == 0 || r->revision == o->revision ? ERR_OK : ERR_CONFLICT);
     o->revision = 0;
+    o->changed = ++fake_revision;
     return ERR_OK;
 }
 

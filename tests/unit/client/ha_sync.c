@@ -6,6 +6,7 @@
 
 enum { A = 1, B = 2, C = 4, ALL = 7 }; /* sets of members */
 
+static struct ringkeep_client root;
 static struct ha_definition definition;
 static struct ha_group group;
 static struct ringkeep_ha_sync report;
@@ -30,6 +31,7 @@ static void use_secret(const char *text)
 static void set_up(void)
 {
     use_secret("the secret of this group");
+    group.root = &root;
     group.definition = &definition;
     group.count = FAKE_KEYRINGS;
     group.all = ALL;
@@ -139,7 +141,7 @@ Test(ha_sync, a_refused_key_is_named_and_the_rest_of_several_batches_is_copied)
     copy_at(A, 77)->refusal = copy_at(B, 77)->refusal = ERR_POLICY;
     synchronize();
     cr_expect_eq(report.copied, LIMIT_HA_BATCH + 1);
-    cr_expect_eq(keyring(C)->count, LIMIT_HA_BATCH + 1);
+    cr_expect_eq(keyring(C)->count, LIMIT_HA_BATCH + 2, "the copies and a checkpoint");
     cr_expect_eq(report.refused, 1);
     cr_expect_eq(last_refused, 77);
 }
@@ -195,13 +197,14 @@ Test(ha_sync, tombstones_are_pruned_only_after_every_member_has_destroyed_the_ke
     copy_at(C, 1)->refusal = ERR_POLICY;
     synchronize();
     cr_expect(report.refused == 1 && holders(1) == C && tombstones(A) == 1);
-    cr_expect_null(ha_choose(&group, A | B, false), "a member with a destroyed key must not serve");
+    cr_expect_null(ha_choose(&group, A | B, HA_CURRENT),
+                   "a member with a destroyed key must not serve");
 
     copy_at(C, 1)->refusal = ERR_OK;
     synchronize();
     cr_expect_eq(holders(1), 0);
     cr_expect_eq(tombstones(A) + tombstones(B) + tombstones(C), 0);
-    cr_expect_eq(ha_choose(&group, A | B, false), member(C));
+    cr_expect_eq(ha_choose(&group, A | B, HA_CURRENT), member(C));
 }
 
 static void expect_winner(uint32_t type, bool strict)
@@ -289,4 +292,182 @@ Test(ha_sync, only_the_krco_may_synchronize)
     group.role = RINGKEEP_ROLE_CU;
     cr_expect_eq(ha_synchronize(&group, &report), ERR_ROLE);
     cr_expect_eq(holders(1), A);
+}
+
+/* -- without markers -- */
+
+static unsigned compare(enum ha_depth depth)
+{
+    fake_reads = 0;
+    cr_assert_eq(ha_check(&group, ALL, LIMIT_CONNECT_MS, depth), ERR_OK);
+    return ha_behind(&group);
+}
+
+static void restart_client(void)
+{
+    ha_baseline_drop(&group.baseline);
+    group.baseline = (struct ha_baseline){ 0 };
+}
+
+static void create_many(void)
+{
+    for (uint32_t key = 0; key < 1000; key++) {
+        create(ALL, key);
+    }
+    cr_assert_eq(compare(HA_EXACT), 0);
+    cr_assert_geq(fake_reads, 3000);
+    restart_client();
+}
+
+Test(ha_sync, a_new_process_reads_only_what_changed_since_the_checkpoint)
+{
+    create_many();
+    cr_expect_eq(compare(HA_EXACT), 0);
+    cr_expect_lt(fake_reads, 10);
+    cr_assert_eq(fake_destroy(NULL, member(B)->id, id_of(7)), ERR_OK);
+    restart_client();
+    cr_expect_eq(compare(HA_EXACT), B);
+    synchronize();
+    cr_expect(holders(7) == ALL && ha_behind(&group) == 0);
+    cr_expect_lt(fake_reads, 20);
+}
+
+Test(ha_sync, a_checkpoint_carries_the_differences)
+{
+    create(ALL, 2000);
+    destroy(B, 2000);
+    group.baseline.reads = LIMIT_HA_CHECKPOINT_READS;
+    cr_expect_eq(compare(HA_ROUTINE), A | C);
+    restart_client();
+    cr_expect_eq(compare(HA_ROUTINE), A | C);
+    cr_expect_eq(fake_reads, FAKE_KEYRINGS, "only the checkpoints are new");
+    cr_expect_eq(ha_difference_of(&group, id_of(2000)).avoid, A | C);
+}
+
+Test(ha_sync, a_checkpoint_is_void_after_a_restore_or_under_another_secret)
+{
+    create_many();
+    copy_at(A, 7)->revision = 0;
+    keyring(A)->history_start = ++fake_revision;
+    cr_expect_eq(compare(HA_ROUTINE), A);
+    copy_at(B, 7)->revision = 0;
+    restart_client();
+    use_secret("the secret of another group");
+    cr_expect_eq(compare(HA_ROUTINE), A | B);
+}
+
+Test(ha_sync, a_loss_at_an_older_cluster_is_found_by_listing)
+{
+    create_many();
+    keyring(C)->hides_ids = true;
+    cr_assert_eq(fake_destroy(NULL, member(C)->id, id_of(7)), ERR_OK);
+    (void)compare(HA_ROUTINE);
+    cr_expect_lt(fake_reads, 10);
+    cr_expect_eq(compare(HA_EXACT), C);
+}
+
+Test(ha_sync, a_marker_without_a_difference_excludes_no_member)
+{
+    create(ALL, 1);
+    mark_behind(A, B);
+    cr_expect_eq(compare(HA_ROUTINE), 0);
+    keyring(A)->outage = ERR_UNREACHABLE;
+    cr_expect_eq(compare(HA_ROUTINE), B, "nothing refutes the marker of an absent member");
+}
+
+Test(ha_sync, a_crash_during_a_destruction_leaves_the_key_everywhere_or_nowhere)
+{
+    for (uint32_t key = 1; key <= 2; key++) {
+        create(ALL, key);
+        struct ha_destruction d = { .group = &group, .at = member(A), .object_id = id_of(key) };
+        cr_assert_eq(ha_destruction_begin(&d), ERR_OK);
+    }
+    cr_assert_eq(fake_destroy(NULL, member(A)->id, id_of(2)), ERR_OK);
+    synchronize();
+    cr_expect_eq(holders(1), ALL);
+    cr_expect_eq(holders(2), 0);
+}
+
+Test(ha_sync, a_refused_destruction_leaves_no_tombstone)
+{
+    create(ALL, 1);
+    struct ha_destruction d = { .group = &group, .at = member(A), .object_id = id_of(1) };
+    cr_assert_eq(ha_destruction_begin(&d), ERR_OK);
+    cr_expect_eq(tombstones(A), 1);
+    cr_assert_eq(ha_destruction_end(&d, ERR_APPROVAL), ERR_OK);
+    cr_expect_eq(tombstones(A), 0);
+}
+
+static void change(unsigned bit, uint32_t type, const char *value, uint64_t time_us)
+{
+    cr_assert_eq(template_put(&copy_at(bit, 1)->attributes, type, bytes_of_text(value)), ERR_OK);
+    cr_assert_eq(change_times_put(&copy_at(bit, 1)->attributes, type, time_us), ERR_OK);
+}
+
+Test(ha_sync, the_last_change_of_each_attribute_wins)
+{
+    create(ALL, 1);
+    change(A, CKA_LABEL, "earlier", 10);
+    change(B, CKA_ID, "id", 5);
+    change(C, CKA_LABEL, "later", 20);
+    mark_behind(A, B | C);
+    synchronize();
+    HA_EACH (&group, m) {
+        const struct bytes list = buf_bytes(&copy_at(m->bit, 1)->attributes);
+        cr_expect(bytes_equal(value_of(list, CKA_LABEL), bytes_of_text("later")));
+        cr_expect(bytes_equal(value_of(list, CKA_ID), bytes_of_text("id")));
+    }
+}
+
+Test(ha_sync, a_tombstone_spares_a_different_key_with_the_same_id)
+{
+    create(ALL, 1);
+    HA_EACH (&group, m) {
+        cr_assert_eq(template_put_u64(&copy_at(m->bit, 1)->attributes, CKA_CLASS, CKO_SECRET_KEY),
+                     ERR_OK);
+    }
+    change(C, CKA_CHECK_VALUE, "xyz", 0);
+    struct ha_destruction d = { .group = &group, .at = member(A), .object_id = id_of(1) };
+    cr_assert_eq(ha_destruction_begin(&d), ERR_OK);
+    destroy(A, 1);
+    synchronize();
+    cr_expect(holders(1) == C && report.refused == 1);
+}
+
+static struct ringkeep_record entry = { "application", "entry", 0 };
+
+static void write_entry(unsigned bit, char value)
+{
+    cr_assert_eq(ha_record_read(member(bit), &entry, 0, NULL), ERR_OK);
+    cr_assert_eq(fake_record_put(NULL, member(bit)->id, &entry, &value, 1), ERR_OK);
+}
+
+/* One character for each member. */
+static const char *synchronized_entries(void)
+{
+    static char values[FAKE_KEYRINGS + 1];
+    synchronize();
+    HA_EACH (&group, m) {
+        const struct fake_object *o = fake_find(m->id, fake_record_id(&entry));
+        values[ha_index(m)] = (char)(o != NULL ? o->value.data[0] : '-');
+    }
+    return values;
+}
+
+Test(ha_sync, a_record_is_copied_replaced_deleted_and_created_again)
+{
+    uint8_t id[ID_SIZE];
+    memcpy(id, fake_record_id(&entry), ID_SIZE);
+    write_entry(B, '1');
+    cr_expect_str_eq(synchronized_entries(), "111");
+    write_entry(C, '2');
+    cr_expect_str_eq(synchronized_entries(), "112", "without an order, both values are kept");
+    cr_expect_eq(report.refused, 1);
+    mark_behind(C, A | B);
+    cr_expect_str_eq(synchronized_entries(), "222");
+    cr_assert_eq(ha_tombstone_put(&group, member(A), id), ERR_OK);
+    cr_assert_eq(fake_destroy(NULL, member(A)->id, id), ERR_OK);
+    cr_expect_str_eq(synchronized_entries(), "---");
+    write_entry(B, '3');
+    cr_expect_str_eq(synchronized_entries(), "333");
 }

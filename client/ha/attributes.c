@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Compares and merges the attributes of an object's copies. No I/O. */
+#include "base/crypt/digest.h"
+#include "client/ha/group.h"
+#include "proto/key/change_times.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+/* Attributes that can change, and which value wins a conflict. */
+enum winner { FALSE_WINS, TRUE_WINS, LATER_WINS };
+static const struct {
+    uint32_t type;
+    enum winner winner;
+} merge_rules[] = {
+    { CKA_SIGN, FALSE_WINS },
+    { CKA_VERIFY, FALSE_WINS },
+    { CKA_ENCRYPT, FALSE_WINS },
+    { CKA_DECRYPT, FALSE_WINS },
+    { CKA_SIGN_RECOVER, FALSE_WINS },
+    { CKA_VERIFY_RECOVER, FALSE_WINS },
+    { CKA_ENCAPSULATE, FALSE_WINS },
+    { CKA_DECAPSULATE, FALSE_WINS },
+    { CKA_WRAP, FALSE_WINS },
+    { CKA_UNWRAP, FALSE_WINS },
+    { CKA_DERIVE, FALSE_WINS },
+    { CKA_EXTRACTABLE, FALSE_WINS },
+    { CKA_COPYABLE, FALSE_WINS },
+    { CKA_MODIFIABLE, FALSE_WINS },
+    { CKA_DESTROYABLE, FALSE_WINS },
+    { CKA_SENSITIVE, TRUE_WINS },
+    { CKA_WRAP_WITH_TRUSTED, TRUE_WINS },
+    { CKA_RINGKEEP_ASSIGNED, TRUE_WINS },
+    { CKA_RINGKEEP_MODULE, TRUE_WINS }, /* any name counts as true */
+    { CKA_LABEL, LATER_WINS },
+    { CKA_ID, LATER_WINS },
+    { CKA_SUBJECT, LATER_WINS },
+    { CKA_ISSUER, LATER_WINS },
+    { CKA_SERIAL_NUMBER, LATER_WINS },
+    { CKA_OBJECT_ID, LATER_WINS },
+    { CKA_APPLICATION, LATER_WINS },
+    { CKA_START_DATE, LATER_WINS },
+    { CKA_END_DATE, LATER_WINS },
+    { CKA_VALUE, LATER_WINS },
+};
+#define RULES (sizeof merge_rules / sizeof merge_rules[0])
+
+static struct bytes value_of(struct bytes list, uint32_t type)
+{
+    struct bytes value;
+    return template_get(list, type, &value) == ERR_OK ? value : bytes_of("", 0);
+}
+
+uint64_t ha_attributes_digest(struct bytes attributes)
+{
+    struct bytes parts[RULES + 2];
+    uint8_t hash[DIGEST_SIZE], sizes[RULES][4], fingerprint[STORED_FINGERPRINT];
+    for (size_t i = 0; i < RULES; i++) {
+        parts[i] = value_of(attributes, merge_rules[i].type);
+        put_u32(sizes[i], (uint32_t)parts[i].size);
+    }
+    stored_fingerprint(attributes, fingerprint);
+    parts[RULES] = bytes_of(sizes, sizeof sizes);
+    parts[RULES + 1] = bytes_of(fingerprint, sizeof fingerprint);
+    digest_sha256(parts, RULES + 2, hash);
+    return get_u64(hash);
+}
+
+/* The copy whose value of an attribute wins. In a tie, `best` does. */
+static struct bytes winner_of(const struct ha_copies *x, size_t rule, struct bytes best)
+{
+    const uint32_t type = merge_rules[rule].type;
+    for (unsigned i = 0; i < RINGKEEP_HA_MEMBERS; i++) {
+        const struct bytes other = buf_bytes(&x->of[i]);
+        struct bytes value;
+        if (template_get(other, type, &value) != ERR_OK) {
+            continue;
+        }
+        const bool wins = merge_rules[rule].winner == LATER_WINS
+                              ? change_times_get(other, type) > change_times_get(best, type)
+                              : bytes_all_zero(value) == (merge_rules[rule].winner == FALSE_WINS);
+        best = wins ? other : best;
+    }
+    return best;
+}
+
+enum err ha_attributes_missed(const struct ha_copies *x,
+                              unsigned index,
+                              struct buf *changes,
+                              bool *weaker)
+{
+    const struct bytes own = buf_bytes(&x->of[index]);
+    *weaker = false;
+    for (size_t i = 0; i < RULES; i++) {
+        const bool restricts = merge_rules[i].winner != LATER_WINS;
+        const struct bytes winner =
+            winner_of(x, i, restricts ? own : buf_bytes(&x->of[x->preferred]));
+        const struct bytes value = value_of(winner, merge_rules[i].type);
+        if (!bytes_equal(value, value_of(own, merge_rules[i].type))) {
+            TRY(template_put(changes, merge_rules[i].type, value));
+            *weaker = *weaker || restricts;
+        }
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Records on a virtual slot, and thus named keys. The first member decides each compare-and-set,
+ * and the others receive the result. A revision is a handle and the number of its member. */
+#include "client/ha/group.h"
+#include "client/ringkeep_blobs.h"
+#include "proto/stored/key_state.h"
+
+#define MEMBER_SHIFT 48u
+#define COPY_ATTEMPTS 16u
+
+struct access {
+    struct ha_group *group;
+    struct virtual_call call;
+    struct ringkeep_record record; /* as the primary knows it */
+    enum stored_kind kind;
+    uint8_t id[ID_SIZE];
+    struct ha_member *primary;
+};
+
+static uint64_t revision_of(const struct ha_member *m, uint64_t handle)
+{
+    return handle | (uint64_t)ha_index(m) << MEMBER_SHIFT;
+}
+
+/* -- reading -- */
+
+static enum err get(struct access *a)
+{
+    TRY(ha_serve(a->group, &a->call, &a->primary));
+    a->record.revision = revision_of(a->primary, a->record.revision);
+    return ERR_OK;
+}
+
+static enum err add_names(struct access *a,
+                          const struct ha_member *m,
+                          const struct record_names *real,
+                          struct record_names *out)
+{
+    const struct ringkeep_record *rows = (const void *)real->rows.data;
+    for (size_t i = 0; i < real->rows.size / sizeof *rows; i++) {
+        stored_record_id(bytes_of_text(rows[i].space), bytes_of_text(rows[i].name), a->id);
+        if (ha_search_source(a->group, a->id, a->primary->bit, ha_reachable(a->group)) == m->bit &&
+            !record_names_add(out, rows[i].name, revision_of(m, rows[i].revision))) {
+            return out->error;
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err list(struct access *a, struct record_names *out)
+{
+    RECORD_NAMES_SCOPED names = { .space = out->space };
+    struct ha_group *g = a->group;
+    struct virtual_call call = a->call;
+    call.out = &names;
+    TRY(ha_serve(g, &call, &a->primary));
+    TRY(add_names(a, a->primary, &names, out));
+    HA_EACH_OF (g, (g->stale & a->primary->bit) != 0 ? ha_reachable(g) & ~a->primary->bit : 0, m) {
+        record_names_drop(&names);
+        TRY(ha_result(g, m, ha_attempt(g, m, &call, LIMIT_REQUEST_MS)));
+        TRY(add_names(a, m, &names, out));
+    }
+    return ERR_OK;
+}
+
+/* -- before a write -- */
+
+static bool is_primary_current(const struct access *a)
+{
+    const struct ha_difference r = ha_difference_of(a->group, a->id);
+    return (r.behind & a->primary->bit) == 0 && ((r.flags & HA_DESTROYED) == 0 || r.avoid == 0) &&
+           ha_choose(a->group, 0, HA_IN_ORDER) == a->primary;
+}
+
+/* A KMIP state can be merged later, and a revocation must not wait for an absent cluster. */
+static enum err choose_primary(struct access *a)
+{
+    struct ha_group *g = a->group;
+    TRY(ha_check(g, g->all, LIMIT_CONNECT_MS, HA_ROUTINE));
+    const unsigned reachable = ha_reachable(g);
+    HA_EACH_OF (g, a->kind != STORED_KMIP_STATE || reachable == 0 ? ~reachable : 0, m) {
+        client_text_set("changing a named key or record needs every member of the group, and %s is "
+                        "unavailable (%s); "
+                        "bring it back, or run 'ringkeep hagroup remove'",
+                        m->name, ringkeep_error_text(m->error));
+        return ERR_UNREACHABLE;
+    }
+    a->primary = &g->member[__builtin_ctz(reachable)];
+    return ERR_OK;
+}
+
+/* ERR_CONFLICT if the caller has read another member's record. */
+static enum err update_primary(struct access *a)
+{
+    struct ha_group *g = a->group;
+    struct ringkeep_ha_sync report = { 0 };
+    TRY(is_primary_current(a) ? ERR_OK : ha_check(g, 0, LIMIT_CONNECT_MS, HA_LINEARIZABLE));
+    TRY(is_primary_current(a) || g->definition->manual ? ERR_OK : ha_synchronize(g, &report));
+    if (!is_primary_current(a)) {
+        client_text_set(
+            "the members of the group differ; run 'ringkeep hagroup synchronize' first");
+        return ERR_REFUSED;
+    }
+    if (a->record.revision != 0 && a->record.revision >> MEMBER_SHIFT != ha_index(a->primary)) {
+        return ERR_CONFLICT;
+    }
+    a->record.revision &= (UINT64_C(1) << MEMBER_SHIFT) - 1;
+    return ERR_OK;
+}
+
+static enum err refuse_conflict(const struct access *a)
+{
+    client_text_set("conflict: '%s' stands for different keys in the group's members; 'ringkeep "
+                    "hagroup synchronize' keeps each under a new name",
+                    a->record.name);
+    return ERR_REFUSED;
+}
+
+static enum err check_unguarded(struct ha_group *g, const struct ha_member *m, const uint8_t *id)
+{
+    BUF_SCOPED attributes = { 0 };
+    const enum err e = ha_fetch(m, id, &attributes);
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    client_lock(g->root);
+    const bool guarded = client_guard_of(&m->guards, id, buf_bytes(&attributes), NULL);
+    client_unlock(g->root);
+    if (guarded) {
+        client_text_set(
+            "the key has an approval rule or a module at %s, so a new version could not be cloned; "
+            "lift the rule for the rotation, or create a new key",
+            m->name);
+    }
+    return guarded ? ERR_KEY_GUARDED : ERR_OK;
+}
+
+static enum err check_key(const struct access *a)
+{
+    BUF_SCOPED value = { 0 };
+    struct ha_group *g = a->group;
+    struct ringkeep_record record = a->record;
+    struct key_state k;
+    uint8_t id[ID_SIZE];
+    TRY((ha_difference_of(g, a->id).flags & HA_CONFLICT) != 0
+            ? refuse_conflict(a)
+            : ha_record_read(a->primary, &record, 0, &value));
+    if (key_state_decode(buf_bytes(&value), &k) != ERR_OK || k.latest == 0) {
+        return ERR_OK;
+    }
+    for (uint64_t version = k.oldest; g->avoided != 0 && version <= (uint64_t)k.latest + 1;
+         version++) {
+        for (unsigned part = 0; part < KEY_PARTS; part++) {
+            (void)key_part_id(&k, (uint32_t)version, part, id);
+            TRY((ha_difference_of(g, id).flags & HA_CONFLICT) != 0 ? refuse_conflict(a) : ERR_OK);
+        }
+    }
+    (void)key_part_id(&k, k.latest, KEY_PART_KEY, id);
+    HA_EACH_OF (g, a->call.op == VIRTUAL_RECORD_GENERATE && g->count > 1 ? g->all : 0, m) {
+        TRY(check_unguarded(g, m, id));
+    }
+    return ERR_OK;
+}
+
+/* -- writing -- */
+
+/* Whether replacing `own` would lose a key or a version that was just made through a real slot. */
+static bool loses_key(struct bytes own, struct bytes incoming)
+{
+    struct key_state a, b;
+    return key_state_decode(own, &a) == ERR_OK && key_state_decode(incoming, &b) == ERR_OK &&
+           key_state_is_usable(&a) &&
+           (memcmp(a.instance, b.instance, ID_SIZE) != 0 || a.latest > b.latest);
+}
+
+/* The target is read first, so concurrent writers leave it with the primary's last value. */
+static enum err copy_once(const struct access *a, const struct ha_member *m)
+{
+    BUF_SCOPED own = { 0 };
+    BUF_SCOPED value = { 0 };
+    struct ringkeep_record target = a->record, source = a->record;
+    TRY(ha_record_read(m, &target, RINGKEEP_LINEARIZABLE, &own));
+    TRY(ha_record_read(a->primary, &source, RINGKEEP_LINEARIZABLE, &value));
+    if (source.revision == 0) {
+        return ERR_OK;
+    }
+    if (a->kind == STORED_KEY_STATE && loses_key(buf_bytes(&own), buf_bytes(&value))) {
+        return refuse_conflict(a);
+    }
+    return (enum err)ringkeep_record_put(m->client, m->id, &target, value.data, value.size);
+}
+
+static enum err put(struct access *a)
+{
+    struct ha_group *g = a->group;
+    unsigned done = a->primary->bit;
+    struct ha_text text = { 0 };
+    TRY(ha_attempt(g, a->primary, &a->call, LIMIT_CONNECT_MS));
+    HA_EACH_OF (g, ha_reachable(g) & ~done, m) {
+        enum err e = ERR_CONFLICT;
+        for (unsigned i = 0; i < COPY_ATTEMPTS && e == ERR_CONFLICT; i++) {
+            e = copy_once(a, m);
+        }
+        if (e == ERR_OK) {
+            done |= m->bit;
+        } else if (!ha_failed(g, m, e)) {
+            (void)ha_blame(m, e, "; the members differ: run ringkeep hagroup synchronize");
+            text = ha_text_save();
+        }
+    }
+    a->record.revision = revision_of(a->primary, a->record.revision);
+    const enum err e = ha_markers_put(g, a->primary, g->all & ~done);
+    ha_difference_refresh(g, a->id);
+    ha_text_restore(&text);
+    return e == ERR_OK && text.text[0] == '\0' ? ERR_OK : ERR_UNKNOWN_OUTCOME;
+}
+
+/* Every member has a version before any record names it. After an error, the next rotation
+ * continues with the same objects. */
+static enum err generate(struct access *a)
+{
+    const struct ringkeep_keygen_params *params = a->call.with;
+    const struct ringkeep_key keys[] = { *a->call.key, *a->call.other };
+    const enum err e = ha_attempt(a->group, a->primary, &a->call, LIMIT_CONNECT_MS);
+    TRY(e == ERR_EXISTS ? ERR_OK : e);
+    HA_EACH_OF (a->group, ~a->primary->bit, m) {
+        const struct ringkeep_keyring from = { a->primary->client, a->primary->id },
+                                      to = { m->client, m->id };
+        TRY(ha_result(a->group, m,
+                      (enum err)ringkeep_clone(
+                          &from, &to, keys, params->public_template_size > 0 ? 2 : 1, NULL, NULL)));
+    }
+    return e;
+}
+
+/* If another member guards the object more strictly, that one must agree first. */
+static enum err destroy(struct access *a)
+{
+    struct virtual_call call = { .op = VIRTUAL_DESTROY, .key = a->call.key, .token = true };
+    struct ringkeep_record now = a->record;
+    if (a->record.revision != 0 && (ha_avoid(a->group, call.key) & a->primary->bit) == 0) {
+        call.record = &a->record;
+        const enum err e = ha_write(a->group, &call, a->primary);
+        if (e != ERR_NOTFOUND) {
+            return e;
+        }
+    }
+    TRY(ha_record_read(a->primary, &now, RINGKEEP_LINEARIZABLE, NULL));
+    call.record = NULL;
+    return a->record.revision == 0 || now.revision == a->record.revision
+               ? ha_write(a->group, &call, NULL)
+               : ERR_CONFLICT;
+}
+
+static enum err change(struct access *a)
+{
+    TRY(ha_check_writer(a->group));
+    TRY(choose_primary(a));
+    TRY(a->kind == STORED_KEY_STATE ? check_key(a) : ERR_OK);
+    TRY(update_primary(a));
+    return a->call.op == VIRTUAL_RECORD_PUT        ? put(a)
+           : a->call.op == VIRTUAL_RECORD_GENERATE ? generate(a)
+                                                   : destroy(a);
+}
+
+enum err ha_record_call(struct ha_group *g, const struct virtual_call *call)
+{
+    struct access a = { .group = g, .call = *call, .record = *call->record };
+    const struct ringkeep_key key = { .object_id = a.id };
+    a.call.record = &a.record;
+    a.kind = stored_kind_of_space(bytes_of_text(a.record.space));
+    /* A copy of a credential could outlive its revocation, so only the first member has it. */
+    if (stored_row(a.kind)->action[STORED_SYNCHRONIZE] == STORED_DO_SKIP) {
+        return ha_attempt(g, g->member, call,
+                          g->member->error == 0 ? LIMIT_CALL_MS : LIMIT_CONNECT_MS);
+    }
+    if (call->op == VIRTUAL_RECORD_LIST) {
+        return list(&a, call->out);
+    }
+    stored_record_id(bytes_of_text(a.record.space), bytes_of_text(a.record.name), a.id);
+    a.call.key = call->key != NULL ? call->key : &key;
+    TRY(call->op == VIRTUAL_RECORD_GET ? get(&a) : change(&a));
+    call->record->revision = a.record.revision;
+    return ERR_OK;
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reports what a synchronization has left out. */
+#include <stdio.h>
+
+#include "client/ha/sync.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+static enum err report_refusal(struct ha_sync *s,
+                               const struct ha_member *m,
+                               const uint8_t *id,
+                               const struct buf *attributes,
+                               enum err e)
+{
+    char why[2 * LIMIT_ERROR_TEXT];
+    struct ringkeep_object o = { .attributes = attributes->data,
+                                 .attributes_size = attributes->size };
+    (void)snprintf(why, sizeof why, "%s",
+                   client_text_states_cause(e) ? client_text_get() : err_text(e));
+    memcpy(o.object_id, id, ID_SIZE);
+    s->report->refused++;
+    s->full |= e == ERR_FULL ? m->bit : 0;
+    if (s->report->on_refused != NULL) {
+        s->report->on_refused(s->report->arg, m->name, &o, why);
+    }
+    return ERR_OK;
+}
+
+enum err ha_refuse_object(struct ha_sync *s,
+                          struct ha_member *m,
+                          const struct ha_member *holder,
+                          const uint8_t *id,
+                          enum err e)
+{
+    BUF_SCOPED attributes = { 0 };
+    if (e == ERR_OK || ha_failed(s->group, m, e)) {
+        return ha_result(s->group, m, e);
+    }
+    const struct ha_text text = ha_text_save();
+    if (ha_fetch(holder, id, &attributes) == ERR_NOTFOUND) {
+        return ERR_OK; /* destroyed meanwhile */
+    }
+    ha_text_restore(&text);
+    return report_refusal(s, m, id, &attributes, e);
+}
+
+enum err ha_refuse_key(struct ha_sync *s, struct ha_member *m, const char *name, enum err e)
+{
+    BUF_SCOPED attributes = { 0 };
+    uint8_t id[ID_SIZE] = { 0 };
+    if (e == ERR_OK || ha_failed(s->group, m, e)) {
+        return ha_result(s->group, m, e);
+    }
+    if (name != NULL) {
+        stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(name), id);
+    }
+    TRY(template_put(&attributes, CKA_LABEL,
+                     bytes_of_text(name != NULL ? name : stored_row(STORED_MASKING_KEY)->noun)));
+    return report_refusal(s, m, id, &attributes, e);
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of one synchronization. */
+#ifndef RINGKEEP_CLIENT_HA_SYNC_H
+#define RINGKEEP_CLIENT_HA_SYNC_H
+
+#include "client/ha/group.h"
+
+struct ha_sync {
+    struct ha_group *group;
+    struct ringkeep_ha_sync *report;
+    unsigned present;
+    unsigned unsafe; /* members that kept an object or a permission which the group has lost */
+    unsigned full;   /* members that had no space for an object */
+    struct ha_baseline found;
+    struct ha_baseline prunable; /* the tombstones from before the comparison */
+    struct ha_markers markers[RINGKEEP_HA_MEMBERS];
+    struct ringkeep_key batch[LIMIT_HA_BATCH];
+};
+
+/* -- refusal.c. These report that m refused something. Only an outage is returned as an error. --
+ */
+enum err ha_refuse_object(struct ha_sync *s,
+                          struct ha_member *m,
+                          const struct ha_member *holder,
+                          const uint8_t *id,
+                          enum err e) MUST_USE;
+/* For a named key, or with a NULL name for the masking key. */
+enum err ha_refuse_key(struct ha_sync *s,
+                       struct ha_member *m,
+                       const char *name,
+                       enum err e) MUST_USE;
+
+/* -- sync_keys.c -- */
+/* Merges the named keys that differ, and marks the rows of their parts as HA_HANDLED. */
+enum err ha_sync_keys(struct ha_sync *s) MUST_USE;
+enum err ha_sync_masking_key(struct ha_sync *s, struct ha_member *m) MUST_USE;
+/* ERR_PROHIBITED if the object is part of a key that is protected even where it was destroyed. */
+enum err ha_sync_check_deletion(struct ha_sync *s,
+                                const struct ha_member *holder,
+                                const struct ha_difference *r) MUST_USE;
+
+#endif

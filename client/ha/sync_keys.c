@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Synchronizes named keys, each as one unit, and the masking key. */
+#include <stdio.h>
+
+#include "client/ha/sync.h"
+#include "client/named/copy.h"
+#include "client/ringkeep_blobs.h"
+
+/* The name and version to which an object or a key's record claims to belong. */
+static enum err read_name(const struct ha_member *holder,
+                          const uint8_t *id,
+                          char out[STORED_NAME_MAX + 1],
+                          uint32_t *version)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct stored_name name;
+    TRY(ha_fetch(holder, id, &attributes));
+    (void)stored_kind_of(id, buf_bytes(&attributes), &name);
+    const struct key_label label = key_label_parse(name.name);
+    (void)snprintf(out, STORED_NAME_MAX + 1, "%.*s", (int)label.name.size,
+                   (const char *)label.name.data);
+    *version = label.version == 0 ? 1 : label.version;
+    return out[0] == '\0' ? ERR_NOTFOUND : ERR_OK;
+}
+
+static bool protects(struct bytes value, uint32_t version, const uint8_t *object_id)
+{
+    struct key_state k;
+    uint8_t id[ID_SIZE];
+    bool belongs = false;
+    if (key_state_decode(value, &k) != ERR_OK ||
+        (k.flags & (KEY_DELETION_ALLOWED | KEY_DELETING)) != 0) {
+        return false;
+    }
+    for (unsigned part = 0; part < KEY_PARTS && !belongs; part++) {
+        belongs = key_part_id(&k, version, part, id) && memcmp(id, object_id, ID_SIZE) == 0;
+    }
+    return belongs && version >= k.min_available && version <= k.latest;
+}
+
+enum err ha_sync_check_deletion(struct ha_sync *s,
+                                const struct ha_member *holder,
+                                const struct ha_difference *r)
+{
+    BUF_SCOPED value = { 0 };
+    char name[STORED_NAME_MAX + 1];
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
+    uint32_t version = 0;
+    const enum err e = read_name(holder, r->id, name, &version);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    HA_EACH_OF (s->group, s->present & (r->at[HA_TOMBSTONE] | holder->bit), m) {
+        TRY(ha_record_read(m, &record, 0, &value));
+        if (!protects(buf_bytes(&value), version, r->id)) {
+            return ERR_OK;
+        }
+    }
+    client_text_set(
+        "another member has destroyed it, but its key is protected from deletion; clone it back, "
+        "or run 'ringkeep key config' with --deletion allow on that keyring");
+    return ERR_PROHIBITED;
+}
+
+/* -- named keys -- */
+
+struct key_copy {
+    struct ha_sync *sync;
+    struct ha_member *target;
+    const char *name;
+    enum err error;
+};
+
+static void on_problem(void *arg, const char *text)
+{
+    struct key_copy *x = arg;
+    client_text_set("%s", text);
+    x->error =
+        x->error == ERR_OK ? ha_refuse_key(x->sync, x->target, x->name, ERR_REFUSED) : x->error;
+}
+
+static bool has_tombstone(void *arg, const uint8_t id[ID_SIZE])
+{
+    const struct key_copy *x = arg;
+    const struct ha_difference *r = ha_baseline_find(&x->sync->found, id);
+    return r != NULL && ((r->flags & HA_DESTROYED) != 0 || r->at[HA_FORGED] != 0);
+}
+
+static enum err copy_key(struct key_copy *x, const struct ha_member *source)
+{
+    INVENTORY_SCOPED v = { 0 };
+    struct key_state k;
+    struct named_copy copy = { .from = { source->client, source->id },
+                               .to = { x->target->client, x->target->id },
+                               .operation = STORED_SYNCHRONIZE,
+                               .report = on_problem,
+                               .excludes = has_tombstone,
+                               .arg = x };
+    TRY(named_gather_key(&copy.from, x->name, 0, &v));
+    TRY(key_state_decode(buf_bytes(&v.item->value), &k));
+    for (struct inventory_item *item = v.item; item < v.item + v.count; item++) {
+        struct ha_difference *r = ha_baseline_find(&x->sync->found, item->id);
+        if (r != NULL && named_is_selected(item) && item->version <= k.latest) {
+            r->flags |= HA_HANDLED;
+        }
+        /* A guard is no obstacle if the target already has the key. */
+        if ((item->tag & NAMED_GUARDED) != 0 &&
+            (r == NULL || (r->at[HA_OBJECT] & x->target->bit) != 0)) {
+            item->tag &= ~(uint64_t)NAMED_GUARDED;
+            item->kind = STORED_KEY;
+        }
+    }
+    TRY(named_copy(&copy, &v));
+    x->sync->report->copied += copy.added;
+    x->sync->report->changed += copy.changed;
+    return ERR_OK;
+}
+
+static enum err merge_key(struct key_copy *x)
+{
+    struct ha_sync *s = x->sync;
+    HA_EACH_OF (s->group, s->present, source) {
+        HA_EACH_OF (s->group, s->present & ~source->bit, m) {
+            x->target = m;
+            const enum err e = copy_key(x, source);
+            TRY(e == ERR_NOTFOUND ? ERR_OK : ha_refuse_key(s, m, x->name, e));
+        }
+    }
+    return x->error;
+}
+
+static bool on_name(void *arg, const struct ringkeep_record *record)
+{
+    struct key_copy *x = arg;
+    x->name = record->name;
+    x->error = merge_key(x);
+    return x->error == ERR_OK;
+}
+
+enum err ha_sync_keys(struct ha_sync *s)
+{
+    RECORD_NAMES_SCOPED names = { .space = RECORD_SPACE_KEYS };
+    struct key_copy x = { .sync = s };
+    for (size_t i = 0; i < ha_row_count(&s->found); i++) {
+        const struct ha_difference *r = &ha_rows(&s->found)[i];
+        const bool concerned =
+            stored_is_record(r->kind) ? r->kind == STORED_KEY_STATE : (r->flags & HA_CONFLICT) != 0;
+        HA_EACH_OF (s->group,
+                    concerned && (r->flags & HA_HANDLED) == 0 ? r->at[HA_OBJECT] & s->present : 0,
+                    m) {
+            char name[STORED_NAME_MAX + 1];
+            uint32_t version = 0;
+            const enum err e = read_name(m, r->id, name, &version);
+            TRY(e == ERR_NOTFOUND ? ERR_OK : ha_result(s->group, m, e));
+            TRY(e == ERR_NOTFOUND || record_names_add(&names, name, 0) ? ERR_OK : names.error);
+        }
+    }
+    TRY(record_names_each(&names, on_name, &x));
+    return x.error;
+}
+
+/* -- the masking key -- */
+
+/* A keyring whose policies allow no masking key has none. */
+static enum err read_masking(struct ha_group *g,
+                             struct ha_member *m,
+                             struct ringkeep_masking_status *out)
+{
+    const enum err e = (enum err)ringkeep_masking_status(m->client, m->id, out);
+    out->keys = e == ERR_OK ? out->keys : 0;
+    return ha_failed(g, m, e) ? ha_blame(m, e, "") : ERR_OK;
+}
+
+enum err ha_lacks_masking_key(struct ha_group *g,
+                              struct ha_member *m,
+                              struct ha_member *source,
+                              bool *out)
+{
+    struct ringkeep_masking_status own = { 0 }, other = { 0 };
+    TRY(read_masking(g, source, &other));
+    TRY(other.keys > 0 ? read_masking(g, m, &own) : ERR_OK);
+    *out = false;
+    for (unsigned i = 0; i < other.keys && !*out; i++) {
+        *out = true;
+        for (unsigned j = 0; j < own.keys; j++) {
+            *out = *out && memcmp(own.id[j], other.id[i], ID_SIZE) != 0;
+        }
+    }
+    return ERR_OK;
+}
+
+enum err ha_sync_masking_key(struct ha_sync *s, struct ha_member *m)
+{
+    HA_EACH_OF (s->group, s->present & ~m->bit, source) {
+        const struct ringkeep_keyring from = { source->client, source->id },
+                                      to = { m->client, m->id };
+        bool lacks = false;
+        TRY(ha_lacks_masking_key(s->group, m, source, &lacks));
+        if (!lacks) {
+            continue;
+        }
+        enum err e = (enum err)ringkeep_clone_masking_key(&from, &to);
+        TRY(e == ERR_OK ? ha_lacks_masking_key(s->group, m, source, &lacks) : ERR_OK);
+        if (e == ERR_OK && lacks) {
+            client_text_set("it lacks the previous masking key of %s; end the rollover there",
+                            source->name);
+            e = ERR_REFUSED;
+        }
+        s->report->copied += e == ERR_OK ? 1 : 0;
+        TRY(ha_refuse_key(s, m, NULL, e));
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides which members are behind on one object or record, and which must not use their copy. */
+#include <sys/param.h>
+
+#include "client/ha/group.h"
+#include "proto/stored/kmip_state.h"
+#include "proto/stored/merge.h"
+
+/* Writes go from the first member to the last. Reading backward, one in progress never makes the
+ * first member seem behind. */
+static struct ha_member *take_last(struct ha_group *g, unsigned *set)
+{
+    struct ha_member *m = &g->member[31 - __builtin_clz(*set)];
+    *set &= ~m->bit;
+    return m;
+}
+
+void ha_copies_drop(struct ha_copies *x)
+{
+    for (unsigned i = 0; i < RINGKEEP_HA_MEMBERS; i++) {
+        buf_drop(&x->of[i]);
+    }
+}
+
+enum err ha_copies_read(struct ha_group *g,
+                        unsigned members,
+                        const struct ha_difference *r,
+                        struct ha_copies *out)
+{
+    for (unsigned left = members & r->at[HA_OBJECT]; left != 0;) {
+        struct ha_member *m = take_last(g, &left);
+        const struct record_store store = { m->client, m->id };
+        struct buf *copy = &out->of[ha_index(m)];
+        const enum err e = stored_is_record(r->kind)
+                               ? record_read_value(&store, r->id, bytes_of(NULL, 0), copy)
+                               : ha_fetch(m, r->id, copy);
+        /* A damaged record counts as empty, and must not stop the comparison. */
+        TRY(e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : ha_result(g, m, e));
+        out->holders |= e != ERR_NOTFOUND ? m->bit : 0;
+    }
+    const unsigned unmarked = out->holders & ~ha_marked(g);
+    out->preferred =
+        out->holders == 0 ? 0 : (unsigned)__builtin_ctz(unmarked != 0 ? unmarked : out->holders);
+    return ERR_OK;
+}
+
+static enum err look_up_at(struct ha_group *g, const struct ha_member *m, struct ha_difference *r)
+{
+    BUF_SCOPED attributes = { 0 };
+    const struct record_store store = { m->client, m->id };
+    struct ringkeep_object o;
+    uint8_t id[ID_SIZE];
+    enum err e = record_find(&store, r->id, 0, &attributes, &o);
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e == ERR_OK && ha_kind_of(g, &o, id) == HA_OBJECT) {
+        r->at[HA_OBJECT] |= (uint16_t)m->bit;
+        r->kind = (uint8_t)stored_kind_of(r->id, buf_bytes(&attributes), NULL);
+    }
+    e = ha_tombstone_find(g, m, r->id);
+    r->at[HA_TOMBSTONE] |= (uint16_t)(e == ERR_OK ? m->bit : 0);
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+enum err ha_verdict_look_up(struct ha_group *g, unsigned present, struct ha_difference *r)
+{
+    r->at[HA_OBJECT] &= (uint16_t)~present;
+    r->at[HA_TOMBSTONE] &= (uint16_t)~present;
+    r->flags = HA_DIFFERS;
+    for (unsigned left = present; left != 0;) {
+        struct ha_member *m = take_last(g, &left);
+        TRY(ha_result(g, m, look_up_at(g, m, r)));
+    }
+    return ERR_OK;
+}
+
+/* A tombstone precedes the destruction, so it counts only where the object is gone. A record beside
+ * its tombstone may also have been written again. */
+static bool is_destroyed(const struct ha_difference *r)
+{
+    return (r->at[HA_TOMBSTONE] & ~r->at[HA_OBJECT]) != 0 && r->kind != STORED_KEY_STATE &&
+           !(stored_is_record(r->kind) && (r->at[HA_TOMBSTONE] & r->at[HA_OBJECT]) != 0);
+}
+
+static void set_outdated(struct ha_difference *r, unsigned members, enum ha_flag flag)
+{
+    r->behind |= (uint16_t)members;
+    r->avoid |= (uint16_t)members;
+    r->flags |= (uint8_t)(members != 0 ? flag : 0);
+}
+
+static struct bytes copy_of(const struct ha_copies *x, unsigned members)
+{
+    return buf_bytes(&x->of[__builtin_ctz(members)]);
+}
+
+/* -- objects -- */
+
+static enum err judge_object(struct ha_group *g, const struct ha_copies *x, struct ha_difference *r)
+{
+    uint8_t first[STORED_FINGERPRINT], own[STORED_FINGERPRINT];
+    stored_fingerprint(copy_of(x, x->holders), first);
+    HA_EACH_OF (g, r->kind == STORED_DATA ? 0 : x->holders, m) {
+        stored_fingerprint(copy_of(x, m->bit), own);
+        set_outdated(r, memcmp(first, own, sizeof own) != 0 ? m->bit : 0, HA_CONFLICT);
+    }
+    HA_EACH_OF (g, (r->flags & HA_CONFLICT) != 0 ? 0 : x->holders, m) {
+        BUF_SCOPED changes = { 0 };
+        bool weaker = false;
+        TRY(ha_attributes_missed(x, ha_index(m), &changes, &weaker));
+        if (changes.size > 0) {
+            r->flags |= HA_DIFFERS;
+            r->behind |= (uint16_t)m->bit;
+            r->avoid |= (uint16_t)(weaker ? m->bit : 0);
+        }
+    }
+    return ERR_OK;
+}
+
+/* -- records -- */
+
+static unsigned holders_of(struct ha_group *g, const struct ha_copies *x, struct bytes value)
+{
+    unsigned equal = 0;
+    HA_EACH_OF (g, x->holders, m) {
+        equal |= bytes_equal(value, copy_of(x, m->bit)) ? m->bit : 0;
+    }
+    return equal;
+}
+
+/* Only KMIP states have an order. For other records, markers are the only evidence. */
+static void judge_record(struct ha_group *g, const struct ha_copies *x, struct ha_difference *r)
+{
+    const unsigned unmarked = x->holders & ~ha_marked(g);
+    struct bytes best = buf_bytes(&x->of[x->preferred]);
+    HA_EACH_OF (g, r->kind == STORED_KMIP_STATE ? x->holders : 0, m) {
+        best = kmip_state_compare(copy_of(x, m->bit), best) > 0 ? copy_of(x, m->bit) : best;
+    }
+    const unsigned others = x->holders & ~holders_of(g, x, best);
+    const bool ordered =
+        r->kind == STORED_KMIP_STATE || (unmarked != 0 && (others & unmarked) == 0);
+    set_outdated(r, others, ordered ? HA_DIFFERS : HA_CONFLICT);
+}
+
+/* A name can be used again, so a key's record has no tombstone: it ends with its versions. */
+static enum err is_deleted_key(struct ha_group *g,
+                               unsigned present,
+                               const struct key_state *k,
+                               bool *out)
+{
+    *out = k->latest > 0;
+    for (uint32_t version = k->latest; *out && version >= MAX(k->min_available, 1); version--) {
+        struct ha_difference part = { .kind = STORED_KEY };
+        (void)key_part_id(k, version, KEY_PART_KEY, part.id);
+        TRY(ha_verdict_look_up(g, present, &part));
+        *out = is_destroyed(&part);
+    }
+    return ERR_OK;
+}
+
+static enum err judge_settings(struct ha_group *g,
+                               const struct key_state *k,
+                               unsigned usable,
+                               struct ha_difference *r)
+{
+    unsigned newest = (unsigned)__builtin_ctz(usable);
+    HA_EACH_OF (g, usable, m) {
+        const struct key_state *own = &k[ha_index(m)];
+        const bool same = memcmp(own->instance, k[newest].instance, ID_SIZE) == 0;
+        set_outdated(r, same ? 0 : m->bit, HA_CONFLICT);
+        newest = same && own->latest > k[newest].latest ? ha_index(m) : newest;
+        HA_EACH_OF (g, usable & ~m->bit, other) {
+            BUF_SCOPED before = { 0 };
+            BUF_SCOPED after = { 0 };
+            TRY(key_state_merge(own, own, STORED_SYNCHRONIZE, &before));
+            const enum err e =
+                key_state_merge(own, &k[ha_index(other)], STORED_SYNCHRONIZE, &after);
+            set_outdated(r,
+                         e != ERR_CONFLICT && !bytes_equal(buf_bytes(&before), buf_bytes(&after))
+                             ? m->bit
+                             : 0,
+                         HA_DIFFERS);
+        }
+    }
+    if ((usable & ~(unsigned)r->avoid) ==
+        0) { /* each lacks something; this one decrypts all versions */
+        r->avoid &= (uint16_t) ~(1u << newest);
+    }
+    return ERR_OK;
+}
+
+/* With HA_DESTROYED, `avoid` has the members whose record belongs to a deleted key. */
+static enum err judge_key(struct ha_group *g,
+                          unsigned present,
+                          const struct ha_copies *x,
+                          struct ha_difference *r)
+{
+    struct key_state k[RINGKEEP_HA_MEMBERS] = { 0 };
+    unsigned usable = 0, unfinished = 0;
+    HA_EACH_OF (g, x->holders, m) {
+        struct key_state *own = &k[ha_index(m)];
+        bool deleted = false;
+        if (key_state_decode(copy_of(x, m->bit), own) != ERR_OK) {
+            set_outdated(r, m->bit, HA_CONFLICT);
+            continue;
+        }
+        TRY(is_deleted_key(g, present, own, &deleted));
+        set_outdated(r, deleted ? m->bit : 0, HA_DESTROYED);
+        usable |= !deleted && key_state_is_usable(own) ? m->bit : 0;
+        unfinished |= own->latest == 0 ? m->bit : 0;
+    }
+    r->behind = usable == 0 ? r->avoid : (uint16_t)(r->behind | unfinished);
+    if ((r->flags & HA_CONFLICT) != 0) {
+        r->flags = HA_CONFLICT; /* an unreadable record must not be deleted */
+    }
+    return usable == 0 || r->flags != 0 ? ERR_OK : judge_settings(g, k, usable, r);
+}
+
+enum err ha_verdict(struct ha_group *g, unsigned present, struct ha_difference *r)
+{
+    HA_COPIES_SCOPED x = { 0 };
+    const unsigned holders = r->at[HA_OBJECT] & present;
+    const bool differs = (r->flags & HA_DIFFERS) != 0 || stored_is_record(r->kind);
+    r->flags = 0;
+    r->behind = r->avoid = 0;
+    if (is_destroyed(r)) {
+        r->behind = r->avoid = (uint16_t)holders;
+        r->flags =
+            holders != 0 || (present & ~(unsigned)r->at[HA_TOMBSTONE]) != 0 ? HA_DESTROYED : 0;
+        return ERR_OK;
+    }
+    r->behind = (uint16_t)(holders != 0 ? present & ~holders : 0);
+    if (!differs || (holders == ha_first_of(holders) && r->kind != STORED_KEY_STATE)) {
+        return ERR_OK;
+    }
+    TRY(ha_copies_read(g, present, r, &x));
+    if (x.holders == 0 || holders_of(g, &x, copy_of(&x, x.holders)) == present) {
+        return ERR_OK;
+    }
+    if (r->kind == STORED_KEY_STATE) {
+        return judge_key(g, present, &x, r);
+    }
+    if (stored_is_record(r->kind)) {
+        judge_record(g, &x, r);
+        return ERR_OK;
+    }
+    return judge_object(g, &x, r);
+}
