@@ -294,6 +294,14 @@ static enum err plan_conflict_copy(struct restore_plan *p,
     return ERR_OK;
 }
 
+/* The record of a deleted key is gone, and its tombstones may be too. */
+static void note_unknown_versions(struct restore_plan *p)
+{
+    if (strstr(p->notes.text, REPORT_LATER_VERSIONS) == NULL) {
+        restore_report_add(&p->notes, REPORT_LATER_VERSIONS);
+    }
+}
+
 /* Tells what the key still cannot do after the restore. */
 static void add_notes(struct restore_plan *p, const struct named *k, const struct key_state *result)
 {
@@ -317,6 +325,8 @@ static void add_notes(struct restore_plan *p, const struct named *k, const struc
                            "'%s@%u' is newer than this backup: restore it from a later one before "
                            "a rotation reuses its number",
                            k->head->name, result->latest + 1);
+    } else if (find_live(p, k->head->id).item == NULL) {
+        note_unknown_versions(p);
     }
 }
 
@@ -367,6 +377,13 @@ static enum err plan_named(struct restore_plan *p, struct named *k)
 
 /* -- ordinary keys ----------------------------------------------------------------------------- */
 
+static bool was_named(const struct restore_plan *p, const char *label)
+{
+    uint8_t id[ID_SIZE];
+    stored_record_id(bytes_of_text(stored_row(STORED_KEY_STATE)->space), bytes_of_text(label), id);
+    return p->was_destroyed(p->arg, id);
+}
+
 /* The key may have become version 1 of a named key after the backup, and then been trimmed. */
 static enum err plan_label(struct restore_plan *p, const struct inventory_item *key)
 {
@@ -387,6 +404,8 @@ static enum err plan_label(struct restore_plan *p, const struct inventory_item *
                            "conflict: another key now has the label '%.255s', so use the restored "
                            "one by its id %s",
                            key->name, hex_from(bytes_of(key->id, ID_SIZE), hex));
+    } else if (o->write && was_named(p, key->name)) {
+        note_unknown_versions(p);
     }
     return ERR_OK;
 }

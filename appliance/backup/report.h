@@ -6,6 +6,9 @@
 #include "proto/backup/backup.h"
 
 #define REPORT_TEXT (BACKUP_TEXT / 2u - 256u) /* two reports and a summary fit a result */
+#define REPORT_LATER_VERSIONS                                                                      \
+    "if a key was rotated after the file was made, restore its later versions before the next "    \
+    "rotation reuses their numbers"
 
 struct restore_report {
     char text[REPORT_TEXT]; /* each entry starts with "; " */

@@ -268,7 +268,7 @@ static void on_certificate(void *arg, enum err e)
     (void)e; /* periodic.c tries again */
     restore_end(arg, ERR_OK,
                 "restored: this member is now the cluster's only member; add the others with "
-                "ringkeep member invite; " BACKUP_REVOCATIONS_UNKNOWN);
+                "ringkeep member invite; " REPORT_LATER_VERSIONS "; " BACKUP_REVOCATIONS_UNKNOWN);
 }
 
 static void on_known(void *arg)
@@ -455,6 +455,8 @@ static void say_restored(struct restore *x, enum err e)
                                                 : "back",
                    (unsigned long long)x->staged, omissions.text, x->omitted_ids.text, clients,
                    x->kind == RESTORE_MIGRATION ? "; " BACKUP_REVOCATIONS_UNKNOWN : "");
+    const size_t size = strlen(text);
+    (void)snprintf(text + size, sizeof text - size, "; " REPORT_LATER_VERSIONS);
     restore_end(x, e,
                 e == ERR_OK ? text
                 : e == ERR_EXISTS

@@ -93,9 +93,14 @@ t "the live version decrypts its data" opens deleted other.4
 t "the backup's version decrypts its data" opens "$(copy_of deleted)" deleted.4
 t "the name's former key decrypts its data" opens "$(copy_of reused)" reused.2
 
+for name in adopted pair; do
+    t "key $name is deleted" delete_key $name
+    t "its restore warns of unknown later versions" refused_text 0 'reuses their numbers' restore first --key $name
+done
+
 t "a copy lacks the revoked credentials" refused_text 0 'left out: 5' restore first --label copy --with-destroyed
 t "the keyring is destroyed" destroy_keyring
-t "it returns with its destroyed keys" refused_text 0 'left out: 5' restore first --with-destroyed
+t "it returns with its destroyed keys" refused_text 0 'left out: 5.*reuses their numbers' restore first --with-destroyed
 t "the restored keyring keeps the revocations" stay_revoked
 t "a secret id regains no uses" refused_text 22 'invalid role or secret' log_in used
 t "an unused secret id works" log_in unused
