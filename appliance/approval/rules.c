@@ -81,7 +81,7 @@ static void on_rules(struct admin_request *r, const struct core_reply *core)
     struct bytes list = core->section[CORE_OUT(APPROVAL_RULES, rules)];
     struct approval_rule rule;
     uint32_t guarded = 0;
-    bool recoverable = true;
+    bool recoverable = true, named = false;
     while (list.size > 0) {
         if (approval_rule_next(&list, &rule) != ERR_OK) {
             admin_fail(r, ERR_PROTOCOL, NULL);
@@ -90,6 +90,12 @@ static void on_rules(struct admin_request *r, const struct core_reply *core)
         put_rule(r, &rule, is_recoverable(&rule, core));
         guarded |= 1u << rule.target.operation;
         recoverable = recoverable && is_recoverable(&rule, core);
+        named = named || rule.key_name[0] != '\0';
+    }
+    if (named) {
+        admin_text(r, "next",
+                   "a rule for a name misses versions that were relabeled before it: if ringkeep "
+                   "key list --keys shows the guard for some versions only, restore their labels");
     }
     if (!recoverable) {
         admin_text(

@@ -2,7 +2,7 @@
 /* Checks deletion protection, and orders the destruction of a key's parts. */
 #include "client/named/destroy.h"
 
-#include <string.h>
+#include <sys/param.h>
 
 #include "client/base/text.h"
 #include "client/link/internal.h"
@@ -30,37 +30,60 @@ static enum err check_allowed(struct bytes name, struct bytes value)
     return ERR_PROHIBITED;
 }
 
-/* For an object that was selected without its key's record. */
-static enum err check_alone(const struct record_store *s, const struct inventory_item *item)
+/* A key that was selected without the record of a named key. */
+static bool is_ungrouped(const struct inventory_item *item)
+{
+    return item != NULL && is_target(item) && item->head->kind != STORED_KEY_STATE &&
+           (is_key(item) || item->kind == STORED_PUBLIC_KEY);
+}
+
+static bool owns_ungrouped(const struct key_state *k, const struct inventory *v)
+{
+    uint8_t id[ID_SIZE];
+    for (uint32_t version = MAX(k->oldest, k->min_available); version <= k->latest; version++) {
+        for (unsigned part = 0; part < KEY_PARTS; part++) {
+            if (key_part_id(k, version, part, id) && is_ungrouped(inventory_find(v, id))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+struct owner_search {
+    const struct record_store *store;
+    const struct inventory *v;
+    enum err error;
+};
+
+static bool check_owner(void *arg, const struct ringkeep_record *listed)
 {
     BUF_SCOPED value = { 0 };
-    const struct key_label label = key_label_parse(bytes_of_text(item->name));
-    const uint32_t version = label.version == 0 ? 1 : label.version;
-    const enum key_part part = label.hmac     ? KEY_PART_HMAC
-                               : is_key(item) ? KEY_PART_KEY
-                                              : KEY_PART_PUBLIC;
-    char name[STORED_NAME_MAX + 1] = "";
-    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
+    struct owner_search *x = arg;
+    struct ringkeep_record record = *listed;
     struct key_state k;
-    uint8_t id[ID_SIZE];
-    if ((!is_key(item) && item->kind != STORED_PUBLIC_KEY) || label.name.size == 0 ||
-        label.name.size > STORED_NAME_MAX) {
-        return ERR_OK;
-    }
-    memcpy(name, label.name.data, label.name.size);
-    enum err e = (enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0,
+    enum err e = (enum err)ringkeep_record_get(x->store->client, x->store->keyring_id, &record, 0,
                                                (struct ringkeep_data *)&value);
     e = e == ERR_OK ? key_state_decode(buf_bytes(&value), &k) : e;
-    if (e != ERR_OK) {
-        return e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e;
+    if (e == ERR_OK && owns_ungrouped(&k, x->v)) {
+        e = check_allowed(bytes_of_text(record.name), buf_bytes(&value));
     }
-    const bool belongs = version >= k.min_available && version <= k.latest &&
-                         key_part_id(&k, version, part, id) && memcmp(id, item->id, ID_SIZE) == 0;
-    return belongs ? check_allowed(label.name, buf_bytes(&value)) : ERR_OK;
+    x->error = e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e;
+    return x->error == ERR_OK;
+}
+
+/* PKCS#11 can change any label and CKA_ID, so only the records tell which key owns an object. */
+static enum err check_owners(const struct record_store *s, const struct inventory *v)
+{
+    struct owner_search x = { s, v, ERR_OK };
+    TRY((enum err)ringkeep_record_list(s->client, s->keyring_id, RECORD_SPACE_KEYS, 0, check_owner,
+                                       &x));
+    return x.error;
 }
 
 enum err named_check_deletions(const struct record_store *s, const struct inventory *v)
 {
+    bool ungrouped = false;
     if (ringkeep_login_role(s->client, s->keyring_id) == RINGKEEP_ROLE_CU) {
         client_text_set("the CU role cannot destroy stored objects: log in as the KRCO");
         return ERR_ROLE;
@@ -72,9 +95,10 @@ enum err named_check_deletions(const struct record_store *s, const struct invent
         }
         TRY(head->kind == STORED_KEY_STATE
                 ? check_allowed(bytes_of_text(head->name), buf_bytes(&head->value))
-                : check_alone(s, item));
+                : ERR_OK);
+        ungrouped = ungrouped || is_ungrouped(item);
     }
-    return ERR_OK;
+    return ungrouped ? check_owners(s, v) : ERR_OK;
 }
 
 enum err named_check_deletion(const struct record_store *s, const uint8_t object_id[ID_SIZE])

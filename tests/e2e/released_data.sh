@@ -169,7 +169,7 @@ since_55745ca() {
     t "$1: its blob is inserted, and the key signs" use_blob
     t "$1: its partition archive restores a key that signs" use_archive
     t "$1: its modules keep their state and their bound keys" use_module
-    t "$1: its guarded key signs only after approval" use_approval
+    t "$1: its guarded key signs only after approval, also after a rotation" use_approval
     t "$1: its key holders activate the enrolled role" use_enrollment
 }
 

@@ -121,7 +121,8 @@ record_approval() {
 use_approval() (
     # shellcheck source=tests/lib/approval.sh
     . "$here/tests/lib/approval.sh"
-    cd "$DIR" && cp -p "$made"/{alice,bob}{,.pub} . && approved signs_as shop guarded "$made/guarded.pem"
+    cd "$DIR" && cp -p "$made"/{alice,bob}{,.pub} . && approved signs_as shop guarded "$made/guarded.pem" &&
+        user key rotate shop guarded && asks user sign shop guarded@2 --in "$made/data" --out sig
 )
 
 # -- a role that is enrolled with two of three key holders ----------------------------------------

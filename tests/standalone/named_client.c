@@ -6,6 +6,8 @@
  *                                           prints each new version with a ciphertext
  *   named_client CONF PIN-FILE swap         creates the key "swapped" with a foreign public key
  *   named_client CONF PIN-FILE occupy       stores public objects under a key's ids, also as CU
+ *   named_client CONF PIN-FILE claim        does so as CU, then creates and rotates that key
+ *   named_client CONF PIN-FILE relabel      creates the key "moved" with version 1 labeled "alias"
  *   named_client CONF PIN-FILE open         decrypts those lines from standard input */
 #include <stdio.h>
 #include <stdlib.h>
@@ -384,6 +386,47 @@ static void occupy(const char *password)
     IS(store_under(v.key_id), false);
 }
 
+static void switch_role(unsigned role, const char *password)
+{
+    ringkeep_logout(c, ring);
+    OK(ringkeep_login(c, ring, role, password, strcspn(password, "\n")));
+}
+
+static void claim_id(const uint8_t id[ID_SIZE], const char *password)
+{
+    switch_role(RINGKEEP_ROLE_CU, password);
+    (void)store_under(id);
+    switch_role(RINGKEEP_ROLE_KRCO, password);
+}
+
+static void claim(const char *password)
+{
+    KEY_SCOPED *key = NULL;
+    uint8_t id[ID_SIZE];
+    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text("claimed"), id);
+    claim_id(id, password);
+    OK(ringkeep_named_create(c, ring, "claimed",
+                             &(struct ringkeep_named_params){ .type = "ed25519" }, &key));
+    const struct ringkeep_named_version v = named_version((const struct named_key *)key, 2);
+    claim_id(v.key_id, password);
+    claim_id(v.public_id, password);
+    claim_id(v.hmac_id, password);
+    OK(ringkeep_named_rotate(c, ring, "claimed", 0, NULL));
+    OK(named_check_public(&(struct record_store){ c, ring }, &v));
+}
+
+static void relabel(void)
+{
+    KEY_SCOPED *key = NULL;
+    BUF_SCOPED list = { 0 };
+    OK(ringkeep_named_create(c, ring, "moved", NULL, &key));
+    OK(ringkeep_named_rotate(c, ring, "moved", 0, NULL));
+    const struct ringkeep_named_version v = named_version((const struct named_key *)key, 1);
+    OK(template_put(&list, CKA_LABEL, bytes_of_text("alias")));
+    OK(template_put(&list, CKA_ID, bytes_of_text("other")));
+    OK(ringkeep_set_attributes(c, ring, v.key_id, list.data, list.size, NULL, NULL));
+}
+
 int main(int argc, char **argv)
 {
     struct ringkeep_slot slot;
@@ -407,6 +450,10 @@ int main(int argc, char **argv)
         swap_public();
     } else if (strcmp(argv[3], "occupy") == 0) {
         occupy(password);
+    } else if (strcmp(argv[3], "claim") == 0) {
+        claim(password);
+    } else if (strcmp(argv[3], "relabel") == 0) {
+        relabel();
     } else {
         (strcmp(argv[3], "api") == 0 ? api : open_lines)();
     }
