@@ -139,6 +139,8 @@ static enum err enter_cluster(struct setup *x)
     if (s->options.restore != NULL) {
         TRY(run_command(s, "backup", "restore", s->options.restore));
         (void)fputs("ringkeep: " BACKUP_REVOCATIONS_UNKNOWN "\n", s->err);
+        (void)fputs("ringkeep: a rotation can reuse version numbers that are newer than the file\n",
+                    s->err);
         return ERR_OK;
     }
     return x->token != NULL ? run_command(s, "member", "join", x->token)
