@@ -101,13 +101,6 @@ enum err named_check_deletions(const struct record_store *s, const struct invent
     return ungrouped ? check_owners(s, v) : ERR_OK;
 }
 
-enum err named_check_deletion(const struct record_store *s, const uint8_t object_id[ID_SIZE])
-{
-    INVENTORY_SCOPED v = { 0 };
-    TRY(named_gather_objects(s, bytes_of(object_id, ID_SIZE), &v));
-    return named_check_deletions(s, &v);
-}
-
 enum err named_check_destroyable(struct inventory *v)
 {
     char hex[2 * ID_SIZE + 1];

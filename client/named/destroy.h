@@ -6,9 +6,7 @@
 #include "client/guard.h"
 #include "client/named/gather.h"
 
-/* Both return ERR_PROHIBITED for a part of a named key whose deletion is not allowed. */
-enum err named_check_deletion(const struct record_store *s,
-                              const uint8_t object_id[ID_SIZE]) MUST_USE;
+/* ERR_PROHIBITED for a part of a named key whose deletion is not allowed. */
 enum err named_check_deletions(const struct record_store *s, const struct inventory *v) MUST_USE;
 /* ERR_PROHIBITED if an item is not destroyable. It first deselects the certificates of a named key
  * that have another label or are not destroyable, since any user can add one. */
