@@ -33,8 +33,8 @@ t "a CU is created" user role set demo cu --new-pin-file first
 t "the CU sets its password" client keyring passwd demo --role cu --pin-file first --new-pin-file "$(pin demo)"
 t "a client with STC is registered" register_secure
 t "ids that a CU takes over STC block no creation or rotation" named_client secure claim
-openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout -out foreign.pem
-import_as_cu() { secure key import demo foreign.pem --label "$1" --role cu; }
+new_public_key() { openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout -out foreign.pem; }
+import_as_cu() { new_public_key && secure key import demo foreign.pem --label "$1" --role cu; }
 signs() { user sign demo "$1" --in short --out signature && user verify demo "$1" --in short --signature signature; }
 t "a CU cannot reuse a key's label over STC" refused_text 1 'another key has this label' import_as_cu claimed
 for name in named ordinary; do t "a CU takes the unused label $name" import_as_cu $name; done
