@@ -95,10 +95,9 @@ enum err ha_attributes_missed(const struct ha_copies *x,
         const struct bytes winner =
             winner_of(x, i, restricts ? own : buf_bytes(&x->of[x->preferred]));
         const struct bytes value = value_of(winner, merge_rules[i].type);
-        if (!bytes_equal(value, value_of(own, merge_rules[i].type))) {
-            TRY(template_put(changes, merge_rules[i].type, value));
-            *weaker = *weaker || restricts;
-        }
+        const bool differs = !bytes_equal(value, value_of(own, merge_rules[i].type));
+        TRY(differs ? template_put(changes, merge_rules[i].type, value) : ERR_OK);
+        *weaker = *weaker || (differs && restricts);
     }
     return ERR_OK;
 }

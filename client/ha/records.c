@@ -133,6 +133,20 @@ static enum err check_unguarded(struct ha_group *g, const struct ha_member *m, c
     return guarded ? ERR_KEY_GUARDED : ERR_OK;
 }
 
+static bool has_conflict(struct ha_group *g, const struct key_state *k)
+{
+    uint8_t id[ID_SIZE];
+    for (uint64_t version = k->oldest; version <= (uint64_t)k->latest + 1; version++) {
+        for (unsigned part = 0; part < KEY_PARTS; part++) {
+            if (key_part_id(k, (uint32_t)version, part, id) &&
+                (ha_difference_of(g, id).flags & HA_CONFLICT) != 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static enum err check_key(const struct access *a)
 {
     BUF_SCOPED value = { 0 };
@@ -146,13 +160,7 @@ static enum err check_key(const struct access *a)
     if (key_state_decode(buf_bytes(&value), &k) != ERR_OK || k.latest == 0) {
         return ERR_OK;
     }
-    for (uint64_t version = k.oldest; g->avoided != 0 && version <= (uint64_t)k.latest + 1;
-         version++) {
-        for (unsigned part = 0; part < KEY_PARTS; part++) {
-            (void)key_part_id(&k, (uint32_t)version, part, id);
-            TRY((ha_difference_of(g, id).flags & HA_CONFLICT) != 0 ? refuse_conflict(a) : ERR_OK);
-        }
-    }
+    TRY(g->avoided != 0 && has_conflict(g, &k) ? refuse_conflict(a) : ERR_OK);
     (void)key_part_id(&k, k.latest, KEY_PART_KEY, id);
     HA_EACH_OF (g, a->call.op == VIRTUAL_RECORD_GENERATE && g->count > 1 ? g->all : 0, m) {
         TRY(check_unguarded(g, m, id));

@@ -147,9 +147,8 @@ static enum err update_copies(struct ha_sync *s, struct ha_member *m)
 {
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         const struct ha_difference *r = &ha_rows(&s->found)[i];
-        if ((r->flags & HA_DESTROYED) == 0 && (r->at[HA_OBJECT] & m->bit) != 0) {
-            TRY(ha_refuse_object(s, m, m, r->id, update_copy(s, m, r)));
-        }
+        const bool held = (r->flags & HA_DESTROYED) == 0 && (r->at[HA_OBJECT] & m->bit) != 0;
+        TRY(held ? ha_refuse_object(s, m, m, r->id, update_copy(s, m, r)) : ERR_OK);
     }
     return ERR_OK;
 }
@@ -194,10 +193,8 @@ static enum err fill_from(struct ha_sync *s,
             (r->at[HA_OBJECT] & m->bit) == 0 && source_of(s, r) == source->bit) {
             s->batch[count++].object_id = r->id;
         }
-        if (count == LIMIT_HA_BATCH) {
-            TRY(clone_batch(s, source, m, count));
-            count = 0;
-        }
+        TRY(count == LIMIT_HA_BATCH ? clone_batch(s, source, m, count) : ERR_OK);
+        count %= LIMIT_HA_BATCH;
     }
     return clone_batch(s, source, m, count);
 }

@@ -116,15 +116,13 @@ static enum err copy_key(struct key_copy *x, const struct ha_member *source)
     return ERR_OK;
 }
 
-static enum err merge_key(struct key_copy *x)
+static enum err spread_key(struct key_copy *x, const struct ha_member *source)
 {
     struct ha_sync *s = x->sync;
-    HA_EACH_OF (s->group, s->present, source) {
-        HA_EACH_OF (s->group, s->present & ~source->bit, m) {
-            x->target = m;
-            const enum err e = copy_key(x, source);
-            TRY(e == ERR_NOTFOUND ? ERR_OK : ha_refuse_key(s, m, x->name, e));
-        }
+    HA_EACH_OF (s->group, s->present & ~source->bit, m) {
+        x->target = m;
+        const enum err e = copy_key(x, source);
+        TRY(e == ERR_NOTFOUND ? ERR_OK : ha_refuse_key(s, m, x->name, e));
     }
     return x->error;
 }
@@ -133,8 +131,24 @@ static bool on_name(void *arg, const struct ringkeep_record *record)
 {
     struct key_copy *x = arg;
     x->name = record->name;
-    x->error = merge_key(x);
+    HA_EACH_OF (x->sync->group, x->sync->present, source) {
+        x->error = x->error == ERR_OK ? spread_key(x, source) : x->error;
+    }
     return x->error == ERR_OK;
+}
+
+static enum err collect_names(struct ha_sync *s,
+                              const struct ha_difference *r,
+                              struct record_names *names)
+{
+    HA_EACH_OF (s->group, r->at[HA_OBJECT] & s->present, m) {
+        char name[STORED_NAME_MAX + 1];
+        uint32_t version = 0;
+        const enum err e = read_name(m, r->id, name, &version);
+        TRY(e == ERR_NOTFOUND ? ERR_OK : ha_result(s->group, m, e));
+        TRY(e == ERR_NOTFOUND || record_names_add(names, name, 0) ? ERR_OK : names->error);
+    }
+    return ERR_OK;
 }
 
 enum err ha_sync_keys(struct ha_sync *s)
@@ -145,15 +159,7 @@ enum err ha_sync_keys(struct ha_sync *s)
         const struct ha_difference *r = &ha_rows(&s->found)[i];
         const bool concerned =
             stored_is_record(r->kind) ? r->kind == STORED_KEY_STATE : (r->flags & HA_CONFLICT) != 0;
-        HA_EACH_OF (s->group,
-                    concerned && (r->flags & HA_HANDLED) == 0 ? r->at[HA_OBJECT] & s->present : 0,
-                    m) {
-            char name[STORED_NAME_MAX + 1];
-            uint32_t version = 0;
-            const enum err e = read_name(m, r->id, name, &version);
-            TRY(e == ERR_NOTFOUND ? ERR_OK : ha_result(s->group, m, e));
-            TRY(e == ERR_NOTFOUND || record_names_add(&names, name, 0) ? ERR_OK : names.error);
-        }
+        TRY(concerned && (r->flags & HA_HANDLED) == 0 ? collect_names(s, r, &names) : ERR_OK);
     }
     TRY(record_names_each(&names, on_name, &x));
     return x.error;

@@ -168,10 +168,10 @@ static enum err judge_settings(struct ha_group *g,
         const bool same = memcmp(own->instance, k[newest].instance, ID_SIZE) == 0;
         set_outdated(r, same ? 0 : m->bit, HA_CONFLICT);
         newest = same && own->latest > k[newest].latest ? ha_index(m) : newest;
+        BUF_SCOPED before = { 0 };
+        TRY(key_state_merge(own, own, STORED_SYNCHRONIZE, &before));
         HA_EACH_OF (g, usable & ~m->bit, other) {
-            BUF_SCOPED before = { 0 };
             BUF_SCOPED after = { 0 };
-            TRY(key_state_merge(own, own, STORED_SYNCHRONIZE, &before));
             const enum err e =
                 key_state_merge(own, &k[ha_index(other)], STORED_SYNCHRONIZE, &after);
             set_outdated(r,
