@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Seeded bugs for mutation testing (make mutants). The simulator recompiles the files that use
- * these macros (SEEDED in build.mk) with tests/sim/mutants.h, where they depend on the enabled bug.
- * In the product they are constants, and their arguments are discarded. */
+ * these macros (SEEDED in tests/build.mk) with tests/sim/mutants.h, where they depend on the
+ * enabled bug. In the product they are constants, and their arguments are discarded. */
 #ifndef RINGKEEP_BASE_MUTANT_H
 #define RINGKEEP_BASE_MUTANT_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Faster replacements for three internal libraft functions. The linker redirects libraft's calls to
- * __wrap_NAME (LIBRAFT in the Makefile), and __real_NAME is the original. The results and the files
+ * __wrap_NAME (LIBRAFT in flags.mk), and __real_NAME is the original. The results and the files
  * are the same. Any thread. */
 #ifndef RINGKEEP_RAFT_GLUE_LOG_FILES_H
 #define RINGKEEP_RAFT_GLUE_LOG_FILES_H

@@ -21,7 +21,7 @@ replace_commands() {
         case $1 in
             up) "$here/deploy/up.sh" && "$here/deploy/gateway.sh" ;;
             status | down) "$here/deploy/$1.sh" ;;
-            *) grep -q "^$1:" "$here/Makefile" ;;
+            *) grep -q "^$1:" "$here/Makefile" "$here"/{.,deploy,tests,bench}/*.mk ;;
         esac
     }
     # Lists have headers only on a terminal, which is where a reader sees them.

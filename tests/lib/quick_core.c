@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Is linked into the core that most scripts use (build.mk: QUICK_CORE). That core is identical to
- * the shipped one, except that password hashing is nearly free. */
+/* Is linked into the core that most scripts use (tests/build.mk: QUICK_CORE). That core is
+ * identical to the shipped one, except that password hashing is nearly free. */
 #include "tests/lib/cheap_scrypt.h"
 
 enum { LOG_N = 4 };

@@ -28,6 +28,6 @@ renames=(
 )
 ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/file.c' "${renames[@]}"
 ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/file.c'
-ban "asserts stay on" '-DNDEBUG' Makefile build.mk deploy
+ban "asserts stay on" '-DNDEBUG' Makefile '*.mk' deploy
 ban "nonces are drawn singly, never from a pool" '\bRAND_(bytes|pseudo_bytes)\s*\(' sks
 exit $status

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make tsan`: runs the multithreaded test programs under TSan (build.mk: TSAN); a data race fails the test. Also
+# `make tsan`: runs the multithreaded test programs under TSan (tests/build.mk: TSAN); a data race fails the test. Also
 # part of `make test`. Prints "ok NAME" or "not ok NAME" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1

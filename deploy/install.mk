@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+# Targets that install, package and cross-build.
+
+## Install
+##   make install [PREFIX=/usr/local] [DESTDIR=]
+##   make deb [REVISION=1]           Debian packages, in build/deb
+##   make arm64                      cross-build into build/arm64
+
+PREFIX ?= /usr/local
+# Where p11-kit looks: the distribution's directories for PREFIX=/usr, the administrator's for
+# /usr/local. With any other PREFIX the files stay below it, where p11-kit does not look.
+ifeq ($(PREFIX),/usr)
+P11_MODULES ?= $(shell pkg-config --variable=p11_module_path p11-kit-1)
+P11_CONFIGS ?= $(shell pkg-config --variable=p11_module_configs p11-kit-1)
+else
+P11_MODULES ?= $(PREFIX)/lib/pkcs11
+P11_CONFIGS ?= $(if $(filter /usr/local,$(PREFIX)),/etc,$(PREFIX)/etc)/pkcs11/modules
+endif
+# For applications and for the service manager.
+LIBDIR ?= $(PREFIX)/lib
+UNITS ?= $(PREFIX)/lib/systemd/system
+DOCS := $(PREFIX)/share/doc/ringkeep
+MONITORING := $(wildcard deploy/monitoring/alerts.yml deploy/monitoring/dashboard.json)
+SNMP := $(filter %-snmp,$(PROGRAMS))
+install: programs
+	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/sbin $(DESTDIR)$(PREFIX)/libexec/ringkeep $(DESTDIR)$(PREFIX)/include $(DESTDIR)$(LIBDIR)/pkgconfig $(DESTDIR)$(P11_MODULES) $(DESTDIR)$(P11_CONFIGS)
+	install -m 755 $(BUILD)/ringkeep $(DESTDIR)$(PREFIX)/bin
+	install -m 755 $(BUILD)/ringkeepd $(BUILD)/ringkeep-run $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-module $(BUILD)/ringkeep-people $(DESTDIR)$(PREFIX)/libexec/ringkeep
+	ln -sf ../../bin/ringkeep $(DESTDIR)$(PREFIX)/libexec/ringkeep/ringkeep-shell
+	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/lib/$(MACHINE)-linux-gnu/libcrypto_mb.so.11 $(DESTDIR)$(PREFIX)/libexec/ringkeep)
+	install -m 644 $(BUILD)/libringkeep.so.0 $(DESTDIR)$(LIBDIR)
+	ln -sf libringkeep.so.0 $(DESTDIR)$(LIBDIR)/libringkeep.so
+	install -m 644 $(BUILD)/libringkeep-pkcs11.so $(DESTDIR)$(P11_MODULES)
+	install -m 644 client/ringkeep*.h $(DESTDIR)$(PREFIX)/include
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep/sdk client/sdk/Makefile client/sdk/ringkeep_fm.h
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep/sdk/examples examples/modules/*.c
+	install -d $(DESTDIR)$(DOCS)/examples
+	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@MODULES@|$(P11_MODULES)|; s|@VERSION@|$(shell cat VERSION)|' deploy/ringkeep.pc.in >$(DESTDIR)$(LIBDIR)/pkgconfig/ringkeep.pc
+	sed 's|@MODULES@|$(P11_MODULES)|' deploy/ringkeep.module.in >$(DESTDIR)$(P11_CONFIGS)/ringkeep.module
+	install -m 644 examples/*.c examples/*.h deploy/client.conf.example deploy/ringkeepd.conf.example $(DESTDIR)$(DOCS)/examples
+	install -d $(DESTDIR)$(UNITS) $(DESTDIR)$(PREFIX)/lib/sysusers.d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/share/bash-completion/completions
+	for unit in ringkeep ringkeep-authorize ringkeep-tamper@ ringkeep-people; do sed 's|@LIBEXEC@|$(PREFIX)/libexec/ringkeep|g; s|@BIN@|$(PREFIX)/bin|; s|@DOC@|$(DOCS)|' \
+	  deploy/package/$$unit.service.in >$(DESTDIR)$(UNITS)/$$unit.service; done
+	install -m 755 deploy/package/ringkeep-tamper $(DESTDIR)$(PREFIX)/libexec/ringkeep
+	install -m 644 deploy/package/ringkeep-people.path $(DESTDIR)$(UNITS)
+	install -m 644 deploy/package/ringkeep-people.sshd.conf $(DESTDIR)$(DOCS)/examples
+	sed -i 's|/usr/libexec/|$(PREFIX)/libexec/|' $(DESTDIR)$(DOCS)/examples/ringkeep-people.sshd.conf
+	install -m 644 deploy/package/ringkeep.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep.conf
+	$(BUILD)/ringkeep manual >$(DESTDIR)$(PREFIX)/share/man/man1/ringkeep.1
+	$(BUILD)/ringkeep manual bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/ringkeep
+	deploy/package/install-docs.sh $(DESTDIR)$(DOCS)
+	install -D -m 644 LICENSE $(DESTDIR)$(DOCS)/licenses/ringkeep
+	install -m 644 $(RAFT)/usr/share/doc/libraft-dev/copyright $(DESTDIR)$(DOCS)/licenses/libraft
+	install -m 644 $(firstword $(wildcard /usr/share/doc/wabt/copyright) LICENSE) $(DESTDIR)$(DOCS)/licenses/wabt
+	install -m 644 $(LLHTTP_DIR)/usr/share/doc/libllhttp-dev/copyright $(DESTDIR)$(DOCS)/licenses/llhttp
+	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/share/doc/libcrypto-mb11/copyright $(DESTDIR)$(DOCS)/licenses/crypto-mb)
+	install -m 755 examples/rest.sh examples/rest.py $(DESTDIR)$(DOCS)/examples
+	cp -r examples/ansible examples/kubernetes $(DESTDIR)$(DOCS)/examples
+	install -d $(DESTDIR)$(DOCS)/examples/rsyslog
+	install -m 644 deploy/package/rsyslog/*.conf $(DESTDIR)$(DOCS)/examples/rsyslog
+	$(if $(MONITORING),install -m 644 $(MONITORING) $(DESTDIR)$(DOCS)/examples)
+	$(if $(SNMP),$(MAKE) -s install-snmp)
+install: install-gateway
+install-gateway: programs
+	install -D -m 755 -t $(DESTDIR)$(PREFIX)/bin $(BUILD)/ringkeep-gateway
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/man/man8 deploy/package/ringkeep-gateway.8
+	install -D -m 644 -t $(DESTDIR)$(DOCS)-gateway deploy/package/gateway.conf.example
+	install -D -m 644 $(LLHTTP_DIR)/usr/share/doc/libllhttp-dev/copyright $(DESTDIR)$(DOCS)-gateway/licenses/llhttp
+	install -D -m 644 deploy/package/ringkeep-gateway.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep-gateway.conf
+	install -d $(DESTDIR)$(UNITS)
+	sed 's|@BIN@|$(PREFIX)/bin|' deploy/package/ringkeep-gateway.service.in >$(DESTDIR)$(UNITS)/ringkeep-gateway.service
+# Only if its libraries are installed (see build.mk).
+install-snmp:
+	install -d $(DESTDIR)$(PREFIX)/sbin $(DESTDIR)$(PREFIX)/share/snmp/mibs $(DESTDIR)$(DOCS)/examples $(DESTDIR)$(PREFIX)/share/man/man8
+	install -m 644 deploy/package/ringkeep-snmp.8 $(DESTDIR)$(PREFIX)/share/man/man8
+	install -m 755 $(SNMP) $(DESTDIR)$(PREFIX)/sbin
+	install -m 644 deploy/monitoring/RINGKEEP-MIB.txt $(DESTDIR)$(PREFIX)/share/snmp/mibs
+	install -m 644 deploy/package/snmpd.conf $(DESTDIR)$(DOCS)/examples
+	install -m 644 deploy/package/ringkeep-snmp.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep-snmp.conf
+	sed 's|@SBIN@|$(PREFIX)/sbin|; s|@DOC@|$(DOCS)|' deploy/package/ringkeep-snmp.service.in >$(DESTDIR)$(UNITS)/ringkeep-snmp.service
+deb:
+	@deploy/install.sh build run deb
+	@echo "building" && $(MAKE) -s -j$$(nproc) programs
+	@deploy/package/build.sh
+arm64:
+	@deploy/install.sh build arm64
+	@deploy/sysroot.sh arm64
+	@$(MAKE) -s -j$$(nproc) MODE=arm64 programs
+.PHONY: install install-gateway install-snmp deb arm64

@@ -1,0 +1,47 @@
+# SPDX-License-Identifier: Apache-2.0
+# The compiler, flags and libraries of each MODE.
+
+CC := $(if $(filter fuzz,$(MODE)),clang,gcc)
+SYSROOT :=
+CROSS :=
+ifeq ($(MODE),arm64)
+include deploy/arm64.mk
+endif
+WARN_gcc := -Wall -Wextra -Wshadow -Wconversion -Wsign-conversion -Warith-conversion -Wstrict-prototypes \
+  -Wmissing-prototypes -Wold-style-definition -Wpointer-arith -Wcast-align=strict -Wcast-qual \
+  -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wnull-dereference -Wswitch-enum -Wimplicit-fallthrough=5 \
+  -Wlogical-op -Wduplicated-cond -Wduplicated-branches -Wdouble-promotion -Wredundant-decls \
+  -Wnested-externs -Wstringop-overflow=4 -Werror
+# Warnings are checked with gcc; clang builds only the fuzzers.
+WARN_clang := -Wall -Wextra -Wno-c2x-extensions -Wno-missing-field-initializers -Werror
+# MODE=dev has already checked the warnings of the code that TSan builds.
+WARN := $(if $(filter tsan,$(MODE)),-w,$(WARN_$(if $(filter fuzz,$(MODE)),clang,gcc)))
+MACHINE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null)))
+HARDEN_x86_64 := -fcf-protection=full
+HARDEN_aarch64 := -mbranch-protection=standard
+HARDEN := -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(MACHINE)) \
+  -ftrivial-auto-var-init=zero
+OPT_dev := -O2 $(HARDEN)
+OPT_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
+# `make test` fuzzes for only seconds, so compile time matters more (tests/e2e/fuzz_short.sh).
+FUZZ_LEVEL ?= -O1
+OPT_fuzz := $(FUZZ_LEVEL) -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
+OPT_tsan := -O0 -g1 -fsanitize=thread -fno-omit-frame-pointer
+# The same libraft on every release of Debian (docs/internals/libraft-workarounds.md).
+RAFT := build/borrowed/raft$(CROSS)
+# The core finds it at run time (hsm-sim/multibuf/library.h); there is none for other processors.
+CRYPTO_MB := build/borrowed/crypto-mb
+CRYPTO_MB_MADE := $(if $(filter x86_64,$(MACHINE)),$(CRYPTO_MB)/rows)
+# Debian 12 has no llhttp.
+LLHTTP_DIR := build/borrowed/llhttp$(CROSS)
+LLHTTP := $(LLHTTP_DIR)/usr/lib/$(MACHINE)-linux-gnu/libllhttp.a
+# Only libraft calls raft-glue/log_files.c, and it is linked later, so -u forces that object in.
+LIBRAFT := $(RAFT)/usr/lib/$(MACHINE)-linux-gnu/libraft.a -llz4 -Wl,--wrap=UvOsFallocate,--wrap=UvOsIoDestroy,--wrap=byteCrc32,-u,__wrap_UvOsFallocate
+CFLAGS := -std=gnu11 -D_GNU_SOURCE -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) $(WARN) -MD -MP -I. -isystem $(GEN) \
+  -isystem $(RAFT)/usr/include -isystem $(SYSROOT)/usr/include/p11-kit-1 -DRINGKEEP_VERSION='"$(shell cat VERSION)"'
+LDFLAGS := $(OPT_$(MODE)) -pie -Wl,-z,relro,-z,now,-z,noexecstack,--as-needed
+LIBS_BASE := -lssl -lcrypto -luv
+LIBS_DAEMON := $(LIBRAFT) -llmdb -lprotobuf-c $(LIBS_BASE) $(LLHTTP) -ljansson -lpthread -lm
+LIBS_CORE := -lseccomp -lcrypto -lpthread
+LIBS_CLIENT := -lprotobuf-c -lssl -lcrypto
+LIBS_CLI := $(LIBS_CLIENT) -ljansson -lbsd -ledit -lfido2 -ldl

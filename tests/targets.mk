@@ -1,0 +1,168 @@
+# SPDX-License-Identifier: Apache-2.0
+# Targets that run tests. tests/build.mk builds their programs.
+
+## Test
+##   make check                      the fast unit tests, the smoke test and lint without analyzers
+##   make test [ONLY=a,b]            the test suite, or only the tests whose names contain a or b
+##   make release-check [STAGE=x]    everything that CI omits, in stages; STAGE=list names them
+##   make test-long [ONLY=a,b]       the long tests, which make test omits
+##   make quick-start-test [RELEASE=13]  the README's quick start in a bare root of Debian 12 or 13
+##   make test-full                  the longer forms of the audit, DNS name and clock tests
+##   make sks-test | gateway-test | ha-test | quorum-test | module-test | console-test  one feature in full
+##   make lint                       formatting, terms, layering, generated pages, static analysis
+##   make asan | tsan                the tests under ASan and UBSan; the threaded ones under TSan
+##   make test-busy [RUNS=1]         make test beside a busy loop
+##   make test-release [RELEASE=13]  make test in a root of Debian 12 or 13
+##   make test-arm64                 the known answers on arm64, under qemu
+##   make conformance | conformance32  PKCS#11 conformance beside SoftHSM; for 32-bit applications
+##   make clients [ONLY=x]           real applications on a keyring, beside SoftHSM
+##   make attacks [ROW=n]            the attack tests; attacks-broken: each fails without its check
+##   make oracles [SAMPLES=100000]   timing and nonce analysis at full size (ten minutes)
+##   make fuzz [SECONDS=60] [ONLY=x]  libFuzzer on every parser
+##   make sim [SEEDS=n] [FIRST=s]    simulated clusters under faults; SEED=x [TRACE=1] repeats one
+##   make mutants                    seeded bugs that the simulator must find
+##   make workarounds [ONLY=NAME]    each libraft workaround's tests must fail without it
+##   make models                     the Spin models of leases and logins at full size
+##   make chaos [SECONDS=60] [SEED=x]  real processes under kills, partitions, bad disks and clocks
+##   make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]  the same for hours
+##   make lifecycle [SEED=x] [SEEDS=4] [EVENTS=10]  random procedures while applications keep running
+##   make backup-test [OBJECTS=20000]  backup and restore while daemons are killed
+##   make admin-test                 every role with every command; Ansible
+##   make service-test [RELEASE=13]  the packages on three machines with systemd
+##   make record-log                 record the golden log of the unreleased command version
+
+test:
+	@deploy/install.sh build run test lint fuzz
+	@tests/run/run.sh
+check:
+	@deploy/install.sh build run test lint
+	@SUITE=quick ANALYZERS=no tests/run/run.sh
+test-long: transit-clients kms-kmip-clients
+	@deploy/install.sh build run test fuzz $(FEATURES)
+	@SUITE=long FULL=1 tests/run/run.sh
+release-check:
+	@tests/run/release_check.sh $(STAGE)
+quick-start-test:
+	@tests/run/quick_start.sh $(RELEASE)
+test-full:
+	@deploy/install.sh build run test
+	@FULL=1 ONLY=$$(grep -l '{FULL' tests/e2e/*.sh | xargs basename -s .sh | paste -sd,) tests/run/run.sh
+gateway-test: kms-kmip-clients
+kms-kmip-clients:
+	@tests/clients/kms_kmip/build.sh
+# The long forms of one feature's scripts: those of tests/e2e whose names begin with these words.
+SCRIPTS_sks := sks
+SCRIPTS_gateway := gateway http named
+SCRIPTS_ha := ha partition
+SCRIPTS_quorum := ped approval stc hybrid
+SCRIPTS_module := module
+SCRIPTS_console := console
+FEATURES := sks gateway ha quorum module console
+FEATURE_TESTS := $(addsuffix -test,$(FEATURES))
+$(FEATURE_TESTS): %-test:
+	@deploy/install.sh build run test $*
+	@FULL=1 ONLY=$$(printf '^%s_\n' $(SCRIPTS_$*) | paste -sd,) tests/run/run.sh
+gateway-test: transit-clients
+transit-clients:
+	@deploy/install.sh gateway
+	@tests/clients/transit/build.sh
+test-release:
+	@tests/run/release.sh $(RELEASE)
+test-arm64: arm64
+	@deploy/install.sh arm64-test
+	@tests/arm64/run.sh
+test-busy:
+	@tests/run/busy.sh $(or $(RUNS),1)
+sim:
+	@deploy/install.sh build run test
+	@$(MAKE) -s $(BUILD)/ringkeep-sim
+	@$(BUILD)/ringkeep-sim $(if $(SEED),--seed=$(SEED) $(if $(TRACE),--trace),--seeds=$(or $(SEEDS),1000) --first=$(or $(FIRST),1)) \
+	  $(if $(filter command line,$(origin MEMBERS)),--members=$(MEMBERS)) $(if $(MUTANT),--mutant=$(MUTANT)) \
+	  $(if $(WITH),--with=$(WITH)) $(if $(ONLY),--only=$(ONLY))
+# Records the golden log of this build's command version, unless that version is released.
+record-log:
+	@tests/run/record_log.sh tests/vectors/log-v$$(sed -n 's/^#define COMMAND_VERSION \([0-9]*\)u$$/\1/p' keyring/store/store.h)
+# A mutant that no seed finds must be a libraft workaround whose unit tests fail without it.
+mutants:
+	@deploy/install.sh build run test
+	@$(MAKE) -s $(BUILD)/ringkeep-sim
+	@$(BUILD)/ringkeep-sim --mutants
+	@$(MAKE) -s workarounds
+workarounds:
+	@deploy/install.sh build run test
+	@$(MAKE) -s -j$$(nproc) workarounds-build
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) ONLY=$(ONLY) tests/e2e/libraft_workarounds.sh
+models:
+	@deploy/install.sh test
+	@WIDE=1 tests/e2e/spin_models.sh
+# Only the history checker needs Go. Without it everything else runs, and the exit status is 3.
+chaos:
+	@deploy/install.sh build run test
+	@$(MAKE) -s -j$$(nproc) tests-build
+	@command -v go >/dev/null || deploy/install.sh chaos || true
+	@CHAOS_SECONDS=$(or $(SECONDS),60) $(if $(SEED),SEED=$(SEED)) tests/chaos/run.sh
+soak:
+	@deploy/install.sh build run test
+	@$(MAKE) -s -j$$(nproc) tests-build
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/chaos/soak.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) JUDGE_SPEED=yes tests/e2e/docker_compose.sh
+lifecycle:
+	@deploy/install.sh build run test
+	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/lifecycle/run.sh
+export WRITES RACES SEEDS
+asan:
+	@deploy/install.sh build run test
+	@$(MAKE) --no-print-directory MODE=asan test-asan
+tsan:
+	@deploy/install.sh build run test
+	@tests/run/tsan.sh
+fuzz:
+	@deploy/install.sh build run test fuzz
+	@$(MAKE) --no-print-directory -s -j$$(nproc) MODE=fuzz fuzz-build
+	@tests/fuzz/run.sh $(or $(SECONDS),60)
+attacks:
+	@deploy/install.sh build run test fuzz
+	@$(MAKE) --no-print-directory -s -j$$(nproc) tests-build
+	@tests/attacks/run.sh
+clients:
+	@deploy/install.sh build run test clients
+	@$(MAKE) --no-print-directory -s -j$$(nproc) programs
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/clients/run.sh
+conformance:
+	@deploy/install.sh build run test bench
+	@$(MAKE) --no-print-directory -s -j$$(nproc) programs $(CONFORMANCE)
+	@$(MAKE) --no-print-directory -s -j$$(nproc) MODE=tsan build/tsan/libringkeep-pkcs11.so build/tsan/tests/conformance/conformance
+	@CONFORMANCE_TSAN=$(CURDIR)/build/tsan tests/e2e/pkcs11_conformance.sh
+	@tests/conformance/softhsm.sh
+conformance32:
+	@$(MAKE) --no-print-directory -s -j$$(nproc) programs
+	@tests/conformance/m32.sh
+oracles:
+	@deploy/install.sh build run test
+	@$(MAKE) --no-print-directory -s -j$$(nproc) tests-build
+	@tests/run/oracles.sh $(or $(SAMPLES),100000)
+attacks-broken:
+	@tests/attacks/broken.sh
+test-asan:
+	@tests/run/run.sh
+backup-test:
+	@deploy/install.sh build run test
+	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE) $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/key_generator
+	@OBJECTS=$(OBJECTS) tests/backup/run.sh
+	@WITH_BACKUP=1 tests/e2e/released_data.sh
+lint:
+	@deploy/install.sh build lint
+	@tests/lint/lint.sh
+service-test:
+	@tests/lib/service_test.sh $(RELEASE)
+admin-test:
+	@deploy/install.sh build run test admin
+	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)
+	@CELLS=all RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/admin_week.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/rest_api.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/admin/ansible.sh
+.PHONY: test check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
+  test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle asan tsan \
+  fuzz attacks clients conformance conformance32 oracles attacks-broken test-asan backup-test lint \
+  service-test admin-test $(FEATURE_TESTS)
