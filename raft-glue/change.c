@@ -6,24 +6,7 @@
 
 #include <string.h>
 
-static const struct raft_server *server_of(const struct raft *raft, raft_id id)
-{
-    for (unsigned i = 0; i < raft->configuration.n; i++) {
-        if (raft->configuration.servers[i].id == id) {
-            return &raft->configuration.servers[i];
-        }
-    }
-    return NULL;
-}
-
-static unsigned voters_of(const struct raft *raft)
-{
-    unsigned n = 0;
-    for (unsigned i = 0; i < raft->configuration.n; i++) {
-        n += raft->configuration.servers[i].role == RAFT_VOTER ? 1u : 0u;
-    }
-    return n;
-}
+#include "raft-glue/workarounds/libraft.h"
 
 static enum err error_of(int rc)
 {
@@ -59,8 +42,7 @@ void change_init(struct change *c)
 
 bool change_is_free(const struct change *c, const struct raft *raft)
 {
-    return !c->busy && raft->configuration_uncommitted_index == 0 &&
-           raft->leader_state.promotee_id == 0;
+    return !c->busy && libraft_uncommitted_change(raft) == 0 && libraft_leader_promotee(raft) == 0;
 }
 
 /* Nothing to do: answered at the next step. */
@@ -73,7 +55,7 @@ static int already(struct change *c)
 
 static int begin_add(struct change *c, struct raft *raft)
 {
-    const struct raft_server *s = server_of(raft, c->id);
+    const struct raft_server *s = libraft_server(raft, c->id);
     if (s == NULL) {
         return raft_add(raft, &c->req, c->id, c->address, on_change);
     }
@@ -85,7 +67,7 @@ static int begin_add(struct change *c, struct raft *raft)
 
 static int begin_assign(struct change *c, struct raft *raft)
 {
-    const struct raft_server *s = server_of(raft, c->id);
+    const struct raft_server *s = libraft_server(raft, c->id);
     if (s == NULL) {
         return RAFT_NOTFOUND;
     }
@@ -94,27 +76,27 @@ static int begin_assign(struct change *c, struct raft *raft)
 
 static int begin_remove(struct change *c, struct raft *raft)
 {
-    return server_of(raft, c->id) == NULL ? RAFT_NOTFOUND
-                                          : raft_remove(raft, &c->req, c->id, on_change);
+    return libraft_server(raft, c->id) == NULL ? RAFT_NOTFOUND
+                                               : raft_remove(raft, &c->req, c->id, on_change);
 }
 
 static enum err check_limits(const struct change *c, const struct raft *raft)
 {
-    if (c->kind == CHANGE_ADD && raft->configuration.n >= LIMIT_MEMBERS) {
+    if (c->kind == CHANGE_ADD && libraft_server_count(raft) >= LIMIT_MEMBERS) {
         return ERR_FULL;
     }
-    if (c->kind == CHANGE_ASSIGN && c->role == RAFT_VOTER && voters_of(raft) >= LIMIT_VOTERS) {
+    if (c->kind == CHANGE_ASSIGN && c->role == RAFT_VOTER && libraft_voters(raft) >= LIMIT_VOTERS) {
         return ERR_FULL;
     }
     /* A leader that is demoted would keep leading, and without the last voter nobody could be
      * elected. */
-    if (c->kind == CHANGE_ASSIGN && c->id == raft->id && c->role != RAFT_VOTER) {
+    if (c->kind == CHANGE_ASSIGN && c->id == libraft_id(raft) && c->role != RAFT_VOTER) {
         return ERR_REFUSED;
     }
-    const struct raft_server *s = server_of(raft, c->id);
+    const struct raft_server *s = libraft_server(raft, c->id);
     const bool leaves =
         c->kind == CHANGE_REMOVE || (c->kind == CHANGE_ASSIGN && c->role != RAFT_VOTER);
-    if (leaves && s != NULL && s->role == RAFT_VOTER && voters_of(raft) == 1) {
+    if (leaves && s != NULL && s->role == RAFT_VOTER && libraft_voters(raft) == 1) {
         return ERR_REFUSED;
     }
     return ERR_OK;
@@ -140,7 +122,7 @@ enum err change_begin(struct change *c, struct raft *raft)
 /* Returns true if it started the second step of an addition. */
 static bool goes_on(struct change *c, struct raft *raft)
 {
-    const struct raft_server *s = server_of(raft, c->id);
+    const struct raft_server *s = libraft_server(raft, c->id);
     if (c->kind != CHANGE_ADD || c->status != 0 || s == NULL || s->role != RAFT_SPARE) {
         return false;
     }
@@ -155,7 +137,7 @@ static bool goes_on(struct change *c, struct raft *raft)
 
 static bool is_as_wanted(const struct change *c, const struct raft *raft)
 {
-    const struct raft_server *s = server_of(raft, c->id);
+    const struct raft_server *s = libraft_server(raft, c->id);
     switch (c->kind) {
         case CHANGE_ADD: return s != NULL && s->role != RAFT_SPARE;
         case CHANGE_ASSIGN: return s != NULL && s->role == c->role;
@@ -166,7 +148,7 @@ static bool is_as_wanted(const struct change *c, const struct raft *raft)
 
 bool change_step(struct change *c, struct raft *raft)
 {
-    if (c->busy && !c->fired && raft->state != RAFT_LEADER) {
+    if (c->busy && !c->fired && libraft_state(raft) != RAFT_LEADER) {
         c->fired = true;
         c->status = RAFT_LEADERSHIPLOST;
     }
@@ -178,6 +160,6 @@ bool change_step(struct change *c, struct raft *raft)
         e = ERR_UNKNOWN_OUTCOME;
     }
     c->busy = false;
-    c->cb(c->arg, e, e == ERR_OK ? raft->configuration_index : 0);
+    c->cb(c->arg, e, e == ERR_OK ? libraft_configuration_index(raft) : 0);
     return true;
 }

@@ -3,6 +3,7 @@
 #include "raft-glue/handover.h"
 
 #include "base/log.h"
+#include "raft-glue/workarounds/libraft.h"
 
 static void on_transfer(struct raft_transfer *req)
 {
@@ -14,21 +15,10 @@ void handover_init(struct handover *h)
     *h = (struct handover){ 0 };
 }
 
-/* Returns the server's position in the configuration, or its length if absent. */
-static unsigned place_of(const struct raft *raft, uint64_t id)
-{
-    unsigned i = 0;
-    while (i < raft->configuration.n && raft->configuration.servers[i].id != id) {
-        i++;
-    }
-    return i;
-}
-
 static bool is_target(const struct raft *raft, uint64_t id)
 {
-    const unsigned i = place_of(raft, id);
-    return i < raft->configuration.n && id != raft->id &&
-           raft->configuration.servers[i].role == RAFT_VOTER;
+    const struct raft_server *s = libraft_server(raft, id);
+    return s != NULL && id != libraft_id(raft) && s->role == RAFT_VOTER;
 }
 
 enum err handover_begin(struct handover *h,
@@ -48,7 +38,7 @@ enum err handover_begin(struct handover *h,
     }
     h->busy = true;
     h->asked = false;
-    h->term = raft->current_term;
+    h->term = libraft_term(raft);
     h->deadline_ms = deadline_ms;
     return ERR_OK;
 }
@@ -63,8 +53,7 @@ static void finish(struct handover *h, enum err e, uint64_t index)
 static uint64_t level_target(const struct handover *h, const struct raft *raft, uint64_t last)
 {
     for (unsigned i = 0; i < h->targets; i++) {
-        const unsigned at = place_of(raft, h->target[i]);
-        if (is_target(raft, h->target[i]) && raft->leader_state.progress[at].match_index == last) {
+        if (is_target(raft, h->target[i]) && libraft_match_index(raft, h->target[i]) == last) {
             return h->target[i];
         }
     }
@@ -74,7 +63,7 @@ static uint64_t level_target(const struct handover *h, const struct raft *raft, 
 static void ask(struct handover *h, struct raft *raft, uint64_t last)
 {
     const uint64_t id = level_target(h, raft, last);
-    if (id == 0 || raft->transfer != NULL) {
+    if (id == 0 || libraft_is_transferring(raft)) {
         return;
     }
     h->asked = true;
@@ -91,7 +80,7 @@ void handover_step(struct handover *h, struct raft *raft, bool idle, uint64_t no
         return;
     }
     const uint64_t last = raft_last_index(raft);
-    if (raft->state != RAFT_LEADER || raft->current_term != h->term) {
+    if (libraft_state(raft) != RAFT_LEADER || libraft_term(raft) != h->term) {
         finish(h, ERR_OK, last);
     } else if (now_ms >= h->deadline_ms) {
         finish(h, ERR_TIMEOUT, 0);

@@ -9,6 +9,7 @@
 #include "base/mutant.h"
 #include "raft-glue/limits.h"
 #include "raft-glue/workarounds/payload.h"
+#include "raft-glue/workarounds/libraft.h"
 
 struct batch {
     struct raft_apply req;
@@ -116,7 +117,7 @@ static int submit_batch(struct proposals *p, struct raft *raft)
     }
     b->req.data = b;
     b->proposals = p;
-    const uint64_t term = raft->current_term;
+    const uint64_t term = libraft_term(raft);
     const int rc = raft_apply(raft, &b->req, bufs, n, on_batch);
     if (rc != 0) {
         free(b);

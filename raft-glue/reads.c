@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mutant.h"
+#include "raft-glue/workarounds/libraft.h"
 
 /* -- rounds ----------------------------------------------------------------------------- */
 
@@ -29,7 +30,7 @@ enum err reads_ask(struct reads *r, replica_index_cb cb, void *arg)
 
 static void list_voters(struct reads *r, const struct raft *raft)
 {
-    const struct raft_configuration *c = &raft->configuration;
+    const struct raft_configuration *c = libraft_configuration(raft);
     r->voters = 0;
     memset(r->reported, 0, sizeof r->reported);
     for (unsigned i = 0; i < c->n; i++) {
@@ -48,11 +49,11 @@ bool reads_begin(struct reads *r, const struct raft *raft, uint64_t deadline_ms)
     waiters_move(&r->asking, &r->flying);
     list_voters(r, raft);
     r->round++;
-    r->term = raft->current_term;
-    r->index = raft->commit_index;
+    r->term = libraft_term(raft);
+    r->index = libraft_commit_index(raft);
     r->deadline_ms = deadline_ms;
     r->overruled = false;
-    reads_reported(r, raft->id, r->round, raft->current_term);
+    reads_reported(r, libraft_id(raft), r->round, libraft_term(raft));
     return true;
 }
 
@@ -93,7 +94,7 @@ void reads_step(struct reads *r, const struct raft *raft, bool leads, bool settl
     if (r->flying.count == 0) {
         return;
     }
-    if (!leads || !settled || r->overruled || raft->current_term != r->term) {
+    if (!leads || !settled || r->overruled || libraft_term(raft) != r->term) {
         finish(&r->flying, ERR_NOT_LEADER, 0);
     } else if (is_confirmed(r)) {
         finish(&r->flying, ERR_OK, r->index);

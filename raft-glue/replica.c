@@ -96,7 +96,7 @@ static void on_turn(uv_timer_t *timer)
 
 static enum replica_role role_of(const struct raft *raft)
 {
-    switch (raft->state) {
+    switch (libraft_state(raft)) {
         case RAFT_LEADER: return REPLICA_LEADER;
         case RAFT_CANDIDATE: return REPLICA_CANDIDATE;
         case RAFT_FOLLOWER: return REPLICA_FOLLOWER;
@@ -109,10 +109,10 @@ static void follow_role(struct replica *r)
     const enum replica_role role = role_of(&r->raft);
     const bool ready = role == REPLICA_LEADER && r->workarounds.leader_ready;
     const bool lost = r->role == REPLICA_LEADER &&
-                      (role != REPLICA_LEADER || r->role_term != r->raft.current_term);
+                      (role != REPLICA_LEADER || r->role_term != libraft_term(&r->raft));
     const bool news = role != r->role || (ready && !r->ready);
     r->role = role;
-    r->role_term = r->raft.current_term;
+    r->role_term = libraft_term(&r->raft);
     r->ready = ready;
     if (lost && !mutant(answer_by_index)) {
         proposals_fail(&r->proposals);
@@ -136,9 +136,9 @@ static bool is_idle(const struct replica *r)
  * client that had seen the new index would wait at the others until they elected a leader. */
 static void report_commit(struct replica *r)
 {
-    if (r->raft.state == RAFT_LEADER && r->workarounds.leader_ready &&
-        r->raft.commit_index > r->reported_commit) {
-        r->reported_commit = r->raft.commit_index;
+    if (libraft_state(&r->raft) == RAFT_LEADER && r->workarounds.leader_ready &&
+        libraft_commit_index(&r->raft) > r->reported_commit) {
+        r->reported_commit = libraft_commit_index(&r->raft);
         workarounds_beat(&r->workarounds);
     }
 }
@@ -435,7 +435,8 @@ static enum err check_leader(const struct replica *r)
     if (r->stopped) {
         return ERR_CANCELLED;
     }
-    const bool leads = r->started && r->raft.state == RAFT_LEADER && r->raft.transfer == NULL;
+    const bool leads =
+        r->started && libraft_state(&r->raft) == RAFT_LEADER && !libraft_is_transferring(&r->raft);
     return leads && r->workarounds.leader_ready && !r->handover.busy && r->stuck_index == 0
                ? ERR_OK
                : ERR_NOT_LEADER;
@@ -465,7 +466,7 @@ static enum err check_version(struct replica *r, uint32_t needed, struct bytes c
 
 static uint64_t log_entries(const struct replica *r)
 {
-    return raft_last_index((struct raft *)(uintptr_t)&r->raft) - r->raft.log.offset;
+    return raft_last_index((struct raft *)(uintptr_t)&r->raft) - libraft_log_offset(&r->raft);
 }
 
 enum err replica_propose(struct replica *r, struct bytes command, replica_outcome_cb cb, void *arg)
@@ -631,7 +632,7 @@ enum err replica_hand_over(struct replica *r,
                            replica_index_cb cb,
                            void *arg)
 {
-    if (!r->started || r->stopped || r->raft.state != RAFT_LEADER) {
+    if (!r->started || r->stopped || libraft_state(&r->raft) != RAFT_LEADER) {
         return ERR_NOT_LEADER;
     }
     if (r->handover.busy) {
@@ -650,7 +651,7 @@ enum err replica_hand_over(struct replica *r,
 
 static uint64_t contact_age(const struct replica *r)
 {
-    if (r->raft.state == RAFT_LEADER) {
+    if (libraft_state(&r->raft) == RAFT_LEADER) {
         return 0;
     }
     const uint64_t now = clock_mono_ms(r->options.clock);
@@ -670,18 +671,18 @@ void replica_status(const struct replica *r, struct replica_status *out)
     raft_leader(raft, &leader, &address);
     out->role = role_of(raft);
     out->leader_ready = out->role == REPLICA_LEADER && r->workarounds.leader_ready;
-    out->term = raft->current_term;
+    out->term = libraft_term(raft);
     out->last_index = raft_last_index(raft);
-    out->commit_index = raft->commit_index;
+    out->commit_index = libraft_commit_index(raft);
     out->applied_index = applier_applied(r->applier);
     out->visible_index = applier_visible(r->applier);
     out->leader_id = leader;
     out->contact_ms = contact_age(r);
     out->proposals = r->proposals.handed + r->proposals.logged + r->proposals.waiting;
-    out->servers = raft->configuration.n;
+    out->servers = libraft_server_count(raft);
     const struct raft_entry *last = workarounds_entry(raft, out->last_index);
-    out->last_term = last != NULL ? last->term : raft->log.snapshot.last_term;
-    out->snapshot_index = raft->log.snapshot.last_index;
+    out->last_term = last != NULL ? last->term : libraft_snapshot_term(raft);
+    out->snapshot_index = libraft_snapshot_index(raft);
     out->log_entries = log_entries(r);
     out->log_bytes = r->snapshots.size.bytes;
     out->fetches = r->snapshots.fetches;
@@ -695,12 +696,12 @@ unsigned replica_servers(const struct replica *r, struct replica_server *out, un
 {
     const struct raft *raft = &r->raft;
     unsigned n = 0;
-    for (; n < raft->configuration.n && n < capacity; n++) {
-        const struct raft_server *s = &raft->configuration.servers[n];
+    for (; n < libraft_server_count(raft) && n < capacity; n++) {
+        const struct raft_server *s = &libraft_servers(raft)[n];
         out[n] = (struct replica_server){ .raft_id = s->id, .vote = vote_of(s->role) };
         (void)snprintf(out[n].address, sizeof(out[n].address), "%s", s->address);
-        if (raft->state == RAFT_LEADER) {
-            out[n].match_index = raft->leader_state.progress[n].match_index;
+        if (libraft_state(raft) == RAFT_LEADER) {
+            out[n].match_index = libraft_match_index(raft, s->id);
         }
     }
     return n;

@@ -35,7 +35,7 @@ void replica_keep_rollback(void *replica)
 static void prune(struct replica *r)
 {
     struct rollback *p = &r->workarounds.rollback;
-    const struct raft_configuration *c = &r->raft.configuration;
+    const struct raft_configuration *c = libraft_configuration(&r->raft);
     for (unsigned i = p->count; p->count == LIMIT_MEMBERS && i > 0; i--) {
         bool member = p->row[i - 1].raft_id == r->options.raft_id;
         for (unsigned k = 0; k < c->n; k++) {
@@ -102,7 +102,7 @@ enum rollback_news replica_heard(struct replica *r,
     if (row == NULL || !workarounds_takes_term(&r->workarounds, claim->term)) {
         return ROLLBACK_NOTHING;
     }
-    const enum rollback_news news = rollback_hear(p, row, claim, r->raft.current_term);
+    const enum rollback_news news = rollback_hear(p, row, claim, libraft_term(&r->raft));
     if (news == ROLLBACK_WENT_BACK) {
         keep(r, true);
     }

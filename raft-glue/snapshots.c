@@ -58,7 +58,7 @@ static size_t weight_of(const struct raft *raft, raft_index index)
 void snapshots_measure(struct replica *r)
 {
     struct log_size *l = &r->snapshots.size;
-    const raft_index last = raft_last_index(&r->raft), offset = r->raft.log.offset;
+    const raft_index last = raft_last_index(&r->raft), offset = libraft_log_offset(&r->raft);
     const uint64_t truncations = r->workarounds.truncations;
     if (l->offset != offset || l->truncations != truncations || last < l->last) {
         *l = (struct log_size){ .offset = offset, .last = offset, .truncations = truncations };
@@ -74,7 +74,7 @@ static unsigned count_fitting(const struct raft *raft, raft_index index, size_t 
 {
     size_t sum = weight_of(raft, index);
     unsigned n = 1;
-    while (index - n > raft->log.offset && sum + weight_of(raft, index - n) <= bytes) {
+    while (index - n > libraft_log_offset(raft) && sum + weight_of(raft, index - n) <= bytes) {
         sum += weight_of(raft, index - n);
         n++;
     }
@@ -139,7 +139,7 @@ static bool is_leased(const struct replica *r, const struct store_view *v)
 /* Whether a snapshot at `index` is far enough from the last one. */
 static bool is_worthwhile(const struct replica *r, raft_index index)
 {
-    return index >= r->raft.log.snapshot.last_index + (is_heavy(r) ? 1 : r->snapshots.threshold);
+    return index >= libraft_snapshot_index(&r->raft) + (is_heavy(r) ? 1 : r->snapshots.threshold);
 }
 
 /* Moves the snapshot back to the store's last commit, if the applier is not finished. libraft
@@ -147,13 +147,13 @@ static bool is_worthwhile(const struct replica *r, raft_index index)
 static bool may_take(const struct replica *r, struct replica_manifest *m)
 {
     STORE_VIEW_SCOPED *v = NULL;
-    if (applier_is_held(r->applier) || r->raft.configuration_uncommitted_index != 0 ||
+    if (applier_is_held(r->applier) || libraft_uncommitted_change(&r->raft) != 0 ||
         r->workarounds.truncating || store_view_open(r->options.store, &v) != ERR_OK) {
         return false;
     }
     if (!applier_is_durable(r->applier)) {
         const uint64_t stored = store_view_index(v);
-        if (stored > m->index || stored < r->raft.configuration_index ||
+        if (stored > m->index || stored < libraft_configuration_index(&r->raft) ||
             !is_worthwhile(r, stored)) {
             return false;
         }
@@ -193,8 +193,8 @@ static bool is_due(struct replica *r)
 {
     const struct raft *raft = &r->raft;
     struct snapshots *s = &r->snapshots;
-    if (!is_worthwhile(r, raft->last_applied) || raft->snapshot.pending.term != 0 ||
-        raft->snapshot.put.data != NULL || raft->configuration_uncommitted_index != 0 ||
+    if (!is_worthwhile(r, libraft_last_applied(raft)) || libraft_is_taking_snapshot(raft) ||
+        libraft_is_writing_snapshot(raft) || libraft_uncommitted_change(raft) != 0 ||
         r->workarounds.truncating || now_ms(r) < s->retry_ms ||
         (now_ms(r) < s->lease_check_ms && !is_too_heavy(r))) {
         return false;
@@ -244,7 +244,7 @@ static void ask(struct replica *r)
         return;
     }
     req->data = r;
-    s->asked = r->raft.current_term;
+    s->asked = libraft_term(&r->raft);
     if (raft_barrier(&r->raft, req, on_asked) != 0) {
         free(req);
         s->asked = 0;
@@ -257,12 +257,12 @@ void snapshots_step(struct replica *r)
     struct snapshots *s = &r->snapshots;
     snapshots_measure(r);
     raft_set_snapshot_threshold(&r->raft, is_heavy(r) ? 1 : s->threshold);
-    if (s->answered && r->raft.snapshot.pending.term == 0) {
+    if (s->answered && !libraft_is_taking_snapshot(&r->raft)) {
         s->retry_ms = now_ms(r) + RETRY_MS; /* no snapshot was taken; let writes continue */
     }
     s->answered = false;
     const enum workarounds_due due = snapshots_due(r);
-    const bool leads = r->raft.state == RAFT_LEADER && r->workarounds.leader_ready;
+    const bool leads = libraft_state(&r->raft) == RAFT_LEADER && r->workarounds.leader_ready;
     s->held = leads && due != WORKAROUNDS_NOT_DUE;
     if (due == WORKAROUNDS_GATHER) {
         applier_flush(r->applier);
@@ -379,7 +379,8 @@ static void on_adopted(void *arg, enum err e)
 
 void replica_fetched(struct replica *r, enum err e, struct store_staged *staged)
 {
-    if (e != ERR_OK || r->stopped || r->stuck_index != 0 || r->raft.state == RAFT_LEADER) {
+    if (e != ERR_OK || r->stopped || r->stuck_index != 0 ||
+        libraft_state(&r->raft) == RAFT_LEADER) {
         store_stage_drop(staged);
         end_fetch(r, e != ERR_OK);
         return;

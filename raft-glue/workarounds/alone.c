@@ -8,25 +8,15 @@
  * election would do: it starts a new term and votes for itself. */
 #include "raft-glue/workarounds/internal.h"
 
-static unsigned voters_of(const struct raft *r)
-{
-    unsigned voters = 0;
-    for (unsigned i = 0; i < r->configuration.n; i++) {
-        voters += r->configuration.servers[i].role == RAFT_VOTER ? 1u : 0u;
-    }
-    return voters;
-}
-
 void workarounds_elect_alone(struct workarounds *f)
 {
     struct raft *r = f->raft;
-    if (f->alone_term == r->current_term || voters_of(r) != 1 ||
+    if (f->alone_term == libraft_term(r) || libraft_voters(r) != 1 ||
         !workarounds_act(f, WORKAROUND_ALONE)) {
         return;
     }
-    f->alone_term = r->current_term + 1;
+    f->alone_term = libraft_term(r) + 1;
     (void)f->io.set_term(&f->io, f->alone_term); /* a failure ends the process */
-    (void)f->io.set_vote(&f->io, r->id);
-    r->current_term = f->alone_term;
-    r->voted_for = r->id;
+    (void)f->io.set_vote(&f->io, libraft_id(r));
+    libraft_vote_for_self(r, f->alone_term);
 }

@@ -35,9 +35,9 @@ void workarounds_divergence_change(struct workarounds *f)
 {
     struct raft *r = f->raft;
     const raft_index last = raft_last_index(r);
-    const raft_index snapshot = r->log.snapshot.last_index;
+    const raft_index snapshot = libraft_snapshot_index(r);
     f->change_last = f->committed_index;
-    for (raft_index i = r->log.offset + 1; i <= last; i++) {
+    for (raft_index i = libraft_log_offset(r) + 1; i <= last; i++) {
         const struct raft_entry *e = workarounds_entry(r, i);
         if (e != NULL && e->type == RAFT_CHANGE && i > f->committed_index) {
             f->change_before = i > snapshot ? f->change_last : f->change_before;
@@ -45,10 +45,10 @@ void workarounds_divergence_change(struct workarounds *f)
         }
     }
     /* A sole voter is already leader and has applied everything. */
-    if (f->change_before != 0 && f->change_last > r->last_applied &&
+    if (f->change_before != 0 && f->change_last > libraft_last_applied(r) &&
         workarounds_act(f, WORKAROUND_DIVERGENCE_CHANGE)) {
-        r->configuration_index = f->change_before;
-        r->configuration_uncommitted_index = f->change_last;
+        libraft_set_configuration_index(r, f->change_before);
+        libraft_set_uncommitted_change(r, f->change_last);
     }
 }
 
@@ -57,9 +57,9 @@ void workarounds_divergence_change(struct workarounds *f)
 static void keep_change_before(struct workarounds *f)
 {
     struct raft *r = f->raft;
-    if (f->change_before != 0 && r->configuration_uncommitted_index == f->change_last &&
-        r->configuration_index < f->change_before) {
-        r->configuration_index = f->change_before;
+    if (f->change_before != 0 && libraft_uncommitted_change(r) == f->change_last &&
+        libraft_configuration_index(r) < f->change_before) {
+        libraft_set_configuration_index(r, f->change_before);
     }
 }
 
@@ -69,10 +69,10 @@ static void keep_change_before(struct workarounds *f)
 static void settle_covered_change(struct workarounds *f)
 {
     struct raft *r = f->raft;
-    if (r->configuration_uncommitted_index != 0 &&
-        r->configuration_uncommitted_index <= r->last_applied &&
+    if (libraft_uncommitted_change(r) != 0 &&
+        libraft_uncommitted_change(r) <= libraft_last_applied(r) &&
         workarounds_act(f, WORKAROUND_COVERED)) {
-        r->configuration_uncommitted_index = 0;
+        libraft_set_uncommitted_change(r, 0);
     }
 }
 
@@ -81,35 +81,27 @@ void workarounds_keep_change(struct workarounds *f)
     const struct raft *r = f->raft;
     settle_covered_change(f);
     keep_change_before(f);
-    if (r->configuration_uncommitted_index != 0 || r->configuration_index == f->committed_index) {
+    if (libraft_uncommitted_change(r) != 0 ||
+        libraft_configuration_index(r) == f->committed_index) {
         return;
     }
-    if (!workarounds_copy_configuration(&r->configuration, &f->committed)) {
+    if (!workarounds_copy_configuration(libraft_configuration(r), &f->committed)) {
         workarounds_die(f, "raft: no memory for a configuration");
     }
-    f->committed_index = r->configuration_index;
-}
-
-static raft_term term_at(const struct raft *r, raft_index index)
-{
-    const struct raft_entry *e = workarounds_entry(r, index);
-    if (e != NULL) {
-        return e->term;
-    }
-    return index == r->log.snapshot.last_index ? r->log.snapshot.last_term : 0;
+    f->committed_index = libraft_configuration_index(r);
 }
 
 raft_index workarounds_truncates_from(const struct raft *r, const struct raft_append_entries *a)
 {
-    if (a->term < r->current_term || r->state == RAFT_LEADER ||
-        (a->prev_log_index != 0 && term_at(r, a->prev_log_index) != a->prev_log_term)) {
+    if (a->term < libraft_term(r) || libraft_state(r) == RAFT_LEADER ||
+        (a->prev_log_index != 0 && libraft_term_at(r, a->prev_log_index) != a->prev_log_term)) {
         return 0;
     }
     for (unsigned i = 0; i < a->n_entries; i++) {
         const raft_index index = a->prev_log_index + 1 + i;
         const struct raft_entry *e = workarounds_entry(r, index);
         if (e != NULL && e->term != a->entries[i].term) {
-            return index > r->commit_index ? index : 0;
+            return index > libraft_commit_index(r) ? index : 0;
         }
     }
     return 0;
@@ -119,18 +111,21 @@ raft_index workarounds_truncates_from(const struct raft *r, const struct raft_ap
 void workarounds_roll_back(struct workarounds *f, const struct raft_append_entries *a)
 {
     struct raft *r = f->raft;
-    if (r->configuration_uncommitted_index == 0 ||
-        workarounds_entry(r, r->configuration_index) != NULL ||
-        f->committed_index != r->configuration_index) {
+    if (libraft_uncommitted_change(r) == 0 ||
+        workarounds_entry(r, libraft_configuration_index(r)) != NULL ||
+        f->committed_index != libraft_configuration_index(r)) {
         return;
     }
     const raft_index from = workarounds_truncates_from(r, a);
-    if (from == 0 || from > r->configuration_uncommitted_index ||
+    if (from == 0 || from > libraft_uncommitted_change(r) ||
         !workarounds_act(f, WORKAROUND_ROLL_BACK)) {
         return;
     }
-    if (!workarounds_copy_configuration(&f->committed, &r->configuration)) {
+    struct raft_configuration copy;
+    raft_configuration_init(&copy);
+    if (!workarounds_copy_configuration(&f->committed, &copy)) {
         workarounds_die(f, "raft: no memory for a configuration");
     }
-    r->configuration_uncommitted_index = 0;
+    libraft_replace_configuration(r, copy);
+    libraft_set_uncommitted_change(r, 0);
 }

@@ -265,14 +265,14 @@ int workarounds_append(struct raft_io *io,
     if (a == NULL) {
         workarounds_die(f, "raft: no memory for an append");
     }
-    if (f->raft->state == RAFT_LEADER) {
+    if (libraft_state(f->raft) == RAFT_LEADER) {
         stamp_own_entries(f, entries, count);
     }
     a->req.data = a;
     a->workarounds = f;
     a->original = req;
     a->cb = cb;
-    a->term = f->raft->current_term;
+    a->term = libraft_term(f->raft);
     a->last = f->next_index + count - 1;
     a->since_ms = workarounds_awake_ms(f);
     a->truncations = f->truncations;
@@ -314,7 +314,7 @@ int workarounds_truncate(struct raft_io *io, raft_index index)
  * two heartbeats if that is longer. */
 uint64_t workarounds_awake_ms(const struct workarounds *f)
 {
-    const uint64_t two_ms = 2 * (uint64_t)f->raft->heartbeat_timeout;
+    const uint64_t two_ms = 2 * (uint64_t)libraft_heartbeat_ms(f->raft);
     const uint64_t most_ms = two_ms > TICK_MOST_MS ? two_ms : TICK_MOST_MS;
     const uint64_t passed = workarounds_now_ms(f) - f->tick_ms;
     return f->awake_ms + (passed < most_ms ? passed : most_ms);

@@ -6,19 +6,12 @@
  * non-voter, which has no timer, would reject candidates forever. */
 #include "raft-glue/workarounds/internal.h"
 
-static void forget(struct raft *r)
-{
-    raft_free(r->follower_state.current_leader.address);
-    r->follower_state.current_leader.address = NULL;
-    r->follower_state.current_leader.id = 0;
-}
-
 void workarounds_forget_silent(struct workarounds *f)
 {
     struct raft *r = f->raft;
-    const bool silent = r->io->time(r->io) - r->election_timer_start >= r->election_timeout;
-    if (r->state == RAFT_FOLLOWER && silent) {
-        forget(r);
+    const bool silent = libraft_election_timed_out(r);
+    if (libraft_state(r) == RAFT_FOLLOWER && silent) {
+        libraft_forget_leader(r);
     }
 }
 
@@ -27,25 +20,19 @@ void workarounds_forget_silent(struct workarounds *f)
 static raft_time turn_ms(const struct raft *r, raft_id lost)
 {
     raft_time before = 0;
-    for (unsigned i = 0; i < r->configuration.n; i++) {
-        const struct raft_server *s = &r->configuration.servers[i];
-        before += s->role == RAFT_VOTER && s->id != lost && s->id < r->id ? 1u : 0u;
+    for (unsigned i = 0; i < libraft_server_count(r); i++) {
+        const struct raft_server *s = &libraft_servers(r)[i];
+        before += s->role == RAFT_VOTER && s->id != lost && s->id < libraft_id(r) ? 1u : 0u;
     }
-    return (1 + 2 * before) * r->heartbeat_timeout;
+    return (1 + 2 * before) * libraft_heartbeat_ms(r);
 }
 
 void workarounds_lost(struct workarounds *f, raft_id id)
 {
     struct raft *r = f->raft;
-    if (r->state != RAFT_FOLLOWER || r->follower_state.current_leader.id != id) {
+    if (libraft_state(r) != RAFT_FOLLOWER || libraft_follower_leader(r) != id) {
         return;
     }
-    forget(r);
-    /* Moves the timer's start rather than its timeout, which libraft does not reset when it hears
-     * from a leader. */
-    const raft_time due = r->io->time(r->io) + turn_ms(r, id);
-    const raft_time start = due - r->follower_state.randomized_election_timeout;
-    if (start < r->election_timer_start) {
-        r->election_timer_start = start;
-    }
+    libraft_forget_leader(r);
+    libraft_campaign_within(r, turn_ms(r, id));
 }

@@ -6,35 +6,26 @@
 
 /* -- this member ---------------------------------------------------------------------- */
 
-static raft_term term_of(const struct raft *r, raft_index index)
-{
-    const struct raft_entry *e = workarounds_entry(r, index);
-    if (e != NULL) {
-        return e->term;
-    }
-    return index == r->log.snapshot.last_index ? r->log.snapshot.last_term : 0;
-}
-
 /* In the middle of an install libraft has no last stored entry. */
 static struct rollback_point last_stored(struct workarounds *f)
 {
-    const struct rollback_point now = { term_of(f->raft, f->raft->last_stored),
-                                        f->raft->last_stored };
+    const struct rollback_point now = { libraft_term_at(f->raft, libraft_last_stored(f->raft)),
+                                        libraft_last_stored(f->raft) };
     f->stored = now.index != 0 && now.term != 0 ? now : f->stored;
     return f->stored;
 }
 
 static struct rollback_row *self_of(struct workarounds *f)
 {
-    return rollback_find(&f->rollback, f->raft->id);
+    return rollback_find(&f->rollback, libraft_id(f->raft));
 }
 
 void workarounds_claim(struct workarounds *f, struct rollback_claim *out)
 {
     const struct rollback_row *self = self_of(f);
     *out = (struct rollback_claim){ .run = f->run,
-                                    .term = f->raft->current_term,
-                                    .vote = f->raft->voted_for,
+                                    .term = libraft_term(f->raft),
+                                    .vote = libraft_voted_for(f->raft),
                                     .stored = last_stored(f) };
     if (self != NULL) {
         out->cut = self->most.cut;
@@ -51,7 +42,7 @@ static void keep(struct workarounds *f)
 /* Updates and returns this member's row, or NULL if 32 others fill the table. */
 static struct rollback_row *see_self(struct workarounds *f)
 {
-    struct rollback_row *self = rollback_row(&f->rollback, f->raft->id);
+    struct rollback_row *self = rollback_row(&f->rollback, libraft_id(f->raft));
     struct rollback_claim now;
     if (self != NULL) {
         workarounds_claim(f, &now);
@@ -62,7 +53,7 @@ static struct rollback_row *see_self(struct workarounds *f)
 
 void workarounds_remember(struct workarounds *f)
 {
-    struct rollback_row *self = rollback_row(&f->rollback, f->raft->id);
+    struct rollback_row *self = rollback_row(&f->rollback, libraft_id(f->raft));
     struct rollback_claim now;
     if (self == NULL) {
         return;
@@ -87,7 +78,7 @@ enum rollback_news workarounds_reported(struct workarounds *f,
     if (news == ROLLBACK_WENT_BACK) {
         keep(f);
     }
-    if (most->term > f->raft->current_term) {
+    if (most->term > libraft_term(f->raft)) {
         f->rise_to = most->term;
         f->rise_from = from;
         workarounds_rise(f);
@@ -102,15 +93,12 @@ enum rollback_news workarounds_reported(struct workarounds *f,
 void workarounds_rise(struct workarounds *f)
 {
     const struct raft *r = f->raft;
-    const struct raft_server *from = NULL;
-    for (unsigned i = 0; i < r->configuration.n; i++) {
-        from = r->configuration.servers[i].id == f->rise_from ? &r->configuration.servers[i] : from;
-    }
-    if (f->rise_to <= r->current_term || from == NULL) {
+    const struct raft_server *from = libraft_server(r, f->rise_from);
+    if (f->rise_to <= libraft_term(r) || from == NULL) {
         f->rise_to = 0;
         return;
     }
-    if (r->snapshot.put.data != NULL || !workarounds_act(f, WORKAROUND_BACK_TERM)) {
+    if (libraft_is_writing_snapshot(r) || !workarounds_act(f, WORKAROUND_BACK_TERM)) {
         return; /* an install ends soon (B10) */
     }
     struct raft_message m = { .type = RAFT_IO_REQUEST_VOTE, .server_id = from->id };
@@ -125,7 +113,7 @@ void workarounds_rise(struct workarounds *f)
 void workarounds_note_cut(struct workarounds *f, raft_index from)
 {
     struct rollback_row *self = see_self(f);
-    const struct rollback_claim cut = { .cut = { f->raft->current_term, from } };
+    const struct rollback_claim cut = { .cut = { libraft_term(f->raft), from } };
     if (self != NULL) {
         rollback_note(&f->rollback, self, &cut);
         keep(f);
@@ -137,7 +125,7 @@ void workarounds_note_cut(struct workarounds *f, raft_index from)
 bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term)
 {
     struct rollback_row *row = rollback_find(&f->rollback, id);
-    if (row != NULL && row->back && id == f->raft->id) {
+    if (row != NULL && row->back && id == libraft_id(f->raft)) {
         (void)see_self(f);
     }
     return rollback_may_vote(row, term);
@@ -147,8 +135,8 @@ bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term)
  * our term. */
 void workarounds_evaluate_request(struct workarounds *f, struct raft_request_vote *v)
 {
-    const bool gives =
-        workarounds_may_vote(f, f->raft->id, v->term) || !workarounds_act(f, WORKAROUND_BACK_VOTE);
+    const bool gives = workarounds_may_vote(f, libraft_id(f->raft), v->term) ||
+                       !workarounds_act(f, WORKAROUND_BACK_VOTE);
     const bool takes = workarounds_may_vote(f, v->candidate_id, v->term) ||
                        !workarounds_act(f, WORKAROUND_BACK_COUNT);
     if (!gives || !takes) {
@@ -160,8 +148,8 @@ void workarounds_evaluate_request(struct workarounds *f, struct raft_request_vot
 /* The term that this candidate asks for. */
 static raft_term asked_term(const struct raft *r)
 {
-    const bool pre = r->state == RAFT_CANDIDATE && r->candidate_state.in_pre_vote;
-    return r->current_term + (pre ? 1 : 0);
+    const bool pre = libraft_state(r) == RAFT_CANDIDATE && libraft_candidate_in_pre_vote(r);
+    return libraft_term(r) + (pre ? 1 : 0);
 }
 
 bool workarounds_counts_vote(struct workarounds *f, const struct raft_message *m)
@@ -172,7 +160,7 @@ bool workarounds_counts_vote(struct workarounds *f, const struct raft_message *m
     }
     return (workarounds_may_vote(f, m->server_id, term) ||
             !workarounds_act(f, WORKAROUND_BACK_COUNT)) &&
-           (workarounds_may_vote(f, f->raft->id, term) ||
+           (workarounds_may_vote(f, libraft_id(f->raft), term) ||
             !workarounds_act(f, WORKAROUND_BACK_VOTE));
 }
 
@@ -185,13 +173,14 @@ bool workarounds_asks_for_vote(struct workarounds *f, const struct raft_message 
 bool workarounds_hold_campaign(struct workarounds *f)
 {
     const struct raft *r = f->raft;
-    return r->state != RAFT_LEADER && !workarounds_may_vote(f, r->id, r->current_term + 1) &&
+    return libraft_state(r) != RAFT_LEADER &&
+           !workarounds_may_vote(f, libraft_id(r), libraft_term(r) + 1) &&
            workarounds_act(f, WORKAROUND_BACK_VOTE);
 }
 
 bool workarounds_takes_term(struct workarounds *f, raft_term term)
 {
-    const raft_term now = f->raft->current_term;
+    const raft_term now = libraft_term(f->raft);
     return term <= now || term - now < LIMIT_TERM_JUMP || !workarounds_act(f, WORKAROUND_TERM_JUMP);
 }
 
@@ -224,8 +213,8 @@ static void read_ack(const struct raft *r,
                      struct rollback_claim *known)
 {
     known->term = ack->term;
-    if (ack->rejected == 0 && r->state == RAFT_LEADER && ack->term == r->current_term) {
-        known->stored.term = term_of(r, ack->last_log_index);
+    if (ack->rejected == 0 && libraft_state(r) == RAFT_LEADER && ack->term == libraft_term(r)) {
+        known->stored.term = libraft_term_at(r, ack->last_log_index);
         known->stored.index = known->stored.term != 0 ? ack->last_log_index : 0;
     }
 }
@@ -234,9 +223,9 @@ static void read_vote(const struct raft *r,
                       const struct raft_request_vote_result *v,
                       struct rollback_claim *known)
 {
-    if (v->vote_granted && v->pre_vote == raft_tribool_false && v->term == r->current_term) {
+    if (v->vote_granted && v->pre_vote == raft_tribool_false && v->term == libraft_term(r)) {
         known->term = v->term;
-        known->vote = r->id;
+        known->vote = libraft_id(r);
     }
 }
 
@@ -273,16 +262,12 @@ void workarounds_forget_match(struct workarounds *f, const struct raft_message *
 {
     const struct raft *r = f->raft;
     const struct raft_append_entries_result *a = &m->append_entries_result;
-    if (r->state != RAFT_LEADER || a->term != r->current_term || a->rejected == 0) {
+    if (libraft_state(r) != RAFT_LEADER || a->term != libraft_term(r) || a->rejected == 0) {
         return;
     }
     const raft_index least =
         a->rejected - 1 < a->last_log_index ? a->rejected - 1 : a->last_log_index;
-    for (unsigned i = 0; i < r->configuration.n; i++) {
-        struct raft_progress *p = &r->leader_state.progress[i];
-        if (r->configuration.servers[i].id == m->server_id && p->match_index > least &&
-            workarounds_act(f, WORKAROUND_BACK_MATCH)) {
-            p->match_index = least;
-        }
+    if (libraft_match_index(r, m->server_id) > least && workarounds_act(f, WORKAROUND_BACK_MATCH)) {
+        libraft_set_match_index(f->raft, libraft_server(r, m->server_id), least);
     }
 }

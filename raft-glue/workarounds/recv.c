@@ -34,9 +34,9 @@ static bool indexes_are_right(const struct raft_append_entries *a)
 static void cut_to_log_start(struct workarounds *f, struct raft_append_entries *a)
 {
     const struct raft *r = f->raft;
-    const raft_index start = r->log.snapshot.last_index;
+    const raft_index start = libraft_snapshot_index(r);
     const raft_index end = a->prev_log_index + a->n_entries;
-    if (a->n_entries == 0 || a->prev_log_index >= r->log.offset ||
+    if (a->n_entries == 0 || a->prev_log_index >= libraft_log_offset(r) ||
         !workarounds_act(f, WORKAROUND_LOG_START)) {
         return;
     }
@@ -48,21 +48,7 @@ static void cut_to_log_start(struct workarounds *f, struct raft_append_entries *
         memmove(a->entries, a->entries + skip, a->n_entries * sizeof(*a->entries));
     }
     a->prev_log_index = start;
-    a->prev_log_term = r->log.snapshot.last_term;
-}
-
-static bool has_reference(const struct raft_log *l, raft_index index, raft_term term)
-{
-    if (l->refs == NULL) {
-        return false;
-    }
-    const struct raft_entry_ref *slot = &l->refs[(index - 1) % l->refs_size];
-    for (; slot != NULL && slot->count > 0; slot = slot->next) {
-        if (slot->index == index && slot->term == term) {
-            return true;
-        }
-    }
-    return false;
+    a->prev_log_term = libraft_snapshot_term(r);
 }
 
 /* B18: an entry that was truncated while a write or a send still holds it, then
@@ -73,7 +59,7 @@ static bool is_still_referenced(const struct raft *r, const struct raft_append_e
         const raft_index index = a->prev_log_index + 1 + i;
         const struct raft_entry *e = workarounds_entry(r, index);
         const bool held = e != NULL && e->term == a->entries[i].term;
-        if (!held && has_reference(&r->log, index, a->entries[i].term)) {
+        if (!held && libraft_has_reference(r, index, a->entries[i].term)) {
             return true;
         }
     }
@@ -146,10 +132,12 @@ static void admit_entries(struct workarounds *f, struct raft_append_entries *a)
 static void hold_early_ack(struct workarounds *f, struct raft_append_entries_result *result)
 {
     const struct raft *r = f->raft;
-    if (r->state != RAFT_LEADER || result->term != r->current_term || result->rejected != 0) {
+    if (libraft_state(r) != RAFT_LEADER || result->term != libraft_term(r) ||
+        result->rejected != 0) {
         return;
     }
-    const bool early = f->barrier_term != r->current_term || r->last_stored < f->barrier_index;
+    const bool early =
+        f->barrier_term != libraft_term(r) || libraft_last_stored(r) < f->barrier_index;
     if (early && workarounds_act(f, WORKAROUND_EARLY_ACK)) {
         result->last_log_index = 0;
     }
@@ -167,15 +155,15 @@ static bool is_another(struct workarounds *f, const struct raft_message *m)
 static bool vote_is_double(struct workarounds *f, const struct raft_request_vote *v)
 {
     const struct raft *r = f->raft;
-    return !v->pre_vote && v->term == r->current_term && r->voted_for != 0 &&
-           r->voted_for != v->candidate_id && workarounds_act(f, WORKAROUND_DOUBLE_VOTE);
+    return !v->pre_vote && v->term == libraft_term(r) && libraft_voted_for(r) != 0 &&
+           libraft_voted_for(r) != v->candidate_id && workarounds_act(f, WORKAROUND_DOUBLE_VOTE);
 }
 
 static bool is_installing(const struct raft *r)
 {
     /* pending: it is taking its own snapshot, which is harmless. */
-    return r->state == RAFT_FOLLOWER && r->snapshot.put.data != NULL &&
-           r->snapshot.pending.term == 0;
+    return libraft_state(r) == RAFT_FOLLOWER && libraft_is_writing_snapshot(r) &&
+           !libraft_is_taking_snapshot(r);
 }
 
 /* B10: libraft campaigns and votes in the middle of an install, without a log. */
@@ -210,7 +198,7 @@ static bool admit_order(struct workarounds *f)
 
 static bool writes_term_or_vote(const struct raft *r, const struct raft_message *m)
 {
-    const raft_term now = r->current_term;
+    const raft_term now = libraft_term(r);
     switch (m->type) {
         case RAFT_IO_APPEND_ENTRIES: return m->append_entries.term > now;
         case RAFT_IO_APPEND_ENTRIES_RESULT: return m->append_entries_result.term > now;
@@ -265,11 +253,12 @@ static bool admit(struct workarounds *f, struct raft_message *m)
 /* B20: libraft lets a server vote only if its own log makes it a voter. If a promotion commits
  * without the promoted server, losing one more voter stops the cluster although a majority is
  * alive. The candidate, whose log is at least as new, should decide whose vote counts. */
-static struct raft_server *delegate_vote(struct workarounds *f, const struct raft_message *m)
+static const struct raft_server *delegate_vote(struct workarounds *f, const struct raft_message *m)
 {
-    const struct raft_configuration *c = &f->raft->configuration;
+    const struct raft_configuration *c = libraft_configuration(f->raft);
     for (unsigned i = 0; m->type == RAFT_IO_REQUEST_VOTE && i < c->n; i++) {
-        const bool stands_by = c->servers[i].id == f->raft->id && c->servers[i].role != RAFT_VOTER;
+        const bool stands_by =
+            c->servers[i].id == libraft_id(f->raft) && c->servers[i].role != RAFT_VOTER;
         if (stands_by && workarounds_act(f, WORKAROUND_STANDBY_VOTES)) {
             workarounds_forget_silent(f);
             return &c->servers[i];
@@ -280,10 +269,10 @@ static struct raft_server *delegate_vote(struct workarounds *f, const struct raf
 
 static void receive(struct workarounds *f, struct raft_message *m)
 {
-    struct raft_server *delegation = delegate_vote(f, m);
+    const struct raft_server *delegation = delegate_vote(f, m);
     const int role = delegation != NULL ? delegation->role : 0;
     if (delegation != NULL) {
-        delegation->role = RAFT_VOTER;
+        libraft_set_role(f->raft, delegation, RAFT_VOTER);
     }
     f->in_recv = m->type == RAFT_IO_APPEND_ENTRIES || m->type == RAFT_IO_INSTALL_SNAPSHOT;
     if (m->type == RAFT_IO_APPEND_ENTRIES) {
@@ -293,7 +282,7 @@ static void receive(struct workarounds *f, struct raft_message *m)
     workarounds_unprime(f);
     f->in_recv = false;
     if (delegation != NULL) {
-        delegation->role = role;
+        libraft_set_role(f->raft, delegation, role);
     }
 }
 
@@ -307,7 +296,7 @@ void workarounds_receive(struct raft_io *io, struct raft_message *m)
     if (admit(f, m)) {
         receive(f, m);
     }
-    if (entries && term == f->raft->current_term) {
+    if (entries && term == libraft_term(f->raft)) {
         f->contact_ms = workarounds_now_ms(f);
     }
     workarounds_finish(f);

@@ -8,8 +8,6 @@
 #include "raft-glue/limits.h"
 #include "raft-glue/workarounds/internal.h"
 
-enum { PROGRESS_PROBE = 0 }; /* libraft's progress.h, not installed */
-
 struct flight {
     struct workarounds *workarounds;
     struct workarounds_peer *peer;
@@ -41,16 +39,6 @@ static struct workarounds_peer *peer_of(struct workarounds *f, raft_id id)
         *unused = (struct workarounds_peer){ .id = id };
     }
     return unused;
-}
-
-static bool is_probed(const struct raft *r, raft_id id)
-{
-    for (unsigned i = 0; r->state == RAFT_LEADER && i < r->configuration.n; i++) {
-        if (r->configuration.servers[i].id == id) {
-            return r->leader_state.progress[i].state == PROGRESS_PROBE;
-        }
-    }
-    return false;
 }
 
 static int land(struct flight *fl)
@@ -152,7 +140,7 @@ static void send_parts(struct flight *fl, const struct raft_message *m)
     struct raft_message c = *m;
     struct raft_append_entries *a = &c.append_entries;
     unsigned left = m->append_entries.n_entries;
-    const bool probed = is_probed(f->raft, m->server_id);
+    const bool probed = libraft_is_probed(f->raft, m->server_id);
     do {
         size_t bytes;
         a->n_entries = part_count(f, a->entries, left, &bytes);

@@ -16,8 +16,7 @@ void workarounds_move_snapshot(struct workarounds *f, raft_index index)
     if (e == NULL) {
         workarounds_die(f, "raft: a snapshot would end outside the log");
     }
-    f->raft->snapshot.pending.index = index;
-    f->raft->snapshot.pending.term = e->term;
+    libraft_set_snapshot_end(f->raft, index, e->term);
 }
 
 /* B9: libraft answers a snapshot that could not be written as if it had been. */
@@ -151,7 +150,7 @@ bool workarounds_admit_snapshot(struct workarounds *f,
                                 struct raft_install_snapshot *s,
                                 raft_id from)
 {
-    const bool present = s->term >= f->raft->current_term;
+    const bool present = s->term >= libraft_term(f->raft);
     if (present && (log_is_changing(f) || !f->admits(f->arg, s, from))) {
         workarounds_drop_snapshot(s);
         return false;
@@ -167,15 +166,15 @@ bool workarounds_admit_snapshot(struct workarounds *f,
 void workarounds_gather(struct workarounds *f, struct raft_append_entries *a)
 {
     const struct raft *r = f->raft;
-    if (r->state != RAFT_FOLLOWER || f->due(f->arg) == WORKAROUNDS_NOT_DUE ||
+    if (libraft_state(r) != RAFT_FOLLOWER || f->due(f->arg) == WORKAROUNDS_NOT_DUE ||
         !workarounds_act(f, WORKAROUND_GATHER)) {
         return;
     }
     if (a->n_entries > 0) {
         workarounds_strip(a);
     }
-    if (a->leader_commit > r->last_applied) {
-        a->leader_commit = r->last_applied;
+    if (a->leader_commit > libraft_last_applied(r)) {
+        a->leader_commit = libraft_last_applied(r);
     }
 }
 
@@ -186,15 +185,15 @@ void workarounds_gather(struct workarounds *f, struct raft_append_entries *a)
 void workarounds_prime(struct workarounds *f, struct raft_append_entries *a)
 {
     struct raft *r = f->raft;
-    const raft_index last = r->last_applied;
-    if (r->state != RAFT_FOLLOWER || a->n_entries > 0 || a->term != r->current_term ||
-        r->commit_index != last || workarounds_entry(r, last) == NULL ||
+    const raft_index last = libraft_last_applied(r);
+    if (libraft_state(r) != RAFT_FOLLOWER || a->n_entries > 0 || a->term != libraft_term(r) ||
+        libraft_commit_index(r) != last || workarounds_entry(r, last) == NULL ||
         f->due(f->arg) != WORKAROUNDS_READY) {
         return;
     }
     f->primed = last;
     a->leader_commit = last;
-    r->commit_index = r->last_applied = last - 1;
+    libraft_rewind_applied(r, last - 1);
 }
 
 void workarounds_unprime(struct workarounds *f)
@@ -203,7 +202,6 @@ void workarounds_unprime(struct workarounds *f)
     if (f->primed == 0) {
         return;
     }
-    r->last_applied = r->last_applied < f->primed ? f->primed : r->last_applied;
-    r->commit_index = r->commit_index < f->primed ? f->primed : r->commit_index;
+    libraft_restore_applied(r, f->primed);
     f->primed = 0;
 }

@@ -23,8 +23,6 @@
 #include "base/mutant.h"
 #include "raft-glue/workarounds/payload.h"
 
-_Static_assert(sizeof(struct raft) == 656, "libraft 0.15 of Debian 12: its struct is read here");
-
 struct workarounds_settled {
     struct workarounds_settled *next;
     struct raft_io_send *req;
@@ -54,25 +52,6 @@ bool workarounds_act(struct workarounds *f, enum workaround which)
 uint64_t workarounds_now_ms(const struct workarounds *f)
 {
     return clock_mono_ms(f->clock);
-}
-
-/* -- the log in memory ----------------------------------------------------------- */
-
-static size_t log_count(const struct raft_log *l)
-{
-    if (l->size == 0) {
-        return 0;
-    }
-    return l->front <= l->back ? l->back - l->front : l->size - l->front + l->back;
-}
-
-const struct raft_entry *workarounds_entry(const struct raft *r, raft_index index)
-{
-    const struct raft_log *l = &r->log;
-    if (index <= l->offset || index > l->offset + log_count(l)) {
-        return NULL;
-    }
-    return &l->entries[(l->front + (size_t)(index - l->offset - 1)) % l->size];
 }
 
 /* B6, B19: commands and barriers carry their index. Configurations do not: they
@@ -120,7 +99,7 @@ static void settle(struct workarounds *f)
 /* B3: a write from an older term must not be acknowledged to the new leader. */
 static bool ack_is_stale(struct workarounds *f)
 {
-    return f->in_append && f->bound_term != f->raft->current_term &&
+    return f->in_append && f->bound_term != libraft_term(f->raft) &&
            workarounds_act(f, WORKAROUND_STALE_ACK);
 }
 
@@ -162,9 +141,9 @@ static int send_vote(struct workarounds *f,
 {
     struct raft_message copy = *m;
     struct raft_request_vote_result *v = &copy.request_vote_result;
-    if (!v->vote_granted && v->term < f->raft->current_term &&
+    if (!v->vote_granted && v->term < libraft_term(f->raft) &&
         workarounds_act(f, WORKAROUND_REPORT_TERM)) {
-        v->term = f->raft->current_term;
+        v->term = libraft_term(f->raft);
     }
     return f->inner.send(&f->io, req, &copy, cb);
 }
@@ -173,7 +152,7 @@ static int send_vote(struct workarounds *f,
  * silent, it steps down for lack of replies, and the others elect a new leader. */
 static bool is_mute(struct workarounds *f)
 {
-    return f->raft->state == RAFT_LEADER && workarounds_disk_is_late(f) &&
+    return libraft_state(f->raft) == RAFT_LEADER && workarounds_disk_is_late(f) &&
            workarounds_act(f, WORKAROUND_LATE_MUTE);
 }
 
@@ -204,14 +183,14 @@ static int send_switchable(struct raft_io *io,
  * follower's write for a leader's. A former leader can have such a tail too. */
 static bool has_tail_in_flight(struct workarounds *f)
 {
-    return f->raft->state != RAFT_LEADER && f->appends != NULL &&
+    return libraft_state(f->raft) != RAFT_LEADER && f->appends != NULL &&
            workarounds_act(f, WORKAROUND_TAIL_IN_FLIGHT);
 }
 
 /* B7: libraft stops permanently after an internal error, and has no callback for that. */
 static void check_engine(struct workarounds *f)
 {
-    if (f->raft->state == RAFT_UNAVAILABLE && workarounds_act(f, WORKAROUND_UNAVAILABLE)) {
+    if (libraft_state(f->raft) == RAFT_UNAVAILABLE && workarounds_act(f, WORKAROUND_UNAVAILABLE)) {
         workarounds_die(f, "raft: libraft became unavailable");
     }
 }
@@ -224,7 +203,7 @@ static void on_tick(struct raft_io *io)
         workarounds_rise(f);
     }
     const bool abstains =
-        f->raft->state != RAFT_LEADER && f->abstains; /* its tick only campaigns */
+        libraft_state(f->raft) != RAFT_LEADER && f->abstains; /* its tick only campaigns */
     if (!abstains && !has_tail_in_flight(f) && !workarounds_hold_installing(f) &&
         !workarounds_hold_campaign(f)) {
         f->tick(io);
@@ -234,15 +213,7 @@ static void on_tick(struct raft_io *io)
 
 void workarounds_beat(struct workarounds *f)
 {
-    struct raft *r = f->raft;
-    const unsigned heartbeat_ms = r->heartbeat_timeout;
-    const raft_time since_ms = r->election_timer_start;
-    r->heartbeat_timeout = 0; /* makes every heartbeat due */
-    r->election_timer_start =
-        workarounds_now_ms(f); /* the ticks check whether it still has a majority */
-    f->tick(&f->io);
-    r->heartbeat_timeout = heartbeat_ms;
-    r->election_timer_start = since_ms;
+    libraft_send_heartbeats(f->raft, f->tick, workarounds_now_ms(f));
 }
 
 static int start_switchable(struct raft_io *io,
@@ -268,7 +239,7 @@ static void on_own_barrier(struct raft_barrier *req, int status)
 {
     struct own_barrier *b = req->data;
     struct workarounds *f = b->workarounds;
-    if (status == 0 && f->raft->state == RAFT_LEADER && b->term == f->raft->current_term) {
+    if (status == 0 && libraft_state(f->raft) == RAFT_LEADER && b->term == libraft_term(f->raft)) {
         f->leader_ready = true;
     }
     free(b);
@@ -280,12 +251,12 @@ static void on_own_barrier(struct raft_barrier *req, int status)
 static void keep_own_barrier(struct workarounds *f)
 {
     struct raft *r = f->raft;
-    if (r->state != RAFT_LEADER) {
+    if (libraft_state(r) != RAFT_LEADER) {
         f->barrier_term = 0;
         f->leader_ready = false;
         return;
     }
-    if (f->barrier_term == r->current_term || r->transfer != NULL) {
+    if (f->barrier_term == libraft_term(r) || libraft_is_transferring(r)) {
         return;
     }
     workarounds_elect_alone(f);
@@ -299,7 +270,7 @@ static void keep_own_barrier(struct workarounds *f)
     }
     b->req.data = b;
     b->workarounds = f;
-    b->term = r->current_term;
+    b->term = libraft_term(r);
     const raft_index index = raft_last_index(r) + 1;
     f->leader_ready = false;
     if (raft_barrier(r, &b->req, on_own_barrier) != 0) {
@@ -316,7 +287,7 @@ static void report_barrier(struct workarounds *f)
 {
     const struct raft *r = f->raft;
     if (f->barrier_term != 0 && f->barrier_reported != f->barrier_term &&
-        r->last_stored >= f->barrier_index) {
+        libraft_last_stored(r) >= f->barrier_index) {
         f->barrier_reported = f->barrier_term;
         workarounds_beat(f);
     }

@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "raft-glue/limits.h"
+#include "raft-glue/workarounds/libraft.h"
 #include "raft-glue/workarounds/rollback.h"
 
 enum workaround {
@@ -115,8 +116,6 @@ void workarounds_lost(struct workarounds *f, raft_id id);
 void workarounds_move_snapshot(struct workarounds *f, raft_index index);
 /* Counts a workaround that is about to act. Returns true unless a test has disabled it. */
 bool workarounds_act(struct workarounds *f, enum workaround which);
-/* The entry at index in the log in memory, or NULL. */
-const struct raft_entry *workarounds_entry(const struct raft *r, raft_index index);
 /* Returns this member's claim about what is on its disk. */
 void workarounds_claim(struct workarounds *f, struct rollback_claim *out);
 /* Processes what another member knows about this one. Call it outside libraft. */

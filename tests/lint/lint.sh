@@ -74,6 +74,7 @@ check terms tests/lint/terms.py
 check functions tests/lint/functions.py
 check answers tests/lint/answers.py
 check workarounds tests/lint/workarounds.py
+check libraft-fields tests/lint/libraft_fields.py
 check stored-strings tests/lint/stored_strings.py
 check paths tests/lint/paths.py
 check policy-page tests/lint/policy_page.py

@@ -12,8 +12,8 @@ HEAD = """# libraft 0.15 and its workarounds
 
 Read this before changing `raft-glue/`. Every platform uses Debian 12's unmodified libraft
 ([why](decisions/0005-libraft-workarounds.md)), built without assertions. `raft-glue/workarounds/` wraps its I/O table,
-`struct raft_io`, and corrects `struct raft`, whose size is checked at compile time. `tests/lint/workarounds.py --write`
-generates this page.
+`struct raft_io`, and corrects `struct raft`, whose fields lint allows only in `raft-glue/workarounds/libraft.h`.
+The workarounds are untested with libraft's assertions enabled. `tests/lint/workarounds.py --write` generates this page.
 
 ## Using libraft
 
