@@ -90,6 +90,16 @@ void cluster_refresh(struct cluster *c)
     c->events->on_rows(c, &fresh);
 }
 
+struct peer *peer_find(struct cluster *c, uint64_t raft_id)
+{
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        if (c->peers[i]->row.raft_id == raft_id) {
+            return c->peers[i];
+        }
+    }
+    return NULL;
+}
+
 void cluster_raft_status(const struct cluster *c, struct replica_status *out)
 {
     *out = (struct replica_status){ 0 };

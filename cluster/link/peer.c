@@ -104,16 +104,6 @@ static void on_reply(struct peer *p, const struct frame *f)
     }
 }
 
-struct peer *peer_find(struct cluster *c, uint64_t raft_id)
-{
-    for (unsigned i = 0; i < c->peer_count; i++) {
-        if (c->peers[i]->row.raft_id == raft_id) {
-            return c->peers[i];
-        }
-    }
-    return NULL;
-}
-
 static bool is_up(const struct peer *p)
 {
     return p != NULL && p->up && link_is_open(p->link);
