@@ -112,6 +112,8 @@ def check_lapsed_activation(w):
             check_activation(w)
         except Failure as failure:
             raise Failure(f"login {attempt + 1} to the activated role: {failure}") from None
+    if w.activation_ended:
+        eventually("the activation ends", lambda: w.user("key list quorum", FIXED_PIN, codes=(4,), record=False), RECOVERY_SECONDS)
     for member in (m for m in w.serving if m in w.lapsed):
         eventually(f"{member} has the activation, or is not HEALTHY", lambda: is_healthy(member) and check_activation(w, member))
     w.activate()

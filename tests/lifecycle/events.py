@@ -64,7 +64,7 @@ def logins_have_ended(w):
 
 def logins_and_activations_end(w):
     w.may_log_in |= {w.pkcs11, w.stc}
-    w.lapsed = set(w.members)
+    w.lapsed, w.activation_ended = set(w.members), True
     w.offline_may_need_trust = True
 
 

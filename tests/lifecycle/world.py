@@ -40,7 +40,7 @@ class World:
         self.may_log_in = set()  # the applications whose login the current procedure ends
         self.may_need_trust = set()  # the clients that have not run `client trust` since a recovery
         self.lapsed = set()  # the members that have lost the activation
-        self.group_may_differ = False
+        self.activation_ended = self.group_may_differ = False
         self.ca_started = None
         self.offline_may_need_trust, self.offline_needs_trust, self.offline_missed_rotations = False, False, 0
 
@@ -155,7 +155,7 @@ class World:
 
     def activate(self):
         self.with_holder(f"role activate quorum krco --new-pin-file {FIXED_PIN}")
-        self.lapsed = {m for m in self.members if m.tampered}
+        self.lapsed, self.activation_ended = {m for m in self.members if m.tampered}, False
         self.settle()
 
     def back_up(self):
