@@ -286,6 +286,8 @@ def restore_keyring(w, mode):
     w.update_gateway_password()
     w.settle()
     restore(w, "--keyring demo" + " --with-destroyed" * with_destroyed)
+    w.settle()
+    logins_have_ended(w)  # a worker may still have cached them, since the keyring was gone only briefly
 
 
 @event(1)
