@@ -57,6 +57,7 @@ enum question_number {
 struct question {
     struct periodic *d;
     bool asking;
+    bool unpublished;  /* the last statement was not committed */
     uint64_t due_ms;   /* of what is asked for; 0: at once */
     uint64_t reported; /* version that the core has seen */
 };
@@ -125,6 +126,34 @@ static enum err propose(struct periodic *d, unsigned field, const void *message)
 
 /* -- signed heartbeat and login key ------------------------------------------------------- */
 
+/* Peers give no keys to a core without a recent heartbeat, so a statement that was not committed
+ * cannot wait for its next period. The first retry comes in the next round. */
+static void on_published(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct question *q = arg;
+    struct periodic *d = q->d;
+    d->held--;
+    if (is_over(d)) {
+        return;
+    }
+    const bool failed = e != ERR_OK || outcome->error != ERR_OK;
+    if (failed) {
+        q->due_ms = q->unpublished ? now_ms(d) + (uint64_t)RETRY_S * 1000 : 0;
+    }
+    q->unpublished = failed;
+}
+
+static enum err publish(struct periodic *d,
+                        enum question_number n,
+                        unsigned field,
+                        const void *message)
+{
+    d->held++;
+    const enum err e = task_send(in_time(d), NULL, field, message, on_published, &d->question[n]);
+    d->held -= e != ERR_OK ? 1 : 0;
+    return e;
+}
+
 static enum err put_signed_heartbeat(struct periodic *d, const struct core_reply *core)
 {
     Ringkeep__SignedHeartbeatPut m = RINGKEEP__SIGNED_HEARTBEAT_PUT__INIT;
@@ -132,7 +161,7 @@ static enum err put_signed_heartbeat(struct periodic *d, const struct core_reply
     cluster_member_id(d->a->cluster, member);
     m.member_id = wire_array(member, sizeof member);
     m.signed_heartbeat = wire_data(core->section[CORE_RESULT]);
-    return propose(d, RINGKEEP__COMMAND__OP_SIGNED_HEARTBEAT_PUT, &m);
+    return publish(d, ASK_SIGNED_HEARTBEAT, RINGKEEP__COMMAND__OP_SIGNED_HEARTBEAT_PUT, &m);
 }
 
 static enum err put_login_key(struct periodic *d, const struct core_reply *core)
@@ -142,7 +171,7 @@ static enum err put_login_key(struct periodic *d, const struct core_reply *core)
     cluster_member_id(d->a->cluster, member);
     m.member_id = wire_array(member, sizeof member);
     m.login_key = wire_data(core->section[CORE_RESULT]);
-    return propose(d, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m);
+    return publish(d, ASK_LOGIN_KEY, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m);
 }
 
 static enum err put_identities(struct periodic *d, const struct core_reply *core)

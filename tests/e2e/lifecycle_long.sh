@@ -22,4 +22,6 @@ replay 1 tamper:m3,smk_rollover,replace_two,clear
 replay 1 stop:m1,remove_needed_voter,move:m2,move:m3,start
 # A key that returned with its keyring no longer counts as destroyed.
 replay 1 delete_key,restore_keyring:with-destroyed,restore_keyring:plain
+# The core that an SMK restore created gets keys from its peers.
+replay 1 restore_smk,join,move:m1,smk_rollover
 exit "$status"
