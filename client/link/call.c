@@ -184,15 +184,21 @@ static bool begin_next(struct client_call *call)
     return true;
 }
 
+/* Waiting rarely changes these answers, so members that are down or sealed get a few rounds, not
+ * the timeout, and their errors do not replace the answer. */
+static bool is_lasting(enum err e)
+{
+    return e == ERR_PED_INACTIVE || e == ERR_BLOB_FOREIGN;
+}
+
 /* Another round after a pause. False: that is of no use, or there is no time for it. */
 static bool pause_call(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
     const uint64_t left = c->now_ms < call->deadline_ms ? call->deadline_ms - c->now_ms : 0;
     const bool gone = c->in_group && patience_ms > 0 && call->kept == ERR_UNREACHABLE;
-    /* Only key holders can end this, so members that are down get a few rounds, not the timeout. */
-    const bool inactive = call->kept == ERR_PED_INACTIVE && call->pause_ms == PAUSE_LAST_MS;
-    if (gone || inactive || !call->may_pass || left < (uint64_t)2 * PAUSE_FIRST_MS) {
+    const bool refused = is_lasting(call->kept) && call->pause_ms == PAUSE_LAST_MS;
+    if (gone || refused || !call->may_pass || left < (uint64_t)2 * PAUSE_FIRST_MS) {
         return false;
     }
     const uint64_t ms = call->pause_ms < left / 2 ? call->pause_ms : left / 2;
@@ -237,6 +243,9 @@ static bool redials(struct client_call *call, enum err e)
 
 static void keep_error(struct client_call *call, enum err e)
 {
+    if (e == ERR_SEALED && is_lasting(call->kept)) {
+        return;
+    }
     call->kept = is_transport(e) && !is_transport(call->kept) ? call->kept : e;
     if (!is_transport(e) && call->kept_text != NULL) {
         (void)snprintf(call->kept_text, KEPT_TEXT, "%s", client_text_get());

@@ -24,4 +24,6 @@ replay 1 stop:m1,remove_needed_voter,move:m2,move:m3,start
 replay 1 delete_key,restore_keyring:with-destroyed,restore_keyring:plain
 # The core that an SMK restore created gets keys from its peers.
 replay 1 restore_smk,join,move:m1,smk_rollover
+# A sealed member does not hide that a blob is revoked.
+replay 1 keyring_rollover_start,keyring_rollover_end,tamper
 exit "$status"
