@@ -438,9 +438,11 @@ static void end_deleted(struct periodic *d)
 }
 
 /* Each command, a refused one too, takes a few rows of a deleted keyring away: where nobody
- * writes, its sealed keys would stay on every disk. */
+ * writes, its sealed keys would stay on every disk. These commands name no keyring, because one
+ * that is delayed would destroy the keyring again after its restore. */
 static void sweep(struct periodic *d)
 {
+    uint8_t no_keyring[ID_SIZE] = { 0 };
     struct bytes id, value;
     const struct bytes any = bytes_of(NULL, 0);
     Ringkeep__KeyringDelete m = RINGKEEP__KEYRING_DELETE__INIT;
@@ -448,7 +450,7 @@ static void sweep(struct periodic *d)
         value.size > 0) { /* of a keyring that is being restored */
         return;
     }
-    m.keyring_id = wire_data(id);
+    m.keyring_id = wire_array(no_keyring, ID_SIZE);
     for (unsigned i = 0; i < LIMIT_SWEEP_COMMANDS; i++) {
         if (propose(d, RINGKEEP__COMMAND__OP_KEYRING_DELETE, &m) != ERR_OK) {
             return;

@@ -9,7 +9,7 @@ done
 [[ ${SEED:-1} =~ ^[0-9]+(,[0-9]+)*$ ]] || { echo "error: SEED must be a number, or several separated by commas" >&2; exit 2; }
 out=${LOGS:-build/lifecycle}
 mkdir -p "$out" && out=$(realpath "$out") || exit 1
-JOBS=${JOBS:-$((2 * $(nproc)))}
+JOBS=${JOBS:-$((3 * $(nproc)))}
 # shellcheck source=tests/run/parallel.sh
 . tests/run/parallel.sh
 parallel_excerpt() { grep -v '^ok ' "$out/$1.log"; }
@@ -23,7 +23,7 @@ run_seed() { # seed-NUMBER
     echo "$(grep -c '^ok ' "$out/$1.log") $failed 0 $(($(tail -n 1 "$out/$1.times")))" >"$out/$1.result"
 }
 
-parallel_open
+parallel_open >/dev/null
 if [ -n "${SEED:-}" ] && [ -z "${SEEDS:-}${MINUTES:-}" ]; then
     for seed in ${SEED//,/ }; do parallel_run run_seed "seed-$seed"; done
 else

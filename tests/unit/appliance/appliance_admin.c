@@ -526,6 +526,20 @@ Test(periodic,
     periodic_close(k->a.periodic);
 }
 
+Test(periodic, repeat_a_signed_heartbeat_and_a_login_key_that_were_not_committed, .timeout = 60)
+{
+    FIXTURE;
+    k->propose_error = ERR_NO_QUORUM;
+    k->refusals = 100;
+    cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
+    rounds(k, 1);
+    k->refusals = 0;
+    rounds(k, 5);
+    cr_expect_eq(k->calls[CORE_SIGNED_HEARTBEAT], 2);
+    cr_expect_eq(k->calls[CORE_LOGIN_KEY], 2);
+    periodic_close(k->a.periodic);
+}
+
 static uint64_t rows_in(struct appliance_fixture *k, enum store_table table)
 {
     STORE_VIEW_SCOPED *view = fixture_view(&k->f);
@@ -552,6 +566,35 @@ Test(periodic, sweep_what_a_deleted_keyring_left_though_nobody_writes, .timeout 
     const unsigned proposals = k->proposals;
     rounds(k, 3);
     cr_expect_eq(k->proposals, proposals, "nothing is left to do");
+    periodic_close(k->a.periodic);
+}
+
+static void purge_and_restore(struct appliance_fixture *k)
+{
+    for (unsigned i = 0; i < 20; i++) {
+        sample_keyring_delete(&k->f.command, &k->f.sample, 1);
+        (void)fixture_apply(&k->f);
+    }
+    sample_keyring_put(&k->f.command, &k->f.sample, 1, "one", 1, 1);
+    cr_assert_eq(fixture_apply(&k->f), ERR_OK);
+}
+
+Test(periodic, a_delayed_sweep_spares_a_keyring_that_has_returned, .timeout = 60)
+{
+    FIXTURE;
+    const uint64_t keyrings = rows_in(k, STORE_KEYRINGS);
+    sample_no_request(&k->f.sample);
+    for (unsigned i = 0; i < 50; i++) {
+        sample_objects_create(&k->f.command, &k->f.sample, 1, 2 * i + 1, 2);
+        fixture_apply_command(k);
+    }
+    sample_keyring_delete(&k->f.command, &k->f.sample, 1);
+    fixture_apply_command(k);
+    k->meanwhile = purge_and_restore;
+    cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
+    rounds(k, 3);
+    cr_expect_geq(k->proposals, LIMIT_SWEEP_COMMANDS);
+    cr_expect_eq(rows_in(k, STORE_KEYRINGS), keyrings);
     periodic_close(k->a.periodic);
 }
 
