@@ -85,7 +85,8 @@ def remove(w, member):
 @event(2, lambda w: len(w.members) == 3 and stopped(w))
 def remove_needed_voter(w):
     at, needed = w.serving
-    require("no majority" in at.admin(f"member remove {needed} {w.po}", codes=(1,)).stderr, "the refusal gives another reason")
+    refusal = at.admin(f"member remove {needed} {w.po}", codes=(1,)).stderr
+    require("the remaining voters would have no majority" in refusal, refusal)
 
 
 @event(1, can_spare_one, serving)

@@ -700,11 +700,9 @@ static bool all_know(void *arg)
     struct cluster_member member[LIMIT_MEMBERS];
     unsigned known = 0;
     for (unsigned observer = 0; observer < 3; observer++) {
-        if (!o->k->member[observer].up) {
-            known++;
-            continue;
-        }
-        const unsigned n = cluster_members(o->k->member[observer].cluster, member, LIMIT_MEMBERS);
+        const struct cluster_fixture_member *m = &o->k->member[observer];
+        const unsigned n = m->up ? cluster_members(m->cluster, member, LIMIT_MEMBERS) : 0;
+        known += m->up ? 0 : 1;
         for (unsigned i = 0; i < n; i++) {
             known += strcmp(member[i].peer_address, o->k->member[o->i].peer) == 0 &&
                              strcmp(member[i].client_address, o->k->member[o->i].client) == 0 &&
@@ -764,9 +762,8 @@ Test(cluster_members, members_move_while_another_is_down)
         cluster_fixture_up(&k, i);
         cr_assert(cluster_fixture_until(&k, all_know, &moved, 30000), "m%u", i);
     }
-    struct on_member last = { .k = &k, .i = 1 };
     cluster_fixture_up(&k, 2);
-    cr_expect(cluster_fixture_until(&k, all_know, &last, 30000));
+    cr_expect(cluster_fixture_until(&k, all_know, &(struct on_member){ .k = &k, .i = 1 }, 30000));
     cluster_fixture_close(&k);
 }
 
