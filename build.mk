@@ -10,7 +10,7 @@ GEN_H := $(GEN_C:.c=.h)
 MADE := $(GEN_H) $(GEN)/command_ops.def $(RAFT)/rows $(LLHTTP_DIR)/rows
 
 # Covers a directory and its subdirectories, except those that have their own archive.
-sources = $(wildcard $(1)/*.c) $(filter-out bench/peers/% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(wildcard $(1)/*/*.c))
+sources = $(wildcard $(1)/*.c) $(filter-out bench/peers/% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(wildcard $(1)/*/*.c $(1)/*/*/*.c))
 objects = $(patsubst %.c,$(BUILD)/%.o,$(filter-out %_main.c,$(call sources,$(1))))
 archive = $(BUILD)/lib$(subst /,-,$(1)).a
 
@@ -84,16 +84,16 @@ $(BUILD)/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(DAEMON_LIBS)
 # and the tests in shared files. tests/e2e/core_rules.sh checks the result.
 $(addprefix $(BUILD)/,hsm-sim/%.o sks/%.o proto/%.o base/%.o): CFLAGS_EXTRA += -ffunction-sections
 CORE_LDFLAGS := -Wl,--gc-sections
-$(BUILD)/ringkeep-hsm: $(BUILD)/hsm-sim/hsm_main.o $(CORE_LIBS)
+$(BUILD)/ringkeep-hsm: $(BUILD)/hsm-sim/core/hsm_main.o $(CORE_LIBS)
 	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $< $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 # The only C++. It is never instrumented, because libwabt.a, which shares its inline functions, is not.
 CXXFLAGS := -std=c++17 -g1 -fPIE $(OPT_dev) -fno-rtti -fno-access-control -Wall -Wextra -Werror -MD -MP -I.
 $(BUILD)/%.o: %.cc $(BUILD)/compile.flags
 	@mkdir -p $(@D)
 	$(CXX) $(CXXFLAGS) -c $< -o $@
-$(BUILD)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o interpreter.o imports.o message.o) $(BUILD)/hsm-sim/boundary/sandbox_module.o $(call A,base)
+$(BUILD)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o interpreter.o imports.o sandbox_module.o) $(BUILD)/hsm-sim/boundary/module_message.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $^ -lwabt -l:libstdc++.a -lm $(LIBS_CORE)
-$(BUILD)/ringkeep-run: $(BUILD)/hsm-sim/run_main.o $(call A,hsm-sim base) | $(CRYPTO_MB_MADE)
+$(BUILD)/ringkeep-run: $(BUILD)/hsm-sim/launcher/run_main.o $(call A,hsm-sim base) | $(CRYPTO_MB_MADE)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,hsm-sim base)) $(LIBS_CORE)
 $(BUILD)/ringkeep: $(BUILD)/client/cli/ringkeep_main.o $(call A,client/cli) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,client/cli) $(CLIENT_LIBS)) $(LIBS_CLI)

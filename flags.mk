@@ -29,7 +29,7 @@ OPT_fuzz := $(FUZZ_LEVEL) -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-s
 OPT_tsan := -O0 -g1 -fsanitize=thread -fno-omit-frame-pointer
 # The same libraft on every release of Debian (docs/internals/libraft-workarounds.md).
 RAFT := build/borrowed/raft$(CROSS)
-# The core finds it at run time (hsm-sim/multibuf/library.h); there is none for other processors.
+# The core finds it at run time (hsm-sim/core/multibuf/library.h); there is none for other processors.
 CRYPTO_MB := build/borrowed/crypto-mb
 CRYPTO_MB_MADE := $(if $(filter x86_64,$(MACHINE)),$(CRYPTO_MB)/rows)
 # Debian 12 has no llhttp.

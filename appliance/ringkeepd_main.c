@@ -19,14 +19,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "appliance/admin/listener.h"
+#include "appliance/admin_listener/listener.h"
 #include "appliance/backup/backup.h"
 #include "appliance/heartbeat.h"
 #include "appliance/limits.h"
 #include "appliance/task/appliance.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/check.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/task/core_port.h"
 #include "appliance/periodic/audit_query.h"
 #include "appliance/periodic/periodic.h"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Reads logs, and prints each death (hsm-sim/run_deaths.h) that no line "expected PID SIGNAL" explains.
+# Reads logs, and prints each death (hsm-sim/launcher/run_deaths.h) that no line "expected PID SIGNAL" explains.
 BEGIN { split("HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM", signals); signals[31] = "SYS" }
 function signal_name(text) {
     sub(/^SIG/, "", text)

@@ -7,11 +7,11 @@
 
 #include <uv.h>
 
-#include "gateway/access_log.h"
-#include "gateway/config.h"
+#include "gateway/common/access_log.h"
+#include "gateway/common/config.h"
 #include "gateway/limits.h"
-#include "gateway/mount.h"
-#include "gateway/pool.h"
+#include "gateway/common/mount.h"
+#include "gateway/common/pool.h"
 
 struct gateway {
     uv_loop_t *loop;

@@ -21,11 +21,11 @@ $(BUILD)/hooks/%.o: %.c $(BUILD)/compile.flags | $(MADE)
 QUICK_O := $(BUILD)/tests/lib/quick_core.o $(BUILD)/tests/lib/cheap_scrypt.o
 QUICK_CORE := $(BUILD)/tests/quick/ringkeep-hsm
 # Built after the production binary, because tests/lib/e2e.sh rejects an older one.
-$(QUICK_CORE): $(BUILD)/hsm-sim/hsm_main.o $(QUICK_O) $(CORE_LIBS) $(BUILD)/ringkeep-hsm
+$(QUICK_CORE): $(BUILD)/hsm-sim/core/hsm_main.o $(QUICK_O) $(CORE_LIBS) $(BUILD)/ringkeep-hsm
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 	@ln -sf ../../ringkeepd $(@D)/ringkeepd
-HOOK_O := $(patsubst %.c,$(BUILD)/hooks/%.o,$(filter-out %_main.c %/core_client.c,$(call sources,hsm-sim)) hsm-sim/hsm_main.c proto/core.c) $(call objects,sks)
+HOOK_O := $(patsubst %.c,$(BUILD)/hooks/%.o,$(filter-out %_main.c %/core_client.c,$(call sources,hsm-sim)) hsm-sim/core/hsm_main.c proto/core.c) $(call objects,sks)
 $(BUILD)/ringkeep-hsm-hooks: $(HOOK_O) $(QUICK_O) $(call A,proto base)
 	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_CORE)
 
@@ -62,7 +62,7 @@ $(BUILD)/tests/emulated/%: $$(call unit_object,$$*) $(EMULATED_O) $(CORE_LIBS) $
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(filter %.a,$^)) -ljansson $(LIBS_CLIENT) $(LIBS_CORE)
 # Calls the core's test operations, so it is linked with the core's hook objects.
-$(BUILD)/tests/standalone/core_probe: $(BUILD)/tests/standalone/core_probe.o $(BUILD)/hooks/hsm-sim/boundary/core_client.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(call A,proto base)
+$(BUILD)/tests/standalone/core_probe: $(BUILD)/tests/standalone/core_probe.o $(BUILD)/hooks/hsm-sim/driver/core_client.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(call A,proto base)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_TEST)
 # Injects faults, so it is linked with the hook objects too.

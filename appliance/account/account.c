@@ -7,11 +7,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "appliance/account/access.h"
+#include "appliance/command/access.h"
 #include "appliance/account/custom_role.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/preview.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
+#include "appliance/command/request.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
 #include "base/random.h"

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "appliance/account/access.h"
+#include "appliance/command/access.h"
 #include "appliance/account/custom_role.h"
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/state/accounts.h"
 
 #include <command.pb-c.h>

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/account/access.h"
+#include "appliance/command/access.h"
 #include "keyring/store/query.h"
 #include "proto/answer.h"
 

@@ -5,7 +5,7 @@
 #ifndef RINGKEEP_APPLIANCE_ACCOUNT_CUSTOM_ROLE_H
 #define RINGKEEP_APPLIANCE_ACCOUNT_CUSTOM_ROLE_H
 
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 #include "keyring/store/store.h"
 
 #define CUSTOM_ROLE_TEXT 4096u

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "appliance/state/accounts.h"
 #include "proto/account.h"
 #include "proto/delegation.h"

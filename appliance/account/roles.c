@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
 #include "appliance/task/core_port.h"
 #include "appliance/state/attempts.h"

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/preview.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
 #include "keyring/store/query.h"
 #include "keyring/store/rows.h"
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "appliance/admin/audit.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "appliance/periodic/export.h"
 #include "proto/audit/audit.h"
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "appliance/admin/audit.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "appliance/periodic/export.h"
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/periodic/audit_query.h"
 #include "base/syserr.h"
 #include "proto/audit/audit.h"

@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_AUDIT_READ_H
 #define RINGKEEP_APPLIANCE_ADMIN_AUDIT_READ_H
 
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 
 /* Tail call: asks the member to publish its head, then calls next whether it did or not. */
 void admin_audit_refresh(struct admin_request *r, const struct cluster_member *m, admin_cb next);

@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_CA_STATUS_H
 #define RINGKEEP_APPLIANCE_ADMIN_CA_STATUS_H
 
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 #include "keyring/store/ca.h"
 
 /* Adds the fields `next`. */

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/periodic/certificate.h"
 #include "appliance/task/membership.h"
 #include "base/crypt/x509.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "base/crypt/x509.h"
 #include "keyring/store/query.h"
 

@@ -5,8 +5,8 @@
  * keep their own time (`hsm clock`). Loop thread. */
 #include <stdio.h>
 
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "base/log.h"
 
 #include <command.pb-c.h>

@@ -2,12 +2,12 @@
 /* Handles `domain add`, `domain list` and `domain remove`. Loop thread. */
 #include "sks/domain.h"
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/keyring.h"
-#include "appliance/admin/keyring_login.h"
-#include "appliance/admin/preview.h"
-#include "appliance/admin/record_edit.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/keyring/keyring.h"
+#include "appliance/command/keyring_login.h"
+#include "appliance/command/preview.h"
+#include "appliance/command/record_edit.h"
 
 #include <command.pb-c.h>
 

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "appliance/limits.h"
 #include "appliance/periodic/audit_query.h"
 #include "appliance/state/load.h"

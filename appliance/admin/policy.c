@@ -3,8 +3,8 @@
  * here; its KRSO sets them through the client listener. Loop thread. */
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"

@@ -4,7 +4,7 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_PREFLIGHT_H
 #define RINGKEEP_APPLIANCE_ADMIN_PREFLIGHT_H
 
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 
 /* The log directory holds no log, and it and the store's are writable and have free_bytes left.
  * False: the request has been answered with the cause. */

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The answer of a dry run, and the previews that need nothing from their command's own file. */
-#include "appliance/admin/preview.h"
+#include "appliance/command/preview.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
 
 #include <command.pb-c.h>

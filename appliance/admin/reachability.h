@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_REACHABILITY_H
 #define RINGKEEP_APPLIANCE_ADMIN_REACHABILITY_H
 
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 
 /* The fields client_tls and client_logins: "ok", or the cause and its remedy. */
 void admin_access_put(struct admin_request *r);

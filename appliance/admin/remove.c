@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "appliance/admin/audit_read.h"
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/preview.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
+#include "appliance/command/request.h"
 #include "base/log.h"
 #include "keyring/store/query.h"
 #include "proto/history.h"

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>

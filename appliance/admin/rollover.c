@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/admin/rollover_status.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/sessions.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "appliance/admin/ca_status.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/task/core_port.h"

@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_ROLLOVER_STATUS_H
 #define RINGKEEP_APPLIANCE_ADMIN_ROLLOVER_STATUS_H
 
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 
 /* Ends the request with the reply of `smk rollover status`. */
 void admin_rollover_report(struct admin_request *r);

@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "appliance/admin/audit.h"
-#include "appliance/admin/deletion.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/keyring/deletion.h"
+#include "appliance/command/handlers.h"
 #include "appliance/admin/reachability.h"
 #include "appliance/admin/suite.h"
 #include "appliance/backup/backup.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/state/logins.h"
 #include "appliance/state/sessions.h"

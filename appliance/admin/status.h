@@ -4,7 +4,7 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_STATUS_H
 #define RINGKEEP_APPLIANCE_ADMIN_STATUS_H
 
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 
 #define STATUS_NAMES 256u /* a comma-separated list of member names; longer ones are cut */
 

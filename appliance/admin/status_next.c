@@ -12,7 +12,7 @@
 #include "appliance/backup/backup.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/periodic/service.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/state/attempts.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"

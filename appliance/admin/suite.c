@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/record_edit.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/record_edit.h"
 #include "appliance/task/core_port.h"
 #include "keyring/store/rollover.h"
 #include "proto/key/pqc.h"

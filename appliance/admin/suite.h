@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_SUITE_H
 #define RINGKEEP_APPLIANCE_ADMIN_SUITE_H
 
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 
 void admin_put_suite(struct admin_request *r);
 

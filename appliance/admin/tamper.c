@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "keyring/store/query.h"
 #include "proto/role.h"
 

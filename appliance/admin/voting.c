@@ -4,8 +4,8 @@
  * configuration (cluster/health/membership.c). Loop thread. */
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "base/log.h"
 
 #include <command.pb-c.h>

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/approval/tally.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/state/approval_tally.h"
 #include "base/crypt/sshsig.h"
 #include "base/log.h"
 #include "proto/account.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Manages the current backup or restore job, the results of earlier jobs, and the threads that do
  * their file I/O. */
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 #include "appliance/backup/internal.h"
 
 #include <stdio.h>

@@ -9,10 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "appliance/account/access.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/preview.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/access.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
+#include "appliance/command/request.h"
 #include "appliance/backup/internal.h"
 #include "base/syserr.h"
 #include "keyring/store/rows.h"

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/backup/internal.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/state/sessions.h"

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/keyring.h"
+#include "appliance/command/find.h"
+#include "appliance/keyring/keyring.h"
 #include "appliance/state/sessions.h"
 
 #include <command.pb-c.h>

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/backup/restore.h"
 #include "appliance/state/sessions.h"
 #include "appliance/task/core_port.h"

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/find.h"
 #include "appliance/backup/order.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/state/sessions.h"

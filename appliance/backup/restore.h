@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_APPLIANCE_BACKUP_RESTORE_H
 #define RINGKEEP_APPLIANCE_BACKUP_RESTORE_H
 
-#include "appliance/admin/keyring_login.h"
+#include "appliance/command/keyring_login.h"
 #include "appliance/backup/internal.h"
 #include "appliance/backup/plan.h"
 #include "keyring/store/export.h"

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "appliance/backup/backup.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/task/core_port.h"

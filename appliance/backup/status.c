@@ -4,7 +4,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 #include "appliance/backup/backup.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"

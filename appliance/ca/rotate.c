@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "appliance/admin/handlers.h"
+#include "appliance/command/handlers.h"
 #include "appliance/ca/survey.h"
 #include "appliance/periodic/certificate.h"
 #include "appliance/rollover/rollover.h"

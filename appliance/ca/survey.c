@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/handlers.h"
+#include "appliance/command/handlers.h"
 #include "appliance/task/membership.h"
 #include "base/crypt/digest.h"
 #include "keyring/store/rollover.h"

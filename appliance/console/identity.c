@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "appliance/admin/find.h"
+#include "appliance/command/find.h"
 #include "base/file.h"
 #include "base/syserr.h"
 

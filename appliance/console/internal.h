@@ -7,7 +7,7 @@
 
 #include "appliance/console/console.h"
 #include "appliance/console/paging.h"
-#include "appliance/console/sessions.h"
+#include "appliance/console_session/sessions.h"
 
 #define CONSOLE_PATH (SETTINGS_PATH + 64)
 

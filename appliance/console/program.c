@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "appliance/admin/listener.h"
+#include "appliance/admin_listener/listener.h"
 #include "appliance/console/internal.h"
 #include "base/file.h"
 #include "proto/client_files.h"

@@ -3,7 +3,7 @@
  * page sends the other half in a header, because cookies also go to a host's other ports. */
 #include <stdio.h>
 
-#include "appliance/account/access.h"
+#include "appliance/command/access.h"
 #include "appliance/console/internal.h"
 #include "appliance/state/accounts.h"
 #include "keyring/store/query.h"

@@ -2,7 +2,7 @@
 /* Suspends and completes the console's requests, and sends their admin commands. */
 #include <stdlib.h>
 
-#include "appliance/account/access.h"
+#include "appliance/command/access.h"
 #include "appliance/console/internal.h"
 #include "appliance/limits.h"
 #include "proto/answer_json.h"

@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/keyring_login.h"
-#include "appliance/admin/preview.h"
-#include "appliance/admin/record_edit.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/keyring_login.h"
+#include "appliance/command/preview.h"
+#include "appliance/command/record_edit.h"
 #include "appliance/state/sessions.h"
 #include "keyring/store/query.h"
 #include "proto/module.h"

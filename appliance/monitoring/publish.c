@@ -7,7 +7,7 @@
 #include "appliance/backup/backup.h"
 #include "appliance/limits.h"
 #include "appliance/periodic/export.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/state/logins.h"

@@ -4,8 +4,8 @@
 #include <assert.h>
 #include <string.h>
 
-#include "appliance/object/condition.h"
-#include "appliance/object/create.h"
+#include "appliance/request/condition.h"
+#include "appliance/request/create.h"
 #include "appliance/object/ref.h"
 #include "appliance/request/dispatch.h"
 #include "keyring/store/query.h"

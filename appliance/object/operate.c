@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "appliance/masking/transfer.h"
+#include "appliance/object/transfer.h"
 #include "appliance/object/ref.h"
 #include "keyring/store/query.h"
 #include "proto/key/mechanism.h"

@@ -2,7 +2,7 @@
 /* Handles the parts of multi-part operations, with one core call each and no state in the daemon.
  * The state returned to the client is sealed by a core, so the client may continue at any member.
  * Loop thread. */
-#include "appliance/masking/transfer.h"
+#include "appliance/object/transfer.h"
 #include "appliance/object/ref.h"
 
 #include <client.pb-c.h>

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "appliance/limits.h"
-#include "appliance/object/condition.h"
+#include "appliance/request/condition.h"
 #include "keyring/store/query.h"
 #include "proto/approval.h"
 

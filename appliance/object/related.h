@@ -4,7 +4,7 @@
 #ifndef RINGKEEP_APPLIANCE_OBJECT_RELATED_H
 #define RINGKEEP_APPLIANCE_OBJECT_RELATED_H
 
-#include "appliance/object/create.h"
+#include "appliance/request/create.h"
 
 /* A tail call, which ends in op_condition_propose. */
 void op_related_propose(struct request *r);

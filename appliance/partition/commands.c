@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/keyring.h"
-#include "appliance/admin/record_edit.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/keyring/keyring.h"
+#include "appliance/command/record_edit.h"
 #include "proto/policy.h"
 
 #include <command.pb-c.h>

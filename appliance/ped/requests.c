@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/handlers.h"
-#include "appliance/ped/ped.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/ped.h"
 #include "proto/ped/quorum.h"
 
 #include <admin.pb-c.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shows and changes how a role authenticates. The core decides; the daemon supplies and commits the
  * role's record. Loop thread. */
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/preview.h"
-#include "appliance/admin/record_edit.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
+#include "appliance/command/record_edit.h"
 #include "keyring/store/command.h"
 #include "proto/ped/quorum.h"
 

@@ -4,7 +4,7 @@
 
 #include <unistd.h>
 
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "base/crypt/x509_chain.h"
 
 #include <command.pb-c.h>

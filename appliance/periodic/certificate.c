@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "appliance/periodic/ca_files.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "base/crypt/x509_chain.h"
 #include "base/log.h"
 #include "base/crypt/x509.h"

@@ -16,7 +16,7 @@
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/ssh/user_list.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
 #include "appliance/state/logins.h"

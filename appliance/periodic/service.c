@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "appliance/limits.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"

@@ -5,7 +5,7 @@
 #ifndef RINGKEEP_APPLIANCE_REQUEST_DISPATCH_H
 #define RINGKEEP_APPLIANCE_REQUEST_DISPATCH_H
 
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 
 struct request;
 

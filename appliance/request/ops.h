@@ -45,7 +45,7 @@ void op_derive(struct request *r);
 void op_encapsulate(struct request *r);
 void op_decapsulate(struct request *r);
 void op_copy(struct request *r);
-/* appliance/masking/transfer.c */
+/* appliance/object/transfer.c */
 void op_transfer(struct request *r);
 /* appliance/object/authorize.c */
 void op_key_authorize(struct request *r);

@@ -5,7 +5,7 @@
  * refreshed their policies, so later requests here use the new ones. Loop thread. */
 #include <string.h>
 
-#include "appliance/object/create.h"
+#include "appliance/request/create.h"
 #include "appliance/state/new_record.h"
 #include "appliance/request/strict.h"
 #include "keyring/store/query.h"

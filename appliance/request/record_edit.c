@@ -2,7 +2,7 @@
 /* Commits a keyring record that the core edited for a client. */
 #include "appliance/request/record_edit.h"
 
-#include "appliance/object/create.h"
+#include "appliance/request/create.h"
 #include "appliance/request/strict.h"
 #include "appliance/state/record_edit.h"
 

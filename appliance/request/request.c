@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/approval/obtain.h"
+#include "appliance/state/approval_obtain.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/security.h"
 #include "appliance/state/counts.h"

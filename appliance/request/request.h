@@ -8,7 +8,7 @@
 #ifndef RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 #define RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/task/task.h"
 #include "proto/frame.h"
 

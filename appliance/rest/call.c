@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "appliance/admin/listener.h"
+#include "appliance/admin_listener/listener.h"
 #include "appliance/rest/form.h"
 #include "appliance/rest/internal.h"
 #include "proto/answer_json.h"

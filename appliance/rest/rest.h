@@ -10,7 +10,7 @@
 
 #include <jansson.h>
 
-#include "appliance/account/who.h"
+#include "appliance/command/who.h"
 #include "appliance/task/appliance.h"
 #include "proto/answer.h"
 

@@ -9,7 +9,7 @@
 #include "appliance/state/catalogue.h"
 #include "appliance/state/strict_sync.h"
 #include "base/random.h"
-#include "hsm-sim/boundary/core_client.h"
+#include "hsm-sim/driver/core_client.h"
 
 struct session {
     uint64_t id, handle;

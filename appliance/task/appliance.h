@@ -12,7 +12,7 @@
 #include "base/limits.h"
 #include "base/random.h"
 #include "cluster/cluster.h"
-#include "hsm-sim/boundary/core_client.h"
+#include "hsm-sim/driver/core_client.h"
 #include "keyring/store/store.h"
 
 #include "appliance/task/poison.h"

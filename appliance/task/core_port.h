@@ -5,7 +5,7 @@
 #define RINGKEEP_APPLIANCE_TASK_CORE_PORT_H
 
 #include "cluster/cluster.h"
-#include "hsm-sim/boundary/core_client.h"
+#include "hsm-sim/driver/core_client.h"
 
 struct core_port;
 typedef void (*core_port_cb)(void *arg);

@@ -10,7 +10,7 @@
 #include "gateway/api/cache.h"
 #include "gateway/api/fields.h"
 #include "gateway/limits.h"
-#include "gateway/writer.h"
+#include "gateway/common/writer.h"
 #include "http/http.h"
 
 #define API_PREFIX "/v1/"

@@ -7,7 +7,7 @@
 
 #include "hsm-sim/limits.h"
 #include "hsm-sim/module/interpreter.h"
-#include "hsm-sim/module/message.h"
+#include "hsm-sim/boundary/module_message.h"
 
 /* One call of a module. */
 struct module_run {

@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "hsm-sim/exit.h"
-#include "hsm-sim/boundary/sandbox_module.h"
+#include "hsm-sim/module/sandbox_module.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/module/imports.h"
 

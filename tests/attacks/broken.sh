@@ -39,25 +39,25 @@ EOF
         echo "ok attacks-broken $name"
     fi
 }
-broken 1 hsm_attacks_objects '*/row_01*' hsm-sim/object/bounds.c \
+broken 1 hsm_attacks_objects '*/row_01*' hsm-sim/core/object/bounds.c \
     'if ((o->usage & ~WRAPS) != 0 || !may_wrap(o)) {' 'if (!may_wrap(o)) {'
-broken 11 hsm_attacks_objects '*/row_11*' hsm-sim/worker/wrap.c \
+broken 11 hsm_attacks_objects '*/row_11*' hsm-sim/core/worker/wrap.c \
     'k->class == SEAL_CLASS_PUBLIC || (l->info.flags & SEAL_WRAP_WITH_TRUSTED) != 0;' 'k->class == SEAL_CLASS_PUBLIC;'
-broken 12 hsm_attacks_objects '*/row_12*' hsm-sim/worker/derive.c \
+broken 12 hsm_attacks_objects '*/row_12*' hsm-sim/core/worker/derive.c \
     'if ((k->flags & SEAL_SENSITIVE) != 0 || (k->flags & SEAL_EXTRACTABLE) == 0 ||' 'if ('
-broken 16 hsm_attacks_wrapping '*/row_16*' hsm-sim/object/object.c \
+broken 16 hsm_attacks_wrapping '*/row_16*' hsm-sim/core/object/object.c \
     'object_bounds_wraps(o->usage) || o->origin == OBJECT_UNWRAPPED' 'object_bounds_wraps(o->usage)'
-broken 19 hsm_attacks_wrapping '*/row_19*' hsm-sim/worker/wrap.c \
+broken 19 hsm_attacks_wrapping '*/row_19*' hsm-sim/core/worker/wrap.c \
     'if (strength_of(k, r) <' 'if (strength_of(k, r) + 1000u <'
 # Not row 21: a derivation's least size and the least size of a generic secret both refuse it.
-broken 28 hsm_attacks_wrapping '*/row_28*' hsm-sim/worker/guess.c \
+broken 28 hsm_attacks_wrapping '*/row_28*' hsm-sim/core/worker/guess.c \
     'if (++g->count >= LIMIT_GUESSES) {' 'if (++g->count >= LIMIT_GUESSES * 1000u) {'
-broken 31 hsm_attacks_objects '*/row_31*' hsm-sim/worker/use.c \
+broken 31 hsm_attacks_objects '*/row_31*' hsm-sim/core/worker/use.c \
     'return wants_authorization(u->info, act->op) ?' 'return wants_authorization(u->info, act->op) && act->authorization.size != 0 ?'
-broken 36 hsm_attacks_wrapping '*/row_36_a_padding*' hsm-sim/mechanism/mechanism.c \
+broken 36 hsm_attacks_wrapping '*/row_36_a_padding*' hsm-sim/core/mechanism/mechanism.c \
     'row->op[op] == mech_cbc_pad_decrypt;' 'row->op[op] == mech_cbc_decrypt;'
-broken 40 hsm_mechanisms '*/gcm_parameters_are_checked' hsm-sim/mechanism/aead.c \
+broken 40 hsm_mechanisms '*/gcm_parameters_are_checked' hsm-sim/core/mechanism/aead.c \
     'if (a->p.gcm_tag_bits < least ||' 'if (a->p.gcm_tag_bits < least / 96u ||'
-broken 41 kat_aes '*/ctr_counter_does_not_wrap' hsm-sim/mechanism/aes.c \
+broken 41 kat_aes '*/ctr_counter_does_not_wrap' hsm-sim/core/mechanism/aes.c \
     '!mechanism_counter_lasts(&p, c->data.size)' 'false'
 exit $failed

@@ -13,10 +13,10 @@ trap 'rm -rf "$scratch"' EXIT
 compile_with() {
     local copy
     copy=$(mktemp -d -p "$scratch") && mkdir -p "$copy/${1%/*}" && sed "$2" "$1" >"$copy/$1" &&
-        LC_ALL=C gcc -std=gnu11 -fsyntax-only -I"$copy" -I. hsm-sim/keymgr/rule_checks.c
+        LC_ALL=C gcc -std=gnu11 -fsyntax-only -I"$copy" -I. hsm-sim/core/keymgr/rule_checks.c
 }
 rejected() { refused_text 1 "error: .*$1" compile_with "${@:2}"; }
-audit=proto/table/audit.def guarded=hsm-sim/approval/guarded.def uses=hsm-sim/approval/key_uses.def
+audit=proto/table/audit.def guarded=hsm-sim/core/approval/guarded.def uses=hsm-sim/core/approval/key_uses.def
 t "the unchanged tables compile" compile_with $audit ''
 t "an operation needs an audit rule" rejected "audit_rule_of_DIGEST' undeclared" $audit '/(DIGEST,/d'
 t "a key manager's operation needs an approval rule" rejected "approval_rule_of_SMK_BACKUP' undeclared" $guarded '/(SMK_BACKUP,/d'

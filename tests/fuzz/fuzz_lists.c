@@ -4,7 +4,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/object/object.h"
+#include "hsm-sim/core/object/object.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"

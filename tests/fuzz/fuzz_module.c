@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/module/imports.h"
-#include "hsm-sim/module/internal.h"
+#include "hsm-sim/core/worker/module_internal.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/fixture/worker.h"
 

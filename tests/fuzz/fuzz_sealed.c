@@ -4,8 +4,8 @@
  * back to the same bytes. */
 #include <string.h>
 
-#include "hsm-sim/state/state.h"
-#include "hsm-sim/object/wrapping.h"
+#include "hsm-sim/core/state/state.h"
+#include "hsm-sim/core/object/wrapping.h"
 #include "proto/envelope.h"
 #include "sks/attributes.h"
 #include "sks/clone.h"

@@ -3,8 +3,8 @@
  * hostile client or core could, so that the parsers behind the tag see it. */
 #include <string.h>
 
-#include "hsm-sim/stc/gate.h"
-#include "hsm-sim/stc/identities.h"
+#include "hsm-sim/core/stc/gate.h"
+#include "hsm-sim/core/state/stc_identities.h"
 #include "tests/fuzz/fuzz.h"
 
 static const uint8_t zeros[128];

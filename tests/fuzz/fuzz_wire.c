@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hsm-sim/keymgr/keymgr.h"
+#include "hsm-sim/core/keymgr/keymgr.h"
 #include "tests/fuzz/fuzz.h"
 
 static void request(struct bytes b)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs the key manager and a worker in the caller's process (core_local.h). Calls are encoded when
  * submitted and decoded when run, so the wire format is exercised too. Single-threaded. */
-#include "hsm-sim/keymgr/keymgr.h"
+#include "hsm-sim/core/keymgr/keymgr.h"
 #include "tests/lib/core_local.h"
 
 #include <assert.h>
@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "sks/record.h"
 #include "tests/lib/cheap_scrypt.h"
 

@@ -4,7 +4,7 @@
 #ifndef RINGKEEP_TESTS_LIB_CORE_LOCAL_H
 #define RINGKEEP_TESTS_LIB_CORE_LOCAL_H
 
-#include "hsm-sim/boundary/core_client.h"
+#include "hsm-sim/driver/core_client.h"
 
 struct core_local;
 /* state_dir: an existing directory for the core's state. Replies come when

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#include "hsm-sim/state/memory.h"
+#include "hsm-sim/core/state/memory.h"
 
 void keymgr_test_policy(struct keymgr *k, unsigned number, uint32_t value)
 {

@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_TESTS_LIB_KEYMGR_HOOKS_H
 #define RINGKEEP_TESTS_LIB_KEYMGR_HOOKS_H
 
-#include "hsm-sim/keymgr/keymgr.h"
+#include "hsm-sim/core/keymgr/keymgr.h"
 #include "sks/smk/smk.h"
 
 /* Exposes a cluster key, to build data that no operation produces (a membership list that lacks a

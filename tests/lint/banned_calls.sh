@@ -24,7 +24,7 @@ renames=(
     ':!appliance/backup/make.c'            # holds a lock on its partial file, and learns the final name last
     ':!appliance/backup/partial_restore.c' # the name of a marker records the state of a restore
     ':!client/cli/command/client_setup.c'  # moves an old configuration aside
-    ':!hsm-sim/keymgr/process.c'           # moves a damaged audit log aside
+    ':!hsm-sim/core/keymgr/process.c'           # moves a damaged audit log aside
 )
 ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/file.c' "${renames[@]}"
 ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/file.c'

@@ -31,25 +31,25 @@ cluster/transfer
 cluster/join
 cluster
 hsm-sim/audit hsm-sim/boundary hsm-sim/object hsm-sim/mechanism hsm-sim/multibuf
-hsm-sim/state hsm-sim/stc/identities.c hsm-sim/ped/lifetime.c
+hsm-sim/state hsm-sim/core/state/stc_identities.c hsm-sim/core/state/ped_lifetime.c
 hsm-sim/login hsm-sim/member hsm-sim/tamper hsm-sim/approval hsm-sim/ped hsm-sim/stc
 hsm-sim/masking
 hsm-sim/ca
 hsm-sim/rollover
-hsm-sim/keymgr hsm-sim/module/registry.c
-hsm-sim/run_child.c
-hsm-sim/worker hsm-sim/module hsm-sim/approval/key.c hsm-sim/stc/tunnel.c
+hsm-sim/keymgr hsm-sim/core/keymgr/module_registry.c
+hsm-sim/launcher/run_child.c
+hsm-sim/worker hsm-sim/module hsm-sim/core/worker/approval.c hsm-sim/core/worker/stc_tunnel.c
 hsm-sim
 appliance/task
 appliance/state
 appliance/ssh
 appliance/listener
 appliance/request appliance/object appliance/masking appliance/stc appliance/rollover appliance/module \
-    appliance/approval/obtain.c appliance/approval/tally.c
+    appliance/state/approval_obtain.c appliance/state/approval_tally.c
 appliance/periodic
 appliance/admin appliance/account appliance/backup appliance/approval appliance/ca appliance/partition appliance/ped \
-    appliance/module/commands.c appliance/console/commands.c appliance/console/passwords.c \
-    appliance/console/lookup.c appliance/console/sessions.c
+    appliance/module/commands.c appliance/console_session/commands.c appliance/command/console_passwords.c \
+    appliance/console_session/lookup.c appliance/console_session/sessions.c
 appliance/monitoring
 appliance/rest
 appliance/console
@@ -58,7 +58,7 @@ appliance/snmp
 appliance
 client/base
 client/link client/stc
-client client/ha client/named client/stc/identities.c
+client client/ha client/named client/stc_identities.c
 client/pkcs11 client/pkcs11/object client/pkcs11/operation
 client/cli client/cli/command client/cli/key client/cli/backup client/cli/module client/cli/partition client/cli/ped
 gateway gateway/api gateway/auth gateway/kmip gateway/kms gateway/transit

@@ -16,7 +16,7 @@ ALLOWED = {
     "hsm-sim": {"hsm-sim", "base", "proto", "sks"},
     "client": {"client", "base", "proto"},
     "appliance": {"appliance", "base", "http", "proto", "sks", "keyring", "raft-glue", "cluster",
-                  "hsm-sim/boundary/core_client.h"},
+                  "hsm-sim/driver/core_client.h"},
     "gateway": {"gateway", "base", "http", "proto", "client"},
     "bench": {"bench", "base", "proto", "client"},
 }

@@ -30,7 +30,7 @@ RETIRED = {
 PATTERN = re.compile(r"(?<![\w/.$-])(?:" + "|".join(f"({p})" for p in RETIRED) + r")(?![\w/-]|\.\w)", re.IGNORECASE)
 PRODUCT = ("appliance/", "base/", "client/", "cluster/", "gateway/", "hsm-sim/", "http/", "keyring/", "proto/", "raft-glue/", "sks/")
 # The texts of audit records are stored, and auditors search for them.
-STORED = ("proto/table/audit.def", "hsm-sim/state/events.c")
+STORED = ("proto/table/audit.def", "hsm-sim/core/state/events.c")
 # Files that packages install under their released names.
 INSTALLED = ("deploy/package/",)
 C_TOKEN = re.compile(r"/\*.*?\*/|//[^\n]*|'(?:[^'\\\n]|\\.)+'|(\"(?:[^\"\\\n]|\\.)*\")", re.DOTALL)

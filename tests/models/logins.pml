@@ -7,7 +7,7 @@
  *   hand_on, count_wrong, give_up   appliance/request/login.c
  *   is_first                        logins_enter, appliance/state/logins.c, and check_room
  *   begin, compare_*                keymgr_count_begin, keymgr_job_compare and keymgr_count_end,
- *                                   hsm-sim/login/job.c
+ *                                   hsm-sim/core/login/job.c
  *
  * A slot is a login in progress. Commands are committed by a majority, which a member may fail to
  * reach. Any step may be delayed or never happen. There are three scenarios:

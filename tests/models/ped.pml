@@ -5,11 +5,11 @@
  * consent to that request, for its requester, and once; two honest holders must always suffice.
  *
  *   model      code
- *   open       ped_ask, hsm-sim/ped/requests.c
+ *   open       ped_ask, hsm-sim/core/ped/requests.c
  *   answer     cli_ped_present, client/cli/ped/present.c
- *   deliver    take_share, hsm-sim/ped/requests.c
- *   use        ped_officer_login and ped_permits, hsm-sim/ped/login.c
- *   reenroll   finish_enroll, hsm-sim/ped/change.c */
+ *   deliver    take_share, hsm-sim/core/ped/requests.c
+ *   use        ped_officer_login and ped_permits, hsm-sim/core/login/ped_login.c
+ *   reenroll   finish_enroll, hsm-sim/core/login/ped_change.c */
 
 /* Bugs: tests/e2e/spin_models.sh switches on one after the other, and each must be found. */
 #define unbound_answer 1  /* an answer opens for any request */

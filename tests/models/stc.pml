@@ -5,8 +5,8 @@
  *
  *   model            code
  *   hello, finish    stc_hello_make and stc_accept_check, proto/stc/handshake.c
- *   open             keymgr_stc_open, hsm-sim/stc/channels.c
- *   deliver          worker_stc_open, hsm-sim/stc/tunnel.c
+ *   open             keymgr_stc_open, hsm-sim/core/login/stc_channels.c
+ *   deliver          worker_stc_open, hsm-sim/core/worker/stc_tunnel.c
  *
  * A key share is named by its owner, and a channel's keys by the two shares. The client opens twice,
  * as for a failover. Besides the ticket, the daemon has one of these:

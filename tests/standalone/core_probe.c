@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "hsm-sim/boundary/core_client.h"
+#include "hsm-sim/driver/core_client.h"
 #include "proto/envelope.h"
 #include "tests/lib/classical_envelope.h"
 

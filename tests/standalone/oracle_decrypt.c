@@ -18,8 +18,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "hsm-sim/mechanism/fastkey.h"
-#include "hsm-sim/mechanism/selftest_key.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
+#include "hsm-sim/core/mechanism/selftest_key.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/timing.h"

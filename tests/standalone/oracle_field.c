@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks the multiplication of hsm-sim/mechanism/field.c: its products equal OpenSSL's, and it
+/* Checks the multiplication of hsm-sim/core/mechanism/field.c: its products equal OpenSSL's, and it
  * takes the same time for a zero operand as for a random one.
  *
  *     oracle_field [samples]
@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/crypt/scoped.h"
-#include "hsm-sim/mechanism/internal.h"
+#include "hsm-sim/core/mechanism/internal.h"
 #include "tests/lib/timing.h"
 
 #define BITS (8u * MECH_BLOCK)

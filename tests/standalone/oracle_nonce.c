@@ -27,7 +27,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hsm-sim/mechanism/fastkey.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/fixture/multibuf.h"
 #include "tests/lib/timing.h"

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "base/crypt/crypt.h"
-#include "hsm-sim/mechanism/fastkey.h"
-#include "hsm-sim/mechanism/selftest_key.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
+#include "hsm-sim/core/mechanism/selftest_key.h"
 #include "tests/lib/timing.h"
 
 #define K 256u

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "appliance/listener/server.h"
-#include "hsm-sim/boundary/core_client.h"
+#include "hsm-sim/driver/core_client.h"
 #include "proto/frame.h"
 
 #include <client.pb-c.h>

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Prints the answers of hsm-sim/multibuf/selftest.c, computed with Python's integers alone."""
+"""Prints the answers of hsm-sim/core/multibuf/selftest.c, computed with Python's integers alone."""
 import hashlib
 
 LANES = 8

@@ -10,7 +10,7 @@
 #include "base/crypt/x509.h"
 #include "client/cli/attempts.h"
 #include "client/config.h"
-#include "client/stc/identities.h"
+#include "client/stc_identities.h"
 
 #define FILE_MAX 65536u
 #define HEX (2 * STC_FINGERPRINT + 1)

@@ -297,7 +297,7 @@ static int run_once(struct p11_session *s,
 }
 
 /* After several padding errors a core delays all of this login's decryptions, even valid ones
- * (hsm-sim/worker/guess.c). An application would mistake that refusal for a broken token. */
+ * (hsm-sim/core/worker/guess.c). An application would mistake that refusal for a broken token. */
 static int run(struct p11_session *s,
                const struct p11_work *w,
                struct bytes data,

@@ -5,8 +5,8 @@
 
 #include "tests/lib/fixture/appliance.h"
 
-#include "appliance/account/access.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/access.h"
+#include "appliance/command/handlers.h"
 #include "appliance/limits.h"
 #include "appliance/periodic/client_expiry.h"
 #include "appliance/state/accounts.h"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/crypt/fresh.h"
-#include "hsm-sim/mechanism/fastkey.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
 
 TestSuite(base_copied, .timeout = 120);
 

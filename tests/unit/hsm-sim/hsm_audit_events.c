@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "hsm-sim/audit/event.h"
-#include "hsm-sim/audit/uses.h"
+#include "hsm-sim/core/audit/event.h"
+#include "hsm-sim/core/audit/uses.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 

@@ -8,8 +8,8 @@
 #include <uv.h>
 
 #include "appliance/task/poison.h"
-#include "hsm-sim/boundary/core_client.h"
-#include "hsm-sim/boundary/core_deaths.h"
+#include "hsm-sim/driver/core_client.h"
+#include "hsm-sim/driver/core_deaths.h"
 
 #define TIMEOUT .timeout = 60
 #define WORKERS 2u

@@ -8,7 +8,7 @@
 #include <uv.h>
 
 #include "base/clock.h"
-#include "hsm-sim/boundary/core_client.h"
+#include "hsm-sim/driver/core_client.h"
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/limits.h"
 #include "proto/key/template.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the thread that generates large RSA keys (hsm-sim/worker/generator.h): one key at a time,
+/* Tests the thread that generates large RSA keys (hsm-sim/core/worker/generator.h): one key at a time,
  * the deadline, and what it leaves behind. */
 #include <criterion/criterion.h>
 #include <poll.h>
@@ -7,8 +7,8 @@
 
 #include "base/crypt/crypt.h"
 #include "hsm-sim/limits.h"
-#include "hsm-sim/mechanism/fastkey.h"
-#include "hsm-sim/worker/generator.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
+#include "hsm-sim/core/worker/generator.h"
 
 #define E 65537u
 

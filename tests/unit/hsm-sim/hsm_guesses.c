@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/limits.h"
-#include "hsm-sim/worker/internal.h"
+#include "hsm-sim/core/worker/internal.h"
 
 TestSuite(hsm_guesses, .timeout = 60);
 

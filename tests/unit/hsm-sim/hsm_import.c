@@ -7,7 +7,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/mechanism/fastkey.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
 #include "tests/lib/fixture/worker.h"
 #include "tests/unit/hsm-sim/hsm_templates.h"
 

@@ -5,7 +5,7 @@
 #include <openssl/bn.h>
 #include <string.h>
 
-#include "hsm-sim/mechanism/fastkey.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"

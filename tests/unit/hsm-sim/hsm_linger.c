@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "hsm-sim/limits.h"
-#include "hsm-sim/worker/linger.h"
+#include "hsm-sim/core/worker/linger.h"
 
 #define US UINT64_C(1000)
 #define MOST (LIMIT_RING_LINGER_US * US)

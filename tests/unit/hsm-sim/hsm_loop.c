@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "tests/lib/core_local.h"
-#include "hsm-sim/keymgr/keymgr.h"
+#include "hsm-sim/core/keymgr/keymgr.h"
 #include "hsm-sim/exit.h"
-#include "hsm-sim/worker/loop.h"
+#include "hsm-sim/core/worker/loop.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
 #include "sks/blob.h"

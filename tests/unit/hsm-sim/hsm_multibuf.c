@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/crypt/crypt.h"
-#include "hsm-sim/mechanism/mechanism.h"
+#include "hsm-sim/core/mechanism/mechanism.h"
 #include "tests/lib/fixture/multibuf.h"
 
 #define ROUNDS 32u

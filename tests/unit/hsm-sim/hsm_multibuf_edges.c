@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "base/crypt/crypt.h"
-#include "hsm-sim/multibuf/internal.h"
-#include "hsm-sim/mechanism/mechanism.h"
+#include "hsm-sim/core/multibuf/internal.h"
+#include "hsm-sim/core/mechanism/mechanism.h"
 #include "tests/lib/fixture/multibuf.h"
 
 #define LIMB 52    /* bits, in the library */

@@ -5,8 +5,8 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "hsm-sim/audit/uses.h"
-#include "hsm-sim/worker/gather.h"
+#include "hsm-sim/core/audit/uses.h"
+#include "hsm-sim/core/worker/gather.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/fixture/multibuf.h"

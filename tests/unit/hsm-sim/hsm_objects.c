@@ -5,11 +5,11 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/audit/record.h"
+#include "hsm-sim/core/audit/record.h"
 #include "proto/core.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/search.h"
-#include "hsm-sim/object/rules.h"
+#include "hsm-sim/core/object/rules.h"
 #include "tests/lib/fixture/worker.h"
 #include "tests/unit/hsm-sim/hsm_templates.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/random.h"
-#include "hsm-sim/mechanism/mechanism.h"
+#include "hsm-sim/core/mechanism/mechanism.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "sks/continuation.h"

@@ -5,7 +5,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/worker/policy.h"
+#include "hsm-sim/core/worker/policy.h"
 #include "proto/key/mechanism.h"
 #include "tests/lib/fixture/worker.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests ML-KEM, ML-DSA and SLH-DSA keys in a worker: generation, compact sealing, use and wrapping.
  * Also tests the errors of a core that lacks these algorithms. */
-#include "hsm-sim/mechanism/internal.h"
-#include "hsm-sim/object/bounds.h"
-#include "hsm-sim/object/wrapping.h"
+#include "hsm-sim/core/mechanism/internal.h"
+#include "hsm-sim/core/object/bounds.h"
+#include "hsm-sim/core/object/wrapping.h"
 #include "tests/unit/hsm-sim/hsm_pqc.h"
 
 TestSuite(hsm_pqc, .init = begin, .fini = end, .timeout = 120);

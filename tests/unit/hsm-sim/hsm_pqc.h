@@ -7,7 +7,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/worker/internal.h"
+#include "hsm-sim/core/worker/internal.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/fixture/worker.h"

@@ -2,7 +2,7 @@
 /* Checks that the largest derived keys and EC pairs fit the ring slot that the daemon chooses. */
 #include <criterion/criterion.h>
 
-#include "hsm-sim/boundary/core_costs.h"
+#include "hsm-sim/driver/core_costs.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/fixture/worker.h"

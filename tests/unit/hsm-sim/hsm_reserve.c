@@ -2,7 +2,7 @@
 /* Tests how much of a worker's time is reserved for an interactive client, using simulated time. */
 #include <criterion/criterion.h>
 
-#include "hsm-sim/boundary/core_reserve.h"
+#include "hsm-sim/driver/core_reserve.h"
 #include "hsm-sim/limits.h"
 
 #define US UINT64_C(1000)

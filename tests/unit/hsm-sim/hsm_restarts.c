@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "hsm-sim/limits.h"
-#include "hsm-sim/run_health.h"
+#include "hsm-sim/launcher/run_health.h"
 
 #define START 1000u
 

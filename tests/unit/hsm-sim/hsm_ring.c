@@ -10,7 +10,7 @@
 #include <uv.h>
 
 #include "base/syserr.h"
-#include "hsm-sim/boundary/core_client.h"
+#include "hsm-sim/driver/core_client.h"
 #include "hsm-sim/limits.h"
 #include "tests/lib/ring_hooks.h"
 

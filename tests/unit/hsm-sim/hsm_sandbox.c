@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's sandbox (hsm-sim/boundary/sandbox.h). */
+/* The core's sandbox (hsm-sim/core/sandbox/sandbox.h). */
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <sched.h>
@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
-#include "hsm-sim/boundary/sandbox.h"
+#include "hsm-sim/core/sandbox/sandbox.h"
 
 static void *begin(void *arg)
 {

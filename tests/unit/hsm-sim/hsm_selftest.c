@@ -5,8 +5,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "hsm-sim/mechanism/selftest.h"
-#include "hsm-sim/worker/internal.h"
+#include "hsm-sim/core/mechanism/selftest.h"
+#include "hsm-sim/core/worker/internal.h"
 #include "tests/lib/fixture/worker.h"
 
 TestSuite(hsm_selftest, .timeout = 30);

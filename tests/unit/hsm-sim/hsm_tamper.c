@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "base/tpm.h"
-#include "hsm-sim/state/memory.h"
-#include "hsm-sim/state/state.h"
-#include "hsm-sim/tamper/tamper.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/state.h"
+#include "hsm-sim/core/tamper/tamper.h"
 #include "tests/lib/fixture/keymgr.h"
 
 #define STRING "0123456789abcdef0123456789abcdef"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The forms of wrapped keys by themselves (hsm-sim/object/wrapping.h). */
+/* The forms of wrapped keys by themselves (hsm-sim/core/object/wrapping.h). */
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/object/wrapping.h"
+#include "hsm-sim/core/object/wrapping.h"
 
 /* Found by fuzz_sealed: zero bytes behind the padding were no part of what was decoded. */
 Test(hsm_wrapping, a_whole_key_has_one_encoding, .timeout = 10)

@@ -9,8 +9,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hsm-sim/boundary/sandbox_module.h"
-#include "hsm-sim/module/internal.h"
+#include "hsm-sim/module/sandbox_module.h"
+#include "hsm-sim/core/worker/module_internal.h"
 #include "proto/key/container.h"
 #include "sks/attributes.h"
 #include "sks/continuation.h"

@@ -8,8 +8,8 @@
 #include "base/crypt/x509.h"
 #include "client/stc/known.h"
 #include "client/stc/plan.h"
-#include "hsm-sim/stc/gate.h"
-#include "hsm-sim/stc/identities.h"
+#include "hsm-sim/core/stc/gate.h"
+#include "hsm-sim/core/state/stc_identities.h"
 #include "proto/policy.h"
 #include "tests/vectors/stc.inc"
 

@@ -13,8 +13,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "appliance/account/access.h"
-#include "hsm-sim/worker/worker.h"
+#include "appliance/command/access.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/policy.h"

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "hsm-sim/approval/spent.h"
-#include "hsm-sim/approval/text.h"
+#include "hsm-sim/core/quorum/spent.h"
+#include "hsm-sim/core/quorum/text.h"
 #include "hsm-sim/limits.h"
 #include "sks/continuation.h"
 #include "tests/lib/fixture/keymgr.h"

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hsm-sim/audit/slot.h"
+#include "hsm-sim/core/audit/slot.h"
 #include "hsm-sim/limits.h"
 #include "proto/audit/audit.h"
 #include "proto/policy.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hsm-sim/audit/slot.h"
+#include "hsm-sim/core/audit/slot.h"
 #include "hsm-sim/limits.h"
 #include "proto/audit/classes.h"
 #include "tests/lib/fixture/keymgr.h"

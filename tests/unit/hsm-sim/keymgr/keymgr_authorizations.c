@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "hsm-sim/limits.h"
-#include "hsm-sim/state/grants.h"
+#include "hsm-sim/core/state/grants.h"
 #include "tests/lib/fixture/keymgr.h"
 
 TestSuite(keymgr_authorizations, .timeout = 120);

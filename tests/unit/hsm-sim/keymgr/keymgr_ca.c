@@ -5,7 +5,7 @@
 
 #include "base/crypt/x509_chain.h"
 #include "base/crypt/x509_spki.h"
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "sks/ca_rotation.h"
 #include "sks/domain.h"
 #include "tests/lib/fixture/keymgr.h"

@@ -5,7 +5,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "proto/envelope_purpose.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/policy.h"
 #include "proto/key/template.h"

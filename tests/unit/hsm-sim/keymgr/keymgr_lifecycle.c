@@ -4,8 +4,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/state/state.h"
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/state/state.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/migration.h"
 #include "proto/envelope_purpose.h"

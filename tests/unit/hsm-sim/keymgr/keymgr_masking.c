@@ -4,7 +4,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "proto/domain_secret.h"
 #include "proto/envelope.h"
 #include "proto/key/container.h"

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/state/time.h"
+#include "hsm-sim/core/state/time.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/migration.h"
 #include "proto/policy.h"

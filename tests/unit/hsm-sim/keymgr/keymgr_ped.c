@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/limits.h"
-#include "hsm-sim/tamper/tamper.h"
+#include "hsm-sim/core/tamper/tamper.h"
 #include "proto/ped/key_file.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/keymgr_hooks.h"
@@ -332,11 +332,11 @@ Test(ped, every_operation_of_an_officer_has_a_scope)
 {
     bool listed[CORE_COMMAND_NUMBERS] = { false };
 #define SCOPE(command, role, operation, text) listed[CORE_##operation] = true;
-#include "hsm-sim/ped/scopes.def"
+#include "hsm-sim/core/ped/scopes.def"
     for (unsigned n = 0; n < CORE_COMMAND_NUMBERS; n++) {
         const struct core_command_row *row = core_command_find(n);
         if (row != NULL && (row->roles & ROLES_CORE) != 0) {
-            cr_expect(listed[n], "add %s to hsm-sim/ped/scopes.def", row->name);
+            cr_expect(listed[n], "add %s to hsm-sim/core/ped/scopes.def", row->name);
         }
     }
 }

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "hsm-sim/state/policy.h"
+#include "hsm-sim/core/state/policy.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/keymgr_hooks.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "sks/smk/rollover.h"

@@ -7,7 +7,7 @@
 
 #include "base/crypt/digest.h"
 #include "hsm-sim/limits.h"
-#include "hsm-sim/state/state.h"
+#include "hsm-sim/core/state/state.h"
 
 TestSuite(keymgr_state, .timeout = 120);
 

@@ -6,9 +6,9 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/audit/uses.h"
+#include "hsm-sim/core/audit/uses.h"
 #include "hsm-sim/limits.h"
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
 #include "sks/blob.h"

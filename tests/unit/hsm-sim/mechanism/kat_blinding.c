@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "hsm-sim/limits.h"
-#include "hsm-sim/mechanism/fastkey.h"
-#include "hsm-sim/mechanism/selftest_key.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
+#include "hsm-sim/core/mechanism/selftest_key.h"
 
 #define K 256u
 #define USES 70u /* more than two renewals */

@@ -7,7 +7,7 @@
 #include <openssl/hmac.h>
 #include <string.h>
 
-#include "hsm-sim/mechanism/internal.h"
+#include "hsm-sim/core/mechanism/internal.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"

@@ -6,7 +6,7 @@
 
 #include "base/crypt/digest.h"
 #include "client/pkcs11/p11.h"
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "tests/lib/vectors.h"
 #include "tests/lib/fixture/worker.h"
 

@@ -6,7 +6,7 @@
 #include <openssl/bn.h>
 #include <string.h>
 
-#include "hsm-sim/mechanism/mechanism.h"
+#include "hsm-sim/core/mechanism/mechanism.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/fixture/worker.h"

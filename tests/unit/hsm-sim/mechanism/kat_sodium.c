@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/crypt/crypt.h"
-#include "hsm-sim/mechanism/sodium.h"
+#include "hsm-sim/core/fastkey/sodium.h"
 
 static struct sodium *sodium;
 

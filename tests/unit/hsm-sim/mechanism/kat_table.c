@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "client/pkcs11/p11.h"
-#include "hsm-sim/mechanism/mechanism.h"
+#include "hsm-sim/core/mechanism/mechanism.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/unit_source.h"
@@ -87,7 +87,7 @@ Test(kat_table, a_number_finds_its_row)
     cr_expect_null(mechanism_find(CKM_RSA_PKCS | UINT64_C(1) << 32));
 }
 
-/* K has the mechanisms of a key that wraps in this order (hsm-sim/object/bounds.c). */
+/* K has the mechanisms of a key that wraps in this order (hsm-sim/core/object/bounds.c). */
 Test(kat_table, rows_that_wrap_ascend)
 {
     size_t count = 0;

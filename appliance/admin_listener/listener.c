@@ -1,0 +1,376 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The table of administrative commands and their listeners: one reserved for root, so that nobody
+ * else can use up its connection slots, and those for accounts over SSH and HTTPS. Loop thread,
+ * except for admin_listener_connect. */
+#include "appliance/admin_listener/listener.h"
+
+#include <arpa/inet.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "appliance/command/access.h"
+#include "appliance/admin_listener/slots.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
+#include "appliance/limits.h"
+#include "appliance/ssh/user_list.h"
+#include "appliance/state/accounts.h"
+#include "base/log.h"
+#include "base/syserr.h"
+
+#include <admin.pb-c.h>
+
+/* The minimum states that admin.def can require. */
+enum needs {
+    NEEDS_ANY = CORE_UNINITIALISED,
+    NEEDS_INITIALISED = CORE_INITIALISED,
+    NEEDS_MEMBER = CORE_MEMBER,
+    NEEDS_AUTHORIZED = CORE_AUTHORIZED
+};
+
+#define READS(handler) true, NULL
+#define ACTS(handler) false, NULL
+#define DESTROYS(handler) false, handler##_preview
+static const struct admin_row rows[] = {
+#define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
+    { command, handler, (enum core_state)NEEDS_##state, ACCESS_##may, logins, help, does(handler) },
+#include "proto/table/admin.def"
+};
+
+/* Somebody whom another thread lets in. */
+struct guest {
+    struct guest *next;
+    struct admin_who who;
+    int fd;
+};
+
+struct admin_listener {
+    struct appliance *a;
+    struct server *root, *accounts, *https;
+    uv_async_t wake;
+    unsigned parts;              /* of the four above, not yet closed */
+    const struct admin_who *now; /* whose connection is being taken in; NULL: it came by itself */
+    uint64_t uses;               /* counts connections and frames, for struct slot */
+    pthread_mutex_t lock;        /* around the next two */
+    struct guest *guests;
+    unsigned waiting;
+};
+
+const struct admin_row *admin_listener_rows(size_t *count)
+{
+    *count = sizeof rows / sizeof rows[0];
+    return rows;
+}
+
+const struct admin_row *admin_listener_find(const char *command)
+{
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (strcmp(rows[i].command, command) == 0) {
+            return &rows[i];
+        }
+    }
+    return NULL;
+}
+
+/* -- connections -------------------------------------------------------------------------- */
+
+static struct server *server_of(const struct admin_listener *d, const struct admin_who *who)
+{
+    return who->kind == ADMIN_HTTPS ? d->https : d->accounts;
+}
+
+/* A refused connection takes no slot. It stays for LIMIT_HANDSHAKE_MS at most, and its requests are
+ * answered with the refusal. */
+static enum err take_in(struct admin_listener *d,
+                        struct server_conn *conn,
+                        const struct admin_who *who)
+{
+    struct slot *slot = malloc(sizeof *slot);
+    if (slot == NULL) {
+        return ERR_NOMEM;
+    }
+    *slot = (struct slot){ .who = *who, .used = ++d->uses };
+    server_set_user(conn, slot);
+    return who->refusal != NULL ? ERR_OK : server_know(conn);
+}
+
+/* The kernel has said who it is. */
+static enum err on_root(void *arg, struct server_conn *conn)
+{
+    static const struct admin_who root = { .account = "root",
+                                           .origin = "local",
+                                           .kind = ADMIN_LOCAL };
+    return take_in(arg, conn, &root);
+}
+
+/* At the local socket the kernel says which user it is, the state which account that is, and
+ * root's list of users whether this machine agrees. */
+static enum err find_user(const struct admin_listener *d,
+                          const struct server_conn *conn,
+                          struct admin_who *who)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    unsigned uid = 0, gid = 0;
+    *who = (struct admin_who){ .origin = "ssh", .kind = ADMIN_SSH };
+    TRY(server_peer_ids(conn, &uid, &gid));
+    if (uid < ACCOUNT_UID_FIRST || uid >= ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS) {
+        return ERR_NOTFOUND;
+    }
+    TRY(store_view_open(d->a->store, &view));
+    const enum err e = accounts_by_uid(view, uid, who->account);
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    who->number = uid - ACCOUNT_UID_FIRST;
+    if (e == ERR_NOTFOUND || !ssh_users_is_user(who->account, uid, gid)) {
+        (void)snprintf(who->account, sizeof who->account, "#%u", uid);
+        (void)snprintf(who->origin, sizeof who->origin, "local");
+        who->refusal = "this user has no account: it was deleted, or ringkeep-people did not set "
+                       "up this SSH login (docs/operations/accounts.md)";
+    }
+    return ERR_OK;
+}
+
+static enum err on_account(void *arg, struct server_conn *conn)
+{
+    struct admin_listener *d = arg;
+    struct admin_who who;
+    if (d->now != NULL) {
+        who = *d->now;
+    } else {
+        TRY(find_user(d, conn, &who));
+    }
+    TRY(who.refusal != NULL ? ERR_OK : slots_make_room(server_of(d, &who), d->a->store, &who));
+    return take_in(d, conn, &who);
+}
+
+static void note_address(struct admin_who *who, const char *text)
+{
+    uint8_t address[16] = { [10] = 0xff, [11] = 0xff };
+    if (inet_pton(AF_INET, text, address + 12) == 1 || inet_pton(AF_INET6, text, address) == 1) {
+        memcpy(who->address, address, sizeof address);
+        (void)snprintf(who->origin, sizeof who->origin, "ssh %.46s", text);
+    }
+}
+
+/* Only the first report counts: what follows may come from the user, through `relay`. What is no
+ * plain key, such as a certificate, gets an id that no account has. */
+static void note_key(struct admin_who *who, const char *text)
+{
+    struct account_ssh_key key;
+    const char *why = NULL;
+    if (!who->has_key && account_ssh_key_parse(text, &key, &why) == ERR_OK) {
+        memcpy(who->key, key.id, sizeof who->key);
+    }
+    who->has_key = true;
+}
+
+/* An account's shell passes on what sshd told it, in frames without an answer. The address is for
+ * the log alone, and the key can only restrict the connection. */
+static void note_origin(struct admin_who *who, const struct frame *frame)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    void *message = NULL;
+    if (message_unpack(&ringkeep__admin_request__descriptor, frame->payload, &arena, &message) !=
+        ERR_OK) {
+        return;
+    }
+    const Ringkeep__AdminRequest *m = message;
+    if (m->n_arguments != 1 || m->arguments[0]->text == NULL || who->refusal != NULL) {
+        return;
+    }
+    if (strcmp(m->arguments[0]->name, "key") == 0) {
+        note_key(who, m->arguments[0]->text);
+    } else {
+        note_address(who, m->arguments[0]->text);
+    }
+}
+
+static void on_frame(void *arg, struct server_conn *conn, const struct frame *frame)
+{
+    struct admin_listener *d = arg;
+    struct slot *slot = server_user(conn);
+    struct admin_who *who = &slot->who;
+    slot->used = ++d->uses;
+    if (frame->type == FRAME_ADMIN && frame->request == 0 && who->kind == ADMIN_SSH) {
+        note_origin(who, frame);
+        return;
+    }
+    if (frame->type != FRAME_ADMIN) {
+        log_security("admin", who->account, "message type not accepted by this listener",
+                     err_name(ERR_UNSUPPORTED));
+        server_end(conn);
+        return;
+    }
+    admin_request_begin(d->a, conn, frame);
+}
+
+static void on_free(void *arg, struct server_conn *conn)
+{
+    (void)arg;
+    free(server_user(conn));
+}
+
+/* -- guests --------------------------------------------------------------------------------- */
+
+/* False: too many wait. */
+static bool add_guest(struct admin_listener *d, struct guest *g)
+{
+    (void)pthread_mutex_lock(&d->lock);
+    const bool room = d->waiting < LIMIT_ADMIN_CONNECTIONS;
+    if (room) {
+        g->next = d->guests;
+        d->guests = g;
+        d->waiting++;
+    }
+    (void)pthread_mutex_unlock(&d->lock);
+    return room;
+}
+
+enum err admin_listener_connect(struct admin_listener *d, const struct admin_who *who, int *fd)
+{
+    int pair[2];
+    struct guest *g = calloc(1, sizeof *g);
+    if (g == NULL || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
+        free(g);
+        return ERR_NOMEM;
+    }
+    *g = (struct guest){ .who = *who, .fd = pair[0] };
+    if (!add_guest(d, g)) {
+        (void)close(pair[0]);
+        (void)close(pair[1]);
+        free(g);
+        return ERR_BUSY;
+    }
+    (void)uv_async_send(&d->wake);
+    *fd = pair[1];
+    return ERR_OK;
+}
+
+static struct guest *take_guests(struct admin_listener *d)
+{
+    (void)pthread_mutex_lock(&d->lock);
+    struct guest *all = d->guests;
+    d->guests = NULL;
+    d->waiting = 0;
+    (void)pthread_mutex_unlock(&d->lock);
+    return all;
+}
+
+static void on_wake(uv_async_t *wake)
+{
+    struct admin_listener *d = wake->data;
+    for (struct guest *g = take_guests(d), *next = NULL; g != NULL; g = next) {
+        next = g->next;
+        d->now = &g->who;
+        if (server_adopt(server_of(d, &g->who), g->fd) != ERR_OK) { /* the other end sees the end */
+            log_warn("admin listener: out of memory for a connection of %s", g->who.account);
+        }
+        d->now = NULL;
+        free(g);
+    }
+}
+
+/* -- opening and closing the listeners ---------------------------------------------------- */
+
+static void on_part_end(void *arg)
+{
+    struct admin_listener *d = arg;
+    if (--d->parts > 0) {
+        return;
+    }
+    for (struct guest *g = take_guests(d), *next = NULL; g != NULL; g = next) {
+        next = g->next;
+        (void)close(g->fd);
+        free(g);
+    }
+    (void)pthread_mutex_destroy(&d->lock);
+    free(d);
+}
+
+static void on_wake_closed(uv_handle_t *handle)
+{
+    on_part_end(handle->data);
+}
+
+static enum err open_server(struct admin_listener *d, bool root, struct server **out)
+{
+    const struct server_options options = { .loop = d->a->loop,
+                                            .clock = d->a->clock,
+                                            .name = root ? "admin listener" : "account listener",
+                                            .connections = LIMIT_ADMIN_CONNECTIONS,
+                                            .strangers = LIMIT_ADMIN_CONNECTIONS,
+                                            .frame_limit = LIMIT_FRAME_ADMIN,
+                                            .any_user = !root,
+                                            .handlers = { root ? on_root : on_account, on_frame,
+                                                          NULL, on_free, on_part_end, d } };
+    TRY(server_open(&options, out));
+    d->parts++;
+    return ERR_OK;
+}
+
+/* Next to root's socket, in a directory that SSH users may traverse. */
+static enum err listen_local(struct admin_listener *d, const char *path)
+{
+    char directory[SETTINGS_PATH], other[SETTINGS_PATH];
+    struct stat st;
+    TRY(server_listen_local(d->root, path));
+    ssh_users_beside(path, ".", directory);
+    if (stat(directory, &st) == 0 && st.st_uid == geteuid()) {
+        (void)chmod(directory, (st.st_mode & 07777) | S_IXGRP | S_IXOTH);
+    }
+    ssh_users_beside(path, SSH_USERS_SOCKET, other);
+    const enum err e = server_listen_local(d->accounts, other);
+    if (e != ERR_OK) {
+        log_warn("admin listener: cannot create the socket for accounts: %s: %s", other,
+                 e == ERR_CONFIG ? "the path is too long" : syserr_text(e));
+    }
+    return ERR_OK;
+}
+
+enum err admin_listener_open(struct appliance *a, const char *path, struct admin_listener **out)
+{
+    struct admin_listener *d = calloc(1, sizeof *d);
+    if (d == NULL) {
+        return ERR_NOMEM;
+    }
+    d->a = a;
+    d->wake.data = d;
+    (void)pthread_mutex_init(&d->lock, NULL);
+    const int code = uv_async_init(a->loop, &d->wake, on_wake);
+    if (code != 0) {
+        (void)pthread_mutex_destroy(&d->lock);
+        free(d);
+        return syserr_code(code, "create an event descriptor for the admin listener");
+    }
+    d->parts = 1;
+    enum err e = open_server(d, true, &d->root);
+    e = e == ERR_OK ? open_server(d, false, &d->accounts) : e;
+    e = e == ERR_OK ? open_server(d, false, &d->https) : e;
+    e = e == ERR_OK && path != NULL ? listen_local(d, path) : e;
+    if (e != ERR_OK) {
+        admin_listener_close(d);
+        return e;
+    }
+    *out = d;
+    return ERR_OK;
+}
+
+/* The listener is freed when its last connection has closed. */
+void admin_listener_close(struct admin_listener *d)
+{
+    if (d != NULL) {
+        server_close(d->root);
+        server_close(d->accounts);
+        server_close(d->https);
+        uv_close((uv_handle_t *)&d->wake, on_wake_closed);
+    }
+}
+
+struct server *admin_listener_server(struct admin_listener *d)
+{
+    return d->root;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The admin listeners accept the commands of admin.def from root on a local socket, and from
+ * authenticated accounts. Passwords pass through in envelopes sealed to the core. Loop thread,
+ * unless noted. */
+#ifndef RINGKEEP_APPLIANCE_ADMIN_LISTENER_LISTENER_H
+#define RINGKEEP_APPLIANCE_ADMIN_LISTENER_LISTENER_H
+
+#include "appliance/command/who.h"
+#include "appliance/task/appliance.h"
+#include "appliance/listener/server.h"
+
+struct admin_listener;
+struct admin_request;
+
+struct admin_row {
+    const char *command;
+    void (*handler)(struct admin_request *r);
+    enum core_state state;
+    unsigned may; /* built-in roles (appliance/command/access.h) */
+    const char *logins, *help;
+    bool read_only;                           /* it changes nothing */
+    void (*preview)(struct admin_request *r); /* dry run of a destructive command, or NULL */
+};
+const struct admin_row *admin_listener_rows(size_t *count);
+const struct admin_row *admin_listener_find(const char *command); /* NULL: no such command */
+
+/* Listens on settings->socket, and for accounts beside it; path NULL: adopted descriptors only
+ * (tests). */
+enum err admin_listener_open(struct appliance *a,
+                             const char *path,
+                             struct admin_listener **out) MUST_USE;
+void admin_listener_close(struct admin_listener *d);            /* NULL is fine */
+struct server *admin_listener_server(struct admin_listener *d); /* root's */
+
+/* Returns a connected, blocking socket for a caller who has already authenticated as `who`. The
+ * caller exchanges frames of admin.proto on it, as on the local socket, and closes it. End of file
+ * means that the account already has LIMIT_ADMIN_SHARE connections or that the listener has closed.
+ * ERR_BUSY: too many connections await acceptance. Any thread, until admin_listener_close. */
+enum err admin_listener_connect(struct admin_listener *d,
+                                const struct admin_who *who,
+                                int *fd) MUST_USE;
+
+#endif

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Chooses which admin connection to close when a new one needs a slot. Loop thread. */
+#include "appliance/admin_listener/slots.h"
+
+#include <string.h>
+
+#include "appliance/command/access.h"
+#include "appliance/limits.h"
+#include "base/log.h"
+
+struct census {
+    struct server_conn *conn[LIMIT_ADMIN_CONNECTIONS];
+    unsigned count;
+};
+
+/* A connection that could be closed. */
+struct candidate {
+    struct server_conn *conn;
+    bool revoked, idle;
+    unsigned share; /* connections of its account */
+    uint64_t used;
+};
+
+static void count_slot(void *arg, struct server_conn *conn)
+{
+    struct census *c = arg;
+    const struct slot *slot = server_user(conn);
+    if (slot != NULL && slot->who.refusal == NULL && c->count < LIMIT_ADMIN_CONNECTIONS) {
+        c->conn[c->count++] = conn;
+    }
+}
+
+static unsigned share_of(const struct census *c, const char *account)
+{
+    unsigned share = 0;
+    for (unsigned i = 0; i < c->count; i++) {
+        const struct slot *slot = server_user(c->conn[i]);
+        share += strcmp(slot->who.account, account) == 0 ? 1 : 0;
+    }
+    return share;
+}
+
+/* Revoked before valid, idle before busy, then the larger share, then the least recently used. */
+static bool goes_before(const struct candidate *a, const struct candidate *b)
+{
+    if (a->revoked != b->revoked) {
+        return a->revoked;
+    }
+    if (a->idle != b->idle) {
+        return a->idle;
+    }
+    return a->share != b->share ? a->share > b->share : a->used < b->used;
+}
+
+/* An account that has its share replaces only its own connections. A busy connection gives way only
+ * to an account with clearly fewer. NULL: there is none. */
+static struct server_conn *choose(const struct census *c, struct store *store, const char *account)
+{
+    const unsigned own = share_of(c, account);
+    struct candidate best = { .conn = NULL };
+    for (unsigned i = 0; i < c->count; i++) {
+        const struct slot *slot = server_user(c->conn[i]);
+        if (own >= LIMIT_ADMIN_SHARE && strcmp(slot->who.account, account) != 0) {
+            continue;
+        }
+        const struct candidate x = { .conn = c->conn[i],
+                                     .revoked = access_revoked(store, &slot->who),
+                                     .idle = server_held(c->conn[i]) == 0,
+                                     .share = share_of(c, slot->who.account),
+                                     .used = slot->used };
+        const bool may_close = x.revoked || x.idle || x.share > own + 1;
+        if (may_close && (best.conn == NULL || goes_before(&x, &best))) {
+            best = x;
+        }
+    }
+    return best.conn;
+}
+
+enum err slots_make_room(struct server *server, struct store *store, const struct admin_who *who)
+{
+    struct census c = { .count = 0 };
+    server_each(server, count_slot, &c);
+    const bool has_share = share_of(&c, who->account) >= LIMIT_ADMIN_SHARE;
+    if (!has_share && c.count < LIMIT_ADMIN_CONNECTIONS) {
+        return ERR_OK;
+    }
+    /* Each HTTPS connection carries a request, so none of the account's own is left over. */
+    struct server_conn *conn =
+        has_share && who->kind == ADMIN_HTTPS ? NULL : choose(&c, store, who->account);
+    if (conn == NULL) {
+        log_security("admin", who->account,
+                     has_share ? "too many connections of one account" : "too many connections",
+                     err_name(ERR_BUSY));
+        return ERR_BUSY;
+    }
+    const struct slot *slot = server_user(conn);
+    log_info("admin: closed a connection of %s to admit %s", slot->who.account, who->account);
+    server_drop(conn);
+    return ERR_OK;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shares the connection slots of an admin listener among accounts, so that idle or revoked
+ * connections never keep another account out. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_ADMIN_LISTENER_SLOTS_H
+#define RINGKEEP_APPLIANCE_ADMIN_LISTENER_SLOTS_H
+
+#include "appliance/command/who.h"
+#include "appliance/listener/server.h"
+#include "keyring/store/store.h"
+
+/* The server_user of an admin connection. */
+struct slot {
+    struct admin_who who; /* first, so that requests can take server_user as their caller */
+    uint64_t used;        /* higher: it was opened or sent a frame more recently */
+};
+
+/* Closes another connection if `who` would otherwise find no slot. ERR_BUSY: the account has its
+ * share, or nothing can be closed. */
+enum err slots_make_room(struct server *server,
+                         struct store *store,
+                         const struct admin_who *who) MUST_USE;
+
+#endif

@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Authenticates clients by certificate and passes their frames to dispatch.c. An unregistered or
+ * revoked client gets one error reply and is disconnected. Loop thread. */
+#include "appliance/client_listener/listener.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "appliance/limits.h"
+#include "appliance/request/ca.h"
+#include "appliance/request/dispatch.h"
+#include "appliance/request/searches.h"
+#include "appliance/request/security.h"
+#include "base/log.h"
+#include "base/syserr.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
+
+struct client_listener {
+    struct appliance *a;
+    struct server *server;
+    struct searches *searches;
+    struct ahead ahead;
+    bool listening;
+    bool complained;  /* that the port is taken */
+    uint64_t revoked; /* clients, when the connections were last looked through */
+};
+
+enum err client_check(struct client *c, const struct store_view *view)
+{
+    const uint64_t index = store_view_index(view) + 1;
+    ROW_SCOPED Ringkeep__ClientRow *client = NULL;
+    if (c->checked_index == index) {
+        return c->standing;
+    }
+    enum err e = query_client(view, c->spki_hash, &client);
+    if (e == ERR_OK) {
+        e = client->revoked ? ERR_IDENTITY : ERR_OK;
+        (void)snprintf(c->name, sizeof c->name, "%s", client->name);
+    } else if (e == ERR_NOTFOUND) {
+        e = ERR_IDENTITY;
+    }
+    c->standing = e;
+    c->checked_index = index;
+    return e;
+}
+
+void client_listener_share(struct client_listener *d, struct client *c)
+{
+    c->share = get_u64(c->spki_hash) | 1; /* 0 is the member's own */
+    c->sessions.share = c->share;
+    c->ahead = &d->ahead;
+    c->searches = d->searches;
+}
+
+static enum err on_ready(void *arg, struct server_conn *conn)
+{
+    struct client_listener *d = arg;
+    struct client *c = calloc(1, sizeof *c);
+    if (c == NULL) {
+        return ERR_NOMEM;
+    }
+    c->conn = conn;
+    server_set_user(conn, c);
+    TRY(server_peer_spki(conn, c->spki_hash));
+    (void)hex_from(bytes_of(c->spki_hash, sizeof c->spki_hash), c->who);
+    server_peer_address(conn, c->address);
+    client_listener_share(d, c);
+    STORE_VIEW_SCOPED *view = NULL;
+    TRY(store_view_open(d->a->store, &view));
+    TRY(request_ca_admit(c, view));
+    if (client_check(c, view) == ERR_OK && server_know(conn) != ERR_OK) {
+        log_debug("no free connection slot for client=%s", c->who);
+    }
+    return ERR_OK; /* who is not known now is told at its first request, in time */
+}
+
+static void on_frame(void *arg, struct server_conn *conn, const struct frame *frame)
+{
+    struct client_listener *d = arg;
+    struct client *c = server_user(conn);
+    assert(c != NULL);
+    dispatch_frame(d->a, c, frame);
+}
+
+static void on_close(void *arg, struct server_conn *conn)
+{
+    struct client_listener *d = arg;
+    struct client *c = server_user(conn);
+    if (c != NULL) {
+        sessions_end_all(d->a->sessions, &c->sessions);
+    }
+}
+
+static void on_free(void *arg, struct server_conn *conn)
+{
+    struct client_listener *d = arg;
+    struct client *c = server_user(conn);
+    if (c != NULL) {
+        sessions_end_all(d->a->sessions, &c->sessions);
+        security_report_unreported(c);
+    }
+    free(c);
+}
+
+/* No request is under way any more. */
+static void on_end(void *arg)
+{
+    struct client_listener *d = arg;
+    searches_close(d->searches);
+    free(d);
+}
+
+/* Limits authenticated and unauthenticated connections together so that the daemon keeps the
+ * descriptors that it needs: half of them if the descriptor limit is low. */
+static unsigned places(void)
+{
+    const unsigned most = LIMIT_CLIENT_CONNECTIONS + LIMIT_CLIENT_CONNECTIONS / LIMIT_CLIENT_SHARE;
+    struct rlimit files = { 0 };
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= most + LIMIT_OWN_FILES) {
+        return most;
+    }
+    const unsigned all = (unsigned)files.rlim_cur;
+    return all > 2 * LIMIT_OWN_FILES ? all - LIMIT_OWN_FILES : all / 2;
+}
+
+enum err client_listener_open(struct appliance *a, struct client_listener **out)
+{
+    struct client_listener *d = calloc(1, sizeof *d);
+    if (d == NULL) {
+        return ERR_NOMEM;
+    }
+    d->a = a;
+    const unsigned known = places() / (LIMIT_CLIENT_SHARE + 1) * LIMIT_CLIENT_SHARE;
+    const struct server_options options = { .loop = a->loop,
+                                            .clock = a->clock,
+                                            .name = "client listener",
+                                            .connections = known,
+                                            .strangers = known / LIMIT_CLIENT_SHARE,
+                                            .per_key = known / LIMIT_CLIENT_SHARE,
+                                            .frame_limit = LIMIT_FRAME_CLIENT,
+                                            .handlers = { on_ready, on_frame, on_close, on_free,
+                                                          on_end, d },
+                                            .on_frames_end = dispatch_frames_end };
+    enum err e = searches_open(a->loop, a->clock, &d->searches);
+    if (e == ERR_OK) {
+        e = server_open(&options, &d->server);
+    }
+    if (e != ERR_OK) {
+        on_end(d);
+        return e;
+    }
+    *out = d;
+    return ERR_OK;
+}
+
+/* The listener is freed when its last connection has closed. */
+void client_listener_close(struct client_listener *d)
+{
+    if (d != NULL) {
+        d->listening = false;
+        server_close(d->server);
+    }
+}
+
+/* Tried again every second: said once. */
+static enum err listen_once_more(struct client_listener *d)
+{
+    const char *address = d->a->settings->bind_client;
+    const enum err e = server_listen_tcp(d->server, address);
+    if (e == ERR_IO && !d->complained) {
+        log_error("client listener: %s; retrying", syserr_text(e));
+        d->complained = true;
+    }
+    d->listening = e == ERR_OK;
+    return e;
+}
+
+enum err client_listener_reload(struct client_listener *d)
+{
+    char key[SETTINGS_PATH + 64], cert[SETTINGS_PATH + 64], ca[SETTINGS_PATH + 64];
+    struct tls_context *context = NULL;
+    settings_tls_path(d->a->settings, "server.key", key, sizeof key);
+    settings_tls_path(d->a->settings, "server.crt", cert, sizeof cert);
+    settings_tls_path(d->a->settings, "ca-clients.crt", ca, sizeof ca);
+    if (access(ca, F_OK) != 0) {
+        settings_tls_path(d->a->settings, "ca.crt", ca, sizeof ca);
+    }
+    if (access(key, R_OK) != 0 || access(cert, R_OK) != 0 || access(ca, R_OK) != 0) {
+        return ERR_NOTFOUND;
+    }
+    const struct tls_options options = { .server = true,
+                                         .trust = TLS_TRUST_CA,
+                                         .cert_path = cert,
+                                         .key_path = key,
+                                         .ca_path = ca,
+                                         .resumption = true };
+    TRY(tls_context_open(&options, &context));
+    server_set_tls(d->server, context);
+    if (!d->listening) {
+        TRY(listen_once_more(d));
+        log_info("client listener open address=%s", d->a->settings->bind_client);
+    }
+    return ERR_OK;
+}
+
+bool client_listener_listening(const struct client_listener *d)
+{
+    return d->listening;
+}
+
+unsigned client_listener_connections(const struct client_listener *d)
+{
+    return server_connections(d->server);
+}
+
+void client_listener_shake(struct client_listener *d)
+{
+    server_drop_all(d->server);
+}
+
+struct look {
+    const struct store_view *view;
+};
+
+static void let_go(void *arg, struct server_conn *conn)
+{
+    const struct look *l = arg;
+    struct client *c = server_user(conn);
+    if (c != NULL && c->standing == ERR_OK && client_check(c, l->view) == ERR_IDENTITY) {
+        log_security("session", c->who, "client revoked: connection closed",
+                     err_name(ERR_IDENTITY));
+        server_drop(conn);
+    }
+}
+
+/* Rows of revoked clients stay, their names go: the difference only grows. */
+void client_listener_check(struct client_listener *d)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    if (server_connections(d->server) == 0 || store_view_open(d->a->store, &view) != ERR_OK) {
+        return;
+    }
+    const uint64_t revoked = store_count(view, STORE_CLIENTS) - store_count(view, STORE_NAMES);
+    if (revoked != d->revoked) {
+        struct look l = { view };
+        d->revoked = revoked;
+        server_each(d->server, let_go, &l);
+    }
+}
+
+static void report_unreported(void *arg, struct server_conn *conn)
+{
+    struct client *c = server_user(conn);
+    (void)arg;
+    if (c != NULL) {
+        security_report_unreported(c);
+    }
+}
+
+void client_listener_report_unreported(struct client_listener *d)
+{
+    server_each(d->server, report_unreported, NULL);
+}
+
+struct server *client_listener_server(struct client_listener *d)
+{
+    return d->server;
+}

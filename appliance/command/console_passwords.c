@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One decision serves both `console passwords`, which the page asks before it shows a password
+ * field, and the check of a command that a session sends. */
+#include "appliance/command/console_passwords.h"
+
+#include <stdio.h>
+
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/task/core_port.h"
+#include "proto/ped/quorum.h"
+#include "proto/policy.h"
+#include "proto/suite.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+static bool only_asks(const struct admin_request *r)
+{
+    return r->row->handler == admin_console_passwords;
+}
+
+static const struct admin_row *command_of(const struct admin_request *r)
+{
+    const char *name = only_asks(r) ? admin_argument(r, "command") : NULL;
+    const struct admin_row *row = name == NULL ? NULL : admin_listener_find(name);
+    return row == NULL ? r->row : row;
+}
+
+/* An empty reason allows the passwords. */
+static void decide(struct admin_request *r, const char *reason, const char *text)
+{
+    if (only_asks(r)) {
+        admin_text(r, "reason", reason);
+        admin_text(r, "text", text);
+        admin_done(r);
+    } else if (reason[0] != '\0') {
+        admin_fail(r, ERR_POLICY, text);
+    } else {
+        r->row->handler(r);
+    }
+}
+
+/* The keyring that the command logs in to, or NULL. */
+static Ringkeep__KeyringRow *keyring_of(const struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    Ringkeep__KeyringRow *row = NULL;
+    uint8_t id[ID_SIZE];
+    const bool found = strstr(command_of(r)->logins, "password:") != NULL &&
+                       store_view_open(r->a->store, &view) == ERR_OK &&
+                       admin_find_is_keyring(view, admin_argument(r, "keyring"), id) &&
+                       query_keyring(view, id, &row) == ERR_OK;
+    return found ? row : NULL;
+}
+
+static bool logs_in(const struct admin_request *r, unsigned role)
+{
+    const char *logins = command_of(r)->logins, *named = admin_argument(r, "role");
+    char mark[16];
+    if (role >= ROLE_KRSO && named != NULL) {
+        return role == role_find(named);
+    }
+    (void)snprintf(mark, sizeof mark, ":%u:", role);
+    const char *found = strstr(logins, mark);
+    return found != NULL && strncmp(found + strlen(mark), "set", 3) != 0;
+}
+
+static void ask_next_role(struct admin_request *r);
+
+static void on_holders(void *arg, enum err e, const struct core_reply *core)
+{
+    if (e == ERR_OK && core != NULL && core->number == PED_INACTIVE) {
+        decide(arg, "quorum",
+               "this role belongs to key holders: use the command line with --ped, or activate a "
+               "keyring's role");
+    } else {
+        ask_next_role(arg);
+    }
+}
+
+/* r->role is the last role that the core was asked about. */
+static void ask_next_role(struct admin_request *r)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = keyring_of(r);
+    while (++r->role < (keyring != NULL ? ROLE_COUNT : ROLE_KRSO)) {
+        struct core_request q = { .command = CORE_PED_HOLDERS, .number = r->role };
+        if (keyring != NULL && r->role >= ROLE_KRSO) {
+            q.section[CORE_IN(PED_HOLDERS, record)] = wire_bytes(keyring->record);
+        }
+        if (logs_in(r, r->role)) {
+            task_core(&r->task, &q, on_holders);
+            return;
+        }
+    }
+    decide(r, "", "");
+}
+
+static void on_policies(struct admin_request *r, const struct core_reply *core)
+{
+    struct policy_set hsm, keyring;
+    const bool has_keyring =
+        policy_change_decode_set(core->section[CORE_OUT(POLICIES, effective)], &keyring) == ERR_OK;
+    if (policy_change_decode_set(core->section[CORE_OUT(POLICIES, core)], &hsm) != ERR_OK ||
+        hsm.value[POLICY_HSM_BROWSER_PASSWORDS] == 0) {
+        decide(r, "policy",
+               "HSM policy 61 (browser_passwords) is off on this member: use the command line");
+    } else if (core_port_status(r->a->port)->suite == SUITE_REQUIRED) {
+        decide(r, "hybrid",
+               "this cluster requires suite 2, which browsers lack: use the command line");
+    } else if (has_keyring && keyring.value[POLICY_FORCE_STC] != 0) {
+        decide(r, "stc",
+               "this keyring requires a secure trusted channel (policy 37): use the command line");
+    } else if (only_asks(r)) { /* the core refuses such a password itself */
+        ask_next_role(r);
+    } else {
+        decide(r, "", "");
+    }
+}
+
+void console_passwords_admit(struct admin_request *r)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = keyring_of(r);
+    struct core_request q = { .command = CORE_POLICIES };
+    if (keyring != NULL) {
+        q.section[CORE_IN(POLICIES, record)] = wire_bytes(keyring->record);
+    }
+    admin_core(r, &q, NULL, on_policies);
+}
+
+void admin_console_passwords(struct admin_request *r)
+{
+    console_passwords_admit(r);
+}

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Resolves the names of keyrings, clients, members and affinity groups, and pages lists. Loop
+ * thread. */
+#include "appliance/command/find.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/crypt/x509.h"
+#include "keyring/store/query.h"
+#include "proto/policy.h"
+
+/* Exactly 2 * size hexadecimal digits. */
+static bool is_hex(const char *text, uint8_t *out, size_t size)
+{
+    return strlen(text) == 2 * size && hex_to(text, out, size) == ERR_OK;
+}
+
+static bool keyring_exists(const struct store_view *view, const uint8_t id[ID_SIZE])
+{
+    ROW_SCOPED struct Ringkeep__KeyringRow *row = NULL;
+    return query_keyring(view, id, &row) == ERR_OK;
+}
+
+static bool client_exists(const struct store_view *view, const uint8_t spki_hash[32])
+{
+    ROW_SCOPED struct Ringkeep__ClientRow *row = NULL;
+    return query_client(view, spki_hash, &row) == ERR_OK;
+}
+
+bool admin_find_is_keyring(const struct store_view *view, const char *text, uint8_t id[ID_SIZE])
+{
+    return text != NULL && (query_keyring_by_label(view, text, id) == ERR_OK ||
+                            (is_hex(text, id, ID_SIZE) && keyring_exists(view, id)));
+}
+
+bool admin_find_keyring(struct admin_request *r, const struct store_view *view, uint8_t id[ID_SIZE])
+{
+    const char *text = admin_argument(r, "keyring");
+    if (text == NULL || text[0] == '\0') {
+        admin_fail(r, ERR_USAGE, "give the keyring's label or id");
+        return false;
+    }
+    if (admin_find_is_keyring(view, text, id)) {
+        return true;
+    }
+    admin_fail(r, ERR_NOTFOUND, "no such keyring: see ringkeep keyring list");
+    return false;
+}
+
+bool admin_find_client(struct admin_request *r,
+                       const struct store_view *view,
+                       uint8_t spki_hash[32])
+{
+    const char *text = admin_argument(r, "client");
+    if (text == NULL || text[0] == '\0') {
+        admin_fail(r, ERR_USAGE, "give the client's name or key hash");
+        return false;
+    }
+    if (query_client_by_name(view, text, spki_hash) == ERR_OK) {
+        return true;
+    }
+    if (is_hex(text, spki_hash, 32) && client_exists(view, spki_hash)) {
+        return true;
+    }
+    admin_fail(r, ERR_NOTFOUND, "no such client: see ringkeep client list");
+    return false;
+}
+
+bool admin_find_affinity(struct admin_request *r,
+                         const struct store_view *view,
+                         const char *name,
+                         uint64_t *out)
+{
+    *out = 0;
+    if (name == NULL || query_affinity_by_name(view, name, out) == ERR_OK) {
+        return true;
+    }
+    admin_fail(r, ERR_NOTFOUND, "no such affinity group: see ringkeep affinity list");
+    return false;
+}
+
+bool admin_find_member(struct admin_request *r, struct cluster_member *out)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const char *text = admin_argument(r, "member");
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    char hex[2 * ID_SIZE + 1];
+    for (unsigned i = 0; text != NULL && i < count; i++) {
+        if (strcmp(members[i].name, text) == 0 ||
+            strcmp(hex_from(bytes_of(members[i].member_id, ID_SIZE), hex), text) == 0) {
+            *out = members[i];
+            return true;
+        }
+    }
+    admin_fail(r, ERR_NOTFOUND, "no member has this name or id: see ringkeep member list");
+    return false;
+}
+
+bool admin_find_last_voter(const struct admin_request *r, const struct cluster_member *m)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    unsigned others = 0;
+    for (unsigned i = 0; i < count; i++) {
+        others += members[i].non_voting || members[i].raft_id == m->raft_id ? 0 : 1;
+    }
+    return others == 0;
+}
+
+enum err admin_find_own_spki(const struct admin_request *r, uint8_t hash[32])
+{
+    char path[SETTINGS_PATH + 64];
+    BUF_SCOPED spki = { 0 };
+    settings_tls_path(r->a->settings, "member.key", path, sizeof path);
+    return x509_key_spki(path, &spki, hash);
+}
+
+bool admin_find_page(struct admin_request *r, struct bytes key, bool *stop)
+{
+    uint8_t after[64];
+    const char *text = admin_argument(r, "after");
+    *stop = false;
+    if (text != NULL && key.size <= sizeof after && is_hex(text, after, key.size) &&
+        memcmp(key.data, after, key.size) <= 0) {
+        return false;
+    }
+    if (admin_row_count(r) == ADMIN_ROWS) {
+        admin_row_end(r);
+        admin_number(r, "more", 1);
+        *stop = true;
+        return false;
+    }
+    return true;
+}
+
+void admin_find_rows(struct admin_request *r, admin_walk walk)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    enum err e = store_view_open(r->a->store, &view);
+    if (e == ERR_OK) {
+        e = walk(r, view);
+    }
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+        return;
+    }
+    admin_done(r);
+}
+
+uint64_t admin_find_duration_s(const char *text, uint64_t most_s)
+{
+    static const struct {
+        char unit;
+        unsigned seconds;
+    } units[] = { { 'm', 60 }, { 'h', 3600 }, { 'd', 86400 } };
+    char *end = NULL;
+    const unsigned long count = *text >= '0' && *text <= '9' ? strtoul(text, &end, 10) : 0;
+    for (size_t i = 0; i < sizeof units / sizeof units[0] && count > 0; i++) {
+        if (*end == units[i].unit && end[1] == '\0' && count <= most_s / units[i].seconds) {
+            return (uint64_t)count * units[i].seconds;
+        }
+    }
+    return 0;
+}
+
+bool admin_find_resets(const struct core_reply *policies)
+{
+    struct policy_set set;
+    return policy_change_decode_set(policies->section[CORE_OUT(POLICIES, core)], &set) == ERR_OK &&
+           set.value[POLICY_HSM_SO_RESET] != 0;
+}

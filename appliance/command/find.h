@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Resolves what an administrator types: a keyring's label or id, a client's name or hash, a
+ * member's name or id. Also pages long lists. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_COMMAND_FIND_H
+#define RINGKEEP_APPLIANCE_COMMAND_FIND_H
+
+#include "appliance/command/request.h"
+#include "keyring/store/query.h"
+
+/* Resolve the arguments `keyring` and `client`. On failure they send the error reply and return
+ * false. */
+bool admin_find_is_keyring(const struct store_view *view,
+                           const char *text,
+                           uint8_t id[ID_SIZE]); /* sends no error reply */
+bool admin_find_keyring(struct admin_request *r,
+                        const struct store_view *view,
+                        uint8_t id[ID_SIZE]);
+bool admin_find_client(struct admin_request *r,
+                       const struct store_view *view,
+                       uint8_t spki_hash[32]);
+/* The member of the argument `member`, by its name or id. */
+bool admin_find_member(struct admin_request *r, struct cluster_member *out);
+/* True if m is the only voting member. */
+bool admin_find_last_voter(const struct admin_request *r, const struct cluster_member *m);
+/* Resolves an affinity group's name. A NULL name yields 0, meaning no group. */
+bool admin_find_affinity(struct admin_request *r,
+                         const struct store_view *view,
+                         const char *name,
+                         uint64_t *out);
+/* The seconds of "30m", "8h" or "2d"; 0 for any other text, or above most_s. */
+uint64_t admin_find_duration_s(const char *text, uint64_t most_s);
+/* SPKI hash of this member's own TLS key. */
+enum err admin_find_own_spki(const struct admin_request *r, uint8_t hash[32]) MUST_USE;
+/* True if the row belongs on this page: it follows the argument `after` (a key in hex) and fits. If
+ * the reply is full, returns false, sets *stop and adds `more`. */
+bool admin_find_page(struct admin_request *r, struct bytes key, bool *stop);
+/* Lets walk add rows from a view of the store, then sends the reply. */
+typedef enum err (*admin_walk)(struct admin_request *r, const struct store_view *view);
+void admin_find_rows(struct admin_request *r, admin_walk walk);
+
+/* Reads from a CORE_POLICIES reply whether a superior role can reset passwords (HSM policy 15). The
+ * choice is permanent for a cluster or keyring once it is created, so both commands report it. */
+bool admin_find_resets(const struct core_reply *policies);
+
+#endif

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The handlers that admin.def names. Only commands that DESTROY define a preview. */
+#ifndef RINGKEEP_APPLIANCE_COMMAND_HANDLERS_H
+#define RINGKEEP_APPLIANCE_COMMAND_HANDLERS_H
+
+struct admin_request;
+#define ADMIN(command, handler, ...)                                                               \
+    void handler(struct admin_request *r);                                                         \
+    void handler##_preview(struct admin_request *r);
+#include "proto/table/admin.def"
+
+#endif

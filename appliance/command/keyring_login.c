@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reserves a keyring login, has the core compare the password, and resolves the attempt. */
+#include "appliance/command/keyring_login.h"
+
+#include <stdio.h>
+
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+static void finish(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct admin_request *r = arg;
+    const struct admin_keyring_login *l = r->state;
+    static const char *const names[ROLE_COUNT] = {
+        [ROLE_KRSO] = "KRSO", [ROLE_KRCO] = "KRCO", [ROLE_LCO] = "LCO", [ROLE_CU] = "CU"
+    };
+    char text[LIMIT_ERROR_TEXT];
+    (void)outcome;
+    e = l->result != ERR_OK ? l->result : e;
+    if (e == ERR_OK) {
+        l->next(r);
+        return;
+    }
+    if (l->fail != NULL) {
+        l->fail(r, e);
+        return;
+    }
+    (void)snprintf(text, sizeof text,
+                   "the %s login to the keyring failed: %s; nothing was changed; see ringkeep role "
+                   "list",
+                   names[l->role], err_text(e));
+    admin_fail(r, e,
+               l->change && l->right
+                   ? "the change was not confirmed: try the new password, then the old one"
+                   : text);
+}
+
+static void resolve(struct admin_request *r, enum err result, bool compared)
+{
+    struct admin_keyring_login *l = r->state;
+    Ringkeep__LoginResolve m = RINGKEEP__LOGIN_RESOLVE__INIT;
+    l->result = result;
+    m.keyring_id = wire_array(l->keyring_id, ID_SIZE);
+    m.role = l->role;
+    m.attempt_id = wire_array(l->attempt_id, ID_SIZE);
+    m.ok = l->right;
+    m.has_not_compared = m.not_compared = !compared;
+    task_extend(&r->task, LIMIT_CALL_MS);
+    task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, finish);
+}
+
+void admin_keyring_login_drop(void *state)
+{
+    struct admin_keyring_login *l = state;
+    new_record_drop(&l->record);
+}
+
+/* ERR_REFUSED: the record changed meanwhile. */
+static void on_put(void *arg, enum err e, const struct outcome *outcome)
+{
+    (void)outcome;
+    resolve(arg, e == ERR_REFUSED ? ERR_BUSY : e, true);
+}
+
+static void put_record(struct admin_request *r, const struct core_reply *core)
+{
+    struct admin_keyring_login *l = r->state;
+    Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
+    const enum err e = new_record_take(&l->record, core, 0);
+    if (e != ERR_OK) {
+        resolve(r, e, true);
+        return;
+    }
+    new_record_put(&l->record, &m);
+    m.has_active = 1;
+    m.active = (core->number & CORE_ACTIVE) != 0;
+    task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put);
+}
+
+/* A core that did not answer may have compared. */
+static void on_compared(void *arg, enum err e, const struct core_reply *core)
+{
+    struct admin_request *r = arg;
+    struct admin_keyring_login *l = r->state;
+    const bool compared = r->task.asked && (core == NULL || e == ERR_OK || e == ERR_PIN_INCORRECT);
+    l->right = e == ERR_OK;
+    if (e == ERR_OK && core != NULL && l->change) {
+        put_record(r, core);
+        return;
+    }
+    if (e == ERR_OK && core != NULL) {
+        e = wire_copy(wire_data(core->section[CORE_OUT(LOGIN, ticket)]), l->ticket,
+                      sizeof l->ticket);
+        e = e == ERR_OK && l->take != NULL ? l->take(r, core) : e;
+    }
+    resolve(r, e, compared);
+}
+
+static void compare(void *arg, enum err e, uint64_t index)
+{
+    struct admin_request *r = arg;
+    const struct admin_keyring_login *l = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    struct core_request q = { .command = CORE_LOGIN, .number = l->role };
+    uint8_t start[8];
+    (void)index;
+    e = e == ERR_OK ? store_view_open(r->a->store, &view) : e;
+    e = e == ERR_OK ? query_keyring(view, l->keyring_id, &row) : e;
+    e = e == ERR_OK ? admin_envelope(r, "password", &q.section[CORE_IN(LOGIN, challenge)],
+                                     &q.section[CORE_IN(LOGIN, envelope)])
+                    : e;
+    if (e != ERR_OK) {
+        resolve(r, e, false);
+        return;
+    }
+    if (l->change) {
+        q.command = CORE_PASSWORD;
+        q.number |= row->has_kk_id && row->object_count == 0 ? KEYMGR_EMPTY : 0;
+    }
+    put_u64(start, l->start_ms);
+    q.section[CORE_IN(LOGIN, record)] = wire_bytes(row->record);
+    q.section[CORE_IN(LOGIN, client)] = bytes_of(l->client, sizeof l->client);
+    q.section[CORE_IN(LOGIN, request_id)] = bytes_of(l->attempt_id, ID_SIZE);
+    q.section[CORE_IN(LOGIN, reserved_at)] = bytes_of(start, sizeof start);
+    if (l->ask != NULL) {
+        l->ask(r, &q, store_count(view, STORE_KEYRINGS));
+    }
+    task_extend(&r->task, 1000u * LIMIT_LOGIN_AGE_S + LIMIT_CALL_MS);
+    task_core(&r->task, &q, on_compared);
+}
+
+static void on_reserved(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct admin_request *r = arg;
+    if (outcome == NULL) { /* it may stand: withdraw it */
+        resolve(r, e, false);
+    } else if (e != ERR_OK) {
+        finish(r, e, outcome);
+    } else {
+        task_visible(&r->task, outcome->index, LIMIT_REQUEST_MS, compare);
+    }
+}
+
+void admin_keyring_login(struct admin_request *r, unsigned role, admin_cb next)
+{
+    struct admin_keyring_login *l = r->state;
+    Ringkeep__LoginReserve m = RINGKEEP__LOGIN_RESERVE__INIT;
+    uint8_t member[ID_SIZE];
+    l->role = role;
+    l->next = next;
+    l->start_ms = clock_boot_ms(r->a->clock);
+    random_fill(r->a->random, l->attempt_id, ID_SIZE);
+    memcpy(l->attempt_id, r->a->run, APPLIANCE_RUN);
+    cluster_member_id(r->a->cluster, member);
+    m.keyring_id = wire_array(l->keyring_id, ID_SIZE);
+    m.role = role;
+    m.attempt_id = wire_array(l->attempt_id, ID_SIZE);
+    m.member_id = wire_array(member, ID_SIZE);
+    task_extend(&r->task, LIMIT_CALL_MS);
+    task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESERVE, &m, on_reserved);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Logs a keyring role in at the admin socket, with the request's envelope "password". The attempt
+ * is reserved and resolved in the log like an application's (docs/internals/replication.md 3), so
+ * this gives nobody extra guesses. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_COMMAND_KEYRING_LOGIN_H
+#define RINGKEEP_APPLIANCE_COMMAND_KEYRING_LOGIN_H
+
+#include "appliance/command/request.h"
+#include "appliance/state/new_record.h"
+#include "sks/blob.h"
+
+/* Must be the first member of r->state. The caller sets keyring_id. */
+struct admin_keyring_login {
+    uint8_t keyring_id[ID_SIZE];
+    uint8_t client[32];               /* that may use the ticket; zero: none */
+    uint8_t ticket[BLOB_TICKET_SIZE]; /* the result */
+    uint8_t attempt_id[ID_SIZE];
+    unsigned role;
+    uint64_t start_ms;
+    enum err result;
+    admin_cb next;
+    bool change; /* the caller asks to change the password instead, and drops the state */
+    bool right;  /* the password */
+    struct new_record record;
+    /* Optional: another core operation that includes the login, and the caller's own error text. */
+    void (*ask)(struct admin_request *r, struct core_request *login, uint64_t keyrings);
+    enum err (*take)(struct admin_request *r, const struct core_reply *core);
+    void (*fail)(struct admin_request *r, enum err e);
+};
+void admin_keyring_login_drop(void *state);
+/* A tail call: next runs only on success. */
+void admin_keyring_login(struct admin_request *r, unsigned role, admin_cb next);
+
+#endif

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* An administrative request in progress, and the functions that its handler uses. A request ends
+ * exactly once, by admin_done or admin_fail, which close its core login and free its state. The
+ * reply is sent after the audit record is written (record.h).
+ *
+ * Functions that call the core or the cluster are tail calls. Their callbacks run only on success;
+ * a failure ends the request with the error and advice. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_COMMAND_REQUEST_H
+#define RINGKEEP_APPLIANCE_COMMAND_REQUEST_H
+
+#include "appliance/admin_listener/listener.h"
+#include "appliance/command/record.h"
+#include "appliance/task/task.h"
+#include "proto/frame.h"
+
+typedef void (*admin_core_cb)(struct admin_request *r, const struct core_reply *core);
+typedef void (*admin_outcome_cb)(struct admin_request *r, const struct outcome *outcome);
+typedef void (*admin_cb)(struct admin_request *r);
+
+#define ADMIN_ROWS 512u /* in one reply; the rest with the argument `after` */
+
+struct admin_request {
+    struct task task;
+    struct appliance *a; /* the task's */
+    struct server_conn *conn;
+    const struct admin_who *who; /* the connection's */
+    const struct admin_row *row;
+    uint64_t number; /* of the frame */
+    struct message_arena *arena;
+    const void *message; /* Ringkeep__AdminRequest */
+    void *reply;         /* Ringkeep__AdminReply, owned */
+    void *into;          /* the Ringkeep__AdminRow that fields go to; NULL: the reply */
+    uint64_t handle;     /* core handle of the login; 0: none */
+    unsigned role;       /* whose password the core compares; 0: none */
+    bool delegation;     /* the login uses a delegation token */
+    bool dry_run;        /* it only reports what it would do */
+    bool failed_memory;  /* a field could not be allocated, so the request will fail */
+    void *state;
+    void (*state_drop)(void *state);
+    const char *doing; /* names the operation in an error message */
+    admin_core_cb core_cb;
+    admin_outcome_cb outcome_cb;
+    admin_cb next, act;
+    struct command_record record;
+    struct secret asked;      /* the last core request, encoded, to repeat it once it is approved */
+    struct record_edit *edit; /* record_edit.h; owned */
+    uint32_t unlocks;         /* the keyring role whose failures that edit clears; 0: none */
+    enum err error;           /* of a failure whose record is being written */
+    char *advice;             /* the same; owned */
+};
+
+/* Starts a request from an unvalidated frame. Holds the connection. */
+void admin_request_begin(struct appliance *a, struct server_conn *conn, const struct frame *frame);
+void admin_done(struct admin_request *r) FREES_FIRST;
+/* text is advice for the user; NULL uses appliance_advice. */
+void admin_fail(struct admin_request *r, enum err e, const char *text) FREES_FIRST;
+/* The command-specific message for e, or NULL to use the general one (error_text.c). */
+const char *admin_error_text(const char *command, enum err e);
+/* The same for a login with a delegation token. */
+const char *admin_delegation_error_text(enum err e);
+void *admin_state(struct admin_request *r, size_t size, void (*drop)(void *state));
+
+/* Fields of the reply, or of the row begun last. Copied. */
+void admin_text(struct admin_request *r, const char *name, const char *text);
+void admin_number(struct admin_request *r, const char *name, uint64_t number);
+void admin_data(struct admin_request *r, const char *name, struct bytes data);
+void admin_hex(struct admin_request *r, const char *name, struct bytes data); /* as text */
+void admin_row_begin(struct admin_request *r);
+/* The fields fingerprint and fingerprint_hex of this member's core. */
+void admin_put_fingerprint(struct admin_request *r);
+void admin_row_end(struct admin_request *r); /* fields go to the reply again */
+size_t admin_row_count(const struct admin_request *r);
+
+/* Arguments by name. NULL: absent. data: also given as text. */
+const char *admin_argument(const struct admin_request *r, const char *name);
+bool admin_argument_data(const struct admin_request *r, const char *name, struct bytes *out);
+/* ERR_USAGE: no envelope for this purpose, or of the wrong size. */
+enum err admin_envelope(const struct admin_request *r,
+                        const char *purpose,
+                        struct bytes *challenge,
+                        struct bytes *envelope) MUST_USE;
+
+/* LOGIN_CORE with the envelope of this purpose; then next, with r->handle set. */
+void admin_login(struct admin_request *r, const char *purpose, unsigned role, admin_cb next);
+/* Opens the newest view and, unless row is NULL, reads the cluster's row. The caller owns both.
+ * False: the request has ended. */
+struct Ringkeep__ClusterRow;
+bool admin_view(struct admin_request *r,
+                struct store_view **view,
+                struct Ringkeep__ClusterRow **row) MUST_USE;
+/* Puts the replicated cluster record into section 2 of q. The record points into *row, which the
+ * caller owns and must keep until after admin_core. False: the request has ended. */
+bool admin_cluster_record(struct admin_request *r,
+                          struct core_request *q,
+                          struct Ringkeep__ClusterRow **row) MUST_USE;
+void admin_core(struct admin_request *r,
+                const struct core_request *q,
+                const char *doing,
+                admin_core_cb cb);
+void admin_propose(struct admin_request *r,
+                   unsigned field,
+                   const void *op_message,
+                   const char *doing,
+                   admin_outcome_cb cb);
+/* Waits until a barrier commits and is visible here. Granting privileges requires a quorum. */
+void admin_quorum(struct admin_request *r, admin_cb next);
+/* Combines admin_login and admin_quorum, for actions that grant privileges. */
+void admin_act(struct admin_request *r, const char *purpose, unsigned role, admin_cb act);
+/* Before a list: waits until everything that any member has acknowledged is visible. Without a
+ * quorum the list shows this member's state, and its field `as_of` says so. */
+void admin_read_barrier(struct admin_request *r, admin_cb next);
+/* Waits until this member's store shows the index. */
+void admin_visible(struct admin_request *r, uint64_t index, admin_cb next);
+void admin_later(struct admin_request *r, unsigned delay_ms, admin_cb next);
+/* Refreshes the core's status. */
+void admin_refresh(struct admin_request *r, admin_cb next);
+
+#endif

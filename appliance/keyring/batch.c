@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Handles `keyring batch`, which creates many keyrings under a single CO login. The CLI sends a few
+ * dozen per request. As in `keyring create`, each has an id, a label and an initial password sealed
+ * to that id, and is created atomically. Existing keyrings are skipped, so repeating the command
+ * resumes it. Each password costs one scrypt run in the core, so only a few run at once, which
+ * leaves capacity for logins. Loop thread. */
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/command/handlers.h"
+#include "appliance/keyring/keyring.h"
+#include "appliance/state/new_record.h"
+#include "keyring/store/query.h"
+#include "proto/envelope.h"
+
+#include <admin.pb-c.h>
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define KEYRINGS 64u                         /* of one request */
+#define UNDER_WAY (2 * LIMIT_SCRYPT_THREADS) /* each thread has work while a result commits */
+
+enum item_state { ITEM_WAITS, ITEM_MADE, ITEM_THERE };
+
+struct item {
+    struct admin_request *r;
+    const char *label; /* of the request, as is: */
+    const Ringkeep__AdminEnvelope *envelope;
+    uint8_t id[ID_SIZE];
+    enum item_state state;
+};
+
+struct batch {
+    struct item item[KEYRINGS];
+    unsigned count, next, running, made;
+    unsigned identity; /* enum keymgr_identity */
+    uint64_t keyrings; /* in the store, when it began */
+    uint64_t index;    /* of the last one */
+    enum err error;    /* no further one is begun */
+};
+
+/* -- the end ----------------------------------------------------------------------- */
+
+static void say(struct admin_request *r)
+{
+    static const char *const texts[] = {
+        [ITEM_WAITS] = "not made", [ITEM_MADE] = "made", [ITEM_THERE] = "there already"
+    };
+    const struct batch *b = r->state;
+    admin_number(r, "made", b->made);
+    if (b->error != ERR_OK) {
+        const char *advice = appliance_advice(b->error);
+        admin_number(r, "error", b->error);
+        admin_text(r, "trouble", advice != NULL ? advice : err_text(b->error));
+    }
+    for (unsigned i = 0; i < b->count; i++) {
+        admin_row_begin(r);
+        admin_text(r, "label", b->item[i].label);
+        admin_hex(r, "keyring", bytes_of(b->item[i].id, ID_SIZE));
+        admin_text(r, "state", texts[b->item[i].state]);
+    }
+    admin_row_end(r);
+    admin_done(r);
+}
+
+static void go_on(struct admin_request *r);
+
+/* One less is under way. */
+static void ended(struct item *i, enum err e)
+{
+    struct batch *b = i->r->state;
+    b->running--;
+    if (e != ERR_OK && b->error == ERR_OK) {
+        b->error = e;
+    }
+    go_on(i->r);
+}
+
+/* -- one keyring --------------------------------------------------------------------- */
+
+static void on_put(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct item *i = arg;
+    struct batch *b = i->r->state;
+    if (e == ERR_OK) {
+        e = outcome == NULL ? ERR_UNKNOWN_OUTCOME : outcome->error;
+    }
+    if (e == ERR_OK) {
+        i->state = ITEM_MADE;
+        b->made++;
+        b->index = outcome->index > b->index ? outcome->index : b->index;
+    }
+    ended(i, e);
+}
+
+static enum err propose(struct item *i, const struct core_reply *core)
+{
+    const struct batch *b = i->r->state;
+    Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
+    struct new_record record = { 0 };
+    TRY(new_record_take(&record, core, 0));
+    new_record_put(&record, &m);
+    admin_keyring_fill(i->r, core->number, b->identity == KEYMGR_IDENTITY_SINGLE, i->label, &m);
+    const enum err e =
+        task_send(&i->r->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put, i);
+    new_record_drop(&record);
+    return e;
+}
+
+static void on_record(void *arg, enum err e, const struct core_reply *core)
+{
+    struct item *i = arg;
+    if (e == ERR_OK) {
+        e = core == NULL ? ERR_PROTOCOL : propose(i, core);
+    }
+    if (e != ERR_OK) {
+        ended(i, e);
+    }
+}
+
+static enum err begin(struct item *i)
+{
+    const struct batch *b = i->r->state;
+    uint8_t there_are[8]; /* policy 33 bounds them; those before this one count */
+    struct core_request q = { .command = CORE_KEYRING_CREATE,
+                              .handle = i->r->handle,
+                              .number = b->identity };
+    put_u64(there_are, b->keyrings + b->made + b->running);
+    q.section[CORE_IN(KEYRING_CREATE, keyring_id)] = bytes_of(i->id, ID_SIZE);
+    q.section[CORE_IN(KEYRING_CREATE, challenge)] = wire_bytes(i->envelope->challenge);
+    q.section[CORE_IN(KEYRING_CREATE, envelope)] = wire_bytes(i->envelope->envelope);
+    (void)admin_argument_data(i->r, "policies", &q.section[CORE_IN(KEYRING_CREATE, policies)]);
+    q.section[CORE_IN(KEYRING_CREATE, keyring_count)] = bytes_of(there_are, sizeof there_are);
+    return task_ask(&i->r->task, &q, on_record, i);
+}
+
+/* -- all of them ----------------------------------------------------------------------- */
+
+static void go_on(struct admin_request *r)
+{
+    struct batch *b = r->state;
+    while (b->error == ERR_OK && b->next < b->count && b->running < UNDER_WAY) {
+        struct item *i = &b->item[b->next++];
+        if (i->state == ITEM_WAITS) {
+            b->error = begin(i);
+            b->running += b->error == ERR_OK ? 1 : 0;
+        }
+    }
+    if (b->running > 0) {
+        return;
+    }
+    if (b->made > 0) {
+        admin_visible(r, b->index, say);
+    } else {
+        say(r);
+    }
+}
+
+static void check_and_begin(struct admin_request *r)
+{
+    struct batch *b = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    uint8_t id[ID_SIZE];
+    if (!admin_view(r, &view, NULL)) {
+        return;
+    }
+    b->keyrings = store_count(view, STORE_KEYRINGS);
+    for (unsigned i = 0; i < b->count; i++) {
+        if (query_keyring_by_label(view, b->item[i].label, id) == ERR_OK) {
+            memcpy(b->item[i].id, id, ID_SIZE);
+            b->item[i].state = ITEM_THERE;
+        }
+    }
+    go_on(r);
+}
+
+/* Arguments `keyring` (label and id) and envelopes `password` go together in their order. */
+static bool take_items(struct admin_request *r, struct batch *b)
+{
+    const Ringkeep__AdminRequest *m = r->message;
+    unsigned sealed = 0;
+    for (size_t i = 0; i < m->n_arguments; i++) {
+        const Ringkeep__AdminArgument *a = m->arguments[i];
+        struct item *item = &b->item[b->count];
+        if (strcmp(a->name, "keyring") != 0) {
+            continue;
+        }
+        if (b->count == KEYRINGS || a->text == NULL || a->text[0] == '\0' ||
+            strlen(a->text) > LIMIT_LABEL || !a->has_data || a->data.len != ID_SIZE) {
+            return false;
+        }
+        *item = (struct item){ .r = r, .label = a->text };
+        memcpy(item->id, a->data.data, ID_SIZE);
+        b->count++;
+    }
+    for (size_t i = 0; i < m->n_envelopes; i++) {
+        const Ringkeep__AdminEnvelope *e = m->envelopes[i];
+        if (strcmp(e->purpose, "password") == 0 && sealed < b->count &&
+            e->challenge.len == ID_SIZE && envelope_pin_fits(e->envelope.len)) {
+            b->item[sealed++].envelope = e;
+        }
+    }
+    return b->count > 0 && sealed == b->count;
+}
+
+void admin_keyring_batch(struct admin_request *r)
+{
+    struct batch *b = admin_state(r, sizeof *b, NULL);
+    if (b == NULL) {
+        return;
+    }
+    if (!take_items(r, b) || !admin_keyring_identity(r, &b->identity)) {
+        admin_fail(r, ERR_USAGE,
+                   "each keyring requires a label of 1 to 32 characters, an id and an initial "
+                   "password; at most 64 per request");
+        return;
+    }
+    admin_act(r, "co", ROLE_CO, check_and_begin);
+}

@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Deletes, undeletes and destroys keyrings. The confirmation "delete" soft-deletes a keyring
+ * (keyring/apply/soft_delete.c), unless its grace period (policy 62) is 0. The confirmation
+ * "destroy" removes a live or soft-deleted keyring immediately. Loop thread. */
+#include "appliance/keyring/deletion.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
+#include "appliance/state/catalogue.h"
+#include "keyring/store/command.h"
+#include "sks/blob.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define DELETE_CONFIRM "delete"
+#define DESTROY_CONFIRM "destroy"
+#define DAY_S 86400u
+#define HOUR_S 3600u
+
+struct deletion {
+    uint8_t keyring_id[ID_SIZE];
+    char label[LIMIT_LABEL + 1];
+    uint64_t objects;
+    uint32_t days;     /* grace period; 0: destroyed immediately */
+    bool soft_deleted; /* already in its grace period */
+};
+
+/* -- soft-deleted keyrings ---------------------------------------------------------------- */
+
+const char *admin_deletion_left(const struct admin_request *r,
+                                uint64_t until_s,
+                                char out[DELETION_LEFT])
+{
+    const uint64_t now = clock_wall_s(r->a->clock), left = until_s > now ? until_s - now : 0;
+    const bool days = left >= 2 * (uint64_t)DAY_S;
+    (void)snprintf(out, DELETION_LEFT, "%llu %s",
+                   (unsigned long long)((left + HOUR_S) / (days ? DAY_S : HOUR_S)),
+                   days ? "days" : "hours");
+    return out;
+}
+
+struct search {
+    const char *text; /* a label or an id */
+    struct deletion *found;
+    unsigned count;
+};
+
+static enum err match(void *arg, struct bytes key, const Ringkeep__SoftDeletedRow *row)
+{
+    struct search *s = arg;
+    char hex[2 * ID_SIZE + 1];
+    const bool same = strcmp(s->text, hex_from(key, hex)) == 0;
+    if (!same && strcmp(s->text, row->keyring->label) != 0) {
+        return ERR_OK;
+    }
+    s->count = same ? 1 : s->count + 1;
+    memcpy(s->found->keyring_id, key.data, ID_SIZE);
+    (void)snprintf(s->found->label, sizeof s->found->label, "%s", row->keyring->label);
+    s->found->objects = row->keyring->object_count;
+    s->found->soft_deleted = true;
+    return same ? ERR_NOTFOUND : ERR_OK;
+}
+
+/* ERR_NOTFOUND; ERR_USAGE: several had this label. */
+static enum err find_soft_deleted(const struct admin_request *r,
+                                  const struct store_view *view,
+                                  struct deletion *d)
+{
+    struct search s = { .text = admin_argument(r, "keyring"), .found = d };
+    if (s.text == NULL) {
+        return ERR_NOTFOUND;
+    }
+    TRY(query_each_soft_deleted(view, bytes_of(NULL, 0), match, &s));
+    return s.count == 0 ? ERR_NOTFOUND : s.count > 1 ? ERR_USAGE : ERR_OK;
+}
+
+#define SEVERAL                                                                                    \
+    "several deleted keyrings have this label: give the id instead (ringkeep keyring "             \
+    "list)"
+
+/* -- delete ----------------------------------------------------------------------------------- */
+
+static uint32_t days_of(const struct admin_request *r, const Ringkeep__KeyringRow *row)
+{
+    if (cluster_version(r->a->cluster) < COMMAND_WITH_SOFT_DELETED) {
+        return 0;
+    }
+    return row->has_grace_days ? row->grace_days : LIMIT_GRACE_DAYS;
+}
+
+static bool has_word(const struct admin_request *r, const char *wanted)
+{
+    const char *word = admin_argument(r, "word");
+    return word != NULL && strcmp(word, wanted) == 0;
+}
+
+/* Behind the quorum again: the label may have gone to another keyring. */
+static bool find_purging(struct admin_request *r, struct deletion *d)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    if (!admin_view(r, &view, NULL)) {
+        return false;
+    }
+    const bool live = admin_find_is_keyring(view, admin_argument(r, "keyring"), d->keyring_id);
+    enum err e =
+        live || !has_word(r, DESTROY_CONFIRM) ? ERR_NOTFOUND : find_soft_deleted(r, view, d);
+    if (e == ERR_OK) {
+        return true;
+    }
+    if (e == ERR_USAGE) {
+        admin_fail(r, e, SEVERAL);
+        return false;
+    }
+    if (!admin_find_keyring(r, view, d->keyring_id)) {
+        return false;
+    }
+    e = query_keyring(view, d->keyring_id, &row);
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+        return false;
+    }
+    d->objects = row->object_count;
+    d->days = has_word(r, DESTROY_CONFIRM) ? 0 : days_of(r, row);
+    return true;
+}
+
+static void deleted(struct admin_request *r)
+{
+    const struct deletion *d = r->state;
+    char text[160];
+    admin_hex(r, "keyring", bytes_of(d->keyring_id, ID_SIZE));
+    admin_number(r, "objects", d->objects);
+    if (d->days == 0) {
+        admin_text(r, "state", "deleted, with its keys, roles and assignments");
+    } else {
+        (void)snprintf(text, sizeof text,
+                       "deleted; 'ringkeep keyring undelete' can recover it for %u days", d->days);
+        admin_text(r, "state", text);
+        admin_number(r, "days_left", d->days);
+    }
+    admin_done(r);
+}
+
+static void on_deleted(struct admin_request *r, const struct outcome *outcome)
+{
+    struct deletion *d = r->state;
+    d->objects = outcome->number;
+    catalogue_drop_keyring(r->a->catalogue, d->keyring_id);
+    admin_visible(r, outcome->index, deleted);
+}
+
+static void propose_delete(struct admin_request *r, const struct core_reply *core)
+{
+    const struct deletion *d = r->state;
+    Ringkeep__KeyringDelete gone = RINGKEEP__KEYRING_DELETE__INIT;
+    Ringkeep__KeyringSoftDelete soft_delete = RINGKEEP__KEYRING_SOFT_DELETE__INIT;
+    Ringkeep__KeyringEnd end = RINGKEEP__KEYRING_END__INIT;
+    (void)core;
+    gone.keyring_id = soft_delete.keyring_id = end.keyring_id = wire_array(d->keyring_id, ID_SIZE);
+    gone.keep_slots = cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
+    gone.has_keep_slots = end.has_keep_slots = end.keep_slots = gone.keep_slots;
+    end.has_now = 1;
+    end.now = 1;
+    if (d->soft_deleted) {
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_END, &end, "destroying the keyring",
+                      on_deleted);
+    } else if (d->days == 0) {
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_DELETE, &gone, "deleting the keyring",
+                      on_deleted);
+    } else {
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_SOFT_DELETE, &soft_delete,
+                      "deleting the keyring", on_deleted);
+    }
+}
+
+/* Approval rules are in the cluster record's annex. */
+static void check_approval(struct admin_request *r)
+{
+    struct deletion *d = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    struct blob_record_header h;
+    if (!find_purging(r, d) || !admin_view(r, &view, &row)) {
+        return;
+    }
+    const struct core_request q = { .command = CORE_APPROVAL_DELETE,
+                                    .handle = r->handle,
+                                    .number = d->days,
+                                    .section = { bytes_of(d->keyring_id, ID_SIZE) } };
+    if (blob_record_parse(wire_bytes(row->cluster_record), BLOB_CLUSTER_RECORD, &h) == ERR_OK &&
+        !h.has_annex) {
+        propose_delete(r, NULL);
+    } else {
+        admin_core(r, &q, "checking the approval rules", propose_delete);
+    }
+}
+
+static void require_confirmation(struct admin_request *r, const struct deletion *d)
+{
+    char advice[400];
+    const unsigned long long objects = d->objects;
+    if (d->days == 0) {
+        (void)snprintf(advice, sizeof advice,
+                       "this permanently destroys the keyring and its %llu objects. To confirm, "
+                       "add the argument: " DELETE_CONFIRM,
+                       objects);
+    } else {
+        (void)snprintf(advice, sizeof advice,
+                       "this removes the keyring and its %llu objects from all clients, and "
+                       "destroys it after %u days; until then, 'ringkeep keyring undelete' "
+                       "recovers it. To confirm, add the argument: " DELETE_CONFIRM
+                       ". To destroy it immediately and permanently, add: " DESTROY_CONFIRM,
+                       objects, d->days);
+    }
+    admin_fail(r, ERR_CONFIRM, advice);
+}
+
+void admin_keyring_delete(struct admin_request *r)
+{
+    struct deletion *d = admin_state(r, sizeof *d, NULL);
+    if (d == NULL || !find_purging(r, d)) {
+        return;
+    }
+    if (!has_word(r, DELETE_CONFIRM) && !has_word(r, DESTROY_CONFIRM)) {
+        require_confirmation(r, d);
+        return;
+    }
+    admin_act(r, "co", ROLE_CO, check_approval);
+}
+
+void admin_keyring_delete_preview(struct admin_request *r)
+{
+    struct deletion d = { .days = 0 };
+    if (!find_purging(r, &d)) {
+        return;
+    }
+    const char *name = admin_argument(r, "keyring");
+    const unsigned long long objects = d.objects;
+    if (!has_word(r, DELETE_CONFIRM) && !has_word(r, DESTROY_CONFIRM)) {
+        require_confirmation(r, &d);
+    } else if (d.days == 0) {
+        admin_preview(r, "destroy keyring %s and its %llu objects permanently", name, objects);
+    } else {
+        admin_preview(r, "delete keyring %s and its %llu objects; it can be recovered for %u days",
+                      name, objects, d.days);
+    }
+}
+
+/* -- undelete ----------------------------------------------------------------------------- */
+
+static void returned(struct admin_request *r)
+{
+    const struct deletion *d = r->state;
+    const char *label = admin_argument(r, "label");
+    admin_hex(r, "keyring", bytes_of(d->keyring_id, ID_SIZE));
+    admin_text(r, "label", label != NULL ? label : d->label);
+    admin_number(r, "objects", d->objects);
+    admin_text(r, "state", "recovered, with its keys, roles and assignments");
+    admin_done(r);
+}
+
+static void on_returned(struct admin_request *r, const struct outcome *outcome)
+{
+    admin_visible(r, outcome->index, returned);
+}
+
+static bool find_deleted(struct admin_request *r, struct deletion *d)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    if (!admin_view(r, &view, NULL)) {
+        return false;
+    }
+    const enum err e = find_soft_deleted(r, view, d);
+    if (e != ERR_OK) {
+        admin_fail(r, e,
+                   e == ERR_USAGE ? SEVERAL
+                                  : "no such deleted keyring, or its grace period has expired: see "
+                                    "ringkeep keyring list");
+    }
+    return e == ERR_OK;
+}
+
+static void propose_return(struct admin_request *r)
+{
+    struct deletion *d = r->state;
+    Ringkeep__KeyringReturn m = RINGKEEP__KEYRING_RETURN__INIT;
+    const char *label = admin_argument(r, "label");
+    if (find_deleted(r, d)) {
+        m.keyring_id = wire_array(d->keyring_id, ID_SIZE);
+        m.label = wire_text(label != NULL ? label : d->label);
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_RETURN, &m, "recovering the keyring",
+                      on_returned);
+    }
+}
+
+void admin_keyring_undelete(struct admin_request *r)
+{
+    struct deletion *d = admin_state(r, sizeof *d, NULL);
+    if (d != NULL) {
+        admin_act(r, "co", ROLE_CO, propose_return);
+    }
+}
+
+/* -- status ------------------------------------------------------------------------------- */
+
+struct summary {
+    const struct admin_request *r;
+    char text[400];
+    size_t used;
+    unsigned unnamed; /* names that did not fit */
+};
+
+static enum err add_deleted(void *arg, struct bytes key, const Ringkeep__SoftDeletedRow *row)
+{
+    struct summary *s = arg;
+    char left[DELETION_LEFT];
+    (void)key;
+    if (s->unnamed > 0 || s->used + LIMIT_LABEL + DELETION_LEFT + 32 > sizeof s->text) {
+        s->unnamed++;
+        return ERR_OK;
+    }
+    s->used += (size_t)snprintf(s->text + s->used, sizeof s->text - s->used, "%s%s (%s left)",
+                                s->used == 0 ? "" : ", ", row->keyring->label,
+                                admin_deletion_left(s->r, row->until_s, left));
+    return ERR_OK;
+}
+
+void admin_deletion_status(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct summary s = { .r = r };
+    if (store_view_open(r->a->store, &view) != ERR_OK ||
+        store_count(view, STORE_SOFT_DELETED) == 0 ||
+        query_each_soft_deleted(view, bytes_of(NULL, 0), add_deleted, &s) != ERR_OK) {
+        return;
+    }
+    if (s.unnamed > 0) {
+        (void)snprintf(s.text + s.used, sizeof s.text - s.used, " and %u more", s.unnamed);
+    }
+    admin_text(r, "deleted_keyrings", s.text);
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Helpers shared by `keyring create` and `keyring batch`. */
+#ifndef RINGKEEP_APPLIANCE_KEYRING_KEYRING_H
+#define RINGKEEP_APPLIANCE_KEYRING_KEYRING_H
+
+#include "appliance/command/request.h"
+
+/* The start of r->state for admin_keyring_make, which sets keyring_id. */
+struct admin_creation {
+    uint8_t keyring_id[ID_SIZE];
+    unsigned identity; /* enum keymgr_identity */
+    struct bytes policies;
+    struct Ringkeep__PartitionLimits *limits; /* NULL: not a partition */
+};
+/* A tail call: logs the CO in, creates the keyring and replies. */
+void admin_keyring_make(struct admin_request *r);
+
+/* Parses the argument `identity` (enum keymgr_identity), which is fixed for a keyring's life. */
+bool admin_keyring_identity(const struct admin_request *r, unsigned *identity);
+/* Fills the Ringkeep__KeyringPut of a new keyring from the number in the core's reply.
+ * new_record_put adds the record itself. label is borrowed. */
+void admin_keyring_fill(const struct admin_request *r,
+                        uint64_t number,
+                        bool single,
+                        const char *label,
+                        void *keyring_put);
+
+/* 1 to LIMIT_LABEL bytes, none of them a control character. */
+bool admin_keyring_is_label(const char *label);
+
+#endif

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Stores the objects that the core unpacked from a container. Session objects go back to the client
+ * without a log write. If the keyring had some of the ids already, the reply gives no handles, and
+ * the client reads the objects as they are stored. */
+#include "appliance/object/transfer.h"
+#include "appliance/request/create.h"
+#include "proto/key/container.h"
+#include "sks/blob.h"
+
+#include <client.pb-c.h>
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define MOST LIMIT_CONTAINER_OBJECTS
+
+struct insertion {
+    struct buf blobs, attributes;
+    struct command_origin origin;
+    size_t count, stored;
+    uint8_t id[MOST][ID_SIZE];
+    Ringkeep__ObjectInfo info[MOST];
+    ProtobufCBinaryData carried[MOST]; /* empty for a token object */
+};
+
+static void drop(void *state)
+{
+    struct insertion *x = state;
+    buf_drop(&x->blobs);
+    buf_drop(&x->attributes);
+}
+
+static void answer(struct request *r, uint64_t handle)
+{
+    struct insertion *x = r->state;
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    Ringkeep__ObjectInfo *list[MOST];
+    for (size_t i = 0; i < x->count; i++) {
+        x->info[i].handle = handle != 0 && x->carried[i].len == 0 ? handle++ : 0;
+        list[i] = &x->info[i];
+    }
+    reply.n_objects = reply.n_blobs = x->count;
+    reply.objects = list;
+    reply.blobs = x->carried;
+    reply.has_data = 1;
+    reply.data = wire_data(buf_bytes(&x->attributes));
+    request_reply(r, &reply);
+}
+
+static void on_outcome(struct request *r, enum err e, const struct outcome *outcome)
+{
+    if (e != ERR_OK || outcome == NULL) {
+        request_fail(r, e != ERR_OK ? e : ERR_UNKNOWN_OUTCOME);
+        return;
+    }
+    r->index = outcome->index;
+    answer(r, outcome->fresh ? outcome->number : 0);
+}
+
+/* rows borrow from x and from the core's reply. */
+static enum err take(struct insertion *x, const struct core_reply *core, Ringkeep__NewObject *rows)
+{
+    const struct bytes tags = core->section[CORE_OUT(BLOB_INSERT, tags)];
+    TRY(buf_append(&x->blobs, core->section[CORE_OUT(BLOB_INSERT, blobs)], LIMIT_RING_LARGE));
+    TRY(buf_append(&x->attributes, core->section[CORE_OUT(BLOB_INSERT, attributes)],
+                   LIMIT_RING_LARGE));
+    struct bytes list = buf_bytes(&x->blobs), blob;
+    for (size_t i = 0; container_list_next(&list, &blob); x->count = ++i) {
+        struct blob_header h = { .kind = BLOB_SESSION }; /* a preview omits blobs */
+        if (i == MOST || tags.size < (i + 1) * SEARCH_TAGS ||
+            (blob.size > 0 && blob_parse(blob, &h) != ERR_OK)) {
+            return ERR_PROTOCOL;
+        }
+        memcpy(x->id[i], h.object_id, ID_SIZE);
+        ringkeep__object_info__init(&x->info[i]);
+        x->info[i].object_id = wire_array(x->id[i], ID_SIZE);
+        x->info[i].generation = h.generation;
+        x->info[i].is_private = h.kind != BLOB_PUBLIC;
+        if (h.kind == BLOB_SESSION) {
+            x->carried[i] = wire_data(blob);
+            continue;
+        }
+        Ringkeep__NewObject *row = &rows[x->stored++];
+        ringkeep__new_object__init(row);
+        row->object_id = x->info[i].object_id;
+        row->blob = wire_data(blob);
+        row->has_tags = 1;
+        row->tags = wire_array(tags.data + i * SEARCH_TAGS, SEARCH_TAGS);
+    }
+    return ERR_OK;
+}
+
+static enum err insert(struct request *r, const struct core_reply *core)
+{
+    const Ringkeep__Transfer *request = r->message;
+    struct insertion *x = r->state;
+    Ringkeep__NewObject rows[MOST], *list[MOST];
+    Ringkeep__ObjectsCreate m = RINGKEEP__OBJECTS_CREATE__INIT;
+    TRY(take(x, core, rows));
+    if (x->stored == 0) {
+        TRY(op_create_able(r, (unsigned)core->number));
+        answer(r, 0);
+        return ERR_OK;
+    }
+    if (request->write == NULL) {
+        return ERR_PROHIBITED;
+    }
+    const struct bytes ids = bytes_of(x->id, x->count * ID_SIZE);
+    TRY(op_create_origin(r, request->write, &ids, 1, &x->origin));
+    for (size_t i = 0; i < x->stored; i++) {
+        list[i] = &rows[i];
+    }
+    m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
+    m.n_objects = x->stored;
+    m.objects = list;
+    m.has_needs = core->number != 0;
+    m.needs = (uint32_t)core->number;
+    request_propose(r, &x->origin, RINGKEEP__COMMAND__OP_OBJECTS_INSERT, &m, on_outcome);
+    return ERR_OK;
+}
+
+void transfer_insert(struct request *r, enum err e, const struct core_reply *core)
+{
+    if (e == ERR_OK && request_state(r, sizeof(struct insertion), drop) == NULL) {
+        return;
+    }
+    e = e == ERR_OK ? insert(r, core) : e;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+    }
+}

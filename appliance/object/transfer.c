@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Handles BLOB and CLONE. Each step is one call of the core, which enforces roles and policies. */
+#include "appliance/object/transfer.h"
+
+#include "appliance/object/ref.h"
+#include "appliance/request/dispatch.h"
+#include "appliance/request/record_edit.h"
+#include "appliance/request/strict.h"
+#include "keyring/store/query.h"
+#include "proto/transfer.h"
+#include "sks/blob.h"
+
+#include <client.pb-c.h>
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+/* A refusal means that the core has seen a newer record, which is as good. */
+static void on_record_seen(struct request *r, enum err e, const struct core_reply *core)
+{
+    if (e == ERR_OK) {
+        strict_note_seen(r, core);
+    } else if (e != ERR_REFUSED) {
+        request_fail(r, e);
+        return;
+    }
+    r->record_shown = true;
+    dispatch_again(r);
+}
+
+bool transfer_core_is_current(struct request *r)
+{
+    const struct session_keyring *k = sessions_keyring(r->a->sessions, r->session.keyring_id);
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    const enum err e = query_keyring(r->view, r->session.keyring_id, &row);
+    if (e != ERR_OK) {
+        request_fail(r, e);
+        return false;
+    }
+    if (r->record_shown || (k != NULL && k->strict_sync.version >= row->version)) {
+        return true;
+    }
+    const struct core_request q = { .command = CORE_RECORD_SEEN,
+                                    .section = { wire_bytes(row->record) } };
+    request_core(r, &q, on_record_seen);
+    return false;
+}
+
+bool transfer_key_passes(struct request *r, const void *key)
+{
+    const Ringkeep__KeyRef *ref = key;
+    return ref == NULL || !ref->has_blob || !container_is(wire_bytes(ref->blob)) ||
+           transfer_core_is_current(r);
+}
+
+/* An extraction takes all objects or none. Cloning takes as many as fit, and the client goes on. */
+static enum err gather(const struct request *r, struct buf *blobs)
+{
+    const Ringkeep__Transfer *m = r->message;
+    struct container_load load = { 0 };
+    for (size_t i = 0; i < m->n_objects; i++) {
+        OP_REF_SCOPED ref = { 0 };
+        struct blob_header h;
+        TRY(op_ref_open(r, m->objects[i], &ref));
+        TRY(blob_parse(ref.blob, &h));
+        if (!container_load_add(&load, h.len_a, h.len_k)) {
+            return m->step == CONTAINER_SEND && i > 0 ? ERR_OK : ERR_BLOB_SIZE;
+        }
+        TRY(container_list_add(blobs, ref.blob));
+    }
+    return ERR_OK;
+}
+
+static void on_edited(struct request *r, enum err e, const struct core_reply *core)
+{
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    (void)core;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+    } else {
+        request_reply(r, &reply);
+    }
+}
+
+static void ask(struct request *r, const struct transfer_step *step)
+{
+    const Ringkeep__Transfer *m = r->message;
+    BUF_SCOPED blobs = { 0 };
+    struct core_request q = { .command = step->command,
+                              .handle = r->session.handle,
+                              .number = m->step };
+    const enum err e = step->effect == TRANSFER_PACKS ? gather(r, &blobs) : ERR_OK;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+        return;
+    }
+    q.section[CORE_IN(BLOB_EXTRACT, blobs)] = buf_bytes(&blobs);
+    if (step->data < CORE_SECTIONS) {
+        q.section[step->data] = wire_bytes(m->data);
+    }
+    if (m->has_choices && step->effect == TRANSFER_UNPACKS) {
+        q.section[CORE_IN(BLOB_INSERT, choices)] = wire_bytes(m->choices);
+    }
+    if (m->has_envelope) {
+        q.section[CORE_IN(BLOB_INSERT, challenge)] = wire_bytes(m->challenge);
+        q.section[CORE_IN(BLOB_INSERT, envelope)] = wire_bytes(m->envelope);
+    }
+    if (step->effect == TRANSFER_EDITS) {
+        request_record_edit(r, m->write, &q, on_edited);
+    } else {
+        request_core(r, &q,
+                     step->effect == TRANSFER_UNPACKS ? transfer_insert : request_reply_data);
+    }
+}
+
+void op_transfer(struct request *r)
+{
+    const Ringkeep__Transfer *m = r->message;
+    const struct transfer_step *step = transfer_step_find(m->step);
+    if (step == NULL || step->frame != r->type) {
+        request_fail(r, ERR_MALFORMED);
+    } else if (cluster_version(r->a->cluster) < COMMAND_WITH_ANNEX) {
+        request_fail(r, ERR_RELEASE);
+    } else if (step->confirmed && !r->confirmed) {
+        dispatch_confirm(r);
+    } else if (transfer_core_is_current(r)) {
+        ask(r, step);
+    }
+}

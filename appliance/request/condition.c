@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Carries a write's condition into its log command, and authorizes replacements. Loop thread. */
+#include "appliance/request/condition.h"
+
+#include <string.h>
+
+#include "keyring/store/query.h"
+#include "proto/stored/destroys.h"
+
+#include <client.pb-c.h>
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+/* NULL unless the request is a write that may have a condition. */
+static const Ringkeep__Write *write_of(const struct request *r)
+{
+    return r->type == FRAME_GENERATE  ? ((const Ringkeep__Generate *)r->message)->write
+           : r->type == FRAME_IMPORT  ? ((const Ringkeep__Import *)r->message)->write
+           : r->type == FRAME_DESTROY ? ((const Ringkeep__Destroy *)r->message)->write
+                                      : NULL;
+}
+
+enum err op_condition_check(const struct request *r, const struct Ringkeep__Write *w)
+{
+    if (w->condition == NULL) {
+        return ERR_OK;
+    }
+    if (w != write_of(r) || w->condition->object_id.len != ID_SIZE) {
+        return ERR_MALFORMED;
+    }
+    return cluster_version(r->a->cluster) >= COMMAND_WITH_CONDITIONS ? ERR_OK : ERR_RELEASE;
+}
+
+struct Ringkeep__ObjectCondition *op_condition_of(const struct request *r,
+                                                  struct Ringkeep__ObjectCondition *out)
+{
+    const Ringkeep__Write *w = write_of(r);
+    ringkeep__object_condition__init(out);
+    if (w == NULL || w->condition == NULL) {
+        return NULL;
+    }
+    out->object_id = w->condition->object_id;
+    out->handle = w->condition->handle;
+    return out;
+}
+
+struct bytes op_condition_replaced(const struct request *r, struct Ringkeep__ObjectRow **row)
+{
+    const Ringkeep__Import *m = r->message;
+    Ringkeep__ObjectCondition condition;
+    if (!m->token || op_condition_of(r, &condition) == NULL ||
+        !bytes_equal(wire_bytes(condition.object_id), wire_bytes(m->object_id))) {
+        return bytes_of(NULL, 0);
+    }
+    const bool exists =
+        query_object(r->view, r->session.keyring_id, m->object_id.data, row) == ERR_OK;
+    if (!exists && condition.handle == 0) {
+        return bytes_of(NULL, 0);
+    }
+    /* Every record fits a ring entry twice. Another object may not, and needs no predecessor. */
+    const bool fits = m->template_.len + m->envelope.len <= LIMIT_IMPORT_MATERIAL;
+    return exists && fits && (*row)->handle == condition.handle ? wire_bytes((*row)->blob)
+                                                                : bytes_of("?", 1);
+}
+
+static void on_checked(struct request *r, enum err e, const struct core_reply *core)
+{
+    struct create_op *op = r->state;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+        return;
+    }
+    op->revokes =
+        core->number == DESTROYS_LOGIN && cluster_version(r->a->cluster) >= COMMAND_WITH_REVOKED;
+    op_create_propose(r);
+}
+
+static enum err check_replaced(struct request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    const struct create_op *op = r->state;
+    Ringkeep__ObjectCondition condition;
+    (void)op_condition_of(r, &condition);
+    TRY(op_view(r, r->session.keyring_id, &view));
+    TRY(query_keyring(view, r->session.keyring_id, &keyring));
+    if (condition.handle >= keyring->next_handle) {
+        return ERR_CONFLICT; /* a future object, which no core could check */
+    }
+    const enum err e = query_object(view, r->session.keyring_id, op->object[0].object_id, &row);
+    if (e == ERR_NOTFOUND || (e == ERR_OK && row->handle != condition.handle)) {
+        /* Handles are not reused, so this yields a conflict or the outcome of an earlier attempt.
+         */
+        op_create_propose(r);
+        return ERR_OK;
+    }
+    TRY(e);
+    const struct core_request q = { .command = CORE_DESTROY_CHECK,
+                                    .handle = r->session.handle,
+                                    .number = CORE_DESTROY_REPLACES,
+                                    .section = { wire_bytes(row->blob) } };
+    request_core(r, &q, on_checked);
+    return ERR_OK;
+}
+
+static void on_visible(struct request *r, enum err e, uint64_t index)
+{
+    (void)index;
+    e = e == ERR_OK ? check_replaced(r) : e;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+    }
+}
+
+void op_condition_propose(struct request *r)
+{
+    const struct create_op *op = r->state;
+    Ringkeep__ObjectCondition condition;
+    if (op_condition_of(r, &condition) == NULL || condition.handle == 0 ||
+        memcmp(condition.object_id.data, op->object[0].object_id, ID_SIZE) != 0) {
+        op_create_propose(r);
+        return;
+    }
+    request_visible(r, op->origin.base_index, on_visible);
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Conditional writes (docs/internals/named-keys.md). Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_REQUEST_CONDITION_H
+#define RINGKEEP_APPLIANCE_REQUEST_CONDITION_H
+
+#include "appliance/request/create.h"
+
+#define COMMAND_WITH_CONDITIONS 6u /* the command version that brought them, and ChaCha20 */
+
+struct Ringkeep__ObjectCondition;
+struct Ringkeep__ObjectRow;
+struct Ringkeep__Write;
+
+/* Refuses a condition that this request or this cluster version cannot honor. */
+enum err op_condition_check(const struct request *r, const struct Ringkeep__Write *w) MUST_USE;
+/* Returns the request's condition, built in *out for its command, or NULL if it has none. */
+struct Ringkeep__ObjectCondition *op_condition_of(const struct request *r,
+                                                  struct Ringkeep__ObjectCondition *out);
+/* For a parsed import, the core's section `replaced`. It borrows from *row, which the caller frees.
+ */
+struct bytes op_condition_replaced(const struct request *r, struct Ringkeep__ObjectRow **row);
+/* Calls op_create_propose. If the request replaces an object, the core must first agree that the
+ * object may be destroyed. */
+void op_condition_propose(struct request *r);
+
+#endif

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lines are collected, and written once per loop iteration. Lines that cannot be written are kept
+ * and retried. */
+#include "gateway/common/access_log.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "gateway/limits.h"
+#include "gateway/common/writer.h"
+
+struct counter {
+    const char *protocol, *operation;
+    unsigned status;
+    uint64_t requests, items;
+};
+
+struct access_log {
+    const char *path;
+    int fd;
+    bool broken;
+    struct writer pending;
+    uint64_t second;
+    char time[TIME_TEXT]; /* of that second */
+    struct counter counters[LIMIT_GATEWAY_COUNTERS];
+    size_t counter_count;
+};
+
+void access_log_reopen(struct access_log *l)
+{
+    const int fd = l->path[0] == '\0'
+                       ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0)
+                       : open(l->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        log_error("cannot open the access log %s: %s", l->path, strerror(errno));
+        return;
+    }
+    if (l->fd >= 0) {
+        (void)close(l->fd);
+    }
+    l->fd = fd;
+}
+
+enum err access_log_open(const char *path, struct access_log **out)
+{
+    struct access_log *l = calloc(1, sizeof(*l));
+    if (l == NULL) {
+        return ERR_NOMEM;
+    }
+    l->path = path;
+    l->fd = -1;
+    access_log_reopen(l);
+    if (l->fd < 0) {
+        free(l);
+        return ERR_CONFIG;
+    }
+    *out = l;
+    return ERR_OK;
+}
+
+static void count(struct access_log *l, const struct access_entry *e)
+{
+    struct counter *c = l->counters, *end = c + l->counter_count;
+    while (c < end && (c->status != e->status || strcmp(c->operation, e->operation) != 0 ||
+                       strcmp(c->protocol, e->protocol) != 0)) {
+        c++;
+    }
+    if (c == l->counters + LIMIT_GATEWAY_COUNTERS) {
+        return;
+    }
+    if (c == end) {
+        *c = (struct counter){ e->protocol, e->operation, e->status, 0, 0 };
+        l->counter_count++;
+    }
+    c->requests++;
+    c->items += e->items;
+}
+
+static void member(struct writer *w, const char *start, const char *value)
+{
+    if (value != NULL && value[0] != '\0') {
+        writer_text(w, start);
+        writer_string(w, value);
+    }
+}
+
+void access_log_add(struct access_log *l, const struct access_entry *entry)
+{
+    struct writer *w = &l->pending;
+    const uint64_t now = clock_wall_s(clock_system());
+    count(l, entry);
+    if (l->broken && entry->failed && entry->items == 0) {
+        return; /* only requests that were already running add to the backlog */
+    }
+    if (now != l->second) {
+        l->second = now;
+        (void)time_text(now, l->time);
+    }
+    member(w, "{\"time\":", l->time);
+    member(w, ",\"protocol\":", entry->protocol);
+    member(w, ",\"operation\":", entry->operation);
+    member(w, ",\"request_id\":", entry->request_id);
+    member(w, ",\"peer\":", entry->peer);
+    member(w, ",\"accessor\":", entry->accessor);
+    member(w, ",\"name\":", entry->name);
+    member(w, ",\"mount\":", entry->mount);
+    member(w, ",\"key\":", entry->key);
+    member(w, ",\"subject\":", entry->subject);
+    writer_text(w, ",\"items\":");
+    writer_number(w, entry->items);
+    writer_text(w, ",\"status\":");
+    writer_number(w, entry->status);
+    writer_text(w, entry->failed ? ",\"ok\":false}\n" : ",\"ok\":true}\n");
+}
+
+void access_log_flush(struct access_log *l)
+{
+    struct buf *text = &l->pending.text;
+    while (text->size > 0) {
+        const ssize_t written = write(l->fd, text->data, text->size);
+        if (written > 0) {
+            buf_consume(text, (size_t)written);
+        } else if (written == 0 || errno != EINTR) {
+            if (!l->broken) {
+                log_error("cannot write the access log, so requests are refused: %s",
+                          strerror(errno));
+            }
+            l->broken = true;
+            return;
+        }
+    }
+    if (l->pending.failed) {
+        log_error("access log lines were lost for lack of memory");
+    }
+    l->broken = l->pending.failed = false;
+}
+
+bool access_log_works(const struct access_log *l)
+{
+    return !l->broken;
+}
+
+static void write_family(const struct access_log *l, bool items, struct writer *out)
+{
+    const char *name = items ? "ringkeep_gateway_items_total" : "ringkeep_gateway_requests_total";
+    writer_format(out, "# HELP %s %s\n# TYPE %s counter\n", name,
+                  items ? "Key operations, counting each item of a batch" : "Answered requests",
+                  name);
+    for (const struct counter *c = l->counters; c < l->counters + l->counter_count; c++) {
+        writer_format(out, "%s{protocol=\"%s\",operation=\"%s\",status=\"%u\"} %" PRIu64 "\n", name,
+                      c->protocol, c->operation, c->status, items ? c->items : c->requests);
+    }
+}
+
+void access_log_metrics(const struct access_log *l, struct writer *out)
+{
+    write_family(l, false, out);
+    write_family(l, true, out);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The access log attributes each request to its caller, since the cores' audit logs name only the
+ * gateway. It has one JSON object per line, and also keeps the request counters. */
+#ifndef RINGKEEP_GATEWAY_COMMON_ACCESS_LOG_H
+#define RINGKEEP_GATEWAY_COMMON_ACCESS_LOG_H
+
+#include "base/bytes.h"
+
+/* Strings may be NULL or untrusted. `protocol` and `operation` must be static: they label metrics.
+ */
+struct access_entry {
+    const char *protocol, *operation;
+    const char *request_id, *peer;
+    const char *accessor, *name; /* the caller's credential, and its display name */
+    const char *mount, *key;
+    const char *subject; /* the accessor of a credential that was issued or revoked */
+    unsigned status;     /* in the protocol's own numbering */
+    bool failed;
+    size_t items;
+};
+
+struct access_log;
+/* An empty path is standard output. Logs why it fails. */
+enum err access_log_open(const char *path, struct access_log **out) MUST_USE;
+void access_log_reopen(struct access_log *l);
+void access_log_add(struct access_log *l, const struct access_entry *entry);
+void access_log_flush(struct access_log *l);
+/* False while the log cannot be written. Protocols must then refuse requests. */
+bool access_log_works(const struct access_log *l);
+/* Appends the counters in Prometheus's text format. */
+struct writer;
+void access_log_metrics(const struct access_log *l, struct writer *out);
+
+#endif

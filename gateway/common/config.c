@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and checks the gateway's configuration. */
+#include "gateway/common/config.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/bytes.h"
+#include "base/config.h"
+#include "base/log.h"
+#include "client/ringkeep.h"
+#include "gateway/limits.h"
+
+#define MOUNT_KEYS 5u
+#define TEXT(in, name, field)                                                                      \
+    {                                                                                              \
+        .section = in, .key = name, .kind = CONFIG_TEXT, .target = field, .size = sizeof(field)    \
+    }
+
+static enum err resolve_path(const char *file, const struct config_key *key)
+{
+    char *value = key->target;
+    const char *slash = strrchr(file, '/');
+    if (key->kind != CONFIG_TEXT || key->size != GATEWAY_PATH || slash == NULL ||
+        value[0] == '\0' || value[0] == '/') {
+        return ERR_OK;
+    }
+    const size_t prefix = (size_t)(slash - file) + 1, size = strlen(value) + 1;
+    if (prefix + size > GATEWAY_PATH) {
+        log_error("%s: the path of %s is too long", file, key->key);
+        return ERR_CONFIG;
+    }
+    memmove(value + prefix, value, size);
+    memcpy(value, file, prefix);
+    return ERR_OK;
+}
+
+static enum err read_keys(const char *path, struct gateway_config *c)
+{
+    const struct config_key fixed[] = {
+        TEXT("gateway", "client", c->client),
+        TEXT("gateway", "access_log", c->access_log),
+        TEXT("monitoring", "listen", c->monitoring),
+        TEXT("transit", "listen", c->transit.listen),
+        TEXT("transit", "certificate", c->transit.certificate),
+        TEXT("transit", "key", c->transit.key),
+        TEXT("transit", "auth_mount", c->transit.auth_mount),
+        TEXT("kms", "socket", c->kms.socket),
+        TEXT("kms", "mount", c->kms.mount),
+        TEXT("kms", "key", c->kms.key),
+        TEXT("kmip", "listen", c->kmip.listen),
+        TEXT("kmip", "mount", c->kmip.mount),
+        TEXT("kmip", "certificate", c->kmip.certificate),
+        TEXT("kmip", "key", c->kmip.key),
+        TEXT("kmip", "clients", c->kmip.clients),
+        { "kmip", "allow", CONFIG_LIST, c->kmip.allow, LIMIT_KMIP_CLIENTS, 0, 0,
+          &c->kmip.allow_count },
+        { "kmip", "export_keys", CONFIG_BOOL, &c->kmip.export_keys, 0, 0, 0, NULL },
+        { "kmip", "accept_unreadable", CONFIG_BOOL, &c->kmip.accept_unreadable, 0, 0, 0, NULL },
+    };
+    struct config_key
+        keys[sizeof(fixed) / sizeof(fixed[0]) + (size_t)MOUNT_KEYS * LIMIT_GATEWAY_MOUNTS];
+    char sections[LIMIT_GATEWAY_MOUNTS][16], error[2 * GATEWAY_PATH];
+    size_t count = sizeof(fixed) / sizeof(fixed[0]);
+    memcpy(keys, fixed, sizeof(fixed));
+    for (unsigned i = 0; i < LIMIT_GATEWAY_MOUNTS; i++, count += MOUNT_KEYS) {
+        struct gateway_mount_config *m = &c->mounts[i];
+        (void)snprintf(sections[i], sizeof(sections[i]), "mount%u", i + 1);
+        const char *section = i == 0 ? "mount" : sections[i];
+        const struct config_key rows[MOUNT_KEYS] = {
+            TEXT(section, "name", m->name),      TEXT(section, "keyring", m->keyring),
+            TEXT(section, "role", m->role_name), TEXT(section, "pin_file", m->pin_file),
+            TEXT(section, "client", m->client),
+        };
+        memcpy(keys + count, rows, sizeof(rows));
+    }
+    if (config_read(path, keys, count, error, sizeof(error)) != ERR_OK) {
+        log_error("%s", error);
+        return ERR_CONFIG;
+    }
+    for (size_t i = 0; i < count; i++) {
+        TRY(resolve_path(path, &keys[i]));
+    }
+    return ERR_OK;
+}
+
+static bool is_word(char c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
+}
+
+bool gateway_is_name(const char *name)
+{
+    size_t size = 0;
+    while (is_word(name[size]) || name[size] == '.' || name[size] == '-') {
+        size++;
+    }
+    return size > 0 && size <= RINGKEEP_NAME_MAX && name[size] == '\0' && is_word(name[0]) &&
+           is_word(name[size - 1]);
+}
+
+static bool has_mount(const struct gateway_config *c, const char *name)
+{
+    for (size_t i = 0; i < c->mount_count; i++) {
+        if (strcmp(c->mounts[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Appends the mount to the checked ones. Returns its problem, or NULL. */
+static const char *add_mount(struct gateway_config *c, struct gateway_mount_config *m)
+{
+    if (m->name[0] == '\0' || m->keyring[0] == '\0' || m->pin_file[0] == '\0') {
+        return "needs name, keyring and pin_file";
+    }
+    if (!gateway_is_name(m->name) || strcmp(m->name, "sys") == 0 || strcmp(m->name, "auth") == 0) {
+        return "needs a name of letters, digits, '_', '.' and '-', other than sys and auth";
+    }
+    if (has_mount(c, m->name)) {
+        return "appears twice";
+    }
+    if (m->role_name[0] == '\0' || strcasecmp(m->role_name, "krco") == 0) {
+        m->role = RINGKEEP_ROLE_KRCO;
+    } else if (strcasecmp(m->role_name, "lco") == 0) {
+        m->role = RINGKEEP_ROLE_LCO;
+    } else if (strcasecmp(m->role_name, "cu") == 0) {
+        m->role = RINGKEEP_ROLE_CU;
+    } else {
+        return "needs the role krco, lco or cu";
+    }
+    if (m->client[0] == '\0') {
+        memcpy(m->client, c->client, GATEWAY_PATH);
+    }
+    memmove(&c->mounts[c->mount_count++], m, sizeof(*m));
+    return NULL;
+}
+
+static const char *problem_of(const struct gateway_config *c)
+{
+    const bool listens = c->transit.listen[0] != '\0';
+    if (c->mount_count == 0) {
+        return "add a [mount] section with name, keyring and pin_file";
+    }
+    if (listens != (c->transit.certificate[0] != '\0') || listens != (c->transit.key[0] != '\0')) {
+        return "[transit] needs listen, certificate and key";
+    }
+    return has_mount(c, c->transit.auth_mount) ? NULL : "auth_mount is not the name of a mount";
+}
+
+enum err gateway_config_read(const char *path, struct gateway_config *out)
+{
+    TRY(read_keys(path, out));
+    for (size_t i = 0; i < LIMIT_GATEWAY_MOUNTS; i++) {
+        struct gateway_mount_config *m = &out->mounts[i];
+        const char *problem = bytes_all_zero(bytes_of(m, sizeof(*m))) ? NULL : add_mount(out, m);
+        if (problem != NULL) {
+            log_error("%s: mount %zu ('%s') %s", path, i + 1, m->name, problem);
+            return ERR_CONFIG;
+        }
+    }
+    if (out->transit.auth_mount[0] == '\0') {
+        memcpy(out->transit.auth_mount, out->mounts[0].name, GATEWAY_NAME);
+    }
+    const char *problem = problem_of(out);
+    if (problem != NULL) {
+        log_error("%s: %s", path, problem);
+        return ERR_CONFIG;
+    }
+    return ERR_OK;
+}

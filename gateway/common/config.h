@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The gateway's configuration file (docs/operations/gateway.md). Relative paths are resolved
+ * against its directory. */
+#ifndef RINGKEEP_GATEWAY_COMMON_CONFIG_H
+#define RINGKEEP_GATEWAY_COMMON_CONFIG_H
+
+#include <stddef.h>
+
+#include "base/err.h"
+#include "gateway/limits.h"
+
+#define GATEWAY_PATH 1024u
+#define GATEWAY_NAME 65u
+
+struct gateway_mount_config {
+    char name[GATEWAY_NAME], keyring[GATEWAY_NAME], role_name[8];
+    char client[GATEWAY_PATH], pin_file[GATEWAY_PATH];
+    unsigned role;
+};
+
+struct gateway_kms_config {
+    char socket[GATEWAY_PATH], mount[GATEWAY_NAME], key[256];
+};
+
+struct gateway_kmip_config {
+    char listen[LIMIT_ADDRESS], mount[GATEWAY_NAME];
+    char certificate[GATEWAY_PATH], key[GATEWAY_PATH], clients[GATEWAY_PATH];
+    char allow[LIMIT_KMIP_CLIENTS][LIMIT_ADDRESS];
+    size_t allow_count;
+    bool export_keys, accept_unreadable;
+};
+
+struct gateway_config {
+    char client[GATEWAY_PATH], access_log[GATEWAY_PATH];
+    char monitoring[LIMIT_ADDRESS];
+    struct {
+        char listen[LIMIT_ADDRESS], certificate[GATEWAY_PATH], key[GATEWAY_PATH];
+        char auth_mount[GATEWAY_NAME]; /* whose keyring stores tokens, policies and roles */
+    } transit;
+    struct gateway_kms_config kms;
+    struct gateway_kmip_config kmip;
+    struct gateway_mount_config mounts[LIMIT_GATEWAY_MOUNTS];
+    size_t mount_count;
+};
+
+/* Letters, digits and `_`, with `.` and `-` between them: the name of a mount, key or role. */
+bool gateway_is_name(const char *name);
+
+/* `out` must be zeroed. Logs why it fails. */
+enum err gateway_config_read(const char *path, struct gateway_config *out) MUST_USE;
+
+#endif

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A mount is a keyring with a login. A periodic check logs in and keeps the ticket alive, so the
+ * gateway can start before the cluster. */
+#ifndef RINGKEEP_GATEWAY_COMMON_MOUNT_H
+#define RINGKEEP_GATEWAY_COMMON_MOUNT_H
+
+#include <stdatomic.h>
+
+#include "base/bytes.h"
+#include "client/ringkeep.h"
+#include "gateway/common/config.h"
+
+struct gateway_mount {
+    const struct gateway_mount_config *config;
+    struct ringkeep_client *client; /* thread-safe */
+    atomic_bool opened;             /* keyring_id and queue are set, and never change again */
+    uint8_t keyring_id[ID_SIZE];
+    struct ringkeep_queue *queue; /* belongs to the transit scheduler */
+    atomic_bool healthy;          /* at the last check */
+    atomic_bool fips, signs_sha1; /* the keyring's policies */
+    /* For the checking thread only. */
+    struct secret rejected; /* not tried again, so that the gateway cannot lock the role */
+    enum err last_error;
+    unsigned degraded; /* the members of its HA group that cannot serve everything */
+};
+
+/* Reads the client's configuration and checks the password file. Logs why it fails. */
+enum err gateway_mount_open(struct gateway_mount *m,
+                            const struct gateway_mount_config *config) MUST_USE;
+/* Logs in if necessary and updates `healthy`. Blocks; one thread at a time. Logs changes. */
+enum err gateway_mount_check(struct gateway_mount *m);
+
+#endif

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The messages between a worker and a module process. The two take turns, one packet each, and a
+ * packet holds several messages (docs/internals/modules.md). The worker trusts none of them. */
+#ifndef RINGKEEP_HSM_SIM_BOUNDARY_MODULE_MESSAGE_H
+#define RINGKEEP_HSM_SIM_BOUNDARY_MODULE_MESSAGE_H
+
+#include "base/bytes.h"
+#include "hsm-sim/limits.h"
+
+enum module_kind {
+    /* To the process. */
+    MODULE_LOAD, /* data: code; number: fuel; wide: pages of memory */
+    MODULE_CALL, /* data: input; extra: state; key: how many; number: largest output; wide: time */
+    MODULE_ANSWER, /* to a request; number: enum err */
+    /* Results, one for each LOAD or CALL. extra: the new state. */
+    MODULE_DONE,        /* data: output */
+    MODULE_SIGN_RESULT, /* as MODULE_SIGN; the signature is the output */
+    MODULE_REFUSED,     /* data: the reason */
+    MODULE_FAILED,      /* the same */
+    /* Requests, only at the end of a packet. wide: mechanism. */
+    MODULE_SIGN,
+    MODULE_VERIFY, /* extra: signature */
+    MODULE_ENCRYPT,
+    MODULE_DECRYPT,
+    MODULE_DIGEST,
+    MODULE_RANDOM, /* number: size */
+    MODULE_AUDIT,
+    MODULE_KINDS
+};
+enum module_flag { MODULE_READS = 1, MODULE_WRITES = 2 };
+
+struct module_message {
+    uint8_t kind, flags, key;
+    uint32_t number;
+    uint64_t wide;
+    struct bytes parameter, data, extra; /* borrowed */
+};
+#define MODULE_HEAD 28u
+#define MODULE_MESSAGE_MOST (MODULE_HEAD + 3u * LIMIT_MODULE_DATA) /* except MODULE_LOAD */
+
+struct module_packet {
+    size_t size;
+    uint8_t data[LIMIT_MODULE_PACKET];
+};
+
+static inline bool module_packet_has_space(const struct module_packet *p)
+{
+    return p->size + MODULE_MESSAGE_MOST <= sizeof p->data;
+}
+/* The message must fit. */
+void module_packet_put(struct module_packet *p, const struct module_message *m);
+void module_packet_wipe(struct module_packet *p);
+/* Takes the first message off *rest. False: it is malformed or exceeds a limit. */
+bool module_message_next(struct bytes *rest, struct module_message *out);
+
+#endif

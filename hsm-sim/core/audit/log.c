@@ -1,0 +1,568 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and writes the core's audit log file. A crash at any step leaves either the previous slot,
+ * with its complete batch, or the new one. A slot holds the hash of its batch, so it is ignored if
+ * the batch's text did not reach the disk. */
+#include "hsm-sim/core/audit/log.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/crypt/digest.h"
+#include "base/syserr.h"
+
+#define BATCH ((size_t)LIMIT_AUDIT_BATCH * 512 + (size_t)2 * LIMIT_AUDIT_LINE) /* text of one */
+#define RESERVE 16u      /* the part of the ring for logins and the log itself: one in so many */
+#define LAST_RESERVE 64u /* of that, the part that logins and refusals cannot use */
+
+struct audit_log {
+    struct secret memory; /* this struct */
+    int fd;
+    uint64_t size; /* of the ring */
+    uint8_t mtk[32];
+    const uint8_t *identity;
+    struct audit_slot slot;
+    bool settled;
+    unsigned reserved;    /* records for which space is held */
+    uint64_t lost_before; /* since the log was opened, and already reported by a record */
+    unsigned waiting;     /* records in the batch */
+    size_t used;
+    uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT];
+    uint8_t batch[BATCH];
+};
+
+/* -- the file --------------------------------------------------------------------------------- */
+
+static enum err move(int fd, bool writes, uint8_t *data, size_t size, uint64_t at)
+{
+    while (size > 0) {
+        const ssize_t n =
+            writes ? pwrite(fd, data, size, (off_t)at) : pread(fd, data, size, (off_t)at);
+        if (n == 0 || (n < 0 && errno != EINTR)) {
+            return syserr_code(n == 0 ? ENODATA : errno, "%s core/audit",
+                               writes ? "write" : "read");
+        }
+        const size_t done = n > 0 ? (size_t)n : 0;
+        data += done;
+        size -= done;
+        at += done;
+    }
+    return ERR_OK;
+}
+
+/* Text at an offset of the log, which goes round in the ring. */
+static enum err move_text(
+    const struct audit_log *l, bool writes, uint8_t *data, size_t size, uint64_t offset)
+{
+    const uint64_t at = offset % l->size;
+    const size_t first = size < l->size - at ? size : (size_t)(l->size - at);
+    TRY(move(l->fd, writes, data, first, AUDIT_SLOTS + at));
+    return move(l->fd, writes, data + first, size - first, AUDIT_SLOTS);
+}
+
+static enum err sync_file(const struct audit_log *l)
+{
+    return fdatasync(l->fd) == 0 ? ERR_OK : syserr("sync core/audit");
+}
+
+/* Slots go in turn: the one that is overwritten is the older. */
+static enum err put_slot(struct audit_log *l)
+{
+    uint8_t sealed[AUDIT_SLOT];
+    l->slot.sequence++;
+    TRY(audit_slot_seal(&l->slot, l->mtk, sealed));
+    return move(l->fd, true, sealed, sizeof sealed, (l->slot.sequence & 1) * AUDIT_SLOT);
+}
+
+static enum err store_slot(struct audit_log *l)
+{
+    TRY(put_slot(l));
+    return sync_file(l);
+}
+
+/* Its text is all there. */
+static bool batch_is_whole(const struct audit_log *l, const struct audit_slot *s)
+{
+    static uint8_t text[BATCH];
+    uint8_t hash[DIGEST_SIZE];
+    if (s->last_size == 0) {
+        return true;
+    }
+    if (s->last_size > sizeof text || s->last_size > s->to ||
+        move_text(l, false, text, s->last_size, s->to - s->last_size) != ERR_OK) {
+        return false;
+    }
+    const struct bytes chunk = bytes_of(text, s->last_size);
+    digest_sha256(&chunk, 1, hash);
+    return bytes_equal(bytes_of(hash, sizeof hash), bytes_of(s->last_hash, sizeof hash));
+}
+
+/* The newer good one of the two. ERR_NOTFOUND: both are empty. */
+static enum err load(struct audit_log *l)
+{
+    uint8_t sealed[AUDIT_SLOT];
+    unsigned empty = 0;
+    struct secret room = { 0 };
+    TRY(secret_alloc(&room, sizeof(struct audit_slot)));
+    struct audit_slot *s = (void *)room.data;
+    enum err e = ERR_OK;
+    for (unsigned i = 0; i < 2 && e == ERR_OK; i++) {
+        e = move(l->fd, false, sealed, sizeof sealed, (uint64_t)i * AUDIT_SLOT);
+        empty += e == ERR_OK && bytes_all_zero(bytes_of(sealed, sizeof sealed)) ? 1 : 0;
+        if (e == ERR_OK && audit_slot_open(sealed, l->mtk, s) == ERR_OK &&
+            s->sequence > l->slot.sequence && batch_is_whole(l, s)) {
+            l->slot = *s;
+        }
+    }
+    secret_drop(&room);
+    TRY(e);
+    return l->slot.sequence > 0 ? ERR_OK : empty == 2 ? ERR_NOTFOUND : ERR_CORRUPT;
+}
+
+/* Allocates the entire file at once, so that a full disk cannot affect it later. */
+static enum err take_space(struct audit_log *l, size_t size)
+{
+    l->size = size;
+    const off_t whole = (off_t)(AUDIT_SLOTS + size);
+    const int code = ftruncate(l->fd, 0) != 0 ? errno : posix_fallocate(l->fd, 0, whole);
+    if (code != 0) {
+        return syserr_code(code, "allocate core/audit");
+    }
+    return ERR_OK;
+}
+
+/* The setting counts where nothing would be lost by it. */
+static enum err resize(struct audit_log *l, size_t size)
+{
+    if (l->size == size || l->slot.from != l->slot.to) {
+        return ERR_OK;
+    }
+    TRY(take_space(l, size));
+    l->slot.last_size = 0;
+    TRY(store_slot(l));
+    return store_slot(l);
+}
+
+static enum err open_file(struct audit_log *l, size_t size)
+{
+    struct stat st;
+    if (fstat(l->fd, &st) != 0) {
+        return syserr("access core/audit");
+    }
+    if (st.st_size <= (off_t)AUDIT_SLOTS) {
+        return take_space(l, size);
+    }
+    l->size = (uint64_t)st.st_size - AUDIT_SLOTS;
+    const enum err e = load(l);
+    return e == ERR_OK ? resize(l, size) : e == ERR_NOTFOUND ? take_space(l, size) : e;
+}
+
+static enum err make(int fd, const uint8_t mtk[32], struct audit_log **out)
+{
+    struct secret memory = { 0 };
+    TRY(secret_alloc(&memory, sizeof(struct audit_log)));
+    struct audit_log *l = (void *)memory.data;
+    l->memory = memory;
+    l->fd = fd;
+    memcpy(l->mtk, mtk, sizeof l->mtk);
+    *out = l;
+    return ERR_OK;
+}
+
+enum err audit_log_check(int fd, const uint8_t mtk[32])
+{
+    struct audit_log *l = NULL;
+    struct stat st;
+    if (fstat(fd, &st) != 0) {
+        return syserr("access core/audit");
+    }
+    if (st.st_size <= (off_t)AUDIT_SLOTS) {
+        return ERR_OK;
+    }
+    TRY(make(fd, mtk, &l));
+    l->size = (uint64_t)st.st_size - AUDIT_SLOTS;
+    const enum err e = load(l);
+    audit_log_close(l);
+    return e;
+}
+
+enum err audit_log_open(int fd, size_t size, const uint8_t mtk[32], struct audit_log **out)
+{
+    struct audit_log *l = NULL;
+    assert(size >= 2 * BATCH);
+    TRY(make(fd, mtk, &l));
+    const enum err e = open_file(l, size);
+    if (e != ERR_OK) {
+        audit_log_close(l);
+        return e;
+    }
+    *out = l;
+    return ERR_OK;
+}
+
+void audit_log_close(struct audit_log *l)
+{
+    if (l != NULL) {
+        struct secret memory = l->memory;
+        secret_drop(&memory);
+    }
+}
+
+/* -- batches ----------------------------------------------------------------------------------- */
+
+static uint64_t used_of(const struct audit_log *l)
+{
+    return l->slot.to - l->slot.from + l->used + (uint64_t)l->reserved * LIMIT_AUDIT_LINE;
+}
+
+/* Checks for space for one more line and the seal after it. */
+static bool has_space(const struct audit_log *l, uint64_t size)
+{
+    return used_of(l) + (size_t)3 * LIMIT_AUDIT_LINE <= size;
+}
+
+bool audit_log_has_room(const struct audit_log *l, enum audit_priority priority)
+{
+    switch (priority) {
+        case AUDIT_ORDINARY: return has_space(l, l->size - l->size / RESERVE);
+        case AUDIT_ATTEMPT: return has_space(l, l->size - l->size / LAST_RESERVE);
+        case AUDIT_RECOVERY:
+        default: return has_space(l, l->size);
+    }
+}
+
+bool audit_log_is_full(const struct audit_log *l)
+{
+    return !audit_log_has_room(l, AUDIT_ORDINARY);
+}
+
+void audit_log_reserve(struct audit_log *l, unsigned records)
+{
+    l->reserved = records;
+}
+
+static void fill_seal(struct audit_log *l, bool mark, uint64_t now_s, struct audit_seal *s)
+{
+    struct audit_slot *slot = &l->slot;
+    memset(s, 0, sizeof *s);
+    s->number = slot->seals;
+    s->count = slot->tree.count;
+    audit_time_text(now_s, s->time);
+    memcpy(s->core, slot->core, ID_SIZE);
+    memcpy(s->log, slot->log, ID_SIZE);
+    audit_tree_root(&slot->tree, s->root);
+    s->mark = mark;
+    s->shorts = mark ? slot->tree.used : l->waiting;
+    for (unsigned i = 0; i < s->shorts; i++) {
+        memcpy(mark ? s->peak[i] : s->short_hash[i], mark ? slot->tree.node[i] : l->hash[i],
+               mark ? AUDIT_HASH : AUDIT_SHORT);
+    }
+}
+
+/* Generates the next key, names it in the seal, and signs with the old key for the last time. */
+static enum err sign_batch(struct audit_log *l, bool mark, uint64_t now_s)
+{
+    struct audit_slot *slot = &l->slot;
+    struct audit_seal seal;
+    uint8_t key[32];
+    char line[LIMIT_AUDIT_LINE];
+    fill_seal(l, mark, now_s, &seal);
+    memcpy(key, slot->key, sizeof key);
+    enum err e = crypt_random(slot->key, sizeof slot->key);
+    e = e == ERR_OK ? ed25519_public(slot->key, seal.next) : e;
+    const size_t size =
+        e == ERR_OK ? audit_seal_sign(l->identity, key, line, audit_seal_body(&seal, line)) : 0;
+    bytes_wipe(key, sizeof key);
+    if (size == 0 || size + 1 > sizeof l->batch - l->used) {
+        return ERR_CRYPTO;
+    }
+    memcpy(l->batch + l->used, line, size);
+    l->used += size;
+    l->batch[l->used++] = '\n';
+    memcpy(slot->root, seal.root, AUDIT_HASH);
+    slot->sealed = slot->tree.count;
+    slot->seals++;
+    return ERR_OK;
+}
+
+static enum err write_batch(struct audit_log *l, bool mark, uint64_t now_s)
+{
+    struct audit_slot *slot = &l->slot;
+    TRY(sign_batch(l, mark, now_s));
+    const struct bytes text = bytes_of(l->batch, l->used);
+    TRY(move_text(l, true, l->batch, l->used, slot->to));
+    digest_sha256(&text, 1, slot->last_hash);
+    slot->last_size = (uint32_t)l->used;
+    slot->to += l->used;
+    l->used = 0;
+    l->waiting = 0;
+    l->settled = false;
+    return store_slot(l);
+}
+
+bool audit_log_waits(const struct audit_log *l)
+{
+    return l->waiting > 0;
+}
+
+enum err audit_log_commit(struct audit_log *l, uint64_t now_s)
+{
+    return l->waiting > 0 ? write_batch(l, false, now_s) : ERR_OK;
+}
+
+static enum err put_record(struct audit_log *l, const struct audit_record *r)
+{
+    char line[LIMIT_AUDIT_LINE];
+    uint8_t leaf[AUDIT_HASH];
+    const size_t size = audit_record_line(r, l->slot.tree.count + 1, line);
+    if (l->waiting == LIMIT_AUDIT_BATCH ||
+        l->used + size + 1 + LIMIT_AUDIT_LINE > sizeof l->batch) {
+        TRY(write_batch(l, false, r->time_s));
+    }
+    audit_leaf(bytes_of(line, size), leaf);
+    memcpy(l->hash[l->waiting++], leaf, AUDIT_SHORT);
+    memcpy(l->batch + l->used, line, size);
+    l->used += size;
+    l->batch[l->used++] = '\n';
+    for (unsigned i = 0; i < l->slot.heads; i++) {
+        TRY(audit_tree_add(&l->slot.since[i], 0, leaf));
+    }
+    return audit_tree_add(&l->slot.tree, 0, leaf);
+}
+
+static enum audit_priority priority_of(const struct audit_record *r)
+{
+    if (r->priority != AUDIT_ORDINARY) {
+        return r->priority;
+    }
+    if (r->class == AUDIT_LOGMANAGE && r->result == ERR_OK) {
+        return AUDIT_RECOVERY;
+    }
+    return r->class == AUDIT_ACCESS || r->class == AUDIT_LOGMANAGE ? AUDIT_ATTEMPT : AUDIT_ORDINARY;
+}
+
+enum err audit_log_add(struct audit_log *l, const struct audit_record *r)
+{
+    if (!audit_log_has_room(l, priority_of(r))) {
+        l->slot.lost += r->times > 1 ? r->times : 1;
+        return ERR_OK;
+    }
+    if (l->slot.lost > 0) {
+        const struct audit_record lost = { .class = AUDIT_LOGMANAGE,
+                                           .what = "records lost: the log was full",
+                                           .result = ERR_AUDIT_FULL,
+                                           .time_s = r->time_s,
+                                           .times = l->slot.lost > UINT32_MAX
+                                                        ? UINT32_MAX
+                                                        : (uint32_t)l->slot.lost };
+        l->lost_before += l->slot.lost;
+        l->slot.lost = 0;
+        TRY(put_record(l, &lost));
+    }
+    return put_record(l, r);
+}
+
+enum err audit_log_mark(struct audit_log *l, uint64_t now_s, uint64_t *at)
+{
+    TRY(audit_log_commit(l, now_s));
+    if (!has_space(l, l->size)) {
+        return ERR_AUDIT_FULL;
+    }
+    *at = l->slot.to;
+    return write_batch(l, true, now_s);
+}
+
+bool audit_log_is_settled(const struct audit_log *l)
+{
+    return l->settled;
+}
+
+enum err audit_log_settle(struct audit_log *l)
+{
+    TRY(l->settled ? ERR_OK : store_slot(l));
+    l->settled = true;
+    return ERR_OK;
+}
+
+/* -- beginnings -----------------------------------------------------------------------------------
+ */
+
+bool audit_log_is_of(const struct audit_log *l, const uint8_t core[ID_SIZE])
+{
+    return l->slot.sequence > 0 &&
+           bytes_equal(bytes_of(l->slot.core, ID_SIZE), bytes_of(core, ID_SIZE));
+}
+
+void audit_log_signs(struct audit_log *l, const uint8_t identity[32])
+{
+    l->identity = identity;
+}
+
+enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint64_t now_s)
+{
+    struct audit_slot *s = &l->slot;
+    struct audit_slot before = { .sequence = s->sequence,
+                                 .from = s->from,
+                                 .to = s->to,
+                                 .lost = s->lost,
+                                 .choice = s->sequence > 0 ? s->choice : AUDIT_INITIAL };
+    uint64_t at = 0;
+    assert(l->waiting == 0);
+    if (audit_log_is_of(l, core)) {
+        before.stores_shared = s->stores_shared;
+        before.shared = s->shared;
+    } else {
+        before.choice |= AUDIT_KEYMANAGE; /* also after a zeroize: it may create a new cluster */
+    }
+    bytes_wipe(s, sizeof *s);
+    *s = before;
+    bytes_wipe(&before, sizeof before);
+    if (!has_space(l, l->size)) { /* a new core must have its log: the oldest text goes */
+        s->from = s->to;
+    }
+    s->heads = 1; /* the others have none, from 0 on */
+    memcpy(s->core, core, ID_SIZE);
+    TRY(crypt_random(s->log, ID_SIZE));
+    TRY(crypt_random(s->key, sizeof s->key));
+    return audit_log_mark(l, now_s, &at);
+}
+
+unsigned audit_log_choice(const struct audit_log *l)
+{
+    return l->slot.choice | AUDIT_LOGMANAGE;
+}
+
+void audit_log_choose(struct audit_log *l, unsigned choice)
+{
+    l->slot.choice = choice;
+}
+
+const struct audit_shared *audit_log_shared(const struct audit_log *l)
+{
+    return &l->slot.shared;
+}
+
+enum err audit_log_share(struct audit_log *l, const struct audit_shared *shared)
+{
+    assert(l->waiting == 0);
+    l->slot.shared = *shared;
+    return l->slot.stores_shared ? store_slot(l) : ERR_OK;
+}
+
+void audit_log_allow_shared(struct audit_log *l)
+{
+    l->settled = l->settled && l->slot.stores_shared;
+    l->slot.stores_shared = true;
+}
+
+/* -- giving out
+ * -------------------------------------------------------------------------------------- */
+
+enum err audit_log_read(const struct audit_log *l, uint64_t offset, uint8_t *out, size_t *size)
+{
+    if (offset < l->slot.from || offset > l->slot.to) {
+        return ERR_NOTFOUND;
+    }
+    const uint64_t there = l->slot.to - offset;
+    *size = there < *size ? (size_t)there : *size;
+    return move_text(l, false, out, *size, offset);
+}
+
+enum err audit_log_release(struct audit_log *l, uint64_t offset)
+{
+    if (offset < l->slot.from || offset > l->slot.to) {
+        return ERR_NOTFOUND;
+    }
+    if (offset == l->slot.from) {
+        return ERR_OK;
+    }
+    l->slot.from = offset;
+    l->settled = true; /* the slot that this overwrites is the one with the older key */
+    return store_slot(l);
+}
+
+/* Of the heads that the others may have, the one they do have comes first from now on. */
+static bool find_head(struct audit_slot *s, uint64_t count)
+{
+    for (unsigned i = 0; i < s->heads; i++) {
+        if (s->since[i].from == count) {
+            s->heads -= i;
+            memmove(s->since, s->since + i, s->heads * sizeof s->since[0]);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* One more is given out; of those that nobody is known to have had the oldest goes. */
+static void add_head(struct audit_slot *s)
+{
+    if (s->since[s->heads - 1].from == s->tree.count) {
+        return;
+    }
+    if (s->heads == AUDIT_HEADS) {
+        s->heads--;
+        memmove(s->since + 1, s->since + 2, (s->heads - 1) * sizeof s->since[0]);
+    }
+    audit_tree_begin(&s->since[s->heads++], s->tree.count);
+}
+
+/* The line of the last seal, which ends the last batch. */
+static enum err read_seal(const struct audit_log *l, uint8_t line[LIMIT_AUDIT_LINE], size_t *size)
+{
+    const struct audit_slot *s = &l->slot;
+    uint8_t text[2 * LIMIT_AUDIT_LINE];
+    const size_t tail = s->last_size < sizeof text ? s->last_size : sizeof text;
+    if (tail == 0) {
+        return ERR_BUSY; /* until the next one */
+    }
+    TRY(move_text(l, false, text, tail, s->to - tail));
+    const uint8_t *end = text + tail - 1;
+    const uint8_t *before = memrchr(text, '\n', (size_t)(end - text));
+    const uint8_t *begin = before == NULL ? text : before + 1;
+    *size = (size_t)(end - begin);
+    assert(*size < LIMIT_AUDIT_LINE);
+    memcpy(line, begin, *size);
+    return ERR_OK;
+}
+
+enum err audit_log_head(struct audit_log *l,
+                        const struct audit_known *known,
+                        uint8_t line[LIMIT_AUDIT_LINE],
+                        size_t *line_size,
+                        struct audit_tree *since)
+{
+    struct audit_slot *s = &l->slot;
+    const bool same =
+        known->log != NULL && bytes_equal(bytes_of(known->log, ID_SIZE), bytes_of(s->log, ID_SIZE));
+    assert(l->waiting == 0);
+    if (!find_head(s, same ? known->count : 0)) {
+        return ERR_REFUSED;
+    }
+    TRY(read_seal(l, line, line_size));
+    *since = s->since[0];
+    add_head(s);
+    l->settled = true;
+    return store_slot(l);
+}
+
+void audit_log_signed_heartbeat(const struct audit_log *l, uint8_t out[AUDIT_HASH])
+{
+    audit_head_hash(l->slot.sealed, l->slot.root, out);
+}
+
+void audit_log_status(const struct audit_log *l, struct audit_status *out)
+{
+    const struct audit_slot *s = &l->slot;
+    *out = (struct audit_status){ .choice = audit_log_choice(l),
+                                  .full = audit_log_is_full(l),
+                                  .size = l->size,
+                                  .from = s->from,
+                                  .to = s->to,
+                                  .records = s->tree.count,
+                                  .lost = l->lost_before + s->lost };
+    memcpy(out->log, s->log, ID_SIZE);
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The core's audit log, a file beside its state. The file starts with two slots that are written
+ * alternately; the rest is a ring buffer of text (docs/internals/audit-format.md). A batch of
+ * records is committed once its seal and the key for the next batch are on disk. The key that
+ * signed it is then gone, so nobody can sign a replacement.
+ *
+ * Each commit costs one fdatasync. Key manager thread. */
+#ifndef RINGKEEP_HSM_SIM_CORE_AUDIT_LOG_H
+#define RINGKEEP_HSM_SIM_CORE_AUDIT_LOG_H
+
+#include "hsm-sim/core/audit/record.h"
+#include "hsm-sim/core/audit/slot.h"
+
+struct audit_log;
+
+/* fd: the log file, open for reading and writing; borrowed. size: of the ring, applied if the file
+ * is new or holds no unreleased text. Call before the sandbox is sealed, because this allocates the
+ * file's full size. ERR_CORRUPT: the file has other content, or the MTK differs. */
+enum err audit_log_open(int fd,
+                        size_t size,
+                        const uint8_t mtk[32],
+                        struct audit_log **out) MUST_USE;
+void audit_log_close(struct audit_log *l); /* wipes; NULL is fine */
+/* Checks the file without changing it. ERR_CORRUPT as above. */
+enum err audit_log_check(int fd, const uint8_t mtk[32]) MUST_USE;
+/* False if no log has been started, or if it belongs to another core. */
+bool audit_log_is_of(const struct audit_log *l, const uint8_t core[ID_SIZE]);
+/* identity: the core's signature key; borrowed from then on. */
+void audit_log_signs(struct audit_log *l, const uint8_t identity[32]);
+/* Starts a new log, durable on return. Unreleased text of the previous log stays readable. */
+enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint64_t now_s) MUST_USE;
+
+unsigned audit_log_choice(const struct audit_log *l);
+void audit_log_choose(struct audit_log *l, unsigned choice); /* stored by the next commit */
+const struct audit_shared *audit_log_shared(const struct audit_log *l);
+/* Replaces it; no record may be waiting. It stays in memory until audit_log_allow_shared, because
+ * cores of earlier releases cannot read the slot form that holds it. */
+enum err audit_log_share(struct audit_log *l, const struct audit_shared *shared) MUST_USE;
+void audit_log_allow_shared(struct audit_log *l);
+bool audit_log_has_room(const struct audit_log *l, enum audit_priority priority);
+/* Holds space for this many records in all, each with its own seal. */
+void audit_log_reserve(struct audit_log *l, unsigned records);
+/* True if the remaining space is reserved for logins and the log's own records. */
+bool audit_log_is_full(const struct audit_log *l);
+/* Adds a record to the next commit, and commits if the batch is full. A record that does not fit is
+ * counted as lost, and the loss is recorded once there is space. ERR_IO, ERR_CRYPTO. */
+enum err audit_log_add(struct audit_log *l, const struct audit_record *r) MUST_USE;
+bool audit_log_waits(const struct audit_log *l);
+enum err audit_log_commit(struct audit_log *l, uint64_t now_s) MUST_USE;
+/* Writes a seal without records, at which a reader can start, and returns its offset in *at.
+ * ERR_AUDIT_FULL. */
+enum err audit_log_mark(struct audit_log *l, uint64_t now_s, uint64_t *at) MUST_USE;
+/* Settling, done after an idle period, ensures that neither slot holds an older key. */
+bool audit_log_is_settled(const struct audit_log *l);
+enum err audit_log_settle(struct audit_log *l) MUST_USE;
+
+/* Reads as much text from `offset` as fits. ERR_NOTFOUND: it was released, or is not written
+ * yet. */
+enum err audit_log_read(const struct audit_log *l,
+                        uint64_t offset,
+                        uint8_t *out,
+                        size_t *size) MUST_USE;
+/* Frees the text up to `offset`, which the caller has stored elsewhere. */
+enum err audit_log_release(struct audit_log *l, uint64_t offset) MUST_USE;
+
+/* Returns the log's head for the other members: the line of the last seal, and the subtrees added
+ * since `known`. `known` is the log id and record count of the head that they have, or 0 if none.
+ * ERR_REFUSED: their head does not match this log, so its file was rolled back. */
+struct audit_known {
+    const uint8_t *log; /* NULL: none */
+    uint64_t count;
+};
+enum err audit_log_head(struct audit_log *l,
+                        const struct audit_known *known,
+                        uint8_t line[LIMIT_AUDIT_LINE],
+                        size_t *line_size,
+                        struct audit_tree *since) MUST_USE;
+/* H(count, root) of the last seal; zero before there is one. */
+void audit_log_signed_heartbeat(const struct audit_log *l, uint8_t out[AUDIT_HASH]);
+void audit_log_status(const struct audit_log *l, struct audit_status *out);
+
+#endif

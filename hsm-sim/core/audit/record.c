@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Formats an audit record as one line of JSON. The field order is fixed, so that the line can be
+ * hashed as is, read by people and searched with ordinary tools. */
+#include "hsm-sim/core/audit/record.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/key/inline_key.h"
+#include "proto/role.h"
+
+#define BLOB_OBJECT_AT 56u /* docs/internals/formats.md 2 */
+#define HANDLE false
+#define NUMBER true
+#define NO no_section
+
+static const struct audit_act acts[CORE_COMMAND_NUMBERS] = {
+#define UNAUDITED(command, reason)
+#define ACT(command, when, class, role, owner, client, object, note, text)                         \
+    [CORE_##command] = { AUDIT_WHEN_##when,                                                        \
+                         AUDIT_##class,                                                            \
+                         role,                                                                     \
+                         CORE_IN(command, owner),                                                  \
+                         CORE_IN(command, client),                                                 \
+                         CORE_IN(command, object),                                                 \
+                         CORE_IN(command, note),                                                   \
+                         text },
+#include "proto/table/audit.def"
+#undef UNAUDITED
+#undef ACT
+};
+
+const struct audit_act *audit_act_of(unsigned command)
+{
+    return command < CORE_COMMAND_NUMBERS && acts[command].class != 0 ? &acts[command] : NULL;
+}
+
+void audit_record_result(struct audit_record *r, unsigned command, enum err result)
+{
+    const struct audit_act *act = audit_act_of(command);
+    const struct core_command_row *row = core_command_find(command);
+    r->result = result;
+    if (result != ERR_OK && row != NULL && act != NULL && act->when == AUDIT_WHEN_SUCCEEDED) {
+        r->class = AUDIT_ACCESS;
+        r->what = row->name;
+    }
+}
+
+void audit_object_of(struct bytes section, uint8_t out[ID_SIZE])
+{
+    if (section.size == ID_SIZE) {
+        memcpy(out, section.data, ID_SIZE);
+    } else if (inline_key_is(section)) {
+        memset(out, 0, ID_SIZE); /* it is no object of the keyring */
+    } else if (section.size >= BLOB_OBJECT_AT + ID_SIZE) {
+        memcpy(out, section.data + BLOB_OBJECT_AT, ID_SIZE);
+    }
+}
+
+/* -- text ---------------------------------------------------------------------------------- */
+
+struct line {
+    char *text;
+    size_t used;
+};
+
+static void put(struct line *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void put(struct line *l, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    const int n = vsnprintf(l->text + l->used, LIMIT_AUDIT_LINE - l->used, format, arguments);
+    va_end(arguments);
+    assert(n >= 0 && (size_t)n < LIMIT_AUDIT_LINE - l->used);
+    l->used += (size_t)n;
+}
+
+/* Bytes of the UTF-8 sequence that begins here; 0: it is none. */
+static size_t sequence_at(struct bytes b)
+{
+    const uint8_t first = b.data[0];
+    const size_t size = first < 0x80                    ? 1
+                        : first >= 0xc2 && first < 0xe0 ? 2
+                        : (first & 0xf0) == 0xe0        ? 3
+                        : first >= 0xf0 && first < 0xf5 ? 4
+                                                        : 0;
+    if (size == 0 || size > b.size) {
+        return 0;
+    }
+    for (size_t i = 1; i < size; i++) {
+        if ((b.data[i] & 0xc0) != 0x80) {
+            return 0;
+        }
+    }
+    const bool overlong =
+        (first == 0xe0 && b.data[1] < 0xa0) || (first == 0xf0 && b.data[1] < 0x90);
+    const bool beyond = (first == 0xed && b.data[1] > 0x9f) || (first == 0xf4 && b.data[1] > 0x8f);
+    return overlong || beyond ? 0 : size;
+}
+
+/* Text of people stays text: nothing in it ends the line, the field or the record. */
+static void put_ssh_users(struct line *l, const char *name, struct bytes b)
+{
+    put(l, ",\"%s\":\"", name);
+    while (b.size > 0) {
+        const size_t size = sequence_at(b);
+        const uint8_t c = b.data[0];
+        if (size == 0) {
+            put(l, "\\ufffd");
+        } else if (c == '"' || c == '\\') {
+            put(l, "\\%c", c);
+        } else if (c < ' ' || c == 0x7f) {
+            put(l, "\\u%04x", c);
+        } else {
+            put(l, "%.*s", (int)size, (const char *)b.data);
+        }
+        b = bytes_of(b.data + (size == 0 ? 1 : size), b.size - (size == 0 ? 1 : size));
+    }
+    put(l, "\"");
+}
+
+static void put_id(struct line *l, const char *name, struct bytes id)
+{
+    char hex[2 * 32 + 1];
+    if (!bytes_all_zero(id)) {
+        put(l, ",\"%s\":\"%s\"", name, hex_from(id, hex));
+    }
+}
+
+static void put_address(struct line *l, const uint8_t address[16])
+{
+    static const uint8_t four[12] = { [10] = 0xff, [11] = 0xff };
+    char text[INET6_ADDRSTRLEN];
+    const bool is_four = bytes_equal(bytes_of(address, sizeof four), bytes_of(four, sizeof four));
+    if (!bytes_all_zero(bytes_of(address, 16)) &&
+        inet_ntop(is_four ? AF_INET : AF_INET6, address + (is_four ? sizeof four : 0), text,
+                  sizeof text) != NULL) {
+        put(l, ",\"from\":\"%s\"", text);
+    }
+}
+
+static const char *word_of(unsigned class)
+{
+    size_t count = 0;
+    const struct audit_word *words = audit_words(&count);
+    for (size_t i = 0; i < count; i++) {
+        if (words[i].bit == class) {
+            return words[i].word;
+        }
+    }
+    return "other";
+}
+
+static void put_who(struct line *l, const struct audit_record *r)
+{
+    if (r->role != ROLE_PUBLIC && role_name(r->role) != NULL) {
+        put(l, ",\"role\":\"%s\"", role_name(r->role));
+    }
+    if (r->account[0] != 0) {
+        put_ssh_users(l, "account",
+                      bytes_of(r->account, strnlen((const char *)r->account, LIMIT_ACCOUNT)));
+    }
+    put_id(l, "client", bytes_of(r->client, sizeof r->client));
+    put_address(l, r->address);
+}
+
+size_t audit_record_line(const struct audit_record *r, uint64_t number, char out[LIMIT_AUDIT_LINE])
+{
+    struct line l = { out, 0 };
+    char time[24];
+    audit_time_text(r->time_s, time);
+    put(&l, "{\"n\":%llu,\"time\":\"%s\",\"class\":\"%s\",\"what\":\"%s\",\"result\":\"%s\"",
+        (unsigned long long)number, time, word_of(r->class), r->what, err_name(r->result));
+    put_who(&l, r);
+    put_id(&l, "keyring", bytes_of(r->keyring, ID_SIZE));
+    put_id(&l, "object", bytes_of(r->object, ID_SIZE));
+    if (r->mechanism != 0) {
+        put(&l, ",\"mechanism\":\"0x%llx\"", (unsigned long long)r->mechanism);
+    }
+    if (r->times > 1) {
+        put(&l, ",\"times\":%u", r->times);
+    }
+    if (r->operation != 0) {
+        put(&l, ",\"op\":\"%016llx\"", (unsigned long long)r->operation);
+    }
+    if (r->note_size > 0) {
+        put_ssh_users(&l, "note", bytes_of(r->note, r->note_size));
+    }
+    put(&l, "}");
+    return l.used;
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Defines the audit record for one event or for several identical uses, and which fields are
+ * recorded for each core operation (proto/table/audit.def). Pure. */
+#ifndef RINGKEEP_HSM_SIM_CORE_AUDIT_RECORD_H
+#define RINGKEEP_HSM_SIM_CORE_AUDIT_RECORD_H
+
+#include "proto/audit/audit.h"
+#include "proto/core.h"
+
+enum audit_when {
+    AUDIT_WHEN_ALWAYS,
+    AUDIT_WHEN_SUCCEEDED,
+    AUDIT_WHEN_REFUSED,
+    AUDIT_WHEN_WITH_OBJECT
+};
+/* An ACT row of audit.def. */
+struct audit_act {
+    enum audit_when when;
+    unsigned class;
+    bool role_in_number;
+    uint8_t owner, client, object, note; /* sections; CORE_SECTIONS: none */
+    const char *text;
+};
+const struct audit_act *audit_act_of(unsigned command); /* NULL: UNAUDITED or unknown */
+
+/* How much of a nearly full log a record may use. */
+enum audit_priority {
+    AUDIT_ORDINARY, /* none of the reserve, unless its class says otherwise */
+    AUDIT_ATTEMPT,  /* logins and refused commands: most of the reserve */
+    AUDIT_RECOVERY  /* what frees the log, and admitted commands: all of it */
+};
+
+/* Fields that are zero are omitted. */
+struct audit_record {
+    unsigned class;
+    const char *what;
+    enum audit_priority priority;
+    enum err result;
+    unsigned role;
+    uint32_t times; /* number of occurrences, if several are combined */
+    uint64_t time_s, operation, mechanism;
+    uint8_t address[16], account[LIMIT_ACCOUNT], client[32], keyring[ID_SIZE], object[ID_SIZE];
+    size_t note_size;
+    uint8_t note[LIMIT_AUDIT_TEXT]; /* free text from a user */
+};
+/* Sets the result. If the operation's row covers only success, a refusal gets the class and the
+ * text of an unaudited operation. */
+void audit_record_result(struct audit_record *r, unsigned command, enum err result);
+/* Formats the record as a line without a newline. Returns the size. */
+size_t audit_record_line(const struct audit_record *r, uint64_t number, char out[LIMIT_AUDIT_LINE]);
+/* Extracts the 16-byte object id from a section that holds an id or a blob. */
+void audit_object_of(struct bytes section, uint8_t out[ID_SIZE]);
+
+#endif

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Aggregates identical key uses and refusals into counted rows for the audit log, and encodes the
+ * rows that workers report. */
+#include "hsm-sim/core/audit/uses.h"
+
+#include <string.h>
+
+_Static_assert(LIMIT_AUDIT_BATCH *AUDIT_USE + CORE_REQUEST_HEAD + CORE_FRAME_HEAD <
+                   LIMIT_KEYMGR_FRAME,
+               "all of them fit a frame");
+
+static uint64_t mix(uint64_t sum, const uint8_t *data, size_t size)
+{
+    for (size_t i = 0; i < size; i += 8) {
+        sum = (sum ^ get_u64(data + i)) * UINT64_C(0x9e3779b97f4a7c15);
+        sum ^= sum >> 29;
+    }
+    return sum;
+}
+
+static uint64_t sum_of(const struct audit_use *u)
+{
+    uint64_t sum =
+        (uint64_t)u->command << 48 ^ (uint64_t)u->role << 40 ^ (uint64_t)u->first << 32 ^ u->result;
+    sum = mix(sum ^ u->mechanism << 16, u->object, ID_SIZE);
+    sum = mix(sum, u->client, sizeof u->client);
+    sum = mix(sum, u->keyring, ID_SIZE);
+    return mix(sum, u->address, sizeof u->address);
+}
+
+/* The client stands for the login: a ticket is bound to it. */
+uint64_t audit_first_sum(const struct audit_use *u)
+{
+    const uint64_t sum = mix((uint64_t)u->role + 1, u->object, ID_SIZE);
+    return mix(sum, u->client, sizeof u->client) | 1;
+}
+
+static bool same(const uint8_t *a, const uint8_t *b, size_t size)
+{
+    return bytes_equal(bytes_of(a, size), bytes_of(b, size));
+}
+
+static bool is_same(const struct audit_use *a, const struct audit_use *b)
+{
+    return a->command == b->command && a->role == b->role && a->first == b->first &&
+           a->result == b->result && a->mechanism == b->mechanism &&
+           same(a->address, b->address, sizeof a->address) &&
+           same(a->client, b->client, sizeof a->client) && same(a->keyring, b->keyring, ID_SIZE) &&
+           same(a->object, b->object, ID_SIZE);
+}
+
+static bool holds(const struct audit_uses *u, unsigned i, uint64_t sum, const struct audit_use *use)
+{
+    return i < u->count && u->sum[i] == sum && is_same(&u->row[i], use);
+}
+
+static unsigned count_refusals(const struct audit_uses *u)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < u->count; i++) {
+        count += u->row[i].result != ERR_OK ? 1 : 0;
+    }
+    return count;
+}
+
+enum err audit_uses_add(struct audit_uses *u, const struct audit_use *use)
+{
+    struct audit_use one = *use;
+    if (one.result != ERR_OK && count_refusals(u) >= LIMIT_AUDIT_BATCH / 2) {
+        memset(one.object, 0, ID_SIZE);
+        one.mechanism = 0;
+    }
+    const uint64_t sum = sum_of(&one);
+    unsigned i = u->latest;
+    if (!holds(u, i, sum, &one)) {
+        for (i = 0; i < u->count && !holds(u, i, sum, &one);) {
+            i++;
+        }
+    }
+    if (i == LIMIT_AUDIT_BATCH) {
+        return ERR_FULL;
+    }
+    if (i == u->count) {
+        u->row[u->count] = one;
+        u->row[u->count].times = 0;
+        u->sum[u->count++] = sum;
+    }
+    u->row[i].times += one.times;
+    u->latest = i;
+    return ERR_OK;
+}
+
+void audit_use_encode(const struct audit_use *u, uint8_t out[AUDIT_USE])
+{
+    memset(out, 0, AUDIT_USE);
+    put_u16(out, u->command);
+    out[2] = u->role;
+    out[3] = u->first;
+    put_u32(out + 4, u->result);
+    put_u32(out + 8, u->times);
+    put_u64(out + 16, u->mechanism);
+    put_u64(out + 24, u->operation);
+    memcpy(out + 32, u->address, 16);
+    memcpy(out + 48, u->client, 32);
+    memcpy(out + 80, u->keyring, ID_SIZE);
+    memcpy(out + 96, u->object, ID_SIZE);
+}
+
+void audit_use_decode(const uint8_t in[AUDIT_USE], struct audit_use *out)
+{
+    *out = (struct audit_use){ .command = get_u16(in),
+                               .role = in[2],
+                               .first = in[3],
+                               .result = get_u32(in + 4),
+                               .times = get_u32(in + 8),
+                               .mechanism = get_u64(in + 16),
+                               .operation = get_u64(in + 24) };
+    memcpy(out->address, in + 32, 16);
+    memcpy(out->client, in + 48, 32);
+    memcpy(out->keyring, in + 80, ID_SIZE);
+    memcpy(out->object, in + 96, ID_SIZE);
+}
+
+bool audit_use_record(const struct audit_use *u, uint64_t now_s, struct audit_record *out)
+{
+    const struct audit_act *act = audit_act_of(u->command);
+    const struct core_command_row *row = core_command_find(u->command);
+    if (row == NULL || err_from_wire(u->result) != (enum err)u->result) {
+        return false;
+    }
+    memset(out, 0, sizeof *out);
+    out->class = act == NULL ? AUDIT_ACCESS : u->first != 0 ? AUDIT_FIRST : act->class;
+    out->what = act == NULL ? row->name : act->text;
+    audit_record_result(out, u->command, (enum err)u->result);
+    out->role = u->role;
+    out->times = u->times;
+    out->time_s = now_s;
+    out->operation = u->operation;
+    out->mechanism = u->mechanism;
+    memcpy(out->address, u->address, 16);
+    memcpy(out->client, u->client, 32);
+    memcpy(out->keyring, u->keyring, ID_SIZE);
+    memcpy(out->object, u->object, ID_SIZE);
+    return true;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Injects a signature fault in test builds. The production core contains none of this code. */
+#include "hsm-sim/core/fastkey/fastkey.h"
+
+#ifdef RINGKEEP_TEST_HOOKS
+#include <stdatomic.h>
+#include <string.h>
+
+static atomic_uint left, turn;
+
+void fastkey_fault_plant(unsigned signatures)
+{
+    atomic_store(&left, signatures);
+}
+
+/* In turn: a bit, each time another one; a byte; half of the result lost. */
+void fastkey_fault(uint8_t *signature, size_t size)
+{
+    const unsigned n = atomic_load(&left) > 0 ? atomic_fetch_add(&turn, 1) : 0;
+    if (atomic_load(&left) == 0) {
+        return;
+    }
+    atomic_fetch_sub(&left, 1);
+    switch (n % 3) {
+        case 0: signature[n / 3 % size] ^= (uint8_t)(1u << n % 8); break;
+        case 1: signature[n / 3 % size] ^= 0xff; break;
+        default: memset(signature + size / 2, 0, size - size / 2); break;
+    }
+}
+#endif

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The core operations on the audit log: the daemon reads and releases it, the Auditor selects its
+ * classes, and applications and workers add records. Key manager thread. */
+#include <string.h>
+
+#include "hsm-sim/core/login/session.h"
+#include "hsm-sim/core/state/events.h"
+#include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/time.h"
+
+#define CHUNK 15000u /* of text in one answer */
+
+static enum err log_of(const struct keymgr *k, struct audit_log **out)
+{
+    *out = k->acts.log;
+    return *out != NULL ? ERR_OK : ERR_UNSUPPORTED;
+}
+
+enum err keymgr_audit_status(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct audit_log *log = NULL;
+    struct audit_status s;
+    TRY(log_of(call->k, &log));
+    audit_log_status(log, &s);
+    s.blocks = s.full != 0 ? call->k->state.policy.value[POLICY_HSM_AUDIT_FULL] : 0;
+    audit_status_encode(&s, keymgr_out_space(out, AUDIT_STATUS));
+    return ERR_OK;
+}
+
+enum err keymgr_audit_read(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct audit_log *log = NULL;
+    uint8_t text[CHUNK];
+    size_t size = sizeof text;
+    TRY(log_of(call->k, &log));
+    TRY(audit_log_read(log, call->request->number, text, &size));
+    keymgr_out_put(out, text, size);
+    return ERR_OK;
+}
+
+enum err keymgr_audit_release(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct audit_log *log = NULL;
+    struct keymgr_handle *auditor = NULL;
+    (void)out;
+    TRY(log_of(call->k, &log));
+    if ((audit_log_choice(log) & AUDIT_HOLD) != 0) {
+        TRY(keymgr_admin(call->k, call->request->handle, RECORD_AUDITOR, &auditor));
+    }
+    TRY(keymgr_events_commit(call->k)); /* the slot that is written counts what waits, too */
+    return keymgr_events_written(call->k, audit_log_release(log, call->request->number));
+}
+
+enum err keymgr_audit_mark(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct audit_log *log = NULL;
+    TRY(log_of(call->k, &log));
+    TRY(keymgr_events_commit(call->k));
+    TRY(keymgr_events_written(call->k, audit_log_mark(log, keymgr_now_s(call->k), &out->number)));
+    if (call->request->number == 1) {
+        return keymgr_act_own(call->k, AUDIT_LOGMANAGE,
+                              "export file was moved, deleted or changed: a new one begins");
+    }
+    return ERR_OK;
+}
+
+enum err keymgr_audit_choose(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct audit_log *log = NULL;
+    struct audit_record *r = &call->act->record;
+    char text[AUDIT_CHOICE_TEXT];
+    (void)out;
+    TRY(log_of(call->k, &log));
+    if ((call->request->number & ~(uint64_t)AUDIT_CHOICES) != 0) {
+        return ERR_MALFORMED;
+    }
+    audit_log_choose(log, (unsigned)call->request->number);
+    audit_choice_text((unsigned)call->request->number, text);
+    r->note_size = strlen(text);
+    memcpy(r->note, text, r->note_size);
+    keymgr_note(call->k, "audit", "audit classes set", ERR_OK);
+    return ERR_OK;
+}
+
+/* Messages get half of the log at most, and each client so many a second. */
+enum err keymgr_audit_note(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    struct audit_log *log = NULL;
+    struct audit_status s;
+    (void)out;
+    TRY(log_of(k, &log));
+    if (call->request->section[CORE_IN(AUDIT_NOTE, text)].size == 0) {
+        return ERR_DATA_LENGTH;
+    }
+    if (call->request->handle != 0 && call->act->record.role == ROLE_PUBLIC) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    if (!keymgr_events_chosen(k, AUDIT_EXTERNAL, ERR_OK)) {
+        return ERR_POLICY;
+    }
+    audit_log_status(log, &s);
+    if (s.to - s.from > s.size / 2) {
+        return ERR_AUDIT_FULL;
+    }
+    return keymgr_events_share(k, &call->act->record);
+}
+
+/* An id has exactly its size, or is absent. */
+static enum err take_id(struct bytes section, uint8_t *out, size_t size)
+{
+    if (section.size != 0 && section.size != size) {
+        return ERR_MALFORMED;
+    }
+    memset(out, 0, size);
+    if (section.size != 0) {
+        memcpy(out, section.data, size);
+    }
+    return ERR_OK;
+}
+
+/* The name goes into the record unescaped, so it may only hold what command names do. */
+static enum err read_command(const struct keymgr_call *call, struct keymgr_command *c)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyz0123456789 -";
+    const struct core_request *q = call->request;
+    struct audit_record *r = &c->record;
+    *c = (struct keymgr_command){ .dry_run = (q->mechanism & AUDIT_COMMAND_DRY_RUN) != 0,
+                                  .record = call->act->record };
+    if (q->section[CORE_IN(AUDIT_ADMIT, command)].size == 0) {
+        return ERR_MALFORMED;
+    }
+    memcpy(c->id, q->request_id, sizeof c->id);
+    memcpy(c->name, q->section[CORE_IN(AUDIT_ADMIT, command)].data,
+           q->section[CORE_IN(AUDIT_ADMIT, command)].size);
+    TRY(take_id(q->section[CORE_IN(AUDIT_ADMIT, keyring_id)], r->keyring, sizeof r->keyring));
+    TRY(take_id(q->section[CORE_IN(AUDIT_ADMIT, client)], r->client, sizeof r->client));
+    TRY(take_id(q->section[CORE_IN(AUDIT_ADMIT, object_id)], r->object, sizeof r->object));
+    r->note_size = q->section[CORE_IN(AUDIT_ADMIT, arguments)].size;
+    if (r->note_size > 0) {
+        memcpy(r->note, q->section[CORE_IN(AUDIT_ADMIT, arguments)].data, r->note_size);
+    }
+    return strspn(c->name, allowed) == q->section[CORE_IN(AUDIT_ADMIT, command)].size
+               ? ERR_OK
+               : ERR_MALFORMED;
+}
+
+enum err keymgr_audit_admit(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr_command c;
+    (void)out;
+    TRY(read_command(call, &c));
+    return call->k->acts.log == NULL ? ERR_OK : keymgr_commands_admit(call->k, &c);
+}
+
+enum err keymgr_audit_outcome(struct keymgr_call *call, struct keymgr_out *out)
+{
+    const struct core_request *q = call->request;
+    const bool committed = (q->mechanism & AUDIT_COMMAND_COMMITTED) != 0;
+    struct keymgr_command c;
+    (void)out;
+    TRY(read_command(call, &c));
+    if (q->number > UINT32_MAX) {
+        return ERR_MALFORMED;
+    }
+    c.record.result = err_from_wire((uint32_t)q->number);
+    return call->k->acts.log == NULL ? ERR_OK : keymgr_commands_finish(call->k, &c, committed);
+}
+
+enum err keymgr_audit_head(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    const struct bytes id = call->request->section[CORE_IN(AUDIT_HEAD, log_id)];
+    const struct audit_known known = { id.size == ID_SIZE ? id.data : NULL, call->request->number };
+    struct audit_log *log = NULL;
+    struct audit_tree since;
+    uint8_t line[LIMIT_AUDIT_LINE];
+    size_t size = 0;
+    TRY(log_of(k, &log));
+    TRY(keymgr_events_commit(k));
+    const enum err e = keymgr_events_written(k, audit_log_head(log, &known, line, &size, &since));
+    if (e == ERR_REFUSED) {
+        keymgr_note(k, "alarm",
+                    "rollback detected: the other members know more of this core's audit log than "
+                    "its file holds; a new log starts",
+                    ERR_CORRUPT);
+        TRY(keymgr_events_restart(k));
+        return ERR_LAGGING;
+    }
+    TRY(e);
+    keymgr_out_put(out, line, size);
+    keymgr_out_put(out, since.node, (size_t)since.used * AUDIT_HASH);
+    out->number = since.count;
+    return ERR_OK;
+}
+
+enum err keymgr_audit_uses(struct keymgr_call *call, struct keymgr_out *out)
+{
+    const struct core_request *q = call->request;
+    (void)out;
+    if (call->k->acts.log == NULL) {
+        return ERR_OK;
+    }
+    if (q->section[CORE_IN(AUDIT_USES, rows)].size % AUDIT_USE != 0) {
+        return ERR_MALFORMED;
+    }
+    struct audit_event event;
+    TRY(audit_event_decode(q->section[CORE_IN(AUDIT_USES, event)], &event));
+    TRY((q->mechanism & AUDIT_REPORT_EVENTS) != 0
+            ? keymgr_act_may(call->k, audit_event_class(&event))
+            : ERR_OK);
+    return keymgr_events_uses(call->k, q->section[CORE_IN(AUDIT_USES, rows)], &event, q->number,
+                              (q->mechanism & AUDIT_REPORT_HOLDS) != 0);
+}

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The key manager's dispatcher: looks up the operation, checks the core's state, the section sizes
+ * and the role, runs the handler and replies. Also implements the core-wide operations. One
+ * thread. */
+#include "hsm-sim/core/keymgr/keymgr.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "hsm-sim/core/quorum/quorum.h"
+#include "hsm-sim/core/login/officer.h"
+#include "hsm-sim/core/login/session.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/suite.h"
+#include "hsm-sim/core/state/time.h"
+#include "hsm-sim/core/state/policy.h"
+#include "hsm-sim/core/tamper/tamper.h"
+#include "hsm-sim/core/login/stc_channels.h"
+
+/* -- simple operations -- */
+
+enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    struct membership membership;
+    struct core_status s = {
+        .state = (uint32_t)keymgr_state_now(k),
+        .mtk_in_state = k->mtk_in_state,
+        .lk_version = k->state.lk_version,
+        .handles = keymgr_handles_count(k->handles),
+        .wall_s = clock_wall_s(k->clock),
+        .scrypt_waiting = k->scrypt_waiting,
+        .isolated = k->isolated,
+        .locked = k->locked,
+        .policies = keymgr_policies_number(k),
+        .unhealthy = k->unhealthy,
+        .suite = (uint8_t)keymgr_suite(k),
+        .clock_ahead_s = keymgr_clock_ahead_s(k),
+    };
+    memcpy(s.core_id, k->state.core_id, ID_SIZE);
+    memcpy(s.cluster_id, k->state.cluster_id, ID_SIZE);
+    memcpy(s.id_pub, k->id_pub, sizeof s.id_pub);
+    memcpy(s.ak_pub, k->ak_pub, sizeof s.ak_pub);
+    memcpy(s.smk_id, k->smk_id, ID_SIZE);
+    if (keymgr_state_membership(&k->state, &membership) == ERR_OK) {
+        s.membership_version = membership.version;
+        s.backup_suite =
+            s.suite != SUITE_CLASSICAL ? keymgr_suite_of_backups(&k->state.home, &membership) : 0;
+    }
+    tamper_put_status(k, &s);
+    core_status_encode(&s, keymgr_out_space(out, CORE_STATUS_SIZE));
+    put_u32(keymgr_out_space(out, 4), k->abilities);
+    out->number = s.state;
+    return ERR_OK;
+}
+
+enum err keymgr_log_status(struct keymgr_call *call, struct keymgr_out *out)
+{
+    const struct keymgr *k = call->k;
+    out->number = k->notes;
+    put_u64(keymgr_out_space(out, 8), k->refusals);
+    put_u64(keymgr_out_space(out, 8), k->started_s);
+    return ERR_OK;
+}
+
+enum err keymgr_zeroize(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    const bool factory = call->request->number == KEYMGR_FACTORY_RESET;
+    const char *word = factory ? KEYMGR_FACTORY_CONFIRM : KEYMGR_ZEROIZE_CONFIRM;
+    (void)out;
+    if (call->request->number > KEYMGR_FACTORY_RESET) {
+        return ERR_MALFORMED;
+    }
+    if (!bytes_equal(call->request->section[CORE_IN(ZEROIZE, confirmation)], bytes_of_text(word))) {
+        return ERR_CONFIRM;
+    }
+    keymgr_note(k, "zeroize", factory ? "factory reset by the HSM SO" : "zeroized by the HSM SO",
+                ERR_OK);
+    return keymgr_reset(k, !factory);
+}
+
+/* -- the table -------------------------------------------------------------- */
+
+static const keymgr_handler handlers[CORE_COMMAND_NUMBERS] = {
+#define ROW_KEYMGR(number, handler) [number] = handler,
+#define ROW_INTERNAL(number, handler) ROW_KEYMGR(number, handler)
+#define ROW_WORKER(number, handler)
+#define COMMAND(number, name, runs, handler, ...) ROW_##runs(number, handler)
+#include "proto/table/core.def"
+#undef COMMAND
+};
+
+static enum err check_state(const struct keymgr *k, enum core_state least)
+{
+    const enum core_state state = keymgr_state_now(k);
+    if (state >= least) {
+        return ERR_OK;
+    }
+    if (state == CORE_UNINITIALISED) {
+        return ERR_UNINITIALISED;
+    }
+    return state == CORE_MEMBER ? ERR_SEALED : ERR_WRONG_STATE;
+}
+
+/* What lifts the bound, and what ends the core, is not stopped by it. */
+static enum err may_be_recorded(const struct keymgr *k, unsigned command)
+{
+    const struct audit_act *act = audit_act_of(command);
+    const bool stops = act != NULL && command != CORE_POLICY_CORE && command != CORE_ZEROIZE;
+    return stops ? keymgr_act_may(k, act->class) : ERR_OK;
+}
+
+static enum err walk(struct keymgr_call *call, bool internal, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    const struct core_command_row *row = core_command_find(call->request->command);
+    const keymgr_handler handler = row == NULL ? NULL : handlers[row->command];
+    if (handler == NULL || (row->runs == CORE_RUNS_INTERNAL && !internal)) {
+        return ERR_UNSUPPORTED;
+    }
+    if (k->unhealthy && row->command != CORE_STATUS) {
+        return ERR_SELF_TEST;
+    }
+    if (k->broken && row->command != CORE_STATUS && row->command != CORE_CLOSE) {
+        return ERR_IO;
+    }
+    if (!core_command_fits(row, call->request)) {
+        return ERR_TOO_LARGE;
+    }
+    TRY(check_state(k, row->state));
+    TRY(tamper_permits(k, call->request));
+    TRY(keymgr_session_may(k, row, call->request->handle));
+    TRY(internal ? ERR_OK : keymgr_stc_gate(k, call->request));
+    TRY(may_be_recorded(k, row->command));
+    TRY(approval_gate(call));
+    return handler(call, out);
+}
+
+void keymgr_answer(struct keymgr *k,
+                   const struct core_request *request,
+                   bool internal,
+                   keymgr_reply_cb cb,
+                   void *arg)
+{
+    struct keymgr_act act;
+    struct keymgr_call call = { .k = k, .request = request, .act = &act, .cb = cb, .arg = arg };
+    struct keymgr_out out;
+    keymgr_out_begin(&out);
+    k->op = 0;
+    keymgr_tick(k);
+    k->op = request->origin.operation;
+    k->noted = false;
+    keymgr_act_begin(k, request, &act);
+    ped_call_begin(k, request);
+    const enum err e = walk(&call, internal, &out);
+    ped_call_end(k, e);
+    assert(!call.later || e == ERR_OK);
+    if (!call.later) {
+        keymgr_out_send(&out, k, &act, e, cb, arg);
+    }
+    bytes_wipe(out.buffer, out.used);
+}
+
+void keymgr_tick(struct keymgr *k)
+{
+    keymgr_runs_sweep(&k->runs, clock_boot_ms(k->clock));
+    keymgr_events_tick(k);
+    tamper_tick(k);
+    ped_sweep(k, clock_boot_ms(k->clock));
+}
+
+unsigned keymgr_patience_ms(const struct keymgr *k, unsigned most)
+{
+    return keymgr_events_patience_ms(k, most);
+}
+
+bool keymgr_broken(const struct keymgr *k)
+{
+    return k->broken;
+}
+
+/* -- life ------------------------------------------------------------------- */
+
+enum err keymgr_open(struct keymgr_options *options, struct keymgr **out)
+{
+    SECRET_SCOPED mtk = secret_take(&options->mtk);
+    struct secret memory = { 0 };
+    if (mtk.size != CRYPT_KEY) {
+        return ERR_USAGE;
+    }
+    TRY(crypt_init());
+    TRY(secret_alloc(&memory, sizeof(struct keymgr)));
+    struct keymgr *k = (void *)memory.data;
+    k->memory = memory;
+    k->clock = options->clock;
+    k->scrypt = options->scrypt;
+    k->mtk_in_state = options->mtk_in_state;
+    k->isolated = options->isolated;
+    k->locked = options->locked;
+    k->unhealthy = options->unhealthy;
+    k->abilities = options->abilities;
+    memcpy(k->slots.fd, options->state_fd, sizeof k->slots.fd);
+    memcpy(k->slots.mtk, mtk.data, CRYPT_KEY);
+    enum err e = keymgr_memory_open(k);
+    e = e == ERR_OK && options->audit_fd != 0
+            ? keymgr_events_open(k, options->audit_fd, options->audit_size)
+            : e;
+    e = e == ERR_OK ? keymgr_officer_settle_full(k) : e;
+    if (e != ERR_OK) {
+        keymgr_close(k);
+        return e;
+    }
+    *out = k;
+    return ERR_OK;
+}
+
+void keymgr_close(struct keymgr *k)
+{
+    if (k != NULL) {
+        assert(k->scrypt_waiting == 0);
+        keymgr_memory_close(k);
+    }
+}

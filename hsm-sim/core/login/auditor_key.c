@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Derives the auditor key from the Auditor's password and stores it. The key authenticates
+ * cluster-wide audit class settings. */
+#include "hsm-sim/core/login/auditor_key.h"
+
+#include <string.h>
+
+#include "hsm-sim/core/state/memory.h"
+#include "sks/scrypt_cost.h"
+
+static bool has_key(const struct keymgr *k)
+{
+    return !bytes_all_zero(bytes_of(audit_log_shared(k->acts.log)->auditor_key, CRYPT_KEY));
+}
+
+void auditor_key_prepare(const struct keymgr *k, struct keymgr_job *job, bool new_password)
+{
+    job->derives_auditor_key = job->row.role == RECORD_AUDITOR && k->acts.log != NULL &&
+                               k->state.state >= CORE_MEMBER && (new_password || !has_key(k));
+    memcpy(job->cluster_id, k->state.cluster_id, ID_SIZE);
+}
+
+enum err auditor_key_derive(struct keymgr_job *job, struct bytes password)
+{
+    const struct record_row row = { .role = RECORD_AUDITOR,
+                                    .log_n = scrypt_cost(RECORD_LOGN_CLUSTER) };
+    uint8_t dk[RECORD_DK];
+    if (!job->derives_auditor_key) {
+        return ERR_OK;
+    }
+    const enum err e = record_derive(&row, job->cluster_id, password, dk);
+    memcpy(job->auditor_key, dk, sizeof job->auditor_key);
+    bytes_wipe(dk, sizeof dk);
+    return e;
+}
+
+/* A new password always replaces the key, with zeros if the core has no cluster. */
+enum err auditor_key_keep(struct keymgr_job *job, bool new_password)
+{
+    struct keymgr *k = job->k;
+    if (job->row.role != RECORD_AUDITOR || k->acts.log == NULL ||
+        (!new_password && (!job->derives_auditor_key || has_key(k)))) {
+        return ERR_OK;
+    }
+    TRY(keymgr_events_commit(k));
+    struct audit_shared shared = *audit_log_shared(k->acts.log);
+    memcpy(shared.auditor_key, job->auditor_key, sizeof shared.auditor_key);
+    const enum err e = audit_log_share(k->acts.log, &shared);
+    bytes_wipe(&shared, sizeof shared);
+    return keymgr_events_written(k, e);
+}

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Operations for keys that need more than a login: the authorizations that workers request and
+ * consume, this core's count of failed attempts per key, and the public keys that a KRSO trusts for
+ * wrapping. Key manager thread. */
+#include "hsm-sim/core/login/session.h"
+#include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/seen.h"
+
+/* -- authorizations ----------------------------------------------------------------------- */
+
+static enum err grant_of(struct keymgr_call *call, struct keymgr_grant_of *of)
+{
+    struct keymgr *k = call->k;
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_session(k, call->request->handle, &h));
+    of->core_id = k->state.core_id;
+    of->keyring_id = h->ticket.keyring_id;
+    of->family = h->ticket.family;
+    of->object_id = call->request->section[CORE_IN(GRANT, object_id)].data;
+    return ERR_OK;
+}
+
+static enum err kind_of(const struct core_request *q, struct keymgr_grant_of *of)
+{
+    TRY(keymgr_section(q, CORE_IN(GRANT, object_id), ID_SIZE));
+    of->kind = (unsigned)q->number;
+    return q->number >= KEYMGR_GRANT_KEY && q->number <= KEYMGR_GRANT_LOGIN_ONCE ? ERR_OK
+                                                                                 : ERR_MALFORMED;
+}
+
+enum err keymgr_authorization_make(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr_grant_of of = { 0 };
+    TRY(kind_of(call->request, &of));
+    TRY(grant_of(call, &of));
+    if (of.kind == KEYMGR_GRANT_LOGIN_ONCE) {
+        return ERR_MALFORMED; /* CONTEXT makes these */
+    }
+    return keymgr_grants_make(call->k->grants, &of, clock_boot_ms(call->k->clock),
+                              keymgr_out_space(out, KEYMGR_GRANT_ID));
+}
+
+enum err keymgr_authorization_use(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr_grant_of of = { 0 };
+    (void)out;
+    TRY(kind_of(call->request, &of));
+    TRY(keymgr_section(call->request, CORE_IN(GRANT_USE, authorization), KEYMGR_GRANT_ID));
+    TRY(grant_of(call, &of));
+    return keymgr_grants_use(call->k->grants, &of,
+                             call->request->section[CORE_IN(GRANT_USE, authorization)].data,
+                             clock_boot_ms(call->k->clock));
+}
+
+enum err keymgr_authorization_end(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr_grant_of of = { 0 };
+    (void)out;
+    TRY(keymgr_section(call->request, CORE_IN(GRANT_END, authorization), KEYMGR_GRANT_ID));
+    TRY(grant_of(call, &of));
+    return keymgr_grants_end(call->k->grants, &of,
+                             call->request->section[CORE_IN(GRANT_END, authorization)].data);
+}
+
+enum err keymgr_authorization_try(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    struct keymgr_grant_of of = { 0 };
+    (void)out;
+    TRY(keymgr_section(q, CORE_IN(KEY_TRY, object_id), ID_SIZE));
+    TRY(grant_of(call, &of));
+    switch (q->number) {
+        case KEYMGR_TRY_BEGIN:
+            return keymgr_grants_try(k->grants, &of, q->mechanism, clock_boot_ms(k->clock));
+        case KEYMGR_TRY_RIGHT:
+            keymgr_grants_right(k->grants, &of, clock_boot_ms(k->clock));
+            return ERR_OK;
+        case KEYMGR_TRY_WRONG:
+            keymgr_note(k, "login", "wrong authorization data for a key", ERR_PIN_INCORRECT);
+            return ERR_OK;
+        default: return ERR_MALFORMED;
+    }
+}
+
+/* -- trusted keys ------------------------------------------------------------------------ */
+
+/* Of the handle's own keyring. */
+static enum err open_trusted(struct keymgr *k, const struct core_request *q, struct record *out)
+{
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_session(k, q->handle, &h));
+    enum err e = keymgr_record_open(k, q->section[CORE_IN(TRUSTED, record)], out);
+    if (e == ERR_OK && !keymgr_same_id(out->owner_id, h->ticket.keyring_id)) {
+        record_wipe(out);
+        e = ERR_WRONG_KEY;
+    }
+    return e == ERR_OK ? ERR_OK : keymgr_refuse(k, "key", "record of trusted keys not accepted", e);
+}
+
+enum err keymgr_trust_ask(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct record record = { 0 };
+    TRY(keymgr_section(call->request, CORE_IN(TRUSTED, object_id), ID_SIZE));
+    TRY(open_trusted(call->k, call->request, &record));
+    out->number =
+        record_trusted_has(&record, call->request->section[CORE_IN(TRUSTED, object_id)].data) ? 1
+                                                                                              : 0;
+    record_wipe(&record);
+    return ERR_OK;
+}
+
+enum err keymgr_trust_list(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct record record = { 0 };
+    TRY(open_trusted(call->k, call->request, &record));
+    keymgr_out_put(out, record.trusted, (size_t)record.trusted_count * ID_SIZE);
+    record_wipe(&record);
+    return ERR_OK;
+}
+
+static enum err change_trusted(struct keymgr *k, const struct core_request *q, struct record *r)
+{
+    if (q->number == 0) {
+        record_trusted_remove(r, q->section[CORE_IN(TRUST, object_id)].data);
+    } else {
+        TRY(record_trusted_put(r, q->section[CORE_IN(TRUST, object_id)].data));
+    }
+    keymgr_note(k, "admin", q->number == 0 ? "key no longer trusted" : "key trusted", ERR_OK);
+    return ERR_OK;
+}
+
+/* By id alone: a KRSO opens no key. */
+enum err keymgr_trust_set(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    struct keymgr_handle *h = NULL;
+    struct record record = { 0 };
+    TRY(keymgr_section(q, CORE_IN(TRUST, object_id), ID_SIZE));
+    if (q->number > 1 || bytes_all_zero(q->section[CORE_IN(TRUST, object_id)])) {
+        return ERR_MALFORMED;
+    }
+    enum err e =
+        keymgr_session_record(k, q->handle, q->section[CORE_IN(TRUST, record)], &record, &h);
+    e = e == ERR_OK ? change_trusted(k, q, &record) : e;
+    e = e == ERR_OK ? keymgr_record_give(k, &record, out) : e;
+    out->number = record.version;
+    record_wipe(&record);
+    return e;
+}

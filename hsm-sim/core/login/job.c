@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs password operations as jobs on the scrypt threads, and maintains the failed attempt
+ * counters. */
+#include "hsm-sim/core/login/job.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "base/executor.h"
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/time.h"
+#include "proto/password.h"
+
+static enum err make_job(struct keymgr_call *call, struct keymgr_job **out)
+{
+    struct secret memory = { 0 };
+    struct keymgr *k = call->k;
+    if (k->scrypt_waiting >= LIMIT_SCRYPT_QUEUE) {
+        return ERR_BUSY;
+    }
+    TRY(secret_alloc(&memory, sizeof(struct keymgr_job)));
+    struct keymgr_job *job = (void *)memory.data;
+    job->memory = memory;
+    job->k = k;
+    job->cb = call->cb;
+    job->arg = call->arg;
+    job->life = k->life;
+    job->clock = k->clock;
+    job->now_s = keymgr_now_s(k);
+    job->op = call->request->origin.operation;
+    job->act = *call->act;
+    *out = job;
+    return ERR_OK;
+}
+
+static void drop_job(struct keymgr_job *job)
+{
+    struct secret memory = job->memory;
+    secret_drop(&memory);
+}
+
+static void run_job(void *arg)
+{
+    struct keymgr_job *job = arg;
+    job->error = job->work(job);
+}
+
+static void finish_job(void *arg)
+{
+    struct keymgr_job *job = arg;
+    struct keymgr *k = job->k;
+    struct keymgr_out out;
+    keymgr_out_begin(&out);
+    k->scrypt_waiting--;
+    k->op = job->op;
+    k->noted = false;
+    const enum err e = job->life == k->life ? job->finish(job, &out) : ERR_UNINITIALISED;
+    keymgr_out_send(&out, k, &job->act, e, job->cb, job->arg);
+    bytes_wipe(out.buffer, out.used);
+    drop_job(job);
+}
+
+/* The comparison was never made. */
+static void take_back(const struct keymgr_counter *c)
+{
+    *c->failures = *c->failures > 0 ? (uint8_t)(*c->failures - 1) : 0;
+    if (*c->in_flight == 0) {
+        *c->wait_until = c->waited;
+    }
+}
+
+/* Consumes the job, also on failure. */
+static enum err post_job(struct keymgr_call *call, struct keymgr_job *job)
+{
+    struct keymgr *k = call->k;
+    /* Before the post: an inline executor finishes inside it. */
+    call->later = true;
+    k->scrypt_waiting++;
+    const enum err e = executor_post(k->scrypt, run_job, finish_job, job);
+    if (e != ERR_OK) {
+        call->later = false;
+        k->scrypt_waiting--;
+        if (job->counter.failures != NULL) {
+            (*job->counter.in_flight)--;
+            take_back(&job->counter);
+        }
+        drop_job(job);
+    }
+    return e;
+}
+
+enum err keymgr_job_run(struct keymgr_call *call, struct keymgr_out *out, keymgr_prepare_cb prepare)
+{
+    struct keymgr_job *job = NULL;
+    TRY(make_job(call, &job));
+    enum err e = prepare(call, out, job);
+    if (e == ERR_OK && !job->proven) {
+        return post_job(call, job);
+    }
+    e = e == ERR_OK ? job->finish(job, out) : e;
+    drop_job(job);
+    return e;
+}
+
+/* -- counters --------------------------------------------------------------- */
+
+/* Seconds until the next try is taken. */
+static uint64_t wait_of(struct keymgr *k, uint64_t wait_until)
+{
+    const uint64_t now = keymgr_now_s(k);
+    return wait_until > now ? wait_until - now : 0;
+}
+
+/* The attempts left until the counter is full; 0 if it is full. */
+static unsigned left_of(const struct keymgr_counter *c)
+{
+    return *c->failures < c->most ? c->most - *c->failures : 0;
+}
+
+/* The counter is full: may one more be tried now? */
+static enum err check_full(struct keymgr *k, const struct keymgr_counter *c, uint64_t *wait_s)
+{
+    if (*c->in_flight > 0) {
+        return ERR_BUSY;
+    }
+    if (c->full == KEYMGR_FULL_LOCKS) {
+        return ERR_PIN_LOCKED;
+    }
+    *wait_s = wait_of(k, *c->wait_until);
+    return *wait_s > 0 ? ERR_PIN_WAIT : ERR_OK;
+}
+
+static void count_one(struct keymgr *k, const struct keymgr_counter *c)
+{
+    *c->failures = *c->failures < UINT8_MAX ? (uint8_t)(*c->failures + 1) : UINT8_MAX;
+    if (c->full != KEYMGR_FULL_LOCKS && *c->failures >= c->most) {
+        *c->wait_until = keymgr_now_s(k) + (c->full == KEYMGR_FULL_PAUSES
+                                                ? LIMIT_AUDITOR_LOCK_S
+                                                : role_delay_s(*c->failures - c->most));
+    }
+}
+
+enum err keymgr_count_begin(struct keymgr_job *job, struct keymgr_counter counter, uint64_t *wait_s)
+{
+    struct keymgr *k = job->k;
+    const struct keymgr_counter *c = &counter;
+    if (*c->failures >= c->most) {
+        TRY(check_full(k, c, wait_s));
+        if (c->full == KEYMGR_FULL_PAUSES) {
+            *c->failures = 0;
+        }
+    }
+    counter.waited = *c->wait_until;
+    count_one(k, c);
+    TRY(keymgr_store(k));
+    (*c->in_flight)++;
+    job->counter = counter;
+    return ERR_OK;
+}
+
+static enum err settle_count(struct keymgr_job *job)
+{
+    struct keymgr_counter c = job->counter;
+    assert(c.failures != NULL && *c.in_flight > 0);
+    (*c.in_flight)--;
+    if (job->compared && !job->matched) {
+        return ERR_OK;
+    }
+    if (!job->compared) {
+        take_back(&c);
+    } else {
+        *c.failures = *c.in_flight;
+        *c.wait_until = 0;
+    }
+    return keymgr_store(job->k);
+}
+
+enum err keymgr_count_end(struct keymgr_job *job, const char *what, uint64_t *left)
+{
+    TRY(settle_count(job));
+    if (!job->compared) {
+        return job->error;
+    }
+    if (!job->matched) {
+        *left = left_of(&job->counter);
+        keymgr_note(job->k, "login", what, ERR_PIN_INCORRECT);
+        return ERR_PIN_INCORRECT;
+    }
+    return ERR_OK;
+}
+
+struct core_role keymgr_count_describe(struct keymgr *k,
+                                       const struct keymgr_counter *counter,
+                                       const struct record_row *row,
+                                       unsigned flags)
+{
+    const bool full = left_of(counter) == 0 && counter->full == KEYMGR_FULL_LOCKS;
+    flags |= CORE_ROLE_EXISTS;
+    flags |= (row->flags & RECORD_MUST_CHANGE) != 0 ? CORE_ROLE_MUST_CHANGE : 0u;
+    flags |= full || (row->flags & RECORD_LOCKED) != 0 ? CORE_ROLE_LOCKED : 0u;
+    return (struct core_role){
+        .role = row->role,
+        .flags = (uint8_t)flags,
+        .failures = *counter->failures,
+        .most = (uint8_t)counter->most,
+        .wait_s = wait_of(k, *counter->wait_until),
+    };
+}
+
+/* -- comparison ------------------------------------------------------------- */
+
+/* pin[0] becomes the form that was right. */
+static enum err compare_forms(struct keymgr_job *job, uint8_t dk[RECORD_DK])
+{
+    PASSWORD_FORMS_SCOPED forms;
+    struct envelope_pin *pin = &job->pin[0];
+    enum err e = ERR_PIN_LENGTH;
+    password_forms(bytes_of(pin->pin, pin->pin_size), &forms);
+    for (unsigned i = 0; i < forms.count && !job->matched; i++) {
+        const struct bytes form = forms.form[i];
+        if (form.data[form.size - 1] == 0) {
+            continue; /* no row holds such a one */
+        }
+        TRY(record_derive(&job->row, job->owner_id, form, dk));
+        job->compared = true;
+        e = record_row_compare(&job->row, job->owner_id, dk);
+        job->matched = e == ERR_OK;
+        if (job->matched) {
+            memmove(pin->pin, form.data, form.size);
+            pin->pin_size = (uint8_t)form.size;
+        }
+    }
+    return e;
+}
+
+enum err keymgr_job_compare(struct keymgr_job *job)
+{
+    uint8_t dk[RECORD_DK];
+    if (job->reserved_ms != 0 &&
+        clock_boot_ms(job->clock) - job->reserved_ms > KEYMGR_LOGIN_AGE_MS) {
+        return ERR_TIMEOUT;
+    }
+    enum err e = compare_forms(job, dk);
+    if (e == ERR_OK && (job->row.flags & RECORD_NO_WRAP) == 0) {
+        e = record_row_unwrap(&job->row, job->owner_id, job->kk_id, dk, job->kk);
+    }
+    if (e == ERR_OK) {
+        memcpy(job->password_key, dk, sizeof dk);
+    }
+    bytes_wipe(dk, sizeof dk);
+    return e;
+}
+
+enum err keymgr_job_generate_kk(struct keymgr_job *job)
+{
+    TRY(crypt_random(job->kk, CRYPT_KEY));
+    annex_carry(&job->record.annex, ANNEX_ON_REKEY);
+    return smk_kk_id(job->kk, job->owner_id, job->record.kk_id);
+}
+
+enum err keymgr_job_domain_key(struct keymgr_job *job, const struct envelope_pin *pin)
+{
+    struct bytes text = bytes_of(pin->new_pin, pin->new_pin_size);
+    return smk_domain_key(text, job->domain_id, job->dk);
+}

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Support for operations that take a password: the core's own failure counters, and jobs for the
+ * scrypt threads. A job lives in secret memory, because it holds passwords and keys. Everything
+ * runs on the key manager thread except a job's `work`, which touches only the job. */
+#ifndef RINGKEEP_HSM_SIM_CORE_LOGIN_JOB_H
+#define RINGKEEP_HSM_SIM_CORE_LOGIN_JOB_H
+
+#include "hsm-sim/core/state/events.h"
+#include "hsm-sim/core/state/answer.h"
+#include "proto/envelope_purpose.h"
+#include "proto/policy.h"
+#include "sks/clone.h"
+#include "sks/record.h"
+
+/* How long after its reservation a login's password may still be checked. */
+#define KEYMGR_LOGIN_AGE_MS (UINT64_C(1000) * LIMIT_LOGIN_AGE_S)
+
+/* The effect of a full counter. LOCKS: no more attempts. DELAYS: one attempt after each, ever
+ * longer, delay. PAUSES: no attempt for LIMIT_AUDITOR_LOCK_S, then the counter resets. */
+enum keymgr_full { KEYMGR_FULL_LOCKS, KEYMGR_FULL_DELAYS, KEYMGR_FULL_PAUSES };
+struct keymgr_counter {
+    uint8_t *failures, *in_flight;
+    uint64_t *wait_until;
+    unsigned most;
+    enum keymgr_full full;
+    uint64_t waited; /* wait_until before this comparison */
+};
+
+struct keymgr_job {
+    struct keymgr *k;
+    struct secret memory; /* this struct */
+    keymgr_reply_cb cb;
+    void *arg;
+    /* On a scrypt thread. */
+    enum err (*work)(struct keymgr_job *job);
+    /* On the key manager thread, with the result of `work` in job->error. */
+    enum err (*finish)(struct keymgr_job *job, struct keymgr_out *out);
+    enum err error;
+    uint64_t life;
+    const struct clock *clock;
+    bool compared, matched;        /* `work` reached the comparison; the password matched */
+    bool proven;                   /* matched a recent identical login: hsm-sim/core/state/proof.h */
+    struct keymgr_counter counter; /* failures NULL: nothing counted */
+    /* Inputs and outputs of the handlers. */
+    uint64_t number, reserved_ms, now_s;
+    uint64_t op;
+    struct keymgr_act act; /* of the request */
+    unsigned role;
+    unsigned ped_action;               /* enum ped_action */
+    uint64_t ped_request, ped_until_s; /* of a quorum login; otherwise 0 */
+    uint8_t compared_salt[32];         /* of an officer's row when the job began */
+    uint8_t owner_id[ID_SIZE], kk_id[ID_SIZE], domain_id[ID_SIZE];
+    uint8_t object_id[ID_SIZE], family[ID_SIZE]; /* CONTEXT */
+    uint8_t client_spki[32], request_id[ID_SIZE], spki_hash[32], invite_secret[32];
+    uint8_t kk[CRYPT_KEY], dk[CRYPT_KEY];
+    uint8_t password_key[RECORD_DK]; /* scrypt of the password that was compared */
+    bool derives_auditor_key;        /* auditor_key.h */
+    uint8_t cluster_id[ID_SIZE], auditor_key[CRYPT_KEY];
+    struct clone_request request;
+    struct record record;
+    struct record_row row;
+    struct { /* KEYRING_COPY */
+        uint8_t id[ID_SIZE], kk_id[ID_SIZE], kk[CRYPT_KEY];
+        struct record_row row[2]; /* KRSO, KRCO */
+    } copy;
+    struct envelope_pin pin[3];
+    struct policy_set policy;
+    size_t sealed_size;
+    uint8_t sealed[LIMIT_RECORD];
+};
+
+/* Validates a request and fills in its job, including `work` and `finish`. */
+typedef enum err (*keymgr_prepare_cb)(struct keymgr_call *call,
+                                      struct keymgr_out *out,
+                                      struct keymgr_job *job);
+/* Runs an operation: prepares a job and queues it for a scrypt thread; the call is answered when
+ * the job is done. A proven job finishes at once. ERR_BUSY: the queue is full. */
+enum err keymgr_job_run(struct keymgr_call *call,
+                        struct keymgr_out *out,
+                        keymgr_prepare_cb prepare) MUST_USE;
+
+/* Before a comparison, increments the core's own counter and stores it on disk, with the delay that
+ * a failure would cause. If the counter is full: ERR_PIN_LOCKED, ERR_PIN_WAIT with *wait_s, or
+ * ERR_BUSY if comparisons in progress may still clear it. */
+enum err keymgr_count_begin(struct keymgr_job *job,
+                            struct keymgr_counter counter,
+                            uint64_t *wait_s) MUST_USE;
+/* After a comparison. A match clears the counter, except for comparisons in progress. If no
+ * comparison took place, undoes the increment and returns the job's error. A mismatch returns
+ * ERR_PIN_INCORRECT with the remaining attempts in *left, and writes `what` to the security log. */
+enum err keymgr_count_end(struct keymgr_job *job, const char *what, uint64_t *left) MUST_USE;
+/* Describes a role for the daemon. flags: additional enum core_role_flag values from the caller. */
+struct core_role keymgr_count_describe(struct keymgr *k,
+                                       const struct keymgr_counter *counter,
+                                       const struct record_row *row,
+                                       unsigned flags);
+
+/* For `work`. Compares one row with pin[0]; kk gets what the row wraps. */
+enum err keymgr_job_compare(struct keymgr_job *job) MUST_USE;
+/* Generates a new KK for the job's record. */
+enum err keymgr_job_generate_kk(struct keymgr_job *job) MUST_USE;
+enum err keymgr_job_domain_key(struct keymgr_job *job, const struct envelope_pin *pin) MUST_USE;
+
+#endif

@@ -1,0 +1,601 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Creates and copies keyrings, and handles their logins and password changes. */
+#include "hsm-sim/core/login/keyring.h"
+
+#include <string.h>
+
+#include "hsm-sim/core/login/identity.h"
+#include "hsm-sim/core/login/password.h"
+#include "hsm-sim/core/login/session.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/policy.h"
+#include "hsm-sim/core/state/seen.h"
+#include "hsm-sim/core/state/ticket_keys.h"
+#include "hsm-sim/core/state/time.h"
+#include "hsm-sim/core/login/stc_channels.h"
+#include "sks/masking.h"
+#include "sks/scrypt_cost.h"
+
+/* -- KEYRING_CREATE --------------------------------------------------------- */
+
+/* Without a forced change the first passwords are permanent, so KK is generated now. */
+static enum err work_create(struct keymgr_job *job)
+{
+    struct record *r = &job->record;
+    const bool forced = job->number != 0;
+    const bool dual = r->identity_mode != KEYMGR_IDENTITY_SINGLE;
+    const bool wrap = !forced && r->identity_mode != KEYMGR_IDENTITY_DUAL;
+    if (wrap) {
+        TRY(keymgr_job_generate_kk(job));
+    }
+    for (unsigned role = RECORD_KRSO; role <= (dual ? RECORD_KRSO : RECORD_KRCO); role++) {
+        struct record_row row = {
+            .role = (uint8_t)role,
+            .flags = (uint8_t)((forced ? RECORD_MUST_CHANGE : 0) | (wrap ? 0 : RECORD_NO_WRAP)),
+            .log_n = scrypt_cost(RECORD_LOGN_KEYRING),
+            .max_fail = (uint8_t)job->policy.value[POLICY_MAX_FAILED],
+            .changed_at = job->now_s,
+        };
+        TRY(record_row_set(&row, job->owner_id, r->kk_id, keymgr_new_pin(&job->pin[0]),
+                           wrap ? job->kk : NULL));
+        TRY(record_row_put(r, &row));
+    }
+    r->state = forced || dual ? RECORD_CREATED : RECORD_ACTIVE;
+    return ERR_OK;
+}
+
+static enum err finish_create(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    TRY(job->error);
+    if (!k->authorized) {
+        return ERR_SEALED;
+    }
+    TRY(keymgr_record_give(k, &job->record, out));
+    out->number = (job->record.state == RECORD_ACTIVE ? CORE_ACTIVE : 0) |
+                  keymgr_policies_counting(&job->policy);
+    keymgr_note(k, "admin", "keyring record created", ERR_OK);
+    return ERR_OK;
+}
+
+static enum err open_first(struct keymgr_call *call, struct keymgr_job *job)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    struct keymgr_handle *handle = NULL;
+    const struct keymgr_envelope e = {
+        .challenge = q->section[CORE_IN(KEYRING_CREATE, challenge)],
+        .envelope = q->section[CORE_IN(KEYRING_CREATE, envelope)],
+        .command = ENVELOPE_SET,
+        .role = q->number == KEYMGR_IDENTITY_SINGLE ? RECORD_KRCO : RECORD_KRSO,
+        .by_lk = true,
+        .kr_id = job->owner_id,
+    };
+    TRY(keymgr_admin(k, q->handle, RECORD_CO, &handle));
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    return keymgr_set_check(k, handle, &job->pin[0]);
+}
+
+static enum err prepare_create(struct keymgr_call *call,
+                               struct keymgr_out *out,
+                               struct keymgr_job *job)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    unsigned mode = (unsigned)q->number;
+    (void)out;
+    TRY(keymgr_section(q, CORE_IN(KEYRING_CREATE, keyring_id), ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(KEYRING_CREATE, keyring_count), 8));
+    if (get_u64(q->section[CORE_IN(KEYRING_CREATE, keyring_count)].data) >=
+        k->state.policy.value[POLICY_HSM_KEYRINGS]) {
+        keymgr_note(k, "admin", "HSM policy 33 (keyrings): the keyring limit is reached",
+                    ERR_POLICY);
+        return keymgr_deny(k, POLICY_OF_HSM, POLICY_HSM_KEYRINGS);
+    }
+    if (q->number > KEYMGR_IDENTITY_DUAL ||
+        bytes_all_zero(q->section[CORE_IN(KEYRING_CREATE, keyring_id)])) {
+        return ERR_MALFORMED;
+    }
+    memcpy(job->owner_id, q->section[CORE_IN(KEYRING_CREATE, keyring_id)].data, ID_SIZE);
+    TRY(open_first(call, job));
+    if (mode == KEYMGR_IDENTITY_DUAL && k->state.policy.value[POLICY_HSM_SO_RESET] != 0) {
+        mode = KEYMGR_IDENTITY_DUAL_RESET;
+    }
+    job->record = (struct record){
+        .kind = BLOB_RECORD,
+        .epoch = 1,
+        .identity_mode = (uint8_t)mode,
+    };
+    memcpy(job->record.owner_id, job->owner_id, ID_SIZE);
+    job->number = k->state.policy.value[POLICY_HSM_FORCE_CHANGE];
+    TRY(keymgr_changes_record(k, q->section[CORE_IN(KEYRING_CREATE, policies)], &job->record));
+    keymgr_policies_of(&job->record, &job->policy);
+    job->work = work_create;
+    job->finish = finish_create;
+    return ERR_OK;
+}
+
+enum err keymgr_keyring_create(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_create);
+}
+
+/* -- what LOGIN and PASSWORD share ------------------------------------------ */
+
+/* The row may be tried at all: refusals here cost the user nothing. */
+static enum err choose_row(struct keymgr_job *job, unsigned command)
+{
+    const struct record_row *row = record_row_of(&job->record, job->role);
+    if (row == NULL) {
+        return ERR_NOTFOUND;
+    }
+    if (record_row_command_check(row, command) != ERR_OK) {
+        return ERR_PIN_MUST_CHANGE;
+    }
+    if ((row->flags & RECORD_LOCKED) != 0) {
+        return ERR_PIN_LOCKED;
+    }
+    if (job->record.state == RECORD_SUSPENDED) {
+        return ERR_REFUSED;
+    }
+    job->row = *row;
+    memcpy(job->owner_id, job->record.owner_id, ID_SIZE);
+    memcpy(job->kk_id, job->record.kk_id, ID_SIZE);
+    return ERR_OK;
+}
+
+static enum err check_age(struct keymgr_job *job, uint64_t start_ms)
+{
+    const uint64_t now = clock_boot_ms(job->clock);
+    if (start_ms == 0 || start_ms > now || now - start_ms > KEYMGR_LOGIN_AGE_MS) {
+        return ERR_TIMEOUT;
+    }
+    job->reserved_ms = start_ms;
+    return ERR_OK;
+}
+
+/* The password that a policy of the keyring would not take costs no try. */
+static enum err check_new_pin(const struct keymgr_job *job, unsigned command)
+{
+    struct policy_set policies;
+    keymgr_policies_of(&job->record, &policies);
+    return command == ENVELOPE_CHANGE ? keymgr_new_pin_check(&job->pin[0], &policies) : ERR_OK;
+}
+
+/* Single identity: KRSO and KRCO have one password, hence one counter, KRCO's. */
+struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
+                                             const struct record *r,
+                                             const struct record_row *row)
+{
+    struct keymgr_floor *f = keymgr_floor_use(&k->state, r->owner_id);
+    const bool pair = r->identity_mode == KEYMGR_IDENTITY_SINGLE && row->role == RECORD_KRSO;
+    const unsigned role = pair ? (unsigned)RECORD_KRCO : row->role;
+    const unsigned at = role - RECORD_KRSO;
+    struct policy_set policies;
+    struct role_lockout lockout;
+    keymgr_policies_of(r, &policies);
+    role_lockout_of(&policies, &lockout);
+    return (struct keymgr_counter){
+        .failures = &f->failures[at],
+        .in_flight = &f->in_flight[at],
+        .wait_until = &f->wait_until[at],
+        .most = lockout.most < row->max_fail ? lockout.most : row->max_fail,
+        .full = lockout.delays ? KEYMGR_FULL_DELAYS : KEYMGR_FULL_LOCKS,
+    };
+}
+
+static enum err prepare(struct keymgr_call *call,
+                        struct keymgr_out *out,
+                        unsigned command,
+                        struct keymgr_job *job)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    const unsigned flags = command == ENVELOPE_CHANGE ? KEYMGR_END_SESSIONS | KEYMGR_EMPTY : 0;
+    TRY(keymgr_section(q, CORE_IN(LOGIN, client), sizeof job->client_spki));
+    TRY(keymgr_section(q, CORE_IN(LOGIN, request_id), ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(LOGIN, reserved_at), 8));
+    job->number = q->number;
+    job->role = (unsigned)(q->number & 0xffu);
+    if (job->role < RECORD_KRSO || job->role > RECORD_CU ||
+        (q->number & ~(uint64_t)(0xffu | flags)) != 0) {
+        return ERR_MALFORMED;
+    }
+    memcpy(job->client_spki, q->section[CORE_IN(LOGIN, client)].data, sizeof job->client_spki);
+    memcpy(job->request_id, q->section[CORE_IN(LOGIN, request_id)].data, ID_SIZE);
+    TRY(keymgr_clock_check(k));
+    TRY(keymgr_record_see(k, q->section[CORE_IN(LOGIN, record)], &job->record));
+    TRY(choose_row(job, command));
+    if ((command == ENVELOPE_CHANGE || q->command == CORE_KEYRING_COPY) &&
+        ped_is_enrolled(k, &job->record, job->role)) {
+        return ERR_PED_REQUIRED; /* either would turn a challenge secret into a password */
+    }
+    TRY(ped_keyring_admit(k, &job->record, job->role, &job->ped_until_s));
+    const struct keymgr_envelope e = {
+        .challenge = q->section[CORE_IN(LOGIN, challenge)],
+        .envelope = q->section[CORE_IN(LOGIN, envelope)],
+        .command = (uint8_t)command,
+        .role = (uint8_t)job->role,
+        .unnamed = keymgr_policies_unnamed(&job->record, command),
+        .by_lk = true,
+        .kr_id = job->owner_id,
+        .client_spki = job->client_spki,
+        .object_id = job->object_id,
+    };
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    TRY(check_new_pin(job, command));
+    if (command == ENVELOPE_ENTER) {
+        TRY(keymgr_stc_admit(k, &job->record, job->role, job->client_spki,
+                             job->pin[0].command == ENVELOPE_ENTER_STC));
+    }
+    TRY(check_age(job, get_u64(q->section[CORE_IN(LOGIN, reserved_at)].data)));
+    return keymgr_count_begin(job, keymgr_keyring_counter(k, &job->record, &job->row),
+                              &out->number);
+}
+
+/* Time has passed on the scrypt thread: what held then must hold now. */
+enum err keymgr_keyring_settle(struct keymgr_job *job, struct keymgr_out *out)
+{
+    TRY(keymgr_count_end(job, "wrong password for a keyring role", &out->number));
+    if (job->error != ERR_OK) {
+        return keymgr_refuse(job->k, "login", "the role's record cannot be decrypted", job->error);
+    }
+    return keymgr_record_stands(job->k, &job->record);
+}
+
+static enum err put_login_reply(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    uint8_t l[ENVELOPE_LOGIN_KEY];
+    uint8_t i[ENVELOPE_IDENTITIES_MAX];
+    size_t size = 0;
+    TRY(keymgr_login_key(k, l));
+    TRY(keymgr_identities(k, i, &size));
+    return envelope_login_reply_seal(job->pin[0].ts, job->request_id, l, bytes_of(i, size),
+                                     keymgr_out_space(out, ENVELOPE_LOGIN_REPLY));
+}
+
+/* -- LOGIN ------------------------------------------------------------------ */
+
+static enum err make_ticket(struct keymgr_job *job, struct ticket *t)
+{
+    struct policy_set policies;
+    const uint64_t now = keymgr_now_s(job->k);
+    const bool wrapped = (job->row.flags & RECORD_NO_WRAP) == 0;
+    memcpy(t->keyring_id, job->owner_id, ID_SIZE);
+    t->role = (uint8_t)job->role;
+    t->epoch = job->record.epoch;
+    t->issued = now;
+    keymgr_policies_of(&job->record, &policies);
+    t->expires = now + (uint64_t)3600 * policies.value[POLICY_TICKET_HOURS];
+    if (job->ped_until_s != 0) {
+        t->expires = t->hard_expiry = job->ped_until_s;
+        TRY(now < t->expires ? ERR_OK : ERR_PED_INACTIVE);
+    }
+    memcpy(t->client_spki, job->client_spki, sizeof t->client_spki);
+    memcpy(t->ts, job->pin[0].ts, sizeof t->ts);
+    if (wrapped) {
+        memcpy(t->kk_id, job->kk_id, ID_SIZE);
+        memcpy(t->kk, job->kk, CRYPT_KEY);
+    } else {
+        t->flags = TICKET_NO_KK;
+    }
+    if (job->pin[0].command == ENVELOPE_ENTER_STC) {
+        t->flags |= TICKET_STC;
+    }
+    return crypt_random(t->family, ID_SIZE);
+}
+
+static struct keymgr_proof_of proof_of(const struct keymgr_job *job)
+{
+    return (struct keymgr_proof_of){ .record = &job->record,
+                                     .row = &job->row,
+                                     .password = bytes_of(job->pin[0].pin, job->pin[0].pin_size) };
+}
+
+/* Equal logins that come together share one comparison: the first one's. */
+static void check_for_proof(struct keymgr_job *job)
+{
+    const struct keymgr *k = job->k;
+    const struct keymgr_proof_of of = proof_of(job);
+    job->proven = keymgr_proofs_find(k->proofs, &of, clock_boot_ms(k->clock), job->kk);
+    job->compared = job->proven;
+    job->matched = job->proven;
+}
+
+static enum err settle_login(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    TRY(keymgr_keyring_settle(job, out));
+    if (!job->proven) {
+        const struct keymgr_proof_of of = proof_of(job);
+        keymgr_proofs_keep(k->proofs, &of, job->kk, clock_boot_ms(k->clock));
+    }
+    return ERR_OK;
+}
+
+static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct ticket t = { 0 };
+    TRY(settle_login(job, out));
+    enum err e = make_ticket(job, &t);
+    if (e == ERR_OK) {
+        e = ticket_seal(&t, keymgr_ticket_key(job->k), keymgr_out_space(out, BLOB_TICKET_SIZE));
+    }
+    ticket_wipe(&t);
+    TRY(e);
+    keymgr_note(job->k, "login", "keyring role", ERR_OK);
+    return put_login_reply(job, out);
+}
+
+static enum err prepare_login(struct keymgr_call *call,
+                              struct keymgr_out *out,
+                              struct keymgr_job *job)
+{
+    job->work = keymgr_job_compare;
+    job->finish = finish_login;
+    TRY(prepare(call, out, ENVELOPE_ENTER, job));
+    check_for_proof(job);
+    return ERR_OK;
+}
+
+enum err keymgr_keyring_login(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_login);
+}
+
+/* -- KEYRING_COPY ----------------------------------------------------------- */
+
+static enum err lock_row(struct record_row *row)
+{
+    row->flags = RECORD_LOCKED | RECORD_NO_WRAP;
+    memset(row->wrap, 0, sizeof row->wrap);
+    return crypt_random(row->check, sizeof row->check);
+}
+
+/* Password verifiers are bound to the keyring's id, so the copy has only roles whose password was
+ * entered. A separate KRSO is locked: the KRCO must not gain control of the policies. */
+static enum err work_copy(struct keymgr_job *job)
+{
+    TRY(keymgr_job_compare(job));
+    TRY(crypt_random(job->copy.id, ID_SIZE));
+    TRY(crypt_random(job->copy.kk, CRYPT_KEY));
+    TRY(smk_kk_id(job->copy.kk, job->copy.id, job->copy.kk_id));
+    for (unsigned role = RECORD_KRSO; role <= RECORD_KRCO; role++) {
+        struct record_row *row = &job->copy.row[role - RECORD_KRSO];
+        enum err e = ERR_OK;
+        *row = job->row;
+        row->role = (uint8_t)role;
+        if (role == RECORD_KRSO && job->record.identity_mode != KEYMGR_IDENTITY_SINGLE) {
+            e = lock_row(row);
+        } else {
+            e = record_row_set(row, job->copy.id, job->copy.kk_id,
+                               bytes_of(job->pin[0].pin, job->pin[0].pin_size), job->copy.kk);
+        }
+        TRY(e);
+    }
+    return ERR_OK;
+}
+
+/* Both tickets have one family, which no two other logins have: RESTORE_OBJECT relies on it. */
+static enum err give_copy(struct keymgr_job *job, struct ticket *t, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    struct record *r = &job->record;
+    TRY(make_ticket(job, t));
+    TRY(ticket_seal(t, keymgr_ticket_key(k), keymgr_out_space(out, BLOB_TICKET_SIZE)));
+    MASKING_SCOPED masking = { 0 };
+    TRY(masking_unwrap(annex_get(&r->annex, ANNEX_MASKING_KEY), r->kk_id, job->kk, &masking));
+    TRY(masking_wrap(&masking, job->copy.kk_id, job->copy.kk, &r->annex));
+    annex_carry(&r->annex, ANNEX_ON_COPY);
+    memcpy(r->owner_id, job->copy.id, ID_SIZE);
+    memcpy(r->kk_id, job->copy.kk_id, ID_SIZE);
+    bytes_wipe(r->share, sizeof r->share);
+    r->share_count = r->row_count = 0;
+    r->version = 0;
+    r->epoch = t->epoch = 1;
+    if (r->identity_mode != KEYMGR_IDENTITY_SINGLE) {
+        r->identity_mode = KEYMGR_IDENTITY_DUAL;
+    }
+    TRY(record_row_put(r, &job->copy.row[0]));
+    TRY(record_row_put(r, &job->copy.row[1]));
+    TRY(keymgr_record_give(k, r, out));
+    memcpy(t->keyring_id, job->copy.id, ID_SIZE);
+    memcpy(t->kk_id, job->copy.kk_id, ID_SIZE);
+    memcpy(t->kk, job->copy.kk, CRYPT_KEY);
+    return ticket_seal(t, keymgr_ticket_key(k), keymgr_out_space(out, BLOB_TICKET_SIZE));
+}
+
+static enum err finish_copy(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct ticket t = { 0 };
+    TRY(keymgr_keyring_settle(job, out));
+    const enum err e = give_copy(job, &t, out);
+    ticket_wipe(&t);
+    keymgr_note(job->k, "backup", "record created for a copy of a keyring", e);
+    return e;
+}
+
+static enum err prepare_copy(struct keymgr_call *call,
+                             struct keymgr_out *out,
+                             struct keymgr_job *job)
+{
+    const struct core_request *q = call->request;
+    TRY(keymgr_section(q, CORE_IN(KEYRING_COPY, keyring_count), 8));
+    /* The envelope is bound to the client: an application's login is no consent to a copy. */
+    if (q->number != RECORD_KRCO || !bytes_all_zero(q->section[CORE_IN(KEYRING_COPY, client)])) {
+        return ERR_REFUSED;
+    }
+    if (get_u64(q->section[CORE_IN(KEYRING_COPY, keyring_count)].data) >=
+        call->k->state.policy.value[POLICY_HSM_KEYRINGS]) {
+        return keymgr_deny(call->k, POLICY_OF_HSM, POLICY_HSM_KEYRINGS);
+    }
+    job->work = work_copy;
+    job->finish = finish_copy;
+    return prepare(call, out, ENVELOPE_ENTER, job);
+}
+
+enum err keymgr_keyring_copy(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_copy);
+}
+
+/* -- CONTEXT ---------------------------------------------------------------- */
+
+/* The login is as it was; one use of one key is authorized. */
+static enum err finish_context(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    const struct keymgr_grant_of of = { .kind = KEYMGR_GRANT_LOGIN_ONCE,
+                                        .core_id = k->state.core_id,
+                                        .keyring_id = job->owner_id,
+                                        .family = job->family,
+                                        .object_id = job->object_id };
+    TRY(settle_login(job, out));
+    TRY(keymgr_grants_make(k->grants, &of, clock_boot_ms(k->clock),
+                           keymgr_out_space(out, KEYMGR_GRANT_ID)));
+    return put_login_reply(job, out);
+}
+
+/* The handle's own role, in its own keyring; before anything is counted. */
+static enum err prepare_context(struct keymgr_call *call,
+                                struct keymgr_out *out,
+                                struct keymgr_job *job)
+{
+    const struct core_request *q = call->request;
+    struct keymgr_handle *h = NULL;
+    struct blob_record_header record;
+    TRY(keymgr_section(q, CORE_IN(CONTEXT, object_id), ID_SIZE));
+    TRY(keymgr_session(call->k, q->handle, &h));
+    TRY(blob_record_parse(q->section[CORE_IN(CONTEXT, record)], BLOB_RECORD, &record));
+    if (h->role != q->number || !keymgr_same_id(h->ticket.keyring_id, record.owner_id)) {
+        return ERR_MALFORMED;
+    }
+    memcpy(job->family, h->ticket.family, ID_SIZE);
+    memcpy(job->object_id, q->section[CORE_IN(CONTEXT, object_id)].data, ID_SIZE);
+    job->work = keymgr_job_compare;
+    job->finish = finish_context;
+    TRY(prepare(call, out, ENVELOPE_USE, job));
+    check_for_proof(job);
+    return ERR_OK;
+}
+
+enum err keymgr_keyring_context(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_context);
+}
+
+/* -- PASSWORD --------------------------------------------------------------- */
+
+/* Rows that get the new password: in the single mode KRSO and KRCO go together. */
+static bool row_changes(const struct keymgr_job *job, unsigned role)
+{
+    const bool pair = job->record.identity_mode == KEYMGR_IDENTITY_SINGLE &&
+                      (job->role == RECORD_KRSO || job->role == RECORD_KRCO);
+    return pair ? role == RECORD_KRSO || role == RECORD_KRCO : role == job->role;
+}
+
+/* A KRSO of its own holds a wrap only where HSM policy 15 was on at the keyring's
+ * making: without one it can reset nobody, whatever the policy says later. */
+static bool row_may_wrap(const struct keymgr_job *job, const struct record_row *row)
+{
+    return row->role != RECORD_KRSO || job->record.identity_mode != KEYMGR_IDENTITY_DUAL;
+}
+
+/* A row that keeps its password keeps the KK of now with it. */
+static bool others_wrap(const struct keymgr_job *job)
+{
+    for (unsigned i = 0; i < job->record.row_count; i++) {
+        const struct record_row *row = &job->record.row[i];
+        if (!row_changes(job, row->role) && (row->flags & RECORD_NO_WRAP) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Keys that clients hold are also sealed under KK, and no member counts them. */
+static bool keys_leave(const struct record *r)
+{
+    struct policy_set set;
+    keymgr_policies_of(r, &set);
+    return set.value[POLICY_PRIVATE_MASKING] != 0 || set.value[POLICY_SECRET_MASKING] != 0 ||
+           masking_exists(annex_get(&r->annex, ANNEX_MASKING_KEY), r->kk_id);
+}
+
+/* KK is generated by the first change in a row that may hold a wrap, and again by each change while
+ * nothing is sealed under it. Whoever set or learned an old password of an empty keyring therefore
+ * learns nothing about keys created later. */
+static bool generates_kk(const struct keymgr_job *job)
+{
+    const bool none = bytes_all_zero(bytes_of(job->kk_id, ID_SIZE));
+    const bool empty = (job->number & KEYMGR_EMPTY) != 0 && !keys_leave(&job->record);
+    return row_may_wrap(job, &job->row) && (none || (empty && !others_wrap(job)));
+}
+
+/* Says whether KK is at hand: else the row that changes held none and goes on so. */
+static enum err settle_kk(struct keymgr_job *job, bool *have)
+{
+    const bool generates = generates_kk(job);
+    *have = generates || (job->row.flags & RECORD_NO_WRAP) == 0;
+    return generates ? keymgr_job_generate_kk(job) : ERR_OK;
+}
+
+/* Tickets of before hold the old KK. With the epoch raised a member that is behind calls the
+ * new ones late, not void. */
+static bool drew_again(const struct keymgr_job *job)
+{
+    return !bytes_all_zero(bytes_of(job->kk_id, ID_SIZE)) &&
+           !keymgr_same_id(job->kk_id, job->record.kk_id);
+}
+
+enum err keymgr_keyring_work_password(struct keymgr_job *job)
+{
+    bool have = false;
+    TRY(keymgr_job_compare(job));
+    TRY(settle_kk(job, &have));
+    for (unsigned i = 0; i < job->record.row_count; i++) {
+        struct record_row *row = &job->record.row[i];
+        if (!row_changes(job, row->role)) {
+            continue;
+        }
+        const bool wrap = have && row_may_wrap(job, row);
+        row->flags = (uint8_t)(row->flags & ~(RECORD_MUST_CHANGE | RECORD_NO_WRAP));
+        row->flags = (uint8_t)(row->flags | (wrap ? 0u : (unsigned)RECORD_NO_WRAP));
+        row->log_n = scrypt_cost(RECORD_LOGN_KEYRING);
+        row->changed_at = job->now_s;
+        TRY(record_row_set(row, job->owner_id, job->record.kk_id, keymgr_new_pin(&job->pin[0]),
+                           wrap ? job->kk : NULL));
+    }
+    return ERR_OK;
+}
+
+static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    struct record *r = &job->record;
+    const bool again = drew_again(job);
+    TRY(keymgr_keyring_settle(job, out));
+    r->epoch += again || (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
+    if (r->state == RECORD_CREATED && row_changes(job, RECORD_KRCO)) {
+        r->state = RECORD_ACTIVE;
+    }
+    TRY(keymgr_record_give(k, r, out));
+    out->number = (r->state == RECORD_ACTIVE ? CORE_ACTIVE : 0) | (again ? CORE_KEY_RENEW : 0);
+    keymgr_note(k, "login", "password changed", ERR_OK);
+    return put_login_reply(job, out);
+}
+
+static enum err prepare_password(struct keymgr_call *call,
+                                 struct keymgr_out *out,
+                                 struct keymgr_job *job)
+{
+    job->work = keymgr_keyring_work_password;
+    job->finish = finish_password;
+    return prepare(call, out, ENVELOPE_CHANGE, job);
+}
+
+enum err keymgr_keyring_password(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_password);
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Helpers shared by the operations on keyring roles: KRSO, KRCO, LCO and CU. Their envelopes are
+ * sealed to LK. Key manager thread. */
+#ifndef RINGKEEP_HSM_SIM_CORE_LOGIN_KEYRING_H
+#define RINGKEEP_HSM_SIM_CORE_LOGIN_KEYRING_H
+
+#include "hsm-sim/core/login/job.h"
+
+struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
+                                             const struct record *r,
+                                             const struct record_row *row);
+/* Call after a comparison. ERR_OK: the password matched, and the earlier checks still hold. */
+enum err keymgr_keyring_settle(struct keymgr_job *job, struct keymgr_out *out) MUST_USE;
+/* A job's `work`: compares the old password, and gives job->record the new one. */
+enum err keymgr_keyring_work_password(struct keymgr_job *job) MUST_USE;
+
+#endif

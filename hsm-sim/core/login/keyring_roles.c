@@ -1,0 +1,299 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Creates, resets and removes a keyring's roles. The KRSO manages the KRCO, and the KRCO manages
+ * the LCO and CU. Each change produces the record's next version, which takes effect once it is
+ * committed and presented to the core again. Key manager thread, except for the work_*
+ * functions. */
+#include <string.h>
+
+#include "hsm-sim/core/login/keyring.h"
+#include "hsm-sim/core/login/password.h"
+#include "hsm-sim/core/login/session.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/policy.h"
+#include "hsm-sim/core/state/seen.h"
+#include "sks/scrypt_cost.h"
+
+/* -- KEYRING_ROLES ------------------------------------------------------------ */
+
+/* A separate KRSO with a wrap of KK can reset the KRCO's password. */
+static bool krco_resettable(const struct record *r)
+{
+    const struct record_row *so = record_row_of(r, RECORD_KRSO);
+    return r->identity_mode != KEYMGR_IDENTITY_SINGLE && so != NULL &&
+           (so->flags & RECORD_NO_WRAP) == 0;
+}
+
+static struct core_role describe(struct keymgr *k,
+                                 const struct record *r,
+                                 const struct record_row *row)
+{
+    const struct keymgr_counter c = keymgr_keyring_counter(k, r, row);
+    const bool reset = row->role >= RECORD_LCO || (row->role == RECORD_KRCO && krco_resettable(r));
+    return keymgr_count_describe(k, &c, row, reset ? CORE_ROLE_RESETTABLE : 0u);
+}
+
+enum err keymgr_keyring_roles(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct record r = { 0 };
+    struct policy_set policies;
+    struct role_lockout lockout;
+    TRY(keymgr_record_open(call->k, call->request->section[CORE_IN(KEYRING_ROLES, record)], &r));
+    uint8_t *at = keymgr_out_space(out, (size_t)r.row_count * CORE_ROLE_SIZE);
+    for (unsigned i = 0; i < r.row_count; i++) {
+        const struct core_role role = describe(call->k, &r, &r.row[i]);
+        core_role_encode(&role, at + (size_t)i * CORE_ROLE_SIZE);
+    }
+    keymgr_policies_of(&r, &policies);
+    role_lockout_of(&policies, &lockout);
+    out->number = r.identity_mode | (lockout.delays ? KEYMGR_ROLES_DELAY : 0u) |
+                  (uint64_t)policies.value[POLICY_PIN_MIN] << 16 |
+                  (uint64_t)policies.value[POLICY_PIN_MAX] << 24;
+    record_wipe(&r);
+    return ERR_OK;
+}
+
+/* -- KEYRING_ROLE_SET -------------------------------------------------------------- */
+
+/* Who may set whom. A KRCO that is there is reset only with KK in the KRSO's hands:
+ * where its row holds no wrap there is nothing that this function could do. */
+static enum err check_right(struct keymgr *k,
+                            const struct keymgr_handle *h,
+                            const struct record *r,
+                            unsigned role)
+{
+    if (h->role == RECORD_KRCO) {
+        return role == RECORD_LCO || role == RECORD_CU ? ERR_OK : ERR_ROLE;
+    }
+    if (role != RECORD_KRCO) {
+        return ERR_ROLE;
+    }
+    if (r->identity_mode == KEYMGR_IDENTITY_SINGLE) {
+        return keymgr_refuse(k, "role", "one password for KRSO and KRCO: change it", ERR_REFUSED);
+    }
+    const bool key = !bytes_all_zero(bytes_of(r->kk_id, ID_SIZE));
+    const bool has = (h->ticket.flags & TICKET_NO_KK) == 0;
+    const bool there = record_row_of(r, role) != NULL;
+    if (key && (!has || (there && k->state.policy.value[POLICY_HSM_SO_RESET] == 0))) {
+        return keymgr_refuse(k, "role", "the KRSO may not reset the KRCO: HSM policy 15 (so_reset)",
+                             ERR_REFUSED);
+    }
+    return ERR_OK;
+}
+
+/* KK comes from the handle. If the keyring has none yet, the role's first password change generates
+ * it, or this function does if no change is forced. */
+static enum err work_set(struct keymgr_job *job)
+{
+    struct record *r = &job->record;
+    const bool none = bytes_all_zero(bytes_of(r->kk_id, ID_SIZE));
+    const bool forced = (job->row.flags & RECORD_MUST_CHANGE) != 0;
+    if (none && !forced) {
+        TRY(keymgr_job_generate_kk(job));
+    }
+    const bool wrap = !none || !forced;
+    job->row.flags = (uint8_t)(job->row.flags | (wrap ? 0 : RECORD_NO_WRAP));
+    return record_row_set(&job->row, job->owner_id, r->kk_id, keymgr_new_pin(&job->pin[0]),
+                          wrap ? job->kk : NULL);
+}
+
+static enum err finish_set(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct record *r = &job->record;
+    TRY(job->error);
+    TRY(keymgr_record_stands(job->k, r));
+    TRY(record_row_put(r, &job->row));
+    r->epoch += (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
+    if (job->role == RECORD_KRCO) {
+        r->state = (job->row.flags & RECORD_MUST_CHANGE) != 0 ? RECORD_CREATED : RECORD_ACTIVE;
+    }
+    TRY(keymgr_record_give(job->k, r, out));
+    out->number = r->state == RECORD_ACTIVE ? 1 : 0;
+    keymgr_note(job->k, "admin", "keyring role created or reset", ERR_OK);
+    return ERR_OK;
+}
+
+static enum err open_password(struct keymgr_call *call,
+                              const struct keymgr_handle *h,
+                              struct keymgr_job *job)
+{
+    struct keymgr *k = call->k;
+    struct policy_set policies;
+    const struct keymgr_envelope e = {
+        .challenge = call->request->section[CORE_IN(KEYRING_ROLE_SET, challenge)],
+        .envelope = call->request->section[CORE_IN(KEYRING_ROLE_SET, envelope)],
+        .command = ENVELOPE_SET,
+        .role = (uint8_t)job->role,
+        .by_lk = true,
+        .kr_id = job->owner_id,
+        .client_spki = h->ticket.client_spki,
+    };
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    TRY(keymgr_set_check(k, h, &job->pin[0]));
+    keymgr_policies_of(&job->record, &policies);
+    return keymgr_new_pin_check(&job->pin[0], &policies);
+}
+
+static enum err prepare_set(struct keymgr_call *call,
+                            struct keymgr_out *out,
+                            struct keymgr_job *job)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    struct keymgr_handle *h = NULL;
+    (void)out;
+    if ((q->number & ~(uint64_t)(0xffu | KEYMGR_END_SESSIONS)) != 0) {
+        return ERR_MALFORMED;
+    }
+    job->number = q->number;
+    job->role = (unsigned)(q->number & 0xffu);
+    TRY(keymgr_session_record(k, q->handle, q->section[CORE_IN(KEYRING_ROLE_SET, record)],
+                              &job->record, &h));
+    memcpy(job->owner_id, job->record.owner_id, ID_SIZE);
+    TRY(check_right(k, h, &job->record, job->role));
+    TRY(ped_may_set_role(k, h, &job->record, job->role));
+    TRY(open_password(call, h, job));
+    memcpy(job->kk, h->ticket.kk, CRYPT_KEY);
+    const bool forced = k->state.policy.value[POLICY_HSM_FORCE_CHANGE] != 0;
+    job->row = (struct record_row){
+        .role = (uint8_t)job->role,
+        .flags = forced ? RECORD_MUST_CHANGE : 0,
+        .log_n = scrypt_cost(RECORD_LOGN_KEYRING),
+        .max_fail = LIMIT_MAX_FAIL,
+        .changed_at = job->now_s,
+    };
+    job->work = work_set;
+    job->finish = finish_set;
+    return ERR_OK;
+}
+
+enum err keymgr_keyring_role_set(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_set);
+}
+
+/* -- KEYRING_ROLE_REMOVE ------------------------------------------------------------------ */
+
+/* Tickets carry one epoch for all roles: a role that is made again later must not find those of
+ * before, so all of the keyring end. */
+static enum err remove_role(struct keymgr_call *call, struct record *r, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    const uint64_t role = call->request->number;
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_session_record(k, call->request->handle,
+                              call->request->section[CORE_IN(KEYRING_ROLE_REMOVE, record)], r, &h));
+    if (role != RECORD_LCO && role != RECORD_CU) {
+        return ERR_ROLE;
+    }
+    if (record_row_of(r, (unsigned)role) == NULL) {
+        return ERR_NOTFOUND;
+    }
+    record_row_remove(r, (unsigned)role);
+    r->epoch++;
+    TRY(keymgr_record_give(k, r, out));
+    keymgr_note(k, "admin", "keyring role removed", ERR_OK);
+    return ERR_OK;
+}
+
+enum err keymgr_keyring_role_remove(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct record r = { 0 };
+    const enum err e = remove_role(call, &r, out);
+    record_wipe(&r);
+    return e;
+}
+
+/* -- KEYRING_INIT_TOKEN ------------------------------------------------------------------- */
+
+/* The KRSO's password, given once more, wraps another KK, where its row may hold one: nobody
+ * who knew the keyring of before knows anything of this one. */
+static enum err work_init_token(struct keymgr_job *job)
+{
+    struct record *r = &job->record;
+    const bool wrap = r->identity_mode == KEYMGR_IDENTITY_DUAL_RESET;
+    const struct envelope_pin *pin = &job->pin[0];
+    TRY(keymgr_job_compare(job));
+    memset(r->kk_id, 0, ID_SIZE);
+    annex_carry(&r->annex, ANNEX_ON_REINITIALIZE);
+    if (wrap) {
+        TRY(keymgr_job_generate_kk(job));
+    }
+    job->row.flags = wrap ? 0 : RECORD_NO_WRAP;
+    job->row.log_n = scrypt_cost(RECORD_LOGN_KEYRING);
+    return record_row_set(&job->row, job->owner_id, r->kk_id, bytes_of(pin->pin, pin->pin_size),
+                          wrap ? job->kk : NULL);
+}
+
+static enum err finish_init_token(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct record *r = &job->record;
+    TRY(keymgr_keyring_settle(job, out));
+    for (unsigned role = RECORD_KRCO; role <= RECORD_CU; role++) {
+        record_row_remove(r, role);
+    }
+    TRY(record_row_put(r, &job->row));
+    memset(r->trusted, 0, sizeof r->trusted);
+    r->trusted_count = 0;
+    r->state = RECORD_CREATED;
+    r->epoch++;
+    TRY(keymgr_record_give(job->k, r, out));
+    keymgr_note(job->k, "admin", "keyring reinitialized", ERR_OK);
+    return ERR_OK;
+}
+
+static enum err check_init_token(struct keymgr *k, const struct record *r)
+{
+    struct policy_set policies;
+    keymgr_policies_of(r, &policies);
+    if (policies.value[POLICY_TOKEN_FUNCTIONS] == 0 || r->identity_mode == KEYMGR_IDENTITY_SINGLE) {
+        keymgr_note(k, "role",
+                    "C_InitToken requires keyring policy 51 (token_functions) and dual identity",
+                    ERR_POLICY);
+        return policies.value[POLICY_TOKEN_FUNCTIONS] == 0
+                   ? keymgr_deny(k, POLICY_OF_KEYRING, POLICY_TOKEN_FUNCTIONS)
+                   : ERR_POLICY;
+    }
+    return ERR_OK;
+}
+
+static enum err prepare_init_token(struct keymgr_call *call,
+                                   struct keymgr_out *out,
+                                   struct keymgr_job *job)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_session_record(k, q->handle, q->section[CORE_IN(KEYRING_INIT_TOKEN, record)],
+                              &job->record, &h));
+    TRY(check_init_token(k, &job->record));
+    TRY(ped_is_enrolled(k, &job->record, RECORD_KRSO) ? ERR_PED_REQUIRED : ERR_OK);
+    ped_deactivate_all(&job->record);
+    const struct record_row *row = record_row_of(&job->record, RECORD_KRSO);
+    if (row == NULL) {
+        return ERR_NOTFOUND;
+    }
+    job->role = RECORD_KRSO;
+    job->row = *row;
+    memcpy(job->owner_id, job->record.owner_id, ID_SIZE);
+    memcpy(job->kk_id, job->record.kk_id, ID_SIZE);
+    const struct keymgr_envelope e = {
+        .challenge = q->section[CORE_IN(KEYRING_INIT_TOKEN, challenge)],
+        .envelope = q->section[CORE_IN(KEYRING_INIT_TOKEN, envelope)],
+        .command = ENVELOPE_INIT_TOKEN,
+        .unnamed = keymgr_policies_unnamed(&job->record, ENVELOPE_INIT_TOKEN),
+        .role = RECORD_KRSO,
+        .by_lk = true,
+        .kr_id = job->owner_id,
+        .client_spki = h->ticket.client_spki,
+    };
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    job->work = work_init_token;
+    job->finish = finish_init_token;
+    return keymgr_count_begin(job, keymgr_keyring_counter(k, &job->record, &job->row),
+                              &out->number);
+}
+
+enum err keymgr_keyring_init_token(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_init_token);
+}

@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Creates the core's own roles, and changes and resets their passwords. A changed cluster record
+ * takes effect once it is committed and presented to the core again (CLUSTER_RECORD_SEEN). Key
+ * manager thread, except for the work_* functions. */
+#include <string.h>
+
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/login/auditor_key.h"
+#include "hsm-sim/core/login/officer.h"
+#include "hsm-sim/core/login/password.h"
+#include "hsm-sim/core/login/session.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/policy.h"
+#include "hsm-sim/core/state/seen.h"
+#include "sks/scrypt_cost.h"
+
+/* -- ROLE_STATUS -------------------------------------------------------------- */
+
+static const struct record_row *own_row(const struct keymgr_state *s, unsigned role)
+{
+    switch (role) {
+        case RECORD_HSM_SO: return s->state >= CORE_INITIALISED ? &s->so : NULL;
+        case RECORD_AUDITOR: return s->auditor.role != 0 ? &s->auditor : NULL;
+        default: return s->state >= CORE_MEMBER ? record_row_of(&s->home, role) : NULL;
+    }
+}
+
+static bool destroys(const struct keymgr_counter *c, unsigned role)
+{
+    return role == RECORD_HSM_SO || (role == RECORD_PO && c->full == KEYMGR_FULL_LOCKS);
+}
+
+/* A PO whose row wraps CUK can reset the CO's password. */
+static bool co_resettable(const struct keymgr_state *s)
+{
+    const struct record_row *po = own_row(s, RECORD_PO);
+    return po != NULL && (po->flags & RECORD_NO_WRAP) == 0;
+}
+
+static struct core_role describe(struct keymgr *k, unsigned role)
+{
+    const struct record_row *row = own_row(&k->state, role);
+    const struct keymgr_counter c = keymgr_officer_counter(k, role);
+    unsigned flags = role == RECORD_CO && co_resettable(&k->state) ? CORE_ROLE_RESETTABLE : 0u;
+    flags |= destroys(&c, role) ? CORE_ROLE_DESTROYS : 0u;
+    return row != NULL ? keymgr_count_describe(k, &c, row, flags)
+                       : (struct core_role){ .role = (uint8_t)role };
+}
+
+enum err keymgr_officer_status(struct keymgr_call *call, struct keymgr_out *out)
+{
+    uint8_t *at = keymgr_out_space(out, (size_t)4 * CORE_ROLE_SIZE);
+    for (unsigned role = RECORD_HSM_SO; role <= RECORD_CO; role++) {
+        const struct core_role r = describe(call->k, role);
+        core_role_encode(&r, at + (size_t)(role - 1) * CORE_ROLE_SIZE);
+    }
+    return ERR_OK;
+}
+
+/* -- INIT, AUDITOR_INIT ---------------------------------------------------------- */
+
+/* The job's row with the new password, which need not be changed. */
+static enum err work_set(struct keymgr_job *job)
+{
+    struct record_row *row = &job->row;
+    const bool wrap = (row->flags & RECORD_NO_WRAP) == 0;
+    row->flags = (uint8_t)(row->flags & ~RECORD_MUST_CHANGE);
+    row->log_n = scrypt_cost(RECORD_LOGN_CLUSTER);
+    row->changed_at = job->now_s;
+    TRY(auditor_key_derive(job, keymgr_new_pin(&job->pin[0])));
+    return record_row_set(row, job->owner_id, job->kk_id, keymgr_new_pin(&job->pin[0]),
+                          wrap ? job->kk : NULL);
+}
+
+/* The first password of a role that is this core's alone. */
+static enum err prepare_first(struct keymgr_call *call,
+                              struct keymgr_job *job,
+                              enum record_role role,
+                              uint8_t max_fail)
+{
+    struct keymgr *k = call->k;
+    const struct keymgr_envelope e = {
+        .challenge = call->request->section[CORE_IN(INIT, challenge)],
+        .envelope = call->request->section[CORE_IN(INIT, envelope)],
+        .command = ENVELOPE_SET,
+        .role = (uint8_t)role,
+        .kr_id = k->state.core_id,
+    };
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    TRY(keymgr_new_pin_check(&job->pin[0], NULL));
+    memcpy(job->owner_id, k->state.core_id, ID_SIZE);
+    job->row = (struct record_row){
+        .role = (uint8_t)role,
+        .flags = RECORD_NO_WRAP,
+        .max_fail = max_fail,
+    };
+    auditor_key_prepare(k, job, true);
+    job->work = work_set;
+    return ERR_OK;
+}
+
+static enum err finish_init(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    (void)out;
+    TRY(job->error);
+    if (k->state.state != CORE_UNINITIALISED) {
+        return ERR_EXISTS;
+    }
+    k->state.so = job->row;
+    k->state.policy = job->policy;
+    k->state.label_size = (uint8_t)job->sealed_size;
+    memcpy(k->state.label, job->sealed, job->sealed_size);
+    k->state.state = CORE_INITIALISED;
+    keymgr_note(k, "admin", "core initialized", ERR_OK);
+    return keymgr_store(k);
+}
+
+static enum err prepare_init(struct keymgr_call *call,
+                             struct keymgr_out *out,
+                             struct keymgr_job *job)
+{
+    const struct bytes label = call->request->section[CORE_IN(INIT, label)];
+    (void)out;
+    if (call->k->state.state != CORE_UNINITIALISED) {
+        return ERR_EXISTS;
+    }
+    TRY(prepare_first(call, job, RECORD_HSM_SO, LIMIT_MAX_FAIL_SO));
+    job->sealed_size = label.size;
+    if (label.size > 0) {
+        memcpy(job->sealed, label.data, label.size);
+    }
+    job->finish = finish_init;
+    return keymgr_changes_initial(call->k, call->request->section[CORE_IN(INIT, policies)],
+                                  &job->policy);
+}
+
+enum err keymgr_officer_init(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_init);
+}
+
+static enum err finish_auditor(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    (void)out;
+    TRY(job->error);
+    if (k->state.state < CORE_INITIALISED || k->state.auditor.role != 0) {
+        return ERR_EXISTS;
+    }
+    TRY(auditor_key_keep(job, true));
+    k->state.auditor = job->row;
+    keymgr_note(k, "admin", "Auditor created", ERR_OK);
+    return keymgr_store(k);
+}
+
+static enum err prepare_auditor(struct keymgr_call *call,
+                                struct keymgr_out *out,
+                                struct keymgr_job *job)
+{
+    (void)out;
+    if (call->k->state.auditor.role != 0) {
+        return ERR_EXISTS;
+    }
+    job->finish = finish_auditor;
+    return prepare_first(call, job, RECORD_AUDITOR, LIMIT_MAX_FAIL);
+}
+
+enum err keymgr_officer_auditor(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_auditor);
+}
+
+/* -- ROLE_PASSWORD -------------------------------------------------------------- */
+
+enum err keymgr_officer_work_password(struct keymgr_job *job)
+{
+    TRY(keymgr_job_compare(job));
+    return work_set(job);
+}
+
+static enum err give_record(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    size_t size = 0;
+    if (!k->authorized) {
+        return ERR_SEALED;
+    }
+    if (k->state.home.version != job->record.version) {
+        return ERR_LAGGING; /* changed by another member while this was under way */
+    }
+    job->record.version++;
+    job->record.epoch += (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
+    TRY(record_row_put(&job->record, &job->row));
+    TRY(record_seal(&job->record, &k->opener[SMK_CLUSTER_RECORD], job->sealed, &size));
+    keymgr_out_put(out, job->sealed, size);
+    return ERR_OK;
+}
+
+static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    TRY(keymgr_officer_settle(job, out));
+    if (job->role == RECORD_PO || job->role == RECORD_CO) {
+        TRY(give_record(job, out));
+    } else {
+        TRY(auditor_key_keep(job, true));
+        *(job->role == RECORD_HSM_SO ? &k->state.so : &k->state.auditor) = job->row;
+        TRY(keymgr_store(k));
+        if ((job->number & KEYMGR_END_SESSIONS) != 0) {
+            keymgr_handles_end_admin(k->handles, UINT32_C(1) << job->role);
+        }
+    }
+    keymgr_note(k, "login", "password of a role of the core changed", ERR_OK);
+    return ERR_OK;
+}
+
+/* PO and CO: the record that is changed is the one at home, which is the newest. */
+static void take_home(const struct keymgr *k, struct keymgr_job *job)
+{
+    job->record = k->state.home;
+    memcpy(job->owner_id, k->state.cluster_id, ID_SIZE);
+    memcpy(job->kk_id, k->state.home.kk_id, ID_SIZE);
+}
+
+static enum err prepare_password(struct keymgr_call *call,
+                                 struct keymgr_out *out,
+                                 struct keymgr_job *job)
+{
+    const uint64_t number = call->request->number;
+    const unsigned role = (unsigned)(number & 0xffu);
+    const bool of_cluster = role == RECORD_PO || role == RECORD_CO;
+    if ((number & ~(uint64_t)(0xffu | KEYMGR_END_SESSIONS)) != 0) {
+        return ERR_MALFORMED;
+    }
+    job->work = keymgr_officer_work_password;
+    job->finish = finish_password;
+    if (of_cluster && !call->k->authorized) {
+        return ERR_SEALED;
+    }
+    TRY(keymgr_officer_prepare(call, out, ENVELOPE_CHANGE, job));
+    if (of_cluster) {
+        take_home(call->k, job);
+    }
+    return ERR_OK;
+}
+
+enum err keymgr_officer_password(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_password);
+}
+
+/* -- ROLE_RESET --------------------------------------------------------------------- */
+
+static enum err finish_reset(struct keymgr_job *job, struct keymgr_out *out)
+{
+    TRY(job->error);
+    /* work_set lifts the flag of a change; who has it from the PO must change it. */
+    if (job->k->state.policy.value[POLICY_HSM_FORCE_CHANGE] != 0) {
+        job->row.flags = (uint8_t)(job->row.flags | RECORD_MUST_CHANGE);
+    }
+    TRY(give_record(job, out));
+    keymgr_note(job->k, "admin", "CO password reset by the PO", ERR_OK);
+    return ERR_OK;
+}
+
+static enum err prepare_reset(struct keymgr_call *call,
+                              struct keymgr_out *out,
+                              struct keymgr_job *job)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    struct keymgr_handle *handle = NULL;
+    bool newer = false;
+    const struct keymgr_envelope e = {
+        .challenge = q->section[CORE_IN(ROLE_RESET, challenge)],
+        .envelope = q->section[CORE_IN(ROLE_RESET, envelope)],
+        .command = ENVELOPE_SET,
+        .role = RECORD_CO,
+        .kr_id = k->state.cluster_id,
+    };
+    (void)out;
+    TRY(keymgr_home_see(k, q->section[CORE_IN(ROLE_RESET, cluster_record)],
+                        &newer)); /* may end the handle */
+    TRY(keymgr_admin(k, q->handle, RECORD_PO, &handle));
+    TRY(keymgr_admin_own(k, q->handle));
+    if (ped_is_enrolled(k, &k->state.home, RECORD_CO) && handle->ped_request == 0) {
+        return ERR_PED_REQUIRED; /* one password must not replace a quorum */
+    }
+    if (!co_resettable(&k->state) || k->state.policy.value[POLICY_HSM_SO_RESET] == 0) {
+        return keymgr_refuse(k, "role", "the PO may not reset the CO: HSM policy 15 (so_reset)",
+                             ERR_REFUSED);
+    }
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    TRY(keymgr_set_check(k, handle, &job->pin[0]));
+    take_home(k, job);
+    const struct record_row *row = record_row_of(&job->record, RECORD_CO);
+    if (row == NULL) {
+        return ERR_NOTFOUND;
+    }
+    job->row = *row;
+    job->row.flags = 0;
+    job->number = KEYMGR_END_SESSIONS;
+    memcpy(job->kk, k->cuk, CRYPT_KEY);
+    job->work = work_set;
+    job->finish = finish_reset;
+    return ERR_OK;
+}
+
+enum err keymgr_officer_reset(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare_reset);
+}

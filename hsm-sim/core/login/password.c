@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Issues login challenges, opens password envelopes and validates new passwords. */
+#include "hsm-sim/core/login/password.h"
+
+#include <string.h>
+
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/share.h"
+#include "hsm-sim/core/state/suite.h"
+#include "hsm-sim/core/state/ticket_keys.h"
+#include "proto/password.h"
+
+#define CHALLENGE_MS (UINT64_C(1000) * LIMIT_CHALLENGE_S)
+
+static struct keymgr_challenge *place_for_challenge(struct keymgr *k)
+{
+    struct keymgr_share share[LIMIT_CHALLENGES];
+    const uint64_t now = clock_boot_ms(k->clock);
+    for (unsigned i = 0; i < LIMIT_CHALLENGES; i++) {
+        const struct keymgr_challenge *c = &k->challenge[i];
+        if (c->until_ms <= now) {
+            return &k->challenge[i];
+        }
+        share[i] = (struct keymgr_share){ c->owner, c->until_ms };
+    }
+    return &k->challenge[keymgr_share_victim(share, LIMIT_CHALLENGES)];
+}
+
+enum err keymgr_challenge_make(struct keymgr *k, uint64_t owner, uint8_t out[ID_SIZE])
+{
+    struct keymgr_challenge *c = place_for_challenge(k);
+    TRY(crypt_random(c->value, ID_SIZE));
+    c->until_ms = clock_boot_ms(k->clock) + CHALLENGE_MS;
+    c->owner = owner;
+    memcpy(out, c->value, ID_SIZE);
+    return ERR_OK;
+}
+
+enum err keymgr_challenge_spend(struct keymgr *k, const uint8_t c[ID_SIZE])
+{
+    const uint64_t now = clock_boot_ms(k->clock);
+    enum err e = ERR_REFUSED;
+    for (unsigned i = 0; i < LIMIT_CHALLENGES; i++) {
+        struct keymgr_challenge *x = &k->challenge[i];
+        if (x->until_ms > now && keymgr_same_id(x->value, c)) {
+            x->until_ms = 0;
+            e = ERR_OK;
+        }
+    }
+    return e;
+}
+
+/* What is stored is the text of a new password, and all of it can be seen. A domain secret
+ * (role 0) stays as it is: it must give the same key at a join. */
+static enum err take_new_pin(struct envelope_pin *pin)
+{
+    uint8_t text[LIMIT_PASSWORD];
+    const size_t size = password_text(keymgr_new_pin(pin), text);
+    const enum err e = password_check(bytes_of(text, size));
+    memcpy(pin->new_pin, text, size);
+    pin->new_pin_size = (uint8_t)size;
+    bytes_wipe(text, sizeof text);
+    return e;
+}
+
+/* The password was given for what it is used for. */
+static enum err check_purpose(struct keymgr *k,
+                              const struct keymgr_envelope *e,
+                              const struct envelope_pin *pin)
+{
+    if (pin->command == ENVELOPE_LOGIN && e->command >= ENVELOPE_ENTER) {
+        if (!e->unnamed) {
+            keymgr_note(k, "login",
+                        "keyring policy 57 (unnamed_passwords): this client does not state the "
+                        "password's purpose",
+                        ERR_POLICY);
+        }
+        return e->unnamed ? ERR_OK : keymgr_deny(k, POLICY_OF_KEYRING, POLICY_UNNAMED_PASSWORDS);
+    }
+    if (pin->command == ENVELOPE_ENTER_STC && e->command == ENVELOPE_ENTER) {
+        return ERR_OK;
+    }
+    const bool other_key = pin->command == ENVELOPE_USE &&
+                           (e->object_id == NULL || !keymgr_same_id(pin->new_pin, e->object_id));
+    return pin->command == e->command && !other_key ? ERR_OK : ERR_WRONG_STATE;
+}
+
+enum err keymgr_envelope_open(struct keymgr *k,
+                              const struct keymgr_envelope *e,
+                              struct envelope_pin *out)
+{
+    struct envelope_context context = { .role = e->role };
+    uint8_t bound[ENVELOPE_PIN_CONTEXT];
+    if (e->challenge.size != ID_SIZE || !envelope_pin_fits(e->envelope.size)) {
+        return ERR_MALFORMED;
+    }
+    memcpy(context.challenge, e->challenge.data, ID_SIZE);
+    memcpy(context.cluster_id, k->state.cluster_id, ID_SIZE);
+    if (e->kr_id != NULL) {
+        memcpy(context.kr_id, e->kr_id, ID_SIZE);
+    }
+    if (e->client_spki != NULL) {
+        memcpy(context.client_spki, e->client_spki, sizeof context.client_spki);
+    }
+    envelope_pin_context(&context, bound);
+    enum err cause = keymgr_challenge_spend(k, context.challenge);
+    const bool hybrid = e->envelope.size == envelope_pin_size(true);
+    cause = cause == ERR_OK ? keymgr_suite_allow(k, hybrid) : cause;
+    if (cause == ERR_OK) {
+        const uint8_t *key = e->by_lk ? k->set.lk_private : k->state.ak_private;
+        const struct hybrid_private own = { key, hybrid ? k->kem_seed : NULL };
+        cause = envelope_pin_open_as(e->envelope, own, bound, out);
+        cause = cause != ERR_OK && e->by_lk && keymgr_login_key_is_new(k) ? ERR_LAGGING : cause;
+    }
+    cause = cause == ERR_OK ? check_purpose(k, e, out) : cause;
+    if (cause != ERR_OK) {
+        envelope_pin_wipe(out);
+    }
+    if (cause == ERR_POLICY) {
+        return cause;
+    }
+    const bool sets = out->command == ENVELOPE_CHANGE || out->command == ENVELOPE_SET;
+    if (cause == ERR_OK && sets && e->role != 0) {
+        cause = take_new_pin(out);
+    }
+    return cause == ERR_OK ? ped_envelope(k, e->role, out)
+                           : keymgr_refuse(k, "login", "envelope not accepted, not counted", cause);
+}
+
+enum err keymgr_set_check(struct keymgr *k,
+                          const struct keymgr_handle *h,
+                          const struct envelope_pin *pin)
+{
+    if (envelope_pin_check_set(pin, h->ticket.ts) != ERR_OK) {
+        return keymgr_refuse(k, "login", "password set by another login", ERR_REFUSED);
+    }
+    return keymgr_new_pin_check(pin, NULL);
+}
+
+struct bytes keymgr_new_pin(const struct envelope_pin *pin)
+{
+    return bytes_of(pin->new_pin, pin->new_pin_size);
+}
+
+enum err keymgr_new_pin_check(const struct envelope_pin *pin, const struct policy_set *keyring)
+{
+    const uint32_t least = keyring == NULL ? LIMIT_PASSWORD_MIN : keyring->value[POLICY_PIN_MIN];
+    const uint32_t most = keyring == NULL ? LIMIT_PASSWORD : keyring->value[POLICY_PIN_MAX];
+    if (pin->new_pin_size < least || pin->new_pin_size > most) {
+        return ERR_PIN_LENGTH;
+    }
+    PASSWORD_FORMS_SCOPED before;
+    bool same = false;
+    password_forms(bytes_of(pin->pin, pin->pin_size), &before);
+    for (unsigned i = 0; i < before.count; i++) {
+        same |= secret_equal(before.form[i], keymgr_new_pin(pin));
+    }
+    return same ? ERR_REFUSED : ERR_OK;
+}

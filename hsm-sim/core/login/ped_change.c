@@ -1,0 +1,397 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Enrolls holders, returns a role to a password, and activates it. Each is a password change in
+ * which the old password, the new one or both come from a quorum. The operation is repeated until
+ * every quorum is complete, and changes nothing before that.
+ *
+ * job->sealed holds the plan or the new quorum. Key manager thread, except for work_*. */
+#include <string.h>
+
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/login/auditor_key.h"
+#include "hsm-sim/core/login/keyring.h"
+#include "hsm-sim/core/login/officer.h"
+#include "hsm-sim/core/login/password.h"
+#include "hsm-sim/core/ped/internal.h"
+#include "hsm-sim/core/state/policy.h"
+#include "hsm-sim/core/state/seen.h"
+#include "hsm-sim/core/state/time.h"
+
+/* With single identity, the KRSO and the KRCO have one password, hence one quorum. */
+static unsigned twin_of(const struct keymgr_job *job)
+{
+    const bool paired = (job->role == ROLE_KRSO || job->role == ROLE_KRCO) &&
+                        job->record.identity_mode == KEYMGR_IDENTITY_SINGLE;
+    return paired ? ROLE_KRSO + ROLE_KRCO - job->role : job->role;
+}
+
+static enum err quorum_of(const struct keymgr_job *job, struct ped_quorum *out)
+{
+    return ped_quorum_decode(bytes_of(job->sealed, job->sealed_size), out);
+}
+
+static void keep_quorum(struct keymgr_job *job, const struct ped_quorum *q)
+{
+    job->sealed_size = ped_quorum_bytes(q).size;
+    memcpy(job->sealed, q, job->sealed_size);
+}
+
+/* -- what the holders read -- */
+
+static const struct {
+    const char *command, *allows, *audited;
+} actions[] = {
+    [PED_ENROLL] = { "ped enroll", "hand the role over to the new holders below",
+                     "key holders enrolled" },
+    [PED_REMOVE] = { "ped remove", "REPLACE the quorum by a password that the requester chooses",
+                     "key holders replaced by a password" },
+    [PED_ACTIVATE] = { "role activate",
+                       "use the role with the requester's challenge secret until it is deactivated",
+                       "role activated" },
+    [PED_LOGIN] = { "ped login",
+                    "use every right of the role for 15 minutes, including setting other roles' "
+                    "passwords",
+                    "quorum login to a keyring" },
+};
+_Static_assert(LIMIT_PED_LOGIN_S == 15 * 60, "as the holders read");
+
+static enum err describe(const struct keymgr_job *job, struct ped_question *q)
+{
+    struct ped_quorum plan;
+    char key[2 * ID_SIZE + 1];
+    ped_question_begin(q, job->role, actions[job->ped_action].command);
+    approval_text_line(&q->text, "Allows: %s",
+                       q->trial ? "complete the enrollment below (trial login)"
+                                : actions[job->ped_action].allows);
+    if (job->role >= ROLE_KRSO) {
+        approval_text_hex(&q->text, "Keyring", bytes_of(job->owner_id, ID_SIZE));
+        approval_text_quoted(&q->text, "Reported label",
+                             bytes_of(job->act.record.note, job->act.record.note_size));
+    }
+    if (job->ped_action <= PED_REMOVE && twin_of(job) != job->role) {
+        approval_text_line(&q->text, "Also for role: %s", role_name(twin_of(job)));
+    }
+    if (job->ped_action != PED_ENROLL) {
+        return ERR_OK;
+    }
+    TRY(quorum_of(job, &plan));
+    approval_text_line(&q->text, "New quorum: %u of %u", plan.need, plan.count);
+    for (unsigned i = 0; i < plan.count; i++) {
+        approval_text_line(&q->text, "New holder: %s %s", plan.holder[i].name,
+                           hex_from(bytes_of(plan.holder[i].key, ID_SIZE), key));
+    }
+    return ERR_OK;
+}
+
+static enum err describe_trial(const struct keymgr_job *job, struct ped_question *q)
+{
+    q->trial = true;
+    TRY(ped_credential_parse(keymgr_new_pin(&job->pin[0]), &q->credential) ? ERR_OK : ERR_REFUSED);
+    TRY(quorum_of(job, &q->quorum));
+    return describe(job, q);
+}
+
+/* -- finishing -- */
+
+static enum err settle(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    if (job->counter.failures != NULL) {
+        TRY(job->role >= ROLE_KRSO ? keymgr_keyring_settle(job, out)
+                                   : keymgr_officer_settle(job, out));
+    }
+    TRY(job->error);
+    if (job->role >= ROLE_KRSO) {
+        return keymgr_record_stands(k, &job->record);
+    }
+    if (job->role >= ROLE_PO) {
+        TRY(k->authorized ? ERR_OK : ERR_SEALED);
+        return k->state.home.version == job->record.version ? ERR_OK : ERR_LAGGING;
+    }
+    return job->role == PED_DOMAIN ? ERR_OK : keymgr_officer_stands(job);
+}
+
+static enum err ask_trial(struct keymgr_job *job)
+{
+    PED_QUESTION_SCOPED q = { 0 };
+    TRY(describe_trial(job, &q));
+    return ped_ask(job->k, &q, job->act.record.account);
+}
+
+static enum err finish_first_step(struct keymgr_job *job, struct keymgr_out *out)
+{
+    TRY(settle(job, out));
+    return ask_trial(job);
+}
+
+static enum err store_core_role(struct keymgr_job *job, const struct ped_quorum *q)
+{
+    struct keymgr *k = job->k;
+    struct record_row *row = job->role == ROLE_HSM_SO ? &k->state.so : &k->state.auditor;
+    const struct record_row before = *row;
+    TRY(auditor_key_keep(job, true));
+    *row = job->row;
+    const enum err e = ped_holders_put(k, &job->record, job->role, q);
+    if (e != ERR_OK) {
+        *row = before;
+        return e;
+    }
+    keymgr_handles_end_admin(k->handles, UINT32_C(1) << job->role);
+    TRY(keymgr_store(k)); /* both slots: the older one has the old password */
+    return keymgr_store(k);
+}
+
+static enum err store(struct keymgr_job *job, const struct ped_quorum *q, struct keymgr_out *out)
+{
+    struct record *r = &job->record;
+    if (job->role < ROLE_PO) {
+        return job->role == PED_DOMAIN ? ERR_OK : store_core_role(job, q);
+    }
+    r->epoch++;
+    TRY(job->role < ROLE_KRSO ? record_row_put(r, &job->row) : ERR_OK);
+    TRY(ped_holders_put(job->k, r, job->role, q));
+    TRY(ped_holders_put(job->k, r, twin_of(job), q));
+    return job->role < ROLE_KRSO ? keymgr_home_give(job->k, r, out)
+                                 : keymgr_record_give(job->k, r, out);
+}
+
+/* The tag lets the requester check the quorum before saving it. */
+static enum err finish_enroll(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct ped_quorum q;
+    TRY(settle(job, out));
+    TRY(quorum_of(job, &q));
+    TRY(store(job, &q, out));
+    while (out->count < CORE_OUT(PED_CHANGE, quorum)) {
+        (void)keymgr_out_space(out, 0);
+    }
+    keymgr_out_put(out, job->sealed, job->sealed_size);
+    return crypt_hmac_sha256(bytes_of(job->pin[0].ts, ENVELOPE_TS), ped_quorum_bytes(&q),
+                             keymgr_out_space(out, DIGEST_SIZE));
+}
+
+/* After a destructive policy change, only an ordinary password change makes the keyring usable. */
+static enum err finish_remove(struct keymgr_job *job, struct keymgr_out *out)
+{
+    TRY(settle(job, out));
+    for (unsigned i = 0; job->role >= ROLE_KRSO && i < job->record.row_count; i++) {
+        struct record_row *row = &job->record.row[i];
+        if (row->role == job->role || row->role == twin_of(job)) {
+            row->flags = (uint8_t)(row->flags | (job->row.flags & RECORD_MUST_CHANGE));
+        }
+    }
+    return store(job, NULL, out);
+}
+
+static enum err work_activate(struct keymgr_job *job)
+{
+    TRY(keymgr_job_compare(job));
+    job->row.changed_at = job->now_s;
+    return record_row_set(&job->row, job->owner_id, job->kk_id, keymgr_new_pin(&job->pin[0]),
+                          (job->row.flags & RECORD_NO_WRAP) != 0 ? NULL : job->kk);
+}
+
+/* A single identity's failures count against the KRCO's row, which the KRSO's login leaves as it
+ * is. */
+static enum err finish_activate(struct keymgr_job *job, struct keymgr_out *out)
+{
+    TRY(settle(job, out));
+    const struct keymgr_counter c = keymgr_keyring_counter(job->k, &job->record, &job->row);
+    *c.failures = *c.in_flight;
+    *c.wait_until = 0;
+    TRY(ped_activate(job->k, &job->record, &job->row,
+                     job->ped_action == PED_LOGIN ? job->now_s + LIMIT_PED_LOGIN_S : 0));
+    return keymgr_record_give(job->k, &job->record, out);
+}
+
+/* -- preparing -- */
+
+static enum err check_activation(struct keymgr_job *job)
+{
+    struct keymgr *k = job->k;
+    if (job->role < (job->ped_action == PED_LOGIN ? ROLE_KRSO : ROLE_KRCO)) {
+        return ERR_ROLE;
+    }
+    TRY(keymgr_clock_check(k));
+    if (job->ped_action == PED_LOGIN) { /* it would lock the applications out */
+        return ped_activation_state(k, &job->record, job->role) == PED_ACTIVATED ? ERR_EXISTS
+                                                                                 : ERR_OK;
+    }
+    return job->policy.value[POLICY_ACTIVATION] != 0
+               ? ERR_OK
+               : keymgr_deny(k, POLICY_OF_KEYRING, POLICY_ACTIVATION);
+}
+
+static enum err choose_row(struct keymgr_job *job, struct bytes sealed)
+{
+    struct keymgr *k = job->k;
+    struct record *r = &job->record;
+    TRY(job->role >= ROLE_PO && !k->authorized ? ERR_SEALED
+                                               : ped_record_of(k, job->role, sealed, r));
+    const uint8_t *owner = job->role >= ROLE_PO ? k->state.cluster_id : k->state.core_id;
+    memcpy(job->owner_id, job->role >= ROLE_KRSO ? r->owner_id : owner, ID_SIZE);
+    memcpy(job->kk_id, r->kk_id, ID_SIZE);
+    if (job->role >= ROLE_KRSO) {
+        keymgr_policies_of(r, &job->policy);
+    }
+    TRY(job->ped_action >= PED_ACTIVATE ? check_activation(job)
+                                        : ped_deactivate(k, r, twin_of(job)));
+    TRY(ped_deactivate(k, r, job->role));
+    const struct record_row *row = ped_row_of(k, r, job->role);
+    if (row == NULL) {
+        return job->role == PED_DOMAIN ? ERR_OK : ERR_NOTFOUND;
+    }
+    job->row = *row;
+    memcpy(job->compared_salt, row->salt, sizeof row->salt);
+    if ((row->flags & RECORD_LOCKED) != 0 || r->state == RECORD_SUSPENDED) {
+        return ERR_PIN_LOCKED;
+    }
+    return (row->flags & RECORD_MUST_CHANGE) != 0 && job->ped_action != PED_REMOVE
+               ? ERR_PIN_MUST_CHANGE
+               : ERR_OK;
+}
+
+/* A holder without a key is one of the present holders. */
+static enum err complete_holder(struct ped_quorum *plan,
+                                unsigned at,
+                                const struct ped_quorum *present)
+{
+    struct ped_holder *h = &plan->holder[at];
+    const struct bytes key = bytes_of(h->key, sizeof h->key);
+    for (unsigned i = 0; i < present->count && bytes_all_zero(key); i++) {
+        if (strcmp(present->holder[i].name, h->name) == 0) {
+            memcpy(h->key, present->holder[i].key, sizeof h->key);
+        }
+    }
+    if (bytes_all_zero(key)) {
+        return ERR_PED_HOLDER;
+    }
+    for (unsigned i = 0; i < at; i++) {
+        if (strcmp(plan->holder[i].name, h->name) == 0 ||
+            keymgr_same_key(plan->holder[i].key, h->key)) {
+            return ERR_EXISTS;
+        }
+    }
+    return ERR_OK;
+}
+
+/* The envelope names the plan, so the daemon cannot choose the holders. */
+static enum err take_plan(struct keymgr_job *job,
+                          struct bytes encoded,
+                          const struct ped_quorum *present)
+{
+    struct keymgr *k = job->k;
+    PED_CREDENTIAL_SCOPED trial = { 0 };
+    struct ped_quorum plan;
+    TRY(ped_quorum_decode(encoded, &plan));
+    if (!ped_credential_parse(keymgr_new_pin(&job->pin[0]), &trial) ||
+        !ped_credential_names(&trial, &plan) || plan.role != job->role) {
+        return keymgr_refuse(k, "role", "these are not the holders that the requester chose",
+                             ERR_REFUSED);
+    }
+    if (k->state.policy.value[POLICY_HSM_QUORUM_AUTH] == 0) {
+        return keymgr_deny(k, POLICY_OF_HSM, POLICY_HSM_QUORUM_AUTH);
+    }
+    if (plan.count > 1 && k->state.policy.value[POLICY_HSM_M_OF_N] == 0) {
+        return keymgr_deny(k, POLICY_OF_HSM, POLICY_HSM_M_OF_N);
+    }
+    for (unsigned i = 0; i < plan.count; i++) {
+        TRY(complete_holder(&plan, i, present));
+    }
+    memcpy(plan.owner_id, job->owner_id, ID_SIZE);
+    keep_quorum(job, &plan);
+    return ERR_OK;
+}
+
+/* *passed is false if the new holders have not yet completed their trial. */
+static enum err take_trial(struct keymgr_job *job, bool *passed)
+{
+    PED_QUESTION_SCOPED q = { 0 };
+    TRY(describe_trial(job, &q));
+    struct ped_pending *p = ped_granted(job->k, &q);
+    *passed = p != NULL;
+    if (p == NULL) {
+        return ERR_OK;
+    }
+    TRY(ped_spend(job->k, p));
+    keep_quorum(job, &p->request.quorum);
+    memcpy(job->act.record.object, p->summary.id, ID_SIZE);
+    return ped_password(p, job->pin[0].new_pin, &job->pin[0].new_pin_size);
+}
+
+static enum err prepare_enroll(struct keymgr_job *job, bool by_password, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    bool passed = false;
+    TRY(take_trial(job, &passed));
+    job->finish = passed ? finish_enroll : finish_first_step;
+    if (!by_password) {
+        job->proven = job->role == PED_DOMAIN; /* it has no row to compute */
+        return passed ? ERR_OK : ask_trial(job);
+    }
+    job->work = passed ? job->work : keymgr_job_compare;
+    return keymgr_count_begin(job,
+                              job->role >= ROLE_KRSO
+                                  ? keymgr_keyring_counter(k, &job->record, &job->row)
+                                  : keymgr_officer_counter(k, job->role),
+                              &out->number);
+}
+
+static enum err authenticate(struct keymgr_job *job, struct bytes plan, struct keymgr_out *out)
+{
+    struct envelope_pin *pin = &job->pin[0];
+    PED_QUESTION_SCOPED q = { 0 };
+    const bool enrolls = job->ped_action == PED_ENROLL;
+    const bool credential = ped_credential_parse(bytes_of(pin->pin, pin->pin_size), &q.credential);
+    const enum err found = ped_holders_get(job->k, &job->record, job->role, &q.quorum);
+    const bool first =
+        enrolls && found == ERR_PED_NOT_ENROLLED && (!credential || job->role == PED_DOMAIN);
+    TRY(first ? ERR_OK : found);
+    if (enrolls) {
+        TRY(take_plan(job, plan, &q.quorum));
+    } else {
+        TRY(ped_is_credential(keymgr_new_pin(pin))
+                ? ERR_REFUSED
+                : keymgr_new_pin_check(pin, job->role >= ROLE_KRSO ? &job->policy : NULL));
+    }
+    if (!first) {
+        TRY(credential ? describe(job, &q) : ERR_PED_REQUIRED);
+        TRY(ped_obtain(job->k, &q, pin->pin, &pin->pin_size));
+    }
+    return enrolls ? prepare_enroll(job, first && job->role != PED_DOMAIN, out) : ERR_OK;
+}
+
+static enum err prepare(struct keymgr_call *call, struct keymgr_out *out, struct keymgr_job *job)
+{
+    const struct core_request *q = call->request;
+    if (q->mechanism < PED_ENROLL || q->mechanism > PED_LOGIN ||
+        (q->number & ~(uint64_t)(0xffu | KEYMGR_EMPTY)) != 0) {
+        return ERR_MALFORMED;
+    }
+    job->number = q->number;
+    job->role = (uint8_t)q->number;
+    job->ped_action = (unsigned)q->mechanism;
+    job->act.record.what = call->act->record.what = actions[job->ped_action].audited;
+    TRY(choose_row(job, q->section[CORE_IN(PED_CHANGE, record)]));
+    const struct keymgr_envelope e = { .challenge = q->section[CORE_IN(PED_CHANGE, challenge)],
+                                       .envelope = q->section[CORE_IN(PED_CHANGE, envelope)],
+                                       .command = ENVELOPE_CHANGE,
+                                       .role = (uint8_t)job->role,
+                                       .by_lk = job->role >= ROLE_KRSO,
+                                       .kr_id = job->owner_id };
+    TRY(keymgr_envelope_open(call->k, &e, &job->pin[0]));
+    auditor_key_prepare(call->k, job, true);
+    if (job->ped_action >= PED_ACTIVATE) {
+        job->work = work_activate;
+        job->finish = finish_activate;
+    } else {
+        job->work =
+            job->role >= ROLE_KRSO ? keymgr_keyring_work_password : keymgr_officer_work_password;
+        job->finish = finish_remove;
+    }
+    return authenticate(job, q->section[CORE_IN(PED_CHANGE, plan)], out);
+}
+
+enum err keymgr_ped_change(struct keymgr_call *call, struct keymgr_out *out)
+{
+    return keymgr_job_run(call, out, prepare);
+}

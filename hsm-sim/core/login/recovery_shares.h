@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rebuilds the recovery key from shares that the PO presents. Key manager thread. */
+#ifndef RINGKEEP_HSM_SIM_CORE_LOGIN_RECOVERY_SHARES_H
+#define RINGKEEP_HSM_SIM_CORE_LOGIN_RECOVERY_SHARES_H
+
+#include "hsm-sim/core/state/answer.h"
+#include "sks/recovery.h"
+
+struct keymgr_recovery_shares {
+    struct bytes challenge, envelope;
+    struct bytes smk_id; /* under which the key was created; empty: the present one */
+};
+/* ERR_KEY_AUTH: the shares do not give the expected public key. The caller wipes *out. */
+enum err keymgr_recovery_join(struct keymgr_call *call,
+                              const struct keymgr_recovery_shares *in,
+                              const uint8_t expected[32],
+                              struct recovery_key *out) MUST_USE;
+
+#endif

@@ -1,0 +1,387 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Opens handles, by ticket or as public sessions, renews and closes them, and answers the workers'
+ * queries about them. All ticket checks are in this file. */
+#include "hsm-sim/core/login/session.h"
+
+#include <string.h>
+
+#include "hsm-sim/core/quorum/quorum.h"
+#include "hsm-sim/core/login/password.h"
+#include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/policy.h"
+#include "hsm-sim/core/state/seen.h"
+#include "hsm-sim/core/state/shares.h"
+#include "hsm-sim/core/state/suite.h"
+#include "hsm-sim/core/state/ticket_keys.h"
+#include "hsm-sim/core/state/time.h"
+#include "hsm-sim/core/login/stc_channels.h"
+#include "sks/continuation.h"
+
+#define ADMIN_MS (UINT64_C(10) * 60u * 1000u)
+
+enum err keymgr_admin(struct keymgr *k, uint64_t handle, unsigned role, struct keymgr_handle **out)
+{
+    const uint64_t now = clock_boot_ms(k->clock);
+    struct keymgr_handle *h = keymgr_handles_find(k->handles, handle, now);
+    if (h == NULL || !h->admin) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    if (now - h->used_ms > ADMIN_MS) {
+        keymgr_handles_drop(k->handles, h);
+        return ERR_LOGIN_REQUIRED;
+    }
+    if (h->role != role) {
+        return keymgr_refuse(k, "role", "logged in with another role", ERR_LOGIN_REQUIRED);
+    }
+    TRY(ped_permits(k, h));
+    *out = h;
+    return ERR_OK;
+}
+
+enum err keymgr_session(struct keymgr *k, uint64_t handle, struct keymgr_handle **out)
+{
+    struct keymgr_handle *h = keymgr_handles_find(k->handles, handle, clock_boot_ms(k->clock));
+    if (h == NULL || h->admin) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    if (h->role != 0 && keymgr_now_s(k) >= h->ticket.expires) {
+        keymgr_handles_drop(k->handles, h);
+        return ERR_TICKET_EXPIRED;
+    }
+    *out = h;
+    return ERR_OK;
+}
+
+enum err keymgr_session_record(struct keymgr *k,
+                               uint64_t handle,
+                               struct bytes sealed,
+                               struct record *record,
+                               struct keymgr_handle **out)
+{
+    TRY(keymgr_record_see(k, sealed, record));
+    TRY(keymgr_session(k, handle, out));
+    if (!keymgr_same_id(record->owner_id, (*out)->ticket.keyring_id)) {
+        return keymgr_refuse(k, "role", "record of another keyring", ERR_REFUSED);
+    }
+    return record->state == RECORD_SUSPENDED ? ERR_REFUSED : ERR_OK;
+}
+
+/* An expired one is none: a login to the core has its ten minutes, a ticket its time. */
+enum err keymgr_session_may(struct keymgr *k, const struct core_command_row *row, uint64_t handle)
+{
+    if (row->roles == ROLES_ANYONE) {
+        return ERR_OK;
+    }
+    struct keymgr_handle *h = keymgr_handles_find(k->handles, handle, clock_boot_ms(k->clock));
+    if (h == NULL) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    const unsigned role = h->role;
+    TRY(h->admin ? keymgr_admin(k, handle, role, &h) : keymgr_session(k, handle, &h));
+    const enum err e = core_command_may(row, role);
+    if (e != ERR_OK) {
+        keymgr_note(k, "role", row->name, ERR_ROLE);
+    }
+    return e;
+}
+
+/* -- opening ---------------------------------------------------------------- */
+
+/* BK where the ticket brought KK; a KRSO never gets it: it opens no key. */
+static enum err derive_keys(struct keymgr *k, struct keymgr_handle *h)
+{
+    const struct ticket *t = &h->ticket;
+    uint8_t ks[CRYPT_KEY];
+    TRY(smk_public(k->set.primary, t->keyring_id, h->pub));
+    h->has_bk = h->role > RECORD_KRSO && (t->flags & TICKET_NO_KK) == 0;
+    TRY(smk_share(k->set.primary, t->keyring_id, ks));
+    enum err e = continuation_key(t, ks, k->smk_id, h->ck);
+    if (e == ERR_OK && h->has_bk) {
+        e = smk_blob_key(t->kk, ks, k->smk_id, t->keyring_id, t->kk_id, h->bk);
+    }
+    if (e == ERR_OK) {
+        memcpy(h->smk_id, k->smk_id, ID_SIZE);
+    }
+    bytes_wipe(ks, sizeof ks);
+    return e;
+}
+
+static enum err add_handle(struct keymgr *k, struct keymgr_handle *h, struct keymgr_out *out)
+{
+    struct keymgr_handle *added = NULL;
+    TRY(derive_keys(k, h));
+    TRY(keymgr_handles_add(k->handles, h, clock_boot_ms(k->clock), &added));
+    h->channel = (struct secret){ 0 }; /* the table owns it now */
+    out->number = added->id;
+    return ERR_OK;
+}
+
+/* A ticket of another TK is one of before a rollover or `logout --all`. */
+static enum err open_ticket(struct keymgr *k,
+                            struct bytes sealed,
+                            const struct record *record,
+                            struct ticket *out)
+{
+    struct blob_ticket_header h;
+    uint8_t tk_id[ID_SIZE];
+    enum err e = blob_ticket_parse(sealed, &h);
+    if (e == ERR_OK) {
+        const uint8_t *tk = keymgr_ticket_key_of(k, sealed);
+        TRY(smk_tk_id(tk, tk_id));
+        if (!keymgr_same_id(tk_id, h.tk_id)) {
+            return ERR_TICKET_EXPIRED;
+        }
+        e = ticket_open(sealed, tk, record->owner_id, out);
+    }
+    return e == ERR_OK ? ERR_OK : keymgr_refuse(k, "ticket", "ticket not accepted", e);
+}
+
+static enum err check_ticket(struct keymgr *k,
+                             const struct ticket *t,
+                             const struct record *record,
+                             const uint8_t client_spki[32])
+{
+    struct ticket_rules rules = { .now = keymgr_now_s(k), .record_epoch = record->epoch };
+    const struct keymgr_floor *f = keymgr_floor_find(&k->state, record->owner_id);
+    rules.floor_epoch = f != NULL ? f->epoch : 0;
+    memcpy(rules.client_spki, client_spki, sizeof rules.client_spki);
+    memcpy(rules.record_kk_id, record->kk_id, ID_SIZE);
+    enum err e = ticket_reason(t, &rules);
+    if (e == ERR_REFUSED) {
+        return keymgr_refuse(k, "ticket", "ticket of another client", ERR_IDENTITY);
+    }
+    if (e == ERR_CLOCK && t->issued <= k->abandoned_s + KEYMGR_CLOCK_BACK_S) {
+        return ERR_TICKET_EXPIRED; /* issued while the clock was ahead: its holder logs in again */
+    }
+    TRY(e);
+    return record_row_of(record, t->role) != NULL ? ERR_OK : ERR_TICKET_EXPIRED;
+}
+
+static enum err open_handle(struct keymgr *k,
+                            const struct core_request *q,
+                            struct record *record,
+                            struct keymgr_handle *h,
+                            struct keymgr_out *out)
+{
+    TRY(keymgr_record_see(k, q->section[CORE_IN(OPEN, record)], record));
+    TRY(open_ticket(k, q->section[CORE_IN(OPEN, ticket)], record, &h->ticket));
+    TRY(check_ticket(k, &h->ticket, record, q->section[CORE_IN(OPEN, client)].data));
+    h->role = h->ticket.role;
+    uint64_t until_s = 0;
+    TRY(ped_keyring_admit(k, record, h->role, &until_s));
+    h->policies = keymgr_policies_bits(record);
+    h->annex = annex_types(&record->annex);
+    if (!policy_on(h->policies, POLICY_AUTO_ACTIVATION) && h->ticket.issued < k->started_s) {
+        return ERR_TICKET_EXPIRED; /* of before this core's start */
+    }
+    BUF_SCOPED accept = { 0 };
+    TRY(keymgr_stc_open(k, q, record, h, &accept));
+    TRY(add_handle(k, h, out));
+    keymgr_out_put(out, h->ticket.family, ID_SIZE);
+    keymgr_out_put(out, &h->role, 1);
+    keymgr_out_put(out, accept.data, accept.size);
+    return ERR_OK;
+}
+
+enum err keymgr_session_open(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct record record = { 0 };
+    struct keymgr_handle h = { 0 };
+    TRY(keymgr_section(call->request, CORE_IN(OPEN, client), 32));
+    enum err e = open_handle(call->k, call->request, &record, &h, out);
+    secret_drop(&h.channel);
+    record_wipe(&record);
+    bytes_wipe(&h, sizeof h);
+    return e;
+}
+
+enum err keymgr_session_open_public(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct record record = { 0 };
+    struct keymgr_handle h = { 0 };
+    TRY(keymgr_section(call->request, CORE_IN(OPEN_PUBLIC, client), 32));
+    enum err e =
+        keymgr_record_see(call->k, call->request->section[CORE_IN(OPEN_PUBLIC, record)], &record);
+    if (e == ERR_OK) {
+        memcpy(h.ticket.keyring_id, record.owner_id, ID_SIZE);
+        memcpy(h.ticket.client_spki, call->request->section[CORE_IN(OPEN_PUBLIC, client)].data,
+               sizeof h.ticket.client_spki);
+        h.policies = keymgr_policies_bits(&record);
+        h.annex = annex_types(&record.annex);
+        e = add_handle(call->k, &h, out);
+    }
+    record_wipe(&record);
+    bytes_wipe(&h, sizeof h);
+    return e;
+}
+
+enum err keymgr_session_close(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    struct keymgr_handle *h =
+        keymgr_handles_find(k->handles, call->request->handle, clock_boot_ms(k->clock));
+    (void)out;
+    if (h != NULL) {
+        keymgr_handles_drop(k->handles, h);
+    }
+    return ERR_OK;
+}
+
+enum err keymgr_session_refresh(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_session(k, call->request->handle, &h));
+    if (h->role == 0) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    if (!policy_on(h->policies, POLICY_ACTIVATION)) {
+        return keymgr_deny(k, POLICY_OF_KEYRING, POLICY_ACTIVATION);
+    }
+    TRY(keymgr_clock_check(k));
+    const uint64_t life_s =
+        h->ticket.expires - h->ticket.issued; /* as policy 56 was at its login */
+    TRY(ticket_refresh(&h->ticket, keymgr_now_s(k), life_s));
+    return ticket_seal(&h->ticket, keymgr_ticket_key(k), keymgr_out_space(out, BLOB_TICKET_SIZE));
+}
+
+/* Objects are sealed under other SMKs after a migration or a rollover. */
+static enum err put_past(struct keymgr *k, const struct keymgr_handle *h, struct keymgr_out *out)
+{
+    SMK_SHARES_SCOPED shares = { 0 };
+    const struct ticket *t = &h->ticket;
+    TRY(keymgr_shares_of_session(k, h, &shares));
+    if (shares.count == 0) {
+        return ERR_OK;
+    }
+    uint8_t *at = keymgr_out_space(out, shares.count * (size_t)KEYMGR_PREVIOUS_KEYS);
+    for (unsigned i = 0; i < shares.count; i++, at += KEYMGR_PREVIOUS_KEYS) {
+        const struct record_share *s = &shares.share[i];
+        memcpy(at, s->smk_id, ID_SIZE);
+        put_u64(at + 16, s->retired);
+        memcpy(at + 24, s->pub, CRYPT_KEY);
+        memset(at + 56, 0, CRYPT_KEY);
+        TRY(continuation_key(t, s->ks, s->smk_id, at + 88));
+        TRY(h->has_bk ? smk_blob_key(t->kk, s->ks, s->smk_id, t->keyring_id, t->kk_id, at + 56)
+                      : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+/* -- what workers ask ------------------------------------------------------- */
+
+enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    struct keymgr_handle *h = NULL;
+    struct keymgr_keys keys = { 0 };
+    TRY(keymgr_session(k, call->request->handle, &h));
+    TRY(keymgr_act_may(k, AUDIT_USAGE));
+    TRY(keymgr_same_id(h->smk_id, k->smk_id) ? ERR_OK : derive_keys(k, h));
+    memcpy(keys.keyring_id, h->ticket.keyring_id, ID_SIZE);
+    memcpy(keys.smk_id, k->smk_id, ID_SIZE);
+    memcpy(keys.pub, h->pub, sizeof keys.pub);
+    memcpy(keys.ck, h->ck, sizeof keys.ck);
+    keys.role = h->role;
+    keys.annex = h->annex | approval_worker_bits(k, h->ticket.keyring_id);
+    keys.now_s = keymgr_now_s(k);
+    keys.policies = policy_bound(h->policies, &k->state.policy);
+    keys.expires = h->role != 0 ? h->ticket.expires : UINT64_MAX;
+    keys.audit = k->acts.log != NULL ? audit_log_choice(k->acts.log) : 0;
+    memcpy(keys.client_spki, h->ticket.client_spki, sizeof keys.client_spki);
+    if (h->role != 0) {
+        memcpy(keys.family, h->ticket.family, ID_SIZE);
+    }
+    if (h->has_bk) {
+        keys.has_bk = 1;
+        memcpy(keys.kk_id, h->ticket.kk_id, ID_SIZE);
+        memcpy(keys.bk, h->bk, sizeof keys.bk);
+    }
+    keymgr_keys_encode(&keys, keymgr_out_space(out, KEYMGR_KEYS_SIZE));
+    bytes_wipe(&keys, sizeof keys);
+    TRY(put_past(k, h, out));
+    keymgr_stc_keys(h, out);
+    return ERR_OK;
+}
+
+/* The context as envelope_import_context writes it, from the template's hash. */
+static void import_context(const struct keymgr *k,
+                           const struct keymgr_handle *h,
+                           const struct core_request *q,
+                           uint8_t out[ENVELOPE_IMPORT_CONTEXT])
+{
+    memcpy(out, k->state.cluster_id, ID_SIZE);
+    memcpy(out + 16, q->section[CORE_IN(IMPORT_KEY, challenge)].data, ID_SIZE);
+    memcpy(out + 32, h->ticket.keyring_id, ID_SIZE);
+    memcpy(out + 48, h->ticket.client_spki, 32);
+    memcpy(out + 80, q->section[CORE_IN(IMPORT_KEY, template_hash)].data, 32);
+}
+
+enum err keymgr_session_import_key(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    struct keymgr_handle *h = NULL;
+    uint8_t context[ENVELOPE_IMPORT_CONTEXT];
+    uint8_t key[CRYPT_KEY];
+    const struct bytes share = q->section[CORE_IN(IMPORT_KEY, share)];
+    const bool hybrid = share.size == HYBRID_SHARE;
+    const struct hybrid_private own = { k->set.lk_private, hybrid ? k->kem_seed : NULL };
+    TRY(keymgr_section(q, CORE_IN(IMPORT_KEY, share), hybrid_share_size(hybrid)));
+    TRY(keymgr_section(q, CORE_IN(IMPORT_KEY, challenge), ID_SIZE));
+    TRY(keymgr_section(q, CORE_IN(IMPORT_KEY, template_hash), 32));
+    TRY(keymgr_session(k, q->handle, &h));
+    if (!h->has_bk) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    enum err e = keymgr_challenge_spend(k, q->section[CORE_IN(IMPORT_KEY, challenge)].data);
+    e = e == ERR_OK ? keymgr_suite_allow(k, hybrid) : e;
+    if (e == ERR_OK) {
+        import_context(k, h, q, context);
+        e = envelope_import_key_as(share.data, own, context, key);
+    }
+    if (e != ERR_OK) {
+        return keymgr_refuse(k, "import", "envelope not accepted", e);
+    }
+    keymgr_out_put(out, key, sizeof key);
+    /* Not a secret: the worker checks with it what it opens. */
+    keymgr_out_put(out, context, sizeof context);
+    bytes_wipe(key, sizeof key);
+    return ERR_OK;
+}
+
+enum err keymgr_session_sys_key(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    struct keymgr_handle *handle = NULL;
+    if (call->request->number > KEYMGR_SYS_CA) {
+        return ERR_MALFORMED;
+    }
+    if (call->request->number == KEYMGR_SYS_CLIENT) {
+        TRY(keymgr_admin(k, call->request->handle, RECORD_PO, &handle));
+    }
+    CA_ROTATION_SCOPED rotation = { .phase = CA_IDLE };
+    TRY(keymgr_rotation(k, &rotation));
+    if (call->request->number != KEYMGR_SYS_CLIENT) {
+        call->act->silent = false;
+        call->act->record.what = call->request->number == KEYMGR_SYS_CA
+                                     ? "CA key generation started"
+                                     : "CA key opened for signing";
+    }
+    keymgr_out_put(out, k->opener[SMK_SYSTEM].key[0].key, CRYPT_KEY);
+    keymgr_out_put(out, k->smk_id, ID_SIZE);
+    keymgr_out_put(out, k->state.cluster_id, ID_SIZE);
+    keymgr_out_put(out, rotation.key, get_u32(rotation.generation) != 0 ? sizeof rotation.key : 0);
+    return ERR_OK;
+}
+
+enum err keymgr_session_reveal_key(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_section(call->request, CORE_IN(REVEAL_KEY, request_id), ID_SIZE));
+    TRY(keymgr_session(call->k, call->request->handle, &h));
+    return envelope_reveal_key(h->ticket.ts,
+                               call->request->section[CORE_IN(REVEAL_KEY, request_id)].data,
+                               keymgr_out_space(out, CRYPT_KEY));
+}

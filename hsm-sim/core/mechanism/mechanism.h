@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The operations that a worker can perform with an unsealed key. Each mechanism has one row
+ * (proto/table/mechanism.def) with a function for each operation. The functions receive an unsealed
+ * K whose rules have been checked, and use only private memory. struct mech holds one worker
+ * thread's fetched algorithms and reusable contexts. */
+#ifndef RINGKEEP_HSM_SIM_CORE_MECHANISM_MECHANISM_H
+#define RINGKEEP_HSM_SIM_CORE_MECHANISM_MECHANISM_H
+
+#include <openssl/types.h>
+
+#include "hsm-sim/core/fastkey/fastkey.h"
+#include "proto/key/mechanism.h"
+#include "sks/smk/seal.h"
+
+#define MECH_DIGEST_MAX 64u
+
+enum mech_aes_size { MECH_AES128, MECH_AES192, MECH_AES256, MECH_AES_SIZES };
+enum mech_aes_mode {
+    MECH_GCM,
+    MECH_CBC,
+    MECH_ECB,
+    MECH_CTR,
+    MECH_CCM,
+    MECH_KW,
+    MECH_KWP,
+    MECH_XTS, /* no 192; the key is twice the size */
+    MECH_AES_MODES
+};
+
+enum mech_kdf { MECH_X963, MECH_HKDF, MECH_KBKDF, MECH_KDFS };
+
+/* A multi-part CMAC: a message of under two blocks that can stand for all the data so far. */
+struct mech_cmac_prefix {
+    uint8_t size, bytes[31];
+};
+
+struct mech {
+    struct blinding *blinding;
+    struct fastkey_ec *ec;
+    struct fastkey_ecx *ecx;
+    struct fastkey_pqc *pqc;
+    EVP_MD *md[HASH_COUNT];
+    EVP_MD *shake[2]; /* 128, 256 */
+    EVP_MD_CTX *md_ctx;
+    struct fastkey_digest *digest;       /* of a multi-part operation */
+    struct mech_cmac_prefix cmac_prefix; /* the same */
+    EVP_CIPHER *cipher[MECH_AES_SIZES][MECH_AES_MODES];
+    EVP_CIPHER_CTX *cipher_ctx[MECH_AES_SIZES][MECH_AES_MODES][2]; /* decrypt, encrypt */
+    EVP_MAC_CTX *hmac[HASH_COUNT];
+    EVP_MAC_CTX *cmac[MECH_AES_SIZES];
+    EVP_KDF *kdf[MECH_KDFS];
+};
+enum err mech_open(struct mech *m) MUST_USE;
+void mech_close(struct mech *m);
+
+enum mech_op {
+    MECH_SIGN,
+    MECH_VERIFY,
+    MECH_ENCRYPT,
+    MECH_DECRYPT,
+    MECH_WRAP,        /* data: the key's encoding -> out */
+    MECH_UNWRAP,      /* data: what WRAP gave -> out: the encoding */
+    MECH_DERIVE,      /* parameter, wanted -> out: secret bytes */
+    MECH_ENCAPSULATE, /* wanted -> out: secret bytes; sent: for the other side */
+    MECH_DECAPSULATE, /* data: what was sent; wanted -> out: secret bytes */
+    MECH_OPS
+};
+struct mech_row;
+struct mech_call {
+    const struct mech_row *row;
+    const struct key_info *key;
+    bool check;      /* ECDSA signatures too are checked before they leave */
+    bool continued;  /* struct mech's digest or CMAC prefix holds what came before data */
+    struct job *job; /* its multi-buffer job (hsm-sim/core/multibuf/multibuf.h); NULL: not batched */
+    struct bytes parameter, data, signature;
+    size_t wanted; /* size of a resulting secret; 0: the mechanism's natural size */
+    uint8_t *out;  /* private memory of the worker */
+    size_t capacity, size;
+    uint8_t *sent; /* ENCAPSULATE: space for PQC_SENT_MAX bytes */
+    size_t sent_size;
+};
+typedef enum err (*mech_cb)(struct mech *m, struct mech_call *c);
+struct mech_row {
+    uint64_t number;
+    uint16_t key_type[2]; /* enum seal_key_type; both the same where there is one */
+    uint8_t hash;         /* enum mechanism_hash */
+    bool bare;            /* takes no parameter */
+    mech_cb op[MECH_OPS];
+};
+const struct mech_row *mech_find(uint64_t number); /* NULL: no key is used with it */
+bool mech_takes(const struct mech_row *row, unsigned key_type);
+/* The type whose rules hold for keys of this one: CKK_GENERIC_SECRET for CKK_SHA.._HMAC. */
+unsigned mech_key_family(unsigned key_type);
+/* CKA_CHECK_VALUE of a secret key: of AES the beginning of an encrypted block of zeros, of others
+ * of the value's SHA-1 (PKCS#11 2.40, 4.10.2). */
+#define MECH_CHECK_VALUE 3u
+enum err mech_check_value(struct mech *m,
+                          const struct key_info *key,
+                          uint8_t out[MECH_CHECK_VALUE]) MUST_USE;
+/* True if the operation's error reveals whether the padding was valid, making it a padding
+ * oracle. */
+bool mech_reports_padding(const struct mech_row *row, enum mech_op op);
+
+/* Runs one operation of c->row, which must offer it, with the checks common to all mechanisms: the
+ * key type and the minimum size of a derived secret. On error nothing remains in c->out.
+ * ERR_MECHANISM, ERR_KEY_SIZE, ERR_MECHANISM_PARAM, ERR_DATA_LENGTH, ERR_DATA_INVALID,
+ * ERR_SIGNATURE_*. ERR_FAULT: a result failed its own check, and the key must not be used again. */
+enum err mech_run(struct mech *m, enum mech_op op, struct mech_call *c) MUST_USE;
+
+/* Starts a multi-part signature or HMAC (hash_continues) in struct mech's digest. An HMAC starts
+ * with its key. */
+enum err mech_begin(struct mech *m,
+                    const struct mech_row *row,
+                    const struct key_info *key) MUST_USE;
+
+/* Adds c->data to struct mech's CMAC prefix. */
+enum err mech_cmac_add(struct mech *m, const struct mech_call *c) MUST_USE;
+
+/* Chunked AES-GCM and AES-CCM (gcm_stream.c, ccm_stream.c). For begin, c holds the key and
+ * parameter. Each chunk maps c->data to c->out, and all but the last consist of complete blocks.
+ * The tag has 16 bytes, of which the first w->tag are used. */
+struct mech_stream {
+    bool decrypts;  /* set by the caller */
+    bool own_iv;    /* the core made it */
+    uint8_t tag;    /* bytes */
+    uint8_t iv[12]; /* own_iv */
+    uint8_t first[16], hash[16];
+    uint64_t additional, done; /* bytes */
+    uint64_t total;            /* set by the caller */
+};
+enum err mech_gcm_stream_begin(struct mech *m,
+                               const struct mech_call *c,
+                               struct mech_stream *w) MUST_USE;
+enum err mech_gcm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_stream *w) MUST_USE;
+enum err mech_gcm_stream_tag(struct mech *m,
+                             const struct mech_call *c,
+                             const struct mech_stream *w,
+                             uint8_t out[16]) MUST_USE;
+/* Extends w by a segment that started at w->done with a zero hash. */
+enum err mech_gcm_stream_join(struct mech *m,
+                              const struct mech_call *c,
+                              struct mech_stream *w,
+                              const struct mech_stream *next) MUST_USE;
+enum err mech_ccm_stream_begin(struct mech *m,
+                               const struct mech_call *c,
+                               struct mech_stream *w) MUST_USE;
+enum err mech_ccm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_stream *w) MUST_USE;
+enum err mech_ccm_stream_tag(struct mech *m,
+                             const struct mech_call *c,
+                             const struct mech_stream *w,
+                             uint8_t out[16]) MUST_USE;
+/* AES-XTS for the chunk that starts `offset` bytes into its data unit (xts_stream.c). */
+enum err mech_xts_stream_chunk(struct mech *m,
+                               enum mech_op op,
+                               struct mech_call *c,
+                               uint64_t offset) MUST_USE;
+
+#define MECH_DERIVE_MIN 16u
+#define MECH_DERIVE_MAX 512u
+
+/* For policy checks (hsm-sim/core/worker/policy.h): whether FIPS approves a mechanism for one CKF_ flag
+ * of proto/table/mechanism.def (including CKF_GENERATE..) with a key of `bits` (the size of n or of
+ * the secret, or the curve). */
+bool mech_approved(uint64_t mechanism, uint32_t flag, unsigned key_type, unsigned bits);
+bool mech_approved_key(unsigned key_type, unsigned bits);
+bool mech_approved_use(const struct mech_row *row,
+                       enum mech_op op,
+                       const struct key_info *key,
+                       struct bytes parameter);
+/* True for an encryption whose IV the caller supplies although the core could generate it. */
+bool mech_own_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter);
+
+/* The row's hash over data; or data itself where the row has none, which then
+ * must measure 1..limit (ERR_DATA_LENGTH). `room` has MECH_DIGEST_MAX bytes. */
+enum err mech_digest(struct mech *m,
+                     const struct mech_call *c,
+                     size_t limit,
+                     uint8_t *room,
+                     struct bytes *out) MUST_USE;
+
+/* Completes the material of a private key whose modulus has k bytes, laid out as for IMPORT. Parts
+ * that are zero are computed from the others (e defaults to 65537), if those are consistent.
+ * ERR_ATTRIBUTE. */
+enum err mech_rsa_complete(uint8_t *material, size_t k) MUST_USE;
+/* Completes the material, and checks it with fastkey_rsa_check. Any thread may call it. */
+enum err mech_rsa_validate(unsigned bits,
+                           uint8_t *material,
+                           size_t size,
+                           const struct fastkey_patience *patience) MUST_USE;
+
+#endif

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* ML-DSA and SLH-DSA, pure and pre-hashed, and ML-KEM. OpenSSL has only the pure forms, so this
+ * file encodes the message for the pre-hashed ones (FIPS 204, 5.4; FIPS 205, 10.2). */
+#include <openssl/evp.h>
+#include <string.h>
+
+#include "hsm-sim/core/mechanism/internal.h"
+#include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
+
+#define DIGEST_OID 11u   /* in DER, with tag and length */
+#define DIGEST_OID_AT 4u /* in the DigestInfo of hash_row */
+#define BARE_MAX (2u + PQC_CONTEXT_MAX + DIGEST_OID + MECH_DIGEST_MAX)
+
+static const struct pqc_row *set_of(const struct mech_call *c)
+{
+    return pqc_find(c->key->type, c->key->bits);
+}
+
+static enum err do_sign(struct mech *m, struct mech_call *c, const struct fastkey_pqc_text *text)
+{
+    const struct pqc_row *set = set_of(c);
+    if (c->capacity < set->result_size) {
+        return ERR_TOO_LARGE;
+    }
+    TRY(fastkey_pqc_sign(m->pqc, set, c->key->material, text, c->out));
+    c->size = set->result_size;
+    return ERR_OK;
+}
+
+static enum err do_verify(struct mech *m, struct mech_call *c, const struct fastkey_pqc_text *text)
+{
+    return fastkey_pqc_verify(m->pqc, set_of(c), c->key, text, c->signature);
+}
+
+typedef enum err (*do_cb)(struct mech *m, struct mech_call *c, const struct fastkey_pqc_text *text);
+
+/* Without a parameter: hedged, no context. */
+static enum err parse(struct bytes parameter, struct mechanism_signing *p)
+{
+    memset(p, 0, sizeof *p);
+    TRY(parameter.size == 0 ? ERR_OK : mechanism_signing_parse(parameter, p));
+    return p->hedge <= CKH_DETERMINISTIC_REQUIRED ? ERR_OK : ERR_MECHANISM_PARAM;
+}
+
+/* -- pure ------------------------------------------------------------------------------ */
+
+static enum err pure(struct mech *m, struct mech_call *c, do_cb act)
+{
+    struct mechanism_signing p;
+    TRY(parse(c->parameter, &p));
+    const struct fastkey_pqc_text text = { .data = c->data,
+                                           .context = p.context,
+                                           .deterministic = p.hedge == CKH_DETERMINISTIC_REQUIRED };
+    return act(m, c, &text);
+}
+
+enum err mech_pqc_sign(struct mech *m, struct mech_call *c)
+{
+    return pure(m, c, do_sign);
+}
+
+enum err mech_pqc_verify(struct mech *m, struct mech_call *c)
+{
+    return pure(m, c, do_verify);
+}
+
+/* -- over a digest --------------------------------------------------------------------- */
+
+/* 1 || size of the context || context || OID of the hash || digest */
+static enum err over(struct mech *m,
+                     struct mech_call *c,
+                     const struct mechanism_signing *p,
+                     const uint8_t *oid,
+                     struct bytes digest,
+                     do_cb act)
+{
+    uint8_t bare[BARE_MAX], *at = bare;
+    *at++ = 1;
+    *at++ = (uint8_t)p->context.size;
+    if (p->context.size > 0) {
+        memcpy(at, p->context.data, p->context.size);
+    }
+    at += p->context.size;
+    memcpy(at, oid, DIGEST_OID);
+    memcpy(at + DIGEST_OID, digest.data, digest.size);
+    at += DIGEST_OID + digest.size;
+    const struct fastkey_pqc_text text = { .data = bytes_of(bare, (size_t)(at - bare)),
+                                           .bare = true,
+                                           .deterministic =
+                                               p->hedge == CKH_DETERMINISTIC_REQUIRED };
+    return act(m, c, &text);
+}
+
+static enum err hashed(struct mech *m, struct mech_call *c, do_cb act)
+{
+    uint8_t room[MECH_DIGEST_MAX];
+    struct mechanism_signing p;
+    struct bytes digest;
+    TRY(parse(c->parameter, &p));
+    TRY(mech_digest(m, c, 0, room, &digest));
+    return over(m, c, &p, hash_row(c->row->hash)->prefix + DIGEST_OID_AT, digest, act);
+}
+
+enum err mech_pqc_hash_sign(struct mech *m, struct mech_call *c)
+{
+    return hashed(m, c, do_sign);
+}
+
+enum err mech_pqc_hash_verify(struct mech *m, struct mech_call *c)
+{
+    return hashed(m, c, do_verify);
+}
+
+/* SHAKE128 gives 32 bytes here, SHAKE256 64. */
+static enum err shaken(struct mech *m, struct mech_call *c, unsigned bits, do_cb act)
+{
+    uint8_t oid[DIGEST_OID] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x02 };
+    uint8_t digest[MECH_DIGEST_MAX];
+    const size_t size = bits / 4u;
+    struct mechanism_signing p;
+    TRY(parse(c->parameter, &p));
+    oid[DIGEST_OID - 1] = bits == 256 ? 0x0c : 0x0b;
+    if (EVP_DigestInit_ex2(m->md_ctx, m->shake[bits / 128u - 1], NULL) != 1 ||
+        EVP_DigestUpdate(m->md_ctx, c->data.data, c->data.size) != 1 ||
+        EVP_DigestFinalXOF(m->md_ctx, digest, size) != 1) {
+        return ERR_CRYPTO;
+    }
+    return over(m, c, &p, oid, bytes_of(digest, size), act);
+}
+
+enum err mech_pqc_shake128_sign(struct mech *m, struct mech_call *c)
+{
+    return shaken(m, c, 128, do_sign);
+}
+
+enum err mech_pqc_shake128_verify(struct mech *m, struct mech_call *c)
+{
+    return shaken(m, c, 128, do_verify);
+}
+
+enum err mech_pqc_shake256_sign(struct mech *m, struct mech_call *c)
+{
+    return shaken(m, c, 256, do_sign);
+}
+
+enum err mech_pqc_shake256_verify(struct mech *m, struct mech_call *c)
+{
+    return shaken(m, c, 256, do_verify);
+}
+
+/* The caller's digest. */
+static enum err given(struct mech *m, struct mech_call *c, do_cb act)
+{
+    struct mechanism_hash_signing p;
+    TRY(mechanism_hash_signing_parse(c->parameter, &p));
+    const unsigned hash = hash_find(HASH_BY_DIGEST, p.hash);
+    const struct mechanism_signing signing = { p.hedge, p.context };
+    if (hash == HASH_NONE || hash == HASH_SHA1 || p.hedge > CKH_DETERMINISTIC_REQUIRED) {
+        return ERR_MECHANISM_PARAM;
+    }
+    if (c->data.size != hash_row(hash)->size) {
+        return ERR_DATA_LENGTH;
+    }
+    return over(m, c, &signing, hash_row(hash)->prefix + DIGEST_OID_AT, c->data, act);
+}
+
+enum err mech_pqc_digest_sign(struct mech *m, struct mech_call *c)
+{
+    return given(m, c, do_sign);
+}
+
+enum err mech_pqc_digest_verify(struct mech *m, struct mech_call *c)
+{
+    return given(m, c, do_verify);
+}
+
+/* -- ML-KEM ------------------------------------------------------------------------------ */
+
+static enum err room_for_secret(const struct mech_call *c)
+{
+    const bool fits = c->wanted == 0 || c->wanted == PQC_SECRET;
+    return !fits ? ERR_KEY_SIZE : c->capacity < PQC_SECRET ? ERR_TOO_LARGE : ERR_OK;
+}
+
+enum err mech_kem_encapsulate(struct mech *m, struct mech_call *c)
+{
+    const struct pqc_row *set = set_of(c);
+    TRY(room_for_secret(c));
+    TRY(fastkey_pqc_encapsulate(m->pqc, set, c->key->material, c->sent, c->out));
+    c->sent_size = set->result_size;
+    c->size = PQC_SECRET;
+    return ERR_OK;
+}
+
+enum err mech_kem_decapsulate(struct mech *m, struct mech_call *c)
+{
+    TRY(room_for_secret(c));
+    TRY(fastkey_pqc_decapsulate(m->pqc, set_of(c), c->key->material, c->data, c->out));
+    c->size = PQC_SECRET;
+    return ERR_OK;
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The core's power-on self-test: one short known-answer test per family of primitives, and a check
+ * of the random generator. The key manager and each worker run it once, before their sandbox is
+ * sealed. A process that fails answers only STATUS. It takes a few milliseconds and leaves no
+ * state. One thread. */
+#ifndef RINGKEEP_HSM_SIM_CORE_MECHANISM_SELFTEST_H
+#define RINGKEEP_HSM_SIM_CORE_MECHANISM_SELFTEST_H
+
+#include "hsm-sim/core/mechanism/mechanism.h"
+
+/* ERR_SELF_TEST, and *what names the row that failed (static storage). `spoiled`: a row
+ * whose answer is made wrong first, for tests; SELFTEST_NONE in the product. */
+#define SELFTEST_NONE UINT32_MAX
+enum err selftest_run(struct mech *m, unsigned spoiled, const char **what) MUST_USE;
+unsigned selftest_rows(void);
+/* Like selftest_run, for a process without a struct mech: uses its own contexts and logs a failure.
+ * abilities: the enum pqc_ability values that passed. */
+enum err selftest_alone(unsigned spoiled, unsigned *abilities) MUST_USE;
+
+#endif

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Changes an object's attributes and copies objects, following the table in hsm-sim/core/object/rules.c.
+ * Permissions can only become narrower. */
+#include <assert.h>
+#include <p11-kit/pkcs11.h>
+#include <string.h>
+
+#include "hsm-sim/core/object/bounds.h"
+#include "hsm-sim/core/object/object.h"
+#include "hsm-sim/core/object/rules.h"
+#include "proto/key/change_times.h"
+#include "proto/key/template.h"
+#include "proto/module.h"
+#include "sks/attributes.h"
+
+#define CKA_UNIQUE_ID_ 0x4u
+
+static enum err change_bit(const struct object_rule *rule,
+                           bool on,
+                           struct buf *a,
+                           struct key_info *info)
+{
+    bool now = false, wanted = rule->change == OBJECT_ONLY_UP;
+    uint32_t *word, bit = rule->flag;
+    (void)attributes_find_bool(buf_bytes(a), rule->type, &now);
+    if (now == on) {
+        return ERR_OK;
+    }
+    if (on != wanted) {
+        return ERR_ATTRIBUTE_READ_ONLY;
+    }
+    TRY(template_put_bool(a, rule->type, on));
+    if (info == NULL) {
+        return ERR_OK;
+    }
+    word = &info->flags;
+    if (rule->take == OBJECT_USAGE) {
+        assert(attributes_usage_bit(rule->type) < ATTRIBUTES_USAGES);
+        word = &info->usage;
+        bit = 1u << attributes_usage_bit(rule->type);
+    }
+    *word = on ? *word | bit : *word & ~bit;
+    return ERR_OK;
+}
+
+/* What a copy may have otherwise though an object never changes it: it forbids more. */
+static bool may_fall(const struct object_rule *rule, const bool *token)
+{
+    return token != NULL && (rule->type == CKA_MODIFIABLE || rule->type == CKA_DESTROYABLE);
+}
+
+static enum err change_one(const struct object_rule *rule,
+                           struct bytes value,
+                           struct buf *a,
+                           struct key_info *info)
+{
+    if (rule->change == OBJECT_FREE) {
+        return template_put(a, rule->type, value);
+    }
+    if (rule->type == ATTRIBUTES_MODULE && value.size > 0 && info != NULL &&
+        (info->flags & SEAL_MODULE) == 0) {
+        info->flags |= SEAL_MODULE;
+        return template_put(a, rule->type, value);
+    }
+    if (rule->change == OBJECT_FIXED) {
+        struct bytes now;
+        bool same =
+            template_get(buf_bytes(a), rule->type, &now) == ERR_OK && bytes_equal(now, value);
+        return same ? ERR_OK : ERR_ATTRIBUTE_READ_ONLY;
+    }
+    return change_bit(rule, value.data[0] == 1, a, info);
+}
+
+/* token: of the copy that is made; NULL: no copy. */
+static enum err take_entry(const struct object_rule *rule,
+                           struct bytes value,
+                           const bool *token,
+                           struct buf *a,
+                           struct key_info *info)
+{
+    if (token != NULL && rule->take == OBJECT_TOKEN_IS) {
+        return (value.data[0] == 1) == *token ? ERR_OK : ERR_TEMPLATE;
+    }
+    return may_fall(rule, token) ? change_bit(rule, value.data[0] == 1, a, info)
+                                 : change_one(rule, value, a, info);
+}
+
+static enum err change_all(struct bytes template,
+                           const bool *token,
+                           struct buf *a,
+                           struct key_info *info)
+{
+    struct template_entry entry = { 0 };
+    const struct object_rule *rule;
+    uint64_t class = 0;
+    size_t at = 0;
+    TRY(object_class_of(buf_bytes(a), &class));
+    for (unsigned count = 0; count <= LIMIT_ATTRIBUTES; count++) {
+        const enum err e = object_next(template, &at, &entry, &rule);
+        if (e == ERR_NOTFOUND) {
+            return template_check(buf_bytes(a)) == ERR_OK ? ERR_OK : ERR_TEMPLATE;
+        }
+        TRY(e);
+        if ((rule->classes & 1u << class) == 0) {
+            return ERR_TEMPLATE;
+        }
+        TRY(take_entry(rule, entry.value, token, a, info));
+    }
+    return ERR_TEMPLATE;
+}
+
+enum err object_change(struct bytes template, struct buf *a, struct key_info *info)
+{
+    bool modifiable = true;
+    (void)attributes_find_bool(buf_bytes(a), CKA_MODIFIABLE, &modifiable);
+    return modifiable ? change_all(template, NULL, a, info) : ERR_ATTRIBUTE_READ_ONLY;
+}
+
+enum err object_note_changes(struct bytes before,
+                             uint64_t now_us,
+                             struct buf *a,
+                             const struct key_info *info)
+{
+    BUF_SCOPED noted = { 0 };
+    struct template_entry entry;
+    enum err e = buf_append(&noted, buf_bytes(a), LIMIT_BLOB);
+    for (size_t at = 0; e == ERR_OK && template_next(buf_bytes(a), &at, &entry) == ERR_OK;) {
+        const struct object_rule *rule = object_rule_find(entry.type);
+        struct bytes old;
+        if (rule != NULL && rule->change == OBJECT_FREE &&
+            (template_get(before, entry.type, &old) != ERR_OK || !bytes_equal(old, entry.value))) {
+            e = change_times_put(&noted, entry.type, now_us);
+        }
+    }
+    if (e != ERR_OK || template_check(buf_bytes(&noted)) != ERR_OK ||
+        object_bounds_size(buf_bytes(&noted), info, 0) != ERR_OK) {
+        return e == ERR_NOMEM ? e : ERR_OK;
+    }
+    buf_clear(a);
+    return buf_append(a, buf_bytes(&noted), LIMIT_BLOB);
+}
+
+enum err object_copy(struct bytes template,
+                     const uint8_t id[ID_SIZE],
+                     bool token,
+                     struct buf *a,
+                     struct key_info *info)
+{
+    char hex[2 * ID_SIZE + 1];
+    bool copyable = true;
+    (void)attributes_find_bool(buf_bytes(a), CKA_COPYABLE, &copyable);
+    if (!copyable || module_owns_id(id)) {
+        return ERR_PROHIBITED;
+    }
+    TRY(change_all(template, &token, a, info));
+    TRY(template_put(a, CKA_UNIQUE_ID_, bytes_of_text(hex_from(bytes_of(id, ID_SIZE), hex))));
+    return template_put_bool(a, CKA_TOKEN, token);
+}

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Builds an object from a template: checks which attributes may be given, applies defaults, and
+ * produces section A and the flags of K. It uses no key material, randomness or clock.
+ *
+ * Call object_begin with the template, then object_put_* with the key's own numbers, then
+ * object_info for K (without the material). Section A is object.a. */
+#ifndef RINGKEEP_HSM_SIM_CORE_OBJECT_OBJECT_H
+#define RINGKEEP_HSM_SIM_CORE_OBJECT_OBJECT_H
+
+#include "sks/smk/seal.h"
+
+enum object_origin {
+    OBJECT_GENERATED,
+    OBJECT_IMPORTED,
+    OBJECT_CREATED,
+    OBJECT_UNWRAPPED, /* never readable or extractable */
+    OBJECT_DERIVED    /* inherits base_flags; readable: a policy allows reading its value */
+};
+
+struct object {
+    unsigned kind; /* enum blob_kind */
+    enum object_origin origin;
+    uint8_t class;      /* enum seal_class */
+    uint16_t type;      /* enum seal_key_type */
+    uint64_t mechanism; /* of generation; OBJECT_NO_MECHANISM */
+    uint8_t id[ID_SIZE];
+    struct bytes template; /* borrowed from the request */
+    struct buf a;          /* owned */
+    bool private;          /* CKA_PRIVATE: sealed under the keyring's own key */
+    bool readable;
+    uint32_t base_flags;
+    uint32_t usage, usage_given, flags, flags_given;
+    uint64_t not_before, not_after;
+    uint16_t mech_count;
+    uint32_t mech[SEAL_MECHANISMS];
+};
+#define OBJECT_NO_MECHANISM UINT64_MAX
+#define OBJECT_SCOPED __attribute__((cleanup(object_drop))) struct object
+void object_drop(struct object *o);
+
+/* kind, origin, class, type, mechanism and template are set by the caller. id: 16
+ * bytes, not zero. ERR_TEMPLATE, ERR_ATTRIBUTE, ERR_ATTRIBUTE_READ_ONLY. */
+enum err object_begin(struct object *o, struct bytes id) MUST_USE;
+enum err object_put_rsa(struct object *o, struct bytes n, struct bytes e) MUST_USE;
+/* point: 04||X||Y. */
+enum err object_put_ec(struct object *o, unsigned curve, struct bytes point) MUST_USE;
+/* set: CKP_; public: of a public key. */
+enum err object_put_pqc(struct object *o, unsigned set, struct bytes public) MUST_USE;
+/* check_value: from mech_check_value. A different value in the template gives ERR_ATTRIBUTE, and an
+ * empty one omits the attribute. */
+enum err object_put_secret(struct object *o, size_t size, struct bytes check_value) MUST_USE;
+/* K without material. bits: of the key, or its curve. */
+void object_info(const struct object *o, unsigned bits, struct key_info *out);
+
+/* For kind 4: fills in K's fields from A, so that one check serves all keys. */
+enum err object_info_from_public(struct bytes a, struct key_info *out) MUST_USE;
+
+/* hsm-sim/core/object/change.c. Both write into a copy of A, and into info (NULL for kind 4); usage
+ * and flags only become narrower. change: SET_ATTRIBUTES. copy: A of the new object,
+ * of this id, stored or not; ERR_PROHIBITED where the object is not COPYABLE. */
+enum err object_change(struct bytes template, struct buf *a, struct key_info *info) MUST_USE;
+/* Adds the change times of the freely changeable attributes that differ from `before`, if they fit.
+ */
+enum err object_note_changes(struct bytes before,
+                             uint64_t now_us,
+                             struct buf *a,
+                             const struct key_info *info) MUST_USE;
+enum err object_copy(struct bytes template,
+                     const uint8_t id[ID_SIZE],
+                     bool token,
+                     struct buf *a,
+                     struct key_info *info) MUST_USE;
+
+/* The CKA_PRIVATE value, explicit or default, of the object that this template will create. */
+bool object_private_of(struct bytes template, unsigned class);
+/* Returns a template's next entry and its rule. Entries must be ascending, unique, known and
+ * well-formed. ERR_NOTFOUND at the end. */
+struct template_entry;
+struct object_rule;
+enum err object_next(struct bytes template,
+                     size_t *at,
+                     struct template_entry *entry,
+                     const struct object_rule **rule) MUST_USE;
+/* class, key type, of a template that names them; ERR_TEMPLATE. */
+enum err object_class_of(struct bytes template, uint64_t *class) MUST_USE;
+enum err object_type_of(struct bytes template, uint64_t *type) MUST_USE;
+/* CKA_EC_PARAMS: a named curve by its DER object identifier. ERR_CURVE. */
+enum err object_curve_of(struct bytes template, unsigned *curve) MUST_USE;
+/* Reads CKA_PARAMETER_SET for a key of this type. ERR_TEMPLATE: it is missing. ERR_ATTRIBUTE: it is
+ * invalid for the type. */
+struct pqc_row;
+enum err object_set_of(struct bytes template,
+                       uint64_t key_type,
+                       const struct pqc_row **row) MUST_USE;
+/* CKA_EC_POINT: the point in a DER OCTET STRING, or alone. */
+struct bytes object_point_of(struct bytes value);
+
+#endif

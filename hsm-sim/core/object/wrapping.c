@@ -1,0 +1,498 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Encodes and decodes keys for wrapping. DER is written from the end backward, and read with every
+ * length checked. */
+#include "hsm-sim/core/object/wrapping.h"
+
+#include <string.h>
+
+#include "proto/key/curve.h"
+#include "proto/key/pqc.h"
+
+#define INTEGER 0x02u
+#define BIT_STRING 0x03u
+#define OCTETS 0x04u
+#define OID 0x06u
+#define SEQUENCE 0x30u
+#define SET 0x31u
+#define ATTRIBUTES 0xa0u /* [0] of PrivateKeyInfo */
+#define PARAMETERS 0xa0u /* [0] of ECPrivateKey */
+#define PUBLIC_KEY 0xa1u /* [1] of ECPrivateKey */
+#define SEED 0x80u       /* [0] of ML-KEM-PrivateKey, ML-DSA-PrivateKey */
+#define RSA_NUMBERS 8u
+#define WHOLE_HEAD 8u
+#define WHOLE_UNIT 8u
+
+static const uint8_t magic[4] = { 'R', 'K', 'W', '1' };
+static const uint8_t oid_rsa[] = { 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01 };
+static const uint8_t oid_ec[] = { 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01 };
+static const uint8_t oid_usage[] = { 0x55, 0x1d, 0x0f };
+
+/* keyUsage bit n (0x80 >> n of its byte) and what it lets a private key do. */
+static const struct {
+    uint32_t usage;
+    uint8_t bit;
+} usages[] = {
+    { SEAL_SIGN | SEAL_SIGN_RECOVER, 0x80 },
+    { SEAL_DECRYPT | SEAL_DECAPSULATE, 0x20 },
+    { SEAL_DERIVE, 0x08 },
+};
+
+/* -- writing ---------------------------------------------------------------------------- */
+
+struct writer {
+    uint8_t *start, *at, *end; /* the output occupies at..end */
+    bool full;
+};
+
+static void put(struct writer *w, struct bytes b)
+{
+    if (w->full || (size_t)(w->at - w->start) < b.size) {
+        w->full = true;
+        return;
+    }
+    w->at -= b.size;
+    if (b.size > 0) {
+        memcpy(w->at, b.data, b.size);
+    }
+}
+
+static void put_byte(struct writer *w, unsigned byte)
+{
+    const uint8_t b = (uint8_t)byte;
+    put(w, bytes_of(&b, 1));
+}
+
+/* Tag and length of what was written since `end`. */
+static void put_head(struct writer *w, unsigned tag, const uint8_t *end)
+{
+    const size_t size = (size_t)(end - w->at);
+    if (size < 0x80) {
+        put_byte(w, (unsigned)size);
+    } else {
+        unsigned bytes = 0;
+        for (size_t left = size; left > 0; left >>= 8) {
+            put_byte(w, (unsigned)(left & 0xff));
+            bytes++;
+        }
+        put_byte(w, 0x80 | bytes);
+    }
+    put_byte(w, tag);
+}
+
+static void put_value(struct writer *w, unsigned tag, struct bytes b)
+{
+    const uint8_t *end = w->at;
+    put(w, b);
+    put_head(w, tag, end);
+}
+
+static void put_number(struct writer *w, struct bytes b)
+{
+    const uint8_t *end = w->at;
+    while (b.size > 1 && b.data[0] == 0) {
+        b = bytes_of(b.data + 1, b.size - 1);
+    }
+    put(w, b);
+    if (b.size > 0 && (b.data[0] & 0x80) != 0) {
+        put_byte(w, 0);
+    }
+    put_head(w, INTEGER, end);
+}
+
+static void put_small(struct writer *w, unsigned value)
+{
+    const uint8_t b = (uint8_t)value;
+    put_value(w, INTEGER, bytes_of(&b, 1));
+}
+
+/* Sizes of n e d p q dp dq qi. */
+static void rsa_sizes(size_t k, size_t sizes[RSA_NUMBERS])
+{
+    const size_t half = (k + 1) / 2;
+    const size_t all[RSA_NUMBERS] = { k, 8, k, half, half, half, half, half };
+    memcpy(sizes, all, sizeof all);
+}
+
+static void put_rsa(struct writer *w, const struct key_info *key)
+{
+    size_t sizes[RSA_NUMBERS];
+    size_t at = key->material.size;
+    const uint8_t *end = w->at;
+    rsa_sizes((key->bits + 7u) / 8u, sizes);
+    for (unsigned i = RSA_NUMBERS; i > 0; i--) {
+        at -= sizes[i - 1];
+        put_number(w, bytes_of(key->material.data + at, sizes[i - 1]));
+    }
+    put_small(w, 0);
+    put_head(w, SEQUENCE, end);
+}
+
+static void put_ec(struct writer *w, const struct key_info *key)
+{
+    const size_t scalar = seal_curve_private_size(key->bits);
+    const uint8_t *end = w->at, *end_point = w->at;
+    put(w, bytes_of(key->material.data + scalar, key->material.size - scalar));
+    put_byte(w, 0); /* no unused bits */
+    put_head(w, BIT_STRING, end_point);
+    put_head(w, PUBLIC_KEY, end_point);
+    put_value(w, OCTETS, bytes_of(key->material.data, scalar));
+    put_small(w, 1);
+    put_head(w, SEQUENCE, end);
+}
+
+static void put_algorithm(struct writer *w, const struct key_info *key)
+{
+    static const uint8_t null[] = { 0x05, 0x00 };
+    const struct curve_row *c = curve_find(key->bits);
+    const struct pqc_row *set = pqc_find(key->type, key->bits);
+    const uint8_t *end = w->at;
+    if (set != NULL) {
+        put_value(w, OID, bytes_of(set->oid, sizeof set->oid));
+    } else if (key->type == SEAL_KEY_RSA) {
+        put(w, bytes_of(null, sizeof null));
+        put_value(w, OID, bytes_of(oid_rsa, sizeof oid_rsa));
+    } else {
+        put_value(w, OID, bytes_of(c->oid, c->oid_size));
+        if (key->type == SEAL_KEY_EC) {
+            put_value(w, OID, bytes_of(oid_ec, sizeof oid_ec));
+        }
+    }
+    put_head(w, SEQUENCE, end);
+}
+
+/* What the key may do goes with it. */
+static void put_usage(struct writer *w, const struct key_info *key)
+{
+    const uint8_t *end = w->at, *end_set;
+    uint8_t bits[2] = { 0, 0 }; /* unused bits, bits */
+    for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
+        bits[1] |= (key->usage & usages[i].usage) != 0 ? usages[i].bit : 0;
+    }
+    while (bits[1] != 0 && (bits[1] & 1u << bits[0]) == 0) {
+        bits[0]++;
+    }
+    put_value(w, BIT_STRING, bytes_of(bits, bits[1] != 0 ? 2 : 1));
+    end_set = end;
+    put_head(w, SET, end_set);
+    put_value(w, OID, bytes_of(oid_usage, sizeof oid_usage));
+    put_head(w, SEQUENCE, end);
+    put_head(w, ATTRIBUTES, end);
+}
+
+static void put_private(struct writer *w, const struct key_info *key)
+{
+    const uint8_t *end = w->at, *end_key;
+    put_usage(w, key);
+    end_key = w->at;
+    if (key->type == SEAL_KEY_RSA) {
+        put_rsa(w, key);
+    } else if (key->type == SEAL_KEY_EC) {
+        put_ec(w, key);
+    } else if (key->type == SEAL_KEY_SLH_DSA) {
+        put(w, key->material);
+    } else if (pqc_is_type(key->type)) {
+        put_value(w, SEED, key->material);
+    } else {
+        put_value(w, OCTETS, bytes_of(key->material.data, seal_curve_private_size(key->bits)));
+    }
+    put_head(w, OCTETS, end_key);
+    put_algorithm(w, key);
+    put_small(w, 0);
+    put_head(w, SEQUENCE, end);
+}
+
+enum err wrapping_encode(const struct key_info *key, uint8_t *out, size_t capacity, size_t *size)
+{
+    struct writer w = { out, out + capacity, out + capacity, false };
+    if (key->class == SEAL_CLASS_SECRET) {
+        put(&w, key->material);
+    } else if (key->class == SEAL_CLASS_PRIVATE &&
+               (key->type == SEAL_KEY_RSA || pqc_is_type(key->type) ||
+                curve_find(key->bits) != NULL)) {
+        put_private(&w, key);
+    } else {
+        return ERR_KEY_TYPE;
+    }
+    if (w.full) {
+        return ERR_TOO_LARGE;
+    }
+    *size = (size_t)(w.end - w.at);
+    memmove(out, w.at, *size);
+    return ERR_OK;
+}
+
+/* -- reading ------------------------------------------------------------------------------ */
+
+/* Takes one element off the front of *in. */
+static enum err take(struct bytes *in, unsigned tag, struct bytes *out)
+{
+    size_t head = 2, size;
+    if (in->size < 2 || in->data[0] != tag) {
+        return ERR_WRAPPED_KEY;
+    }
+    size = in->data[1];
+    if (size > 0x80) {
+        const size_t bytes = size & 0x7f;
+        if (bytes > 2 || in->size < 2 + bytes || in->data[2] == 0) {
+            return ERR_WRAPPED_KEY;
+        }
+        size = bytes == 1 ? in->data[2] : (size_t)in->data[2] << 8 | in->data[3];
+        head += bytes;
+        if (size < 0x80) {
+            return ERR_WRAPPED_KEY; /* a longer form than need be */
+        }
+    }
+    if (in->data[1] == 0x80 || size > in->size - head) {
+        return ERR_WRAPPED_KEY;
+    }
+    *out = bytes_of(in->data + head, size);
+    *in = bytes_of(in->data + head + size, in->size - head - size);
+    return ERR_OK;
+}
+
+static enum err must_be(bool right)
+{
+    return right ? ERR_OK : ERR_WRAPPED_KEY;
+}
+
+static bool is_oid(struct bytes said, const uint8_t *oid, size_t size)
+{
+    return bytes_equal(said, bytes_of(oid, size));
+}
+
+static enum err take_small(struct bytes *in, unsigned value)
+{
+    struct bytes number;
+    TRY(take(in, INTEGER, &number));
+    return must_be(number.size == 1 && number.data[0] == value);
+}
+
+/* Positive, as short as can be, without its sign byte. */
+static enum err take_number(struct bytes *in, struct bytes *out)
+{
+    TRY(take(in, INTEGER, out));
+    TRY(must_be(out->size > 0 && (out->data[0] & 0x80) == 0));
+    if (out->size > 1 && out->data[0] == 0) {
+        TRY(must_be((out->data[1] & 0x80) != 0));
+        *out = bytes_of(out->data + 1, out->size - 1);
+    }
+    return ERR_OK;
+}
+
+struct material {
+    uint8_t *out;
+    size_t capacity, size;
+};
+
+static enum err add_padded(struct material *m, struct bytes b, size_t size)
+{
+    if (b.size > size || m->capacity - m->size < size) {
+        return ERR_WRAPPED_KEY;
+    }
+    memset(m->out + m->size, 0, size - b.size);
+    memcpy(m->out + m->size + size - b.size, b.data, b.size);
+    m->size += size;
+    return ERR_OK;
+}
+
+static enum err take_rsa(struct bytes in, struct material *m)
+{
+    size_t sizes[RSA_NUMBERS];
+    struct bytes body, number;
+    TRY(take(&in, SEQUENCE, &body));
+    TRY(must_be(in.size == 0));
+    TRY(take_small(&body, 0));
+    for (unsigned i = 0; i < RSA_NUMBERS; i++) {
+        TRY(take_number(&body, &number));
+        if (i == 0) {
+            rsa_sizes(number.size, sizes);
+        }
+        TRY(add_padded(m, number, sizes[i]));
+    }
+    return must_be(body.size == 0);
+}
+
+static enum err take_ec(struct bytes in, unsigned curve, struct material *m)
+{
+    struct bytes body, scalar, ignored, tagged, point;
+    TRY(take(&in, SEQUENCE, &body));
+    TRY(must_be(in.size == 0));
+    TRY(take_small(&body, 1));
+    TRY(take(&body, OCTETS, &scalar));
+    TRY(must_be(scalar.size == seal_curve_private_size(curve)));
+    TRY(add_padded(m, scalar, scalar.size));
+    if (body.size > 0 && body.data[0] == PARAMETERS) {
+        TRY(take(&body, PARAMETERS, &ignored)); /* the algorithm names the curve */
+    }
+    if (body.size == 0) {
+        return ERR_OK;
+    }
+    TRY(take(&body, PUBLIC_KEY, &tagged));
+    TRY(take(&tagged, BIT_STRING, &point));
+    TRY(must_be(body.size == 0 && tagged.size == 0 && point.size > 1 && point.data[0] == 0));
+    TRY(must_be(point.size - 1 == seal_curve_public_size(curve)));
+    return add_padded(m, bytes_of(point.data + 1, point.size - 1), point.size - 1);
+}
+
+static enum err take_x(struct bytes in, unsigned curve, struct material *m)
+{
+    struct bytes scalar;
+    TRY(take(&in, OCTETS, &scalar));
+    TRY(must_be(in.size == 0 && scalar.size == seal_curve_private_size(curve)));
+    return add_padded(m, scalar, scalar.size);
+}
+
+/* The seed, alone or before the key that is made from it. */
+static enum err take_pqc(struct bytes in, const struct wrapping_private *p, struct material *m)
+{
+    const struct pqc_row *set = pqc_find(p->type, p->curve);
+    struct bytes seed = in, both, expanded;
+    if (p->type != SEAL_KEY_SLH_DSA && in.size > 0 && in.data[0] == SEQUENCE) {
+        TRY(take(&in, SEQUENCE, &both));
+        TRY(take(&both, OCTETS, &seed));
+        TRY(take(&both, OCTETS, &expanded));
+        TRY(must_be(both.size == 0 && in.size == 0));
+    } else if (p->type != SEAL_KEY_SLH_DSA) {
+        TRY(take(&in, SEED, &seed));
+        TRY(must_be(in.size == 0));
+    }
+    TRY(must_be(seed.size == set->private_size));
+    return add_padded(m, seed, seed.size);
+}
+
+static bool find_set(struct bytes oid, struct wrapping_private *out)
+{
+    size_t count = 0;
+    const struct pqc_row *rows = pqc_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        if (is_oid(oid, rows[i].oid, sizeof rows[i].oid)) {
+            out->type = rows[i].key_type;
+            out->curve = rows[i].number;
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err find_oid(struct bytes oid, bool ec, struct wrapping_private *out)
+{
+    size_t count = 0;
+    const struct curve_row *rows = curve_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        if (is_oid(oid, rows[i].oid, rows[i].oid_size) && (rows[i].key_type == SEAL_KEY_EC) == ec) {
+            out->type = rows[i].key_type;
+            out->curve = rows[i].number;
+            return ERR_OK;
+        }
+    }
+    return ERR_WRAPPED_KEY;
+}
+
+static enum err take_algorithm(struct bytes in, struct wrapping_private *out)
+{
+    struct bytes oid, curve;
+    TRY(take(&in, OID, &oid));
+    if (is_oid(oid, oid_rsa, sizeof oid_rsa)) {
+        out->type = SEAL_KEY_RSA;
+        return must_be(in.size == 2 && in.data[0] == 0x05 && in.data[1] == 0);
+    }
+    if (is_oid(oid, oid_ec, sizeof oid_ec)) {
+        TRY(take(&in, OID, &curve));
+        TRY(must_be(in.size == 0));
+        return find_oid(curve, true, out);
+    }
+    TRY(must_be(in.size == 0));
+    return find_set(oid, out) ? ERR_OK : find_oid(oid, false, out);
+}
+
+/* Our own attribute where it stands; other attributes say nothing. */
+static enum err take_usage(struct bytes in, struct wrapping_private *out)
+{
+    struct bytes set, attribute, oid, values, bits;
+    TRY(take(&in, ATTRIBUTES, &set));
+    TRY(must_be(in.size == 0));
+    while (set.size > 0) {
+        TRY(take(&set, SEQUENCE, &attribute));
+        TRY(take(&attribute, OID, &oid));
+        TRY(take(&attribute, SET, &values));
+        TRY(must_be(attribute.size == 0));
+        if (!is_oid(oid, oid_usage, sizeof oid_usage)) {
+            continue;
+        }
+        TRY(take(&values, BIT_STRING, &bits));
+        TRY(must_be(values.size == 0 && bits.size >= 1 && !out->has_usage));
+        out->has_usage = true;
+        for (size_t i = 0; bits.size > 1 && i < sizeof usages / sizeof usages[0]; i++) {
+            out->usage |= (bits.data[1] & usages[i].bit) != 0 ? usages[i].usage : 0;
+        }
+    }
+    /* One bit says both: what it means hangs on the key. */
+    out->usage &= out->type == SEAL_KEY_ML_KEM ? SEAL_DECAPSULATE : ~(uint32_t)SEAL_DECAPSULATE;
+    return ERR_OK;
+}
+
+enum err wrapping_decode_private(
+    struct bytes in, uint8_t *out, size_t capacity, size_t *size, struct wrapping_private *found)
+{
+    struct material m = { out, capacity, 0 };
+    struct wrapping_private p = { 0 };
+    struct bytes body, algorithm, key;
+    const bool aligned = in.size % WHOLE_UNIT == 0; /* SoftHSM2 pads to this with zeros */
+    TRY(take(&in, SEQUENCE, &body));
+    TRY(must_be(in.size == 0 || (aligned && in.size < WHOLE_UNIT && bytes_all_zero(in))));
+    TRY(take_small(&body, 0));
+    TRY(take(&body, SEQUENCE, &algorithm));
+    TRY(take_algorithm(algorithm, &p));
+    TRY(take(&body, OCTETS, &key));
+    if (body.size > 0) {
+        TRY(take_usage(body, &p));
+    }
+    if (p.type == SEAL_KEY_RSA) {
+        TRY(take_rsa(key, &m));
+    } else if (p.type == SEAL_KEY_EC) {
+        TRY(take_ec(key, p.curve, &m));
+    } else if (pqc_is_type(p.type)) {
+        TRY(take_pqc(key, &p, &m));
+    } else {
+        TRY(take_x(key, p.curve, &m));
+    }
+    *size = m.size;
+    *found = p;
+    return ERR_OK;
+}
+
+/* -- the whole form ---------------------------------------------------------------------------- */
+
+enum err wrapping_encode_whole(const struct key_info *key,
+                               uint8_t *out,
+                               size_t capacity,
+                               size_t *size)
+{
+    size_t k = 0, whole;
+    if (capacity < WHOLE_HEAD + WHOLE_UNIT) {
+        return ERR_TOO_LARGE;
+    }
+    TRY(seal_k_encode(key, out + WHOLE_HEAD, capacity - WHOLE_HEAD - WHOLE_UNIT, &k));
+    whole = (WHOLE_HEAD + k + WHOLE_UNIT - 1) / WHOLE_UNIT * WHOLE_UNIT;
+    memcpy(out, magic, sizeof magic);
+    put_u32(out + 4, (uint32_t)k);
+    memset(out + WHOLE_HEAD + k, 0, whole - WHOLE_HEAD - k);
+    *size = whole;
+    return ERR_OK;
+}
+
+enum err wrapping_decode_whole(struct bytes in, struct key_info *out)
+{
+    size_t k;
+    if (in.size < WHOLE_HEAD || in.size % WHOLE_UNIT != 0 ||
+        !bytes_equal(bytes_of(in.data, sizeof magic), bytes_of(magic, sizeof magic))) {
+        return ERR_WRAPPED_KEY;
+    }
+    k = get_u32(in.data + 4);
+    if (k > in.size - WHOLE_HEAD || in.size - WHOLE_HEAD - k >= WHOLE_UNIT ||
+        !bytes_all_zero(bytes_of(in.data + WHOLE_HEAD + k, in.size - WHOLE_HEAD - k))) {
+        return ERR_WRAPPED_KEY;
+    }
+    return seal_k_decode(bytes_of(in.data + WHOLE_HEAD, k), out) == ERR_OK ? ERR_OK
+                                                                           : ERR_WRAPPED_KEY;
+}

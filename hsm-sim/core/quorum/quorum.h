@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Quorum approval in the key manager (docs/internals/approval-format.md).
+ *
+ * A guarded operation is described in a text, its subject, and fails with ERR_APPROVAL and the
+ * number of a draft. The daemon turns the draft into a request, collects signatures, and presents
+ * them. The same subject then passes once. Key manager thread. */
+#ifndef RINGKEEP_HSM_SIM_CORE_QUORUM_QUORUM_H
+#define RINGKEEP_HSM_SIM_CORE_QUORUM_QUORUM_H
+
+#include "hsm-sim/core/quorum/text.h"
+#include "hsm-sim/core/state/answer.h"
+
+/* The encoded rules in effect. */
+struct bytes approval_rules(const struct keymgr *k);
+/* Whether a rule for this operation (0: any) names the keyring. True if the rules are unreadable.
+ */
+bool approval_names_keyring(const struct keymgr *k,
+                            unsigned operation,
+                            const uint8_t keyring_id[ID_SIZE]);
+/* Bits for keymgr_keys.annex, which tell workers when to ask. */
+uint32_t approval_worker_bits(const struct keymgr *k, const uint8_t keyring_id[ID_SIZE]);
+
+/* ERR_OK: no rule covers the target (*draft is 0), or the operation is approved. In that case the
+ * caller must call approval_spend before any result leaves the core. ERR_APPROVAL. */
+enum err approval_check(struct keymgr_call *call,
+                        const struct approval_target *target,
+                        const struct approval_text *details,
+                        uint64_t *draft) MUST_USE;
+/* Marks the request as used on disk, and records its approvers. ERR_APPROVAL_USED. */
+enum err approval_spend(struct keymgr_call *call, uint64_t draft) MUST_USE;
+/* Both in one step. */
+enum err approval_require(struct keymgr_call *call,
+                          const struct approval_target *target,
+                          const struct approval_text *details) MUST_USE;
+/* Adds an audit record to the next commit, whichever classes the Auditor has chosen. */
+enum err approval_audit(struct keymgr_call *call,
+                        const struct approval_target *target,
+                        const char *what,
+                        const char *note) MUST_USE;
+
+/* Runs before every handler, for the operations of guarded.def (gate.c). */
+enum err approval_gate(struct keymgr_call *call) MUST_USE;
+
+#endif

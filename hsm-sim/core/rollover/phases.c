@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Moves the core through the phases of an SMK rollover. A core switches only for a membership list
+ * under the next SMK, and no core seals such a list before the members have confirmed that SMK.
+ * Every step overwrites both state slots. Key manager thread. */
+#include <string.h>
+
+#include "hsm-sim/core/member/login_keys.h"
+#include "hsm-sim/core/state/class_tags.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/seen.h"
+#include "hsm-sim/core/state/shares.h"
+#include "hsm-sim/core/state/time.h"
+#include "sks/smk/seal.h"
+#include "sks/wipe.h"
+
+/* What the core will hold after a step. */
+struct step {
+    struct smk_set set;
+    uint8_t cuk[CRYPT_KEY];
+    struct record home;
+    size_t list_size;
+    uint8_t list[LIMIT_MEMBERSHIP];
+};
+
+static void step_wipe(struct step *s)
+{
+    bytes_wipe(s, sizeof *s);
+}
+#define STEP_SCOPED __attribute__((cleanup(step_wipe))) struct step
+
+static void step_begin(const struct keymgr *k, struct step *s)
+{
+    s->set = k->set;
+    s->home = k->state.home;
+    s->list_size = k->state.membership_size;
+    memcpy(s->cuk, k->cuk, CRYPT_KEY);
+    memcpy(s->list, k->state.membership, s->list_size);
+}
+
+static enum err step_commit(struct keymgr *k, const struct step *s, const char *what)
+{
+    const struct keymgr_membership m = { .cluster_id = k->state.cluster_id,
+                                         .domain_id = k->state.domain_id,
+                                         .dk = k->state.dk,
+                                         .cuk = s->cuk,
+                                         .set = &s->set,
+                                         .home = &s->home,
+                                         .membership = bytes_of(s->list, s->list_size) };
+    struct audit_record r = {
+        .what = what, .class = AUDIT_MANAGE, .priority = AUDIT_RECOVERY, .time_s = keymgr_now_s(k)
+    };
+    TRY(keymgr_become_member(k, &m));
+    keymgr_note(k, "rollover", what, ERR_OK);
+    if (k->acts.log == NULL || !keymgr_events_chosen(k, AUDIT_MANAGE, ERR_OK)) {
+        return ERR_OK;
+    }
+    memcpy(r.object, k->smk_id, ID_SIZE);
+    TRY(keymgr_events_add(k, &r));
+    return keymgr_events_commit(k);
+}
+
+/* The cluster record under the next SMK says whether CUK changes too. */
+static enum err step_switch(const struct keymgr *k, struct bytes record, struct step *s)
+{
+    uint8_t id[ID_SIZE];
+    const uint8_t *cluster_id = k->state.cluster_id;
+    step_begin(k, s);
+    TRY(record_open(record, BLOB_CLUSTER_RECORD, cluster_id, &k->opener[SMK_CLUSTER_RECORD],
+                    &s->home));
+    if (!keymgr_is_second(k, ROLLOVER_DISTRIBUTE, s->home.smk_id) ||
+        s->home.version <= k->state.home.version) {
+        return ERR_REFUSED;
+    }
+    smk_set_switch(&s->set);
+    if (!keymgr_same_id(s->home.kk_id, k->state.home.kk_id)) {
+        TRY(smk_next_cuk(s->set.primary, k->cuk, cluster_id, s->cuk));
+    }
+    TRY(smk_kk_id(s->cuk, cluster_id, id));
+    return keymgr_same_id(id, s->home.kk_id) ? ERR_OK : ERR_REFUSED;
+}
+
+/* -- ROLLOVER_SWITCH: what the command carries ------------------------------------------------ */
+
+static enum err give_list(const struct smk_set *set,
+                          struct membership *list,
+                          struct keymgr_out *out)
+{
+    __attribute__((cleanup(smk_opener_wipe))) struct smk_opener opener = { 0 };
+    uint8_t sealed[LIMIT_MEMBERSHIP];
+    size_t size = 0;
+    TRY(smk_opener_make(set, SMK_MEMBERSHIP, list->cluster_id, &opener));
+    TRY(membership_seal(list, &opener, sealed, &size));
+    keymgr_out_put(out, sealed, size);
+    return ERR_OK;
+}
+
+static enum err give_system_object(const struct keymgr *k,
+                                   struct bytes blob,
+                                   struct keymgr_out *out)
+{
+    static const uint8_t none[ID_SIZE];
+    static const struct seal_source store;
+    __attribute__((cleanup(seal_ring_drop))) struct seal_ring ring = { 0 };
+    SECRET_SCOPED plain = { 0 };
+    const struct smk_opener *sys = &k->opener[SMK_SYSTEM];
+    struct seal_opened opened;
+    size_t size = 0;
+    seal_ring_init(&ring, k->state.cluster_id, none);
+    TRY(seal_ring_add(&ring, SEAL_SYSTEM_KEY, sys->key[1].smk_id, 0, sys->key[1].key));
+    TRY(seal_ring_add(&ring, SEAL_SYSTEM_KEY, sys->key[0].smk_id, ROLLOVER_NEVER, sys->key[0].key));
+    TRY(secret_alloc(&plain, LIMIT_SYSTEM_BLOB));
+    TRY(seal_open(blob, &ring, &store, SEAL_A | SEAL_K, plain.data, plain.size, &opened));
+    const enum err e =
+        seal_again(&ring, &opened, keymgr_out_space(out, blob.size), blob.size, &size);
+    seal_opened_wipe(&opened, plain.data, plain.size);
+    return e;
+}
+
+enum err keymgr_rollover_switch(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    const struct bytes *in = call->request->section;
+    const struct bytes classes = in[CORE_IN(ROLLOVER_SWITCH, audit_classes)];
+    STEP_SCOPED s = { .list_size = 0 };
+    struct membership list;
+    TRY(keymgr_membership_see(k, in[CORE_IN(ROLLOVER_SWITCH, membership)], &list));
+    TRY(smk_confirmations_check(&k->set, &list, in[CORE_IN(ROLLOVER_SWITCH, confirmations)]));
+    TRY(step_switch(k, in[CORE_IN(ROLLOVER_SWITCH, cluster_record)], &s));
+    TRY(give_list(&s.set, &list, out));
+    TRY(give_system_object(k, in[CORE_IN(ROLLOVER_SWITCH, ca_blob)], out));
+    return classes.size == 0
+               ? ERR_OK
+               : class_tags_renew(k, classes, s.cuk, keymgr_out_space(out, classes.size));
+}
+
+/* -- ROLLOVER_SEEN: following what was committed ---------------------------------------------- */
+
+static enum err follow_switch(struct keymgr *k, const struct core_request *q)
+{
+    const struct bytes sealed = q->section[CORE_IN(ROLLOVER_SEEN, membership)];
+    struct blob_membership_header h;
+    struct membership list;
+    TRY(blob_membership_parse(sealed, &h));
+    if (!keymgr_is_second(k, ROLLOVER_DISTRIBUTE, h.smk_id)) {
+        return ERR_OK;
+    }
+    STEP_SCOPED s = { .list_size = 0 };
+    TRY(keymgr_membership_see(k, sealed, &list));
+    TRY(step_switch(k, q->section[CORE_IN(ROLLOVER_SEEN, cluster_record)], &s));
+    memcpy(s.list, sealed.data, sealed.size);
+    s.list_size = sealed.size;
+    keymgr_home_follow(k, &s.home);
+    return step_commit(k, &s, "switched to the new SMK");
+}
+
+/* A store that is behind this core takes no key away. */
+static enum err follow_end(struct keymgr *k, const struct core_request *q)
+{
+    const bool over = q->number > k->set.generation ||
+                      (q->number == k->set.generation && q->mechanism == ROLLOVER_IDLE);
+    if (k->set.count == 1 || !over) {
+        return ERR_OK;
+    }
+    STEP_SCOPED s = { .list_size = 0 };
+    step_begin(k, &s);
+    smk_set_settle(&s.set);
+    return step_commit(k, &s, k->set.pending ? "unused SMK erased" : "previous SMK erased");
+}
+
+static enum err follow_start(struct keymgr *k, const uint8_t id[ID_SIZE])
+{
+    struct keymgr_draft *d = &k->runs.draft;
+    if (d->generation <= k->set.generation || k->set.count != 1 || !keymgr_same_id(d->smk_id, id)) {
+        return ERR_OK;
+    }
+    STEP_SCOPED s = { .list_size = 0 };
+    const bool for_cause = d->for_cause;
+    step_begin(k, &s);
+    memcpy(s.set.rollover, d->smk, CRYPT_KEY);
+    s.set.count = 2;
+    s.set.pending = true;
+    s.set.generation = d->generation;
+    s.set.absent = d->absent;
+    bytes_wipe(d, sizeof *d);
+    TRY(for_cause ? keymgr_login_keys_generate(k, &s.set) : ERR_OK);
+    return step_commit(
+        k, &s, for_cause ? "next SMK stored, ticket and login keys replaced" : "next SMK stored");
+}
+
+enum err keymgr_rollover_seen(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    const uint8_t *id = q->section[CORE_IN(ROLLOVER_SEEN, smk_id)].data;
+    TRY(keymgr_section(q, CORE_IN(ROLLOVER_SEEN, smk_id), ID_SIZE));
+    TRY(follow_switch(k, q));
+    TRY(follow_end(k, q));
+    TRY(q->mechanism == ROLLOVER_DISTRIBUTE ? follow_start(k, id) : ERR_OK);
+    out->number = smk_set_phase(&k->set);
+    keymgr_out_put(out, k->smk_id, ID_SIZE);
+    if (!keymgr_is_second(k, ROLLOVER_DISTRIBUTE, id)) {
+        return ERR_OK;
+    }
+    return smk_confirmation_sign(&k->set, k->state.cluster_id, k->state.core_id,
+                                 k->state.id_private, keymgr_out_space(out, ROLLOVER_CONFIRMATION));
+}

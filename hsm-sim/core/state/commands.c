@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reserves audit log space for administrative commands, and records their outcomes. */
+#include "hsm-sim/core/state/commands.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/time.h"
+
+/* What a full log does to a command. */
+enum when_full {
+    REFUSED,
+    USES_RESERVE, /* needed to get the member working again */
+    FREES_SPACE   /* always runs: its record fits afterwards */
+};
+
+/* Every other command has the class `manage` and is refused. */
+static const struct rule {
+    const char *name;
+    unsigned class;
+    enum when_full when_full;
+} rules[] = {
+    { "audit rotate", AUDIT_LOGMANAGE, FREES_SPACE },
+    { "audit classes", AUDIT_LOGMANAGE, USES_RESERVE },
+    { "audit note", AUDIT_EXTERNAL, REFUSED },
+    { "auditor init", AUDIT_LOGMANAGE, USES_RESERVE },
+    { "auditor password", AUDIT_LOGMANAGE, REFUSED },
+    { "auditor status", AUDIT_LOGMANAGE, USES_RESERVE },
+    { "cluster authorize", AUDIT_MANAGE, USES_RESERVE },
+    { "ped present", AUDIT_MANAGE, FREES_SPACE }, /* the Auditor's holders need it */
+    { "policy set", AUDIT_MANAGE, USES_RESERVE },
+    { "hsm zeroize", AUDIT_MANAGE, USES_RESERVE },
+    { "hsm factory-reset", AUDIT_MANAGE, USES_RESERVE },
+};
+
+static const struct rule *rule_of(const struct keymgr_command *c)
+{
+    static const struct rule other = { "", AUDIT_MANAGE, REFUSED };
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+        if (strcmp(rules[i].name, c->name) == 0) {
+            return &rules[i];
+        }
+    }
+    return &other;
+}
+
+/* Returns the count if it is not running. */
+static unsigned find(const struct keymgr_commands *all, const uint8_t id[ID_SIZE])
+{
+    unsigned at = 0;
+    while (at < all->count && !keymgr_same_id(all->running[at].id, id)) {
+        at++;
+    }
+    return at;
+}
+
+static void release(struct keymgr *k, unsigned at)
+{
+    struct keymgr_commands *all = &k->acts.commands;
+    all->count--;
+    memmove(&all->running[at], &all->running[all->count], sizeof all->running[0]);
+    audit_log_reserve(k->acts.log, all->count);
+}
+
+/* The prefix keeps what the daemon reports apart from what the core did itself. */
+static enum err record(struct keymgr *k, const struct keymgr_command *c, enum audit_priority p)
+{
+    char what[sizeof c->name + 16];
+    struct audit_record r = c->record;
+    (void)snprintf(what, sizeof what, "%s: %s", c->dry_run ? "dry run" : "command", c->name);
+    r.what = what;
+    r.class = rule_of(c)->class;
+    r.priority = p;
+    r.time_s = keymgr_now_s(k);
+    return keymgr_events_add(k, &r);
+}
+
+enum err keymgr_commands_admit(struct keymgr *k, const struct keymgr_command *c)
+{
+    struct keymgr_commands *all = &k->acts.commands;
+    const enum when_full when_full = rule_of(c)->when_full;
+    if (find(all, c->id) < all->count) {
+        return ERR_OK;
+    }
+    if (!audit_log_has_room(k->acts.log, when_full == REFUSED ? AUDIT_ORDINARY : AUDIT_RECOVERY)) {
+        /* If it may run all the same, there is no space to reserve. */
+        return when_full == FREES_SPACE ? ERR_OK : keymgr_act_may(k, AUDIT_MANAGE);
+    }
+    if (all->count == LIMIT_AUDIT_COMMANDS) {
+        return ERR_BUSY;
+    }
+    struct keymgr_command *added = &all->running[all->count++];
+    *added = *c;
+    added->expires_ms = clock_boot_ms(k->clock) + LIMIT_AUDIT_COMMAND_MS;
+    audit_log_reserve(k->acts.log, all->count);
+    return ERR_OK;
+}
+
+/* An outcome that is unknown, or a failure after a commit, may be a change: it is recorded if
+ * either result is chosen. */
+static bool is_chosen(const struct keymgr *k, const struct keymgr_command *c, bool committed)
+{
+    const unsigned class = rule_of(c)->class;
+    const enum err result = c->record.result;
+    return keymgr_events_chosen(k, class, result) ||
+           ((committed || result == ERR_UNKNOWN_OUTCOME) && keymgr_events_chosen(k, class, ERR_OK));
+}
+
+enum err keymgr_commands_finish(struct keymgr *k, const struct keymgr_command *c, bool committed)
+{
+    const unsigned at = find(&k->acts.commands, c->id);
+    const bool admitted = at < k->acts.commands.count;
+    const enum err result = c->record.result;
+    const bool changed =
+        committed || result == ERR_UNKNOWN_OUTCOME || (result == ERR_OK && !c->dry_run);
+    if (admitted) {
+        release(k, at);
+    }
+    if (!is_chosen(k, c, committed)) {
+        return ERR_OK;
+    }
+    /* Failed attempts must not use up the space that the recovery commands need. */
+    const bool reserved = admitted && rule_of(c)->when_full == REFUSED;
+    TRY(record(k, c, changed || reserved ? AUDIT_RECOVERY : AUDIT_ATTEMPT));
+    return changed || admitted ? keymgr_events_commit(k) : ERR_OK;
+}
+
+enum err keymgr_commands_expire(struct keymgr *k, uint64_t now_ms)
+{
+    for (unsigned at = k->acts.commands.count; at-- > 0;) {
+        if (k->acts.commands.running[at].expires_ms > now_ms) {
+            continue;
+        }
+        struct keymgr_command c = k->acts.commands.running[at];
+        c.record.result = ERR_UNKNOWN_OUTCOME;
+        TRY(keymgr_commands_finish(k, &c, false));
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,381 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Writes the key manager's operations and the workers' key uses to the audit log. */
+#include "hsm-sim/core/state/events.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "base/syserr.h"
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/time.h"
+
+/* A worker that holds uses says so at least every second. */
+#define SILENT_MS (UINT64_C(10) * LIMIT_AUDIT_MS)
+
+/* -- life ------------------------------------------------------------------------------------- */
+
+enum err keymgr_events_begin(struct keymgr *k)
+{
+    struct audit_log *log = k->acts.log;
+    if (log == NULL) {
+        return ERR_OK; /* not open yet */
+    }
+    audit_log_signs(log, k->state.id_private);
+    return audit_log_is_of(log, k->state.core_id)
+               ? ERR_OK
+               : audit_log_begin(log, k->state.core_id, keymgr_now_s(k));
+}
+
+enum err keymgr_events_end(struct keymgr *k)
+{
+    if (k->acts.log == NULL) {
+        return ERR_OK;
+    }
+    TRY(keymgr_act_own(k, AUDIT_MANAGE, "core erased"));
+    return keymgr_events_commit(k);
+}
+
+enum err keymgr_events_leave(struct keymgr *k)
+{
+    if (k->acts.log == NULL) {
+        return ERR_OK;
+    }
+    TRY(keymgr_events_commit(k));
+    return keymgr_events_written(k, audit_log_share(k->acts.log, &(struct audit_shared){ 0 }));
+}
+
+enum err keymgr_events_open(struct keymgr *k, int fd, size_t size)
+{
+    const size_t own = (size_t)k->state.policy.value[POLICY_HSM_AUDIT_SIZE] << 20;
+    TRY(audit_log_open(fd, size != 0 ? size : own, k->slots.mtk, &k->acts.log));
+    return keymgr_events_begin(k);
+}
+
+void keymgr_events_close(struct keymgr *k)
+{
+    if (k->acts.log != NULL && !k->broken) {
+        k->broken =
+            keymgr_commands_expire(k, UINT64_MAX) != ERR_OK || keymgr_events_commit(k) != ERR_OK;
+    }
+    audit_log_close(k->acts.log);
+    k->acts.log = NULL;
+}
+
+/* -- records ------------------------------------------------------------------------------------
+ */
+
+static enum err broken(struct keymgr *k, enum err e)
+{
+    if (e != ERR_OK) {
+        k->broken = true;
+        log_error("%s", syserr_text(e));
+        keymgr_note(k, "audit", "the audit log could not be written", e);
+    }
+    return e;
+}
+
+enum err keymgr_events_written(struct keymgr *k, enum err e)
+{
+    return e == ERR_IO || e == ERR_CRYPTO || e == ERR_NOMEM ? broken(k, e) : e;
+}
+
+enum err keymgr_events_add(struct keymgr *k, const struct audit_record *r)
+{
+    if (!audit_log_waits(k->acts.log)) {
+        k->acts.since_ms = clock_boot_ms(k->clock);
+    }
+    return broken(k, audit_log_add(k->acts.log, r));
+}
+
+static enum err add_refusals(struct keymgr *k)
+{
+    struct audit_uses *u = &k->acts.refused;
+    struct audit_record r;
+    const uint64_t now = keymgr_now_s(k);
+    for (unsigned i = 0; i < u->count; i++) {
+        TRY(audit_use_record(&u->row[i], now, &r) ? keymgr_events_add(k, &r) : ERR_OK);
+    }
+    u->count = 0;
+    return ERR_OK;
+}
+
+enum err keymgr_events_commit(struct keymgr *k)
+{
+    TRY(add_refusals(k));
+    return broken(k, audit_log_commit(k->acts.log, keymgr_now_s(k)));
+}
+
+/* It ended with uses that it had counted and not told. */
+static void check_for_lost(struct keymgr *k, uint64_t now_ms)
+{
+    for (unsigned i = 0; i < LIMIT_WORKERS; i++) {
+        if (k->acts.worker[i].run != 0 && now_ms - k->acts.worker[i].heard_ms > SILENT_MS) {
+            k->acts.worker[i].run = 0;
+            const enum err e = keymgr_act_own(
+                k, AUDIT_LOGMANAGE, "a worker ended: uses of its last second may be missing");
+            k->broken = k->broken || e != ERR_OK;
+        }
+    }
+}
+
+void keymgr_events_tick(struct keymgr *k)
+{
+    struct keymgr_events *a = &k->acts;
+    const uint64_t now_ms = clock_boot_ms(k->clock);
+    if (a->log == NULL || k->broken || now_ms - a->since_ms < LIMIT_AUDIT_MS) {
+        return;
+    }
+    if (keymgr_commands_expire(k, now_ms) != ERR_OK) {
+        return;
+    }
+    if (a->refused.count > 0 || audit_log_waits(a->log)) {
+        k->broken = keymgr_events_commit(k) != ERR_OK;
+        a->since_ms = now_ms;
+    } else if (!audit_log_is_settled(a->log)) {
+        (void)broken(k, audit_log_settle(a->log));
+    }
+    if (!k->broken) {
+        check_for_lost(k, now_ms);
+    }
+}
+
+unsigned keymgr_events_patience_ms(const struct keymgr *k, unsigned most)
+{
+    const struct keymgr_events *a = &k->acts;
+    const bool waits = a->log != NULL && (a->refused.count > 0 || audit_log_waits(a->log) ||
+                                          !audit_log_is_settled(a->log));
+    return waits && most > LIMIT_AUDIT_MS ? LIMIT_AUDIT_MS : most;
+}
+
+/* -- acts ---------------------------------------------------------------------------------------
+ */
+
+bool keymgr_is_refusal(enum err e)
+{
+    return e != ERR_OK && e != ERR_BUSY && e != ERR_TIMEOUT && e != ERR_LAGGING &&
+           e != ERR_TICKET_LATE && e != ERR_UNINITIALISED && e != ERR_SEALED && e != ERR_AUDIT_FULL;
+}
+
+static struct bytes section_of(const struct core_request *q, uint8_t number)
+{
+    return number < CORE_SECTIONS ? q->section[number] : bytes_of(NULL, 0);
+}
+
+/* The keyring, by its id or the clear head of its record. */
+static void take_owner(struct bytes from, uint8_t out[ID_SIZE])
+{
+    struct blob_record_header h;
+    if (from.size == ID_SIZE) {
+        memcpy(out, from.data, ID_SIZE);
+    } else if (blob_record_parse(from, BLOB_RECORD, &h) == ERR_OK) {
+        memcpy(out, h.owner_id, ID_SIZE);
+    }
+}
+
+static void take_facts(const struct audit_act *act,
+                       const struct core_request *q,
+                       struct audit_record *r)
+{
+    const struct bytes client = section_of(q, act->client);
+    const struct bytes note = section_of(q, act->note);
+    if (act->role_in_number) {
+        r->role = (unsigned)(q->number & 0xffu);
+    }
+    take_owner(section_of(q, act->owner), r->keyring);
+    audit_object_of(section_of(q, act->object), r->object);
+    if (client.size == sizeof r->client) {
+        memcpy(r->client, client.data, sizeof r->client);
+    }
+    r->note_size = note.size < sizeof r->note ? note.size : sizeof r->note;
+    if (r->note_size > 0) {
+        memcpy(r->note, note.data, r->note_size);
+    }
+    if (q->command == CORE_MASKING_SEND) {
+        audit_note_destination(q->section[CORE_IN(MASKING_SEND, offer)], (char *)r->note);
+        r->note_size = strlen((const char *)r->note);
+    }
+}
+
+static void take_login(struct keymgr *k, uint64_t handle, struct audit_record *r)
+{
+    const struct keymgr_handle *h =
+        keymgr_handles_find(k->handles, handle, clock_boot_ms(k->clock));
+    if (h != NULL) {
+        r->role = h->role;
+        memcpy(r->keyring, h->ticket.keyring_id, ID_SIZE);
+        memcpy(r->client, h->ticket.client_spki, sizeof r->client);
+    }
+}
+
+/* SYS_KEY's row describes a client's certificate. Its handler describes the other purposes. */
+static bool starts_silent(const struct core_request *q)
+{
+    const bool dry = (q->command == CORE_POLICY_CORE || q->command == CORE_POLICY_KEYRING) &&
+                     (q->number & CORE_DRY_RUN) != 0;
+    return dry || (q->command == CORE_SYS_KEY && q->number != KEYMGR_SYS_CLIENT);
+}
+
+void keymgr_act_begin(struct keymgr *k, const struct core_request *q, struct keymgr_act *out)
+{
+    const struct audit_act *act = audit_act_of(q->command);
+    const struct core_command_row *row = core_command_find(q->command);
+    struct audit_record *r = &out->record;
+    memset(out, 0, sizeof *out);
+    out->command = q->command;
+    out->silent = starts_silent(q);
+    r->class = act != NULL ? act->class : AUDIT_ACCESS;
+    if (q->command == CORE_POLICY_CORE || q->command == CORE_ZEROIZE) {
+        r->priority = AUDIT_ATTEMPT; /* a full log does not stop them */
+    }
+    r->what = act != NULL ? act->text : row != NULL ? row->name : "no such verb";
+    r->operation = q->origin.operation;
+    memcpy(r->address, q->origin.address, sizeof r->address);
+    memcpy(r->account, q->origin.account, sizeof r->account);
+    if (q->handle != 0) {
+        take_login(k, q->handle, r);
+    }
+    if (act != NULL) {
+        take_facts(act, q, r);
+    }
+}
+
+enum err keymgr_act_may(const struct keymgr *k, unsigned class)
+{
+    const uint32_t stops = k->state.policy.value[POLICY_HSM_AUDIT_FULL];
+    const bool uses = (class & (AUDIT_USAGE | AUDIT_FIRST)) != 0;
+    const bool stopped =
+        stops >= (uses ? 2u : 1u) && (class & (AUDIT_ACCESS | AUDIT_LOGMANAGE)) == 0;
+    return stopped && k->acts.log != NULL && audit_log_is_full(k->acts.log) ? ERR_AUDIT_FULL
+                                                                            : ERR_OK;
+}
+
+/* Equal ones within a second are told together. */
+static enum err count_refusal(struct keymgr *k, const struct keymgr_act *act, enum err e)
+{
+    const struct audit_record *r = &act->record;
+    struct audit_use use = { .command = (uint16_t)act->command,
+                             .role = (uint8_t)r->role,
+                             .result = e,
+                             .times = 1,
+                             .operation = r->operation };
+    memcpy(use.address, r->address, 16);
+    memcpy(use.client, r->client, 32);
+    memcpy(use.keyring, r->keyring, ID_SIZE);
+    memcpy(use.object, r->object, ID_SIZE);
+    if (audit_uses_add(&k->acts.refused, &use) == ERR_FULL) {
+        TRY(add_refusals(k));
+        return audit_uses_add(&k->acts.refused, &use);
+    }
+    return ERR_OK;
+}
+
+bool keymgr_events_chosen(const struct keymgr *k, unsigned class, enum err result)
+{
+    const unsigned choice = audit_log_choice(k->acts.log);
+    const unsigned outcome = result == ERR_OK ? AUDIT_SUCCESS : AUDIT_FAILURE;
+    return (choice & class) != 0 && ((choice & outcome) != 0 || class == AUDIT_LOGMANAGE);
+}
+
+enum err keymgr_act_end(struct keymgr *k, struct keymgr_act *act, enum err e)
+{
+    struct audit_record *r = &act->record;
+    const struct audit_act *row = audit_act_of(act->command);
+    if (k->acts.log == NULL || k->broken || act->silent ||
+        (e == ERR_OK ? row == NULL || row->when == AUDIT_WHEN_REFUSED : !keymgr_is_refusal(e))) {
+        return e;
+    }
+    audit_record_result(r, act->command, e);
+    if (!keymgr_events_chosen(k, r->class, e)) {
+        return e;
+    }
+    r->time_s = keymgr_now_s(k);
+    /* A guess, and what a person did, stand for themselves. */
+    if (e != ERR_OK && e != ERR_PIN_INCORRECT && r->account[0] == 0) {
+        (void)count_refusal(k, act, e);
+        return e;
+    }
+    enum err written = keymgr_events_add(k, r);
+    if ((e == ERR_OK && r->class != AUDIT_EXTERNAL) || e == ERR_PIN_INCORRECT) {
+        written = written == ERR_OK ? keymgr_events_commit(k) : written;
+    }
+    return written == ERR_OK ? e : ERR_IO;
+}
+
+enum err keymgr_act_own(struct keymgr *k, unsigned class, const char *what)
+{
+    const struct audit_record r = {
+        .class = class, .what = what, .priority = AUDIT_RECOVERY, .time_s = keymgr_now_s(k)
+    };
+    if (k->acts.log == NULL || (audit_log_choice(k->acts.log) & class) == 0) {
+        return ERR_OK;
+    }
+    TRY(keymgr_events_add(k, &r));
+    return keymgr_events_commit(k);
+}
+
+enum err keymgr_events_restart(struct keymgr *k)
+{
+    TRY(keymgr_act_own(k, AUDIT_LOGMANAGE,
+                       "log ended: the other members know more of it, its file was put back"));
+    return broken(k, audit_log_begin(k->acts.log, k->state.core_id, keymgr_now_s(k)));
+}
+
+enum err keymgr_events_share(struct keymgr *k, const struct audit_record *r)
+{
+    const uint64_t client = get_u64(r->client) ^ get_u64(r->account),
+                   now = clock_boot_ms(k->clock) / 1000;
+    const unsigned at = (unsigned)(client % (sizeof k->acts.note / sizeof k->acts.note[0]));
+    if (k->acts.note[at].client != client || k->acts.note[at].second != now) {
+        k->acts.note[at].client = client;
+        k->acts.note[at].second = now;
+        k->acts.note[at].count = 0;
+    }
+    return k->acts.note[at].count++ < LIMIT_AUDIT_NOTES ? ERR_OK : ERR_BUSY;
+}
+
+/* -- uses
+ * ------------------------------------------------------------------------------------------ */
+
+static void hear_worker(struct keymgr *k, uint64_t run, bool holds)
+{
+    unsigned at = 0;
+    for (unsigned i = LIMIT_WORKERS; i-- > 0;) {
+        at = k->acts.worker[i].run == 0 ? i : at;
+    }
+    for (unsigned i = 0; i < LIMIT_WORKERS; i++) {
+        at = k->acts.worker[i].run == run ? i : at;
+    }
+    k->acts.worker[at].run = holds ? run : 0;
+    k->acts.worker[at].heard_ms = clock_boot_ms(k->clock);
+}
+
+/* Another worker may have seen this login use this key before. */
+static bool is_known(struct keymgr *k, const struct audit_use *use)
+{
+    const uint64_t sum = audit_first_sum(use);
+    uint64_t *place = &k->acts.first[(sum >> 32) % AUDIT_FIRSTS];
+    const bool known = *place == sum;
+    *place = sum;
+    return known;
+}
+
+enum err keymgr_events_uses(
+    struct keymgr *k, struct bytes rows, const struct audit_event *event, uint64_t run, bool holds)
+{
+    const uint64_t now = keymgr_now_s(k);
+    hear_worker(k, run, holds);
+    for (size_t at = 0; at + AUDIT_USE <= rows.size; at += AUDIT_USE) {
+        struct audit_use use;
+        struct audit_record r;
+        char text[AUDIT_EVENT_TEXT];
+        audit_use_decode(rows.data + at, &use);
+        if ((use.first != 0 && is_known(k, &use)) || !audit_use_record(&use, now, &r)) {
+            continue;
+        }
+        audit_event_apply(event, text, &r);
+        TRY(keymgr_events_add(k, &r));
+    }
+    return ERR_OK;
+}

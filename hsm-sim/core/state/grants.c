@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The tables of per-key authorizations and failed attempts. An authorization's id encodes its table
+ * position and its core, so a lookup takes constant time. */
+#include "hsm-sim/core/state/grants.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/crypt/crypt.h"
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/state/share.h"
+#include "proto/core.h"
+
+#define MARK 6u          /* bytes of core_id in an id */
+#define RANDOMNESS_AT 8u /* u16 place, mark, 8 random bytes */
+#define GRANT_MS (UINT64_C(1000) * LIMIT_GRANT_S)
+#define GRANT_ONCE_MS (UINT64_C(1000) * LIMIT_GRANT_ONCE_S)
+
+_Static_assert(LIMIT_GRANTS <= UINT16_MAX, "a place is two bytes");
+
+_Static_assert(LIMIT_GRANTS <= KEYMGR_SHARE_MOST && LIMIT_KEY_ATTEMPTS <= KEYMGR_SHARE_MOST,
+               "shares");
+_Static_assert(LIMIT_KEY_ATTEMPTS > LIMIT_KEYRINGS, "a full table has a keyring with two rows");
+
+struct grant {
+    uint8_t id[KEYMGR_GRANT_ID];
+    uint8_t keyring_id[ID_SIZE], family[ID_SIZE], object_id[ID_SIZE];
+    unsigned kind;           /* 0: free */
+    uint64_t until_ms, made; /* made: their order */
+};
+/* Failed attempts on one key, or on all of the keyring's keys that have no row (object_id zero). */
+struct attempts {
+    uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
+    uint64_t count, last_ms;
+};
+struct keymgr_grants {
+    uint64_t made;
+    struct grant grant[LIMIT_GRANTS];
+    struct attempts attempts[LIMIT_KEY_ATTEMPTS];
+};
+
+enum err keymgr_grants_open(struct keymgr_grants **out)
+{
+    *out = calloc(1, sizeof **out);
+    return *out == NULL ? ERR_NOMEM : ERR_OK;
+}
+
+void keymgr_grants_clear(struct keymgr_grants *g)
+{
+    bytes_wipe(g->grant, sizeof g->grant);
+    bytes_wipe(g->attempts, sizeof g->attempts);
+}
+
+void keymgr_grants_close(struct keymgr_grants *g)
+{
+    if (g != NULL) {
+        bytes_wipe(g, sizeof *g);
+        free(g);
+    }
+}
+
+/* Keyring ids are random. */
+static uint64_t owner_of(const uint8_t keyring_id[ID_SIZE])
+{
+    return get_u64(keyring_id);
+}
+
+/* -- authorizations ------------------------------------------------------------------ */
+
+/* Where none is free a keyring gives one up that has the most. */
+static unsigned place_for(const struct keymgr_grants *g, uint64_t now_ms)
+{
+    struct keymgr_share share[LIMIT_GRANTS];
+    for (unsigned i = 0; i < LIMIT_GRANTS; i++) {
+        const struct grant *x = &g->grant[i];
+        if (x->kind == 0 || now_ms >= x->until_ms) {
+            return i;
+        }
+        share[i] = (struct keymgr_share){ owner_of(x->keyring_id), x->made };
+    }
+    return keymgr_share_victim(share, LIMIT_GRANTS);
+}
+
+enum err keymgr_grants_make(struct keymgr_grants *g,
+                            const struct keymgr_grant_of *of,
+                            uint64_t now_ms,
+                            uint8_t id[KEYMGR_GRANT_ID])
+{
+    const unsigned place = place_for(g, now_ms);
+    struct grant *x = &g->grant[place];
+    bytes_wipe(x, sizeof *x);
+    put_u16(x->id, (uint16_t)place);
+    memcpy(x->id + 2, of->core_id, MARK);
+    TRY(crypt_random(x->id + RANDOMNESS_AT, KEYMGR_GRANT_ID - RANDOMNESS_AT));
+    memcpy(x->keyring_id, of->keyring_id, ID_SIZE);
+    memcpy(x->family, of->family, ID_SIZE);
+    memcpy(x->object_id, of->object_id, ID_SIZE);
+    x->kind = of->kind;
+    x->until_ms = now_ms + (of->kind == KEYMGR_GRANT_KEY ? GRANT_MS : GRANT_ONCE_MS);
+    x->made = ++g->made;
+    memcpy(id, x->id, KEYMGR_GRANT_ID);
+    return ERR_OK;
+}
+
+static bool same(const uint8_t *a, const uint8_t *b, size_t size)
+{
+    return bytes_equal(bytes_of(a, size), bytes_of(b, size));
+}
+
+/* NULL: not here, or of another login. */
+static struct grant *find(struct keymgr_grants *g,
+                          const struct keymgr_grant_of *of,
+                          const uint8_t id[KEYMGR_GRANT_ID])
+{
+    const unsigned place = get_u16(id);
+    struct grant *x = place < LIMIT_GRANTS ? &g->grant[place] : NULL;
+    if (x == NULL || x->kind == 0 ||
+        !secret_equal(bytes_of(x->id, KEYMGR_GRANT_ID), bytes_of(id, KEYMGR_GRANT_ID)) ||
+        !same(x->family, of->family, ID_SIZE) || !same(x->keyring_id, of->keyring_id, ID_SIZE)) {
+        return NULL;
+    }
+    return x;
+}
+
+enum err keymgr_grants_use(struct keymgr_grants *g,
+                           const struct keymgr_grant_of *of,
+                           const uint8_t id[KEYMGR_GRANT_ID],
+                           uint64_t now_ms)
+{
+    struct grant *x;
+    if (!same(id + 2, of->core_id, MARK)) {
+        return ERR_KEY_AUTH_ELSEWHERE;
+    }
+    x = find(g, of, id);
+    if (x == NULL || x->kind != of->kind || !same(x->object_id, of->object_id, ID_SIZE) ||
+        now_ms >= x->until_ms) {
+        return ERR_KEY_AUTH;
+    }
+    if (x->kind != KEYMGR_GRANT_KEY) {
+        bytes_wipe(x, sizeof *x);
+    }
+    return ERR_OK;
+}
+
+enum err keymgr_grants_end(struct keymgr_grants *g,
+                           const struct keymgr_grant_of *of,
+                           const uint8_t id[KEYMGR_GRANT_ID])
+{
+    struct grant *x;
+    if (!same(id + 2, of->core_id, MARK)) {
+        return ERR_KEY_AUTH_ELSEWHERE;
+    }
+    x = find(g, of, id);
+    if (x != NULL) {
+        bytes_wipe(x, sizeof *x);
+    }
+    return ERR_OK;
+}
+
+/* -- attempts -- */
+
+static const uint8_t all_others[ID_SIZE];
+
+static bool is_free(const struct attempts *t, uint64_t now_ms)
+{
+    return t->count == 0 || now_ms - t->last_ms > GRANT_MS;
+}
+
+/* NULL: none that still counts. */
+static struct attempts *find_attempts(struct keymgr_grants *g,
+                                      const uint8_t keyring_id[ID_SIZE],
+                                      const uint8_t object_id[ID_SIZE],
+                                      uint64_t now_ms)
+{
+    for (unsigned i = 0; i < LIMIT_KEY_ATTEMPTS; i++) {
+        struct attempts *t = &g->attempts[i];
+        if (!is_free(t, now_ms) && same(t->object_id, object_id, ID_SIZE) &&
+            same(t->keyring_id, keyring_id, ID_SIZE)) {
+            return t;
+        }
+    }
+    return NULL;
+}
+
+/* The oldest row of the keyring that has the most; what stands for all others of it last. */
+static struct attempts *greediest(struct keymgr_grants *g)
+{
+    struct keymgr_share share[LIMIT_KEY_ATTEMPTS];
+    for (unsigned i = 0; i < LIMIT_KEY_ATTEMPTS; i++) {
+        const struct attempts *t = &g->attempts[i];
+        const bool others = same(t->object_id, all_others, ID_SIZE);
+        share[i] =
+            (struct keymgr_share){ owner_of(t->keyring_id), others ? UINT64_MAX : t->last_ms };
+    }
+    return &g->attempts[keymgr_share_victim(share, LIMIT_KEY_ATTEMPTS)];
+}
+
+/* No count is lost: those of a keyring with many go together, and the highest stands for all. */
+static struct attempts *merge_attempts(struct keymgr_grants *g, uint64_t now_ms)
+{
+    struct attempts *t = greediest(g);
+    struct attempts *others = find_attempts(g, t->keyring_id, all_others, now_ms);
+    if (others == NULL) {
+        memset(t->object_id, 0, ID_SIZE);
+        others = t;
+        t = greediest(g);
+    }
+    if (t == others) {
+        return t; /* one row for each of more keyrings than there can be */
+    }
+    others->count = t->count > others->count ? t->count : others->count;
+    others->last_ms = t->last_ms > others->last_ms ? t->last_ms : others->last_ms;
+    return t;
+}
+
+static struct attempts *take_attempts(struct keymgr_grants *g,
+                                      const struct keymgr_grant_of *of,
+                                      uint64_t now_ms)
+{
+    struct attempts *t = NULL;
+    for (unsigned i = 0; i < LIMIT_KEY_ATTEMPTS && t == NULL; i++) {
+        t = is_free(&g->attempts[i], now_ms) ? &g->attempts[i] : NULL;
+    }
+    t = t != NULL ? t : merge_attempts(g, now_ms);
+    memset(t, 0, sizeof *t);
+    memcpy(t->keyring_id, of->keyring_id, ID_SIZE);
+    memcpy(t->object_id, of->object_id, ID_SIZE);
+    return t;
+}
+
+/* The key's own row, else the one that stands for it. */
+static struct attempts *attempts_of(struct keymgr_grants *g,
+                                    const struct keymgr_grant_of *of,
+                                    uint64_t now_ms)
+{
+    struct attempts *t = find_attempts(g, of->keyring_id, of->object_id, now_ms);
+    return t != NULL ? t : find_attempts(g, of->keyring_id, all_others, now_ms);
+}
+
+enum err keymgr_grants_try(struct keymgr_grants *g,
+                           const struct keymgr_grant_of *of,
+                           uint64_t limit,
+                           uint64_t now_ms)
+{
+    struct attempts *t = attempts_of(g, of, now_ms);
+    t = t != NULL ? t : take_attempts(g, of, now_ms);
+    if (t->count >= limit) {
+        return ERR_PIN_LOCKED;
+    }
+    t->count++;
+    t->last_ms = now_ms;
+    return ERR_OK;
+}
+
+void keymgr_grants_right(struct keymgr_grants *g, const struct keymgr_grant_of *of, uint64_t now_ms)
+{
+    struct attempts *t = attempts_of(g, of, now_ms);
+    if (t != NULL && same(t->object_id, of->object_id, ID_SIZE)) {
+        memset(t, 0, sizeof *t);
+    } else if (t != NULL) {
+        t->count--; /* its own; the others' stay */
+    }
+}

@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The core's life cycle: loading and storing its state, resetting, joining and leaving a cluster,
+ * and authorizing. */
+#include "hsm-sim/core/state/memory.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "base/syserr.h"
+#include "hsm-sim/core/state/annexes.h"
+#include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/shares.h"
+#include "hsm-sim/core/state/ticket_keys.h"
+#include "hsm-sim/core/state/time.h"
+
+#ifdef RINGKEEP_TEST_HOOKS
+#include <stddef.h>
+
+/* Stands right before the SMK set, so that root can tell the canary test
+ * (tests/e2e/secret_leaks.sh) what to look for elsewhere. */
+static const char marker[KEYMGR_MARKER + 1] = "RINGKEEP-TEST-SMK-MARKER-0123456";
+_Static_assert(offsetof(struct keymgr, marker) + KEYMGR_MARKER == offsetof(struct keymgr, set),
+               "the set follows its marker at once");
+#endif
+
+enum core_state keymgr_state_now(const struct keymgr *k)
+{
+    return k->authorized ? CORE_AUTHORIZED : (enum core_state)k->state.state;
+}
+
+enum err keymgr_store(struct keymgr *k)
+{
+    enum err e = keymgr_slots_store(&k->slots, &k->state);
+    k->stored_latest_s = k->state.latest_s;
+    if (e != ERR_OK) {
+        k->broken = true;
+        log_error("%s", syserr_text(e));
+        keymgr_note(k, "state", "the core's state could not be written", e);
+    }
+    return e;
+}
+
+static void deauthorize(struct keymgr *k)
+{
+    k->authorized = false;
+    bytes_wipe(k->cuk, sizeof k->cuk);
+    smk_set_wipe(&k->set);
+    bytes_wipe(k->opener, sizeof k->opener);
+    bytes_wipe(k->lk_pub, sizeof k->lk_pub);
+    bytes_wipe(k->smk_id, sizeof k->smk_id);
+    bytes_wipe(&k->rotation, sizeof k->rotation);
+    k->login_key_s = 0;
+    k->list_version = 0;
+}
+
+static void drop_approvals(struct keymgr *k)
+{
+    secret_drop(&k->drafts);
+    for (unsigned i = 0; i < LIMIT_APPROVAL_GRANTS; i++) {
+        buf_drop(&k->approved[i].ids);
+    }
+}
+
+static void end_logins(struct keymgr *k)
+{
+    keymgr_handles_clear(k->handles);
+    keymgr_grants_clear(k->grants);
+    keymgr_annexes_clear(k);
+    drop_approvals(k);
+    keymgr_proofs_clear(k->proofs);
+}
+
+static void end_all(struct keymgr *k)
+{
+    deauthorize(k);
+    end_logins(k);
+    keymgr_runs_clear(&k->runs);
+}
+
+static enum err derive_own_keys(struct keymgr *k)
+{
+    TRY(ed25519_public(k->state.id_private, k->id_pub));
+    /* Breaking Ed25519 yields the scalar, which is a hash of this seed, but not the seed. */
+    TRY(crypt_hk(bytes_of(k->state.id_private, sizeof k->state.id_private), bytes_of(NULL, 0),
+                 "core-kem", bytes_of(k->state.core_id, ID_SIZE), k->kem_seed, sizeof k->kem_seed));
+    return x25519_public(k->state.ak_private, k->ak_pub);
+}
+
+enum err keymgr_reset(struct keymgr *k, bool keep_policies)
+{
+    const uint64_t now_s = keep_policies ? keymgr_now_s(k) : clock_wall_s(k->clock);
+    const struct policy_set policies = k->state.policy;
+    const uint8_t form = k->state.form;
+    /* A failing audit log does not prevent the erasure. The next key manager begins the new log. */
+    k->broken = k->broken || keymgr_events_end(k) != ERR_OK;
+    end_all(k);
+    bytes_wipe(k->challenge, sizeof k->challenge);
+    bytes_wipe(&k->state, sizeof k->state);
+    k->state.form = form;
+    policy_set_initial(POLICY_OF_HSM, &k->state.policy);
+    if (keep_policies) {
+        k->state.policy = policies;
+    }
+    k->life++;
+    keymgr_time_begin(k, now_s);
+    TRY(crypt_random(k->state.core_id, ID_SIZE));
+    TRY(crypt_random(k->state.id_private, sizeof k->state.id_private));
+    TRY(crypt_random(k->state.ak_private, sizeof k->state.ak_private));
+    TRY(derive_own_keys(k));
+    TRY(keymgr_store(k));
+    TRY(keymgr_store(k));
+    return k->broken ? ERR_OK : keymgr_events_begin(k);
+}
+
+/* The results of comparisons in progress are discarded (login/job.c), so those attempts do not
+ * count. */
+static void drop_attempts(struct keymgr_state *s)
+{
+    for (unsigned role = 1; role < sizeof s->failures; role++) {
+        const bool of_cluster = role == RECORD_PO || role == RECORD_CO;
+        const uint8_t attempts =
+            s->in_flight[role] < s->failures[role] ? s->in_flight[role] : s->failures[role];
+        s->failures[role] = of_cluster ? 0 : (uint8_t)(s->failures[role] - attempts);
+        s->wait_until[role] = of_cluster ? 0 : s->wait_until[role];
+        s->in_flight[role] = 0;
+    }
+}
+
+void keymgr_drop_keys(struct keymgr *k)
+{
+    ped_sweep(k, UINT64_MAX);
+    end_all(k);
+    k->life++;
+}
+
+bool keymgr_is_tampered(const struct keymgr *k)
+{
+    const struct bytes event = keymgr_section_get(&k->state, KEYMGR_SECTION_TAMPER);
+    return event.size != 0 && event.data[0] != 0;
+}
+
+enum err keymgr_leave(struct keymgr *k)
+{
+    struct keymgr_state *s = &k->state;
+    end_all(k);
+    bytes_wipe(s->cluster_id, sizeof s->cluster_id);
+    bytes_wipe(s->domain_id, sizeof s->domain_id);
+    bytes_wipe(s->dk, sizeof s->dk);
+    bytes_wipe(s->membership, sizeof s->membership);
+    bytes_wipe(s->set, sizeof s->set);
+    bytes_wipe(s->renew_for, sizeof s->renew_for);
+    record_wipe(&s->home);
+    bytes_wipe(s->invite, sizeof s->invite);
+    bytes_wipe(s->floor, sizeof s->floor);
+    keymgr_sections_leave(s);
+    s->membership_size = 0;
+    s->lk_version = 0;
+    s->state = CORE_INITIALISED;
+    drop_attempts(s);
+    k->life++;
+    TRY(keymgr_store(k));
+    TRY(keymgr_store(k));
+    return keymgr_events_leave(k);
+}
+
+enum err keymgr_authorize(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], const struct smk_set *set)
+{
+    deauthorize(k);
+    TRY(keymgr_is_tampered(k) ? ERR_TAMPERED : ERR_OK);
+    memcpy(k->cuk, cuk, CRYPT_KEY);
+    k->set = *set;
+    TRY(smk_id(set->primary, k->smk_id));
+    TRY(x25519_public(set->lk_private, k->lk_pub));
+    for (unsigned use = 0; use < SMK_USES; use++) {
+        TRY(smk_opener_make(set, (enum smk_use)use, k->state.cluster_id, &k->opener[use]));
+    }
+    /* Whoever has the previous SMK must not be able to name members or officers with it. */
+    for (unsigned use = 0; use < SMK_USES && smk_set_phase(set) == ROLLOVER_RESEAL; use++) {
+        k->opener[use].count = use == SMK_RECORD ? 2 : 1;
+    }
+    k->authorized = true;
+#ifdef RINGKEEP_TEST_HOOKS
+    memcpy(k->marker, marker, KEYMGR_MARKER);
+#endif
+    return ERR_OK;
+}
+
+enum err keymgr_renew_set(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], struct smk_set *set)
+{
+    uint8_t sealed[SMK_SET_SEALED];
+    TRY(crypt_random(set->tk, CRYPT_KEY));
+    TRY(smk_set_seal(set, cuk, k->state.cluster_id, sealed));
+    memcpy(k->state.set, sealed, sizeof sealed);
+    if (set->lk_version > k->state.lk_version) {
+        k->state.lk_version = set->lk_version;
+    }
+    end_all(k);
+    TRY(keymgr_store(k));
+    keymgr_note(k, "authorize", "new ticket key: all earlier logins are revoked", ERR_OK);
+    return ERR_OK;
+}
+
+enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *m)
+{
+    struct keymgr_state *s = &k->state;
+    uint8_t sealed[SMK_SET_SEALED];
+    if (k->authorized && !keymgr_ticket_key_continues(k, m->set)) {
+        end_logins(k); /* another member has ended them */
+    }
+    TRY(k->authorized ? keymgr_shares_follow(k, m->set) : ERR_OK);
+    TRY(smk_set_seal(m->set, m->cuk, m->cluster_id, sealed));
+    s->state = CORE_MEMBER;
+    memmove(s->cluster_id, m->cluster_id, ID_SIZE);
+    memmove(s->domain_id, m->domain_id, ID_SIZE);
+    memmove(s->dk, m->dk, sizeof s->dk);
+    memcpy(s->set, sealed, sizeof sealed);
+    memmove(&s->home, m->home, sizeof s->home);
+    s->membership_size = m->membership.size;
+    memcpy(s->membership, m->membership.data, m->membership.size);
+    if (m->set->lk_version > s->lk_version) {
+        s->lk_version = m->set->lk_version;
+    }
+    TRY(keymgr_store(k));
+    TRY(m->set->generation != 0 ? keymgr_store(k) : ERR_OK); /* the other slot has older keys */
+    return keymgr_authorize(k, m->cuk, m->set);
+}
+
+/* -- life ------------------------------------------------------------------- */
+
+enum err keymgr_memory_open(struct keymgr *k)
+{
+    TRY(keymgr_handles_open(&k->handles));
+    TRY(keymgr_grants_open(&k->grants));
+    TRY(keymgr_proofs_open(&k->proofs));
+    k->started_s = clock_wall_s(k->clock);
+    const enum err e = keymgr_slots_load(&k->slots, &k->state);
+    if (e == ERR_NOTFOUND) {
+        return keymgr_reset(k, false);
+    }
+    TRY(e);
+    const uint64_t last_alive_s = k->state.latest_s;
+    keymgr_time_begin(k, k->state.latest_s);
+    k->started_s = keymgr_now_s(k);
+    ped_started(k, last_alive_s);
+    return derive_own_keys(k);
+}
+
+void keymgr_memory_close(struct keymgr *k)
+{
+    ped_sweep(k, UINT64_MAX);
+    keymgr_events_close(k);
+    keymgr_handles_close(k->handles);
+    keymgr_grants_close(k->grants);
+    keymgr_annexes_clear(k);
+    drop_approvals(k);
+    keymgr_proofs_close(k->proofs);
+    struct secret memory = k->memory;
+    secret_drop(&memory);
+}

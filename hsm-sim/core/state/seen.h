@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Verifies the replicated data that the daemon presents to the core: keyring records, the cluster
+ * record and the membership list. Each must be authentic, versions never decrease, and one version
+ * has one content. A newer version is on disk before it takes effect. The content check is needed
+ * because cores may produce several successors of a version, of which only one is committed; the
+ * others are equally authentic but may name someone who has since been removed. This module also
+ * issues new keyring records. Key manager thread. */
+#ifndef RINGKEEP_HSM_SIM_CORE_STATE_SEEN_H
+#define RINGKEEP_HSM_SIM_CORE_STATE_SEEN_H
+
+#include "hsm-sim/core/state/answer.h"
+#include "sks/record.h"
+#include "sks/membership/membership.h"
+
+/* Opens a keyring record; its version and epoch are not below the floor. */
+enum err keymgr_record_open(struct keymgr *k, struct bytes sealed, struct record *out) MUST_USE;
+/* The same, and raises the floor on disk, ends handles of an older epoch. */
+enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record *out) MUST_USE;
+/* Checks that a record seen before a password comparison is still the newest. ERR_SEALED,
+ * ERR_LAGGING. */
+enum err keymgr_record_stands(struct keymgr *k, const struct record *r) MUST_USE;
+/* Replies with the record's next version, followed by the id of the keyring's key, by which the
+ * replicated state identifies blobs. */
+enum err keymgr_record_give(struct keymgr *k, struct record *r, struct keymgr_out *out) MUST_USE;
+/* Adopts the replicated cluster record if it is newer than the core's own copy. The core must be
+ * authorized. `sealed` may be empty. */
+enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer) MUST_USE;
+/* The same, and copies the newest cluster record for editing. The caller wipes *out. */
+enum err keymgr_home_edit(struct keymgr *k, struct bytes sealed, struct record *out) MUST_USE;
+/* Replies with the cluster record's next version, which takes effect once it is seen. */
+enum err keymgr_home_give(struct keymgr *k, struct record *r, struct keymgr_out *out) MUST_USE;
+/* Before a newer cluster record is adopted: ends the logins and counts that it outdates. */
+void keymgr_home_follow(struct keymgr *k, const struct record *r);
+/* Verifies a membership list, refuses one older than the highest seen, and stores a newer one.
+ * ERR_SEALED: the list removes this core, whose keys have been erased. */
+enum err keymgr_membership_see(struct keymgr *k,
+                               struct bytes sealed,
+                               struct membership *out) MUST_USE;
+
+#endif

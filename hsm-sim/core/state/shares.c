@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Collects a keyring's shares of other SMKs, for its record, its sessions and restores. */
+#include "hsm-sim/core/state/shares.h"
+
+#include <string.h>
+
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/time.h"
+
+bool keymgr_is_second(const struct keymgr *k, enum rollover_phase phase, const uint8_t id[ID_SIZE])
+{
+    return smk_set_phase(&k->set) == phase &&
+           keymgr_same_id(k->opener[SMK_RECORD].key[1].smk_id, id);
+}
+
+enum err keymgr_shares_of_record(struct keymgr *k, const struct record *r, struct smk_shares *out)
+{
+    const bool is_new = bytes_all_zero(bytes_of(r->smk_id, ID_SIZE));
+    if (keymgr_is_second(k, ROLLOVER_RESEAL, r->smk_id)) {
+        TRY(smk_shares_derive(out, k->set.rollover, r->owner_id, keymgr_now_s(k), k->smk_id));
+    } else if (!is_new && !keymgr_same_id(r->smk_id, k->smk_id)) {
+        return ERR_LAGGING;
+    }
+    return smk_shares_add(out, r->share, r->share_count, k->smk_id);
+}
+
+enum err keymgr_shares_carry(struct keymgr *k, struct record *r)
+{
+    SMK_SHARES_SCOPED shares = { 0 };
+    TRY(keymgr_shares_of_record(k, r, &shares));
+    return smk_shares_store(&shares, k->smk_id, r);
+}
+
+/* No application has a login without a client key. */
+static bool restores(const struct keymgr_backup *b, const struct keymgr_handle *h)
+{
+    return b->shares.count > 0 && h->role == RECORD_KRCO &&
+           keymgr_same_id(b->keyring_id, h->ticket.keyring_id) &&
+           bytes_all_zero(bytes_of(h->ticket.client_spki, sizeof h->ticket.client_spki));
+}
+
+enum err keymgr_shares_of_session(struct keymgr *k,
+                                  const struct keymgr_handle *h,
+                                  struct smk_shares *out)
+{
+    const struct keymgr_floor *f = keymgr_floor_find(&k->state, h->ticket.keyring_id);
+    const struct keymgr_backup *b = &k->runs.backup;
+    enum err e =
+        restores(b, h) ? smk_shares_add(out, b->shares.share, b->shares.count, k->smk_id) : ERR_OK;
+    if (e == ERR_OK && k->set.count == 2) {
+        e = smk_shares_derive(out, k->set.rollover, h->ticket.keyring_id, ROLLOVER_NEVER,
+                              k->smk_id);
+    }
+    if (e == ERR_OK && f != NULL) {
+        e = smk_shares_add(out, f->share, f->share_count, k->smk_id);
+    }
+    return e == ERR_SMK_SHARES ? ERR_OK : e; /* only in a restore, which needs just the backup's */
+}
+
+enum err keymgr_shares_of_backup(struct keymgr *k,
+                                 struct bytes sealed,
+                                 struct record *r,
+                                 struct smk_shares *out)
+{
+    const struct smk_set *set = k->runs.backup.set.count != 0 ? &k->runs.backup.set : &k->set;
+    __attribute__((cleanup(smk_opener_wipe))) struct smk_opener opener = { 0 };
+    struct blob_record_header h;
+    const uint64_t now = keymgr_now_s(k);
+    TRY(blob_record_parse(sealed, BLOB_RECORD, &h));
+    TRY(smk_opener_make(set, SMK_RECORD, k->state.cluster_id, &opener));
+    TRY(record_open(sealed, BLOB_RECORD, h.owner_id, &opener, r));
+    TRY(smk_shares_derive(out, set->primary, h.owner_id, now, k->smk_id));
+    if (!keymgr_same_id(h.smk_id, opener.key[0].smk_id)) {
+        TRY(smk_shares_derive(out, set->rollover, h.owner_id, now, k->smk_id));
+    }
+    smk_set_wipe(&k->runs.backup.set);
+    return smk_shares_add(out, r->share, r->share_count, k->smk_id);
+}
+
+static bool holds(const struct smk_set *s, const uint8_t smk[CRYPT_KEY])
+{
+    return secret_equal(bytes_of(s->primary, CRYPT_KEY), bytes_of(smk, CRYPT_KEY)) ||
+           secret_equal(bytes_of(s->rollover, CRYPT_KEY), bytes_of(smk, CRYPT_KEY));
+}
+
+/* For a keyring whose resealed record has not been shown to this core yet. */
+static enum err keep_previous(struct keymgr *k, struct keymgr_floor *f)
+{
+    SMK_SHARES_SCOPED shares = { 0 };
+    TRY(smk_shares_derive(&shares, k->set.rollover, f->keyring_id, keymgr_now_s(k), k->smk_id));
+    TRY(smk_shares_add(&shares, f->share, f->share_count, k->smk_id));
+    if (shares.count > SMK_SHARES) {
+        keymgr_handles_end_epoch(k->handles, f->keyring_id, UINT64_MAX);
+        return ERR_OK;
+    }
+    memcpy(f->share, shares.share, sizeof f->share);
+    f->share_count = (uint8_t)shares.count;
+    return ERR_OK;
+}
+
+/* A client whose handle has ended opens another with its ticket, which shows the newest record. */
+enum err keymgr_shares_follow(struct keymgr *k, const struct smk_set *next)
+{
+    if (!holds(next, k->set.primary)) {
+        keymgr_handles_clear(k->handles);
+        return ERR_OK;
+    }
+    if (smk_set_phase(&k->set) != ROLLOVER_RESEAL || holds(next, k->set.rollover)) {
+        return ERR_OK;
+    }
+    for (struct keymgr_floor *f = k->state.floor; f < k->state.floor + LIMIT_KEYRING_FLOORS; f++) {
+        const bool served = !bytes_all_zero(bytes_of(f->smk_id, ID_SIZE));
+        TRY(served && !keymgr_same_id(f->smk_id, k->smk_id) ? keep_previous(k, f) : ERR_OK);
+    }
+    return ERR_OK;
+}

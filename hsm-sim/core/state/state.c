@@ -1,0 +1,737 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The core's persistent state: the body format, the two slots, floors and invitations.
+ * Key manager thread only.
+ *
+ * Version 3, that of release 1, lacks the renewal member id and the digests and salts in the
+ * floors. A state that was read in version 3 is written in version 3 until no release 1 member is
+ * left, so that a member can be downgraded.
+ *
+ * Body, little-endian, in order:
+ *   u32 version, u8 state, u8 label size, label 32, core id 16, ID 32, AK 32,
+ *   HSM SO row 112 (zero while uninitialized), Auditor's row 112 (zero: none),
+ *   u32 HSM policies {number u8, value u32}, failures of roles 1..4 (4), their
+ *   wait_until u64 (4), lk_version u64, latest time u64, uses u64,
+ *   as member: cluster id 16, domain id 16, DK 32, set, home record, u32 size of the
+ *   membership list, the list, id of the member whose removal renews the keys 16;
+ *   u32 invites {id 16, expiry u64, spent u8, failures u8},
+ *   u32 floors {keyring 16, version u64, epoch u64, used u64, failures 4,
+ *   wait_until u64 (4), SHA-256 of the sealed record 32, salts 8 (4)}
+ *   in version 5: u32 sections (at least 1) {number u8, ascending; u32 size, not 0; content}
+ * Home record:
+ *   version u64, epoch u64, cuk_id 16, state u8, mode u8, policies u8
+ *   {number u8, value u32}, rows u8 {112}; with HOME_HAS_ANNEX in that count, u32 size and the
+ * annex */
+#include "hsm-sim/core/state/state.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stddef.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/syserr.h"
+#include "hsm-sim/limits.h"
+
+#define BODY_MAX ((size_t)1024 * 1024)
+#define BODY_FIXED (16384u + LIMIT_ANNEX) /* all but the lists; room() asserts it */
+#define FLOOR_SIZE 140u
+#define INVITE_SIZE 26u
+#define SECTION_HEAD 5u
+#define HOME_MAX (36u + 5u * RECORD_POLICIES + RECORD_ROLES * RECORD_ROW + 4u + LIMIT_ANNEX)
+#define HOME_HAS_ANNEX 0x80u
+
+_Static_assert(LIMIT_KEYRING_FLOORS *FLOOR_SIZE + KEYMGR_INVITES * INVITE_SIZE + BODY_FIXED +
+                       sizeof(struct keymgr_sections) + KEYMGR_SECTIONS <
+                   BODY_MAX,
+               "a full state fits its slot");
+
+/* -- writing and reading ---------------------------------------------------- */
+
+struct writer {
+    uint8_t *at;
+    size_t left;
+};
+
+static uint8_t *room(struct writer *w, size_t size)
+{
+    assert(size <= w->left);
+    uint8_t *at = w->at;
+    w->at += size;
+    w->left -= size;
+    return at;
+}
+
+static void write_bytes(struct writer *w, const void *data, size_t size)
+{
+    memcpy(room(w, size), data, size);
+}
+
+static void write_u8(struct writer *w, uint8_t v)
+{
+    *room(w, 1) = v;
+}
+
+static void write_u32(struct writer *w, uint32_t v)
+{
+    put_u32(room(w, 4), v);
+}
+
+static void write_u64(struct writer *w, uint64_t v)
+{
+    put_u64(room(w, 8), v);
+}
+
+struct reader {
+    const uint8_t *at;
+    size_t left;
+    bool bad;
+};
+
+/* Zeros where the input is short; `bad` tells. */
+static const uint8_t *take(struct reader *r, size_t size)
+{
+    static const uint8_t zeros[LIMIT_ANNEX] = { 0 };
+    assert(size <= sizeof zeros);
+    if (r->bad || r->left < size) {
+        r->bad = true;
+        return zeros;
+    }
+    const uint8_t *at = r->at;
+    r->at += size;
+    r->left -= size;
+    return at;
+}
+
+static void read_bytes(struct reader *r, void *out, size_t size)
+{
+    memcpy(out, take(r, size), size);
+}
+
+static uint8_t read_u8(struct reader *r)
+{
+    return *take(r, 1);
+}
+
+static uint32_t read_u32(struct reader *r)
+{
+    return get_u32(take(r, 4));
+}
+
+static uint64_t read_u64(struct reader *r)
+{
+    return get_u64(take(r, 8));
+}
+
+static void write_times(struct writer *w, const uint64_t *times, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        write_u64(w, times[i]);
+    }
+}
+
+static void read_times(struct reader *r, uint64_t *out, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        out[i] = read_u64(r);
+    }
+}
+
+/* A count that must not pass its bound. */
+static uint32_t read_count(struct reader *r, uint32_t limit)
+{
+    uint32_t count = read_u32(r);
+    r->bad = r->bad || count > limit;
+    return r->bad ? 0 : count;
+}
+
+/* -- sections --------------------------------------------------------------- */
+
+static const struct {
+    size_t offset;
+    uint32_t largest;
+    uint8_t number;
+    enum { SCOPE_CORE, SCOPE_CLUSTER } scope;
+} sections[KEYMGR_SECTIONS] = {
+#define SECTION(name, number, largest, scope)                                                      \
+    { offsetof(struct keymgr_sections, of_##name), largest, number, SCOPE_##scope },
+#include "hsm-sim/core/state/sections.def"
+#undef SECTION
+};
+
+struct bytes keymgr_section_get(const struct keymgr_state *s, enum keymgr_section which)
+{
+    return bytes_of((const uint8_t *)&s->sections + sections[which].offset,
+                    s->sections.size[which]);
+}
+
+void keymgr_section_set(struct keymgr_state *s, enum keymgr_section which, struct bytes content)
+{
+    uint8_t *at = (uint8_t *)&s->sections + sections[which].offset;
+    assert(content.size <= sections[which].largest);
+    if (content.size != 0) {
+        memmove(at, content.data, content.size);
+    }
+    bytes_wipe(at + content.size, sections[which].largest - content.size);
+    s->sections.size[which] = (uint32_t)content.size;
+}
+
+void keymgr_sections_leave(struct keymgr_state *s)
+{
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        if (sections[i].scope == SCOPE_CLUSTER) {
+            keymgr_section_set(s, (enum keymgr_section)i, bytes_of(NULL, 0));
+        }
+    }
+}
+
+static uint32_t count_sections(const struct keymgr_state *s)
+{
+    uint32_t count = 0;
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        count += s->sections.size[i] != 0;
+    }
+    return count;
+}
+
+static void write_sections(struct writer *w, const struct keymgr_state *s)
+{
+    write_u32(w, count_sections(s));
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        const struct bytes content = keymgr_section_get(s, (enum keymgr_section)i);
+        assert(i == 0 || sections[i - 1].number < sections[i].number);
+        if (content.size != 0) {
+            write_u8(w, sections[i].number);
+            write_u32(w, (uint32_t)content.size);
+            write_bytes(w, content.data, content.size);
+        }
+    }
+}
+
+/* An unknown section may carry a restriction, so it makes the state unreadable. */
+static void read_sections(struct reader *r, struct keymgr_state *out)
+{
+    const uint32_t count = read_count(r, KEYMGR_SECTIONS);
+    for (unsigned i = 0; i < KEYMGR_SECTIONS && !r->bad && r->left != 0; i++) {
+        if (r->at[0] != sections[i].number) {
+            continue;
+        }
+        (void)read_u8(r);
+        const uint32_t size = read_count(r, sections[i].largest);
+        r->bad = r->bad || size == 0 || size > r->left;
+        if (!r->bad) {
+            keymgr_section_set(out, (enum keymgr_section)i, bytes_of(r->at, size));
+            r->at += size;
+            r->left -= size;
+        }
+    }
+    r->bad = r->bad || count == 0 || count != count_sections(out);
+}
+
+/* -- parts of the body ------------------------------------------------------ */
+
+static void write_row(struct writer *w, const struct record_row *row)
+{
+    record_row_encode(row, room(w, RECORD_ROW));
+}
+
+static void read_row(struct reader *r, struct record_row *out)
+{
+    uint8_t row[RECORD_ROW];
+    read_bytes(r, row, sizeof row);
+    r->bad = r->bad || record_row_decode(row, out) != ERR_OK;
+    bytes_wipe(row, sizeof row);
+}
+
+static void write_auditor(struct writer *w, const struct keymgr_state *s)
+{
+    if (s->auditor.role != 0) {
+        write_row(w, &s->auditor);
+    } else {
+        memset(room(w, RECORD_ROW), 0, RECORD_ROW);
+    }
+}
+
+static void read_auditor(struct reader *r, struct keymgr_state *out)
+{
+    const uint8_t *row = take(r, RECORD_ROW);
+    if (!bytes_all_zero(bytes_of(row, RECORD_ROW))) {
+        r->bad = r->bad || record_row_decode(row, &out->auditor) != ERR_OK ||
+                 out->auditor.role != RECORD_AUDITOR;
+    }
+}
+
+/* Only what differs from a new core's. */
+static void write_policies(struct writer *w, const struct policy_set *set)
+{
+    struct policy_set initial;
+    uint8_t *count = room(w, 4);
+    uint32_t n = 0;
+    policy_set_initial(POLICY_OF_HSM, &initial);
+    for (unsigned i = 0; i < POLICY_NUMBERS; i++) {
+        if (set->value[i] != initial.value[i]) {
+            write_u8(w, (uint8_t)i);
+            write_u32(w, set->value[i]);
+            n++;
+        }
+    }
+    put_u32(count, n);
+}
+
+static void read_policies(struct reader *r, struct policy_set *out)
+{
+    uint32_t n = read_count(r, POLICY_NUMBERS);
+    policy_set_initial(POLICY_OF_HSM, out);
+    for (uint32_t i = 0; !r->bad && i < n; i++) {
+        unsigned number = read_u8(r);
+        uint32_t value = read_u32(r);
+        r->bad = r->bad || policy_check(POLICY_OF_HSM, number, value, NULL) != ERR_OK;
+        if (!r->bad) {
+            out->value[number] = value;
+        }
+    }
+}
+
+static void write_home(struct writer *w, const struct record *home)
+{
+    write_u64(w, home->version);
+    write_u64(w, home->epoch);
+    write_bytes(w, home->kk_id, ID_SIZE);
+    write_u8(w, home->state);
+    write_u8(w, home->identity_mode);
+    write_u8(w, home->policy_count);
+    for (unsigned i = 0; i < home->policy_count; i++) {
+        write_u8(w, home->policy[i].number);
+        write_u32(w, home->policy[i].value);
+    }
+    write_u8(w, (uint8_t)(home->row_count | (home->annex.size > 0 ? HOME_HAS_ANNEX : 0)));
+    for (unsigned i = 0; i < home->row_count; i++) {
+        write_row(w, &home->row[i]);
+    }
+    if (home->annex.size > 0) {
+        write_u32(w, (uint32_t)home->annex.size);
+        write_bytes(w, home->annex.data, home->annex.size);
+    }
+}
+
+bool keymgr_state_same_home(const struct record *a, const struct record *b)
+{
+    uint8_t said[2][HOME_MAX] = { { 0 } };
+    struct writer w[2] = { { said[0], HOME_MAX }, { said[1], HOME_MAX } };
+    write_home(&w[0], a);
+    write_home(&w[1], b);
+    const bool same = secret_equal(bytes_of(said[0], HOME_MAX), bytes_of(said[1], HOME_MAX));
+    bytes_wipe(said, sizeof said);
+    return same;
+}
+
+static void read_home(struct reader *r, const uint8_t cluster_id[ID_SIZE], struct record *out)
+{
+    out->kind = BLOB_CLUSTER_RECORD;
+    memcpy(out->owner_id, cluster_id, ID_SIZE);
+    out->version = read_u64(r);
+    out->epoch = read_u64(r);
+    read_bytes(r, out->kk_id, ID_SIZE);
+    out->state = read_u8(r);
+    out->identity_mode = read_u8(r);
+    out->policy_count = read_u8(r);
+    r->bad = r->bad || out->policy_count > RECORD_POLICIES;
+    for (unsigned i = 0; !r->bad && i < out->policy_count; i++) {
+        out->policy[i].number = read_u8(r);
+        out->policy[i].value = read_u32(r);
+    }
+    const unsigned rows = read_u8(r);
+    out->row_count = (uint8_t)(rows & ~HOME_HAS_ANNEX);
+    r->bad = r->bad || out->row_count > RECORD_ROLES;
+    for (unsigned i = 0; !r->bad && i < out->row_count; i++) {
+        read_row(r, &out->row[i]);
+    }
+    out->annex.size = 0;
+    if ((rows & HOME_HAS_ANNEX) != 0) {
+        const size_t size = read_count(r, LIMIT_ANNEX);
+        const enum err e = annex_decode(bytes_of(take(r, size), size), &out->annex);
+        r->bad = r->bad || size == 0 || e != ERR_OK;
+    }
+}
+
+static uint32_t form_of(const struct keymgr_state *s)
+{
+    if (count_sections(s) != 0) {
+        return KEYMGR_FORM_SECTIONS;
+    }
+    return s->form != 0 ? s->form : KEYMGR_FORM_2;
+}
+
+static void write_member(struct writer *w, const struct keymgr_state *s)
+{
+    write_bytes(w, s->cluster_id, ID_SIZE);
+    write_bytes(w, s->domain_id, ID_SIZE);
+    write_bytes(w, s->dk, sizeof s->dk);
+    write_bytes(w, s->set, sizeof s->set);
+    write_home(w, &s->home);
+    write_u32(w, (uint32_t)s->membership_size);
+    write_bytes(w, s->membership, s->membership_size);
+    if (form_of(s) >= KEYMGR_FORM_2) {
+        write_bytes(w, s->renew_for, sizeof s->renew_for);
+    }
+}
+
+static void read_member(struct reader *r, struct keymgr_state *out)
+{
+    struct membership membership;
+    read_bytes(r, out->cluster_id, ID_SIZE);
+    read_bytes(r, out->domain_id, ID_SIZE);
+    read_bytes(r, out->dk, sizeof out->dk);
+    read_bytes(r, out->set, sizeof out->set);
+    read_home(r, out->cluster_id, &out->home);
+    out->membership_size = read_count(r, LIMIT_MEMBERSHIP);
+    read_bytes(r, out->membership, out->membership_size);
+    if (out->form >= KEYMGR_FORM_2) {
+        read_bytes(r, out->renew_for, sizeof out->renew_for);
+    }
+    r->bad = r->bad || keymgr_state_membership(out, &membership) != ERR_OK;
+}
+
+static void write_lists(struct writer *w, const struct keymgr_state *s)
+{
+    uint8_t *count = room(w, 4);
+    uint32_t n = 0;
+    for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
+        const struct keymgr_invite *v = &s->invite[i];
+        if (v->expiry != 0) {
+            write_bytes(w, v->invite_id, ID_SIZE);
+            write_u64(w, v->expiry);
+            write_u8(w, v->spent);
+            write_u8(w, v->failures);
+            n++;
+        }
+    }
+    put_u32(count, n);
+    count = room(w, 4);
+    n = 0;
+    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
+        const struct keymgr_floor *f = &s->floor[i];
+        if (f->used != 0) {
+            write_bytes(w, f->keyring_id, ID_SIZE);
+            write_u64(w, f->version);
+            write_u64(w, f->epoch);
+            write_u64(w, f->used);
+            write_bytes(w, f->failures, sizeof f->failures);
+            write_times(w, f->wait_until, KEYMGR_KEYRING_ROLES);
+            if (form_of(s) >= KEYMGR_FORM_2) {
+                write_bytes(w, f->digest, sizeof f->digest);
+                write_bytes(w, f->salt, sizeof f->salt);
+            }
+            n++;
+        }
+    }
+    put_u32(count, n);
+}
+
+static void read_lists(struct reader *r, struct keymgr_state *out)
+{
+    uint32_t n = read_count(r, KEYMGR_INVITES);
+    for (uint32_t i = 0; !r->bad && i < n; i++) {
+        struct keymgr_invite *v = &out->invite[i];
+        read_bytes(r, v->invite_id, ID_SIZE);
+        v->expiry = read_u64(r);
+        v->spent = read_u8(r);
+        v->failures = read_u8(r);
+        r->bad = r->bad || v->expiry == 0 || v->spent > 1;
+    }
+    n = read_count(r, LIMIT_KEYRING_FLOORS);
+    for (uint32_t i = 0; !r->bad && i < n; i++) {
+        struct keymgr_floor *f = &out->floor[i];
+        read_bytes(r, f->keyring_id, ID_SIZE);
+        f->version = read_u64(r);
+        f->epoch = read_u64(r);
+        f->used = read_u64(r);
+        read_bytes(r, f->failures, sizeof f->failures);
+        read_times(r, f->wait_until, KEYMGR_KEYRING_ROLES);
+        if (out->form >= KEYMGR_FORM_2) {
+            read_bytes(r, f->digest, sizeof f->digest);
+            read_bytes(r, f->salt, sizeof f->salt);
+        }
+        r->bad = r->bad || f->used == 0 || f->used > out->uses;
+    }
+}
+
+/* Locked memory is taken and wiped for what there is, not for the most there can be. */
+static size_t body_bound(const struct keymgr_state *s)
+{
+    size_t size = BODY_FIXED;
+    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
+        size += s->floor[i].used != 0 ? FLOOR_SIZE : 0;
+    }
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        size += SECTION_HEAD + s->sections.size[i];
+    }
+    return size + (size_t)KEYMGR_INVITES * INVITE_SIZE;
+}
+
+enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out)
+{
+    SECRET_SCOPED body = { 0 };
+    TRY(secret_alloc(&body, body_bound(s)));
+    struct writer w = { body.data, body.size };
+    write_u32(&w, form_of(s));
+    write_u8(&w, s->state);
+    write_u8(&w, s->label_size);
+    write_bytes(&w, s->label, sizeof s->label);
+    write_bytes(&w, s->core_id, ID_SIZE);
+    write_bytes(&w, s->id_private, sizeof s->id_private);
+    write_bytes(&w, s->ak_private, sizeof s->ak_private);
+    if (s->state >= CORE_INITIALISED) {
+        write_row(&w, &s->so);
+    } else {
+        memset(room(&w, RECORD_ROW), 0, RECORD_ROW);
+    }
+    write_auditor(&w, s);
+    write_policies(&w, &s->policy);
+    write_bytes(&w, s->failures + 1, sizeof s->failures - 1);
+    write_times(&w, s->wait_until + 1, 4);
+    write_u64(&w, s->lk_version);
+    write_u64(&w, s->latest_s);
+    write_u64(&w, s->uses);
+    if (s->state >= CORE_MEMBER) {
+        write_member(&w, s);
+    }
+    write_lists(&w, s);
+    if (form_of(s) == KEYMGR_FORM_SECTIONS) {
+        write_sections(&w, s);
+    }
+    body.size -= w.left;
+    *out = secret_take(&body);
+    return ERR_OK;
+}
+
+enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
+{
+    struct reader r = { body.data, body.size, false };
+    const uint32_t form = read_u32(&r);
+    bool ok = form >= KEYMGR_FORM_1 && form <= KEYMGR_FORM_SECTIONS;
+    out->form = form == KEYMGR_FORM_1 ? KEYMGR_FORM_1 : KEYMGR_FORM_2;
+    out->state = read_u8(&r);
+    out->label_size = read_u8(&r);
+    ok = ok && out->state <= CORE_MEMBER && out->label_size <= LIMIT_LABEL;
+    read_bytes(&r, out->label, sizeof out->label);
+    read_bytes(&r, out->core_id, ID_SIZE);
+    read_bytes(&r, out->id_private, sizeof out->id_private);
+    read_bytes(&r, out->ak_private, sizeof out->ak_private);
+    if (ok && out->state >= CORE_INITIALISED) {
+        read_row(&r, &out->so);
+    } else {
+        ok = ok && bytes_all_zero(bytes_of(take(&r, RECORD_ROW), RECORD_ROW));
+    }
+    read_auditor(&r, out);
+    read_policies(&r, &out->policy);
+    read_bytes(&r, out->failures + 1, sizeof out->failures - 1);
+    read_times(&r, out->wait_until + 1, 4);
+    out->lk_version = read_u64(&r);
+    out->latest_s = read_u64(&r);
+    out->uses = read_u64(&r);
+    if (ok && out->state >= CORE_MEMBER) {
+        read_member(&r, out);
+    }
+    read_lists(&r, out);
+    bytes_wipe(&out->sections, sizeof out->sections);
+    if (form == KEYMGR_FORM_SECTIONS) {
+        read_sections(&r, out);
+    }
+    return ok && !r.bad && r.left == 0 ? ERR_OK : ERR_CORRUPT;
+}
+
+/* -- slots ------------------------------------------------------------------ */
+
+static enum err read_file(int fd, struct buf *out)
+{
+    uint8_t *at = NULL;
+    ssize_t got = 0;
+    do {
+        TRY(buf_reserve(out, 65536, SMK_SLOT_MAX, &at));
+        got = pread(fd, at, 65536, (off_t)out->size);
+        if (got < 0 && errno != EINTR) {
+            return syserr("read core/state.*");
+        }
+        out->size += got > 0 ? (size_t)got : 0;
+    } while (got != 0);
+    return ERR_OK;
+}
+
+static enum err write_file(int fd, struct bytes data)
+{
+    size_t done = 0;
+    while (done < data.size) {
+        ssize_t n = pwrite(fd, data.data + done, data.size - done, (off_t)done);
+        if (n < 0 && errno != EINTR) {
+            return syserr("write core/state.*");
+        }
+        done += n > 0 ? (size_t)n : 0;
+    }
+    const bool good = ftruncate(fd, (off_t)data.size) == 0 && fdatasync(fd) == 0;
+    return good ? ERR_OK : syserr("write core/state.*");
+}
+
+/* Opens one slot file; *empty where there is nothing in it. */
+static enum err open_slot(const struct keymgr_slots *slots,
+                          unsigned file,
+                          bool *empty,
+                          uint64_t *sequence,
+                          struct secret *body)
+{
+    BUF_SCOPED slot = { 0 };
+    uint8_t core_id[ID_SIZE];
+    uint8_t stk[CRYPT_KEY];
+    TRY(read_file(slots->fd[file], &slot));
+    *empty = slot.size == 0;
+    if (*empty) {
+        return ERR_NOTFOUND;
+    }
+    TRY(smk_slot_core_id(buf_bytes(&slot), core_id));
+    TRY(smk_state_key(slots->mtk, core_id, stk));
+    enum err e = smk_slot_open(buf_bytes(&slot), stk, core_id, sequence, body);
+    bytes_wipe(stk, sizeof stk);
+    if (e == ERR_OK && smk_slot_file(*sequence) != file) {
+        secret_drop(body);
+        return ERR_CORRUPT;
+    }
+    return e;
+}
+
+enum err keymgr_slots_load(struct keymgr_slots *slots, struct keymgr_state *out)
+{
+    SECRET_SCOPED first = { 0 };
+    SECRET_SCOPED second = { 0 };
+    struct secret *body[2] = { &first, &second };
+    uint64_t sequence[2] = { 0, 0 };
+    bool empty[2] = { false, false };
+    enum err e[2];
+    for (unsigned i = 0; i < 2; i++) {
+        e[i] = open_slot(slots, i, &empty[i], &sequence[i], body[i]);
+        if (e[i] == ERR_IO || e[i] == ERR_NOMEM || e[i] == ERR_CRYPTO) {
+            return e[i];
+        }
+    }
+    if (empty[0] && empty[1]) {
+        return ERR_NOTFOUND;
+    }
+    if (e[0] != ERR_OK && e[1] != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    unsigned best = e[0] != ERR_OK || (e[1] == ERR_OK && sequence[1] > sequence[0]) ? 1 : 0;
+    memset(out, 0, sizeof *out);
+    TRY(keymgr_state_decode(secret_bytes(body[best]), out));
+    slots->sequence = sequence[best];
+    return ERR_OK;
+}
+
+enum err keymgr_slots_store(struct keymgr_slots *slots, const struct keymgr_state *s)
+{
+    SECRET_SCOPED body = { 0 };
+    BUF_SCOPED slot = { 0 };
+    uint8_t stk[CRYPT_KEY];
+    const uint64_t sequence = slots->sequence + 1;
+    TRY(keymgr_state_encode(s, &body));
+    TRY(smk_state_key(slots->mtk, s->core_id, stk));
+    enum err e = smk_slot_seal(stk, s->core_id, sequence, secret_bytes(&body), &slot);
+    bytes_wipe(stk, sizeof stk);
+    TRY(e);
+    TRY(write_file(slots->fd[smk_slot_file(sequence)], buf_bytes(&slot)));
+    slots->sequence = sequence;
+    return ERR_OK;
+}
+
+/* -- floors and invites ----------------------------------------------------- */
+
+struct keymgr_floor *keymgr_floor_find(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE])
+{
+    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
+        struct keymgr_floor *f = &s->floor[i];
+        if (f->used != 0 && keymgr_same_id(f->keyring_id, keyring_id)) {
+            return f;
+        }
+    }
+    return NULL;
+}
+
+static bool floor_is_busy(const struct keymgr_floor *f)
+{
+    return !bytes_all_zero(bytes_of(f->in_flight, sizeof f->in_flight));
+}
+
+static bool reports_more(const struct keymgr_floor *f)
+{
+    return f->share_count != 0 || !bytes_all_zero(bytes_of(f->failures, sizeof f->failures));
+}
+
+/* First those without wrong passwords or shares: there are more floors than keyrings, so these go
+ * with a deleted keyring's floor alone. */
+static bool goes_before(const struct keymgr_floor *a, const struct keymgr_floor *b)
+{
+    const bool more_a = reports_more(a), more_b = reports_more(b);
+    return more_a != more_b ? more_b : a->used < b->used;
+}
+
+struct keymgr_floor *keymgr_floor_use(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE])
+{
+    struct keymgr_floor *f = keymgr_floor_find(s, keyring_id);
+    for (unsigned i = 0; f == NULL && i < LIMIT_KEYRING_FLOORS; i++) {
+        f = s->floor[i].used == 0 ? &s->floor[i] : NULL;
+    }
+    if (f == NULL) {
+        for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
+            struct keymgr_floor *g = &s->floor[i];
+            f = !floor_is_busy(g) && (f == NULL || goes_before(g, f)) ? g : f;
+        }
+        assert(f != NULL); /* LIMIT_SCRYPT_QUEUE bounds the busy ones */
+        memset(f, 0, sizeof *f);
+    }
+    memcpy(f->keyring_id, keyring_id, ID_SIZE);
+    f->used = ++s->uses;
+    return f;
+}
+
+struct keymgr_invite *keymgr_invite_find(struct keymgr_state *s, const uint8_t invite_id[ID_SIZE])
+{
+    for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
+        struct keymgr_invite *v = &s->invite[i];
+        if (v->expiry != 0 && keymgr_same_id(v->invite_id, invite_id)) {
+            return v;
+        }
+    }
+    return NULL;
+}
+
+struct keymgr_invite *keymgr_invite_use(struct keymgr_state *s,
+                                        const uint8_t invite_id[ID_SIZE],
+                                        uint64_t expiry,
+                                        uint64_t now)
+{
+    struct keymgr_invite *v = keymgr_invite_find(s, invite_id);
+    for (unsigned i = 0; v == NULL && i < KEYMGR_INVITES; i++) {
+        v = s->invite[i].expiry <= now ? &s->invite[i] : NULL;
+        if (v != NULL) {
+            *v = (struct keymgr_invite){ .expiry = expiry };
+            memcpy(v->invite_id, invite_id, ID_SIZE);
+        }
+    }
+    return v;
+}
+
+enum err keymgr_state_membership(const struct keymgr_state *s, struct membership *out)
+{
+    struct blob_membership_header h;
+    struct bytes sealed = bytes_of(s->membership, s->membership_size);
+    if (s->membership_size == 0) {
+        return ERR_NOTFOUND;
+    }
+    TRY(blob_membership_parse(sealed, &h));
+    *out = (struct membership){ .version = h.version,
+                                .peer_unseal_window_s = h.peer_unseal_window_s,
+                                .count = h.count };
+    memcpy(out->smk_id, h.smk_id, ID_SIZE);
+    memcpy(out->cluster_id, h.cluster_id, ID_SIZE);
+    for (unsigned i = 0; i < h.count; i++) {
+        blob_membership_row(sealed, i, &out->row[i]);
+    }
+    return keymgr_same_id(h.cluster_id, s->cluster_id) ? ERR_OK : ERR_WRONG_KEY;
+}

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The core's persistent state and its two slots on disk (docs/internals/formats.md 1). The body has
+ * this module's own format and is sealed under STK. Only the key manager includes this header.
+ *
+ * struct keymgr_state holds keys: keep it in secret memory and wipe it. No function here reads a
+ * clock. One thread. */
+#ifndef RINGKEEP_HSM_SIM_CORE_STATE_STATE_H
+#define RINGKEEP_HSM_SIM_CORE_STATE_STATE_H
+
+#include "hsm-sim/limits.h"
+#include "proto/core.h"
+#include "proto/policy.h"
+#include "sks/record.h"
+#include "sks/membership/membership.h"
+#include "sks/smk/smk.h"
+
+#define KEYMGR_INVITES 256u /* invites that this donor has seen; each until it expires */
+#define KEYMGR_KEYRING_ROLES 4u
+#define KEYMGR_SALT 8u
+
+/* Ids and public keys; never secrets. */
+static inline bool keymgr_same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
+{
+    return bytes_equal(bytes_of(a, ID_SIZE), bytes_of(b, ID_SIZE));
+}
+static inline bool keymgr_same_key(const uint8_t a[32], const uint8_t b[32])
+{
+    return bytes_equal(bytes_of(a, 32), bytes_of(b, 32));
+}
+
+/* What this core knows of a keyring that it has served. */
+struct keymgr_floor {
+    uint8_t keyring_id[ID_SIZE];
+    uint64_t version, epoch;
+    uint8_t digest[32]; /* SHA-256 of the sealed record of that version; zero: not known */
+    uint64_t used;      /* order of use; 0: free entry */
+    uint8_t failures[KEYMGR_KEYRING_ROLES];    /* of KRSO, KRCO, LCO, CU, here */
+    uint8_t in_flight[KEYMGR_KEYRING_ROLES];   /* comparisons under way; not on disk */
+    uint64_t wait_until[KEYMGR_KEYRING_ROLES]; /* where a full counter delays; Unix s */
+    /* The first bytes of each row's salt, which tie the failures to a password; zero: unknown. */
+    uint8_t salt[KEYMGR_KEYRING_ROLES][KEYMGR_SALT];
+    /* Shares of other SMKs that seal some of its objects, from its record; not on disk. */
+    uint8_t smk_id[ID_SIZE]; /* that sealed this record */
+    uint8_t share_count;
+    struct record_share share[SMK_SHARES];
+};
+
+/* An invite that was used here, or against which a joiner failed. */
+struct keymgr_invite {
+    uint8_t invite_id[ID_SIZE];
+    uint64_t expiry;
+    uint8_t spent;
+    uint8_t failures;
+};
+
+/* Versions of the body format. Cores of release 1 read only the first. The third is written
+ * only while a section has content, so that an older core refuses the state instead of ignoring
+ * the section. */
+enum keymgr_form { KEYMGR_FORM_1 = 3, KEYMGR_FORM_2 = 4, KEYMGR_FORM_SECTIONS = 5 };
+
+enum keymgr_section {
+#define SECTION(name, number, largest, scope) KEYMGR_SECTION_##name,
+#include "hsm-sim/core/state/sections.def"
+#undef SECTION
+    KEYMGR_SECTIONS
+};
+
+struct keymgr_sections {
+    uint32_t size[KEYMGR_SECTIONS];
+#define SECTION(name, number, largest, scope) uint8_t of_##name[largest];
+#include "hsm-sim/core/state/sections.def"
+#undef SECTION
+};
+
+struct keymgr_state {
+    uint8_t form;  /* enum keymgr_form without sections; zero: KEYMGR_FORM_2 */
+    uint8_t state; /* enum core_state; never AUTHORIZED: that is in memory alone */
+    uint8_t core_id[ID_SIZE], id_private[32], ak_private[32];
+    uint8_t label_size;
+    uint8_t label[LIMIT_LABEL];
+    struct record_row so;      /* HSM SO */
+    struct record_row auditor; /* role 0: there is none yet */
+    struct policy_set policy;  /* of the HSM */
+    uint8_t failures[5];       /* by role 1..4 */
+    uint64_t wait_until[5];    /* no attempt before this time; Unix s */
+    uint8_t in_flight[5];      /* not on disk */
+    /* from MEMBER on */
+    uint8_t cluster_id[ID_SIZE], domain_id[ID_SIZE], dk[CRYPT_KEY];
+    size_t membership_size;
+    uint8_t membership[LIMIT_MEMBERSHIP]; /* sealed; its version is the highest seen */
+    uint8_t set[SMK_SET_SEALED];          /* under CUK */
+    uint8_t renew_for[ID_SIZE]; /* the member whose removal renews TK and LK; zero: none */
+    struct record home;         /* the cluster record */
+    uint64_t lk_version;        /* highest seen */
+    uint64_t latest_s;          /* latest time seen */
+    uint64_t uses;              /* order of use of floors */
+    struct keymgr_invite invite[KEYMGR_INVITES];
+    struct keymgr_floor floor[LIMIT_KEYRING_FLOORS];
+    struct keymgr_sections sections;
+};
+
+/* Empty if absent. Valid until the section is set again. */
+struct bytes keymgr_section_get(const struct keymgr_state *s, enum keymgr_section which);
+/* Changes memory only. The content must fit sections.def; empty content removes the section. */
+void keymgr_section_set(struct keymgr_state *s, enum keymgr_section which, struct bytes content);
+/* Removes the sections that belong to the cluster. */
+void keymgr_sections_leave(struct keymgr_state *s);
+
+/* The body. decode: ERR_CORRUPT for anything that encode would not write. */
+enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out) MUST_USE;
+enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out) MUST_USE;
+
+struct keymgr_slots {
+    int fd[2]; /* borrowed */
+    uint64_t sequence;
+    uint8_t mtk[CRYPT_KEY];
+};
+/* The valid slot of higher sequence. ERR_NOTFOUND: both files are empty.
+ * ERR_CORRUPT: something is there and no slot opens (also under another MTK). */
+enum err keymgr_slots_load(struct keymgr_slots *slots, struct keymgr_state *out) MUST_USE;
+/* Writes the next slot and waits until it is on disk. */
+enum err keymgr_slots_store(struct keymgr_slots *slots, const struct keymgr_state *s) MUST_USE;
+
+/* Floors and invites of a state. */
+struct keymgr_floor *keymgr_floor_find(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE]);
+/* Finds or makes; drops the oldest one without comparisons under way when full. */
+struct keymgr_floor *keymgr_floor_use(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE]);
+struct keymgr_invite *keymgr_invite_find(struct keymgr_state *s, const uint8_t invite_id[ID_SIZE]);
+/* Finds or makes, forgetting expired ones. NULL: full. */
+struct keymgr_invite *keymgr_invite_use(struct keymgr_state *s,
+                                        const uint8_t invite_id[ID_SIZE],
+                                        uint64_t expiry,
+                                        uint64_t now);
+/* True if two cluster records have the same content, whichever core sealed them. */
+bool keymgr_state_same_home(const struct record *a, const struct record *b);
+/* Reads the cleartext part of the stored membership list. ERR_NOTFOUND if there is none yet. */
+enum err keymgr_state_membership(const struct keymgr_state *s, struct membership *out) MUST_USE;
+
+#endif

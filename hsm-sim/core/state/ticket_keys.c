@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Every core derives the next keys from its own and the cluster record, so none is transferred. */
+#include "hsm-sim/core/state/ticket_keys.h"
+
+#include <string.h>
+
+#include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/time.h"
+#include "sks/wipe.h"
+
+#define SET_SCOPED __attribute__((cleanup(smk_set_wipe))) struct smk_set
+
+enum err keymgr_rotation(const struct keymgr *k, struct ca_rotation *out)
+{
+    return ca_rotation_decode(annex_get(&k->state.home.annex, ANNEX_CA), out);
+}
+
+/* False once LK has been replaced, by this rotation or by anything else. */
+static bool is_pending(const struct keymgr *k, struct ca_rotation *r)
+{
+    return keymgr_rotation(k, r) == ERR_OK && get_u32(r->generation) != 0 &&
+           bytes_equal(bytes_of(r->lk_pub, sizeof r->lk_pub),
+                       bytes_of(k->lk_pub, sizeof r->lk_pub));
+}
+
+static bool derive_next(struct keymgr *k, struct ca_rotation *r)
+{
+    SET_SCOPED next = { .count = 0 };
+    if (!is_pending(k, r) ||
+        ca_rotation_next_keys(r, k->state.cluster_id, &k->set, &next) != ERR_OK) {
+        return false;
+    }
+    memcpy(k->rotation.tk, next.tk, CRYPT_KEY);
+    return true;
+}
+
+/* The delay lets every core see the record before a client shows it a new ticket. */
+const uint8_t *keymgr_ticket_key(struct keymgr *k)
+{
+    CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
+    const bool next =
+        derive_next(k, &r) &&
+        (r.phase != CA_OVERLAP || keymgr_now_s(k) >= get_u64(r.started_s) + LIMIT_CA_SPREAD_S);
+    return next ? k->rotation.tk : k->set.tk;
+}
+
+const uint8_t *keymgr_ticket_key_of(struct keymgr *k, struct bytes sealed)
+{
+    CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
+    uint8_t id[ID_SIZE];
+    if (sealed.size < BLOB_PREFIX + ID_SIZE || !derive_next(k, &r)) {
+        return k->set.tk;
+    }
+    const bool old = r.phase == CA_OVERLAP && smk_tk_id(k->set.tk, id) == ERR_OK &&
+                     keymgr_same_id(id, sealed.data + BLOB_PREFIX);
+    return old ? k->set.tk : k->rotation.tk;
+}
+
+enum err keymgr_first_tk_id(const struct keymgr *k, uint8_t out[ID_SIZE])
+{
+    CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
+    TRY(keymgr_rotation(k, &r));
+    TRY(smk_tk_id(k->set.tk, out));
+    if (keymgr_same_id(out, r.tk_id[0]) || keymgr_same_id(out, r.tk_id[1])) {
+        memcpy(out, r.first_tk_id, ID_SIZE);
+    }
+    return ERR_OK;
+}
+
+bool keymgr_ticket_key_continues(struct keymgr *k, const struct smk_set *set)
+{
+    CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
+    const struct bytes tk = bytes_of(set->tk, CRYPT_KEY);
+    return secret_equal(tk, bytes_of(k->set.tk, CRYPT_KEY)) ||
+           (derive_next(k, &r) && r.for_cause == 0 &&
+            secret_equal(tk, bytes_of(k->rotation.tk, CRYPT_KEY)));
+}
+
+enum err keymgr_ticket_keys_settle(struct keymgr *k)
+{
+    CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
+    SET_SCOPED next = { .count = 0 };
+    KEY_SCOPED(cuk);
+    uint8_t list[LIMIT_MEMBERSHIP];
+    if (!is_pending(k, &r) || r.phase == CA_OVERLAP) {
+        return ERR_OK;
+    }
+    const struct keymgr_membership m = { .cluster_id = k->state.cluster_id,
+                                         .domain_id = k->state.domain_id,
+                                         .dk = k->state.dk,
+                                         .cuk = cuk,
+                                         .set = &next,
+                                         .home = &k->state.home,
+                                         .membership = bytes_of(list, k->state.membership_size) };
+    memcpy(cuk, k->cuk, CRYPT_KEY);
+    memcpy(list, k->state.membership, m.membership.size);
+    TRY(ca_rotation_next_keys(&r, k->state.cluster_id, &k->set, &next));
+    TRY(keymgr_become_member(k, &m));
+    k->rotation.in_flight_ms = clock_boot_ms(k->clock) + LIMIT_REQUEST_MS;
+    keymgr_note(k, "rollover", "previous ticket and login keys erased", ERR_OK);
+    return keymgr_store(k); /* the other slot has them too */
+}
+
+bool keymgr_login_key_is_new(const struct keymgr *k)
+{
+    return clock_boot_ms(k->clock) < k->rotation.in_flight_ms;
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Secure transport mode: the state's slots are sealed under a key derived from the MTK and the
+ * transport string, in place of the MTK (docs/internals/tamper-formats.md). */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/crypt/digest.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/tamper/tamper.h"
+
+static enum err derive(const uint8_t mtk[CRYPT_KEY], const char *string, uint8_t out[CRYPT_KEY])
+{
+    return crypt_hk(bytes_of_text(string), bytes_of(mtk, CRYPT_KEY), "transport", bytes_of(NULL, 0),
+                    out, CRYPT_KEY);
+}
+
+static enum err put_verification(const uint8_t key[CRYPT_KEY],
+                                 const struct keymgr_state *s,
+                                 struct control *m)
+{
+    SECRET_SCOPED body = { 0 };
+    uint8_t hash[DIGEST_SIZE], check[8];
+    char hex[2 * sizeof check + 1];
+    TRY(keymgr_state_encode(s, &body));
+    const struct bytes all = secret_bytes(&body);
+    digest_sha256(&all, 1, hash);
+    TRY(crypt_hk(bytes_of(key, CRYPT_KEY), bytes_of(NULL, 0), "transport-check",
+                 bytes_of(hash, sizeof hash), check, sizeof check));
+    (void)hex_from(bytes_of(check, sizeof check), hex);
+    bytes_wipe(m->text, sizeof m->text);
+    (void)snprintf(m->text, sizeof m->text, "%.4s-%.4s-%.4s-%.4s", hex, hex + 4, hex + 8, hex + 12);
+    return ERR_OK;
+}
+
+static enum err store_both(struct keymgr_slots *slots, const struct keymgr_state *s)
+{
+    TRY(keymgr_slots_store(slots, s));
+    return keymgr_slots_store(slots, s);
+}
+
+enum err transport_seal(struct keymgr *k, struct control *m)
+{
+    SECRET_SCOPED key = { 0 };
+    TRY(secret_alloc(&key, CRYPT_KEY));
+    TRY(derive(k->slots.mtk, m->text, key.data));
+    keymgr_events_close(k); /* first, because it may advance the latest time in the state */
+    k->broken = true;
+    TRY(put_verification(key.data, &k->state, m));
+    memcpy(k->slots.mtk, key.data, CRYPT_KEY);
+    return store_both(&k->slots, &k->state);
+}
+
+enum err transport_recover(struct keymgr_slots *slots, struct control *m)
+{
+    SECRET_SCOPED memory = { 0 };
+    struct {
+        struct keymgr_slots sealed;
+        struct keymgr_state state;
+    } *x = NULL;
+    TRY(secret_alloc(&memory, sizeof *x));
+    x = (void *)memory.data;
+    x->sealed = *slots;
+    TRY(derive(slots->mtk, m->text, x->sealed.mtk));
+    const enum err e = keymgr_slots_load(&x->sealed, &x->state);
+    if (e == ERR_CORRUPT) {
+        return keymgr_slots_load(slots, &x->state) == ERR_OK ? ERR_WRONG_STATE : ERR_PIN_INCORRECT;
+    }
+    TRY(e);
+    TRY(put_verification(x->sealed.mtk, &x->state, m));
+    slots->sequence = x->sealed.sequence;
+    return store_both(slots, &x->state);
+}

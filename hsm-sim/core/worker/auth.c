@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Authorizes keys that need more than a login (docs/reference/objects.md): their own authorization
+ * data, or the login's password again for each use. The data arrives in an envelope that only a
+ * core can open. On success this core's key manager stores a 16-byte authorization for one login
+ * and one key, valid for a time or for one use. */
+#include <p11-kit/pkcs11.h>
+#include <string.h>
+
+#include "base/crypt/digest.h"
+#include "hsm-sim/core/worker/policy.h"
+#include "hsm-sim/core/worker/internal.h"
+#include "proto/envelope.h"
+#include "proto/password.h"
+#include "proto/key/template.h"
+#include "sks/attributes.h"
+
+/* What kind of authorization a key takes; 0: none. */
+static unsigned grant_of(const struct key_info *k)
+{
+    const bool each = (k->flags & SEAL_ALWAYS_AUTHENTICATE) != 0;
+    if ((k->flags & SEAL_PKA_ASSIGNED) != 0) {
+        return each ? KEYMGR_GRANT_KEY_ONCE : KEYMGR_GRANT_KEY;
+    }
+    return each ? KEYMGR_GRANT_LOGIN_ONCE : 0;
+}
+
+/* Clients choose object ids, and the id of a key that exists only in a blob is free. An owner's
+ * authorizations and failures therefore belong to the key's value as well, or a key made under the
+ * same id could earn the one and clear the other. */
+static void subject_of(const struct key_use *u, uint8_t out[DIGEST_SIZE])
+{
+    const struct bytes parts[] = { bytes_of(u->opened.header.object_id, ID_SIZE),
+                                   u->info->material };
+    if ((u->info->flags & SEAL_PKA_ASSIGNED) != 0) {
+        digest_sha256(parts, 2, out);
+    } else {
+        memcpy(out, u->opened.header.object_id, ID_SIZE);
+    }
+}
+
+static enum err ask(struct key_use *u, const struct core_request *q, struct core_reply *reply)
+{
+    struct core_request own = *q;
+    uint8_t subject[DIGEST_SIZE];
+    subject_of(u, subject);
+    own.handle = u->keys->handle;
+    own.section[CORE_IN(GRANT, object_id)] = bytes_of(subject, ID_SIZE);
+    return worker_ask(u->worker, &own, reply);
+}
+
+static enum err use_grant(struct key_use *u, unsigned grant, struct bytes authorization)
+{
+    struct core_request q = { .command = CORE_GRANT_USE, .number = grant };
+    struct core_reply reply;
+    if (authorization.size != ID_SIZE) {
+        return ERR_KEY_AUTH;
+    }
+    q.section[CORE_IN(GRANT_USE, authorization)] = authorization;
+    return ask(u, &q, &reply);
+}
+
+enum err worker_auth_use(struct key_use *u, struct bytes authorization)
+{
+    const unsigned grant = grant_of(u->info);
+    return grant == 0 ? ERR_OK : use_grant(u, grant, authorization);
+}
+
+enum err worker_auth_owner(struct key_use *u, struct bytes authorization)
+{
+    if ((u->info->flags & SEAL_PKA_ASSIGNED) == 0) {
+        return ERR_OK;
+    }
+    return use_grant(u, grant_of(u->info), authorization);
+}
+
+/* -- the data ------------------------------------------------------------------------ */
+
+/* *out: in w->material. */
+static enum err open_data(struct key_use *u,
+                          const struct core_request *r,
+                          unsigned purpose,
+                          struct bytes *out)
+{
+    uint8_t list[ENVELOPE_KEY_PURPOSE];
+    size_t size = 0;
+    envelope_key_purpose(purpose, u->opened.header.object_id, list);
+    TRY(worker_envelope_open(u->worker, r->handle, bytes_of(list, sizeof list),
+                             r->section[CORE_IN(KEY_AUTH, challenge)],
+                             r->section[CORE_IN(KEY_AUTH, envelope)], &size));
+    *out = bytes_of(u->worker->material.data, size);
+    return ERR_OK;
+}
+
+static enum err note_try(struct key_use *u, unsigned what)
+{
+    struct core_reply reply;
+    struct core_request q = { .command = CORE_KEY_TRY,
+                              .number = what,
+                              .mechanism = u->info->pka_fail_limit };
+    return ask(u, &q, &reply);
+}
+
+/* This core counts too, before it compares: a daemon that proposes nothing guesses no
+ * more often than the limit. */
+static enum err compare(struct key_use *u, struct bytes data)
+{
+    PASSWORD_FORMS_SCOPED forms;
+    enum err e = ERR_PIN_INCORRECT;
+    TRY(note_try(u, KEYMGR_TRY_BEGIN));
+    password_forms(data, &forms); /* one try, with or without a file's line end */
+    for (unsigned i = 0; i < forms.count && e != ERR_OK; i++) {
+        e = seal_pka_check(forms.form[i], u->info->pka);
+    }
+    TRY(note_try(u, e == ERR_OK ? KEYMGR_TRY_RIGHT : KEYMGR_TRY_WRONG));
+    return e;
+}
+
+static enum err authorize(struct key_use *u, const struct core_request *r, struct answer *a)
+{
+    struct core_request q = { .command = CORE_GRANT, .number = grant_of(u->info) };
+    struct core_reply reply;
+    struct bytes data;
+    enum err e;
+    if ((u->info->flags & SEAL_PKA_ASSIGNED) == 0) {
+        return ERR_REFUSED; /* nobody owns it */
+    }
+    if (r->mechanism >= u->info->pka_fail_limit) {
+        return ERR_PIN_LOCKED;
+    }
+    TRY(open_data(u, r, ENVELOPE_KEY_USE, &data));
+    TRY(compare(u, data));
+    e = ask(u, &q, &reply);
+    e = e == ERR_OK && reply.section[CORE_OUT(GRANT, authorization)].size != ID_SIZE ? ERR_PROTOCOL
+                                                                                     : e;
+    return e == ERR_OK ? answer_copy(a, reply.section[CORE_OUT(GRANT, authorization)]) : e;
+}
+
+/* -- assigning -------------------------------------------------------------------------- */
+
+static enum err may_assign(const struct key_use *u)
+{
+    const bool key = u->info->class == SEAL_CLASS_PRIVATE || u->info->class == SEAL_CLASS_SECRET;
+    const struct worker_asked asked = {
+        .act = WORKER_CHANGE,
+        .mechanism = WORKER_NO_MECHANISM,
+        .other = u->info,
+    };
+    /* Attempts are counted in the replicated state, which does not contain session keys. */
+    if (!key || u->opened.header.kind != BLOB_TOKEN) {
+        return ERR_KEY_TYPE;
+    }
+    return worker_policy_check(u->keys->session_info.policies, &asked,
+                               worker_now_s(u->worker, u->keys), &u->worker->denial);
+}
+
+static enum err set_data(struct key_info *k, struct bytes data)
+{
+    uint8_t salt[16];
+    memset(k->pka, 0, sizeof k->pka);
+    if (data.size == 0) {
+        k->flags &= ~(uint32_t)SEAL_PKA_ASSIGNED;
+        k->pka_fail_limit = 0;
+        return ERR_OK;
+    }
+    if (data.size < LIMIT_KEY_SECRET_MIN || data.size > LIMIT_KEY_SECRET) {
+        return ERR_PIN_LENGTH;
+    }
+    TRY(crypt_random(salt, sizeof salt));
+    TRY(seal_pka_make(data, salt, k->pka));
+    k->flags |= SEAL_PKA_ASSIGNED;
+    k->pka_fail_limit = LIMIT_MAX_FAIL;
+    return ERR_OK;
+}
+
+/* To an owner, to other data of its owner, or (empty data) back to the pool. */
+static enum err assign(struct key_use *u, const struct core_request *r, struct answer *a)
+{
+    BUF_SCOPED changed = { 0 };
+    struct bytes data;
+    size_t size = 0;
+    enum err e;
+    TRY(worker_may_make(u->keys));
+    TRY(may_assign(u));
+    TRY(worker_auth_owner(u, r->section[CORE_IN(KEY_AUTH, authorization)]));
+    TRY(open_data(u, r, ENVELOPE_KEY_ASSIGN, &data));
+    TRY(buf_append(&changed, u->opened.a, LIMIT_BLOB));
+    TRY(set_data(&u->opened.info, data));
+    TRY(template_put_bool(&changed, ATTRIBUTES_ASSIGNED, data.size > 0));
+    u->opened.a = buf_bytes(&changed);
+    e = seal_again(&u->keys->ring, &u->opened, a->at, a->left, &size);
+    TRY(e == ERR_BAD_CONTENT ? ERR_TEMPLATE : e);
+    answer_add(a, size);
+    return answer_copy(a, buf_bytes(&changed));
+}
+
+enum err worker_key_auth(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    MATERIAL_SCOPED *wiped = w;
+    KEY_USE_SCOPED use = { 0 };
+    const bool assigning = r->number == ENVELOPE_KEY_ASSIGN;
+    if (!assigning && r->number != ENVELOPE_KEY_USE) {
+        return ERR_USAGE;
+    }
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(KEY_AUTH, blob)], SEAL_A | SEAL_K));
+    return assigning ? assign(&use, r, a) : authorize(&use, r, a);
+}

@@ -1,0 +1,328 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Packs objects into a container and unpacks them. Ids, attributes and usage rules are kept. */
+#include "hsm-sim/core/worker/container.h"
+
+#include <string.h>
+
+#include "base/crypt/digest.h"
+#include "hsm-sim/core/worker/approval.h"
+#include "hsm-sim/core/worker/events.h"
+#include "hsm-sim/core/worker/policy.h"
+#include "proto/key/pqc.h"
+#include "proto/key/search.h"
+#include "proto/key/template.h"
+#include "proto/module.h"
+#include "proto/stored/merge.h"
+#include "sks/attributes.h"
+
+void worker_container_end(struct container_job *job)
+{
+    seal_opened_wipe(&job->object, job->w->container.data, job->size);
+}
+
+enum err worker_container_gate(struct worker *w,
+                               const struct session_keys *keys,
+                               struct container_gate gate,
+                               unsigned class)
+{
+    const uint64_t policies = keys->session_info.policies;
+    const bool secret = class == SEAL_CLASS_SECRET ||
+                        (class != SEAL_CLASS_PRIVATE && policy_on(policies, gate.secret_keys));
+    const enum policy policy = secret ? gate.secret_keys : gate.private_keys;
+    if (policy_on(policies, policy)) {
+        return ERR_OK;
+    }
+    w->denial = policy_denial(POLICY_OF_KEYRING, policy);
+    return ERR_POLICY;
+}
+
+static bool is_key(const struct seal_opened *o)
+{
+    return o->has_info && o->info.class >= SEAL_CLASS_PRIVATE;
+}
+
+static void count_object(struct container_job *job, const struct seal_opened *o)
+{
+    memcpy(job->ids + (size_t)job->count++ * ID_SIZE, o->header.object_id, ID_SIZE);
+}
+
+static enum err audit(const struct container_job *job)
+{
+    return worker_uses_note_each(job->w, job->request,
+                                 bytes_of(job->ids, (size_t)job->count * ID_SIZE));
+}
+
+/* -- leaving -- */
+
+static enum err may_leave(const struct container_job *job, const struct key_use *use)
+{
+    return worker_container_gate(job->w, use->keys, job->gate, use->info->class);
+}
+
+static enum err check_wanted(const struct container_job *job, const struct blob_header *h)
+{
+    const struct bytes wanted = job->request->section[CORE_IN(BLOB_EXTRACT, wanted)];
+    const size_t at = (size_t)job->count * CONTAINER_WANTED;
+    if (job->request->exchange == NULL) {
+        return ERR_OK;
+    }
+    if (at + CONTAINER_WANTED > wanted.size || blob_id_order(wanted.data + at, h->object_id) != 0) {
+        return ERR_STC_CHANNEL;
+    }
+    return h->generation >= get_u64(wanted.data + at + ID_SIZE) ? ERR_OK : ERR_LAGGING;
+}
+
+static enum err pack_one(struct container_job *job, struct bytes blob, struct container_load *load)
+{
+    KEY_USE_SCOPED use = { 0 };
+    worker_event_object(job->w, blob);
+    TRY(key_use_open(&use, job->w, job->request->handle, blob, SEAL_A | SEAL_K));
+    TRY(check_wanted(job, &use.opened.header));
+    TRY(may_leave(job, &use));
+    if (!container_load_add(load, use.opened.header.len_a, use.opened.header.len_k)) {
+        return ERR_BLOB_SIZE;
+    }
+    if (is_key(&use.opened) && bytes_all_zero(bytes_of(job->header.object_id, ID_SIZE))) {
+        memcpy(job->header.object_id, use.opened.header.object_id, ID_SIZE);
+    }
+    count_object(job, &use.opened);
+    return container_put(&use.opened, job->w->container.data, &job->size);
+}
+
+enum err worker_container_pack(struct container_job *job, struct bytes blobs)
+{
+    struct container_load load = { 0 };
+    struct bytes blob;
+    const struct bytes all = blobs;
+    while (container_list_next(&blobs, &blob)) {
+        TRY(pack_one(job, blob, &load));
+    }
+    worker_event_object(job->w, bytes_of(job->header.object_id, ID_SIZE));
+    job->header.count = job->count;
+    return blobs.size == 0 && job->count > 0 ? worker_approval_transfer(job->w, job->request, all)
+                                             : ERR_MALFORMED;
+}
+
+enum err worker_container_seal(struct container_job *job,
+                               const struct container_key *key,
+                               const struct container_passwords *passwords,
+                               struct bytes head,
+                               struct answer *a)
+{
+    if (head.size > a->left) {
+        return ERR_TOO_LARGE;
+    }
+    if (head.size > 0) {
+        memcpy(a->at, head.data, head.size);
+    }
+    TRY(audit(job));
+    TRY(container_seal(key, passwords, &job->header, bytes_of(job->w->container.data, job->size),
+                       a->at + head.size, a->left - head.size));
+    answer_add(a, head.size + container_size(&job->header));
+    return ERR_OK;
+}
+
+/* -- entering -- */
+
+enum err worker_container_key(struct bytes body, struct seal_opened *out)
+{
+    struct bytes found = { 0 };
+    unsigned keys = 0;
+    while (body.size > 0) {
+        const struct bytes here = body;
+        TRY(container_next(&body, out));
+        if (is_key(out)) {
+            found = here;
+            keys++;
+        }
+    }
+    if (keys != 1) {
+        return ERR_BLOB_KEYS;
+    }
+    return is_key(out) ? ERR_OK : container_next(&found, out);
+}
+
+/* Inserting a session object from a blob is how such a key is used, so a Crypto User may do it, and
+ * policy 28 does not apply. */
+static enum err may_enter(const struct container_job *job,
+                          const struct session_keys *keys,
+                          const struct key_info *info)
+{
+    uint64_t policies = keys->session_info.policies;
+    unsigned curve = 0;
+    /* No core packs these, but whoever knows a domain's secret can. */
+    if ((info->flags & SEAL_MODULE) != 0 || module_owns_id(job->object.header.object_id)) {
+        return ERR_BLOB_INVALID;
+    }
+    TRY(worker_container_gate(job->w, keys, job->gate, info->class));
+    if (job->object.header.kind == BLOB_SESSION && job->header.purpose == CONTAINER_MASKED) {
+        policies |= UINT64_C(1) << POLICY_KEY_MANAGEMENT;
+    } else if (keys->session_info.role == ROLE_CU) {
+        return ERR_ROLE;
+    }
+    if (object_curve_of(job->object.a, &curve) != ERR_OK) {
+        curve = 0;
+    }
+    const struct worker_asked asked = { .act = WORKER_MAKE,
+                                        .mechanism = WORKER_NO_MECHANISM,
+                                        .not_approved = !mech_approved_key(info->type, curve),
+                                        .other = info };
+    return worker_policy_check(policies, &asked, worker_now_s(job->w, keys), &job->w->denial);
+}
+
+/* The answer's three sections as they grow. Blobs are written in place. */
+struct unpacked {
+    struct answer *a;
+    struct session_keys *keys;
+    uint64_t generation;
+    size_t size;
+    struct buf attributes;
+    uint8_t tags[LIMIT_CONTAINER_OBJECTS][SEARCH_TAGS];
+};
+static void unpacked_drop(struct unpacked *u)
+{
+    buf_drop(&u->attributes);
+}
+
+static enum err add_attributes(struct unpacked *u, const struct seal_opened *o, struct bytes blob)
+{
+    uint8_t head[4 + CONTAINER_RECEIPT] = { 0 }, *receipt = head + 4;
+    put_u32(head, (uint32_t)(CONTAINER_RECEIPT + o->a.size));
+    memcpy(receipt, o->header.object_id, ID_SIZE);
+    put_u64(receipt + CONTAINER_RECEIPT_GENERATION, u->generation + 1);
+    receipt[CONTAINER_RECEIPT_PRIVATE] = o->has_info;
+    if (o->header.kind == BLOB_SESSION && blob.size > 0) {
+        digest_sha256(&blob, 1, receipt + CONTAINER_RECEIPT_HASH);
+    }
+    TRY(buf_append(&u->attributes, bytes_of(head, sizeof head), LIMIT_CONTAINER_REPLY));
+    return buf_append(&u->attributes, o->a, LIMIT_CONTAINER_REPLY);
+}
+
+static enum err make_session_object(struct seal_opened *o, struct buf *attributes)
+{
+    TRY(buf_append(attributes, o->a, LIMIT_BLOB));
+    TRY(template_put_bool(attributes, ATTRIBUTES_TOKEN, false));
+    o->a = buf_bytes(attributes);
+    o->header.kind = BLOB_SESSION;
+    return ERR_OK;
+}
+
+/* An object under another id is a copy, so the rules of COPY apply to it. */
+static enum err rename_object(struct container_job *job,
+                              const struct unpacked *u,
+                              const struct key_rename *rename,
+                              struct buf *attributes)
+{
+    struct seal_opened *o = &job->object;
+    const struct worker_asked asked = { .act = WORKER_COPY,
+                                        .mechanism = WORKER_NO_MECHANISM,
+                                        .other = &o->info };
+    const struct key_use use = { .worker = job->w,
+                                 .keys = u->keys,
+                                 .opened = { .header = o->header, .a = o->a },
+                                 .info = &o->info };
+    if (o->header.kind == BLOB_SESSION || (o->info.flags & SEAL_PKA_ASSIGNED) != 0 ||
+        bytes_all_zero(bytes_of(rename->object_id, ID_SIZE))) {
+        return ERR_PROHIBITED;
+    }
+    TRY(worker_policy_check(u->keys->session_info.policies, &asked, worker_now_s(job->w, u->keys),
+                            &job->w->denial));
+    TRY(worker_approval_applies(u->keys) ? worker_approval_key(&use, bytes_of(NULL, 0)) : ERR_OK);
+    TRY(buf_append(attributes, o->a, LIMIT_BLOB));
+    TRY(key_rename_apply(rename, attributes));
+    o->a = buf_bytes(attributes);
+    memcpy(o->header.object_id, rename->object_id, ID_SIZE);
+    return ERR_OK;
+}
+
+static enum err seal_one(struct container_job *job,
+                         struct unpacked *u,
+                         const struct key_rename *rename)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct seal_opened *o = &job->object;
+    const bool preview = container_is_preview(job->request->number);
+    size_t size = 0;
+    worker_event_object(job->w, bytes_of(o->header.object_id, ID_SIZE));
+    if (job->count == job->header.count ||
+        seal_a_check(o->header.kind, o->a, o->has_info ? &o->info : NULL) != ERR_OK) {
+        return ERR_BLOB_INVALID;
+    }
+    TRY(o->has_info ? ERR_OK : object_info_from_public(o->a, &o->info));
+    TRY(may_enter(job, u->keys, &o->info));
+    if (u->a->left - u->size < 4) {
+        return ERR_BLOB_SIZE;
+    }
+    if (preview && !stored_is_record(stored_kind_of(o->header.object_id, o->a, NULL))) {
+        put_u32(u->a->at + u->size, 0);
+        u->size += 4;
+        count_object(job, o);
+        return add_attributes(u, o, bytes_of(NULL, 0));
+    }
+    if (preview) {
+        TRY(make_session_object(o, &attributes));
+    } else if (rename != NULL) {
+        TRY(rename_object(job, u, rename, &attributes));
+    }
+    if (o->header.kind == BLOB_SESSION) {
+        memcpy(o->header.bind, u->keys->session_info.family, ID_SIZE);
+    }
+    o->header.generation = u->generation;
+    uint8_t *at = u->a->at + u->size;
+    TRY(seal_again(&u->keys->ring, o, at + 4, u->a->left - u->size - 4, &size));
+    put_u32(at, (uint32_t)size);
+    u->size += 4 + size;
+    TRY(worker_tags_of(u->keys, bytes_of(at + 4, size), o->a, u->tags[job->count]));
+    u->a->reply->number |= pqc_needs(o->info.type);
+    count_object(job, o);
+    return add_attributes(u, o, bytes_of(at + 4, size));
+}
+
+static enum err seal_key_only(struct container_job *job, struct bytes body, struct unpacked *u)
+{
+    BUF_SCOPED attributes = { 0 };
+    TRY(worker_container_key(body, &job->object));
+    TRY(make_session_object(&job->object, &attributes));
+    return seal_one(job, u, NULL);
+}
+
+static enum err seal_if_chosen(struct container_job *job, struct unpacked *u)
+{
+    const struct key_rename *rename = NULL;
+    const enum err e = key_choices_find(job->request->section[CORE_IN(BLOB_INSERT, choices)],
+                                        job->object.header.object_id, &rename);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    return seal_one(job, u, rename);
+}
+
+enum err worker_container_unpack(struct container_job *job,
+                                 const struct container_key *key,
+                                 const struct container_passwords *passwords,
+                                 struct bytes sealed,
+                                 struct answer *a)
+{
+    __attribute__((cleanup(unpacked_drop))) struct unpacked u = { .a = a };
+    struct session_keys *keys = NULL;
+    job->size = job->header.body_size;
+    struct bytes body = bytes_of(job->w->container.data, job->size);
+    TRY(container_open(key, passwords, &job->header, sealed, job->w->container.data));
+    TRY(worker_keys_get(job->w, job->request->handle, &keys));
+    TRY(worker_may_make(keys));
+    u.generation = worker_later_generation(job->w, keys);
+    u.keys = keys;
+    TRY(job->key_only ? seal_key_only(job, body, &u) : ERR_OK);
+    while (!job->key_only && body.size > 0) {
+        TRY(container_next(&body, &job->object));
+        TRY(seal_if_chosen(job, &u));
+    }
+    answer_add(a, u.size);
+    TRY(answer_copy(a, buf_bytes(&u.attributes)));
+    TRY(answer_copy(a, bytes_of(u.tags, job->count * sizeof u.tags[0])));
+    if (container_is_preview(job->request->number)) {
+        job->w->audit.noted = true; /* no object has entered the keyring */
+        return ERR_OK;
+    }
+    return audit(job);
+}

@@ -1,0 +1,337 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Operations that create an object from another (derive, encapsulate, decapsulate, copy), and two
+ * that inspect one: revealing its value, and checking whether it may be destroyed. */
+#include <assert.h>
+#include <p11-kit/pkcs11.h>
+#include <string.h>
+
+#include "hsm-sim/core/object/bounds.h"
+#include "hsm-sim/core/worker/events.h"
+#include "hsm-sim/core/worker/policy.h"
+#include "hsm-sim/core/worker/internal.h"
+#include "proto/stored/destroys.h"
+#include "proto/envelope.h"
+#include "proto/key/template.h"
+#include "sks/attributes.h"
+
+/* -- derive --------------------------------------------------------------------------- */
+
+/* What the template and that of the base key say together. */
+static enum err derived_template(const struct key_use *use,
+                                 enum mech_op op,
+                                 struct bytes asked,
+                                 struct buf *out)
+{
+    static const uint32_t lists[MECH_OPS] = {
+        [MECH_DERIVE] = ATTRIBUTES_DERIVE_TEMPLATE,
+        [MECH_ENCAPSULATE] = ATTRIBUTES_ENCAPSULATE_TEMPLATE,
+        [MECH_DECAPSULATE] = ATTRIBUTES_DECAPSULATE_TEMPLATE,
+    };
+    struct bytes list = { 0 };
+    uint64_t type;
+    if ((use->info->flags & SEAL_HAS_TEMPLATE) != 0 || !use->opened.has_info) {
+        (void)attributes_find(use->opened.a, lists[op], &list);
+    }
+    TRY(object_bounds_merge(asked, list, out));
+    TRY(template_put_u64(out, CKA_CLASS, SEAL_CLASS_SECRET));
+    if (template_get_u64(buf_bytes(out), CKA_KEY_TYPE, &type) == ERR_NOTFOUND) {
+        TRY(template_put_u64(out, CKA_KEY_TYPE, SEAL_KEY_GENERIC));
+    }
+    return ERR_OK;
+}
+
+static enum err check_class(struct bytes asked)
+{
+    uint64_t class = SEAL_CLASS_SECRET;
+    const enum err e = template_get_u64(asked, CKA_CLASS, &class);
+    return (e == ERR_OK || e == ERR_NOTFOUND) && class == SEAL_CLASS_SECRET ? ERR_OK : ERR_TEMPLATE;
+}
+
+/* A result shorter than 16 bytes can be searched for, one byte at a time. */
+static enum err wanted_size(const struct object *o, size_t *out)
+{
+    uint64_t size = 0;
+    const enum err e = template_get_u64(o->template, CKA_VALUE_LEN, &size);
+    *out = 0;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    TRY(e);
+    TRY(worker_secret_size(o->type, size));
+    *out = (size_t)size;
+    return size < MECH_DERIVE_MIN ? ERR_KEY_SIZE : ERR_OK;
+}
+
+/* What goes to the other side of an encapsulation. */
+struct sent {
+    size_t size;
+    uint8_t bytes[PQC_SENT_MAX];
+};
+
+static enum err run_derive(struct key_use *use,
+                           const struct key_act *act,
+                           struct bytes data,
+                           struct object *o,
+                           struct sent *sent,
+                           size_t *size)
+{
+    struct mech_call call;
+    key_use_call(use, act, &call);
+    TRY(wanted_size(o, &call.wanted));
+    call.data = data;
+    call.sent = sent->bytes;
+    call.out = use->worker->material.data;
+    call.capacity = use->worker->material.size;
+    TRY(mech_run(&use->worker->mech, act->op, &call));
+    sent->size = call.sent_size;
+    *size = call.size;
+    return ERR_OK;
+}
+
+static enum err begin_derived(struct key_use *use,
+                              const struct core_request *r,
+                              enum mech_op op,
+                              struct bytes template,
+                              struct object *o)
+{
+    TRY(worker_kind_of(r, &o->kind));
+    o->template = template;
+    TRY(worker_make_kind(o));
+    if (o->class != SEAL_CLASS_SECRET) {
+        return ERR_TEMPLATE;
+    }
+    if (use->keys->session_info.role == ROLE_CU && o->kind != BLOB_SESSION) {
+        return ERR_ROLE;
+    }
+    /* A public key says nothing of secrets: they are as if of a sensitive one. */
+    o->base_flags =
+        use->info->class == SEAL_CLASS_PUBLIC ? (uint32_t)SEAL_SENSITIVE : use->info->flags;
+    if (op == MECH_DECAPSULATE) { /* the sender knows the secret, too */
+        o->base_flags &= ~(uint32_t)(SEAL_ALWAYS_SENSITIVE | SEAL_NEVER_EXTRACTABLE);
+    }
+    o->readable = o->kind == BLOB_SESSION &&
+                  policy_on(use->keys->session_info.policies, POLICY_READABLE_DERIVED);
+    return object_begin(o, r->section[CORE_IN(DERIVE, object_id)]);
+}
+
+static enum err derive(struct worker *w,
+                       const struct core_request *r,
+                       enum mech_op op,
+                       struct answer *a)
+{
+    MATERIAL_SCOPED *wiped = w;
+    KEY_USE_SCOPED use = { 0 };
+    BUF_SCOPED template = { 0 };
+    OBJECT_SCOPED o = { .origin = OBJECT_DERIVED, .mechanism = OBJECT_NO_MECHANISM };
+    struct key_info made;
+    struct sent sent = { 0 };
+    size_t size = 0;
+    struct key_act act = { .op = op,
+                           .mechanism = r->mechanism,
+                           .row = mech_find(r->mechanism),
+                           .parameter = r->section[CORE_IN(DERIVE, parameter)],
+                           .authorization = r->section[CORE_IN(DERIVE, authorization)],
+                           .other = &made };
+    if (act.row == NULL || act.row->op[op] == NULL) {
+        return ERR_MECHANISM;
+    }
+    TRY(check_class(r->section[CORE_IN(DERIVE, template)]));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(DERIVE, blob)], SEAL_K));
+    TRY(worker_may_make(use.keys));
+    TRY(derived_template(&use, op, r->section[CORE_IN(DERIVE, template)], &template));
+    TRY(begin_derived(&use, r, op, buf_bytes(&template), &o));
+    object_info(&o, 0, &made);
+    TRY(key_use_check(&use, &act));
+    TRY(run_derive(&use, &act, r->section[CORE_IN(DECAPSULATE, ciphertext)], &o, &sent, &size));
+    TRY(worker_make_from(w, use.keys, &o, size, a));
+    return op == MECH_ENCAPSULATE ? answer_copy(a, bytes_of(sent.bytes, sent.size)) : ERR_OK;
+}
+
+enum err worker_derive(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    return derive(w, r, MECH_DERIVE, a);
+}
+
+/* Tried again it would send something else, and a stored secret would be the first one's: so it
+ * is of the session, and the client stores a copy. */
+enum err worker_encapsulate(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    return r->number == BLOB_SESSION ? derive(w, r, MECH_ENCAPSULATE, a) : ERR_USAGE;
+}
+
+enum err worker_decapsulate(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    return derive(w, r, MECH_DECAPSULATE, a);
+}
+
+/* -- copy ------------------------------------------------------------------------------- */
+
+static enum err seal_copy(struct key_use *use,
+                          const struct core_request *r,
+                          struct bytes attributes,
+                          struct answer *a)
+{
+    const struct seal_opened *from = &use->opened;
+    struct seal_draft draft = { .kind = (uint8_t)r->number, .generation = 1, .a = attributes };
+    size_t size = 0;
+    enum err e;
+    if (from->has_info) {
+        draft.info = &from->info;
+    } else if (r->number == BLOB_SESSION) {
+        answer_add(a, 0); /* a public object of the session stays with the client */
+        return ERR_OK;
+    } else {
+        draft.kind = BLOB_PUBLIC;
+    }
+    TRY(object_bounds_size(attributes, draft.info, 0));
+    memcpy(draft.object_id, r->section[CORE_IN(COPY, object_id)].data, ID_SIZE);
+    if (draft.kind == BLOB_SESSION) {
+        memcpy(draft.bind, use->keys->session_info.family, ID_SIZE);
+    }
+    e = seal_make(&use->keys->ring, &draft, a->at, a->left, &size);
+    TRY(e == ERR_BAD_CONTENT ? ERR_TEMPLATE : e);
+    answer_add(a, size);
+    return ERR_OK;
+}
+
+static enum err may_copy(struct key_use *use)
+{
+    const struct worker_asked asked = {
+        .act = WORKER_COPY,
+        .mechanism = WORKER_NO_MECHANISM,
+        .other = use->info,
+    };
+    if ((use->info->flags & SEAL_PKA_ASSIGNED) != 0) {
+        return ERR_PROHIBITED; /* its owner authorizes one key */
+    }
+    return worker_policy_check(use->keys->session_info.policies, &asked,
+                               worker_now_s(use->worker, use->keys), &use->worker->denial);
+}
+
+enum err worker_copy(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    KEY_USE_SCOPED use = { 0 };
+    BUF_SCOPED changed = { 0 };
+    unsigned kind = 0;
+    struct bytes id = r->section[CORE_IN(COPY, object_id)];
+    TRY(worker_kind_of(r, &kind));
+    if (id.size != ID_SIZE || bytes_all_zero(id)) {
+        return ERR_ATTRIBUTE;
+    }
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(COPY, blob)], SEAL_A | SEAL_K));
+    TRY(worker_may_make(use.keys));
+    TRY(may_copy(&use));
+    TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
+    TRY(object_copy(r->section[CORE_IN(COPY, template)], id.data, kind == BLOB_TOKEN, &changed,
+                    use.opened.has_info ? &use.opened.info : NULL));
+    TRY(seal_copy(&use, r, buf_bytes(&changed), a));
+    return answer_copy(a, buf_bytes(&changed));
+}
+
+/* -- reveal ------------------------------------------------------------------------------- */
+
+/* A key's value is revealed only if it was created to be readable and a policy allows it. Private
+ * objects other than keys are readable by any login. */
+static enum err may_reveal(struct key_use *use)
+{
+    const struct key_info *k = use->info;
+    const struct worker_asked asked = {
+        .act = WORKER_READ,
+        .mechanism = WORKER_NO_MECHANISM,
+        .other = k,
+    };
+    if (k->class == SEAL_CLASS_PRIVATE || k->class == SEAL_CLASS_PUBLIC) {
+        return ERR_SENSITIVE;
+    }
+    if (k->class != SEAL_CLASS_SECRET) {
+        return ERR_OK;
+    }
+    if ((k->flags & SEAL_SENSITIVE) != 0 || (k->flags & SEAL_EXTRACTABLE) == 0 ||
+        worker_policy_check(use->keys->session_info.policies, &asked,
+                            worker_now_s(use->worker, use->keys), &use->worker->denial) != ERR_OK) {
+        return ERR_SENSITIVE;
+    }
+    return ERR_OK;
+}
+
+/* Of a public object it is an attribute: lists leave out what is too long for them. */
+static struct bytes value_of(const struct key_use *use)
+{
+    struct bytes value = { 0 };
+    if (use->opened.has_info) {
+        return use->info->material;
+    }
+    return template_get(use->opened.a, CKA_VALUE, &value) == ERR_OK ? value : bytes_of(NULL, 0);
+}
+
+enum err worker_reveal(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    KEY_USE_SCOPED use = { 0 };
+    struct core_request q = { .command = CORE_REVEAL_KEY, .handle = r->handle };
+    struct core_reply reply;
+    size_t size;
+    enum err e;
+    if (r->number != CKA_VALUE || bytes_all_zero(bytes_of(r->request_id, ID_SIZE))) {
+        return ERR_USAGE;
+    }
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(REVEAL, blob)], SEAL_A | SEAL_K));
+    worker_event_read(&use);
+    TRY(may_reveal(&use));
+    TRY(worker_auth_use(&use, r->section[CORE_IN(REVEAL, authorization)]));
+    size = value_of(&use).size + ENVELOPE_REVEAL_OVERHEAD;
+    if (size > a->left) {
+        return ERR_TOO_LARGE;
+    }
+    q.section[CORE_IN(REVEAL_KEY, request_id)] = bytes_of(r->request_id, ID_SIZE);
+    e = worker_ask(w, &q, &reply);
+    if (e == ERR_OK && reply.section[CORE_OUT(REVEAL_KEY, key)].size != CRYPT_KEY) {
+        e = ERR_PROTOCOL;
+    }
+    if (e == ERR_OK) {
+        e = envelope_reveal_seal_key(reply.section[CORE_OUT(REVEAL_KEY, key)].data, r->request_id,
+                                     value_of(&use), a->at);
+    }
+    worker_scratch_wipe(w);
+    TRY(e);
+    answer_add(a, size);
+    return ERR_OK;
+}
+
+/* -- destroy -------------------------------------------------------------------------------- */
+
+/* The daemon proposes the destruction and could do so without asking: what holds against
+ * it is nothing. Against a client this is the rule. An LCO destroys a key only as its
+ * owner; a KRCO also what no core can open. */
+enum err worker_destroy_check(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    KEY_USE_SCOPED use = { 0 };
+    bool destroyable = true;
+    enum err e =
+        key_use_open(&use, w, r->handle, r->section[CORE_IN(DESTROY_CHECK, blob)], SEAL_A | SEAL_K);
+    const bool limited = use.keys != NULL && use.keys->session_info.role == ROLE_LCO;
+    if (e == ERR_REFUSED && !limited && r->section[CORE_IN(DESTROY_CHECK, blob)].size > 0) {
+        a->reply->number = DESTROYS_DAMAGED;
+        return ERR_OK;
+    }
+    TRY(e);
+    assert(use.keys != NULL); /* a blob opened by them */
+    worker_event_destroyed(&use);
+    (void)attributes_find_bool(use.opened.a, CKA_DESTROYABLE, &destroyable);
+    if (!destroyable) {
+        return ERR_PROHIBITED;
+    }
+    const struct worker_asked asked = {
+        .act = WORKER_DESTROY,
+        .mechanism = WORKER_NO_MECHANISM,
+        .other = use.info,
+    };
+    TRY(worker_policy_check(use.keys->session_info.policies, &asked, worker_now_s(w, use.keys),
+                            &w->denial));
+    a->reply->number = destroys_of(stored_kind_of(use.opened.header.object_id, use.opened.a, NULL));
+    if (!limited || use.info->class < SEAL_CLASS_PRIVATE) {
+        return ERR_OK;
+    }
+    return (use.info->flags & SEAL_PKA_ASSIGNED) == 0
+               ? ERR_KEY_AUTH
+               : worker_auth_owner(&use, r->section[CORE_IN(DESTROY_CHECK, authorization)]);
+}

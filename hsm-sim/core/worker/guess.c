@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Throttles oracle attacks. Repeated errors reveal which bytes unwrap to a key or have valid
+ * padding. Legitimate use rarely fails, so a login that fails often must wait, and this is noted in
+ * the security log. The wait applies to valid data too, since answering only that would be an
+ * oracle. The first waits are short, so that an application with some damaged data recovers; they
+ * grow if the failures continue. */
+#include <string.h>
+
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/state/share.h"
+#include "hsm-sim/core/worker/internal.h"
+
+/* NULL: it never failed here. */
+static struct guesses *find_guesses(struct worker *w, const uint8_t family[ID_SIZE])
+{
+    for (unsigned i = 0; i < WORKER_GUESSERS; i++) {
+        struct guesses *g = &w->guesses[i];
+        if (g->last_ms != 0 &&
+            bytes_equal(bytes_of(g->family, ID_SIZE), bytes_of(family, ID_SIZE))) {
+            return g;
+        }
+    }
+    return NULL;
+}
+
+/* Where all are taken, the keyring with the most logins among them gives one up. */
+static struct guesses *take_guesses(const struct key_use *u, uint64_t now)
+{
+    struct worker *w = u->worker;
+    struct keymgr_share share[WORKER_GUESSERS];
+    struct guesses *g = find_guesses(w, u->keys->session_info.family);
+    if (g != NULL) {
+        return g;
+    }
+    for (unsigned i = 0; i < WORKER_GUESSERS && g == NULL; i++) {
+        struct guesses *x = &w->guesses[i];
+        share[i] = (struct keymgr_share){ x->owner, x->last_ms };
+        g = x->last_ms == 0 || now - x->last_ms > LIMIT_GUESS_FORGET_MS ? x : NULL;
+    }
+    g = g != NULL ? g : &w->guesses[keymgr_share_victim(share, WORKER_GUESSERS)];
+    memset(g, 0, sizeof *g);
+    memcpy(g->family, u->keys->session_info.family, ID_SIZE);
+    g->owner = get_u64(u->keys->session_info.keyring_id);
+    return g;
+}
+
+static uint64_t wait_of(unsigned failures)
+{
+    const unsigned doubled = (failures - LIMIT_GUESSES) / 8u;
+    return doubled > 2 ? LIMIT_GUESS_WAIT_MS : (uint64_t)LIMIT_GUESS_FIRST_MS << doubled;
+}
+
+static unsigned remembered(const struct guesses *g, uint64_t now)
+{
+    const uint64_t past = now - g->last_ms, forgotten = past / LIMIT_GUESS_WAIT_MS;
+    return past > LIMIT_GUESS_FORGET_MS || forgotten >= g->count ? 0
+                                                                 : g->count - (unsigned)forgotten;
+}
+
+enum err worker_guess_may(const struct key_use *u)
+{
+    const struct guesses *g = find_guesses(u->worker, u->keys->session_info.family);
+    return g != NULL && clock_mono_ms(u->worker->clock) < g->wait_until_ms ? ERR_THROTTLED : ERR_OK;
+}
+
+enum err worker_guess_failed(const struct key_use *u, enum err e)
+{
+    const uint64_t now = clock_mono_ms(u->worker->clock);
+    struct guesses *g = take_guesses(u, now);
+    char hex[2 * ID_SIZE + 1];
+    g->count = remembered(g, now);
+    g->last_ms = now;
+    if (++g->count >= LIMIT_GUESSES) {
+        g->wait_until_ms = now + wait_of(g->count);
+    }
+    if (g->count >= LIMIT_GUESSES && g->count % LIMIT_GUESSES == 0) {
+        worker_note(u->worker, "alarm",
+                    hex_from(bytes_of(u->opened.header.object_id, ID_SIZE), hex),
+                    "too many padding or unwrap failures with this key in one login, or wrong blob "
+                    "passwords: CBC_PAD decryption, unwrapping and such blobs are blocked for some "
+                    "seconds; the cause is damaged "
+                    "data, a wrong key or an attack",
+                    ERR_THROTTLED);
+    }
+    return e;
+}

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Passes a named key's guards to a new version or HMAC secret, whichever client generated it: the
+ * module binding, and an approval rule that names an earlier version by its object id. */
+#include <string.h>
+
+#include "hsm-sim/core/worker/approval.h"
+#include "proto/approval.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+#include "proto/stored/key_state.h"
+#include "proto/stored/key_rule.h"
+
+struct inheritance {
+    struct worker *w;
+    const struct core_request *r;
+    struct buf record; /* its value */
+    struct key_state state;
+    char label[KEY_LABEL_SIZE];
+    uint8_t source_id[ID_SIZE];
+    struct buf source; /* its attributes; empty if it was destroyed */
+};
+static void inheritance_drop(struct inheritance *x)
+{
+    buf_drop(&x->record);
+    buf_drop(&x->source);
+}
+
+static bool is_part(const struct key_state *k,
+                    uint32_t version,
+                    enum key_part part,
+                    const uint8_t *id)
+{
+    uint8_t expected[ID_SIZE];
+    return key_part_id(k, version, part, expected) && blob_id_order(expected, id) == 0;
+}
+
+/* A key inherits from its predecessor, and an HMAC secret from its key. ERR_NOTFOUND: the object
+ * is not one that the record is waiting for. */
+static enum err find_source(struct inheritance *x, const uint8_t id[ID_SIZE])
+{
+    KEY_USE_SCOPED use = { 0 };
+    struct stored_name name;
+    struct bytes value;
+    char text[STORED_NAME_MAX + 1] = "";
+    const uint8_t *record_id = use.opened.header.object_id;
+    TRY(key_use_open(&use, x->w, x->r->handle, x->r->section[CORE_IN(KEY_INHERIT, record)],
+                     SEAL_A | SEAL_K));
+    if (stored_kind_of(record_id, use.opened.a, &name) != STORED_KEY_STATE ||
+        name.name.size > STORED_NAME_MAX) {
+        return ERR_NOTFOUND;
+    }
+    TRY(stored_record_value(record_id, use.info->material, &value));
+    TRY(buf_append(&x->record, value, STORED_VALUE_MAX));
+    TRY(key_state_decode(buf_bytes(&x->record), &x->state));
+    const bool is_key = is_part(&x->state, x->state.latest + 1, KEY_PART_KEY, id);
+    const uint32_t version =
+        !is_key && (x->state.flags & KEY_LACKS_HMAC) != 0 ? 1 : x->state.latest + 1;
+    if (x->state.latest == 0 || (!is_key && !is_part(&x->state, version, KEY_PART_HMAC, id))) {
+        return ERR_NOTFOUND;
+    }
+    memcpy(text, name.name.data, name.name.size);
+    key_part_label(text, version, is_key ? KEY_PART_KEY : KEY_PART_HMAC, x->label);
+    return key_part_id(&x->state, is_key ? version - 1 : version, KEY_PART_KEY, x->source_id)
+               ? ERR_OK
+               : ERR_NOTFOUND;
+}
+
+static enum err read_source(struct inheritance *x)
+{
+    KEY_USE_SCOPED use = { 0 };
+    const struct bytes blob = x->r->section[CORE_IN(KEY_INHERIT, source)];
+    if (blob.size == 0) {
+        return ERR_OK;
+    }
+    TRY(key_use_open(&use, x->w, x->r->handle, blob, SEAL_A));
+    return blob_id_order(use.opened.header.object_id, x->source_id) == 0
+               ? buf_append(&x->source, use.opened.a, LIMIT_BLOB)
+               : ERR_REFUSED;
+}
+
+static bool is_version(const struct key_state *k, const uint8_t id[ID_SIZE])
+{
+    bool found = false;
+    for (uint32_t version = k->oldest; version <= k->latest && !found; version++) {
+        found = is_part(k, version, KEY_PART_KEY, id);
+    }
+    return found;
+}
+
+static enum err inherit_rule(const struct inheritance *x, struct buf *attributes)
+{
+    BUF_SCOPED rules = { 0 };
+    struct approval_aliases source;
+    struct bytes label;
+    if (template_get(buf_bytes(attributes), CKA_LABEL, &label) != ERR_OK ||
+        !bytes_equal(label, bytes_of_text(x->label))) {
+        return ERR_KEY_GUARDED; /* a rule for the name would miss it */
+    }
+    approval_aliases_of(buf_bytes(&x->source), &source);
+    TRY(worker_approval_rules(x->w, x->r->handle, &rules));
+    for (struct bytes list = buf_bytes(&rules); list.size > 0;) {
+        struct approval_rule rule;
+        const uint8_t *id = rule.target.object_id;
+        TRY(approval_rule_next(&list, &rule));
+        if (approval_names(id) && rule.key_name[0] == '\0' &&
+            (blob_id_order(id, source.inherited) == 0 || is_version(&x->state, id))) {
+            return template_put(attributes, CKA_RINGKEEP_GUARD, bytes_of(id, ID_SIZE));
+        }
+    }
+    return ERR_OK;
+}
+
+/* The object is not stored yet, so it keeps generation 1. */
+static enum err reseal(const struct inheritance *x, struct answer *a)
+{
+    KEY_USE_SCOPED use = { 0 };
+    BUF_SCOPED attributes = { 0 };
+    struct bytes module, own = { 0 };
+    size_t size = 0;
+    TRY(key_use_open(&use, x->w, x->r->handle, x->r->section[CORE_IN(KEY_INHERIT, blob)],
+                     SEAL_A | SEAL_K));
+    if (use.opened.header.kind != BLOB_TOKEN || use.opened.header.generation != 1 ||
+        use.info->class < SEAL_CLASS_PRIVATE) {
+        return ERR_REFUSED;
+    }
+    TRY(buf_append(&attributes, use.opened.a, LIMIT_BLOB));
+    if (template_get(buf_bytes(&x->source), CKA_RINGKEEP_MODULE, &module) == ERR_OK &&
+        module.size > 0) {
+        (void)!template_get(use.opened.a, CKA_RINGKEEP_MODULE, &own);
+        TRY(own.size == 0 || bytes_equal(own, module)
+                ? template_put(&attributes, CKA_RINGKEEP_MODULE, module)
+                : ERR_KEY_BOUND);
+        use.opened.info.flags |= SEAL_MODULE;
+    }
+    if (worker_approval_applies(use.keys) &&
+        template_get(use.opened.a, CKA_RINGKEEP_GUARD, &own) != ERR_OK) {
+        TRY(inherit_rule(x, &attributes));
+    }
+    if (bytes_equal(buf_bytes(&attributes), use.opened.a)) {
+        return ERR_OK;
+    }
+    use.opened.a = buf_bytes(&attributes);
+    use.opened.header.generation = 0;
+    TRY(seal_again(&use.keys->ring, &use.opened, a->at, a->left, &size));
+    answer_add(a, size);
+    return ERR_OK;
+}
+
+enum err worker_key_inherit(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    __attribute__((cleanup(inheritance_drop))) struct inheritance x = { .w = w, .r = r };
+    struct blob_header h;
+    TRY(worker_blob_error(blob_parse(r->section[CORE_IN(KEY_INHERIT, blob)], &h)));
+    const enum err e = find_source(&x, h.object_id);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    TRY(answer_copy(a, bytes_of(x.source_id, ID_SIZE)));
+    TRY(read_source(&x));
+    return r->number == 0 ? ERR_OK : reseal(&x, a);
+}

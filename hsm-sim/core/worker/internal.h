@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Declarations private to the worker's files. One thread. */
+#ifndef RINGKEEP_HSM_SIM_CORE_WORKER_INTERNAL_H
+#define RINGKEEP_HSM_SIM_CORE_WORKER_INTERNAL_H
+
+#include "hsm-sim/core/audit/event.h"
+#include "hsm-sim/core/audit/uses.h"
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/mechanism/mechanism.h"
+#include "hsm-sim/core/multibuf/multibuf.h"
+#include "hsm-sim/core/object/object.h"
+#include "hsm-sim/core/worker/stc_tunnel.h"
+#include "hsm-sim/core/worker/worker.h"
+#include "hsm-sim/core/worker/generator.h"
+#include "sks/container.h"
+#include "sks/masking.h"
+#include "sks/continuation.h"
+#include "sks/smk/smk.h"
+
+/* One handle's keys as AES schedules. Wiped when it leaves the cache. */
+struct session_keys {
+    uint64_t handle; /* 0: free */
+    uint64_t checked_ms, used;
+    uint64_t request_s;              /* worker_now_s at the last worker_keys_get */
+    struct keymgr_keys session_info; /* bk, pub and ck are zero here */
+    struct seal_ring ring;
+    struct xaes *ck; /* owned */
+    struct stc_channel channel;
+    struct container_key masking[MASKING_KEYS]; /* fetched on first use; the current one first */
+    unsigned past_count;
+    struct {
+        uint8_t smk_id[ID_SIZE];
+        uint64_t retired;
+        struct xaes *ck; /* owned */
+    } past[SMK_SHARES + 1];
+};
+
+/* Counts one login's failed unwraps and padding errors. */
+#define WORKER_GUESSERS 64u
+struct guesses {
+    uint8_t family[ID_SIZE];
+    uint64_t owner; /* of the keyring's id */
+    unsigned count;
+    uint64_t last_ms, wait_until_ms;
+};
+
+/* Audit data not yet reported to the key manager (uses.c). */
+struct worker_audit {
+    struct audit_uses *uses; /* owned */
+    uint64_t *first;         /* owned: uses that were seen */
+    uint64_t run;            /* random, chosen at startup */
+    uint64_t reported_ns;
+    struct audit_event event; /* of the current request (events.h) */
+    uint8_t object[ID_SIZE];  /* that its refusal concerns; zero: the one in audit.def */
+    bool noted;               /* its success needs no further record */
+    bool holds;               /* the key manager knows that uses may be pending */
+    bool defers; /* key management events wait for worker_uses_flush, and so do their replies */
+    bool owes;   /* there is such an event */
+};
+
+/* A request of the current multi-buffer batch (multibuf.c). */
+#define WORKER_BATCH_REPLY ((size_t)4 * LIMIT_RING_SMALL)
+struct worker_batched {
+    const struct core_request *request; /* borrowed */
+    bool answered;                      /* `reply` is final */
+    struct core_reply reply;
+};
+
+struct worker {
+    const struct clock *clock;
+    struct worker_audit audit;
+    struct keymgr_link link;
+    struct mech mech;
+    struct stc_tunnel stc;
+    struct worker_generator *generator; /* borrowed; NULL: keys are generated inline */
+    struct module_pool *modules;        /* borrowed; NULL: there is no launcher */
+    struct multibuf *multibuf;          /* borrowed */
+    struct job *job;                    /* of the current request; NULL: not batched */
+    bool unhealthy;                     /* the self-test failed: all operations are refused */
+    struct session_keys *cache;         /* LIMIT_KEY_CACHE */
+    unsigned latest;                    /* the most recently used entry */
+    uint64_t uses;
+    struct core_origin origin; /* of the current request */
+    uint64_t log_s;            /* second of the refusals counted in log_lines */
+    unsigned log_lines;
+    const struct core_request *request; /* while its handler runs */
+    uint64_t approval;      /* the draft that it must spend (hsm-sim/core/worker/approval.h), or 0 */
+    uint64_t denial;        /* policy_denial() of the current request, or 0 */
+    struct secret plain;    /* LIMIT_BLOB: sections of the blob in use */
+    struct secret material; /* a key being made or imported */
+    struct secret scratch;  /* LIMIT_KEYMGR_FRAME: key manager replies; a key being unwrapped */
+    /* LIMIT_BLOB: a body being packed or unpacked */
+    struct secret container;
+    struct worker_batched batched[MULTIBUF_WIDTH];
+    unsigned job_index;          /* of `job` */
+    struct secret batch_replies; /* WORKER_BATCH_REPLY for each job */
+    struct guesses guesses[WORKER_GUESSERS];
+    /* Keys with a result that failed its own check: not used again by this worker. */
+    uint8_t faulty[LIMIT_FAULTY_KEYS][ID_SIZE];
+    unsigned faulty_count; /* total so far; the oldest entry is replaced */
+};
+
+/* Where a reply is put together. Sections are added in order. */
+struct answer {
+    struct core_reply *reply;
+    uint8_t *at;
+    size_t left;
+    unsigned sections;
+};
+/* The next section is the `size` bytes just written at a->at. */
+void answer_add(struct answer *a, size_t size);
+enum err answer_copy(struct answer *a, struct bytes b) MUST_USE;
+
+/* hsm-sim/core/worker/keys.c */
+enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys **out) MUST_USE;
+void worker_keys_drop(struct worker *w);
+/* continuation_open under whichever of the session's SMKs the continuation names. */
+enum err worker_keys_resume(const struct session_keys *k,
+                            const struct continuation *wanted,
+                            struct bytes sealed,
+                            uint8_t state[CONTINUATION_STATE]) MUST_USE;
+/* The core's time for this login: the wall clock, but never behind the key manager's time. */
+uint64_t worker_now_s(const struct worker *w, const struct session_keys *k);
+/* Calls the key manager. The reply's sections are in w->scratch until worker_scratch_wipe. */
+enum err worker_ask(struct worker *w,
+                    const struct core_request *request,
+                    struct core_reply *reply) MUST_USE;
+void worker_scratch_wipe(struct worker *w);
+/* Writes a security log line about the current request. */
+void worker_note(
+    const struct worker *w, const char *class_name, const char *who, const char *what, enum err e);
+/* The row's roles against the handle's: ERR_LOGIN_REQUIRED, ERR_ROLE. */
+enum err worker_keys_may(struct worker *w,
+                         const struct core_command_row *row,
+                         uint64_t handle) MUST_USE;
+/* Checks that the handle has the keyring's key, which sealing requires. ERR_LOGIN_REQUIRED. */
+enum err worker_may_make(const struct session_keys *keys) MUST_USE;
+
+/* Returns a handle's cached keys, or NULL. */
+struct session_keys *worker_keys_known(struct worker *w, uint64_t handle);
+
+/* hsm-sim/core/worker/uses.c: call once before each reply. If it fails, its error becomes the reply. */
+enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e) MUST_USE;
+/* For a handler that succeeds with several objects: one record for each of the ids. */
+enum err worker_uses_note_each(struct worker *w,
+                               const struct core_request *r,
+                               struct bytes ids) MUST_USE;
+/* Ends audit.defers. If this fails, no deferred operation may succeed. */
+enum err worker_uses_flush(struct worker *w) MUST_USE;
+enum err worker_uses_open(struct worker *w) MUST_USE;
+void worker_uses_close(struct worker *w);
+
+/* hsm-sim/core/worker/multibuf.c: true if the batch has completed and audited the reply. */
+bool worker_multibuf_answer(struct worker *w, const struct core_request *r, struct answer *a);
+
+/* hsm-sim/core/worker/use.c: a blob opened for one use, wiped at the end of its scope. */
+struct key_use {
+    struct worker *worker;
+    struct session_keys *keys;
+    struct seal_opened opened;
+    size_t size; /* bytes of w->plain in use */
+    const struct key_info *info;
+    struct key_info public_info;
+    uint8_t public_material[FASTKEY_RSA_BYTES + 8u];
+};
+#define KEY_USE_SCOPED __attribute__((cleanup(key_use_end))) struct key_use
+enum err key_use_open(struct key_use *u,
+                      struct worker *w,
+                      uint64_t handle,
+                      struct bytes blob,
+                      unsigned sections) MUST_USE;
+/* The same for one operation. Verification and encryption also take an inline public key
+ * (proto/key/inline_key.h). */
+enum err key_use_open_for(struct key_use *u,
+                          struct worker *w,
+                          const struct core_request *r,
+                          enum mech_op op) MUST_USE;
+void key_use_end(struct key_use *u);
+/* Calls mech_run on an opened key. A key whose result fails its check (ERR_FAULT) is not used
+ * again. */
+enum err key_use_run(struct key_use *u, enum mech_op op, struct mech_call *c) MUST_USE;
+/* Maps every fault in a blob or an envelope to one error. */
+enum err worker_blob_error(enum err e);
+
+/* The handlers of all rows that workers answer. */
+typedef enum err (*worker_handler)(struct worker *w,
+                                   const struct core_request *r,
+                                   struct answer *a);
+#define DECLARE_KEYMGR(handler)
+#define DECLARE_INTERNAL(handler)
+#define DECLARE_WORKER(handler)                                                                    \
+    enum err handler(struct worker *w, const struct core_request *r, struct answer *a) MUST_USE;
+#define COMMAND(number, name, runs, handler, ...) DECLARE_##runs(handler)
+#include "proto/table/core.def"
+#undef COMMAND
+#undef DECLARE_KEYMGR
+#undef DECLARE_INTERNAL
+#undef DECLARE_WORKER
+
+/* hsm-sim/core/worker/tags.c: adds the search tags to the reply of an operation that sealed stored
+ * objects. */
+enum err worker_tags_add(struct worker *w, const struct core_request *r, struct answer *a) MUST_USE;
+
+/* The tags of one object that was just sealed. Writes nothing for a session object. */
+enum err worker_tags_of(const struct session_keys *keys,
+                        struct bytes blob,
+                        struct bytes attributes,
+                        uint8_t *out) MUST_USE;
+
+/* hsm-sim/core/worker/restore.c: a generation above any that a returning object can have had. Caches
+ * know attributes by id and generation, and STC refuses a lower one than it has seen. */
+uint64_t worker_later_generation(const struct worker *w, const struct session_keys *keys);
+
+/* hsm-sim/core/worker/masking.c: opens the one key of a blob that an application keeps. */
+enum err key_use_open_masked(struct key_use *u,
+                             struct worker *w,
+                             uint64_t handle,
+                             struct bytes blob) MUST_USE;
+void worker_masking_drop(struct session_keys *keys);
+
+/* hsm-sim/core/worker/part.c: identifies the key's value, for a sealed state that depends on it. The
+ * object id is not enough: a client can give it to a key that it knows, and read the state by
+ * finishing with that key. */
+void worker_part_fingerprint(const struct key_use *u, uint8_t out[ID_SIZE]);
+
+/* hsm-sim/core/worker/cipher_stream.c: ENCRYPT or DECRYPT of more data than one request carries. */
+enum err worker_cipher_stream(struct worker *w,
+                              const struct core_request *r,
+                              enum mech_op op,
+                              struct answer *a) MUST_USE;
+
+/* hsm-sim/core/worker/make.c: seals an object with this material (none: kind 4) and adds the
+ * blob to the answer. bind: the family, used for kind 2 alone. */
+enum err worker_seal(const struct seal_ring *ring,
+                     const struct object *o,
+                     const uint8_t *bind,
+                     const struct key_info *info,
+                     struct answer *a) MUST_USE;
+
+/* What one key is asked to do with another, or with data. */
+struct key_act {
+    enum mech_op op;
+    uint64_t mechanism;
+    const struct mech_row *row;
+    struct bytes parameter;
+    struct bytes authorization;   /* 16 bytes from the key manager, or empty */
+    const struct key_info *other; /* wrapped, unwrapped, derived; may be NULL */
+};
+/* hsm-sim/core/worker/use.c: class, usage, mechanisms, policies, and the key's own authorization,
+ * which is spent where it is good for one use. */
+enum err key_use_check(struct key_use *u, const struct key_act *act) MUST_USE;
+/* The same without the authorization, for the start of a multi-part operation. */
+enum err key_use_rules(struct key_use *u, const struct key_act *act) MUST_USE;
+bool key_use_takes(const struct key_info *k, uint64_t mechanism); /* CKA_ALLOWED_MECHANISMS */
+/* For mech_run. */
+void key_use_call(const struct key_use *u, const struct key_act *act, struct mech_call *call);
+
+/* hsm-sim/core/worker/part.c: restores the hash state of earlier PART calls into the mechanism's digest.
+ * Does nothing if the continuation is empty. ERR_CONTINUATION. */
+enum err worker_part_resume(const struct key_use *u,
+                            const struct key_act *act,
+                            struct bytes continuation,
+                            struct mech_call *call) MUST_USE;
+
+/* hsm-sim/core/worker/auth.c. For uses: ERR_KEY_AUTH, ERR_KEY_AUTH_ELSEWHERE. */
+enum err worker_auth_use(struct key_use *u, struct bytes authorization) MUST_USE;
+/* For changes and destruction of an assigned key. */
+enum err worker_auth_owner(struct key_use *u, struct bytes authorization) MUST_USE;
+
+/* hsm-sim/core/worker/guess.c: throttles a login that may be using errors as an oracle.
+ * ERR_THROTTLED. */
+enum err worker_guess_may(const struct key_use *u) MUST_USE;
+enum err worker_guess_failed(const struct key_use *u, enum err e) MUST_USE; /* gives e */
+
+/* hsm-sim/core/worker/make.c: steps of object creation, for operations that create one object from
+ * another. The material is in w->material and is wiped at the end of the scope. */
+void worker_material_wipe(struct worker **w);
+#define MATERIAL_SCOPED __attribute__((cleanup(worker_material_wipe), unused)) struct worker
+enum err worker_kind_of(const struct core_request *r, unsigned *kind) MUST_USE;
+/* Sizes in bytes of a secret key of this type. ERR_KEY_SIZE, ERR_TEMPLATE: no such type. */
+enum err worker_secret_size(uint64_t type, uint64_t size) MUST_USE;
+/* Sets class and type by the template; ERR_TEMPLATE for what cannot be made from bytes. */
+enum err worker_make_kind(struct object *o) MUST_USE;
+/* True if keyring policy 43 (non-FIPS algorithms) is off and FIPS does not approve this kind of
+ * key. */
+bool worker_not_approved(const struct session_keys *keys, const struct object *o);
+/* From `size` bytes of w->material, laid out as for IMPORT, after object_begin: checks the
+ * key, seals, answers [blob][attributes]. */
+enum err worker_make_from(struct worker *w,
+                          struct session_keys *keys,
+                          struct object *o,
+                          size_t size,
+                          struct answer *a) MUST_USE;
+/* Validates o->template as that of a public object and completes its attributes. Seals nothing. */
+enum err worker_make_public(struct worker *w,
+                            const struct session_keys *keys,
+                            struct bytes id,
+                            struct object *o) MUST_USE;
+enum err worker_finish(struct session_keys *keys,
+                       const struct object *o,
+                       unsigned bits,
+                       struct bytes material,
+                       struct answer *a) MUST_USE;
+/* Opens the import envelope for this template into w->material, and sets *size. */
+enum err worker_envelope_open(struct worker *w,
+                              uint64_t handle,
+                              struct bytes template,
+                              struct bytes challenge,
+                              struct bytes envelope,
+                              size_t *size) MUST_USE;
+
+#endif

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides whether an idle worker polls briefly before it sleeps. An application that makes
+ * sequential calls sends the next one sooner than a processor can sleep and wake. Polling does not
+ * help concurrent calls, which share wakeups, or infrequent ones. Times are in ns of the monotonic
+ * clock. */
+#ifndef RINGKEEP_HSM_SIM_CORE_WORKER_LINGER_H
+#define RINGKEEP_HSM_SIM_CORE_WORKER_LINGER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* All zero at first. */
+struct lingering {
+    unsigned calls;      /* since the worker last had nothing to do */
+    bool soon;           /* the first of them came soon after that */
+    uint64_t idle_ns;    /* start of the current or last idle period */
+    uint64_t crowded_ns; /* until then other processes need the processor */
+};
+
+void linger_count(struct lingering *l, unsigned calls, uint64_t now_ns);
+/* Call when the work is done. True: poll while linger_on returns true, then sleep. */
+bool linger_begin(struct lingering *l, uint64_t now_ns);
+bool linger_on(struct lingering *l, uint64_t now_ns);
+
+#endif

@@ -1,0 +1,688 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The main loop of a worker process. The daemon may change the ring at any moment, so each request
+ * is copied completely into private memory before it is examined, and each reply is built in
+ * private memory and then copied in. */
+#include "hsm-sim/core/worker/loop.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <poll.h>
+#include <sched.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/crypt/crypt.h"
+#include "hsm-sim/boundary/ring.h"
+#include "hsm-sim/exit.h"
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/worker/module_pool.h"
+#include "hsm-sim/core/worker/gather.h"
+#include "hsm-sim/core/worker/linger.h"
+#include "hsm-sim/core/worker/worker.h"
+#include "hsm-sim/core/worker/generator.h"
+
+#define PENDING (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
+#define ASK_MS LIMIT_REQUEST_MS
+#define RELAY_MS LIMIT_ADMIN_MS
+#define OWN_FDS 3u /* that an idle worker polls */
+#define CPU_READ_NS 500000u
+#define HEAD CORE_FRAME_HEAD
+
+/* An operation that was relayed to the key manager. */
+struct pending {
+    bool used;
+    unsigned slot; /* the ring's token */
+    uint64_t sequence, deadline_ms;
+    struct stc_exchange exchange;
+};
+
+/* A request that is answered when the maker has its key: as it came. */
+struct kept {
+    unsigned slot;
+    size_t size;           /* 0: none */
+    struct secret request; /* LIMIT_RING_LARGE */
+    struct stc_exchange exchange;
+};
+
+struct worker_loop {
+    const struct clock *clock;
+    struct ring *ring;
+    int keymgr; /* owned */
+    struct worker *worker;
+    struct worker_generator *generator;
+    struct kept kept;
+    struct multibuf *multibuf; /* NULL: every request is computed alone */
+    uint64_t alone_until_ns;   /* so is it for a while after a worker that crashed */
+    struct gather *gather;
+    struct module_pool *modules;
+    uint64_t modules_due_ns; /* of their next round while the ring is busy */
+    struct lingering linger;
+    uint64_t sequence;
+    struct pending pending[PENDING];
+    unsigned pending_count;
+    uint64_t began_ns;            /* the work of now: when the last was done, or a wait was over */
+    uint32_t share_ns;            /* of what was done for several at once */
+    uint64_t deferred_ns;         /* when the oldest reply that waits for a wake-up was begun */
+    uint64_t cpu_ns, cpu_read_ns; /* CPU time so far, and when it was read */
+    bool keymgr_gone;
+    atomic_bool stop;
+    struct secret reply, frame; /* LIMIT_RING_LARGE, LIMIT_KEYMGR_FRAME */
+};
+
+/* -- answers into the ring ---------------------------------------------------------- */
+
+static void reply_error(struct worker_loop *l, unsigned slot, enum err e)
+{
+    uint8_t bytes[CORE_REPLY_HEAD];
+    struct core_reply reply = { .error = e };
+    enum err ignored;
+    core_reply_encode(&reply, bytes);
+    ignored = ring_reply(l->ring, slot, bytes_of(bytes, sizeof bytes));
+    assert(ignored != ERR_TOO_LARGE);
+}
+
+static void reply_bytes(struct worker_loop *l, unsigned slot, struct bytes encoded)
+{
+    if (ring_reply(l->ring, slot, encoded) == ERR_TOO_LARGE) {
+        reply_error(l, slot, ERR_TOO_LARGE);
+    }
+}
+
+static void reply_sealed(struct worker_loop *l,
+                         unsigned slot,
+                         const struct stc_exchange *x,
+                         const struct core_reply *reply)
+{
+    struct bytes encoded = { 0 };
+    const enum err e = worker_stc_seal(l->worker, x, reply, &encoded);
+    if (e == ERR_OK) {
+        reply_bytes(l, slot, encoded);
+    } else {
+        reply_error(l, slot, e);
+    }
+}
+
+/* -- the key manager -- */
+
+static enum err send_frame(struct worker_loop *l,
+                           uint64_t sequence,
+                           uint32_t flags,
+                           const struct core_request *request)
+{
+    size_t size = HEAD + core_request_size(request);
+    uint8_t *at = l->frame.data;
+    ssize_t n;
+    enum err e = ERR_OK;
+    if (size > LIMIT_KEYMGR_FRAME) {
+        return ERR_TOO_LARGE;
+    }
+    put_u64(at, sequence);
+    put_u32(at + 8, flags);
+    core_request_encode(request, at + HEAD);
+    n = send(l->keymgr, at, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (n < 0) {
+        bool full = errno == EAGAIN || errno == ENOBUFS || errno == EINTR;
+        l->keymgr_gone = l->keymgr_gone || !full;
+        e = full ? ERR_BUSY : ERR_UNREACHABLE;
+    }
+    bytes_wipe(at, size);
+    return e;
+}
+
+/* Next packet into l->frame; ERR_NOTFOUND when there is none now. */
+static enum err receive_frame(struct worker_loop *l, uint64_t *sequence, struct bytes *body)
+{
+    ssize_t n = recv(l->keymgr, l->frame.data, l->frame.size, MSG_DONTWAIT);
+    if (n < 0) {
+        bool later = errno == EAGAIN || errno == EINTR;
+        l->keymgr_gone = l->keymgr_gone || !later;
+        return later ? ERR_NOTFOUND : ERR_UNREACHABLE;
+    }
+    if (n == 0) {
+        l->keymgr_gone = true;
+        return ERR_UNREACHABLE;
+    }
+    if ((size_t)n < HEAD + CORE_REPLY_HEAD) {
+        return ERR_PROTOCOL;
+    }
+    *sequence = get_u64(l->frame.data);
+    *body = bytes_of(l->frame.data + HEAD, (size_t)n - HEAD);
+    return ERR_OK;
+}
+
+static struct pending *find_pending(struct worker_loop *l, uint64_t sequence)
+{
+    for (unsigned i = 0; i < PENDING; i++) {
+        if (l->pending[i].used && l->pending[i].sequence == sequence) {
+            return &l->pending[i];
+        }
+    }
+    return NULL;
+}
+
+static void pending_end(struct worker_loop *l, struct pending *p)
+{
+    bytes_wipe(&p->exchange, sizeof p->exchange);
+    p->used = false;
+    l->pending_count--;
+}
+
+/* Delivers the reply to a relayed operation to its slot. Any other reply is dropped. */
+static void deliver(struct worker_loop *l, uint64_t sequence, struct bytes body)
+{
+    struct pending *p = find_pending(l, sequence);
+    struct core_reply reply;
+    if (p == NULL) {
+        return;
+    }
+    if (core_reply_decode(body, &reply) != ERR_OK) {
+        reply_error(l, p->slot, ERR_PROTOCOL);
+    } else if (p->exchange.head.sequence != 0) {
+        reply_sealed(l, p->slot, &p->exchange, &reply);
+    } else {
+        reply_bytes(l, p->slot, body);
+    }
+    pending_end(l, p);
+}
+
+/* Reads the key manager's replies, up to the one for `wanted` (0: all). */
+static enum err drain_keymgr(struct worker_loop *l, uint64_t wanted, struct bytes *answer)
+{
+    for (;;) {
+        uint64_t sequence = 0;
+        struct bytes body;
+        enum err e = receive_frame(l, &sequence, &body);
+        if (e == ERR_PROTOCOL) {
+            continue;
+        }
+        TRY(e);
+        if (wanted != 0 && sequence == wanted) {
+            *answer = body;
+            return ERR_OK;
+        }
+        deliver(l, sequence, body);
+        bytes_wipe(l->frame.data, HEAD + body.size);
+    }
+}
+
+static uint64_t next_sequence(struct worker_loop *l)
+{
+    l->sequence++;
+    l->sequence += l->sequence == 0;
+    return l->sequence;
+}
+
+static enum err wait_keymgr(struct worker_loop *l, uint64_t deadline_ms)
+{
+    struct pollfd p = { .fd = l->keymgr, .events = POLLIN };
+    uint64_t now = clock_mono_ms(l->clock);
+    if (now >= deadline_ms) {
+        return ERR_TIMEOUT;
+    }
+    (void)poll(&p, 1, (int)(deadline_ms - now));
+    return ERR_OK;
+}
+
+/* keymgr_link: one question of the worker, other answers go where they belong. */
+static enum err loop_ask(void *impl,
+                         const struct core_request *request,
+                         bool internal,
+                         uint8_t *scratch,
+                         size_t scratch_size,
+                         struct core_reply *reply)
+{
+    struct worker_loop *l = impl;
+    uint64_t sequence = next_sequence(l);
+    uint64_t deadline_ms = clock_mono_ms(l->clock) + ASK_MS;
+    struct bytes body = { 0 };
+    ring_kick(l->ring); /* this may take a while */
+    enum err e = send_frame(l, sequence, internal ? CORE_FRAME_INTERNAL : 0, request);
+    while (e == ERR_OK) {
+        e = drain_keymgr(l, sequence, &body);
+        if (e != ERR_NOTFOUND) {
+            break;
+        }
+        e = wait_keymgr(l, deadline_ms);
+    }
+    TRY(e);
+    if (body.size > scratch_size) {
+        bytes_wipe(l->frame.data, HEAD + body.size);
+        return ERR_TOO_LARGE;
+    }
+    memcpy(scratch, body.data, body.size);
+    bytes_wipe(l->frame.data, HEAD + body.size);
+    return core_reply_decode(bytes_of(scratch, body.size), reply);
+}
+
+static void relay(struct worker_loop *l, unsigned slot, const struct core_request *request)
+{
+    struct pending *free_one = NULL;
+    enum err e;
+    for (unsigned i = 0; i < PENDING && free_one == NULL; i++) {
+        free_one = l->pending[i].used ? NULL : &l->pending[i];
+    }
+    if (free_one == NULL) {
+        reply_error(l, slot, ERR_BUSY);
+        return;
+    }
+    free_one->slot = slot;
+    free_one->sequence = next_sequence(l);
+    free_one->deadline_ms = clock_mono_ms(l->clock) + RELAY_MS;
+    e = send_frame(l, free_one->sequence, request->exchange != NULL ? CORE_FRAME_INTERNAL : 0,
+                   request);
+    if (e != ERR_OK) {
+        reply_error(l, slot, e);
+        return;
+    }
+    if (request->exchange != NULL) {
+        free_one->exchange = *request->exchange;
+    }
+    free_one->used = true;
+    ring_mark(l->ring, slot, RING_SET_ASIDE);
+    l->pending_count++;
+}
+
+static void expire_pending(struct worker_loop *l)
+{
+    uint64_t now = clock_mono_ms(l->clock);
+    for (unsigned i = 0; i < PENDING && l->pending_count > 0; i++) {
+        if (l->pending[i].used && l->pending[i].deadline_ms <= now) {
+            pending_end(l, &l->pending[i]);
+            reply_error(l, l->pending[i].slot, ERR_TIMEOUT);
+        }
+    }
+}
+
+/* -- the ring ---------------------------------------------------------------------------- */
+
+/* From here on time is the next request's. Returns what the last took. Time lost to other processes
+ * must not count, or calls would seem too expensive to batch. CPU time is slow to read, so it only
+ * caps the elapsed time. */
+static uint32_t lap(struct worker_loop *l)
+{
+    const uint64_t now = l->clock->mono_ns(l->clock->impl);
+    uint64_t took = now - l->began_ns;
+    l->began_ns = now;
+    if (now - l->cpu_read_ns >= CPU_READ_NS) {
+        const uint64_t cpu = clock_thread_cpu_ns();
+        took = cpu - l->cpu_ns < took ? cpu - l->cpu_ns : took;
+        l->cpu_ns = cpu;
+        l->cpu_read_ns = now;
+    }
+    return took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;
+}
+
+/* Uses of keys are short; while more of them wait, their replies share a wake-up: one
+ * costs both sides as much as a tenth of a signature. */
+static bool is_short(const struct core_request *request)
+{
+    return request->command == CORE_SIGN || request->command == CORE_VERIFY ||
+           request->command == CORE_ENCRYPT || request->command == CORE_DECRYPT ||
+           request->command == CORE_MODULE_CALL;
+}
+
+static void defer(struct worker_loop *l)
+{
+    if (ring_deferred(l->ring) == 0) {
+        l->deferred_ns = l->began_ns;
+    }
+    ring_defer(l->ring);
+}
+
+static void kick_in_time(struct worker_loop *l)
+{
+    const unsigned deferred = ring_deferred(l->ring);
+    const uint64_t most_us = deferred >= LIMIT_RING_DEFERRED ? LIMIT_RING_DEFER_US
+                                                             : UINT64_C(1000) * LIMIT_RING_DEFER_MS;
+    if (deferred > 0 && l->began_ns - l->deferred_ns >= 1000 * most_us) {
+        ring_kick(l->ring);
+    }
+}
+
+/* Parks a request until its key has been generated or validated. */
+static void keep(struct worker_loop *l, unsigned slot, const struct core_request *request)
+{
+    assert(l->kept.size == 0 && core_request_size(request) <= l->kept.request.size);
+    core_request_encode(request, l->kept.request.data);
+    if (request->exchange != NULL) {
+        l->kept.exchange = *request->exchange;
+    }
+    l->kept.slot = slot;
+    l->kept.size = core_request_size(request);
+    ring_mark(l->ring, slot, RING_SET_ASIDE);
+}
+
+/* The reply is put together behind its head, in l->reply. */
+static void work(struct worker_loop *l, unsigned slot, const struct core_request *request)
+{
+    struct core_reply reply;
+    uint8_t *at = l->reply.data;
+    size_t size;
+    ring_mark(l->ring, slot, RING_UNDER_WORK);
+    worker_answer(l->worker, request, at + CORE_REPLY_HEAD, l->reply.size - CORE_REPLY_HEAD,
+                  &reply);
+    if (worker_generator_began(l->generator)) {
+        keep(l, slot, request);
+        return;
+    }
+    if (worker_multibuf_waits(l->worker) || module_pool_took(l->modules, slot)) {
+        ring_mark(l->ring, slot, RING_SET_ASIDE);
+        return;
+    }
+    size = core_reply_size(&reply);
+    /* The sections are already in order after the header, so only the header is written. */
+    core_reply_encode_head(&reply, at);
+    ring_report_cost(l->ring, lap(l) + l->share_ns);
+    if (request->exchange != NULL) {
+        reply_sealed(l, slot, request->exchange, &reply);
+    } else {
+        reply_bytes(l, slot, bytes_of(at, size));
+    }
+    bytes_wipe(at, size);
+}
+
+/* Every check is made once more: the login may have ended meanwhile. */
+static void answer_kept(struct worker_loop *l)
+{
+    struct core_request request;
+    if (l->kept.size == 0 || !worker_generator_done(l->generator)) {
+        return;
+    }
+    const struct bytes frame = bytes_of(l->kept.request.data, l->kept.size);
+    const enum err e = core_request_decode(frame, &request);
+    assert(e == ERR_OK); /* as it was when it came */
+    l->kept.size = 0;
+    worker_generator_claim(l->generator);
+    request.exchange = l->kept.exchange.head.sequence != 0 ? &l->kept.exchange : NULL;
+    work(l, l->kept.slot, &request);
+    bytes_wipe(&l->kept.exchange, sizeof l->kept.exchange);
+    bytes_wipe(l->kept.request.data, frame.size);
+    worker_generator_forget(l->generator);
+}
+
+/* False: the frame is broken, the daemon is at fault, the worker ends. */
+static bool handle(struct worker_loop *l, const struct held *h)
+{
+    const struct core_request *request = &h->request;
+    const struct core_command_row *row;
+    if (h->decoded == ERR_PROTOCOL) {
+        return false;
+    }
+    if (h->decoded != ERR_OK) {
+        reply_error(l, h->slot, h->decoded);
+        return true;
+    }
+    row = core_command_find(request->command);
+    if (row->runs == CORE_RUNS_INTERNAL) {
+        return false;
+    }
+    if (row->runs == CORE_RUNS_KEYMGR) {
+        relay(l, h->slot, request);
+    } else if (is_short(request)) {
+        defer(l);
+        work(l, h->slot, request);
+        kick_in_time(l);
+    } else {
+        ring_kick(l->ring);
+        work(l, h->slot, request);
+    }
+    return true;
+}
+
+/* Each pays its part of what was done for all. */
+static void compute_together(struct worker_loop *l, unsigned count)
+{
+    if (count > 0) {
+        worker_multibuf_compute(l->worker);
+        l->share_ns = lap(l) / count;
+    }
+}
+
+/* Those whose arithmetic is done at once are run up to there, and once more with its results. */
+static void handle_together(struct worker_loop *l,
+                            struct held *const held[MULTIBUF_WIDTH],
+                            unsigned count)
+{
+    bool waits[MULTIBUF_WIDTH];
+    unsigned waiting = 0;
+    defer(l);
+    for (unsigned i = 0; i < count; i++) {
+        worker_multibuf_begin(l->worker, i, &held[i]->request);
+        work(l, held[i]->slot, &held[i]->request);
+        waits[i] = worker_multibuf_waits(l->worker);
+        waiting += waits[i] ? 1 : 0;
+    }
+    compute_together(l, waiting);
+    for (unsigned i = 0; i < count; i++) {
+        worker_multibuf_resume(l->worker, i);
+        if (waits[i]) {
+            work(l, held[i]->slot, &held[i]->request);
+        }
+        worker_multibuf_end(l->worker);
+    }
+    l->share_ns = 0;
+    kick_in_time(l);
+}
+
+/* The key manager may have answered a relayed operation meanwhile. */
+static enum err glance_at_keymgr(struct worker_loop *l)
+{
+    struct bytes ignored;
+    enum err e = l->pending_count > 0 ? drain_keymgr(l, 0, &ignored) : ERR_OK;
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+static void reply_of_module(void *arg,
+                            unsigned slot,
+                            const struct core_request *request,
+                            const struct core_reply *reply,
+                            uint32_t cost_ns)
+{
+    struct worker_loop *l = arg;
+    defer(l);
+    ring_report_cost(l->ring, cost_ns);
+    if (request->exchange != NULL) {
+        reply_sealed(l, slot, request->exchange, reply);
+        return;
+    }
+    const size_t size = core_reply_size(reply);
+    core_reply_encode(reply, l->reply.data);
+    reply_bytes(l, slot, bytes_of(l->reply.data, size));
+    bytes_wipe(l->reply.data, size);
+}
+
+enum err worker_loop_use_modules(struct worker_loop *l, int launcher)
+{
+    return module_pool_open(l->worker, launcher, (struct module_replies){ reply_of_module, l },
+                            &l->modules);
+}
+
+/* Modules get at most half of the time while other requests wait. True: they have more to do. */
+static bool serve_modules(struct worker_loop *l)
+{
+    const uint64_t least_ns = UINT64_C(1000) * LIMIT_MODULE_PAUSE_US;
+    const bool more = module_pool_step(l->modules);
+    const uint64_t took_ns = lap(l);
+    l->modules_due_ns = l->began_ns + (took_ns > least_ns ? took_ns : least_ns);
+    kick_in_time(l);
+    return more;
+}
+
+static enum err take_all(struct worker_loop *l)
+{
+    while (!atomic_load(&l->stop)) {
+        struct held *held[MULTIBUF_WIDTH];
+        bool good = true;
+        const bool alone = l->multibuf == NULL || l->began_ns < l->alone_until_ns;
+        gather_ahead(l->gather, alone ? 1 : GATHER_MOST);
+        TRY(gather_fill(l->gather, l->ring));
+        const unsigned count = gather_next(l->gather, held);
+        linger_count(&l->linger, count, l->began_ns);
+        if (count > 1) {
+            handle_together(l, held, count);
+        } else {
+            good = handle(l, held[0]);
+        }
+        gather_done(held, count);
+        if (!good) {
+            return ERR_PROTOCOL;
+        }
+        TRY(glance_at_keymgr(l));
+        if (!module_pool_has_calls(l->modules)) {
+            l->modules_due_ns = 0;
+        } else if (l->modules_due_ns == 0) { /* let the first batch fill */
+            l->modules_due_ns = l->began_ns + UINT64_C(1000) * LIMIT_MODULE_PAUSE_US;
+        } else if (l->began_ns >= l->modules_due_ns) {
+            (void)serve_modules(l);
+        }
+        answer_kept(l);
+        worker_tick(l->worker, l->began_ns);
+    }
+    return ERR_NOTFOUND;
+}
+
+/* Nothing waits for a wake-up when this returns. */
+static enum err drain_ring(struct worker_loop *l)
+{
+    enum err e = take_all(l);
+    while (e == ERR_NOTFOUND && serve_modules(l)) {
+        e = take_all(l);
+    }
+    l->modules_due_ns = 0;
+    ring_kick(l->ring);
+    return e;
+}
+
+/* Do not poll while a key manager reply is outstanding, because polling would not see it. */
+static void stay_awake(struct worker_loop *l)
+{
+    bool stays = linger_begin(&l->linger, l->began_ns) && l->pending_count == 0 &&
+                 !module_pool_has_calls(l->modules);
+    while (stays && !ring_has_batch(l->ring)) {
+        (void)sched_yield();
+        stays = linger_on(&l->linger, l->clock->mono_ns(l->clock->impl));
+    }
+}
+
+/* Returns true if the key manager may have sent something. */
+static bool sleep_a_while(struct worker_loop *l)
+{
+    struct pollfd p[OWN_FDS + LIMIT_MODULE_PROCESSES] = {
+        { .fd = ring_wake_fd(l->ring), .events = POLLIN },
+        { .fd = l->keymgr, .events = POLLIN },
+        { .fd = worker_generator_fd(l->generator), .events = POLLIN }
+    };
+    int n;
+    if (!ring_sleep_begin(l->ring)) {
+        return false;
+    }
+    n = poll(p, OWN_FDS + module_pool_fds(l->modules, p + OWN_FDS), (int)LIMIT_RING_WAIT_MS);
+    ring_sleep_end(l->ring, n == 0);
+    return n < 0 || p[1].revents != 0;
+}
+
+bool worker_loop_use_multibuf(struct worker_loop *l, int library)
+{
+    if (multibuf_open(library, &l->multibuf) != ERR_OK) {
+        return false;
+    }
+    (void)multibuf_selftest(l->multibuf, MULTIBUF_KINDS);
+    worker_use_multibuf(l->worker, l->multibuf);
+    return true;
+}
+
+int worker_loop_run(struct worker_loop *l)
+{
+    ring_worker_start(l->ring);
+    ring_report_multibuf(l->ring, l->multibuf != NULL ? MULTIBUF_WIDTH : 1);
+    (void)lap(l);
+    if (ring_follows_crash(l->ring)) {
+        l->alone_until_ns = l->began_ns + UINT64_C(1000000) * LIMIT_QUARANTINE_MS;
+    }
+    while (!atomic_load(&l->stop)) {
+        struct bytes ignored;
+        if (drain_ring(l) != ERR_NOTFOUND) {
+            return HSM_RESTART;
+        }
+        stay_awake(l);
+        const bool read_only = sleep_a_while(l);
+        if ((read_only && drain_keymgr(l, 0, &ignored) != ERR_NOTFOUND) || l->keymgr_gone) {
+            return HSM_RESTART;
+        }
+        (void)lap(l); /* nobody's work until here */
+        answer_kept(l);
+        worker_tick(l->worker, l->began_ns);
+        expire_pending(l);
+    }
+    return HSM_STOP;
+}
+
+void worker_loop_stop(struct worker_loop *l)
+{
+    atomic_store(&l->stop, true);
+}
+
+/* -- life ----------------------------------------------------------------------------------- */
+
+static enum err open_parts(struct worker_loop *l, const struct clock *clock, const int ring_fds[3])
+{
+    const struct keymgr_link link = { .ask = loop_ask, .impl = l };
+    TRY(ring_attach(ring_fds, true, &l->ring));
+    TRY(gather_open(&l->gather));
+    TRY(secret_alloc(&l->reply, LIMIT_RING_LARGE));
+    TRY(secret_alloc(&l->frame, LIMIT_KEYMGR_FRAME));
+    TRY(secret_alloc(&l->kept.request, LIMIT_RING_LARGE));
+    TRY(crypt_init());
+    TRY(crypt_random(&l->sequence, sizeof l->sequence));
+    TRY(worker_generator_open(clock, &l->generator));
+    TRY(worker_open(clock, &link, &l->worker));
+    worker_use_generator(l->worker, l->generator);
+    gather_use_worker(l->gather, l->worker);
+    return ERR_OK;
+}
+
+enum err worker_loop_open(const struct clock *clock,
+                          const int ring_fds[3],
+                          int keymgr_fd,
+                          struct worker_loop **out)
+{
+    struct worker_loop *l = calloc(1, sizeof *l);
+    enum err e;
+    if (l == NULL) {
+        for (unsigned i = 0; i < 3; i++) {
+            close(ring_fds[i]);
+        }
+        close(keymgr_fd);
+        return ERR_NOMEM;
+    }
+    l->clock = clock;
+    l->keymgr = keymgr_fd;
+    e = open_parts(l, clock, ring_fds);
+    if (e != ERR_OK) {
+        worker_loop_close(l);
+        return e;
+    }
+    *out = l;
+    return ERR_OK;
+}
+
+void worker_loop_close(struct worker_loop *l)
+{
+    if (l == NULL) {
+        return;
+    }
+    module_pool_close(l->modules);
+    worker_generator_close(l->generator);
+    worker_close(l->worker);
+    multibuf_close(l->multibuf);
+    gather_close(l->gather);
+    ring_detach(l->ring);
+    close(l->keymgr);
+    secret_drop(&l->reply);
+    secret_drop(&l->frame);
+    secret_drop(&l->kept.request);
+    free(l);
+}

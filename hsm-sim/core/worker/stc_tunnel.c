@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Opens a channel's requests, checks what the daemon added to them, and seals the replies. */
+#include "hsm-sim/core/worker/stc_tunnel.h"
+
+#include <string.h>
+
+#include "base/crypt/digest.h"
+#include "base/crypt/fresh.h"
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/worker/internal.h"
+#include "proto/policy.h"
+#include "sks/annex.h"
+
+enum err stc_tunnel_open(struct stc_tunnel *t)
+{
+    t->nonce_s = UINT64_MAX;
+    TRY(aead_open(&t->requests));
+    return aead_open(&t->replies);
+}
+
+void stc_tunnel_close(struct stc_tunnel *t)
+{
+    aead_close(t->requests);
+    aead_close(t->replies);
+    secret_drop(&t->reply);
+}
+
+enum err worker_stc_gate(struct worker *w,
+                         const struct core_command_row *row,
+                         const struct core_request *r)
+{
+    if (r->exchange != NULL || row->roles == ROLES_ANYONE) {
+        return ERR_OK;
+    }
+    const struct session_keys *k = worker_keys_known(w, r->handle);
+    if (k == NULL) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    const struct keymgr_keys *info = &k->session_info;
+    const struct stc_session s = { k->channel.expires != 0, info->policies, info->role,
+                                   info->client_spki };
+    const enum err e = stc_gate(&s, r);
+    if (e == ERR_POLICY) {
+        w->denial = policy_denial(POLICY_OF_KEYRING, POLICY_FORCE_STC);
+    }
+    return e;
+}
+
+/* -- requests ------------------------------------------------------------------------------- */
+
+static bool is_replayable(unsigned command)
+{
+    return (core_command_stc(command) & CORE_STC_REPLAYABLE) != 0;
+}
+
+static enum err spend(struct worker *w, uint64_t handle, struct stc_head head)
+{
+    const struct core_request q = {
+        .command = CORE_STC_SPEND, .handle = handle, .mechanism = head.slot, .number = head.sequence
+    };
+    struct core_reply reply;
+    return worker_ask(w, &q, &reply);
+}
+
+/* Other workers notice within LIMIT_KEY_CHECK_MS. */
+static enum err close_channel(struct worker *w, struct session_keys *k)
+{
+    k->channel.expires = 1;
+    (void)spend(w, k->handle, (struct stc_head){ 0 });
+    return ERR_STC_CHANNEL;
+}
+
+/* The handler authenticates this header when it unseals the blob. */
+static enum err check_object(struct bytes wanted, struct bytes blob)
+{
+    struct blob_header h;
+    if (blob_parse(blob, &h) != ERR_OK || (h.kind != BLOB_TOKEN && h.kind != BLOB_PUBLIC) ||
+        blob_id_order(h.object_id, wanted.data) != 0) {
+        return ERR_STC_CHANNEL;
+    }
+    return h.generation >= get_u64(wanted.data + ID_SIZE) ? ERR_OK : ERR_LAGGING;
+}
+
+static enum err check_record(const struct session_keys *k, struct bytes record)
+{
+    struct blob_record_header h;
+    const bool own = blob_record_parse(record, BLOB_RECORD, &h) == ERR_OK &&
+                     blob_id_order(h.owner_id, k->session_info.keyring_id) == 0;
+    return own ? ERR_OK : ERR_STC_CHANNEL;
+}
+
+static enum err take_section(const struct session_keys *k,
+                             const struct stc_sections *in,
+                             unsigned i,
+                             struct bytes *section)
+{
+    switch (in->kind[i]) {
+        case STC_VALUE: *section = in->value[i]; return ERR_OK;
+        case STC_HASH: return stc_is_hash_of(in, i, *section) ? ERR_OK : ERR_STC_CHANNEL;
+        case STC_OBJECT: return check_object(in->value[i], *section);
+        case STC_RECORD: return check_record(k, *section);
+        case STC_DAEMON: return ERR_OK;
+        default: return ERR_STC_CHANNEL;
+    }
+}
+
+static enum err take_request(const struct session_keys *k,
+                             const struct stc_request *asked,
+                             struct core_request *r)
+{
+    if (asked->head.command != r->command) {
+        return ERR_STC_CHANNEL;
+    }
+    for (unsigned i = 0; i < CORE_SECTIONS; i++) {
+        /* No client knows this blob, which only selects the verb of an audit record. */
+        const bool is_hint = r->command == CORE_IMPORT && i == CORE_IN(IMPORT, replaced);
+        TRY(is_hint ? ERR_OK : take_section(k, &asked->in, i, &r->section[i]));
+    }
+    if (r->command != CORE_KEY_AUTH) { /* there it is the cluster's count of failed attempts */
+        r->mechanism = asked->mechanism;
+    }
+    r->number = asked->number;
+    memcpy(r->request_id, asked->request_id, ID_SIZE);
+    r->sealed = bytes_of(NULL, 0);
+    return core_command_fits(core_command_find(r->command), r) ? ERR_OK : ERR_TOO_LARGE;
+}
+
+/* ERR_LOGIN_REQUIRED makes the client open a session, and so a channel, with its ticket. */
+static enum err check_age(const struct worker *w, const struct session_keys *k)
+{
+    return worker_now_s(w, k) < k->channel.expires ? ERR_OK : ERR_LOGIN_REQUIRED;
+}
+
+enum err worker_stc_open(struct worker *w,
+                         uint8_t *frame,
+                         struct core_request *r,
+                         struct stc_exchange *x)
+{
+    struct session_keys *k = NULL;
+    struct stc_request asked;
+    w->origin = r->origin;
+    TRY(worker_keys_get(w, r->handle, &k));
+    TRY(k->channel.expires != 0 ? check_age(w, k) : ERR_STC_CHANNEL);
+    TRY(w->stc.reply.size > 0 ? ERR_OK : secret_alloc(&w->stc.reply, LIMIT_RING_LARGE));
+    TRY(aead_key(w->stc.requests, k->channel.keys.request));
+    if (stc_request_open(w->stc.requests, frame + (r->sealed.data - frame), r->sealed.size,
+                         &asked) != ERR_OK) {
+        return close_channel(w, k);
+    }
+    const enum err e = take_request(k, &asked, r);
+    TRY(e == ERR_STC_CHANNEL ? close_channel(w, k) : e);
+    if (asked.head.sequence > LIMIT_STC_MESSAGES) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    if (!stc_window_take(&k->channel.window, asked.head.slot, asked.head.sequence)) {
+        return ERR_STC_CHANNEL;
+    }
+    /* A use that an approval counts is a change. */
+    const bool counted = (k->session_info.annex & ANNEX_BIT(ANNEX_APPROVAL)) != 0;
+    TRY(is_replayable(r->command) && !counted ? ERR_OK : spend(w, r->handle, asked.head));
+    x->head = asked.head;
+    x->shown = asked.shown;
+    x->objects = asked.objects;
+    memcpy(x->key, k->channel.keys.reply, sizeof x->key);
+    r->exchange = x;
+    return ERR_OK;
+}
+
+/* -- replies -------------------------------------------------------------------------------- */
+
+/* All workers seal under a channel's one reply key, so each counts from a random nonce. A new start
+ * every second keeps a restored snapshot of the machine from repeating any. */
+static enum err next_nonce(struct worker *w, uint8_t *out)
+{
+    struct stc_tunnel *t = &w->stc;
+    const uint64_t now = clock_wall_s(w->clock);
+    if (now != t->nonce_s) {
+        TRY(crypt_iv(t->nonce));
+        t->nonce_s = now;
+    }
+    put_u64(t->nonce, get_u64(t->nonce) + 1);
+    memcpy(out, t->nonce, AEAD_NONCE);
+    return ERR_OK;
+}
+
+static enum err add_object(struct worker *w,
+                           const struct blob_header *h,
+                           struct bytes attributes,
+                           struct answer *a)
+{
+    const struct stc_object o = { h->generation, h->kind != BLOB_PUBLIC, attributes };
+    if (attributes.size + STC_OBJECT_OVERHEAD > a->left) {
+        return ERR_TOO_LARGE;
+    }
+    TRY(next_nonce(w, a->at));
+    TRY(stc_object_seal(w->stc.replies, h->object_id, &o, a->at));
+    answer_add(a, attributes.size + STC_OBJECT_OVERHEAD);
+    return ERR_OK;
+}
+
+enum err worker_stc_attributes(struct worker *w, const struct key_use *use, struct answer *a)
+{
+    if (use->keys->channel.expires == 0) {
+        return answer_copy(a, use->opened.a);
+    }
+    TRY(check_age(w, use->keys));
+    TRY(aead_key(w->stc.replies, use->keys->channel.keys.reply));
+    return add_object(w, &use->opened.header, use->opened.a, a);
+}
+
+/* The daemon acts on transient errors, ended logins, counted attempts and missing approvals. */
+static bool is_private_error(unsigned command, enum err e)
+{
+    const struct core_command_row *row = core_command_find(command);
+    return e != ERR_OK && e != ERR_APPROVAL && err_class_of(e) == ERR_CLASS_CALLER &&
+           command != CORE_KEY_AUTH && row != NULL && row->runs == CORE_RUNS_WORKER;
+}
+
+/* Gives each section to the daemon (a), or only to the client (inner). */
+static enum err divide(struct worker *w,
+                       const struct stc_exchange *x,
+                       const struct core_reply *reply,
+                       struct answer *a,
+                       struct stc_sections *inner,
+                       uint8_t hash[CORE_SECTIONS][DIGEST_SIZE])
+{
+    for (unsigned i = 0; i < CORE_SECTIONS; i++) {
+        const struct bytes section = reply->section[i];
+        enum err e = ERR_OK;
+        if (section.size > 0 && i >= x->objects && i < 2u * x->objects) {
+            struct blob_header h;
+            e = blob_parse(reply->section[i - x->objects], &h);
+            e = e == ERR_OK ? add_object(w, &h, section, a) : e;
+        } else if (section.size > 0 && (x->shown >> i & 1) != 0) {
+            digest_sha256(&section, 1, hash[i]);
+            inner->kind[i] = STC_HASH;
+            inner->value[i] = bytes_of(hash[i], DIGEST_SIZE);
+            e = answer_copy(a, section);
+        } else {
+            inner->value[i] = section;
+            answer_add(a, 0);
+        }
+        TRY(e);
+    }
+    return ERR_OK;
+}
+
+enum err worker_stc_seal(struct worker *w,
+                         const struct stc_exchange *x,
+                         const struct core_reply *reply,
+                         struct bytes *out)
+{
+    uint8_t hash[CORE_SECTIONS][DIGEST_SIZE], *frame = w->stc.reply.data;
+    const bool hides = is_private_error(x->head.command, reply->error);
+    struct core_reply outer = { .error = hides ? ERR_STC_PRIVATE : reply->error,
+                                .number = hides ? 0 : reply->number };
+    struct stc_reply inner = { .error = reply->error, .number = reply->number };
+    struct answer a = { .reply = &outer,
+                        .at = frame + CORE_REPLY_HEAD,
+                        .left = w->stc.reply.size - CORE_REPLY_HEAD };
+    TRY(aead_key(w->stc.replies, x->key));
+    TRY(divide(w, x, reply, &a, &inner.out, hash));
+    outer.sealed = bytes_of(a.at, stc_reply_size(&inner));
+    if (outer.sealed.size > a.left) {
+        return ERR_TOO_LARGE;
+    }
+    TRY(next_nonce(w, a.at));
+    TRY(stc_reply_seal(w->stc.replies, &x->head, &inner, a.at));
+    core_reply_encode_head(&outer, frame);
+    *out = bytes_of(frame, core_reply_size(&outer));
+    return ERR_OK;
+}

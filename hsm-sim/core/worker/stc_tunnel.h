@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The core's end of a Secure Trusted Channel. A worker opens each sealed request before dispatch,
+ * also those for the key manager, and seals the reply. Handlers see an ordinary request. One
+ * thread. */
+#ifndef RINGKEEP_HSM_SIM_CORE_WORKER_STC_TUNNEL_H
+#define RINGKEEP_HSM_SIM_CORE_WORKER_STC_TUNNEL_H
+
+#include "hsm-sim/core/stc/gate.h"
+
+struct worker;
+struct answer;
+struct key_use;
+
+/* A worker's state for all channels. */
+struct stc_tunnel {
+    struct aead *requests, *replies;
+    struct secret reply; /* LIMIT_RING_LARGE, from the first sealed request on */
+    uint8_t nonce[AEAD_NONCE];
+    uint64_t nonce_s; /* when it was last generated */
+};
+enum err stc_tunnel_open(struct stc_tunnel *t) MUST_USE;
+void stc_tunnel_close(struct stc_tunnel *t);
+
+/* What is needed to seal one reply, even after the session has ended. Wipe it. */
+struct stc_exchange {
+    struct stc_head head; /* sequence 0: not a channel's request */
+    uint8_t shown, objects;
+    uint8_t key[CRYPT_KEY];
+};
+/* Replaces *r with what the client asked for, and points r->exchange to x. `frame` is the private
+ * memory from which r was decoded. */
+enum err worker_stc_open(struct worker *w,
+                         uint8_t *frame,
+                         struct core_request *r,
+                         struct stc_exchange *x) MUST_USE;
+/* Encodes the reply for the daemon; *out is valid until the next call. Never asks the key manager.
+ */
+enum err worker_stc_seal(struct worker *w,
+                         const struct stc_exchange *x,
+                         const struct core_reply *reply,
+                         struct bytes *out) MUST_USE;
+/* stc_gate for the request's handle, after worker_keys_may. */
+enum err worker_stc_gate(struct worker *w,
+                         const struct core_command_row *row,
+                         const struct core_request *r) MUST_USE;
+/* Adds the object's attributes to the reply, sealed if the session has a channel. */
+enum err worker_stc_attributes(struct worker *w,
+                               const struct key_use *use,
+                               struct answer *a) MUST_USE;
+
+#endif

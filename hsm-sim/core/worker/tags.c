@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tags for the search index (proto/key/search.h). An object's tags are keyed by the key that
+ * seals it, so a session can compute only the tags of objects that it can open. */
+#include <string.h>
+
+#include "hsm-sim/core/worker/module_binding.h"
+#include "hsm-sim/core/worker/internal.h"
+#include "proto/key/search.h"
+#include "proto/key/template.h"
+
+_Static_assert(SEARCH_TAG == SEAL_TAG && SEARCH_KEYS == SEAL_RING_KEYS, "one size on both sides");
+_Static_assert(SEARCH_TAGS_SECTION < CORE_SECTIONS, "a section of the reply");
+
+static enum err tags_of(const struct seal_key *key, struct bytes attributes, uint8_t *out)
+{
+    memset(out, 0, SEARCH_TAGS);
+    for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
+        const struct bytes value = search_value(attributes, i);
+        if (value.size == 0) {
+            continue;
+        }
+        TRY(seal_tag(key, search_type(i), value, out + (size_t)i * SEARCH_TAG));
+    }
+    return ERR_OK;
+}
+
+enum err worker_tags_of(const struct session_keys *keys,
+                        struct bytes blob,
+                        struct bytes attributes,
+                        uint8_t *out)
+{
+    struct blob_header h;
+    const struct seal_key *key = NULL;
+    TRY(blob_parse(blob, &h));
+    TRY(seal_ring_find(&keys->ring, &h, &key));
+    return h.kind == BLOB_SESSION ? ERR_OK : tags_of(key, attributes, out);
+}
+
+/* The number of objects at the start of the operation's reply: their blobs, then their
+ * attributes. */
+static unsigned objects_in_answer(unsigned command)
+{
+    switch (command) {
+        case CORE_GENERATE_PAIR: return 2;
+        case CORE_GENERATE_KEY:
+        case CORE_IMPORT:
+        case CORE_CREATE_PUBLIC:
+        case CORE_SET_ATTRIBUTES:
+        case CORE_UNWRAP:
+        case CORE_DERIVE:
+        case CORE_DECAPSULATE:
+        case CORE_COPY:
+        case CORE_KEY_AUTH: return 1;
+        default: return 0;
+    }
+}
+
+enum err worker_tags_add(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    uint8_t tags[LIMIT_OBJECTS_PER_COMMAND][SEARCH_TAGS];
+    const unsigned count = objects_in_answer(r->command);
+    if (count == 0 || a->sections != 2 * count) {
+        return ERR_OK;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        TRY(module_binding_check(w, a->reply->section[i], a->reply->section[count + i]));
+    }
+    const struct session_keys *keys = worker_keys_known(w, r->handle);
+    for (unsigned i = 0; i < count; i++) {
+        struct blob_header h;
+        const struct seal_key *key = NULL;
+        if (keys == NULL || blob_parse(a->reply->section[i], &h) != ERR_OK ||
+            (h.kind != BLOB_TOKEN && h.kind != BLOB_PUBLIC)) {
+            return ERR_OK; /* session objects are not indexed */
+        }
+        TRY(seal_ring_find(&keys->ring, &h, &key));
+        TRY(tags_of(key, a->reply->section[count + i], tags[i]));
+    }
+    while (a->sections < SEARCH_TAGS_SECTION) {
+        answer_add(a, 0);
+    }
+    return answer_copy(a, bytes_of(tags, count * SEARCH_TAGS));
+}
+
+enum err worker_object_tags(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    KEY_USE_SCOPED use = { 0 };
+    uint8_t tags[SEARCH_TAGS];
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(OBJECT_TAGS, blob)], SEAL_A));
+    TRY(tags_of(use.opened.key, use.opened.a, tags));
+    return answer_copy(a, bytes_of(tags, sizeof tags));
+}
+
+/* A KRSO may hold the keyring's key, but must not be able to guess private labels with it. */
+static bool may_search(const struct session_keys *keys, const struct seal_key *key)
+{
+    return key->role == SEAL_PUBLIC_KEY || keys->session_info.role != ROLE_KRSO;
+}
+
+/* Adds one section: the value's tag under each key that the session may search with. */
+static enum err answer_tags(const struct session_keys *keys,
+                            uint32_t type,
+                            struct bytes value,
+                            struct answer *a)
+{
+    uint8_t tags[SEARCH_KEYS][SEARCH_TAG];
+    size_t count = 0;
+    for (unsigned k = 0; k < keys->ring.count && value.size > 0; k++) {
+        if (!may_search(keys, &keys->ring.key[k])) {
+            continue;
+        }
+        TRY(seal_tag(&keys->ring.key[k], type, value, tags[count++]));
+    }
+    return answer_copy(a, bytes_of(tags, count * SEARCH_TAG));
+}
+
+enum err worker_search_tags(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    struct session_keys *keys = NULL;
+    TRY(worker_keys_get(w, r->handle, &keys));
+    TRY(template_check(r->section[CORE_IN(SEARCH_TAGS, template)]));
+    for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
+        TRY(answer_tags(keys, search_type(i),
+                        search_value(r->section[CORE_IN(SEARCH_TAGS, template)], i), a));
+    }
+    return ERR_OK;
+}

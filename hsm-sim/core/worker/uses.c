@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reports this worker's key uses for the audit log (docs/internals/audit-format.md). Uses are
+ * counted and sent to the key manager every second; a key creation or change is sent before its
+ * reply. The key manager knows when a worker holds unreported uses, so that the worker's death
+ * shows in the log. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "hsm-sim/limits.h"
+#include "hsm-sim/core/worker/internal.h"
+
+#define EVERY_NS (UINT64_C(1000000) * LIMIT_AUDIT_MS)
+#define FIRSTS 4096u
+
+static enum err report(struct worker *w, unsigned how)
+{
+    struct audit_uses *u = w->audit.uses;
+    uint8_t rows[LIMIT_AUDIT_BATCH * AUDIT_USE];
+    struct core_reply reply;
+    for (unsigned i = 0; i < u->count; i++) {
+        audit_use_encode(&u->row[i], rows + (size_t)i * AUDIT_USE);
+    }
+    const struct core_request q = { .command = CORE_AUDIT_USES,
+                                    .number = w->audit.run,
+                                    .mechanism = how,
+                                    .section = { bytes_of(rows, (size_t)u->count * AUDIT_USE) } };
+    const enum err e = worker_ask(w, &q, &reply);
+    if (e == ERR_OK) {
+        u->count = 0;
+        w->audit.holds = (how & AUDIT_REPORT_HOLDS) != 0;
+    }
+    return e;
+}
+
+static bool is_first(struct worker *w, const struct audit_use *use)
+{
+    const uint64_t sum = audit_first_sum(use);
+    uint64_t *place = &w->audit.first[(sum >> 32) % FIRSTS];
+    const bool first = *place != sum;
+    *place = sum;
+    return first;
+}
+
+static void fill(const struct core_request *r,
+                 const struct audit_act *act,
+                 const struct keymgr_keys *session_info,
+                 enum err e,
+                 struct audit_use *out)
+{
+    *out = (struct audit_use){ .command = (uint16_t)r->command,
+                               .role = (uint8_t)session_info->role,
+                               .result = e,
+                               .times = 1,
+                               .mechanism = r->mechanism,
+                               .operation = r->origin.operation };
+    memcpy(out->address, r->origin.address, sizeof out->address);
+    memcpy(out->client, session_info->client_spki, sizeof out->client);
+    memcpy(out->keyring, session_info->keyring_id, ID_SIZE);
+    if (act->object == CORE_SECTIONS) {
+        return;
+    }
+    struct bytes list = r->section[act->object], object = list;
+    const bool is_list = r->command == CORE_BLOB_EXTRACT || r->command == CORE_DOMAIN_SEND;
+    if (!is_list || container_list_next(&list, &object)) {
+        audit_object_of(object, out->object);
+    }
+}
+
+/* What the Auditor chose of this; a first use is told where only those are. */
+static bool is_chosen(struct worker *w, unsigned choice, unsigned class, struct audit_use *use)
+{
+    const unsigned result = use->result == ERR_OK ? AUDIT_SUCCESS : AUDIT_FAILURE;
+    if ((choice & result) == 0 ||
+        (use->result != ERR_OK && !err_is_refusal((enum err)use->result))) {
+        return false;
+    }
+    if ((choice & class) != 0) {
+        return true;
+    }
+    use->first = class == AUDIT_USAGE && (choice & AUDIT_FIRST) != 0 && use->result == ERR_OK &&
+                 is_first(w, use);
+    return use->first != 0;
+}
+
+/* Returns the operation's row if it covers this request and result, and otherwise NULL. */
+static const struct audit_act *find_act(const struct core_request *r, enum err e)
+{
+    const struct audit_act *act = audit_act_of(r->command);
+    if (act == NULL || (act->when == AUDIT_WHEN_REFUSED && e == ERR_OK) ||
+        (act->when == AUDIT_WHEN_WITH_OBJECT && r->section[act->object].size == 0)) {
+        return NULL;
+    }
+    return act;
+}
+
+static unsigned event_flags(const struct worker *w)
+{
+    return AUDIT_REPORT_EVENTS | (w->audit.holds ? AUDIT_REPORT_HOLDS : 0u);
+}
+
+/* Reports the current request's event for each of the ids, apart from the counted uses. */
+static enum err report_event(struct worker *w, struct audit_use use, struct bytes ids)
+{
+    uint8_t rows[LIMIT_AUDIT_BATCH * AUDIT_USE];
+    struct core_reply reply;
+    for (size_t at = 0; at < ids.size;) {
+        size_t size = 0;
+        for (; at < ids.size && size < sizeof rows; at += ID_SIZE, size += AUDIT_USE) {
+            memcpy(use.object, ids.data + at, ID_SIZE);
+            audit_use_encode(&use, rows + size);
+        }
+        const struct core_request q = {
+            .command = CORE_AUDIT_USES,
+            .number = w->audit.run,
+            .mechanism = event_flags(w),
+            .section = { bytes_of(rows, size), bytes_of(&w->audit.event, sizeof w->audit.event) }
+        };
+        TRY(worker_ask(w, &q, &reply));
+    }
+    return ERR_OK;
+}
+
+static enum err note(struct worker *w, const struct core_request *r, enum err e)
+{
+    const struct audit_act *act = find_act(r, e);
+    const struct session_keys *keys = act == NULL ? NULL : worker_keys_known(w, r->handle);
+    const struct audit_event *event = &w->audit.event;
+    const bool described = event->change != AUDIT_CHANGE_NONE || event->note[0] != '\0';
+    struct audit_use use;
+    if (keys == NULL) {
+        return ERR_OK;
+    }
+    const unsigned class = described ? audit_event_class(event) : act->class;
+    if ((keys->session_info.audit & (class | AUDIT_FIRST)) == 0) {
+        return ERR_OK;
+    }
+    fill(r, act, &keys->session_info, e, &use);
+    if (e != ERR_OK && !bytes_all_zero(bytes_of(w->audit.object, ID_SIZE))) {
+        memcpy(use.object, w->audit.object, ID_SIZE);
+    }
+    if (!is_chosen(w, keys->session_info.audit, class, &use)) {
+        return ERR_OK;
+    }
+    if (described) {
+        return report_event(w, use, bytes_of(use.object, ID_SIZE));
+    }
+    if (!w->audit.holds && act->class != AUDIT_KEYMANAGE) {
+        TRY(report(w, AUDIT_REPORT_HOLDS));
+    }
+    if (audit_uses_add(w->audit.uses, &use) == ERR_FULL) {
+        TRY(report(w, AUDIT_REPORT_HOLDS));
+        TRY(audit_uses_add(w->audit.uses, &use));
+    }
+    w->audit.owes = w->audit.owes || act->class == AUDIT_KEYMANAGE;
+    return w->audit.defers ? ERR_OK : worker_uses_flush(w);
+}
+
+enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e)
+{
+    const enum err noted = w->audit.noted && e == ERR_OK ? ERR_OK : note(w, r, e);
+    w->audit.noted = false;
+    w->audit.event.change = AUDIT_CHANGE_NONE;
+    w->audit.event.note[0] = '\0';
+    memset(w->audit.object, 0, ID_SIZE);
+    return noted;
+}
+
+enum err worker_uses_flush(struct worker *w)
+{
+    const enum err e = w->audit.owes ? report(w, event_flags(w)) : ERR_OK;
+    w->audit.defers = w->audit.owes = false;
+    /* Their operations now fail, so the next report must not present them as successes. */
+    for (unsigned i = 0; e != ERR_OK && i < w->audit.uses->count; i++) {
+        struct audit_use *use = &w->audit.uses->row[i];
+        if (use->result == ERR_OK && audit_act_of(use->command)->class == AUDIT_KEYMANAGE) {
+            use->result = e;
+        }
+    }
+    return e;
+}
+
+enum err worker_uses_note_each(struct worker *w, const struct core_request *r, struct bytes ids)
+{
+    const struct audit_act *act = audit_act_of(r->command);
+    const struct session_keys *keys = worker_keys_known(w, r->handle);
+    struct audit_use use;
+    if (act == NULL || keys == NULL) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    w->audit.noted = true;
+    fill(r, act, &keys->session_info, ERR_OK, &use);
+    if (!is_chosen(w, keys->session_info.audit, act->class, &use)) {
+        return ERR_OK;
+    }
+    return report_event(w, use, ids);
+}
+
+void worker_tick(struct worker *w, uint64_t now_ns)
+{
+    if (now_ns - w->audit.reported_ns < EVERY_NS) {
+        return;
+    }
+    w->audit.reported_ns = now_ns;
+    if (w->audit.uses->count > 0) {
+        (void)report(w, AUDIT_REPORT_HOLDS);
+    } else if (w->audit.holds) {
+        (void)report(w, 0);
+    }
+}
+
+enum err worker_uses_open(struct worker *w)
+{
+    w->audit.uses = calloc(1, sizeof *w->audit.uses);
+    w->audit.first = calloc(FIRSTS, sizeof *w->audit.first);
+    if (w->audit.uses == NULL || w->audit.first == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(crypt_random(&w->audit.run, sizeof w->audit.run));
+    w->audit.run |= 1;
+    return ERR_OK;
+}
+
+void worker_uses_close(struct worker *w)
+{
+    free(w->audit.uses);
+    free(w->audit.first);
+}

@@ -1,0 +1,411 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Wraps and unwraps keys (docs/reference/objects.md). A standard format carries only a secret's
+ * bytes, or a private key and its usage. It is therefore refused for keys with further properties
+ * to preserve, a secret must be unwrapped as what it was wrapped as, and an unwrapped key is never
+ * readable or extractable. CKM_RINGKEEP_KEY_WRAP carries all of section K. */
+#include <p11-kit/pkcs11.h>
+#include <string.h>
+
+#include "hsm-sim/core/object/bounds.h"
+#include "hsm-sim/core/object/rules.h"
+#include "hsm-sim/core/worker/policy.h"
+#include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/object/wrapping.h"
+#include "proto/key/curve.h"
+#include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+#include "sks/attributes.h"
+
+/* The row that does it; NULL: does not wrap. */
+static const struct mech_row *find_row(uint64_t mechanism, enum mech_op op)
+{
+    const struct mech_row *row = mech_find(mechanism);
+    return row != NULL && row->op[op] != NULL ? row : NULL;
+}
+
+/* What a secret of this type is used for, where nothing says otherwise. */
+static uint32_t plain_usage(unsigned type)
+{
+    return mech_key_family(type) == SEAL_KEY_GENERIC ? (uint32_t)(SEAL_SIGN | SEAL_VERIFY)
+                                                     : (uint32_t)(SEAL_ENCRYPT | SEAL_DECRYPT);
+}
+
+/* A wrapped secret is bytes without a type: one wrapping key wraps one type, AES unless its
+ * template names another. */
+static bool is_type_of(const struct key_use *use, uint32_t list_type, unsigned type)
+{
+    struct bytes list;
+    uint64_t named = SEAL_KEY_AES;
+    if ((use->info->flags & SEAL_HAS_TEMPLATE) != 0 &&
+        attributes_find(use->opened.a, list_type, &list)) {
+        (void)attributes_find_u64(list, CKA_KEY_TYPE, &named);
+    }
+    return named == type;
+}
+
+/* -- wrap: the key that leaves ------------------------------------------------------------ */
+
+struct leaving {
+    struct key_info info; /* without material */
+    struct buf a;
+    size_t size; /* of its encoding in w->material */
+};
+static void leaving_drop(struct leaving *l)
+{
+    buf_drop(&l->a);
+    bytes_wipe(&l->info, sizeof l->info);
+}
+#define LEAVING_SCOPED __attribute__((cleanup(leaving_drop))) struct leaving
+
+static enum err may_leave(const struct key_info *k, bool whole)
+{
+    const uint32_t stay = SEAL_PKA_ASSIGNED | SEAL_HAS_TEMPLATE;
+    if (k->class != SEAL_CLASS_SECRET && k->class != SEAL_CLASS_PRIVATE) {
+        return ERR_KEY_TYPE;
+    }
+    if ((k->flags & SEAL_EXTRACTABLE) == 0) {
+        return ERR_UNEXTRACTABLE;
+    }
+    if ((k->flags & stay) != 0 || object_bounds_wraps(k->usage)) {
+        return ERR_NOT_WRAPPABLE;
+    }
+    if (whole) {
+        return ERR_OK;
+    }
+    if (k->mech_count > 0 || k->not_before != 0 || k->not_after != 0 ||
+        (k->flags & SEAL_ALWAYS_AUTHENTICATE) != 0) {
+        return ERR_NOT_WRAPPABLE;
+    }
+    if (k->class == SEAL_CLASS_SECRET && (plain_usage(k->type) & ~k->usage) != 0) {
+        return ERR_NOT_WRAPPABLE;
+    }
+    return ERR_OK;
+}
+
+static enum err take_leaving(struct worker *w, const struct core_request *r, struct leaving *l)
+{
+    KEY_USE_SCOPED use = { 0 };
+    const bool whole = r->mechanism == CKM_RINGKEEP_KEY_WRAP;
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(WRAP, key)], SEAL_A | SEAL_K));
+    TRY(may_leave(use.info, whole));
+    TRY(buf_append(&l->a, use.opened.a, LIMIT_BLOB));
+    l->info = *use.info;
+    l->info.material = bytes_of(NULL, 0);
+    return (whole ? wrapping_encode_whole : wrapping_encode)(use.info, w->material.data,
+                                                             w->material.size, &l->size);
+}
+
+/* -- wrap: the key that wraps --------------------------------------------------------------- */
+
+static enum err check_trusted(struct key_use *use, const struct core_request *r)
+{
+    struct core_reply reply;
+    struct core_request q = { .command = CORE_TRUSTED, .handle = r->handle };
+    q.section[CORE_IN(TRUSTED, record)] = r->section[CORE_IN(WRAP, record)];
+    q.section[CORE_IN(TRUSTED, object_id)] = bytes_of(use->opened.header.object_id, ID_SIZE);
+    if (r->section[CORE_IN(WRAP, record)].size == 0 || use->opened.header.kind != BLOB_TOKEN) {
+        return ERR_NOT_WRAPPABLE;
+    }
+    TRY(worker_ask(use->worker, &q, &reply));
+    return reply.number == 1 ? ERR_OK : ERR_NOT_WRAPPABLE;
+}
+
+/* The AES key between the two is one that wraps, too. */
+static unsigned strength_of(const struct key_info *k, const struct core_request *r)
+{
+    const unsigned own = object_bounds_strength(k->type, k->bits);
+    struct mechanism_rsa_aes p;
+    const bool between =
+        r->mechanism == CKM_RSA_AES_KEY_WRAP &&
+        mechanism_rsa_aes_parse(r->section[CORE_IN(WRAP, parameter)], &p) == ERR_OK;
+    return between && p.bits < own ? p.bits : own;
+}
+
+static enum err may_wrap(struct key_use *use, const struct core_request *r, const struct leaving *l)
+{
+    const struct key_info *k = use->info;
+    const bool whole = r->mechanism == CKM_RINGKEEP_KEY_WRAP;
+    struct bytes list;
+    if (strength_of(k, r) < object_bounds_strength(l->info.type, l->info.bits)) {
+        return ERR_KEY_SIZE;
+    }
+    if (!whole && l->info.class == SEAL_CLASS_SECRET &&
+        !is_type_of(use, ATTRIBUTES_WRAP_TEMPLATE, l->info.type)) {
+        return ERR_NOT_WRAPPABLE;
+    }
+    if ((k->flags & SEAL_HAS_TEMPLATE) != 0 &&
+        attributes_find(use->opened.a, ATTRIBUTES_WRAP_TEMPLATE, &list) &&
+        !object_bounds_match(buf_bytes(&l->a), list)) {
+        return ERR_NOT_WRAPPABLE;
+    }
+    const bool trusted_only =
+        k->class == SEAL_CLASS_PUBLIC || (l->info.flags & SEAL_WRAP_WITH_TRUSTED) != 0;
+    return trusted_only ? check_trusted(use, r) : ERR_OK;
+}
+
+enum err worker_wrap(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    MATERIAL_SCOPED *wiped = w;
+    LEAVING_SCOPED leaving = { 0 };
+    KEY_USE_SCOPED use = { 0 };
+    struct mech_call call;
+    const struct key_act act = { .op = MECH_WRAP,
+                                 .mechanism = r->mechanism,
+                                 .row = find_row(r->mechanism, MECH_WRAP),
+                                 .parameter = r->section[CORE_IN(WRAP, parameter)],
+                                 .authorization = r->section[CORE_IN(WRAP, authorization)],
+                                 .other = &leaving.info };
+    if (act.row == NULL) {
+        return ERR_MECHANISM;
+    }
+    TRY(take_leaving(w, r, &leaving));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(WRAP, blob)], SEAL_K));
+    TRY(may_wrap(&use, r, &leaving));
+    TRY(key_use_check(&use, &act));
+    key_use_call(&use, &act, &call);
+    call.data = bytes_of(w->material.data, leaving.size);
+    call.out = a->at;
+    call.capacity = a->left;
+    const enum err e = mech_run(&w->mech, MECH_WRAP, &call);
+    TRY(e == ERR_DATA_LENGTH || e == ERR_DATA_INVALID ? ERR_KEY_SIZE : e);
+    answer_add(a, call.size);
+    return ERR_OK;
+}
+
+/* -- unwrap ------------------------------------------------------------------------------------ */
+
+struct arriving {
+    struct object object;
+    struct buf template; /* what was asked, with what the key itself and its wrapper say */
+    size_t size;         /* of its material */
+};
+static void arriving_drop(struct arriving *v)
+{
+    object_drop(&v->object);
+    buf_drop(&v->template);
+}
+#define ARRIVING_SCOPED __attribute__((cleanup(arriving_drop))) struct arriving
+
+/* A template that asks for a usage asks for one that the key has; one that asks for none
+ * gets what the key has. */
+static enum err bound_usage(struct buf *template, unsigned class, uint32_t usage)
+{
+    const uint32_t possible = object_bounds_possible(class);
+    uint32_t asked = 0, named = 0;
+    for (unsigned i = 0; i < ATTRIBUTES_USAGES; i++) {
+        bool on = false;
+        named |=
+            attributes_find_bool(buf_bytes(template), attributes_usage_type(i), &on) ? 1u << i : 0u;
+        asked |= on ? 1u << i : 0u;
+    }
+    if ((asked & ~usage) != 0) {
+        return ERR_TEMPLATE;
+    }
+    const uint32_t gets = asked == 0 ? usage & possible & ~named : 0;
+    for (unsigned i = 0; i < ATTRIBUTES_USAGES; i++) {
+        TRY((gets & 1u << i) == 0 ? ERR_OK
+                                  : template_put_bool(template, attributes_usage_type(i), true));
+    }
+    return ERR_OK;
+}
+
+/* The parameter set or curve is in the key; a template may name it too, and then the same. */
+static enum err bound_set(struct buf *template, unsigned set)
+{
+    uint64_t named = set;
+    const enum err e = template_get_u64(buf_bytes(template), CKA_PARAMETER_SET, &named);
+    TRY(e == ERR_NOTFOUND ? template_put_u64(template, CKA_PARAMETER_SET, set) : e);
+    return named == set ? ERR_OK : ERR_TEMPLATE;
+}
+
+static enum err bound_curve(struct buf *template, unsigned type, unsigned curve)
+{
+    if (pqc_is_type(type)) {
+        return bound_set(template, curve);
+    }
+    const struct curve_row *row = curve_find(curve);
+    uint8_t params[CURVE_PARAMS_MAX];
+    unsigned named = curve;
+    struct bytes there;
+    if (row == NULL) {
+        return ERR_OK; /* RSA */
+    }
+    if (template_get(buf_bytes(template), CKA_EC_PARAMS, &there) != ERR_OK) {
+        return template_put(template, CKA_EC_PARAMS, bytes_of(params, curve_params(row, params)));
+    }
+    TRY(object_curve_of(buf_bytes(template), &named));
+    return named == curve ? ERR_OK : ERR_TEMPLATE;
+}
+
+/* No key that comes from outside wraps, and none is used for what its kind is not. */
+static enum err decode_secret(struct worker *w,
+                              const struct key_use *use,
+                              struct bytes plain,
+                              struct arriving *v)
+{
+    if (!is_type_of(use, ATTRIBUTES_UNWRAP_TEMPLATE, v->object.type)) {
+        return ERR_TEMPLATE;
+    }
+    if (plain.size > w->material.size || worker_secret_size(v->object.type, plain.size) != ERR_OK) {
+        return ERR_WRAPPED_KEY;
+    }
+    memcpy(w->material.data, plain.data, plain.size);
+    v->size = plain.size;
+    return bound_usage(&v->template, v->object.class, plain_usage(v->object.type));
+}
+
+static enum err decode_private(struct worker *w, struct bytes plain, struct arriving *v)
+{
+    struct wrapping_private found;
+    TRY(wrapping_decode_private(plain, w->material.data, w->material.size, &v->size, &found));
+    if (found.type != v->object.type) {
+        return ERR_WRAPPED_KEY;
+    }
+    TRY(bound_curve(&v->template, found.type, found.curve));
+    return found.has_usage ? bound_usage(&v->template, v->object.class, found.usage) : ERR_OK;
+}
+
+/* All that K said when it left says so again. */
+static enum err list_of(const struct key_info *k, struct buf *list)
+{
+    uint8_t mechanisms[8 * SEAL_MECHANISMS], digits[8];
+    for (unsigned i = 0; i < k->mech_count; i++) {
+        put_u64(mechanisms + (size_t)8 * i, k->mech[i]);
+    }
+    if (k->mech_count > 0) {
+        TRY(template_put(list, CKA_ALLOWED_MECHANISMS,
+                         bytes_of(mechanisms, (size_t)8 * k->mech_count)));
+    }
+    if (k->not_before != 0) {
+        object_rule_digits(k->not_before, digits);
+        TRY(template_put(list, CKA_START_DATE, bytes_of(digits, sizeof digits)));
+    }
+    if (k->not_after != 0) {
+        object_rule_digits(k->not_after, digits);
+        TRY(template_put(list, CKA_END_DATE, bytes_of(digits, sizeof digits)));
+    }
+    if ((k->flags & SEAL_ALWAYS_AUTHENTICATE) != 0) {
+        TRY(template_put_bool(list, CKA_ALWAYS_AUTHENTICATE, true));
+    }
+    return ERR_OK;
+}
+
+static enum err decode_whole(struct worker *w, struct bytes plain, struct arriving *v)
+{
+    struct key_info k;
+    BUF_SCOPED list = { 0 };
+    BUF_SCOPED merged = { 0 };
+    const bool asymmetric = v->object.class == SEAL_CLASS_PRIVATE;
+    TRY(wrapping_decode_whole(plain, &k));
+    if (k.class != v->object.class || k.type != v->object.type ||
+        k.material.size > w->material.size) {
+        return ERR_WRAPPED_KEY;
+    }
+    TRY(list_of(&k, &list));
+    TRY(object_bounds_merge(buf_bytes(&v->template), buf_bytes(&list), &merged));
+    buf_clear(&v->template);
+    TRY(buf_append(&v->template, buf_bytes(&merged), LIMIT_BLOB));
+    if (asymmetric && k.type != SEAL_KEY_RSA) {
+        TRY(bound_curve(&v->template, k.type, k.bits));
+    }
+    memcpy(w->material.data, k.material.data, k.material.size);
+    v->size = k.material.size;
+    return bound_usage(&v->template, k.class, k.usage);
+}
+
+/* The plaintext is in w->scratch only from mech_run until here. */
+static enum err unwrap_bytes(struct key_use *use,
+                             const struct key_act *act,
+                             struct bytes wrapped,
+                             struct arriving *v)
+{
+    struct worker *w = use->worker;
+    struct mech_call call;
+    struct bytes plain;
+    enum err e;
+    key_use_call(use, act, &call);
+    call.data = wrapped;
+    call.out = w->scratch.data;
+    call.capacity = w->scratch.size;
+    e = mech_run(&w->mech, MECH_UNWRAP, &call);
+    if (e == ERR_DATA_INVALID || e == ERR_DATA_LENGTH) {
+        e = ERR_WRAPPED_KEY;
+    }
+    plain = bytes_of(w->scratch.data, call.size);
+    if (e != ERR_OK) {
+        /* nothing to read */
+    } else if (act->mechanism == CKM_RINGKEEP_KEY_WRAP) {
+        e = decode_whole(w, plain, v);
+    } else if (v->object.class == SEAL_CLASS_SECRET) {
+        e = decode_secret(w, use, plain, v);
+    } else {
+        e = decode_private(w, plain, v);
+    }
+    worker_scratch_wipe(w);
+    return e == ERR_WRAPPED_KEY ? worker_guess_failed(use, ERR_WRAPPED_KEY) : e;
+}
+
+static enum err begin_arriving(struct key_use *use,
+                               const struct core_request *r,
+                               struct arriving *v)
+{
+    struct bytes list = { 0 };
+    if ((use->info->flags & SEAL_HAS_TEMPLATE) != 0) {
+        (void)attributes_find(use->opened.a, ATTRIBUTES_UNWRAP_TEMPLATE, &list);
+    }
+    TRY(object_bounds_merge(r->section[CORE_IN(UNWRAP, template)], list, &v->template));
+    v->object.template = buf_bytes(&v->template);
+    TRY(worker_make_kind(&v->object));
+    return v->object.class >= SEAL_CLASS_PRIVATE ? worker_kind_of(r, &v->object.kind)
+                                                 : ERR_TEMPLATE;
+}
+
+/* What it came out as, usages and all. */
+static enum err may_arrive(struct worker *w, const struct key_use *use, const struct object *o)
+{
+    struct key_info made;
+    const struct worker_asked asked = {
+        .act = WORKER_UNWRAP,
+        .mechanism = WORKER_NO_MECHANISM,
+        .not_approved = worker_not_approved(use->keys, o),
+        .other = &made,
+    };
+    object_info(o, 0, &made);
+    return worker_policy_check(use->keys->session_info.policies, &asked, worker_now_s(w, use->keys),
+                               &w->denial);
+}
+
+enum err worker_unwrap(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    MATERIAL_SCOPED *wiped = w;
+    KEY_USE_SCOPED use = { 0 };
+    ARRIVING_SCOPED v = { .object = { .origin = OBJECT_UNWRAPPED,
+                                      .mechanism = OBJECT_NO_MECHANISM } };
+    struct key_info made = { 0 };
+    const struct key_act act = { .op = MECH_UNWRAP,
+                                 .mechanism = r->mechanism,
+                                 .row = find_row(r->mechanism, MECH_UNWRAP),
+                                 .parameter = r->section[CORE_IN(UNWRAP, parameter)],
+                                 .authorization = r->section[CORE_IN(UNWRAP, authorization)],
+                                 .other = &made };
+    enum err e;
+    if (act.row == NULL) {
+        return ERR_MECHANISM;
+    }
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(UNWRAP, blob)], SEAL_K));
+    TRY(worker_may_make(use.keys));
+    TRY(begin_arriving(&use, r, &v));
+    TRY(worker_guess_may(&use));
+    made.class = v.object.class;
+    made.type = v.object.type;
+    /* A resumed request has already spent its authorization. */
+    TRY(worker_generator_resumed(w->generator).size > 0 ? key_use_rules(&use, &act)
+                                                        : key_use_check(&use, &act));
+    TRY(unwrap_bytes(&use, &act, r->section[CORE_IN(UNWRAP, wrapped)], &v));
+    v.object.template = buf_bytes(&v.template);
+    TRY(object_begin(&v.object, r->section[CORE_IN(UNWRAP, object_id)]));
+    TRY(may_arrive(w, &use, &v.object));
+    e = worker_make_from(w, use.keys, &v.object, v.size, a);
+    return e == ERR_ATTRIBUTE || e == ERR_KEY_SIZE ? worker_guess_failed(&use, ERR_WRAPPED_KEY) : e;
+}

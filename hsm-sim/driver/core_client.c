@@ -1,0 +1,724 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The daemon's client of the core, over ring buffers. Everything runs on the thread of one libuv
+ * loop. struct core_rings owns the rings and every unanswered call. The core's executables never
+ * link this file, because it uses libuv.
+ *
+ * A call is either in the fair queue (base/fair_queue.h) or in one worker's queue. Worker queues
+ * are kept short, so that fair scheduling decides who is served. A call that times out in a
+ * worker's queue loses its callback, but keeps its slot until the worker is done with it. */
+#include "hsm-sim/driver/core_client.h"
+
+#include <assert.h>
+#include <p11-kit/pkcs11.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "base/clock.h"
+#include "base/syserr.h"
+#include "hsm-sim/driver/core_deaths.h"
+#include "hsm-sim/driver/core_rings.h"
+#include "hsm-sim/boundary/ring.h"
+#include "hsm-sim/limits.h"
+#include "proto/slow.h"
+
+#define HEAVY_NS (UINT32_C(1000000) * LIMIT_CORE_HEAVY_MS)
+#define MIDDLE_NS (UINT32_C(1000) * LIMIT_CORE_MIDDLE_US)
+#define BACKGROUND_NS 1000u /* the cost of a call that leaves its worker free; it spreads them */
+
+static uint64_t now_ms(void)
+{
+    return clock_mono_ms(clock_system());
+}
+
+static uint64_t now_ns(void)
+{
+    const struct clock *clock = clock_system();
+    return clock->mono_ns(clock->impl);
+}
+
+/* -- calls -------------------------------------------------------------------------- */
+
+static struct bytes request_of(const struct call *c)
+{
+    return bytes_of(c->request, c->size);
+}
+
+static void call_finish(struct call *c, enum err e, const struct core_reply *reply)
+{
+    core_reply_cb cb = c->cb;
+    void *arg = c->arg;
+    bytes_wipe(c->request, c->size);
+    free(c);
+    if (cb != NULL) {
+        cb(arg, e, reply);
+    }
+}
+
+/* A key that takes seconds is made beside the worker's other work; what else keeps a worker
+ * for long leaves one to others. */
+static enum fair_queue_kind kind_of(const struct core_request *request, const struct call *c)
+{
+    if (slow_request(request)) {
+        return FAIR_QUEUE_SLOW;
+    }
+    if (c->turn.cost_ns >= HEAVY_NS) {
+        return FAIR_QUEUE_HEAVY;
+    }
+    if (c->is_large) {
+        return FAIR_QUEUE_LARGE;
+    }
+    return c->turn.cost_ns >= MIDDLE_NS ? FAIR_QUEUE_MIDDLE : FAIR_QUEUE_SMALL;
+}
+
+static enum err call_make(struct core_rings *r,
+                          const struct core_request *request,
+                          struct call **out)
+{
+    const struct core_command_row *row = NULL;
+    size_t size = core_request_size(request);
+    struct call *c;
+    TRY(core_request_check(request, &row));
+    c = malloc(sizeof *c + size);
+    if (c == NULL) {
+        return ERR_NOMEM;
+    }
+    *c = (struct call){ .size = size,
+                        .share = request->share,
+                        .own = request->share == FAIR_QUEUE_OWN };
+    c->repeats = core_deaths_may_repeat(request);
+    c->reply_size = core_costs_reply_size(row, request);
+    c->is_large = c->size > LIMIT_RING_SMALL || c->reply_size > LIMIT_RING_SMALL;
+    c->in_worker = row->runs == CORE_RUNS_WORKER;
+    c->class = core_costs_class(request);
+    c->turn.cost_ns = c->in_worker ? core_costs_expect(&r->costs, c->class) : CORE_COSTS_LITTLE;
+    if (request->command == CORE_GENERATE_PAIR && request->mechanism == CKM_RSA_PKCS_KEY_PAIR_GEN) {
+        c->turn.cost_ns = HEAVY_NS; /* the only kind whose duration is random */
+    }
+    c->turn.kind = kind_of(request, c);
+    if (c->turn.kind == FAIR_QUEUE_SLOW) {
+        c->turn.cost_ns = BACKGROUND_NS;
+    }
+    if (request->command ==
+        CORE_MODULE_CALL) { /* it leaves the worker free, however long it runs */
+        c->turn.kind = c->is_large ? FAIR_QUEUE_MODULE_LARGE : FAIR_QUEUE_MODULE;
+        c->turn.cost_ns = BACKGROUND_NS;
+    }
+    c->rides = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
+               request->command == CORE_DERIVE || request->command == CORE_GENERATE_PAIR ||
+               request->command == CORE_DECRYPT;
+    core_request_encode(request, c->request);
+    *out = c;
+    return ERR_OK;
+}
+
+/* -- worker queues -- */
+
+static void channel_collect(struct channel *l);
+
+static void on_kick(uv_idle_t *kick)
+{
+    struct core_rings *r = kick->data;
+    struct channel *polled = core_channel_to_poll(r);
+    for (unsigned i = 0; i < r->channels; i++) {
+        ring_kick(r->channel[i].ring);
+    }
+    (void)uv_idle_stop(kick);
+    if (polled != NULL) {
+        core_poll(&r->poll, polled->ring);
+        channel_collect(polled);
+    }
+}
+
+/* A worker that was woken for the first call of a turn would sleep again before the second. */
+static enum err channel_submit(struct channel *l, struct call *c)
+{
+    unsigned slot = 0;
+    ring_defer(l->ring);
+    TRY(ring_submit_sized(l->ring, request_of(c), c->reply_size, &slot));
+    (void)uv_idle_start(&l->owner->kick, on_kick);
+    if (ring_deferred(l->ring) >= LIMIT_RING_GATHERED) {
+        ring_kick(l->ring);
+    }
+    assert(slot < SLOTS && l->call[slot] == NULL);
+    l->call[slot] = c;
+    c->order = ++l->owner->order;
+    l->in_flight++;
+    l->modules += c->turn.kind >= FAIR_QUEUE_MODULE ? 1 : 0;
+    l->large += c->is_large ? 1 : 0;
+    l->load_ns += c->turn.cost_ns;
+    l->alike[c->class] += c->rides ? 1 : 0;
+    l->owner->working[c->turn.kind]++;
+    c->interactive = fair_queue_shared(l->owner->fair_queue) && c->turn.kind == FAIR_QUEUE_SMALL &&
+                     c->in_worker && !c->own && !core_call_is_backlogged(c);
+    if (c->interactive) {
+        core_reserve_begin(&l->owner->reserve, now_ns());
+    }
+    return ERR_OK;
+}
+
+static void on_release(uv_timer_t *timer)
+{
+    struct core_rings *r = timer->data;
+    channel_collect(&r->channel[0]);
+}
+
+/* True if the last worker is reserved for others. Schedules another attempt. */
+static bool waits_for_reservation(struct core_rings *r, const struct call *c)
+{
+    const bool waits = fair_queue_shared(r->fair_queue) && core_call_is_backlogged(c) &&
+                       core_reserve_holds(&r->reserve, r->channels,
+                                          fair_queue_waiting_clients(r->fair_queue), now_ns());
+    if (waits && !r->closing) {
+        (void)uv_timer_start(&r->release, on_release, LIMIT_CORE_PAUSE_US / 1000, 0);
+    }
+    return waits;
+}
+
+/* Submits to the least loaded worker that has a free slot. */
+static enum err submit_somewhere(struct core_rings *r, struct call *c)
+{
+    uint32_t tried = waits_for_reservation(r, c) ? (1u << r->channels) / 2 : 0;
+    if (core_kind_is_held_back(r, c->turn.kind)) {
+        return ERR_BUSY;
+    }
+    for (unsigned n = 0; n < r->channels; n++) {
+        unsigned best = LIMIT_WORKERS;
+        for (unsigned i = 0; i < r->channels; i++) {
+            const struct channel *l = &r->channel[i];
+            const bool usable = (tried & 1u << i) == 0 && core_channel_takes(l, c);
+            if (usable && (best == LIMIT_WORKERS || l->load_ns < r->channel[best].load_ns)) {
+                best = i;
+            }
+        }
+        if (best == LIMIT_WORKERS) {
+            return ERR_BUSY;
+        }
+        tried |= 1u << best;
+        if (channel_submit(&r->channel[best], c) == ERR_OK) {
+            return ERR_OK;
+        }
+    }
+    return ERR_BUSY;
+}
+
+/* Copies of a request that ended a worker may wait already. True: this one waits no more. */
+static bool refuse_late(struct core_rings *r, struct call *c)
+{
+    const bool blamed =
+        c->blames != r->stats.quarantined && core_blamed_has(&r->blamed, request_of(c), now_ms());
+    c->blames = r->stats.quarantined;
+    if (blamed) {
+        fair_queue_take(r->fair_queue, &c->turn);
+        fair_queue_end(r->fair_queue, &c->turn, c->turn.cost_ns);
+        c->turn.next = r->refused;
+        r->refused = &c->turn;
+    }
+    return blamed;
+}
+
+/* Not from inside core_call. */
+static void finish_refused(struct core_rings *r, enum err e)
+{
+    while (r->refused != NULL) {
+        struct call *c = (struct call *)r->refused;
+        r->refused = c->turn.next;
+        call_finish(c, e, NULL);
+    }
+}
+
+/* A kind of call that finds no free slot does not block the others. */
+static void pump(struct core_rings *r)
+{
+    unsigned kinds = (1u << FAIR_QUEUE_KINDS) - 1;
+    struct fair_queue_call *next;
+    while ((next = fair_queue_next(r->fair_queue, kinds)) != NULL) {
+        if (refuse_late(r, (struct call *)next)) {
+            continue;
+        }
+        if (next->kind < FAIR_QUEUE_HEAVY && ((struct call *)next)->in_worker) {
+            next->cost_ns = core_costs_expect(
+                &r->costs, ((struct call *)next)->class); /* may be known by now */
+        }
+        if (submit_somewhere(r, (struct call *)next) == ERR_OK) {
+            fair_queue_take(r->fair_queue, next);
+        } else {
+            kinds &= ~(1u << next->kind);
+        }
+    }
+}
+
+/* cost_ns: 0 where the worker did not say. */
+static struct call *channel_release(struct channel *l, unsigned slot, uint32_t cost_ns)
+{
+    struct core_rings *r = l->owner;
+    struct call *c = l->call[slot];
+    assert(c != NULL && l->in_flight > 0 && l->load_ns >= c->turn.cost_ns);
+    l->call[slot] = NULL;
+    l->in_flight--;
+    l->modules -= c->turn.kind >= FAIR_QUEUE_MODULE ? 1 : 0;
+    l->large -= c->is_large ? 1 : 0;
+    l->load_ns -= c->turn.cost_ns;
+    l->alike[c->class] -= c->rides ? 1 : 0;
+    r->working[c->turn.kind]--;
+    if (c->interactive) {
+        core_reserve_end(&r->reserve, now_ns());
+    }
+    if (c->turn.kind == FAIR_QUEUE_SMALL && c->in_worker && !c->own &&
+        fair_queue_shared(r->fair_queue)) {
+        r->short_ns = now_ns();
+    }
+    if (cost_ns > 0 && c->in_worker && c->turn.kind < FAIR_QUEUE_MODULE) {
+        core_costs_learn(&r->costs, c->class, cost_ns);
+    }
+    fair_queue_end(r->fair_queue, &c->turn, cost_ns > 0 ? cost_ns : c->turn.cost_ns);
+    return c;
+}
+
+/* A question without a word of a client's, such as the core's state, ends nobody; and it
+ * is asked in the same words again and again. */
+static bool may_be_poison(const struct call *c)
+{
+    return c->in_worker || c->size > CORE_REQUEST_HEAD;
+}
+
+/* How likely it is that a worker was at this one: it does one operation at a time and in
+ * order, beside a long key. */
+static unsigned suspicion(const struct call *c)
+{
+    return c->in_worker ? (c->turn.kind == FAIR_QUEUE_SLOW ? 1u : 2u) : 0;
+}
+
+/* The worker was executing the oldest of its own unanswered calls; calls for the key manager are
+ * only relayed. */
+static struct call *channel_suspect(const struct channel *l, enum ring_end end)
+{
+    const bool by_keymgr = core_deaths_by_keymgr(end);
+    struct call *suspect = NULL;
+    for (unsigned i = 0; i < SLOTS; i++) {
+        struct call *c = l->call[i];
+        if (c == NULL || !may_be_poison(c) || (by_keymgr && c->in_worker)) {
+            continue;
+        }
+        if (suspect == NULL || suspicion(c) > suspicion(suspect) ||
+            (suspicion(c) == suspicion(suspect) && c->order < suspect->order)) {
+            suspect = c;
+        }
+    }
+    return suspect;
+}
+
+static void channel_fail(struct channel *l, enum err e)
+{
+    struct call *failed[SLOTS];
+    unsigned count = 0;
+    for (unsigned i = 0; i < SLOTS; i++) {
+        if (l->call[i] != NULL) {
+            failed[count++] = channel_release(l, i, 0);
+        }
+    }
+    for (unsigned i = 0; i < count; i++) {
+        call_finish(failed[i], e, NULL);
+    }
+}
+
+static enum core_place place_of(const struct call *c, const struct call *suspect, enum ring_end end)
+{
+    if (core_deaths_by_keymgr(end)) {
+        return c->in_worker ? CORE_NOT_BEGUN : CORE_UNDER_WORK;
+    }
+    if (c == suspect) { /* a worker that was killed did nothing to what it had passed on */
+        return c->in_worker || core_deaths_by_crash(end) ? CORE_UNDER_WORK : CORE_BESIDE;
+    }
+    const bool in_order = suspect != NULL && suspicion(suspect) == 2;
+    return in_order && c->order > suspect->order ? CORE_NOT_BEGUN : CORE_BESIDE;
+}
+
+/* Puts the call back into the fair queue. */
+static enum err call_again(struct core_rings *r, struct call *c, bool tried)
+{
+    if (c->cb == NULL) {
+        return ERR_TIMEOUT; /* nobody waits for it */
+    }
+    c->tried = c->tried || tried;
+    return fair_queue_put(r->fair_queue, c->share, &c->turn);
+}
+
+/* ERR_OK: it waits for another worker. */
+static enum err call_outlive(struct core_rings *r, struct call *c, enum core_fate fate)
+{
+    static const enum err reported[] = { [CORE_FATE_UNKNOWN] = ERR_TIMEOUT,
+                                         [CORE_FATE_ELSEWHERE] = ERR_UNREACHABLE,
+                                         [CORE_FATE_BLAMED] = ERR_WORKER_DIED };
+    const bool again = fate == CORE_FATE_AGAIN || fate == CORE_FATE_ONCE_MORE;
+    return again ? call_again(r, c, fate == CORE_FATE_ONCE_MORE) : reported[fate];
+}
+
+/* The suspect that kept its worker for longer than its caller waited is not cleared by an end
+ * from outside. */
+static bool is_refused_now(const struct call *c, const struct call *suspect, enum core_fate fate)
+{
+    const bool blamed = fate == CORE_FATE_BLAMED && (c == suspect || c->tried);
+    return may_be_poison(c) && (blamed || (c == suspect && c->cb == NULL));
+}
+
+/* What the worker marked as under work. Where it had several aside, for one computation, it may
+ * have been any of them: they are tried again, and the next worker takes them one by one. */
+static struct call *channel_marked(const struct channel *l)
+{
+    struct call *aside = NULL;
+    unsigned count = 0;
+    for (unsigned i = 0; i < SLOTS; i++) {
+        struct call *c = l->call[i];
+        const enum ring_mark mark = c == NULL ? RING_NOT_BEGUN : ring_marked(l->ring, i);
+        if (mark == RING_UNDER_WORK) {
+            return c;
+        }
+        if (mark == RING_SET_ASIDE && c->in_worker) {
+            aside = c;
+            count++;
+        }
+    }
+    return count == 1 ? aside : NULL;
+}
+
+/* Callbacks come last: they may add calls. */
+static void channel_died(struct channel *l, enum ring_end end)
+{
+    struct core_rings *r = l->owner;
+    const bool marked = ring_worker_multibuf(l->ring) > 0 && !core_deaths_by_keymgr(end);
+    const struct call *suspect = marked ? channel_marked(l) : channel_suspect(l, end);
+    struct call *failed[SLOTS];
+    enum core_fate fate[SLOTS];
+    enum err error[SLOTS];
+    unsigned count = 0;
+    for (unsigned i = 0; i < SLOTS; i++) {
+        struct call *c = l->call[i];
+        if (c == NULL) {
+            continue;
+        }
+        const enum core_place place = marked
+                                          ? core_deaths_place(ring_marked(l->ring, i), c == suspect)
+                                          : place_of(c, suspect, end);
+        fate[count] = core_deaths_evaluate(end, place, c->repeats, c->tried);
+        if (is_refused_now(c, suspect, fate[count])) {
+            core_blamed_add(&r->blamed, request_of(c), now_ms());
+            r->stats.quarantined++;
+        }
+        failed[count++] = channel_release(l, i, 0);
+    }
+    for (unsigned i = 0; i < count; i++) {
+        error[i] = call_outlive(r, failed[i], fate[i]);
+    }
+    for (unsigned i = 0; i < count; i++) {
+        if (error[i] != ERR_OK) {
+            call_finish(failed[i], error[i], NULL);
+        }
+    }
+}
+
+/* A worker that breaks the protocol is not asked again; nothing of what it may
+ * still say counts. */
+static void channel_break(struct channel *l)
+{
+    l->broken = true;
+    channel_fail(l, ERR_WORKER_DIED);
+}
+
+static void channel_drain(struct channel *l)
+{
+    struct core_rings *r = l->owner;
+    while (!l->broken && !r->closing) {
+        struct core_reply reply = { 0 };
+        unsigned slot = 0;
+        enum err e = ring_complete(l->ring, &slot, &r->reply);
+        if (e == ERR_NOTFOUND) {
+            return;
+        }
+        if (e != ERR_OK || l->call[slot] == NULL ||
+            core_reply_decode(buf_bytes(&r->reply), &reply) != ERR_OK) {
+            channel_break(l);
+            return;
+        }
+        call_finish(channel_release(l, slot, ring_last_cost(l->ring)), reply.error, &reply);
+    }
+}
+
+static void channel_check(struct channel *l)
+{
+    struct core_rings *r = l->owner;
+    const uint32_t before = ring_worker_epoch(l->ring);
+    const enum ring_end end =
+        ring_worker_end(l->ring); /* first: all that it finished is there then */
+    channel_drain(l);
+    if (r->closing || end == RING_END_NONE) {
+        return;
+    }
+    if (!l->over) {
+        l->over = true;
+        r->stats.worker_deaths += before != 0;
+        channel_died(l, end);
+    }
+    if (r->closing || !ring_worker_changed(l->ring)) {
+        return;
+    }
+    l->broken = l->over = false;
+    if (before != 0 && r->on_restart != NULL && !r->closing) {
+        r->on_restart(r->restart_arg);
+    }
+}
+
+static void channel_collect(struct channel *l)
+{
+    channel_check(l);
+    pump(l->owner);
+    finish_refused(l->owner, ERR_QUARANTINED);
+}
+
+static void on_event(uv_poll_t *poll, int status, int events)
+{
+    struct channel *l = poll->data;
+    (void)status;
+    (void)events;
+    ring_clear_event(l->ring);
+    channel_collect(l);
+}
+
+/* -- time ---------------------------------------------------------------------------------- */
+
+/* Of calls that waited for a worker: unlinked all at once, since callbacks may add calls. */
+static void finish_waiting(struct core_rings *r, uint64_t until_ms, enum err e)
+{
+    struct fair_queue_call *next = fair_queue_expire(r->fair_queue, until_ms);
+    while (next != NULL) {
+        struct call *c = (struct call *)next;
+        next = next->next;
+        call_finish(c, e, NULL);
+    }
+}
+
+static void channel_expire(struct channel *l, uint64_t now)
+{
+    for (unsigned i = 0; i < SLOTS; i++) {
+        struct call *c = l->call[i];
+        if (c != NULL && c->cb != NULL && c->turn.deadline_ms <= now) {
+            core_reply_cb cb = c->cb;
+            c->cb = NULL;
+            cb(c->arg, ERR_TIMEOUT, NULL);
+        }
+    }
+}
+
+static bool is_idle(const struct core_rings *r)
+{
+    unsigned busy = fair_queue_waiting(r->fair_queue);
+    for (unsigned i = 0; i < r->channels; i++) {
+        busy += r->channel[i].in_flight;
+    }
+    return busy == 0;
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct core_rings *r = timer->data;
+    uint64_t now = now_ms();
+    for (unsigned i = 0; i < r->channels && !r->closing; i++) {
+        (void)ring_find_lost(r->channel[i].ring);
+        channel_check(&r->channel[i]);
+        channel_expire(&r->channel[i], now);
+    }
+    if (r->closing) {
+        return;
+    }
+    finish_waiting(r, now, ERR_TIMEOUT);
+    if (r->closing) {
+        return;
+    }
+    pump(r);
+    finish_refused(r, ERR_QUARANTINED);
+    if (r->closing) {
+        return;
+    }
+    fair_queue_sweep(r->fair_queue, is_idle(r));
+    if (is_idle(r)) {
+        (void)uv_timer_stop(&r->timer);
+    }
+}
+
+/* -- the seam -------------------------------------------------------------------------------- */
+
+static enum err rings_call(void *impl,
+                           const struct core_request *request,
+                           unsigned timeout_ms,
+                           core_reply_cb cb,
+                           void *arg)
+{
+    struct core_rings *r = impl;
+    struct call *c = NULL;
+    uint64_t now = now_ms();
+    enum err e;
+    assert(cb != NULL);
+    if (r->closing) {
+        return ERR_CANCELLED;
+    }
+    TRY(call_make(r, request, &c));
+    if (core_blamed_has(&r->blamed, request_of(c), now)) {
+        call_finish(c, ERR_QUARANTINED, NULL);
+        return ERR_QUARANTINED;
+    }
+    c->turn.deadline_ms = now + timeout_ms;
+    e = fair_queue_put(r->fair_queue, request->share, &c->turn);
+    if (e != ERR_OK) {
+        call_finish(c, e, NULL);
+        return e;
+    }
+    c->cb = cb;
+    c->arg = arg;
+    c->blames = r->stats.quarantined;
+    pump(r);
+    r->stats.calls++;
+    if (!uv_is_active((const uv_handle_t *)&r->timer)) {
+        (void)uv_timer_start(&r->timer, on_timer, LIMIT_RING_WAIT_MS, LIMIT_RING_WAIT_MS);
+    }
+    return ERR_OK;
+}
+
+static void rings_free(struct core_rings *r)
+{
+    for (unsigned i = 0; i < r->channels; i++) {
+        ring_detach(r->channel[i].ring);
+    }
+    fair_queue_close(r->fair_queue);
+    buf_drop(&r->reply);
+    free(r);
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct core_rings *r;
+    if (handle->type != UV_POLL) {
+        r = handle->data;
+    } else {
+        r = ((struct channel *)handle->data)->owner;
+    }
+    if (--r->open_handles == 0) {
+        rings_free(r);
+    }
+}
+
+static enum err channel_open(struct core_rings *r,
+                             struct channel *l,
+                             struct uv_loop_s *loop,
+                             const int fds[3])
+{
+    l->owner = r;
+    TRY(ring_attach(fds, false, &l->ring));
+    r->channels++;
+    int code = uv_poll_init(loop, &l->poll, ring_event_fd(l->ring));
+    if (code != 0) {
+        return syserr_code(code, "poll a worker's ring (descriptor %d)", fds[2]);
+    }
+    l->poll.data = l;
+    r->open_handles++;
+    code = uv_poll_start(&l->poll, UV_READABLE, on_event);
+    return code == 0 ? ERR_OK : syserr_code(code, "poll a worker's ring (descriptor %d)", fds[2]);
+}
+
+/* Closes the descriptors of any rings that were not opened. */
+static enum err channels_open(struct core_rings *r,
+                              struct uv_loop_s *loop,
+                              const int *fds,
+                              unsigned workers)
+{
+    enum err e = ERR_OK;
+    for (unsigned i = 0; i < workers; i++) {
+        if (e == ERR_OK) {
+            e = channel_open(r, &r->channel[i], loop, fds + (size_t)3 * i);
+            continue;
+        }
+        for (unsigned k = 0; k < 3; k++) {
+            close(fds[3u * i + k]);
+        }
+    }
+    return e;
+}
+
+enum err core_rings_open(struct uv_loop_s *loop,
+                         const int *fds,
+                         unsigned workers,
+                         struct core_rings **out)
+{
+    struct core_rings *r = calloc(1, sizeof *r);
+    uint8_t *room;
+    enum err e;
+    assert(workers > 0 && workers <= LIMIT_WORKERS);
+    const struct fair_queue_bounds bounds = { LIMIT_CORE_WAITING, LIMIT_KEYGEN_WAITING };
+    if (r == NULL || fair_queue_open(&bounds, &r->fair_queue) != ERR_OK) {
+        free(r);
+        return ERR_NOMEM;
+    }
+    r->seam.call = rings_call;
+    r->seam.impl = r;
+    r->stats.workers = workers;
+    (void)uv_timer_init(loop, &r->timer);
+    (void)uv_idle_init(loop, &r->kick);
+    (void)uv_timer_init(loop, &r->release);
+    r->timer.data = r->release.data = r->kick.data = r;
+    r->open_handles = 3;
+    e = channels_open(r, loop, fds, workers);
+    if (e == ERR_OK) {
+        e = buf_reserve(&r->reply, LIMIT_RING_LARGE, LIMIT_RING_LARGE, &room);
+    }
+    if (e != ERR_OK) {
+        core_rings_close(r);
+        return e;
+    }
+    *out = r;
+    return ERR_OK;
+}
+
+const struct core *core_rings_core(struct core_rings *c)
+{
+    return &c->seam;
+}
+
+/* Callbacks get ERR_CANCELLED; the memory goes when the loop has closed the handles. */
+void core_rings_close(struct core_rings *c)
+{
+    if (c == NULL) {
+        return;
+    }
+    assert(!c->closing);
+    c->closing = true;
+    for (unsigned i = 0; i < c->channels; i++) {
+        channel_fail(&c->channel[i], ERR_CANCELLED);
+        if (c->channel[i].poll.data != NULL) {
+            uv_close((uv_handle_t *)&c->channel[i].poll, on_closed);
+        }
+    }
+    finish_waiting(c, UINT64_MAX, ERR_CANCELLED);
+    finish_refused(c, ERR_CANCELLED);
+    uv_close((uv_handle_t *)&c->timer, on_closed);
+    uv_close((uv_handle_t *)&c->release, on_closed);
+    uv_close((uv_handle_t *)&c->kick, on_closed);
+}
+
+struct core_rings_stats core_rings_stats(const struct core_rings *c)
+{
+    struct core_rings_stats s = c->stats;
+    s.in_flight = fair_queue_waiting(c->fair_queue);
+    for (unsigned i = 0; i < c->channels; i++) {
+        s.in_flight += c->channel[i].in_flight;
+        s.lost_wakeups += ring_lost_wakeups(c->channel[i].ring);
+        const unsigned multibuf = ring_worker_multibuf(c->channel[i].ring);
+        s.multibuf = multibuf > s.multibuf ? multibuf : s.multibuf;
+    }
+    return s;
+}
+
+void core_rings_on_restart(struct core_rings *c, void (*cb)(void *arg), void *arg)
+{
+    c->on_restart = cb;
+    c->restart_arg = arg;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides what happens to the calls that a worker held when it died, so that a request that crashes
+ * workers is not retried until none is left. At most one call was executing; others may have
+ * started and been waiting. Stateless. */
+#ifndef RINGKEEP_HSM_SIM_DRIVER_CORE_DEATHS_H
+#define RINGKEEP_HSM_SIM_DRIVER_CORE_DEATHS_H
+
+#include "proto/core.h"
+#include "hsm-sim/boundary/ring.h"
+
+/* Where a call was. BESIDE: with the key manager (still running), with the key generation thread,
+ * or in a multi-buffer batch. */
+enum core_place { CORE_NOT_BEGUN, CORE_BESIDE, CORE_UNDER_WORK };
+
+/* Derives the place from the worker's mark. */
+enum core_place core_deaths_place(enum ring_mark mark, bool suspect);
+
+enum core_fate {
+    CORE_FATE_AGAIN,     /* the next worker gets it */
+    CORE_FATE_ONCE_MORE, /* the same, but not a second time */
+    CORE_FATE_UNKNOWN,   /* the key manager may still run it: the caller gets no result */
+    CORE_FATE_ELSEWHERE, /* this member has no core for now */
+    CORE_FATE_BLAMED     /* it is not retried */
+};
+
+bool core_deaths_by_keymgr(enum ring_end end);
+/* True unless the cause is known to be external; also true if no cause was reported. */
+bool core_deaths_by_crash(enum ring_end end);
+/* True if the request is idempotent. */
+bool core_deaths_may_repeat(const struct core_request *request);
+/* repeats_ok: core_deaths_may_repeat; tried: it was given ONCE_MORE already. */
+enum core_fate core_deaths_evaluate(enum ring_end end,
+                                    enum core_place place,
+                                    bool repeats_ok,
+                                    bool tried);
+
+#endif

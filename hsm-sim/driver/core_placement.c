@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides which worker may take a waiting call, and whose replies are worth polling for. */
+#include "hsm-sim/driver/core_rings.h"
+#include "hsm-sim/limits.h"
+
+#define LARGE_SLOTS_OF_CLIENTS (LIMIT_RING_LARGE_SLOTS - LIMIT_RING_OWN_LARGE)
+#define SLOTS_OF_CLIENTS (LIMIT_RING_SMALL_SLOTS - LIMIT_RING_OWN_SMALL)
+
+/* The channel of the few calls in flight, if their replies will come sooner than this thread can
+ * sleep and wake. */
+struct channel *core_channel_to_poll(struct core_rings *r)
+{
+    struct channel *l = NULL;
+    unsigned calls = 0;
+    for (unsigned i = 0; i < r->channels; i++) {
+        calls += r->channel[i].in_flight;
+        l = r->channel[i].in_flight > 0 ? &r->channel[i] : l;
+    }
+    return l != NULL && calls == l->in_flight && calls <= LIMIT_RING_POLL_CALLS &&
+                   !fair_queue_shared(r->fair_queue) &&
+                   l->load_ns < UINT64_C(1000) * LIMIT_RING_POLL_US && ring_worker_awake(l->ring)
+               ? l
+               : NULL;
+}
+
+/* Its client has more work outstanding than a worker takes at once. */
+bool core_call_is_backlogged(const struct call *c)
+{
+    return !c->own && (uint64_t)fair_queue_outstanding(&c->turn) * c->turn.cost_ns >=
+                          UINT64_C(1000) * LIMIT_CORE_AHEAD_US;
+}
+
+/* Its worker may compute it with calls like it that are there (hsm-sim/core/multibuf/multibuf.h). What
+ * it costs is known, and not much. While nobody else waits, the next computation is filled before
+ * it begins. */
+static bool channel_has_company(const struct channel *l, const struct call *c)
+{
+    const unsigned alike = c->rides ? l->alike[c->class] : 0;
+    const unsigned multibuf = ring_worker_multibuf(l->ring);
+    const bool brief = c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US /
+                                             4; /* even in a half-empty multi-buffer batch */
+    const unsigned rounds =
+        multibuf > 1 && brief && !fair_queue_shared(l->owner->fair_queue) ? 2 : 1;
+    return alike > 0 && alike < rounds * multibuf &&
+           c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US;
+}
+
+/* Clients' calls wait in their turns while the worker has enough to do, and leave slots to
+ * the member's own. */
+bool core_channel_takes(const struct channel *l, const struct call *c)
+{
+    const bool shared = fair_queue_shared(l->owner->fair_queue);
+    const uint64_t ahead_us = shared ? LIMIT_CORE_AHEAD_US : LIMIT_CORE_ALONE_US;
+    if (c->turn.kind >= FAIR_QUEUE_MODULE &&
+        (l->modules >= LIMIT_MODULE_CALLS ||
+         (c->is_large && l->large >= LIMIT_MODULE_LARGE_CALLS) ||
+         fair_queue_working(&c->turn) >= LIMIT_MODULE_CLIENT_CALLS * l->owner->channels)) {
+        return false;
+    }
+    return !l->broken && !l->over &&
+           (c->own || ((l->load_ns < UINT64_C(1000) * ahead_us || channel_has_company(l, c)) &&
+                       l->in_flight < SLOTS_OF_CLIENTS &&
+                       (!c->is_large || l->large < LARGE_SLOTS_OF_CLIENTS)));
+}
+
+/* Somebody's short calls come one after the other: the next is on its way. */
+static bool has_short_calls(const struct core_rings *r)
+{
+    return r->short_ns != 0 && clock_system()->mono_ns(clock_system()->impl) - r->short_ns <
+                                   UINT64_C(1000) * LIMIT_CORE_PAUSE_US;
+}
+
+/* Keys that take long are made one at a time. Of what keeps a worker for long, other clients
+ * always find one worker without any, where there are several; of what takes a part of a
+ * millisecond, while they make short calls: behind each of those would else stand a long one. */
+bool core_kind_is_held_back(const struct core_rings *r, enum fair_queue_kind kind)
+{
+    const unsigned most =
+        r->channels > 1 && fair_queue_shared(r->fair_queue) ? r->channels - 1 : r->channels;
+    return (kind == FAIR_QUEUE_SLOW && r->working[kind] > 0) ||
+           (kind == FAIR_QUEUE_HEAVY && r->working[kind] >= most) ||
+           (kind == FAIR_QUEUE_MIDDLE && r->working[kind] >= most && most < r->channels &&
+            has_short_calls(r));
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reserves part of a worker's time for interactive clients, which wait for a few short calls before
+ * they send the next ones. Fair queuing alone cannot give them their share: in each pause, a client
+ * with a backlog would start a long batch. Times are in ns of the monotonic clock. */
+#ifndef RINGKEEP_HSM_SIM_DRIVER_CORE_RESERVE_H
+#define RINGKEEP_HSM_SIM_DRIVER_CORE_RESERVE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* All zero at first. */
+struct core_reserve {
+    uint64_t ended_ns;  /* of the last interactive call */
+    unsigned calls;     /* interactive calls in progress */
+    uint64_t prompt_ns; /* when one last followed its predecessors closely */
+};
+
+void core_reserve_begin(struct core_reserve *r, uint64_t now_ns);
+void core_reserve_end(struct core_reserve *r, uint64_t now_ns);
+/* True while the `backlogged` clients must leave one of the workers free. */
+bool core_reserve_holds(const struct core_reserve *r,
+                        unsigned workers,
+                        unsigned backlogged,
+                        uint64_t now_ns);
+
+#endif

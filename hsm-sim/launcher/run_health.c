@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps the recent ends of each process, behind the report in its file. One thread. */
+#include "hsm-sim/launcher/run_health.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "hsm-sim/limits.h"
+
+#define OWN_ROW (LIMIT_WORKERS + 2u) /* after those of the children */
+
+struct ends {
+    uint64_t time_s[LIMIT_RESTARTS]; /* the newest first; 0: none */
+    uint32_t last;                   /* from launcher_restarting */
+};
+
+static struct {
+    struct launcher_report report;
+    struct ends ends[OWN_ROW + 1];
+} health;
+static bool changed;
+
+void run_health_open(bool after_crash, uint64_t now_s)
+{
+    FD_SCOPED fd = after_crash ? open(LAUNCHER_REPORT_FILE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
+    if (fd < 0 || read(fd, &health, sizeof health) != (ssize_t)sizeof health) {
+        memset(&health, 0, sizeof health);
+    }
+    if (after_crash) {
+        run_health_count(LAUNCHER_ITSELF, OWN_ROW, 0, now_s);
+    }
+    run_health_set_binding(TPM_BOUND);
+    run_health_publish(now_s);
+}
+
+void run_health_count(enum launcher_process process, unsigned child, int status, uint64_t now_s)
+{
+    struct ends *e = &health.ends[child];
+    memmove(e->time_s + 1, e->time_s, sizeof e->time_s - sizeof e->time_s[0]);
+    e->time_s[0] = now_s;
+    e->last = launcher_restarting(process, status);
+    changed = true;
+}
+
+void run_health_set_binding(enum tpm_binding binding)
+{
+    health.report.tpm_binding = binding;
+    changed = true;
+}
+
+/* Of several processes that keep restarting, this returns the one that ended last. */
+static uint32_t find_restarting(uint64_t now_s)
+{
+    const struct ends *found = NULL;
+    for (unsigned i = 0; i <= OWN_ROW; i++) {
+        const struct ends *e = &health.ends[i];
+        const uint64_t oldest_s = e->time_s[LIMIT_RESTARTS - 1];
+        if (oldest_s != 0 && oldest_s <= now_s && now_s - oldest_s < LIMIT_RESTARTS_S &&
+            (found == NULL || e->time_s[0] > found->time_s[0])) {
+            found = e;
+        }
+    }
+    return found != NULL ? found->last : 0;
+}
+
+void run_health_publish(uint64_t now_s)
+{
+    const uint32_t restarting = find_restarting(now_s);
+    if (changed || restarting != health.report.restarting) {
+        FD_SCOPED fd =
+            open(LAUNCHER_REPORT_FILE, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
+        health.report.restarting = restarting;
+        changed = fd < 0 || write(fd, &health, sizeof health) != (ssize_t)sizeof health;
+    }
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds processes that keep restarting, and writes the launcher's report for the daemon
+ * (base/launcher_report.h). Times are Unix seconds. */
+#ifndef RINGKEEP_HSM_SIM_LAUNCHER_RUN_HEALTH_H
+#define RINGKEEP_HSM_SIM_LAUNCHER_RUN_HEALTH_H
+
+#include "base/launcher_report.h"
+#include "base/tpm.h"
+
+/* after_crash: the previous launcher did not stop in order. That counts as a restart, and its
+ * counts are kept. */
+void run_health_open(bool after_crash, uint64_t now_s);
+/* Counts an end that the launcher did not ask for. `child` is below LIMIT_WORKERS + 2, and
+ * `status` is from waitpid. */
+void run_health_count(enum launcher_process process, unsigned child, int status, uint64_t now_s);
+void run_health_set_binding(enum tpm_binding binding);
+/* Writes the report if it has changed. After a failure, the next call tries again. */
+void run_health_publish(uint64_t now_s);
+
+#endif

@@ -1,0 +1,536 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* ringkeep-run, the launcher. It creates the rings and sockets, starts the key manager, workers and
+ * daemon, and restarts any that die. Each runs under its own uid with an empty environment and only
+ * the descriptors that it needs. The launcher never reads keys or serves clients, and signals only
+ * the pids that it has recorded. It runs in the member's directory, which only it may write. One
+ * thread. */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/limits.h"
+#include "base/syserr.h"
+#include "hsm-sim/boundary/ring.h"
+#include "hsm-sim/exit.h"
+#include "hsm-sim/launcher/run_modules.h"
+#include "hsm-sim/launcher/run_child.h"
+#include "hsm-sim/launcher/run_deaths.h"
+#include "hsm-sim/launcher/run_health.h"
+#include "hsm-sim/launcher/run_log.h"
+#include "hsm-sim/launcher/run_notify.h"
+#include "hsm-sim/launcher/run_setup.h"
+#include "hsm-sim/launcher/run_tamper.h"
+
+#define KEYMGR 0u
+#define BACKOFF_MIN_MS 100u
+#define BACKOFF_MAX_MS 5000u
+#define LIFE_MS 30000u
+#define CORE_STOP_MS 3000u
+#define DAEMON_STOP_MS 15000u
+#define MAX_FDS (3u * LIMIT_WORKERS + 1u)
+#define TICK_MS 100
+
+struct child {
+    char name[24];
+    pid_t pid; /* 0: not running */
+    bool down; /* left down for good */
+    bool core; /* key manager or worker */
+    uint64_t born_ms, due_ms, backoff_ms;
+    struct run_log log;
+    struct module_launcher modules; /* of a worker */
+    unsigned stop_ms;               /* patience after SIGTERM */
+};
+
+static struct {
+    struct run_setup setup;
+    unsigned count;                                     /* children: key manager, workers, daemon */
+    int ring[LIMIT_WORKERS][3], pair[LIMIT_WORKERS][2]; /* key manager's end first */
+    struct child child[LIMIT_WORKERS + 2];
+    FILE *log_file;
+    bool managed; /* by a service manager, which is told */
+    int end;      /* exit code */
+    struct run_heartbeat heartbeat;
+    struct run_tamper tamper;
+} run;
+
+static uint64_t now_ms(void)
+{
+    return clock_mono_ms(clock_system());
+}
+
+static uint64_t now_s(void)
+{
+    return clock_wall_s(clock_system());
+}
+
+static void say(const char *what, const char *who, int number)
+{
+    (void)fprintf(run.log_file, "%llu %s %s %d\n", (unsigned long long)now_s(), what, who, number);
+    (void)fflush(run.log_file);
+}
+
+static void pass_logs(void)
+{
+    for (unsigned i = 0; i < run.count; i++) {
+        run_log_pass(&run.child[i].log);
+    }
+}
+
+static void make_rings(void)
+{
+    for (unsigned i = 0; i < run.setup.workers; i++) {
+        for (unsigned j = 0; j < 3; j++) {
+            if (run.ring[i][j] > 0) {
+                (void)close(run.ring[i][j]);
+            }
+        }
+        if (ring_create(run.ring[i]) != ERR_OK) {
+            run_setup_refuse("cannot create", "a ring");
+        }
+    }
+}
+
+static void make_pairs(void)
+{
+    for (unsigned i = 0; i < run.setup.workers; i++) {
+        for (unsigned j = 0; j < 2; j++) {
+            if (run.pair[i][j] > 0) {
+                (void)close(run.pair[i][j]);
+            }
+        }
+        if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, run.pair[i]) != 0) {
+            run_setup_refuse("cannot create", "a socket pair");
+        }
+    }
+}
+
+/* -- life ------------------------------------------------------------------- */
+
+/* What this child is given: returns how many descriptors. */
+static unsigned choose_fds(unsigned index, int *fds)
+{
+    unsigned count = 0;
+    if (index != KEYMGR && run.child[index].core) {
+        fds[0] = run.pair[index - 1][1];
+        memcpy(&fds[1], run.ring[index - 1], sizeof run.ring[0]);
+        fds[4] = run.setup.multibuf_fd;
+        count = run.setup.multibuf_fd < 0 ? 4 : 5;
+        if (module_launcher_open(&run.child[index].modules)) {
+            fds[count++] = run.child[index].modules.given;
+        }
+        return count;
+    }
+    for (unsigned i = 0; i < run.setup.workers; i++) {
+        unsigned each = index == KEYMGR ? 1 : 3;
+        memcpy(&fds[count], index == KEYMGR ? run.pair[i] : run.ring[i], each * sizeof fds[0]);
+        count += each;
+    }
+    for (unsigned i = 0; index == KEYMGR && i < 2 && run.tamper.given[i] >= 0; i++) {
+        fds[count++] = run.tamper.given[i];
+    }
+    if (index != KEYMGR && run.managed) {
+        fds[count++] = run.heartbeat.pipe[1];
+    }
+    return count;
+}
+
+static void start(unsigned index)
+{
+    struct child *c = &run.child[index];
+    int fds[MAX_FDS];
+    char number[16], hsm[] = "ringkeep-hsm", keymgr[] = "keeper", worker[] = "worker",
+                     at[] = "--index";
+    char workers[] = "--workers", isolated[] = "--isolated", daemon[] = "ringkeepd",
+         config[] = "--config", file[] = "ringkeepd.conf", multibuf[] = "--lanes",
+         given[] = "given", control[] = "--control";
+    char *const keymgr_argv[] = { hsm,
+                                  keymgr,
+                                  workers,
+                                  number,
+                                  control,
+                                  run.tamper.argument,
+                                  run.setup.isolated ? isolated : NULL,
+                                  NULL };
+    char *const worker_argv[] = { hsm,      worker,
+                                  at,       number,
+                                  multibuf, run.setup.multibuf_fd < 0 ? run.setup.multibuf : given,
+                                  NULL };
+    char *const daemon_argv[] = { daemon, config, file, workers, number, NULL };
+    char *environment[3] = { run.setup.journal[0] != 0 ? run.setup.journal : NULL };
+    if (index == KEYMGR && run.setup.mtk[0] != 0) {
+        environment[environment[0] != NULL] = run.setup.mtk;
+    }
+    if (!c->core && run.managed) {
+        environment[environment[0] != NULL] = run.heartbeat.variable;
+    }
+    const struct run_child child = {
+        .name = c->name,
+        .bin_fd = run.setup.bin_fd[c->core],
+        .log_fd = c->log.to,
+        .fds = fds,
+        .count = choose_fds(index, fds),
+        .core = c->core,
+        .drop = run.setup.isolated,
+        .uid = run.setup.uid[c->core],
+        .gid = run.setup.gid[c->core],
+        .argv = index == KEYMGR ? keymgr_argv
+                : c->core       ? worker_argv
+                                : daemon_argv,
+        .environment = environment,
+    };
+    (void)snprintf(number, sizeof number, "%u",
+                   index != KEYMGR && c->core ? index - 1 : run.setup.workers);
+    pid_t pid = run_child_start(&child);
+    if (pid < 0) {
+        say(strerror(errno), c->name, errno);
+    }
+    c->born_ms = now_ms();
+    c->pid = pid > 0 ? pid : 0;
+    c->due_ms = c->born_ms + BACKOFF_MAX_MS; /* counts only where fork failed */
+    say(pid > 0 ? "started" : "cannot fork", c->name, (int)pid);
+}
+
+/* Ends one child and waits for it, at most stop_ms before SIGKILL. */
+static void end(struct child *c)
+{
+    if (c->pid == 0) {
+        return;
+    }
+    module_launcher_close(&c->modules);
+    uint64_t until = now_ms() + c->stop_ms;
+    int status = 0;
+    bool killed = false;
+    (void)kill(c->pid, SIGTERM);
+    while (waitpid(c->pid, &status, WNOHANG) == 0) {
+        if (now_ms() >= until) {
+            killed = kill(c->pid, SIGKILL) == 0;
+            (void)waitpid(c->pid, &status, 0);
+            break;
+        }
+        pass_logs();
+        (void)usleep(5000);
+    }
+    run_log_pass(&c->log);
+    const int number = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+    if (number != 0 && number != SIGTERM && !(killed && number == SIGKILL)) {
+        run_deaths_note(c->name, c->pid, status);
+        say("died by signal", c->name, number);
+    }
+    say("ended", c->name, (int)c->pid);
+    c->pid = 0;
+}
+
+static void end_workers(uint64_t due_ms)
+{
+    for (unsigned i = 1; i <= run.setup.workers; i++) {
+        end(&run.child[i]);
+        run.child[i].due_ms = due_ms;
+    }
+}
+
+/* Whether it may have been a request that ended it. Who was killed from outside, as by the
+ * kernel for want of memory, shows no fault of its own. */
+static bool has_crashed(int code)
+{
+    return code != -SIGKILL && code != -SIGTERM && code != HSM_STOP && code != HSM_RESTART;
+}
+
+/* Workers exit with their key manager. */
+static void report_end(unsigned index, int code)
+{
+    const bool crashed = has_crashed(code);
+    if (index != KEYMGR) {
+        ring_report_end(run.ring[index - 1], crashed ? RING_END_CRASH : RING_END_OTHERWISE);
+        return;
+    }
+    for (unsigned i = 0; i < run.setup.workers; i++) {
+        ring_report_end(run.ring[i], crashed ? RING_END_KEYMGR_CRASH : RING_END_KEYMGR_OTHERWISE);
+    }
+}
+
+static void report_down(const struct child *c, int code)
+{
+    char state[128];
+    say("not restarted, see its log; after", c->name, code);
+    (void)snprintf(state, sizeof state, "STATUS=%s was not restarted: see its log", c->name);
+    run_notify(state);
+}
+
+/* Schedules the next start. The delay doubles while the child's lives are short. */
+static void back_off(struct child *c)
+{
+    c->backoff_ms =
+        now_ms() - c->born_ms >= LIFE_MS || c->backoff_ms == 0 ? BACKOFF_MIN_MS : c->backoff_ms * 2;
+    c->backoff_ms = c->backoff_ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : c->backoff_ms;
+    c->due_ms = now_ms() + c->backoff_ms;
+}
+
+/* Says whether the whole member shall stop: also where a daemon cannot go on and a manager
+ * shows that. */
+static bool on_exit_of(unsigned index, int status)
+{
+    struct child *c = &run.child[index];
+    int code = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
+    bool daemon = index == run.count - 1;
+    run_deaths_note(c->name, c->pid, status);
+    c->pid = 0;
+    module_launcher_close(&c->modules);
+    say(code < 0 ? "died by signal" : "exited", c->name, code < 0 ? -code : code);
+    if (daemon && run.managed) {
+        run_heartbeat_reset(&run.heartbeat);
+    }
+    if (daemon && code == 0) {
+        return true;
+    }
+    c->down = code == HSM_CONFIG || code == HSM_NO_RESTART;
+    back_off(c);
+    if (!c->down) {
+        const enum launcher_process core = index == KEYMGR ? LAUNCHER_KEYMGR : LAUNCHER_WORKER;
+        run_health_count(daemon ? LAUNCHER_DAEMON : core, index, status, now_s());
+    }
+    if (c->down) {
+        report_down(c, code);
+    }
+    if (c->down && daemon && run.managed) {
+        run.end = code;
+        return true;
+    }
+    if (index == KEYMGR) {
+        end_workers(c->due_ms);
+        make_pairs();
+    } else if (daemon && !c->down) {
+        end_workers(c->due_ms);
+        make_rings();
+    }
+    if (c->core) {
+        report_end(index, code);
+    }
+    return false;
+}
+
+static bool reap(void)
+{
+    bool stop = false;
+    for (unsigned i = 0; i < run.count; i++) {
+        int status = 0;
+        if (run.child[i].pid != 0 &&
+            waitpid(run.child[i].pid, &status, WNOHANG) == run.child[i].pid) {
+            stop = on_exit_of(i, status) || stop;
+        }
+    }
+    return stop;
+}
+
+static void start_keymgr(void)
+{
+    struct child *c = &run.child[KEYMGR];
+    bool may_pass = false;
+    const enum err e = run_tamper_before_start(&run.tamper, &may_pass);
+    c->down = e != ERR_OK && !may_pass;
+    if (e != ERR_OK && may_pass) {
+        (void)dprintf(c->log.to, "ringkeep-run: error: %s. Trying again\n", syserr_text(e));
+        c->born_ms = now_ms();
+        back_off(c);
+        report_end(KEYMGR, HSM_STOP);
+        return;
+    }
+    if (c->down) {
+        (void)dprintf(c->log.to,
+                      "ringkeep-run: error: %s. Then restart the member, or delete it from its "
+                      "cluster and join again\n",
+                      syserr_text(e));
+        report_down(c, HSM_NO_RESTART);
+        report_end(KEYMGR, HSM_STOP);
+        return;
+    }
+    start(KEYMGR);
+    run_tamper_after_start(&run.tamper);
+}
+
+static void end_workers_now(void)
+{
+    end_workers(0);
+}
+
+static void end_core(void)
+{
+    end_workers(0);
+    end(&run.child[KEYMGR]);
+    run.child[KEYMGR].due_ms = 0;
+    make_pairs();
+    report_end(KEYMGR, HSM_STOP);
+}
+
+static void start_due(void)
+{
+    for (unsigned i = 0; i < run.count; i++) {
+        const struct child *c = &run.child[i];
+        bool worker = c->core && i != KEYMGR;
+        if (c->pid != 0 || c->down || c->due_ms > now_ms() || (c->core && run.tamper.hold != 0)) {
+            continue;
+        }
+        if (i == KEYMGR) {
+            start_keymgr();
+        } else if (!worker || (run.child[KEYMGR].pid != 0 && run.tamper.pending.op == 0)) {
+            start(i);
+        }
+    }
+}
+
+/* After files were moved away: new ones of the same names. */
+static void reopen_logs(void)
+{
+    bool all = true;
+    for (unsigned i = 0; i < run.count; i++) {
+        all = run_log_reopen(&run.setup, &run.child[i].log) && all;
+    }
+    const int fd = run_setup_log_try(&run.setup, "run");
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "a");
+    if (file != NULL) {
+        (void)fclose(run.log_file);
+        run.log_file = file;
+        run_deaths_open(fd, run.setup.directory);
+    }
+    say(all && file != NULL ? "reopened its logs on"
+                            : "cannot reopen every log, so some continue in the old file, on",
+        "signal", SIGHUP);
+}
+
+/* The daemon reads its configuration again. */
+static void reload(void)
+{
+    const struct child *daemon = &run.child[run.count - 1];
+    reopen_logs();
+    if (daemon->pid != 0) {
+        (void)kill(daemon->pid, SIGHUP);
+    }
+}
+
+/* Passes on what is said until a signal comes, a tick long at most; 0: none came. */
+static int next_signal(int signals)
+{
+    struct pollfd waits[2 * LIMIT_WORKERS + 4] = { { signals, POLLIN, 0 } };
+    struct signalfd_siginfo got = { 0 };
+    for (unsigned i = 0; i < run.count; i++) {
+        waits[i + 1] = (struct pollfd){ run.child[i].log.from, POLLIN, 0 };
+    }
+    waits[run.count + 1] = (struct pollfd){ run.tamper.listener, POLLIN, 0 };
+    for (unsigned i = 1; i <= run.setup.workers; i++) {
+        const int fd = run.child[i].modules.own;
+        waits[run.count + 1 + i] = (struct pollfd){ fd > 0 ? fd : -1, POLLIN, 0 };
+    }
+    (void)poll(waits, run.count + 2 + run.setup.workers, TICK_MS);
+    pass_logs();
+    return read(signals, &got, sizeof got) == (ssize_t)sizeof got ? (int)got.ssi_signo : 0;
+}
+
+/* SIGUSR1 and SIGUSR2 mean nothing here; by themselves they would end the member. */
+static int watch_signals(void)
+{
+    static const int watched[] = { SIGTERM, SIGINT, SIGCHLD, SIGHUP, SIGUSR1, SIGUSR2 };
+    sigset_t set;
+    (void)sigemptyset(&set);
+    for (unsigned i = 0; i < sizeof watched / sizeof watched[0]; i++) {
+        (void)sigaddset(&set, watched[i]);
+    }
+    const int fd = sigprocmask(SIG_BLOCK, &set, NULL) == 0
+                       ? signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK)
+                       : -1;
+    if (fd < 0) {
+        run_setup_refuse("cannot watch", "signals");
+    }
+    return fd;
+}
+
+/* What is left down has been said, and stays the last word. */
+static void report_ready(void)
+{
+    bool whole = true;
+    if (!run.managed || !run_heartbeat_poll(&run.heartbeat)) {
+        return;
+    }
+    for (unsigned i = 0; i < run.count; i++) {
+        whole = whole && !run.child[i].down;
+    }
+    run_notify(whole ? "READY=1\nSTATUS=running; see 'ringkeep status'" : "READY=1");
+}
+
+static void serve_modules(void)
+{
+    for (unsigned i = 1; i <= run.setup.workers; i++) {
+        const struct run_child child = { .bin_fd = run.setup.module_fd,
+                                         .log_fd = run.child[i].log.to,
+                                         .core = true,
+                                         .drop = run.setup.isolated,
+                                         .uid = run.setup.uid[1],
+                                         .gid = run.setup.gid[1] };
+        module_launcher_serve(&run.child[i].modules, child);
+    }
+}
+
+static void live(void)
+{
+    const int signals = watch_signals();
+    int got = 0;
+    do {
+        if (got == SIGHUP) {
+            reload();
+        }
+        start_due();
+        run_health_publish(now_s());
+        run_tamper_serve(&run.tamper);
+        serve_modules();
+        report_ready();
+        got = next_signal(signals);
+    } while (got != SIGTERM && got != SIGINT && !reap());
+    (void)unlink(CONTROL_SOCKET);
+    (void)close(run.tamper.listener);
+    run_notify("STOPPING=1");
+    say("stopping, daemon first, on", "signal", got);
+    for (unsigned i = run.count; i-- > 0;) {
+        end(&run.child[i]);
+    }
+    (void)unlink("run.pid");
+}
+
+int main(int argc, char **argv)
+{
+    run.managed = run_notify_open();
+    run_setup(&run.setup, argc, argv);
+    run.count = run.setup.workers + 2;
+    for (unsigned i = 0; i < run.count; i++) {
+        struct child *c = &run.child[i];
+        c->core = i + 1 < run.count;
+        c->modules.on_end = run_deaths_note;
+        c->stop_ms = c->core ? CORE_STOP_MS : DAEMON_STOP_MS;
+        const char *name = i == KEYMGR ? "keeper" : "ringkeepd";
+        if (c->core && i != KEYMGR) {
+            (void)snprintf(c->name, sizeof c->name, "worker-%u", i - 1);
+        } else {
+            (void)snprintf(c->name, sizeof c->name, "%s", name);
+        }
+        run_log_open(&run.setup, c->name, &c->log);
+    }
+    run.log_file = fdopen(run_setup_log(&run.setup, "run"), "a");
+    run_deaths_open(fileno(run.log_file), run.setup.directory);
+    run_health_open(access("run.pid", F_OK) == 0, now_s());
+    make_rings();
+    make_pairs();
+    if (run.managed) {
+        run_heartbeat_open(&run.heartbeat, 3 + 3 * (int)run.setup.workers);
+    }
+    run_tamper_open(&run.tamper, &run.setup,
+                    &(struct run_tamper_hooks){ end_workers_now, end_core, start_keymgr, say });
+    run_setup_write_pid();
+    say(run.setup.isolated ? "core isolated" : "core NOT isolated: it runs as the daemon's user",
+        "workers", (int)run.setup.workers);
+    live();
+    return run.end;
+}

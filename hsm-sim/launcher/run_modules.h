@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Workers cannot start programs, so the launcher starts and kills module processes for them, on
+ * demand. Each worker has a socket to the launcher and LIMIT_MODULE_PROCESSES slots. */
+#ifndef RINGKEEP_HSM_SIM_LAUNCHER_RUN_MODULES_H
+#define RINGKEEP_HSM_SIM_LAUNCHER_RUN_MODULES_H
+
+#include "hsm-sim/limits.h"
+#include "hsm-sim/launcher/run_child.h"
+
+/* The launcher's state for one worker. */
+struct module_launcher {
+    int own, given; /* ends of the socket; 0: closed */
+    pid_t pid[LIMIT_MODULE_PROCESSES];
+    /* Gets the wait status of each process that ended before the launcher killed it. */
+    void (*on_end)(const char *name, pid_t pid, int status);
+};
+
+/* Kills the worker's processes, waits for them, and closes the socket. */
+void module_launcher_close(struct module_launcher *l);
+/* The same, then creates the socket for a new worker. */
+bool module_launcher_open(struct module_launcher *l);
+/* Serves waiting requests and reaps processes. `child` has the executable, the log and the user. */
+void module_launcher_serve(struct module_launcher *l, struct run_child child);
+
+/* Worker: replaces the slot's process, and returns a socket to the new one, or -1. */
+int module_launch(int launcher, unsigned slot);
+void module_kill(int launcher, unsigned slot);
+
+#endif

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Notifies the service manager with sd_notify(3) datagrams. It is implemented here to keep
+ * libsystemd and its dependencies out of the only process that runs as root. Does nothing without
+ * NOTIFY_SOCKET. Only run_main.c uses it. */
+#ifndef RINGKEEP_HSM_SIM_LAUNCHER_RUN_NOTIFY_H
+#define RINGKEEP_HSM_SIM_LAUNCHER_RUN_NOTIFY_H
+
+#include <stdbool.h>
+
+#include "hsm-sim/launcher/run_setup.h"
+
+/* Reads the manager's variables and removes them from the environment. False: there is no
+ * manager. */
+bool run_notify_open(void);
+/* Sends lines such as "READY=1" and "STATUS=..". */
+void run_notify(const char *state);
+
+/* -- the daemon's heartbeat (appliance/heartbeat.h), only under a manager --------------------- */
+
+struct run_heartbeat {
+    int pipe[2];       /* the launcher's end, the daemon's end */
+    char variable[48]; /* for the daemon's environment */
+    bool serves;       /* the present daemon has sent a heartbeat */
+    bool has_served;   /* any daemon has */
+};
+/* daemon_fd: the number that pipe[1] will have in the daemon. */
+void run_heartbeat_open(struct run_heartbeat *h, int daemon_fd);
+/* Feeds the manager's watchdog if a heartbeat has arrived. True for a daemon's first one. */
+bool run_heartbeat_poll(struct run_heartbeat *h);
+/* The daemon has ended. Its successor gets the time of a start before the watchdog fires: a
+ * restart of the whole service would also seal the core. */
+void run_heartbeat_reset(struct run_heartbeat *h);
+
+#endif

@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Prepares the member's directory before the launcher starts anything. The caller owns that
+ * directory, the core alone owns core/, and the daemon owns store, raft, tls and log. Runs once, on
+ * one thread. */
+#include "hsm-sim/launcher/run_setup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <getopt.h>
+#include <libgen.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/limits.h"
+#include "hsm-sim/exit.h"
+
+void run_setup_refuse(const char *what, const char *which)
+{
+    const char *why = errno != 0 ? strerror(errno) : "not usable";
+    (void)fprintf(stderr, "ringkeep-run: %s %s: %s\n", what, which, why);
+    exit(HSM_CONFIG);
+}
+
+static void make_dir(const struct run_setup *s, const char *path, unsigned who)
+{
+    bool created = false;
+    if (file_make_directory(path, 0700, &created) != ERR_OK) {
+        run_setup_refuse("cannot create", path);
+    }
+    if (created && s->isolated && lchown(path, s->uid[who], s->gid[who]) != 0) {
+        run_setup_refuse("cannot change the owner of", path);
+    }
+}
+
+/* In a container, whose engine keeps and bounds what is said there. */
+bool run_setup_logs_to_stderr(const struct run_setup *s)
+{
+    return strcmp(s->log, "-") == 0;
+}
+
+/* The daemon owns the directory, so accept only a regular file that we own. */
+static int open_file(const char *path)
+{
+    struct stat st;
+    const int flags =
+        O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
+    const int fd = open(path, flags, 0640);
+    if (fd < 0) {
+        return -1;
+    }
+    if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_nlink != 1 || st.st_uid != geteuid()) {
+        (void)close(fd);
+        errno = EPERM;
+        return -1;
+    }
+    return fd;
+}
+
+int run_setup_log_try(const struct run_setup *s, const char *name)
+{
+    char path[sizeof s->log + 32];
+    if (run_setup_logs_to_stderr(s)) {
+        return fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
+    }
+    (void)snprintf(path, sizeof path, "%s/%s.log", s->log, name);
+    return open_file(path);
+}
+
+int run_setup_log(const struct run_setup *s, const char *name)
+{
+    char which[sizeof s->log + 64];
+    (void)snprintf(which, sizeof which, "%s in %s", name, s->log);
+    const int fd = run_setup_log_try(s, name);
+    if (fd < 0) {
+        run_setup_refuse("cannot use the log file of", which);
+    }
+    return fd;
+}
+
+__attribute__((noreturn)) static void refuse_user(const char *name, bool core, const char *why)
+{
+    (void)fprintf(stderr,
+                  "ringkeep-run: cannot run the %s as user '%s': %s. Create an unprivileged user "
+                  "for it with 'useradd --system NAME', and name it with %s\n",
+                  core ? "core" : "daemon", name, why, core ? "--core-user" : "--user");
+    exit(HSM_CONFIG);
+}
+
+/* No child may keep root's user or group, or be able to return to them. */
+static void find_users(struct run_setup *s)
+{
+    const char *name[2] = { s->user, s->core_user };
+    s->isolated = geteuid() == 0;
+    if (getuid() != geteuid()) {
+        errno = EPERM;
+        run_setup_refuse("cannot start with", "different real and effective user IDs");
+    }
+    for (unsigned i = 0; i < 2 && s->isolated; i++) {
+        const struct passwd *p = getpwnam(name[i]);
+        if (p == NULL) {
+            refuse_user(name[i], i == 1, "there is no such user");
+        }
+        if (p->pw_uid == 0 || p->pw_gid == 0) {
+            refuse_user(name[i], i == 1, "it has root's user or group ID");
+        }
+        s->uid[i] = p->pw_uid;
+        s->gid[i] = p->pw_gid;
+    }
+    if (s->isolated && s->uid[0] == s->uid[1]) {
+        refuse_user(s->core_user, true, "it has the daemon's user ID");
+    }
+}
+
+/* Beside the other executables, or else beside the launcher. A member runs without it. */
+static int open_module(const struct run_setup *s)
+{
+    char own[sizeof s->binaries] = "", path[sizeof s->binaries + 32];
+    (void)snprintf(path, sizeof path, "%s/ringkeep-module", s->binaries);
+    if (access(path, F_OK) != 0 && readlink("/proc/self/exe", own, sizeof own - 1) > 0) {
+        (void)snprintf(path, sizeof path, "%s/ringkeep-module", dirname(own));
+    }
+    return open(path, O_PATH | O_CLOEXEC);
+}
+
+static void open_binaries(struct run_setup *s)
+{
+    static const char *const names[2] = { "ringkeepd", "ringkeep-hsm" };
+    s->module_fd = open_module(s);
+    for (unsigned i = 0; i < 2; i++) {
+        char path[sizeof s->binaries + 32];
+        (void)snprintf(path, sizeof path, "%s/%s", s->binaries, names[i]);
+        s->bin_fd[i] = open(path, O_PATH | O_CLOEXEC);
+        if (s->bin_fd[i] < 0) {
+            run_setup_refuse("cannot open", path);
+        }
+    }
+}
+
+/* Debian 12 has no package for the library. Look beside the executables, or among the borrowed
+ * packages of a build directory. */
+static void open_multibuf(struct run_setup *s)
+{
+    static const char *const places[2] = {
+        "libcrypto_mb.so.11",
+        "../borrowed/crypto-mb/usr/lib/x86_64-linux-gnu/libcrypto_mb.so.11",
+    };
+    s->multibuf_fd = -1;
+    for (unsigned i = 0; i < 2 && s->multibuf_fd < 0 && strcmp(s->multibuf, "yes") == 0; i++) {
+        char path[sizeof s->binaries + 80];
+        (void)snprintf(path, sizeof path, "%s/%s", s->binaries, places[i]);
+        s->multibuf_fd = open(path, O_RDONLY | O_CLOEXEC);
+    }
+}
+
+void run_setup_write_pid(void)
+{
+    FILE *f = fopen("run.pid", "we");
+    if (f == NULL || fprintf(f, "%d\n", (int)getpid()) < 0 || fclose(f) != 0) {
+        run_setup_refuse("cannot write", "run.pid");
+    }
+}
+
+static void take_journal(struct run_setup *s)
+{
+    const char *stream = getenv("JOURNAL_STREAM");
+    if (stream != NULL && strlen(stream) < sizeof s->journal - 16) {
+        (void)snprintf(s->journal, sizeof s->journal, "JOURNAL_STREAM=%s", stream);
+    }
+}
+
+/* One option of the command line and where its value goes. */
+struct target {
+    char *text;
+    size_t size;
+    bool path; /* must exist; made absolute */
+};
+
+static void read_arguments(struct run_setup *s, int argc, char **argv)
+{
+    static const struct option options[] = {
+        { "dir", 1, NULL, 0 },     { "bin", 1, NULL, 1 },
+        { "user", 1, NULL, 2 },    { "core-user", 1, NULL, 3 },
+        { "mtk", 1, NULL, 4 },     { "log", 1, NULL, 5 },
+        { "workers", 1, NULL, 6 }, { "multi-buffer", 1, NULL, 7 },
+        { "lanes", 1, NULL, 7 }, /* the former name of --multi-buffer */
+        { NULL, 0, NULL, 0 },
+    };
+    char number[16] = "2";
+    const size_t variable = strlen("RINGKEEP_MTK=");
+    const struct target targets[] = {
+        { s->directory, sizeof s->directory, true },
+        { s->binaries, sizeof s->binaries, true },
+        { s->user, sizeof s->user, false },
+        { s->core_user, sizeof s->core_user, false },
+        { s->mtk + variable, sizeof s->mtk - variable, true },
+        { s->log, sizeof s->log, false },
+        { number, sizeof number, false },
+        { s->multibuf, sizeof s->multibuf, false },
+    };
+    int which = 0;
+    while ((which = getopt_long(argc, argv, "", options, NULL)) != -1) {
+        if (which == '?') {
+            errno = EINVAL;
+            run_setup_refuse("bad", "option");
+        }
+        const struct target *t = &targets[which];
+        char *real = t->path ? realpath(optarg, NULL) : strdup(optarg);
+        if (real == NULL || snprintf(t->text, t->size, "%s", real) >= (int)t->size) {
+            run_setup_refuse("cannot use", optarg);
+        }
+        free(real);
+    }
+    if (s->mtk[variable] != 0) {
+        memcpy(s->mtk, "RINGKEEP_MTK=", variable);
+    }
+    s->workers = (unsigned)strtoul(number, NULL, 10);
+    if (s->directory[0] == 0 || s->binaries[0] == 0 || s->workers < 1 ||
+        s->workers > LIMIT_WORKERS || optind != argc ||
+        (strcmp(s->multibuf, "yes") != 0 && strcmp(s->multibuf, "no") != 0)) {
+        errno = EINVAL;
+        run_setup_refuse("usage: ringkeep-run --dir DIR/mN --bin BINDIR [--workers 1..16] "
+                         "[--user U] [--core-user U] [--mtk FILE]",
+                         "[--log DIR|-] [--multi-buffer yes|no]");
+    }
+}
+
+/* A relative log directory is resolved against the caller's working directory. */
+static void settle_log(struct run_setup *s)
+{
+    char given[sizeof s->log];
+    char here[1024];
+    (void)snprintf(given, sizeof given, "%s", s->log);
+    if (run_setup_logs_to_stderr(s)) {
+        return;
+    }
+    if (given[0] == 0) {
+        (void)snprintf(s->log, sizeof s->log, "%.4000s/log", s->directory);
+    } else if (given[0] != '/' && getcwd(here, sizeof here) != NULL) {
+        (void)snprintf(s->log, sizeof s->log, "%s/%.3000s", here, given);
+    }
+}
+
+/* Two launchers would take sockets, store and log from each other. The lock ends with this
+ * process, however it ends. */
+static void lock_directory(const struct run_setup *s)
+{
+    const int fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        run_setup_refuse("cannot use", s->directory);
+    }
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+        (void)fprintf(stderr,
+                      "ringkeep-run: this member is already running: %s is in use by the launcher "
+                      "whose pid is in its run.pid\n",
+                      s->directory);
+        exit(HSM_CONFIG);
+    }
+}
+
+/* Goes there; whoever else owned it could put links where we write. */
+static void enter_directory(const struct run_setup *s)
+{
+    struct stat st;
+    if (chdir(s->directory) != 0 || stat(".", &st) != 0) {
+        run_setup_refuse("cannot use", s->directory);
+    }
+    if (st.st_uid != geteuid()) {
+        errno = EPERM;
+        run_setup_refuse("another user owns", s->directory);
+    }
+    lock_directory(s);
+    if (chmod(".", 0711) != 0) {
+        run_setup_refuse("cannot use", s->directory);
+    }
+}
+
+void run_setup(struct run_setup *s, int argc, char **argv)
+{
+    static const char *const directories[] = { "store", "raft",  "tls",   "ctl",
+                                               "core",  "audit", "backup" };
+    (void)snprintf(s->user, sizeof s->user, "ringkeep");
+    (void)snprintf(s->core_user, sizeof s->core_user, "ringkeep-core");
+    (void)snprintf(s->multibuf, sizeof s->multibuf, "yes");
+    read_arguments(s, argc, argv);
+    settle_log(s);
+    take_journal(s);
+    find_users(s);
+    open_binaries(s);
+    open_multibuf(s);
+    (void)umask(022);
+    enter_directory(s);
+    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
+        make_dir(s, directories[i], strcmp(directories[i], "core") == 0);
+    }
+    if (!run_setup_logs_to_stderr(s)) {
+        make_dir(s, s->log, 0);
+    }
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The launcher's setup before it starts the first child: command line, users, directories,
+ * executables and log files. On error it prints a message and exits with 2. Only run_main.c uses
+ * it. */
+#ifndef RINGKEEP_HSM_SIM_LAUNCHER_RUN_SETUP_H
+#define RINGKEEP_HSM_SIM_LAUNCHER_RUN_SETUP_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+struct run_setup {
+    unsigned workers;
+    char directory[4096], log[4096], binaries[4096], user[64], core_user[64];
+    char mtk[4096 + 16]; /* "RINGKEEP_MTK=path" or "" */
+    char journal[64];    /* "JOURNAL_STREAM=.." as it came, or "": base/log.c */
+    bool isolated;       /* started by root, so the children get their own users */
+    uid_t uid[2];        /* of daemon, core */
+    gid_t gid[2];
+    int bin_fd[2];    /* O_PATH: service users need no way to the binaries */
+    int module_fd;    /* ringkeep-module, or -1 */
+    char multibuf[4]; /* "yes" or "no" */
+    int multibuf_fd;  /* the multi-buffer library if it is beside the executables, or -1 */
+};
+/* Parses the arguments, changes to the member's directory and creates its subdirectories. */
+void run_setup(struct run_setup *s, int argc, char **argv);
+/* Opens a log file in s->log for appending. The _try variant returns -1 and sets errno instead of
+ * exiting. */
+int run_setup_log(const struct run_setup *s, const char *name);
+int run_setup_log_try(const struct run_setup *s, const char *name);
+bool run_setup_logs_to_stderr(const struct run_setup *s);
+void run_setup_write_pid(void);
+__attribute__((noreturn)) void run_setup_refuse(const char *what, const char *which);
+
+#endif

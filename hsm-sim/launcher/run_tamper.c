@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Serves the launcher's socket. Requests are rare and come only from root, so each is carried out
+ * before the launcher does anything else. */
+#include "hsm-sim/launcher/run_tamper.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/fsuid.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/syserr.h"
+#include "base/tpm.h"
+#include "hsm-sim/limits.h"
+#include "hsm-sim/launcher/run_health.h"
+
+static void close_fd(int *fd)
+{
+    file_close(fd);
+    *fd = -1;
+}
+
+static void forget(const char *path)
+{
+    (void)unlink(path);
+    (void)!file_sync_directory(".");
+}
+
+static void report(const struct run_tamper *t, enum err e)
+{
+    if (e != ERR_OK) {
+        t->hooks.say(syserr_text(e), "- error", (int)e);
+    }
+}
+
+/* Replaces m by the key manager's reply, skipping late replies to earlier requests. */
+static enum err ask(struct run_tamper *t, struct control *m)
+{
+    m->tag = ++t->tag;
+    TRY(control_send(t->channel, m));
+    do {
+        TRY(control_receive(t->channel, LIMIT_CONTROL_CORE_MS, m));
+    } while (m->tag != t->tag);
+    return m->error;
+}
+
+static void end_core(struct run_tamper *t)
+{
+    t->hooks.end_core();
+    close_fd(&t->channel);
+}
+
+/* -- decommissioning -------------------------------------------------------------------------- */
+
+/* With the core's identity: the service's root may not open these files. */
+static enum err erase_files(const struct run_setup *s)
+{
+    const char *option = strchr(s->mtk, '=');
+    const char *const paths[] = { "core/state.0", "core/state.1", "core/mtk",
+                                  option != NULL ? option + 1 : NULL, NULL };
+    enum err result = ERR_OK;
+    if (s->isolated) {
+        (void)setfsgid(s->gid[1]);
+        (void)setfsuid(s->uid[1]);
+    }
+    for (size_t i = 0; paths[i] != NULL; i++) {
+        const enum err e = file_erase(paths[i]);
+        result = e != ERR_OK ? e : result;
+    }
+    struct stat st;
+    if (option != NULL && stat(option + 1, &st) != 0) { /* its medium was removed */
+        result = syserr("erase %s", option + 1);
+    }
+    (void)setfsuid(geteuid());
+    (void)setfsgid(getegid());
+    return result;
+}
+
+/* Idempotent, and repeated at every start. */
+static enum err erase_mtk(const struct run_setup *s)
+{
+    struct tpm_index index;
+    const enum err files = erase_files(s);
+    const enum err leftovers = tpm_erase_leftovers(".");
+    const enum err e = tpm_index_load(TPM_FILE, &index);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+        TRY(tpm_erase(&index));
+        forget(TPM_FILE);
+    }
+    return leftovers != ERR_OK ? leftovers : files;
+}
+
+/* After the key manager has erased its state. */
+static enum err retire(struct run_tamper *t, uint64_t time_s)
+{
+    const struct control hold = { .op = CONTROL_DECOMMISSION, .time_s = time_s };
+    t->hold = hold.op;
+    report(t, control_save(CONTROL_HOLD, &hold));
+    t->pending.op = 0;
+    forget(CONTROL_PENDING);
+    end_core(t);
+    t->hooks.say("decommissioned the core; erasing", "the MTK", 0);
+    return erase_mtk(t->setup);
+}
+
+/* Starts a key manager for this one request. No worker runs meanwhile. */
+static enum err ask_new_keymgr(struct run_tamper *t, bool unaudited, struct control *m)
+{
+    end_core(t);
+    t->unaudited = unaudited;
+    t->hooks.start_keymgr();
+    t->unaudited = false;
+    const enum err e = ask(t, m);
+    end_core(t);
+    return e;
+}
+
+/* Only a key manager can check HSM policy 46, but a failing audit log may keep it down. */
+static enum err on_decommission(struct run_tamper *t, struct control *m)
+{
+    if (t->hold == CONTROL_DECOMMISSION) {
+        return m->dry_run ? ERR_OK : erase_mtk(t->setup);
+    }
+    enum err e = ask(t, m);
+    if (e == ERR_UNREACHABLE && t->hold == 0) {
+        e = ask_new_keymgr(t, false, m);
+    }
+    if (e == ERR_UNREACHABLE && t->hold == 0) {
+        t->hooks.say("the core does not start; trying without", "its audit log", 0);
+        e = ask_new_keymgr(t, true, m);
+    }
+    TRY(e);
+    return m->dry_run ? ERR_OK : retire(t, m->time_s);
+}
+
+/* -- tamper events ---------------------------------------------------------------------------- */
+
+/* The core's processes end whatever else fails, so no key stays in their memory. The event stays
+ * pending until the next key manager runs, because that one may lack its MTK. */
+static enum err on_tamper(struct run_tamper *t, struct control *m)
+{
+    const bool first = t->pending.op == 0;
+    if (t->hold == CONTROL_DECOMMISSION) {
+        m->op = CONTROL_DECOMMISSION;
+        return ERR_OK;
+    }
+    m->dry_run = false;
+    t->hooks.say("tamper event:", m->text, 0);
+    if (first) {
+        t->pending = *m;
+    }
+    const enum err saved = first ? control_save(CONTROL_PENDING, m) : ERR_OK;
+    t->hooks.end_workers();
+    const enum err e = ask(t, m);
+    if (e == ERR_OK && m->op == CONTROL_DECOMMISSION) {
+        return retire(t, m->time_s);
+    }
+    if (first && e == ERR_OK) {
+        t->pending.dry_run = true; /* the core has it */
+    }
+    end_core(t);
+    m->op = CONTROL_TAMPER;
+    return e == ERR_OK ? ERR_OK : saved;
+}
+
+static void greet(struct run_tamper *t)
+{
+    struct control m;
+    if (control_load(CONTROL_NOTE, &m) == ERR_OK && m.op == CONTROL_MTK_MOVED &&
+        ask(t, &m) == ERR_OK) {
+        forget(CONTROL_NOTE);
+    }
+    m = t->pending;
+    const enum err e = m.op != 0 ? ask(t, &m) : ERR_NOTFOUND;
+    t->greeted = e != ERR_TIMEOUT;
+    if (e == ERR_OK && m.op == CONTROL_DECOMMISSION) {
+        report(t, retire(t, m.time_s));
+    } else if (e == ERR_OK) {
+        t->pending.op = 0;
+        forget(CONTROL_PENDING);
+    }
+}
+
+/* -- secure transport mode -------------------------------------------------------------------- */
+
+/* Once the key manager agrees, the hold stays even after a failure: RECOVER handles every outcome.
+ */
+static enum err on_transport(struct run_tamper *t, struct control *m)
+{
+    const struct control hold = { .op = CONTROL_TRANSPORT, .time_s = m->time_s };
+    CONTROL_SCOPED trial = *m;
+    trial.dry_run = true;
+    TRY(t->hold == CONTROL_TRANSPORT ? ERR_EXISTS : ask(t, &trial));
+    if (m->dry_run) {
+        return ERR_OK;
+    }
+    TRY(control_save(CONTROL_HOLD, &hold));
+    t->hold = hold.op;
+    t->hooks.end_workers();
+    const enum err e = ask(t, m);
+    end_core(t);
+    t->hooks.say("entered secure transport mode:", err_name(e), (int)e);
+    return e;
+}
+
+/* Also works if the hold's file was lost, in which case no key manager could start. */
+static enum err on_recover(struct run_tamper *t, struct control *m)
+{
+    struct control ping = { .op = CONTROL_TAMPER, .dry_run = true };
+    const uint8_t before = t->hold;
+    if (before == CONTROL_DECOMMISSION || ask(t, &ping) != ERR_UNREACHABLE) {
+        return ERR_NOTFOUND;
+    }
+    end_core(t);
+    t->hold = CONTROL_RECOVER;
+    t->hooks.start_keymgr();
+    const enum err e = ask(t, m);
+    t->hold = e == ERR_OK || e == ERR_WRONG_STATE ? 0 : before;
+    if (e == ERR_WRONG_STATE && t->pending.op == 0) {
+        t->pending = (struct control){ .op = CONTROL_TAMPER,
+                                       .time_s = m->time_s,
+                                       .text = "the state was not sealed for transport" };
+        report(t, control_save(CONTROL_PENDING, &t->pending));
+    }
+    if (t->hold == 0) {
+        forget(CONTROL_HOLD);
+    }
+    if (e != ERR_OK) {
+        end_core(t);
+    }
+    t->hooks.say("recovery from secure transport mode:", err_name(e), (int)e);
+    return e;
+}
+
+/* -- the socket ------------------------------------------------------------------------------- */
+
+static enum err carry_out(struct run_tamper *t, struct control *m)
+{
+    m->time_s = clock_wall_s(clock_system());
+    switch (m->op) {
+        case CONTROL_TAMPER: return on_tamper(t, m);
+        case CONTROL_DECOMMISSION: return on_decommission(t, m);
+        case CONTROL_TRANSPORT: return on_transport(t, m);
+        case CONTROL_RECOVER: return on_recover(t, m);
+        default: return ERR_UNSUPPORTED;
+    }
+}
+
+void run_tamper_serve(struct run_tamper *t)
+{
+    CONTROL_SCOPED m = { .op = 0 };
+    struct ucred peer;
+    socklen_t size = sizeof peer;
+    if (!t->greeted && t->channel >= 0) {
+        greet(t);
+    }
+    FD_SCOPED fd = accept4(t->listener, NULL, NULL, SOCK_CLOEXEC);
+    if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 ||
+        (peer.uid != 0 && peer.uid != geteuid()) ||
+        control_receive(fd, LIMIT_CONTROL_SEND_MS, &m) != ERR_OK) {
+        return;
+    }
+    const uint32_t tag = m.tag;
+    const enum err e = carry_out(t, &m);
+    m.error = e;
+    m.tag = tag;
+    if (e != ERR_OK) {
+        control_set_text(&m, syserr_text(e), LIMIT_CONTROL_TEXT);
+    }
+    report(t, control_send(fd, &m));
+}
+
+/* The socket comes first: `tamper signal` writes the file itself only while it cannot connect. */
+void run_tamper_open(struct run_tamper *t,
+                     const struct run_setup *s,
+                     const struct run_tamper_hooks *hooks)
+{
+    const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = CONTROL_SOCKET };
+    struct control hold = { .op = CONTROL_TRANSPORT }; /* a damaged file destroys nothing */
+    *t = (struct run_tamper){ .setup = s, .hooks = *hooks, .channel = -1, .given = { -1, -1 } };
+    t->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    (void)unlink(CONTROL_SOCKET);
+    if (t->listener < 0 ||
+        bind(t->listener, (const struct sockaddr *)&address, sizeof address) != 0 ||
+        chmod(CONTROL_SOCKET, 0600) != 0 || listen(t->listener, LIMIT_CONTROL_WAITING) != 0) {
+        run_setup_refuse("cannot listen on", CONTROL_SOCKET);
+    }
+    t->pending =
+        (struct control){ .time_s = clock_wall_s(clock_system()), .text = "unreadable event" };
+    t->pending.op = control_load(CONTROL_PENDING, &t->pending) != ERR_NOTFOUND ? CONTROL_TAMPER : 0;
+    t->pending.dry_run = false;
+    if (control_load(CONTROL_HOLD, &hold) == ERR_NOTFOUND) {
+        return;
+    }
+    const bool retired = hold.op == CONTROL_DECOMMISSION;
+    t->hold = retired ? CONTROL_DECOMMISSION : CONTROL_TRANSPORT;
+    hooks->say("the core is not started: it is",
+               retired ? "decommissioned" : "in secure transport mode", 0);
+    report(t, retired ? erase_mtk(s) : ERR_OK);
+}
+
+/* A weak binding is only reported: the TPM has the only copy of the MTK. */
+static void check_binding(const struct run_tamper *t, const struct tpm_index *index)
+{
+    enum tpm_binding binding = TPM_BOUND;
+    const enum err e = tpm_binding(index, &binding);
+    report(t, e);
+    if (e == ERR_OK && binding != TPM_BOUND) {
+        t->hooks.say(tpm_binding_warning(binding), "- warning", (int)binding);
+        run_health_set_binding(binding);
+    }
+}
+
+enum err run_tamper_before_start(struct run_tamper *t, bool *may_pass)
+{
+    struct tpm_index index;
+    int pair[2];
+    *may_pass = false;
+    close_fd(&t->channel);
+    const enum err e = tpm_index_load(TPM_FILE, &index);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+        const enum err fetched = tpm_fetch(&index, &t->given[1]);
+        *may_pass = tpm_failure_may_pass();
+        TRY(fetched);
+        check_binding(t, &index);
+    }
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
+        run_setup_refuse("cannot create", "a socket pair");
+    }
+    t->channel = pair[0];
+    t->given[0] = pair[1];
+    const char *start = t->unaudited ? "unaudited" : t->restarted ? "again" : "first";
+    (void)snprintf(t->argument, sizeof t->argument, "%s%s",
+                   t->hold == CONTROL_RECOVER ? "recover" : start, e == ERR_OK ? ",tpm" : "");
+    t->restarted = true;
+    t->greeted = false;
+    return ERR_OK;
+}
+
+void run_tamper_after_start(struct run_tamper *t)
+{
+    close_fd(&t->given[0]);
+    close_fd(&t->given[1]);
+}

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sets a module process's resource limits and system call filter. */
+#include "hsm-sim/module/sandbox_module.h"
+
+#include <seccomp.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "hsm-sim/limits.h"
+
+#ifdef RINGKEEP_ASAN
+#define SANITIZED true
+#else
+#define SANITIZED false
+#endif
+
+static bool set_limits(void)
+{
+    const rlim_t bytes = (rlim_t)LIMIT_MODULE_PROCESS_MIB << 20;
+    const struct rlimit none = { 0, 0 }, memory = { bytes, bytes };
+    struct rlimit locked = none;
+    (void)getrlimit(RLIMIT_MEMLOCK, &locked);
+    locked.rlim_cur = locked.rlim_max;
+    return setrlimit(RLIMIT_MEMLOCK, &locked) == 0 && setrlimit(RLIMIT_CORE, &none) == 0 &&
+           setrlimit(RLIMIT_AS, &memory) == 0 && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) == 0 &&
+           prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0 &&
+           mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0;
+}
+
+static bool install_filter(void)
+{
+    /* getrandom: malloc may ask for it on first use. */
+    static const int allowed[] = { SCMP_SYS(read),          SCMP_SYS(write),
+                                   SCMP_SYS(brk),           SCMP_SYS(munmap),
+                                   SCMP_SYS(clock_gettime), SCMP_SYS(getrandom),
+                                   SCMP_SYS(exit_group) };
+    const struct scmp_arg_cmp no_code = SCMP_CMP(2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0);
+    scmp_filter_ctx filter = seccomp_init(SCMP_ACT_KILL_PROCESS);
+    int rc = seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, SCMP_SYS(mmap), 1, &no_code);
+    for (size_t i = 0; rc == 0 && i < sizeof allowed / sizeof allowed[0]; i++) {
+        rc = seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, allowed[i], 0, NULL);
+    }
+    rc = rc == 0 ? seccomp_load(filter) : rc;
+    seccomp_release(filter);
+    return rc == 0;
+}
+
+bool module_confine(int fd)
+{
+    return (SANITIZED || set_limits()) && close_range((unsigned)fd + 1, ~0u, 0) == 0 &&
+           close_range(0, (unsigned)fd - 1, 0) == 0 && (SANITIZED || install_filter());
+}
