@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The answer of a dry run, and the previews that need nothing from their command's own file. */
+/* The previews that need nothing from their command's own file. */
 #include "appliance/command/preview.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "appliance/command/find.h"
@@ -11,17 +9,6 @@
 #include "appliance/backup/backup.h"
 
 #include <command.pb-c.h>
-
-void admin_preview(struct admin_request *r, const char *format, ...)
-{
-    char text[LIMIT_PREVIEW];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    admin_text(r, "would", text);
-    admin_done(r);
-}
 
 /* -- clients ---------------------------------------------------------------------------------- */
 

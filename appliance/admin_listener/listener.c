@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of administrative commands and their listeners: one reserved for root, so that nobody
- * else can use up its connection slots, and those for accounts over SSH and HTTPS. Loop thread,
- * except for admin_listener_connect. */
+/* The handlers of administrative commands and their listeners: one reserved for root, so that
+ * nobody else can use up its connection slots, and those for accounts over SSH and HTTPS. Loop
+ * thread, except for admin_listener_connect. */
 #include "appliance/admin_listener/listener.h"
 
 #include <arpa/inet.h>
@@ -25,20 +25,12 @@
 
 #include <admin.pb-c.h>
 
-/* The minimum states that admin.def can require. */
-enum needs {
-    NEEDS_ANY = CORE_UNINITIALISED,
-    NEEDS_INITIALISED = CORE_INITIALISED,
-    NEEDS_MEMBER = CORE_MEMBER,
-    NEEDS_AUTHORIZED = CORE_AUTHORIZED
-};
-
-#define READS(handler) true, NULL
-#define ACTS(handler) false, NULL
-#define DESTROYS(handler) false, handler##_preview
-static const struct admin_row rows[] = {
+#define READS(handler) NULL
+#define ACTS(handler) NULL
+#define DESTROYS(handler) handler##_preview
+const struct admin_handler admin_handlers[] = {
 #define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
-    { command, handler, (enum core_state)NEEDS_##state, ACCESS_##may, logins, help, does(handler) },
+    { handler, does(handler) },
 #include "proto/table/admin.def"
 };
 
@@ -60,22 +52,6 @@ struct admin_listener {
     struct guest *guests;
     unsigned waiting;
 };
-
-const struct admin_row *admin_listener_rows(size_t *count)
-{
-    *count = sizeof rows / sizeof rows[0];
-    return rows;
-}
-
-const struct admin_row *admin_listener_find(const char *command)
-{
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (strcmp(rows[i].command, command) == 0) {
-            return &rows[i];
-        }
-    }
-    return NULL;
-}
 
 /* -- connections -------------------------------------------------------------------------- */
 
@@ -205,7 +181,7 @@ static void on_frame(void *arg, struct server_conn *conn, const struct frame *fr
         server_end(conn);
         return;
     }
-    admin_request_begin(d->a, conn, frame);
+    admin_request_begin(d->a, conn, frame, admin_handlers);
 }
 
 static void on_free(void *arg, struct server_conn *conn)

@@ -5,24 +5,12 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_LISTENER_LISTENER_H
 #define RINGKEEP_APPLIANCE_ADMIN_LISTENER_LISTENER_H
 
-#include "appliance/command/who.h"
-#include "appliance/task/appliance.h"
-#include "appliance/listener/server.h"
+#include "appliance/command/table.h"
 
 struct admin_listener;
-struct admin_request;
 
-struct admin_row {
-    const char *command;
-    void (*handler)(struct admin_request *r);
-    enum core_state state;
-    unsigned may; /* built-in roles (appliance/command/access.h) */
-    const char *logins, *help;
-    bool read_only;                           /* it changes nothing */
-    void (*preview)(struct admin_request *r); /* dry run of a destructive command, or NULL */
-};
-const struct admin_row *admin_listener_rows(size_t *count);
-const struct admin_row *admin_listener_find(const char *command); /* NULL: no such command */
+/* One for each row, in the same order. */
+extern const struct admin_handler admin_handlers[];
 
 /* Listens on settings->socket, and for accounts beside it; path NULL: adopted descriptors only
  * (tests). */

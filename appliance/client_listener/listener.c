@@ -11,7 +11,7 @@
 
 #include "appliance/limits.h"
 #include "appliance/request/ca.h"
-#include "appliance/request/dispatch.h"
+#include "appliance/client_listener/table.h"
 #include "appliance/request/searches.h"
 #include "appliance/request/security.h"
 #include "base/log.h"
@@ -29,25 +29,6 @@ struct client_listener {
     bool complained;  /* that the port is taken */
     uint64_t revoked; /* clients, when the connections were last looked through */
 };
-
-enum err client_check(struct client *c, const struct store_view *view)
-{
-    const uint64_t index = store_view_index(view) + 1;
-    ROW_SCOPED Ringkeep__ClientRow *client = NULL;
-    if (c->checked_index == index) {
-        return c->standing;
-    }
-    enum err e = query_client(view, c->spki_hash, &client);
-    if (e == ERR_OK) {
-        e = client->revoked ? ERR_IDENTITY : ERR_OK;
-        (void)snprintf(c->name, sizeof c->name, "%s", client->name);
-    } else if (e == ERR_NOTFOUND) {
-        e = ERR_IDENTITY;
-    }
-    c->standing = e;
-    c->checked_index = index;
-    return e;
-}
 
 void client_listener_share(struct client_listener *d, struct client *c)
 {

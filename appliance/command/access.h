@@ -6,7 +6,7 @@
 #ifndef RINGKEEP_APPLIANCE_COMMAND_ACCESS_H
 #define RINGKEEP_APPLIANCE_COMMAND_ACCESS_H
 
-#include "appliance/admin_listener/listener.h"
+#include "appliance/command/table.h"
 #include "keyring/store/store.h"
 #include "proto/account.h"
 

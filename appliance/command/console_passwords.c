@@ -18,7 +18,7 @@
 
 static bool only_asks(const struct admin_request *r)
 {
-    return r->row->handler == admin_console_passwords;
+    return r->handler->run == admin_console_passwords;
 }
 
 static const struct admin_row *command_of(const struct admin_request *r)
@@ -38,7 +38,7 @@ static void decide(struct admin_request *r, const char *reason, const char *text
     } else if (reason[0] != '\0') {
         admin_fail(r, ERR_POLICY, text);
     } else {
-        r->row->handler(r);
+        r->handler->run(r);
     }
 }
 

@@ -222,7 +222,7 @@ static enum err open_request(struct admin_request *r, const struct frame *frame)
     const bool prefixed = strncmp(m->command, ANSWER_DRY_RUN, prefix) == 0;
     r->row = admin_listener_find(m->command + (prefixed ? prefix : 0));
     r->dry_run = prefixed || admin_argument(r, "dry_run") != NULL;
-    if (prefixed && r->row != NULL && r->row->preview == NULL) {
+    if (prefixed && r->row != NULL && !r->row->destroys) {
         r->row = NULL;
     }
     if (r->row == NULL) {
@@ -289,16 +289,19 @@ static void on_admitted(void *arg, enum err e)
         admin_fail(r, e, NULL);
         return;
     }
-    if (r->dry_run && r->row->preview != NULL) {
-        admin_read_barrier(r, r->row->preview);
+    if (r->dry_run && r->row->destroys) {
+        admin_read_barrier(r, r->handler->preview);
     } else if (r->who->browser && !is_question(r->row)) {
         console_passwords_admit(r);
     } else {
-        r->row->handler(r);
+        r->handler->run(r);
     }
 }
 
-void admin_request_begin(struct appliance *a, struct server_conn *conn, const struct frame *frame)
+void admin_request_begin(struct appliance *a,
+                         struct server_conn *conn,
+                         const struct frame *frame,
+                         const struct admin_handler *handlers)
 {
     char text[256] = "";
     if (server_held(conn) >= LIMIT_REQUESTS_PER_CONNECTION) {
@@ -322,6 +325,8 @@ void admin_request_begin(struct appliance *a, struct server_conn *conn, const st
         drop_refused(r, e);
         return;
     }
+    size_t count = 0;
+    r->handler = &handlers[r->row - admin_listener_rows(&count)];
     e = check_right(r, text, sizeof text);
     if (e != ERR_OK) {
         admin_fail(r, e, text[0] != '\0' ? text : NULL);

@@ -8,7 +8,7 @@
 #ifndef RINGKEEP_APPLIANCE_COMMAND_REQUEST_H
 #define RINGKEEP_APPLIANCE_COMMAND_REQUEST_H
 
-#include "appliance/admin_listener/listener.h"
+#include "appliance/command/table.h"
 #include "appliance/command/record.h"
 #include "appliance/task/task.h"
 #include "proto/frame.h"
@@ -25,6 +25,7 @@ struct admin_request {
     struct server_conn *conn;
     const struct admin_who *who; /* the connection's */
     const struct admin_row *row;
+    const struct admin_handler *handler;
     uint64_t number; /* of the frame */
     struct message_arena *arena;
     const void *message; /* Ringkeep__AdminRequest */
@@ -49,8 +50,12 @@ struct admin_request {
     char *advice;             /* the same; owned */
 };
 
-/* Starts a request from an unvalidated frame. Holds the connection. */
-void admin_request_begin(struct appliance *a, struct server_conn *conn, const struct frame *frame);
+/* Starts a request from an unvalidated frame. Holds the connection. `handlers` has one entry for
+ * each row. */
+void admin_request_begin(struct appliance *a,
+                         struct server_conn *conn,
+                         const struct frame *frame,
+                         const struct admin_handler *handlers);
 void admin_done(struct admin_request *r) FREES_FIRST;
 /* text is advice for the user; NULL uses appliance_advice. */
 void admin_fail(struct admin_request *r, enum err e, const char *text) FREES_FIRST;

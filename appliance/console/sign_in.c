@@ -96,7 +96,7 @@ static json_t *describe(const struct appliance *a, const struct console_session 
             (void)json_array_append_new(may, json_string(v.command));
             console_put(commands, v.command,
                         json_pack("{ss ss sb sb}", "logins", v.logins, "arguments", v.arguments,
-                                  "reads", v.read_only, "destroys", row[i].preview != NULL));
+                                  "reads", v.read_only, "destroys", row[i].destroys));
         }
     }
     const uint64_t expires_s = s->started_s + a->settings->console.session_s;

@@ -20,36 +20,11 @@
 
 #include "appliance/task/wire.h"
 
-/* Least states by the words of ops.def. */
-enum needs {
-    NEEDS_ANY = CORE_UNINITIALISED,
-    NEEDS_INITIALISED = CORE_INITIALISED,
-    NEEDS_MEMBER = CORE_MEMBER,
-    NEEDS_AUTHORIZED = CORE_AUTHORIZED
-};
-
 static const ProtobufCMessageDescriptor *const descriptors[] = {
 #define FRAME(number, name, message) [number] = &ringkeep__##message##__descriptor,
 #include "proto/table/frame.def"
 #undef FRAME
 };
-
-static const struct op_row rows[DISPATCH_TYPES] = {
-#define OP(frame, handler_, roles_, state_, audit_, deadline_, largest_)                           \
-    [FRAME_##frame] = { .handler = handler_,                                                       \
-                        .roles = ROLES_##roles_,                                                   \
-                        .state = (enum core_state)NEEDS_##state_,                                  \
-                        .audit = audit_,                                                           \
-                        .deadline_ms = deadline_,                                                  \
-                        .largest = largest_ },
-#include "appliance/request/ops.def"
-#undef OP
-};
-
-const struct op_row *dispatch_find(unsigned type)
-{
-    return type < DISPATCH_TYPES && rows[type].handler != NULL ? &rows[type] : NULL;
-}
 
 /* -- fields that many messages have, by name ------------------------------------------ */
 
@@ -409,24 +384,11 @@ static enum err check(struct request *r, const struct frame *frame)
     return check_session(r);
 }
 
-static void unknown_type(const struct appliance *a, struct client *c, const struct frame *frame)
+void dispatch_request(struct appliance *a,
+                      struct client *c,
+                      const struct op_row *row,
+                      const struct frame *frame)
 {
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    reply.error = ERR_UNSUPPORTED;
-    security_log_frame(a, c, frame->request, "request of unknown type", ERR_UNSUPPORTED);
-    const unsigned type = (frame->type & ~FRAME_REPLY) | FRAME_REPLY;
-    if (server_send(c->conn, type, frame->request, &reply) != ERR_OK) {
-        server_drop(c->conn);
-    }
-}
-
-void dispatch_frame(struct appliance *a, struct client *c, const struct frame *frame)
-{
-    const struct op_row *row = dispatch_find(frame->type);
-    if (row == NULL) {
-        unknown_type(a, c, frame);
-        return;
-    }
     struct request *r = calloc(1, sizeof *r);
     if (r == NULL) {
         server_drop(c->conn);

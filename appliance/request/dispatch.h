@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of client requests (ops.def), and the checks that precede a handler: client
+/* A row of ops.def, and the checks that precede a handler: client
  * registration, size limits, this member's state, the session and its role, freshness (min_index)
  * and keyring assignment. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_DISPATCH_H
 #define RINGKEEP_APPLIANCE_REQUEST_DISPATCH_H
 
-#include "appliance/client_listener/listener.h"
+#include "appliance/request/client.h"
 
 struct request;
 
@@ -19,16 +19,17 @@ struct op_row {
 };
 
 #define DISPATCH_TYPES 64u
-/* NULL: no such request. */
-const struct op_row *dispatch_find(unsigned type);
 /* A field of the request's message by its name; false: it has none, or could not be read. */
 bool dispatch_bytes(const struct request *r, const char *name, struct bytes *out);
 /* The stored key that it uses. */
 bool dispatch_key(const struct request *r, struct bytes *object_id);
 /* Does it write to the store? */
 bool dispatch_writes(const struct request *r);
-/* Takes a frame of a client; answers now or later. */
-void dispatch_frame(struct appliance *a, struct client *c, const struct frame *frame);
+/* Checks the frame against its row, then runs the row's handler. Replies now or later. */
+void dispatch_request(struct appliance *a,
+                      struct client *c,
+                      const struct op_row *row,
+                      const struct frame *frame);
 /* Closes the view that is shared by frames that arrived together. Sharing is safe because all were
  * sent before it was opened. */
 void dispatch_frames_end(struct server_conn *conn);

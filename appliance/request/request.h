@@ -8,7 +8,7 @@
 #ifndef RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 #define RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 
-#include "appliance/client_listener/listener.h"
+#include "appliance/request/client.h"
 #include "appliance/task/task.h"
 #include "proto/frame.h"
 
@@ -38,7 +38,7 @@ struct request {
     const struct store_view *view; /* only while the handler runs first */
     uint64_t shown;                /* the view has everything up to there */
     bool confirmed;                /* the view holds all that was acknowledged before the request */
-    bool record_shown;             /* to the core, by this request (masking/transfer.c) */
+    bool record_shown;             /* to the core, by this request (object/transfer.c) */
     uint64_t index;                /* of the view the answer's data came from */
     void *state;                   /* the handler's, ends with state_drop */
     void (*state_drop)(void *state);

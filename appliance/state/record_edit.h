@@ -4,7 +4,7 @@
  * of its key. An empty section 0 in the reply means that nothing changed.
  *
  * On success the record is committed, visible on this member and in effect in its core. Requests
- * use this through admin/record_edit.h and request/record_edit.h. Loop thread. */
+ * use this through command/record_edit.h and request/record_edit.h. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_STATE_RECORD_EDIT_H
 #define RINGKEEP_APPLIANCE_STATE_RECORD_EDIT_H
 

@@ -4,6 +4,7 @@
 
 #include <stdarg.h>
 
+#include "gateway/api/json_values.h"
 #include "gateway/auth/auth.h"
 #include "gateway/limits.h"
 

@@ -6,16 +6,11 @@
 #define RINGKEEP_GATEWAY_AUTH_AUTH_H
 
 #include "gateway/api/call.h"
+#include "gateway/api/json_values.h"
 #include "gateway/auth/acl.h"
 
 /* -- settings.c: typed fields of a document --------------------------------------------- */
 
-/* These return "", 0 or false for a missing value or one of another type. */
-const char *text_of(const json_t *object, const char *name);
-const char *text_at(const json_t *array, size_t index);
-uint64_t number_of(const json_t *object, const char *name);
-bool flag_of(const json_t *object, const char *name);
-bool list_has(const json_t *array, const char *text);
 enum err set_value(json_t *object, const char *name, json_t *value) MUST_USE; /* takes value */
 enum err set_number(json_t *object, const char *name, uint64_t number) MUST_USE;
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The entry point of ringkeep-hsm, the core: `keeper --workers N [--isolated]` runs the key
  * manager, and `worker --index I [--lanes HOW]` runs a worker. Only ringkeep-run starts it, and
- * passes the descriptors (for the key manager, see hsm-sim/core/keymgr/process.h). A worker gets 3 (key
- * manager socket), 4 (ring), and 5 and 6 (its eventfds). HOW selects the multi-buffer library:
+ * passes the descriptors (for the key manager, see hsm-sim/core/keymgr/process.h). A worker gets 3
+ * (key manager socket), 4 (ring), and 5 and 6 (its eventfds). HOW selects the multi-buffer library:
  * `given` for descriptor 7, `yes` for the system's, `no` for none. The last descriptor is a socket
  * to the launcher, for module processes. */
 #include <limits.h>

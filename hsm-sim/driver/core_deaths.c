@@ -12,13 +12,6 @@ bool core_deaths_by_crash(enum ring_end end)
     return end != RING_END_OTHERWISE && end != RING_END_KEYMGR_OTHERWISE;
 }
 
-bool core_deaths_may_repeat(const struct core_request *request)
-{
-    const struct core_command_row *row = core_command_find(request->command);
-    return row != NULL && row->repeats &&
-           (row->single_use == CORE_SECTIONS || request->section[row->single_use].size == 0);
-}
-
 enum core_place core_deaths_place(enum ring_mark mark, bool suspect)
 {
     return suspect ? CORE_UNDER_WORK : mark == RING_NOT_BEGUN ? CORE_NOT_BEGUN : CORE_BESIDE;

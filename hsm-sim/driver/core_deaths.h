@@ -5,7 +5,7 @@
 #ifndef RINGKEEP_HSM_SIM_DRIVER_CORE_DEATHS_H
 #define RINGKEEP_HSM_SIM_DRIVER_CORE_DEATHS_H
 
-#include "proto/core.h"
+#include "hsm-sim/boundary/repeat.h"
 #include "hsm-sim/boundary/ring.h"
 
 /* Where a call was. BESIDE: with the key manager (still running), with the key generation thread,
@@ -26,8 +26,6 @@ enum core_fate {
 bool core_deaths_by_keymgr(enum ring_end end);
 /* True unless the cause is known to be external; also true if no cause was reported. */
 bool core_deaths_by_crash(enum ring_end end);
-/* True if the request is idempotent. */
-bool core_deaths_may_repeat(const struct core_request *request);
 /* repeats_ok: core_deaths_may_repeat; tried: it was given ONCE_MORE already. */
 enum core_fate core_deaths_evaluate(enum ring_end end,
                                     enum core_place place,

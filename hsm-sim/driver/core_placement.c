@@ -30,9 +30,9 @@ bool core_call_is_backlogged(const struct call *c)
                           UINT64_C(1000) * LIMIT_CORE_AHEAD_US;
 }
 
-/* Its worker may compute it with calls like it that are there (hsm-sim/core/multibuf/multibuf.h). What
- * it costs is known, and not much. While nobody else waits, the next computation is filled before
- * it begins. */
+/* Its worker may compute it with calls like it that are there (hsm-sim/core/multibuf/multibuf.h).
+ * What it costs is known, and not much. While nobody else waits, the next computation is filled
+ * before it begins. */
 static bool channel_has_company(const struct channel *l, const struct call *c)
 {
     const unsigned alike = c->rides ? l->alike[c->class] : 0;

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Both ends of the launcher's socket. A request is a slot and a serial number, which is 0 to only
- * kill. The reply repeats it and carries the descriptor. */
+/* Starts, kills and reaps module processes at a worker's request. */
 #include "hsm-sim/launcher/run_modules.h"
+#include "hsm-sim/boundary/module_order.h"
 #include "hsm-sim/limits.h"
 
-#include <poll.h>
 #include <signal.h>
 #include <stdint.h>
 #include <string.h>
@@ -13,27 +12,6 @@
 #include <unistd.h>
 
 #define PROGRAM "ringkeep-module"
-
-struct order {
-    uint64_t slot, serial;
-};
-
-struct delivery {
-    struct order order;
-    struct iovec io;
-    struct msghdr message;
-    _Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(int))];
-};
-
-static void delivery_init(struct delivery *d)
-{
-    memset(d, 0, sizeof *d);
-    d->io = (struct iovec){ &d->order, sizeof d->order };
-    d->message = (struct msghdr){ .msg_iov = &d->io,
-                                  .msg_iovlen = 1,
-                                  .msg_control = d->control,
-                                  .msg_controllen = sizeof d->control };
-}
 
 static void reap(const struct module_launcher *l, pid_t *pid)
 {
@@ -123,38 +101,4 @@ void module_launcher_serve(struct module_launcher *l, struct run_child child)
             start(l, order, child);
         }
     }
-}
-
-int module_launch(int launcher, unsigned slot)
-{
-    static uint64_t serial;
-    const struct order order = { slot, ++serial };
-    struct pollfd wait = { launcher, POLLIN, 0 };
-    if (send(launcher, &order, sizeof order, MSG_NOSIGNAL) < 0) {
-        return -1;
-    }
-    while (poll(&wait, 1, LIMIT_MODULE_MS) > 0) {
-        struct delivery d;
-        int fd = -1;
-        delivery_init(&d);
-        if (recvmsg(launcher, &d.message, 0) <= 0) {
-            break;
-        }
-        if (d.message.msg_controllen >= CMSG_LEN(sizeof fd)) {
-            memcpy(&fd, d.control + CMSG_LEN(0), sizeof fd);
-        }
-        if (d.order.serial == order.serial) {
-            return fd;
-        }
-        if (fd >= 0) { /* the late reply to an earlier request */
-            (void)close(fd);
-        }
-    }
-    return -1;
-}
-
-void module_kill(int launcher, unsigned slot)
-{
-    const struct order order = { slot, 0 };
-    (void)send(launcher, &order, sizeof order, MSG_NOSIGNAL);
 }

@@ -22,8 +22,4 @@ bool module_launcher_open(struct module_launcher *l);
 /* Serves waiting requests and reaps processes. `child` has the executable, the log and the user. */
 void module_launcher_serve(struct module_launcher *l, struct run_child child);
 
-/* Worker: replaces the slot's process, and returns a socket to the new one, or -1. */
-int module_launch(int launcher, unsigned slot);
-void module_kill(int launcher, unsigned slot);
-
 #endif

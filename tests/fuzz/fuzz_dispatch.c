@@ -3,7 +3,7 @@
  * Uses the member of tests/lib/fixture/appliance.h: a real store, with a fake core and cluster that
  * answer, refuse or lag. Beyond memory safety, every reply must be a valid message with a known
  * error code, and no connection may use another's session. */
-#include "appliance/request/dispatch.h"
+#include "appliance/client_listener/table.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/fixture/appliance.h"
 

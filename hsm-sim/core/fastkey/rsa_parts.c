@@ -4,7 +4,7 @@
  * validates the complete key afterwards. */
 #include <openssl/bn.h>
 
-#include "hsm-sim/core/mechanism/mechanism.h"
+#include "hsm-sim/core/fastkey/rsa_parts.h"
 
 #define E_SIZE 8u
 #define E_USUAL 65537u

@@ -38,8 +38,8 @@ struct keymgr_job {
     enum err error;
     uint64_t life;
     const struct clock *clock;
-    bool compared, matched;        /* `work` reached the comparison; the password matched */
-    bool proven;                   /* matched a recent identical login: hsm-sim/core/state/proof.h */
+    bool compared, matched; /* `work` reached the comparison; the password matched */
+    bool proven;            /* matched a recent identical login: hsm-sim/core/state/proof.h */
     struct keymgr_counter counter; /* failures NULL: nothing counted */
     /* Inputs and outputs of the handlers. */
     uint64_t number, reserved_ms, now_s;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The key manager's part of Secure Trusted Channels: who may have one, and the handshake. Workers
- * open and seal the messages (tunnel.h). Key manager thread. */
+ * open and seal the messages (stc_tunnel.h). Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_CORE_LOGIN_STC_CHANNELS_H
 #define RINGKEEP_HSM_SIM_CORE_LOGIN_STC_CHANNELS_H
 

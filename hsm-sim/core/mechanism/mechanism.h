@@ -9,6 +9,7 @@
 #include <openssl/types.h>
 
 #include "hsm-sim/core/fastkey/fastkey.h"
+#include "hsm-sim/core/fastkey/rsa_parts.h"
 #include "proto/key/mechanism.h"
 #include "sks/smk/seal.h"
 
@@ -69,9 +70,10 @@ struct mech_row;
 struct mech_call {
     const struct mech_row *row;
     const struct key_info *key;
-    bool check;      /* ECDSA signatures too are checked before they leave */
-    bool continued;  /* struct mech's digest or CMAC prefix holds what came before data */
-    struct job *job; /* its multi-buffer job (hsm-sim/core/multibuf/multibuf.h); NULL: not batched */
+    bool check;     /* ECDSA signatures too are checked before they leave */
+    bool continued; /* struct mech's digest or CMAC prefix holds what came before data */
+    struct job
+        *job; /* its multi-buffer job (hsm-sim/core/multibuf/multibuf.h); NULL: not batched */
     struct bytes parameter, data, signature;
     size_t wanted; /* size of a resulting secret; 0: the mechanism's natural size */
     uint8_t *out;  /* private memory of the worker */
@@ -158,9 +160,9 @@ enum err mech_xts_stream_chunk(struct mech *m,
 #define MECH_DERIVE_MIN 16u
 #define MECH_DERIVE_MAX 512u
 
-/* For policy checks (hsm-sim/core/worker/policy.h): whether FIPS approves a mechanism for one CKF_ flag
- * of proto/table/mechanism.def (including CKF_GENERATE..) with a key of `bits` (the size of n or of
- * the secret, or the curve). */
+/* For policy checks (hsm-sim/core/worker/policy.h): whether FIPS approves a mechanism for one CKF_
+ * flag of proto/table/mechanism.def (including CKF_GENERATE..) with a key of `bits` (the size of n
+ * or of the secret, or the curve). */
 bool mech_approved(uint64_t mechanism, uint32_t flag, unsigned key_type, unsigned bits);
 bool mech_approved_key(unsigned key_type, unsigned bits);
 bool mech_approved_use(const struct mech_row *row,
@@ -177,15 +179,5 @@ enum err mech_digest(struct mech *m,
                      size_t limit,
                      uint8_t *room,
                      struct bytes *out) MUST_USE;
-
-/* Completes the material of a private key whose modulus has k bytes, laid out as for IMPORT. Parts
- * that are zero are computed from the others (e defaults to 65537), if those are consistent.
- * ERR_ATTRIBUTE. */
-enum err mech_rsa_complete(uint8_t *material, size_t k) MUST_USE;
-/* Completes the material, and checks it with fastkey_rsa_check. Any thread may call it. */
-enum err mech_rsa_validate(unsigned bits,
-                           uint8_t *material,
-                           size_t size,
-                           const struct fastkey_patience *patience) MUST_USE;
 
 #endif

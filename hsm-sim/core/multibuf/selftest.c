@@ -8,7 +8,7 @@
 #include "base/crypt/digest.h"
 #include "base/log.h"
 #include "hsm-sim/core/multibuf/internal.h"
-#include "hsm-sim/core/mechanism/mechanism.h"
+#include "hsm-sim/core/fastkey/rsa_parts.h"
 
 #define DIGEST_MAX 64u
 #define RSA_MATERIAL (2u * MULTIBUF_RSA_BYTES + 8u + 5u * MULTIBUF_RSA_BYTES / 2u)

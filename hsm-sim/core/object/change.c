@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Changes an object's attributes and copies objects, following the table in hsm-sim/core/object/rules.c.
- * Permissions can only become narrower. */
+/* Changes an object's attributes and copies objects, following the table in
+ * hsm-sim/core/object/rules.c. Permissions can only become narrower. */
 #include <assert.h>
 #include <p11-kit/pkcs11.h>
 #include <string.h>

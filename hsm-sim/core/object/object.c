@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Builds an object from a template, following the attribute table in hsm-sim/core/object/rules.c. */
+/* Builds an object from a template, following the attribute table in hsm-sim/core/object/rules.c.
+ */
 #include "hsm-sim/core/object/object.h"
 
 #include <assert.h>
@@ -17,7 +18,6 @@
 #include "sks/attributes.h"
 
 #define LAST_SECOND 86399u
-#define DER_OCTET_STRING 0x04u
 
 /* Usages that a bare template means: what real clients need of keys that they ask for
  * without a word (docs/reference/objects.md). */
@@ -572,14 +572,4 @@ enum err object_set_of(struct bytes template, uint64_t key_type, const struct pq
     }
     *row = pqc_find(key_type, set);
     return *row != NULL ? ERR_OK : ERR_ATTRIBUTE;
-}
-
-struct bytes object_point_of(struct bytes value)
-{
-    size_t head = value.size > 2 && value.data[1] == 0x81 ? 3 : 2;
-    if (value.size > head && value.data[0] == DER_OCTET_STRING &&
-        value.data[head - 1] == value.size - head) {
-        return bytes_of(value.data + head, value.size - head);
-    }
-    return value;
 }

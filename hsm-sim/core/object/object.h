@@ -7,6 +7,7 @@
 #ifndef RINGKEEP_HSM_SIM_CORE_OBJECT_OBJECT_H
 #define RINGKEEP_HSM_SIM_CORE_OBJECT_OBJECT_H
 
+#include "hsm-sim/core/mechanism/point.h"
 #include "sks/smk/seal.h"
 
 enum object_origin {
@@ -92,7 +93,5 @@ struct pqc_row;
 enum err object_set_of(struct bytes template,
                        uint64_t key_type,
                        const struct pqc_row **row) MUST_USE;
-/* CKA_EC_POINT: the point in a DER OCTET STRING, or alone. */
-struct bytes object_point_of(struct bytes value);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of hsm-sim/ped share. Key manager thread. */
+/* What the files of hsm-sim/core/ped share. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_CORE_PED_INTERNAL_H
 #define RINGKEEP_HSM_SIM_CORE_PED_INTERNAL_H
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hsm-sim/driver/core_deaths.h"
+#include "hsm-sim/boundary/repeat.h"
 #include "hsm-sim/core/mechanism/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 

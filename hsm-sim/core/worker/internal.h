@@ -84,9 +84,9 @@ struct worker {
     uint64_t log_s;            /* second of the refusals counted in log_lines */
     unsigned log_lines;
     const struct core_request *request; /* while its handler runs */
-    uint64_t approval;      /* the draft that it must spend (hsm-sim/core/worker/approval.h), or 0 */
-    uint64_t denial;        /* policy_denial() of the current request, or 0 */
-    struct secret plain;    /* LIMIT_BLOB: sections of the blob in use */
+    uint64_t approval;   /* the draft that it must spend (hsm-sim/core/worker/approval.h), or 0 */
+    uint64_t denial;     /* policy_denial() of the current request, or 0 */
+    struct secret plain; /* LIMIT_BLOB: sections of the blob in use */
     struct secret material; /* a key being made or imported */
     struct secret scratch;  /* LIMIT_KEYMGR_FRAME: key manager replies; a key being unwrapped */
     /* LIMIT_BLOB: a body being packed or unpacked */
@@ -139,7 +139,8 @@ enum err worker_may_make(const struct session_keys *keys) MUST_USE;
 /* Returns a handle's cached keys, or NULL. */
 struct session_keys *worker_keys_known(struct worker *w, uint64_t handle);
 
-/* hsm-sim/core/worker/uses.c: call once before each reply. If it fails, its error becomes the reply. */
+/* hsm-sim/core/worker/uses.c: call once before each reply. If it fails, its error becomes the
+ * reply. */
 enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e) MUST_USE;
 /* For a handler that succeeds with several objects: one record for each of the ids. */
 enum err worker_uses_note_each(struct worker *w,
@@ -207,8 +208,8 @@ enum err worker_tags_of(const struct session_keys *keys,
                         struct bytes attributes,
                         uint8_t *out) MUST_USE;
 
-/* hsm-sim/core/worker/restore.c: a generation above any that a returning object can have had. Caches
- * know attributes by id and generation, and STC refuses a lower one than it has seen. */
+/* hsm-sim/core/worker/restore.c: a generation above any that a returning object can have had.
+ * Caches know attributes by id and generation, and STC refuses a lower one than it has seen. */
 uint64_t worker_later_generation(const struct worker *w, const struct session_keys *keys);
 
 /* hsm-sim/core/worker/masking.c: opens the one key of a blob that an application keeps. */
@@ -218,8 +219,8 @@ enum err key_use_open_masked(struct key_use *u,
                              struct bytes blob) MUST_USE;
 void worker_masking_drop(struct session_keys *keys);
 
-/* hsm-sim/core/worker/part.c: identifies the key's value, for a sealed state that depends on it. The
- * object id is not enough: a client can give it to a key that it knows, and read the state by
+/* hsm-sim/core/worker/part.c: identifies the key's value, for a sealed state that depends on it.
+ * The object id is not enough: a client can give it to a key that it knows, and read the state by
  * finishing with that key. */
 void worker_part_fingerprint(const struct key_use *u, uint8_t out[ID_SIZE]);
 
@@ -255,8 +256,8 @@ bool key_use_takes(const struct key_info *k, uint64_t mechanism); /* CKA_ALLOWED
 /* For mech_run. */
 void key_use_call(const struct key_use *u, const struct key_act *act, struct mech_call *call);
 
-/* hsm-sim/core/worker/part.c: restores the hash state of earlier PART calls into the mechanism's digest.
- * Does nothing if the continuation is empty. ERR_CONTINUATION. */
+/* hsm-sim/core/worker/part.c: restores the hash state of earlier PART calls into the mechanism's
+ * digest. Does nothing if the continuation is empty. ERR_CONTINUATION. */
 enum err worker_part_resume(const struct key_use *u,
                             const struct key_act *act,
                             struct bytes continuation,

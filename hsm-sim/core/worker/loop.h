@@ -20,8 +20,8 @@ enum err worker_loop_open(const struct clock *clock,
                           const int ring_fds[3],
                           int keymgr_fd,
                           struct worker_loop **out) MUST_USE;
-/* Enables multi-buffer batches (hsm-sim/core/multibuf/multibuf.h). False: not available on this machine.
- * Call before the sandbox is sealed. */
+/* Enables multi-buffer batches (hsm-sim/core/multibuf/multibuf.h). False: not available on this
+ * machine. Call before the sandbox is sealed. */
 bool worker_loop_use_multibuf(struct worker_loop *l, int library);
 /* Enables functionality modules. launcher: the socket of hsm-sim/launcher/run_modules.h. */
 enum err worker_loop_use_modules(struct worker_loop *l, int launcher) MUST_USE;

@@ -221,7 +221,8 @@ static bool is_in_time(void *arg)
     return clock_mono_ms(d->clock) < d->at_ms;
 }
 
-/* A long one is made on a thread of its own (hsm-sim/core/worker/generator.c) where there is one. */
+/* A long one is made on a thread of its own (hsm-sim/core/worker/generator.c) where there is one.
+ */
 static enum err rsa_numbers(struct worker *w, unsigned bits, uint64_t e, uint8_t *out)
 {
     struct deadline d = { w->clock, clock_mono_ms(w->clock) + LIMIT_KEYGEN_MS };

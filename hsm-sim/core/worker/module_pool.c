@@ -10,7 +10,7 @@
 
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/module_internal.h"
-#include "hsm-sim/launcher/run_modules.h"
+#include "hsm-sim/core/worker/module_launch.h"
 
 #define VALIDATOR (LIMIT_MODULE_PROCESSES - 1) /* the slot kept for `module load` */
 #define DIED "its process ended: it was killed, ran out of memory or broke a rule of the sandbox"

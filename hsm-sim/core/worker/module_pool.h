@@ -20,7 +20,7 @@ struct module_replies {
     void *arg;
 };
 
-/* launcher: the worker's socket of launch.h; borrowed. */
+/* launcher: the worker's socket of module_launch.h; borrowed. */
 enum err module_pool_open(struct worker *w,
                           int launcher,
                           struct module_replies replies,

@@ -10,7 +10,7 @@
 #include "tests/lib/fixture/appliance.h"
 #include "tests/lib/module_samples.h"
 
-#include "appliance/request/dispatch.h"
+#include "appliance/client_listener/table.h"
 
 #include <peer.pb-c.h>
 

@@ -6,7 +6,7 @@
 #include "tests/lib/fixture/appliance.h"
 
 #include "appliance/limits.h"
-#include "appliance/request/dispatch.h"
+#include "appliance/client_listener/table.h"
 #include "appliance/task/poison.h"
 #include "appliance/task/settings.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the thread that generates large RSA keys (hsm-sim/core/worker/generator.h): one key at a time,
- * the deadline, and what it leaves behind. */
+/* Tests the thread that generates large RSA keys (hsm-sim/core/worker/generator.h): one key at a
+ * time, the deadline, and what it leaves behind. */
 #include <criterion/criterion.h>
 #include <poll.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "appliance/request/dispatch.h"
+#include "appliance/client_listener/table.h"
 #include "base/crypt/scoped.h"
 #include "base/crypt/x509.h"
 #include "client/stc/known.h"

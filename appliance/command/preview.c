@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The answer of a dry run. */
+#include "appliance/command/preview.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+void admin_preview(struct admin_request *r, const char *format, ...)
+{
+    char text[LIMIT_PREVIEW];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    admin_text(r, "would", text);
+    admin_done(r);
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The administrative commands of admin.def, and who may run them. Any thread. */
+#ifndef RINGKEEP_APPLIANCE_COMMAND_TABLE_H
+#define RINGKEEP_APPLIANCE_COMMAND_TABLE_H
+
+#include "appliance/command/who.h"
+#include "appliance/task/appliance.h"
+#include "appliance/listener/server.h"
+
+struct admin_request;
+
+struct admin_row {
+    const char *command;
+    enum core_state state;
+    unsigned may; /* built-in roles (appliance/command/access.h) */
+    const char *logins, *help;
+    bool read_only; /* it changes nothing */
+    bool destroys;  /* it has a dry run */
+};
+const struct admin_row *admin_listener_rows(size_t *count);
+const struct admin_row *admin_listener_find(const char *command); /* NULL: no such command */
+
+struct admin_handler {
+    void (*run)(struct admin_request *r);
+    void (*preview)(struct admin_request *r); /* dry run of a destructive command, or NULL */
+};
+
+#endif
