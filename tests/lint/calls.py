@@ -1,17 +1,19 @@
 #!/usr/bin/env -S python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that calls only go down the layers: between directories as for includes (includes.py), and between a
-directory's modules in the order below. Calls are read from the object files in build/dev, so a local declaration
-cannot hide one. Without those files it exits 3, and only the includes are checked."""
+"""Checks that calls between directories only go down the layers, and that the core links exactly the files of its
+list. Calls are read from the object files in build/dev, so a local declaration cannot hide one. Exits with 3 if those
+files are missing."""
 import subprocess
 import sys
 from pathlib import Path
 
-from includes import ALLOWED
+from includes import ALLOWED, may_include
 
 BUILD = Path("build/dev")
-# The lowest first, as the folders of docs/ARCHITECTURE.md. Rooms on one line may call each other.
-# Where a feature's folder spans layers, a file that is listed has that layer instead of its folder's.
+CORE_MAIN, CORE_LIST = "hsm-sim/core/hsm_main.c", "hsm-sim/core/files.txt"
+# The lowest layer comes first. Directories on one line may not call each other, which rules out cycles,
+# except in these libraries.
+PEERS_MAY_CALL = ("proto/", "sks/", "client/")
 LAYERS = """
 base
 base/crypt
@@ -30,44 +32,49 @@ cluster/health
 cluster/transfer
 cluster/join
 cluster
-hsm-sim/audit hsm-sim/boundary hsm-sim/object hsm-sim/mechanism hsm-sim/multibuf
-hsm-sim/state hsm-sim/core/state/stc_identities.c hsm-sim/core/state/ped_lifetime.c
-hsm-sim/login hsm-sim/member hsm-sim/tamper hsm-sim/approval hsm-sim/ped hsm-sim/stc
-hsm-sim/masking
-hsm-sim/ca
-hsm-sim/rollover
-hsm-sim/keymgr hsm-sim/core/keymgr/module_registry.c
-hsm-sim/launcher/run_child.c
-hsm-sim/worker hsm-sim/module hsm-sim/core/worker/approval.c hsm-sim/core/worker/stc_tunnel.c
-hsm-sim
-appliance/task
-appliance/state
-appliance/ssh
-appliance/listener
-appliance/request appliance/object appliance/masking appliance/stc appliance/rollover appliance/module \
-    appliance/state/approval_obtain.c appliance/state/approval_tally.c
-appliance/periodic
-appliance/admin appliance/account appliance/backup appliance/approval appliance/ca appliance/partition appliance/ped \
-    appliance/module/commands.c appliance/console_session/commands.c appliance/command/console_passwords.c \
-    appliance/console_session/lookup.c appliance/console_session/sessions.c
-appliance/monitoring
-appliance/rest
+hsm-sim/boundary
+hsm-sim/core/audit hsm-sim/core/fastkey hsm-sim/core/sandbox hsm-sim/core/stc
+hsm-sim/core/multibuf hsm-sim/core/state
+hsm-sim/core/mechanism hsm-sim/core/quorum hsm-sim/core/tamper
+hsm-sim/core/object hsm-sim/core/ped
+hsm-sim/core/login
+hsm-sim/core/approval hsm-sim/core/ca hsm-sim/core/masking hsm-sim/core/member
+hsm-sim/core/rollover
+hsm-sim/core/keymgr hsm-sim/core/worker
+hsm-sim/core hsm-sim/driver hsm-sim/launcher hsm-sim/module
+appliance/task appliance/ssh
+appliance/listener appliance/state
+appliance/rollover
+appliance/request
+appliance/object appliance/stc
+appliance/client_listener
+appliance/command appliance/periodic
+appliance/approval appliance/console_session appliance/keyring appliance/module appliance/ped
+appliance/backup appliance/partition
+appliance/account
+appliance/admin
+appliance/ca
+appliance/admin_listener
+appliance/monitoring appliance/rest
 appliance/console
 appliance/web
-appliance/snmp
-appliance
+appliance appliance/snmp
 client/base
 client/link client/stc
-client client/ha client/named client/stc_identities.c
+client client/ha client/named
 client/pkcs11 client/pkcs11/object client/pkcs11/operation
 client/cli client/cli/command client/cli/key client/cli/backup client/cli/module client/cli/partition client/cli/ped
-gateway gateway/api gateway/auth gateway/kmip gateway/kms gateway/transit
+gateway/common
+gateway/api
+gateway/auth gateway/transit
+gateway/kmip gateway/kms gateway/server
+gateway
 """
-LEVEL = {room: level for level, line in enumerate(LAYERS.split("\n")) for room in line.split()}
+LEVEL = {name: level for level, line in enumerate(LAYERS.split("\n")) for name in line.split()}
 
 
 def symbols(sources: list[str]) -> tuple[dict[str, str], list[tuple[str, str]]]:
-    """Who defines each symbol; who wants which."""
+    """Returns the file that defines each symbol, and a (file, symbol) pair for each reference."""
     objects = [str(BUILD / s.removesuffix(".c")) + ".o" for s in sources]
     listed = subprocess.run(["nm", "-A", "-g", *objects], capture_output=True, text=True, check=True).stdout
     defined: dict[str, str] = {}
@@ -83,13 +90,40 @@ def symbols(sources: list[str]) -> tuple[dict[str, str], list[tuple[str, str]]]:
     return defined, wanted
 
 
-def room(source: str) -> str:
-    return source if source in LEVEL else str(Path(source).parent)
+def directory(source: str) -> str:
+    return source.rpartition("/")[0]
 
 
-def may_call(source: str, target: str) -> bool:
-    allowed = ALLOWED[source.split("/")[0]]
-    return target.split("/")[0] in allowed or target.removesuffix(".c") + ".h" in allowed
+def layer_problems(defined: dict[str, str], wanted: list[tuple[str, str]]) -> list[str]:
+    found = []
+    for source, name in wanted:
+        target = defined.get(name, source)
+        if directory(source) == directory(target):
+            continue
+        descent = LEVEL[directory(source)] - LEVEL[directory(target)]
+        if not may_include(source, target.removesuffix(".c") + ".h"):
+            found.append(f"{source}: may not use {name} of {target}")
+        elif descent < 0 or (descent == 0 and not source.startswith(PEERS_MAY_CALL)):
+            found.append(f"{source}: uses {name} of {target}, which is not in a lower layer")
+    return found
+
+
+def core_problems(defined: dict[str, str], wanted: list[tuple[str, str]]) -> list[str]:
+    """The linker loads each file that a loaded file refers to, and then drops the unreachable functions."""
+    linked = {CORE_MAIN}
+    while more := {defined[name] for source, name in wanted if source in linked and name in defined} - linked:
+        linked |= more
+    kept = subprocess.check_output(["nm", "--defined-only", BUILD / "ringkeep-hsm"], text=True).split()
+    used = {CORE_MAIN} | {defined[name] for name in kept if name in defined}
+    listed = {line for line in Path(CORE_LIST).read_text(encoding="utf-8").splitlines() if not line.startswith("#")}
+    in_directory = {s for s in defined.values() if s.startswith(directory(CORE_MAIN) + "/")}
+    problems = (
+        (linked - listed, f"the core links it: review it, and add it to {CORE_LIST}"),
+        (listed - linked, f"the core does not link it: remove it from {CORE_LIST}"),
+        (linked - used, "the core links it but uses none of it: move its callers out of the core's files"),
+        (in_directory - linked, "the core does not link it: move it out of the core's directory"),
+    )
+    return [f"{source}: {text}" for sources, text in problems for source in sorted(sources)]
 
 
 def main() -> int:
@@ -99,14 +133,9 @@ def main() -> int:
     if missing:
         print(f"{BUILD} has no object of {missing[0]}, nor of {len(missing) - 1} others")
         return 3
-    found = [f"{r}/: no layer of its own in LAYERS" for r in sorted({room(s) for s in sources} - LEVEL.keys())]
+    found = [f"{d}/: add it to LAYERS" for d in sorted(set(map(directory, sources)) - LEVEL.keys())]
     defined, wanted = symbols(sources)
-    for source, name in wanted if not found else []:
-        target = defined.get(name, source)
-        if not may_call(source, target):
-            found.append(f"{source}: may not use {name} of {target}")
-        elif LEVEL[room(source)] < LEVEL[room(target)]:
-            found.append(f"{source}: uses {name} of {target}, which is above it")
+    found = (found or layer_problems(defined, wanted)) + core_problems(defined, wanted)
     print("\n".join(found))
     return 1 if found else 0
 

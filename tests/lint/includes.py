@@ -27,9 +27,17 @@ ONLY = {
     "raft.h": ("raft-glue/",),
     "raft/uv.h": ("raft-glue/",),
     "openssl/": ("base/crypt/", "hsm-sim/", "bench/bench_verify", "bench/stream_main"),
-    "seccomp.h": ("hsm-sim/boundary/sandbox",),
+    "seccomp.h": ("hsm-sim/core/sandbox/", "hsm-sim/module/sandbox_module"),
 }
+# Each runs in a different process. What they share is in hsm-sim/boundary/.
+PROCESSES = ("hsm-sim/core/", "hsm-sim/driver/", "hsm-sim/launcher/", "hsm-sim/module/")
 INCLUDE = re.compile(r'^\s*#\s*include\s+([<"])([^>"]+)[>"]')
+
+
+def may_include(path: str, header: str) -> bool:
+    allowed = ALLOWED[path.split("/")[0]]
+    other_process = any(header.startswith(p) and not path.startswith(p) for p in PROCESSES)
+    return header in allowed or (header.split("/")[0] in allowed and not other_process)
 
 
 def problems(path):
@@ -46,9 +54,8 @@ def problems(path):
                 if not path.startswith(places):
                     yield f"{path}:{number}: <{name}> only in {', '.join(places)}"
         if kind == '"' and "/" in name and folder in ALLOWED:
-            target = name.split("/")[0]
-            if target not in ALLOWED[folder] and name not in ALLOWED[folder]:
-                yield f"{path}:{number}: {folder}/ may not include {name}"
+            if not may_include(path, name):
+                yield f"{path}:{number}: may not include {name}"
 
 
 def main() -> int:

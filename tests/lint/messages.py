@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Checks that every command-line message has a test case. Each message in client/cli, and each refusal in
-appliance/admin and appliance/account, must be covered by a row of tests/unit/client/cli/cli_errors.def or of the
+the daemon's ADMIN_DIRECTORIES, must be covered by a row of tests/unit/client/cli/cli_errors.def or of the
 table in tests/e2e/cli_errors.sh. A row covers the message that its text matches best."""
 import re
 import sys
@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 TABLE, SCRIPT = "tests/unit/client/cli/cli_errors.def", "tests/e2e/cli_errors.sh"
+ADMIN_DIRECTORIES = ("account", "admin", "admin_listener", "command", "keyring")
 STRING = r'"(?:[^"\\]|\\.)*"'
 TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")
 # Which argument is the text; those behind it may hold more of it.
@@ -136,7 +137,7 @@ def weight(message: str, words: str) -> int:
 
 def main() -> int:
     messages = [m for p in sorted(Path("client/cli").rglob("*.c")) for m in of_shell(p)]
-    messages += [m for room in ("account", "admin") for p in sorted(Path("appliance", room).glob("*.c")) for m in of_member(p)]
+    messages += [m for name in ADMIN_DIRECTORIES for p in sorted(Path("appliance", name).glob("*.c")) for m in of_member(p)]
     own = [m for m in messages if re.search("[a-z]{3}", "".join(fixed(m.text)))]
     named: set[tuple[str, str]] = set()
     wrong: list[str] = []
