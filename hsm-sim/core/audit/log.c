@@ -127,11 +127,11 @@ static enum err take_space(struct audit_log *l, size_t size)
 {
     l->size = size;
     const off_t whole = (off_t)(AUDIT_SLOTS + size);
-    const int code = ftruncate(l->fd, 0) != 0 ? errno : posix_fallocate(l->fd, 0, whole);
+    const int code = posix_fallocate(l->fd, 0, whole);
     if (code != 0) {
         return syserr_code(code, "allocate core/audit");
     }
-    return ERR_OK;
+    return ftruncate(l->fd, whole) == 0 ? ERR_OK : syserr("truncate core/audit");
 }
 
 /* The setting counts where nothing would be lost by it. */
@@ -140,10 +140,17 @@ static enum err resize(struct audit_log *l, size_t size)
     if (l->size == size || l->slot.from != l->slot.to) {
         return ERR_OK;
     }
-    TRY(take_space(l, size));
+    /* Slots that refer to no text are valid at either size, so a crash here loses nothing. */
     l->slot.last_size = 0;
     TRY(store_slot(l));
-    return store_slot(l);
+    TRY(store_slot(l));
+    TRY(take_space(l, size));
+    return sync_file(l);
+}
+
+static enum err clear_file(struct audit_log *l, size_t size)
+{
+    return ftruncate(l->fd, 0) == 0 ? take_space(l, size) : syserr("truncate core/audit");
 }
 
 static enum err open_file(struct audit_log *l, size_t size)
@@ -153,11 +160,11 @@ static enum err open_file(struct audit_log *l, size_t size)
         return syserr("access core/audit");
     }
     if (st.st_size <= (off_t)AUDIT_SLOTS) {
-        return take_space(l, size);
+        return clear_file(l, size);
     }
     l->size = (uint64_t)st.st_size - AUDIT_SLOTS;
     const enum err e = load(l);
-    return e == ERR_OK ? resize(l, size) : e == ERR_NOTFOUND ? take_space(l, size) : e;
+    return e == ERR_OK ? resize(l, size) : e == ERR_NOTFOUND ? clear_file(l, size) : e;
 }
 
 static enum err make(int fd, const uint8_t mtk[32], struct audit_log **out)
