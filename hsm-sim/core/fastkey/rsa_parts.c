@@ -163,6 +163,9 @@ static enum err find_rest(struct parts *x)
         BN_sub_word(q1, 1) != 1) {
         return ERR_NOMEM;
     }
+    BN_set_flags(p1, BN_FLG_CONSTTIME); /* BN_dup does not copy the flag */
+    BN_set_flags(q1, BN_FLG_CONSTTIME);
+    BN_set_flags(lcm, BN_FLG_CONSTTIME);
     if (BN_is_zero(p1) || BN_is_zero(q1) || BN_is_negative(p1) || BN_is_negative(q1)) {
         return ERR_ATTRIBUTE;
     }

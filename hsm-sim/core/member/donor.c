@@ -267,7 +267,7 @@ enum err keymgr_donor_check(struct keymgr_call *call, struct keymgr_out *out)
 static enum err choose_record(struct keymgr *k, struct bytes given, uint8_t *out, size_t *size)
 {
     bool newer = false;
-    struct record home = k->state.home;
+    __attribute__((cleanup(record_wipe))) struct record home = k->state.home;
     if (given.size > 0) {
         TRY(keymgr_home_see(k, given, &newer));
         struct blob_record_header h;
@@ -278,9 +278,7 @@ static enum err choose_record(struct keymgr *k, struct bytes given, uint8_t *out
             return ERR_OK;
         }
     }
-    enum err e = record_seal(&home, &k->opener[SMK_CLUSTER_RECORD], out, size);
-    record_wipe(&home);
-    return e;
+    return record_seal(&home, &k->opener[SMK_CLUSTER_RECORD], out, size);
 }
 
 enum err keymgr_donor_m3(struct keymgr_call *call, struct keymgr_out *out)
