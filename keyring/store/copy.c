@@ -24,6 +24,7 @@ struct store_staged {
     struct store *store;
     struct store_env *env; /* once checked */
     unsigned number;
+    bool may_be_current; /* then only the next start can tell which directory to remove */
     uint64_t index;
     char path[STORE_PATH];
 };
@@ -187,7 +188,9 @@ void store_stage_drop(struct store_staged *g)
     if (g->env != NULL) {
         store_env_release(g->env);
     }
-    store_directory_remove(g->store->dir, g->number);
+    if (!g->may_be_current) {
+        store_directory_remove(g->store->dir, g->number);
+    }
     free(g);
 }
 
@@ -320,6 +323,7 @@ static enum err take_over(struct store *s, struct store_staged *g)
     pass(s, 1);
     TRY(make_own(g, own));
     pass(s, 2);
+    g->may_be_current = true; /* the sync can fail after the rename */
     TRY(store_directory_name(s->dir, g->number));
     pass(s, 3);
     store_scrub_forget(s);
