@@ -29,11 +29,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/codec.h"
 #include "base/syserr.h"
 #include "hsm-sim/limits.h"
 
 #define BODY_MAX ((size_t)1024 * 1024)
-#define BODY_FIXED (16384u + LIMIT_ANNEX) /* all but the lists; room() asserts it */
+#define BODY_FIXED (16384u + LIMIT_ANNEX) /* all but the lists; write_reserve() asserts it */
 #define FLOOR_SIZE 140u
 #define INVITE_SIZE 26u
 #define SECTION_HEAD 5u
@@ -47,101 +48,18 @@ _Static_assert(LIMIT_KEYRING_FLOORS *FLOOR_SIZE + KEYMGR_INVITES * INVITE_SIZE +
 
 /* -- writing and reading ---------------------------------------------------- */
 
-struct writer {
-    uint8_t *at;
-    size_t left;
-};
-
-static uint8_t *room(struct writer *w, size_t size)
-{
-    assert(size <= w->left);
-    uint8_t *at = w->at;
-    w->at += size;
-    w->left -= size;
-    return at;
-}
-
-static void write_bytes(struct writer *w, const void *data, size_t size)
-{
-    memcpy(room(w, size), data, size);
-}
-
-static void write_u8(struct writer *w, uint8_t v)
-{
-    *room(w, 1) = v;
-}
-
-static void write_u32(struct writer *w, uint32_t v)
-{
-    put_u32(room(w, 4), v);
-}
-
-static void write_u64(struct writer *w, uint64_t v)
-{
-    put_u64(room(w, 8), v);
-}
-
-struct reader {
-    const uint8_t *at;
-    size_t left;
-    bool bad;
-};
-
-/* Zeros where the input is short; `bad` tells. */
-static const uint8_t *take(struct reader *r, size_t size)
-{
-    static const uint8_t zeros[LIMIT_ANNEX] = { 0 };
-    assert(size <= sizeof zeros);
-    if (r->bad || r->left < size) {
-        r->bad = true;
-        return zeros;
-    }
-    const uint8_t *at = r->at;
-    r->at += size;
-    r->left -= size;
-    return at;
-}
-
-static void read_bytes(struct reader *r, void *out, size_t size)
-{
-    memcpy(out, take(r, size), size);
-}
-
-static uint8_t read_u8(struct reader *r)
-{
-    return *take(r, 1);
-}
-
-static uint32_t read_u32(struct reader *r)
-{
-    return get_u32(take(r, 4));
-}
-
-static uint64_t read_u64(struct reader *r)
-{
-    return get_u64(take(r, 8));
-}
-
-static void write_times(struct writer *w, const uint64_t *times, unsigned count)
+static void write_times(struct byte_writer *w, const uint64_t *times, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         write_u64(w, times[i]);
     }
 }
 
-static void read_times(struct reader *r, uint64_t *out, unsigned count)
+static void read_times(struct byte_reader *r, uint64_t *out, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         out[i] = read_u64(r);
     }
-}
-
-/* A count that must not pass its bound. */
-static uint32_t read_count(struct reader *r, uint32_t limit)
-{
-    uint32_t count = read_u32(r);
-    r->bad = r->bad || count > limit;
-    return r->bad ? 0 : count;
 }
 
 /* -- sections --------------------------------------------------------------- */
@@ -193,7 +111,7 @@ static uint32_t count_sections(const struct keymgr_state *s)
     return count;
 }
 
-static void write_sections(struct writer *w, const struct keymgr_state *s)
+static void write_sections(struct byte_writer *w, const struct keymgr_state *s)
 {
     write_u32(w, count_sections(s));
     for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
@@ -208,7 +126,7 @@ static void write_sections(struct writer *w, const struct keymgr_state *s)
 }
 
 /* An unknown section may carry a restriction, so it makes the state unreadable. */
-static void read_sections(struct reader *r, struct keymgr_state *out)
+static void read_sections(struct byte_reader *r, struct keymgr_state *out)
 {
     const uint32_t count = read_count(r, KEYMGR_SECTIONS);
     for (unsigned i = 0; i < KEYMGR_SECTIONS && !r->bad && r->left != 0; i++) {
@@ -216,12 +134,10 @@ static void read_sections(struct reader *r, struct keymgr_state *out)
             continue;
         }
         (void)read_u8(r);
-        const uint32_t size = read_count(r, sections[i].largest);
-        r->bad = r->bad || size == 0 || size > r->left;
+        const struct bytes content = read_string(r, sections[i].largest);
+        r->bad = r->bad || content.size == 0;
         if (!r->bad) {
-            keymgr_section_set(out, (enum keymgr_section)i, bytes_of(r->at, size));
-            r->at += size;
-            r->left -= size;
+            keymgr_section_set(out, (enum keymgr_section)i, content);
         }
     }
     r->bad = r->bad || count == 0 || count != count_sections(out);
@@ -229,12 +145,12 @@ static void read_sections(struct reader *r, struct keymgr_state *out)
 
 /* -- parts of the body ------------------------------------------------------ */
 
-static void write_row(struct writer *w, const struct record_row *row)
+static void write_row(struct byte_writer *w, const struct record_row *row)
 {
-    record_row_encode(row, room(w, RECORD_ROW));
+    record_row_encode(row, write_reserve(w, RECORD_ROW));
 }
 
-static void read_row(struct reader *r, struct record_row *out)
+static void read_row(struct byte_reader *r, struct record_row *out)
 {
     uint8_t row[RECORD_ROW];
     read_bytes(r, row, sizeof row);
@@ -242,29 +158,29 @@ static void read_row(struct reader *r, struct record_row *out)
     bytes_wipe(row, sizeof row);
 }
 
-static void write_auditor(struct writer *w, const struct keymgr_state *s)
+static void write_auditor(struct byte_writer *w, const struct keymgr_state *s)
 {
     if (s->auditor.role != 0) {
         write_row(w, &s->auditor);
     } else {
-        memset(room(w, RECORD_ROW), 0, RECORD_ROW);
+        write_zeros(w, RECORD_ROW);
     }
 }
 
-static void read_auditor(struct reader *r, struct keymgr_state *out)
+static void read_auditor(struct byte_reader *r, struct keymgr_state *out)
 {
-    const uint8_t *row = take(r, RECORD_ROW);
-    if (!bytes_all_zero(bytes_of(row, RECORD_ROW))) {
-        r->bad = r->bad || record_row_decode(row, &out->auditor) != ERR_OK ||
+    const struct bytes row = read_span(r, RECORD_ROW);
+    if (!bytes_all_zero(row)) {
+        r->bad = r->bad || record_row_decode(row.data, &out->auditor) != ERR_OK ||
                  out->auditor.role != RECORD_AUDITOR;
     }
 }
 
 /* Only what differs from a new core's. */
-static void write_policies(struct writer *w, const struct policy_set *set)
+static void write_policies(struct byte_writer *w, const struct policy_set *set)
 {
     struct policy_set initial;
-    uint8_t *count = room(w, 4);
+    uint8_t *count = write_reserve(w, 4);
     uint32_t n = 0;
     policy_set_initial(POLICY_OF_HSM, &initial);
     for (unsigned i = 0; i < POLICY_NUMBERS; i++) {
@@ -277,7 +193,7 @@ static void write_policies(struct writer *w, const struct policy_set *set)
     put_u32(count, n);
 }
 
-static void read_policies(struct reader *r, struct policy_set *out)
+static void read_policies(struct byte_reader *r, struct policy_set *out)
 {
     uint32_t n = read_count(r, POLICY_NUMBERS);
     policy_set_initial(POLICY_OF_HSM, out);
@@ -291,7 +207,7 @@ static void read_policies(struct reader *r, struct policy_set *out)
     }
 }
 
-static void write_home(struct writer *w, const struct record *home)
+static void write_home(struct byte_writer *w, const struct record *home)
 {
     write_u64(w, home->version);
     write_u64(w, home->epoch);
@@ -316,7 +232,7 @@ static void write_home(struct writer *w, const struct record *home)
 bool keymgr_state_same_home(const struct record *a, const struct record *b)
 {
     uint8_t said[2][HOME_MAX] = { { 0 } };
-    struct writer w[2] = { { said[0], HOME_MAX }, { said[1], HOME_MAX } };
+    struct byte_writer w[2] = { { said[0], HOME_MAX }, { said[1], HOME_MAX } };
     write_home(&w[0], a);
     write_home(&w[1], b);
     const bool same = secret_equal(bytes_of(said[0], HOME_MAX), bytes_of(said[1], HOME_MAX));
@@ -324,7 +240,7 @@ bool keymgr_state_same_home(const struct record *a, const struct record *b)
     return same;
 }
 
-static void read_home(struct reader *r, const uint8_t cluster_id[ID_SIZE], struct record *out)
+static void read_home(struct byte_reader *r, const uint8_t cluster_id[ID_SIZE], struct record *out)
 {
     out->kind = BLOB_CLUSTER_RECORD;
     memcpy(out->owner_id, cluster_id, ID_SIZE);
@@ -347,9 +263,9 @@ static void read_home(struct reader *r, const uint8_t cluster_id[ID_SIZE], struc
     }
     out->annex.size = 0;
     if ((rows & HOME_HAS_ANNEX) != 0) {
-        const size_t size = read_count(r, LIMIT_ANNEX);
-        const enum err e = annex_decode(bytes_of(take(r, size), size), &out->annex);
-        r->bad = r->bad || size == 0 || e != ERR_OK;
+        const struct bytes annex = read_string(r, LIMIT_ANNEX);
+        const enum err e = annex_decode(annex, &out->annex);
+        r->bad = r->bad || annex.size == 0 || e != ERR_OK;
     }
 }
 
@@ -361,7 +277,7 @@ static uint32_t form_of(const struct keymgr_state *s)
     return s->form != 0 ? s->form : KEYMGR_FORM_2;
 }
 
-static void write_member(struct writer *w, const struct keymgr_state *s)
+static void write_member(struct byte_writer *w, const struct keymgr_state *s)
 {
     write_bytes(w, s->cluster_id, ID_SIZE);
     write_bytes(w, s->domain_id, ID_SIZE);
@@ -375,7 +291,7 @@ static void write_member(struct writer *w, const struct keymgr_state *s)
     }
 }
 
-static void read_member(struct reader *r, struct keymgr_state *out)
+static void read_member(struct byte_reader *r, struct keymgr_state *out)
 {
     struct membership membership;
     read_bytes(r, out->cluster_id, ID_SIZE);
@@ -391,9 +307,9 @@ static void read_member(struct reader *r, struct keymgr_state *out)
     r->bad = r->bad || keymgr_state_membership(out, &membership) != ERR_OK;
 }
 
-static void write_lists(struct writer *w, const struct keymgr_state *s)
+static void write_lists(struct byte_writer *w, const struct keymgr_state *s)
 {
-    uint8_t *count = room(w, 4);
+    uint8_t *count = write_reserve(w, 4);
     uint32_t n = 0;
     for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
         const struct keymgr_invite *v = &s->invite[i];
@@ -406,7 +322,7 @@ static void write_lists(struct writer *w, const struct keymgr_state *s)
         }
     }
     put_u32(count, n);
-    count = room(w, 4);
+    count = write_reserve(w, 4);
     n = 0;
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
         const struct keymgr_floor *f = &s->floor[i];
@@ -427,7 +343,7 @@ static void write_lists(struct writer *w, const struct keymgr_state *s)
     put_u32(count, n);
 }
 
-static void read_lists(struct reader *r, struct keymgr_state *out)
+static void read_lists(struct byte_reader *r, struct keymgr_state *out)
 {
     uint32_t n = read_count(r, KEYMGR_INVITES);
     for (uint32_t i = 0; !r->bad && i < n; i++) {
@@ -472,7 +388,7 @@ enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out)
 {
     SECRET_SCOPED body = { 0 };
     TRY(secret_alloc(&body, body_bound(s)));
-    struct writer w = { body.data, body.size };
+    struct byte_writer w = { body.data, body.size };
     write_u32(&w, form_of(s));
     write_u8(&w, s->state);
     write_u8(&w, s->label_size);
@@ -483,7 +399,7 @@ enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out)
     if (s->state >= CORE_INITIALISED) {
         write_row(&w, &s->so);
     } else {
-        memset(room(&w, RECORD_ROW), 0, RECORD_ROW);
+        write_zeros(&w, RECORD_ROW);
     }
     write_auditor(&w, s);
     write_policies(&w, &s->policy);
@@ -506,7 +422,7 @@ enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out)
 
 enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
 {
-    struct reader r = { body.data, body.size, false };
+    struct byte_reader r = reader_of(body);
     const uint32_t form = read_u32(&r);
     bool ok = form >= KEYMGR_FORM_1 && form <= KEYMGR_FORM_SECTIONS;
     out->form = form == KEYMGR_FORM_1 ? KEYMGR_FORM_1 : KEYMGR_FORM_2;
@@ -520,7 +436,7 @@ enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
     if (ok && out->state >= CORE_INITIALISED) {
         read_row(&r, &out->so);
     } else {
-        ok = ok && bytes_all_zero(bytes_of(take(&r, RECORD_ROW), RECORD_ROW));
+        read_zeros(&r, RECORD_ROW);
     }
     read_auditor(&r, out);
     read_policies(&r, &out->policy);
@@ -537,7 +453,7 @@ enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
     if (form == KEYMGR_FORM_SECTIONS) {
         read_sections(&r, out);
     }
-    return ok && !r.bad && r.left == 0 ? ERR_OK : ERR_CORRUPT;
+    return ok && reader_done(&r) ? ERR_OK : ERR_CORRUPT;
 }
 
 /* -- slots ------------------------------------------------------------------ */
