@@ -6,6 +6,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
+
 #define BODY_FIXED 20u
 #define BODY_MAX (LIMIT_RECORD - BLOB_RECORD_HEADER - BLOB_TAG)
 
@@ -20,39 +22,21 @@ void record_wipe(struct record *r)
     bytes_wipe(r, sizeof(*r));
 }
 
-/* What is left of a body that is being read. */
-struct reader {
-    const uint8_t *at;
-    size_t left;
-};
-
-static const uint8_t *take(struct reader *in, size_t size)
-{
-    const uint8_t *at = in->at;
-    if (in->left < size) {
-        return NULL;
-    }
-    in->at += size;
-    in->left -= size;
-    return at;
-}
-
 /* ---- Decoding, in the order of the body ---- */
 
-static enum err decode_policies(struct reader *in, struct record *r)
+static enum err decode_policies(struct byte_reader *in, struct record *r)
 {
-    const uint8_t *count = take(in, 1);
-    if (count == NULL || *count > RECORD_POLICIES) {
+    const uint8_t count = read_u8(in);
+    if (in->bad || count > RECORD_POLICIES) {
         return ERR_BAD_CONTENT;
     }
-    r->policy_count = *count;
+    r->policy_count = count;
     for (unsigned i = 0; i < r->policy_count; i++) {
-        const uint8_t *at = take(in, 5);
-        if (at == NULL || (i > 0 && at[0] <= r->policy[i - 1].number)) {
+        r->policy[i].number = read_u8(in);
+        r->policy[i].value = read_u32(in);
+        if (in->bad || (i > 0 && r->policy[i].number <= r->policy[i - 1].number)) {
             return ERR_BAD_CONTENT;
         }
-        r->policy[i].number = at[0];
-        r->policy[i].value = get_u32(at + 1);
     }
     return ERR_OK;
 }
@@ -71,45 +55,40 @@ static bool share_allowed(const struct record *r, unsigned i)
     return i == 0 || s->retired <= r->share[i - 1].retired;
 }
 
-static enum err decode_shares(struct reader *in, struct record *r)
+static enum err decode_shares(struct byte_reader *in, struct record *r)
 {
     for (unsigned i = 0; i < r->share_count; i++) {
         struct record_share *s = &r->share[i];
-        const uint8_t *at = take(in, RECORD_SHARE);
-        if (at == NULL) {
-            return ERR_BAD_CONTENT;
-        }
-        memcpy(s->smk_id, at, ID_SIZE);
-        memcpy(s->ks, at + 16, CRYPT_KEY);
-        memcpy(s->pub, at + 48, CRYPT_KEY);
-        s->retired = get_u64(at + 80);
-        if (!share_allowed(r, i)) {
+        read_bytes(in, s->smk_id, ID_SIZE);
+        read_bytes(in, s->ks, CRYPT_KEY);
+        read_bytes(in, s->pub, CRYPT_KEY);
+        s->retired = read_u64(in);
+        if (in->bad || !share_allowed(r, i)) {
             return ERR_BAD_CONTENT;
         }
     }
     return ERR_OK;
 }
 
-static enum err decode_trusted(struct reader *in, struct record *r)
+static enum err decode_trusted(struct byte_reader *in, struct record *r)
 {
-    const uint8_t *count = take(in, 1);
+    const uint8_t count = read_u8(in);
     const unsigned most = r->kind == BLOB_CLUSTER_RECORD ? 0 : RECORD_TRUSTED;
-    if (count == NULL || *count > most) {
+    if (in->bad || count > most) {
         return ERR_BAD_CONTENT;
     }
-    r->trusted_count = *count;
+    r->trusted_count = count;
     for (unsigned i = 0; i < r->trusted_count; i++) {
-        const uint8_t *at = take(in, ID_SIZE);
-        if (at == NULL || (i > 0 && blob_id_order(at, r->trusted[i - 1]) <= 0)) {
+        read_bytes(in, r->trusted[i], ID_SIZE);
+        if (in->bad || (i > 0 && blob_id_order(r->trusted[i], r->trusted[i - 1]) <= 0)) {
             return ERR_BAD_CONTENT;
         }
-        memcpy(r->trusted[i], at, ID_SIZE);
     }
     return ERR_OK;
 }
 
 /* Rows: of this record's roles, ascending; no wrap before the first KK. */
-static enum err decode_rows(struct reader *in, struct record *r)
+static enum err decode_rows(struct byte_reader *in, struct record *r)
 {
     const bool cluster = r->kind == BLOB_CLUSTER_RECORD;
     const unsigned first = cluster ? RECORD_PO : RECORD_KRSO;
@@ -117,8 +96,8 @@ static enum err decode_rows(struct reader *in, struct record *r)
     const bool no_kk = bytes_all_zero(bytes_of(r->kk_id, ID_SIZE));
     for (unsigned i = 0; i < r->row_count; i++) {
         struct record_row *row = &r->row[i];
-        const uint8_t *at = take(in, RECORD_ROW);
-        if (at == NULL) {
+        const uint8_t *at = read_span(in, RECORD_ROW).data;
+        if (in->bad) {
             return ERR_BAD_CONTENT;
         }
         TRY(record_row_decode(at, row));
@@ -135,17 +114,13 @@ static enum err decode_rows(struct reader *in, struct record *r)
 /* r has kind and the header's fields. */
 static enum err decode_body(struct bytes body, bool has_annex, struct record *r)
 {
-    struct reader in = { body.data, body.size };
-    const uint8_t *at = take(&in, BODY_FIXED);
-    if (at == NULL) {
-        return ERR_BAD_CONTENT;
-    }
-    r->state = at[0];
-    r->identity_mode = at[1];
-    r->row_count = at[2];
-    r->share_count = at[3];
-    memcpy(r->kk_id, at + 4, ID_SIZE);
-    if (r->state < RECORD_CREATED || r->state > RECORD_SUSPENDED) {
+    struct byte_reader in = reader_of(body);
+    r->state = read_u8(&in);
+    r->identity_mode = read_u8(&in);
+    r->row_count = read_u8(&in);
+    r->share_count = read_u8(&in);
+    read_bytes(&in, r->kk_id, ID_SIZE);
+    if (in.bad || r->state < RECORD_CREATED || r->state > RECORD_SUSPENDED) {
         return ERR_BAD_CONTENT;
     }
     if (r->row_count > RECORD_ROLES || r->share_count > SMK_SHARES) {
@@ -166,33 +141,30 @@ static enum err decode_body(struct bytes body, bool has_annex, struct record *r)
 
 static size_t encode_body(const struct record *r, uint8_t out[BODY_MAX])
 {
-    uint8_t *at = out;
-    at[0] = r->state;
-    at[1] = r->identity_mode;
-    at[2] = r->row_count;
-    at[3] = r->share_count;
-    memcpy(at + 4, r->kk_id, ID_SIZE);
-    at += BODY_FIXED;
-    *at++ = r->policy_count;
-    for (unsigned i = 0; i < r->policy_count; i++, at += 5) {
-        at[0] = r->policy[i].number;
-        put_u32(at + 1, r->policy[i].value);
+    struct byte_writer w = writer_of(out, BODY_MAX);
+    write_u8(&w, r->state);
+    write_u8(&w, r->identity_mode);
+    write_u8(&w, r->row_count);
+    write_u8(&w, r->share_count);
+    write_bytes(&w, r->kk_id, ID_SIZE);
+    write_u8(&w, r->policy_count);
+    for (unsigned i = 0; i < r->policy_count; i++) {
+        write_u8(&w, r->policy[i].number);
+        write_u32(&w, r->policy[i].value);
     }
-    for (unsigned i = 0; i < r->share_count; i++, at += RECORD_SHARE) {
-        memcpy(at, r->share[i].smk_id, ID_SIZE);
-        memcpy(at + 16, r->share[i].ks, CRYPT_KEY);
-        memcpy(at + 48, r->share[i].pub, CRYPT_KEY);
-        put_u64(at + 80, r->share[i].retired);
+    for (unsigned i = 0; i < r->share_count; i++) {
+        write_bytes(&w, r->share[i].smk_id, ID_SIZE);
+        write_bytes(&w, r->share[i].ks, CRYPT_KEY);
+        write_bytes(&w, r->share[i].pub, CRYPT_KEY);
+        write_u64(&w, r->share[i].retired);
     }
-    *at++ = r->trusted_count;
-    for (unsigned i = 0; i < r->trusted_count; i++, at += ID_SIZE) {
-        memcpy(at, r->trusted[i], ID_SIZE);
+    write_u8(&w, r->trusted_count);
+    write_bytes(&w, r->trusted, (size_t)r->trusted_count * ID_SIZE);
+    for (unsigned i = 0; i < r->row_count; i++) {
+        record_row_encode(&r->row[i], write_reserve(&w, RECORD_ROW));
     }
-    for (unsigned i = 0; i < r->row_count; i++, at += RECORD_ROW) {
-        record_row_encode(&r->row[i], at);
-    }
-    memcpy(at, r->annex.data, r->annex.size);
-    return (size_t)(at - out) + r->annex.size;
+    write_bytes(&w, r->annex.data, r->annex.size);
+    return BODY_MAX - w.left;
 }
 
 /* Checks that the decoder accepts what was encoded, and that the sizes agree. */
