@@ -8,6 +8,7 @@
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
 
+#include "base/codec.h"
 #include "base/crypt/base64.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/ossl.h"
@@ -23,44 +24,12 @@
 
 /* -- the wire encoding of RFC 4251 -- */
 
-struct reader {
-    struct bytes rest;
-    bool bad;
-};
-
-static struct bytes take(struct reader *r, size_t size)
-{
-    if (r->bad || size > r->rest.size) {
-        r->bad = true;
-        return bytes_of("", 0);
-    }
-    const struct bytes taken = bytes_of(r->rest.data, size);
-    r->rest = bytes_of(r->rest.data + size, r->rest.size - size);
-    return taken;
-}
-
-static uint32_t take_u32(struct reader *r)
-{
-    const struct bytes b = take(r, 4);
-    return b.size == 4 ? __builtin_bswap32(get_u32(b.data)) : 0;
-}
-
-static struct bytes take_string(struct reader *r)
-{
-    return take(r, take_u32(r));
-}
-
 /* A positive mpint, without its leading zero. */
-static struct bytes take_number(struct reader *r)
+static struct bytes take_number(struct byte_reader *r)
 {
-    const struct bytes b = take_string(r);
+    const struct bytes b = read_be_string(r);
     r->bad = r->bad || b.size == 0 || b.data[0] >= 0x80;
     return b.size > 1 && b.data[0] == 0 ? bytes_of(b.data + 1, b.size - 1) : b;
-}
-
-static bool ended(const struct reader *r)
-{
-    return !r->bad && r->rest.size == 0;
 }
 
 static bool is(struct bytes b, const char *text)
@@ -116,37 +85,38 @@ static const struct algorithm *find_algorithm(struct bytes key, struct bytes sig
 
 static enum err parse(struct bytes signature, struct parsed *p)
 {
-    struct reader all = { .rest = signature };
-    if (!is(take(&all, strlen(MAGIC)), MAGIC) || take_u32(&all) != 1) {
+    struct byte_reader all = reader_of(signature);
+    if (!is(read_span(&all, strlen(MAGIC)), MAGIC) || read_be32(&all) != 1) {
         return ERR_MALFORMED;
     }
-    p->key = take_string(&all);
-    p->name_space = take_string(&all);
-    const struct bytes reserved = take_string(&all);
-    p->hash = take_string(&all);
-    struct reader key = { .rest = p->key }, value = { .rest = take_string(&all) };
-    if (!ended(&all) || reserved.size != 0 || !(is(p->hash, "sha256") || is(p->hash, "sha512"))) {
+    p->key = read_be_string(&all);
+    p->name_space = read_be_string(&all);
+    const struct bytes reserved = read_be_string(&all);
+    p->hash = read_be_string(&all);
+    struct byte_reader key = reader_of(p->key), value = reader_of(read_be_string(&all));
+    if (!reader_done(&all) || reserved.size != 0 ||
+        !(is(p->hash, "sha256") || is(p->hash, "sha512"))) {
         return ERR_MALFORMED;
     }
-    p->algorithm = find_algorithm(take_string(&key), take_string(&value));
+    p->algorithm = find_algorithm(read_be_string(&key), read_be_string(&value));
     if (p->algorithm == NULL) {
         return ERR_KEY_TYPE;
     }
     if (p->algorithm->family == FAMILY_ECDSA) {
-        (void)take_string(&key); /* the curve, which the type has named */
+        (void)read_be_string(&key); /* the curve, which the type has named */
     }
     if (p->algorithm->family == FAMILY_RSA) {
         p->exponent = take_number(&key);
         p->public = take_number(&key);
     } else {
-        p->public = take_string(&key);
+        p->public = read_be_string(&key);
     }
-    p->value = take_string(&value);
+    p->value = read_be_string(&value);
     if (p->algorithm->fido) {
-        p->application = take_string(&key);
-        p->trailer = take(&value, FIDO_TRAILER);
+        p->application = read_be_string(&key);
+        p->trailer = read_span(&value, FIDO_TRAILER);
     }
-    return ended(&key) && ended(&value) ? ERR_OK : ERR_MALFORMED;
+    return reader_done(&key) && reader_done(&value) ? ERR_OK : ERR_MALFORMED;
 }
 
 static bool verify_with(const char *type,
@@ -174,9 +144,9 @@ static bool verify_with(const char *type,
 static bool verify_ecdsa(const struct parsed *p, struct bytes data)
 {
     uint8_t raw[2 * EC_MOST] = { 0 }, der[ECDSA_DER_MAX];
-    struct reader value = { .rest = p->value };
+    struct byte_reader value = reader_of(p->value);
     const struct bytes r = take_number(&value), s = take_number(&value);
-    if (!ended(&value) || r.size > EC_MOST || s.size > EC_MOST || p->public.size < 65) {
+    if (!reader_done(&value) || r.size > EC_MOST || s.size > EC_MOST || p->public.size < 65) {
         return false;
     }
     memcpy(raw + EC_MOST - r.size, r.data, r.size);
