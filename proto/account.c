@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/base64.h"
 #include "base/crypt/digest.h"
 
@@ -62,32 +63,18 @@ static bool is_type(const char *word, size_t size)
     return false;
 }
 
-/* The next string of the blob (RFC 4251, section 5): u32 big-endian, bytes. */
-static bool take_string(struct bytes *blob, struct bytes *out)
-{
-    if (blob->size < 4) {
-        return false;
-    }
-    const uint8_t *p = blob->data;
-    const size_t size = (size_t)p[0] << 24 | (size_t)p[1] << 16 | (size_t)p[2] << 8 | p[3];
-    if (size > blob->size - 4) {
-        return false;
-    }
-    *out = bytes_of(p + 4, size);
-    *blob = bytes_of(p + 4 + size, blob->size - 4 - size);
-    return true;
-}
-
 /* Checks that the blob names its own type and consists entirely of at least two strings. */
 static bool is_blob(struct bytes blob, struct bytes type)
 {
-    struct bytes part = { 0 };
+    struct byte_reader r = reader_of(blob);
+    struct bytes part = read_be_string(&r);
     size_t parts = 0;
-    if (!take_string(&blob, &part) || !bytes_equal(part, type)) {
+    if (r.bad || !bytes_equal(part, type)) {
         return false;
     }
-    while (blob.size > 0) {
-        if (!take_string(&blob, &part) || part.size == 0) {
+    while (r.left > 0) {
+        part = read_be_string(&r);
+        if (part.size == 0) {
             return false;
         }
         parts++;
