@@ -3,88 +3,38 @@
  * proto/table/parameter.def. Pure functions. */
 #include "proto/key/parameter.h"
 
+#include "base/codec.h"
 #include "base/limits.h"
 
 #define BLOCK_SIZE 16u
 
-/* -- reading: from *at on ------------------------------------------------------------- */
+/* -- reading -------------------------------------------------------------------------- */
 
-static enum err take(struct bytes wire, size_t *at, size_t size, const uint8_t **out)
+static uint32_t within(struct byte_reader *r, uint32_t n, uint32_t min, uint32_t max, uint32_t step)
 {
-    if (wire.size - *at < size) {
-        return ERR_MECHANISM_PARAM;
-    }
-    *out = wire.data + *at;
-    *at += size;
-    return ERR_OK;
+    r->bad = r->bad || n < min || n > max || (n - min) % step != 0;
+    return n;
 }
 
-static enum err take_u64(struct bytes wire, size_t *at, uint64_t *out)
-{
-    const uint8_t *from = NULL;
-    TRY(take(wire, at, 8, &from));
-    *out = get_u64(from);
-    return ERR_OK;
-}
-
-static enum err take_u32(struct bytes wire, size_t *at, uint32_t *out)
-{
-    const uint8_t *from = NULL;
-    TRY(take(wire, at, 4, &from));
-    *out = get_u32(from);
-    return ERR_OK;
-}
-
-static enum err within(uint32_t n, uint32_t least, uint32_t most, uint32_t step)
-{
-    return n >= least && n <= most && (n - least) % step == 0 ? ERR_OK : ERR_MECHANISM_PARAM;
-}
-
-static enum err take_bytes(struct bytes wire, size_t *at, uint32_t most, struct bytes *out)
-{
-    uint32_t size = 0;
-    TRY(take_u32(wire, at, &size));
-    TRY(within(size, 0, most, 1));
-    out->size = size;
-    return take(wire, at, size, &out->data);
-}
-
-static enum err take_flag(struct bytes wire, size_t *at, bool *out)
-{
-    const uint8_t *from = NULL;
-    TRY(take(wire, at, 1, &from));
-    *out = from[0] == 1;
-    return within(from[0], 0, 1, 1);
-}
-
-static enum err take_zeros(struct bytes wire, size_t *at)
-{
-    const uint8_t *from = NULL;
-    TRY(take(wire, at, 2, &from));
-    return bytes_all_zero(bytes_of(from, 2)) ? ERR_OK : ERR_MECHANISM_PARAM;
-}
-
-#define U64(field) TRY(take_u64(wire, at, &out->field));
-#define U32(field) TRY(take_u32(wire, at, &out->field));
-#define WITHIN(field, ...) U32(field) TRY(within(out->field, __VA_ARGS__));
-#define BYTES(field, most) TRY(take_bytes(wire, at, most, &out->field));
+#define U64(field) out->field = read_u64(r);
+#define U32(field) out->field = read_u32(r);
+#define WITHIN(field, ...) out->field = within(r, read_u32(r), __VA_ARGS__);
+#define BYTES(field, max) out->field = read_string(r, max);
 #define COUNTED BYTES
-#define BLOCK(field) TRY(take(wire, at, BLOCK_SIZE, &out->field));
-#define FLAG(field) TRY(take_flag(wire, at, &out->field));
-#define ZEROS TRY(take_zeros(wire, at));
-#define REST(field)                                                                                \
-    out->field.size = wire.size - *at;                                                             \
-    TRY(take(wire, at, out->field.size, &out->field.data));
+#define BLOCK(field) out->field = read_span(r, BLOCK_SIZE).data;
+#define FLAG(field) out->field = within(r, read_u8(r), 0, 1, 1) == 1;
+#define ZEROS read_zeros(r, 2);
+#define REST(field) out->field = read_span(r, r->left);
 #define LAYOUT(form, fields)                                                                       \
-    static enum err take_##form(struct bytes wire, size_t *at, struct mechanism_##form *out)       \
+    static void take_##form(struct byte_reader *r, struct mechanism_##form *out)                   \
     {                                                                                              \
-        fields return ERR_OK;                                                                      \
+        fields                                                                                     \
     }                                                                                              \
     enum err mechanism_##form##_parse(struct bytes wire, struct mechanism_##form *out)             \
     {                                                                                              \
-        size_t at = 0;                                                                             \
-        TRY(take_##form(wire, &at, out));                                                          \
-        return at == wire.size ? ERR_OK : ERR_MECHANISM_PARAM;                                     \
+        struct byte_reader r = reader_of(wire);                                                    \
+        take_##form(&r, out);                                                                      \
+        return reader_done(&r) ? ERR_OK : ERR_MECHANISM_PARAM;                                     \
     }
 #define PARAMETER LAYOUT
 #define STRUCTURE(form)
@@ -92,7 +42,14 @@ static enum err take_zeros(struct bytes wire, size_t *at)
 
 enum err mechanism_chunk_next(struct bytes chunks, size_t *at, struct mechanism_chunk *out)
 {
-    return *at == chunks.size ? ERR_NOTFOUND : take_chunk(chunks, at, out);
+    if (*at == chunks.size) {
+        return ERR_NOTFOUND;
+    }
+    struct byte_reader r = reader_of(chunks);
+    (void)read_span(&r, *at);
+    take_chunk(&r, out);
+    *at = chunks.size - r.left;
+    return r.bad ? ERR_MECHANISM_PARAM : ERR_OK;
 }
 
 /* -- writing -------------------------------------------------------------------------- */
