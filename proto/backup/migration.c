@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "proto/backup/prefix.h"
 #include "proto/suite.h"
 
 #define LABEL "ringkeep/1/house"
@@ -13,9 +14,6 @@
 
 _Static_assert(MIGRATION_REQUEST <= LIMIT_BACKUP_SHARE_MANIFEST,
                "it stands in the place of a sheet");
-
-/* The prefix of sealed formats: format 1, suite 1, kind 44. */
-static const uint8_t prefix[8] = { 'R', 'K', 1, 1, 44, 0, 0, 0 };
 
 static void signed_text(const uint8_t said[MIGRATION_SAID], uint8_t out[TEXT])
 {
@@ -29,28 +27,18 @@ enum err migration_request_write(const struct migration_request *q,
 {
     uint8_t text[TEXT];
     memset(out, 0, MIGRATION_REQUEST);
-    memcpy(out, prefix, sizeof(prefix));
-    out[3] = q->hybrid ? 2 : 1;
-    memcpy(out + 8, q->cluster_id, ID_SIZE);
-    memcpy(out + 24, q->core_id, ID_SIZE);
-    memcpy(out + 40, q->request_id, ID_SIZE);
-    memcpy(out + 56, q->id_pub, 32);
-    memcpy(out + 88, q->ak_pub, 32);
-    put_u64(out + 120, q->made);
-    put_u64(out + 128, q->until);
-    memcpy(out + 136, q->label, LIMIT_LABEL);
+    struct byte_writer w = writer_of(out, MIGRATION_SAID);
+    write_prefix(&w, KIND_MIGRATION_REQUEST, q->hybrid);
+    write_bytes(&w, q->cluster_id, ID_SIZE);
+    write_bytes(&w, q->core_id, ID_SIZE);
+    write_bytes(&w, q->request_id, ID_SIZE);
+    write_bytes(&w, q->id_pub, 32);
+    write_bytes(&w, q->ak_pub, 32);
+    write_u64(&w, q->made);
+    write_u64(&w, q->until);
+    write_bytes(&w, q->label, LIMIT_LABEL);
     signed_text(out, text);
     return ed25519_sign(id_private, bytes_of(text, sizeof(text)), out + MIGRATION_SAID);
-}
-
-/* Whether this is zero-padded text without control characters. */
-static bool is_text(const uint8_t *at, size_t size)
-{
-    size_t i = 0;
-    while (i < size && at[i] >= 0x20 && at[i] != 0x7f) {
-        i++;
-    }
-    return i > 0 && bytes_all_zero(bytes_of(at + i, size - i));
 }
 
 enum err migration_request_read(struct bytes in, struct migration_request *out)
@@ -58,26 +46,22 @@ enum err migration_request_read(struct bytes in, struct migration_request *out)
     const uint8_t *at = in.data;
     uint8_t text[TEXT];
     struct migration_request q = { .made = 0 };
-    q.hybrid = in.size >= MIGRATION_REQUEST && at[3] == 2;
+    struct byte_reader r = reader_of(in);
+    const enum err prefix_error = read_prefix(&r, KIND_MIGRATION_REQUEST, &q.hybrid);
     const bool has_offer = q.hybrid && in.size == MIGRATION_REQUEST + LIMIT_KEM_OFFER;
-    if ((in.size != MIGRATION_REQUEST && !has_offer) || memcmp(at, prefix, 2) != 0 ||
-        at[4] != prefix[4]) {
+    if (in.size != MIGRATION_REQUEST && !has_offer) {
         return ERR_MALFORMED;
     }
-    if (at[2] != prefix[2] || (at[3] != prefix[3] && !q.hybrid) ||
-        memcmp(at + 4, prefix + 4, 4) != 0) {
-        return ERR_UNSUPPORTED;
-    }
-    memcpy(q.cluster_id, at + 8, ID_SIZE);
-    memcpy(q.core_id, at + 24, ID_SIZE);
-    memcpy(q.request_id, at + 40, ID_SIZE);
-    memcpy(q.id_pub, at + 56, 32);
-    memcpy(q.ak_pub, at + 88, 32);
-    q.made = get_u64(at + 120);
-    q.until = get_u64(at + 128);
-    memcpy(q.label, at + 136, LIMIT_LABEL);
-    if (!is_text(at + 136, LIMIT_LABEL) || q.until <= q.made ||
-        q.until - q.made > LIMIT_MIGRATION_S) {
+    TRY(prefix_error);
+    read_bytes(&r, q.cluster_id, ID_SIZE);
+    read_bytes(&r, q.core_id, ID_SIZE);
+    read_bytes(&r, q.request_id, ID_SIZE);
+    read_bytes(&r, q.id_pub, 32);
+    read_bytes(&r, q.ak_pub, 32);
+    q.made = read_u64(&r);
+    q.until = read_u64(&r);
+    read_label(&r, q.label, LIMIT_LABEL);
+    if (r.bad || q.until <= q.made || q.until - q.made > LIMIT_MIGRATION_S) {
         return ERR_MALFORMED;
     }
     signed_text(at, text);
