@@ -5,21 +5,10 @@
 
 #include <string.h>
 
+#include "proto/blob_offsets.h"
+
 #define WHOLE(array) bytes_of((array), sizeof(array))
 #define MEMBERSHIP_TAIL (24u + BLOB_TAG) /* nonce, tag */
-
-/* Offsets of the object blob's header (docs/internals/formats.md 2). */
-enum {
-    AT_SMK_ID = 8,
-    AT_KEYRING_ID = 24,
-    AT_KK_ID = 40,
-    AT_OBJECT_ID = 56,
-    AT_BIND = 72,
-    AT_GENERATION = 88,
-    AT_LEN_A = 96,
-    AT_LEN_K = 100,
-    AT_NONCE = 104
-};
 
 static bool zero(const uint8_t *at, size_t size)
 {
@@ -104,15 +93,15 @@ enum err blob_parse(struct bytes blob, struct blob_header *out)
         return ERR_MALFORMED;
     }
     h.kind = at[4];
-    memcpy(h.smk_id, at + AT_SMK_ID, ID_SIZE);
-    memcpy(h.keyring_id, at + AT_KEYRING_ID, ID_SIZE);
-    memcpy(h.kk_id, at + AT_KK_ID, ID_SIZE);
-    memcpy(h.object_id, at + AT_OBJECT_ID, ID_SIZE);
-    memcpy(h.bind, at + AT_BIND, ID_SIZE);
-    h.generation = get_u64(at + AT_GENERATION);
-    h.len_a = get_u32(at + AT_LEN_A);
-    h.len_k = get_u32(at + AT_LEN_K);
-    memcpy(h.nonce, at + AT_NONCE, BLOB_NONCE);
+    memcpy(h.smk_id, at + BLOB_AT_SMK_ID, ID_SIZE);
+    memcpy(h.keyring_id, at + BLOB_AT_KEYRING_ID, ID_SIZE);
+    memcpy(h.kk_id, at + BLOB_AT_KK_ID, ID_SIZE);
+    memcpy(h.object_id, at + BLOB_AT_OBJECT_ID, ID_SIZE);
+    memcpy(h.bind, at + BLOB_AT_BIND, ID_SIZE);
+    h.generation = get_u64(at + BLOB_AT_GENERATION);
+    h.len_a = get_u32(at + BLOB_AT_LEN_A);
+    h.len_k = get_u32(at + BLOB_AT_LEN_K);
+    memcpy(h.nonce, at + BLOB_AT_NONCE, BLOB_NONCE);
     if ((uint64_t)BLOB_OVERHEAD + h.len_a + h.len_k != blob.size) {
         return ERR_MALFORMED;
     }
@@ -125,15 +114,15 @@ void blob_header_write(const struct blob_header *h, uint8_t out[BLOB_HEADER])
 {
     memset(out, 0, BLOB_HEADER);
     blob_prefix_write(h->kind, out);
-    memcpy(out + AT_SMK_ID, h->smk_id, ID_SIZE);
-    memcpy(out + AT_KEYRING_ID, h->keyring_id, ID_SIZE);
-    memcpy(out + AT_KK_ID, h->kk_id, ID_SIZE);
-    memcpy(out + AT_OBJECT_ID, h->object_id, ID_SIZE);
-    memcpy(out + AT_BIND, h->bind, ID_SIZE);
-    put_u64(out + AT_GENERATION, h->generation);
-    put_u32(out + AT_LEN_A, h->len_a);
-    put_u32(out + AT_LEN_K, h->len_k);
-    memcpy(out + AT_NONCE, h->nonce, BLOB_NONCE);
+    memcpy(out + BLOB_AT_SMK_ID, h->smk_id, ID_SIZE);
+    memcpy(out + BLOB_AT_KEYRING_ID, h->keyring_id, ID_SIZE);
+    memcpy(out + BLOB_AT_KK_ID, h->kk_id, ID_SIZE);
+    memcpy(out + BLOB_AT_OBJECT_ID, h->object_id, ID_SIZE);
+    memcpy(out + BLOB_AT_BIND, h->bind, ID_SIZE);
+    put_u64(out + BLOB_AT_GENERATION, h->generation);
+    put_u32(out + BLOB_AT_LEN_A, h->len_a);
+    put_u32(out + BLOB_AT_LEN_K, h->len_k);
+    memcpy(out + BLOB_AT_NONCE, h->nonce, BLOB_NONCE);
 }
 
 /* ---- Records ---- */
@@ -293,8 +282,8 @@ enum err blob_take(struct bytes *rest, size_t extra, struct bytes *out)
     if (rest->size < BLOB_OVERHEAD) {
         return ERR_MALFORMED;
     }
-    const uint64_t size =
-        (uint64_t)BLOB_OVERHEAD + get_u32(rest->data + 96) + get_u32(rest->data + 100);
+    const uint64_t size = (uint64_t)BLOB_OVERHEAD + get_u32(rest->data + BLOB_AT_LEN_A) +
+                          get_u32(rest->data + BLOB_AT_LEN_K);
     if (size > LIMIT_BLOB || size + extra > rest->size) {
         return ERR_MALFORMED;
     }

@@ -6,13 +6,11 @@
 #include "client/base/pb.h"
 #include "client/stc/known.h"
 #include "client/stc/plan.h"
+#include "proto/blob_offsets.h"
 #include "proto/envelope.h"
 #include "proto/frame.h"
 #include "proto/key/search.h"
 #include "proto/transfer.h"
-
-#define BLOB_GENERATION 88u
-#define BLOB_OBJECT_ID 56u /* offset in a blob's header (docs/internals/formats.md 2) */
 
 /* The kind of a new object, as core.def numbers it. */
 static void new_object(struct stc_plan *p, size_t section, ProtobufCBinaryData id, bool token)
@@ -139,9 +137,9 @@ static void plan_set_attributes(struct stc_plan *p, void *message)
     Ringkeep__SetAttributes *m = message;
     stc_hide(p, CORE_IN(SET_ATTRIBUTES, template), &m->template_);
     stc_bind(p, CORE_IN(SET_ATTRIBUTES, authorization), m->authorization);
-    if (m->blob.len >= BLOB_OBJECT_ID + ID_SIZE) {
+    if (m->blob.len >= BLOB_AT_OBJECT_ID + ID_SIZE) {
         stc_bind(p, CORE_IN(SET_ATTRIBUTES, blob), m->blob);
-        stc_object(p, client_pb_of(m->blob.data + BLOB_OBJECT_ID, ID_SIZE));
+        stc_object(p, client_pb_of(m->blob.data + BLOB_AT_OBJECT_ID, ID_SIZE));
     } else {
         stc_stored(p, CORE_IN(SET_ATTRIBUTES, blob), m->object_id);
         stc_object(p, m->object_id);
@@ -230,9 +228,9 @@ static void want_objects(struct stc_plan *p, Ringkeep__Transfer *m)
         if (key->has_object_id) {
             memcpy(at, key->object_id.data, ID_SIZE);
             put_u64(at + ID_SIZE, stc_known_generation(p->known, at));
-        } else if (key->blob.len >= BLOB_GENERATION + 8) {
-            memcpy(at, key->blob.data + BLOB_OBJECT_ID, ID_SIZE);
-            memcpy(at + ID_SIZE, key->blob.data + BLOB_GENERATION, 8);
+        } else if (key->blob.len >= BLOB_AT_GENERATION + 8) {
+            memcpy(at, key->blob.data + BLOB_AT_OBJECT_ID, ID_SIZE);
+            memcpy(at + ID_SIZE, key->blob.data + BLOB_AT_GENERATION, 8);
         }
     }
     stc_leave(p, CORE_IN(BLOB_EXTRACT, blobs));

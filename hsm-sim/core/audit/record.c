@@ -9,10 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/blob_offsets.h"
 #include "proto/key/inline_key.h"
 #include "proto/role.h"
 
-#define BLOB_OBJECT_AT 56u /* docs/internals/formats.md 2 */
 #define HANDLE false
 #define NUMBER true
 #define NO no_section
@@ -55,8 +55,8 @@ void audit_object_of(struct bytes section, uint8_t out[ID_SIZE])
         memcpy(out, section.data, ID_SIZE);
     } else if (inline_key_is(section)) {
         memset(out, 0, ID_SIZE); /* it is no object of the keyring */
-    } else if (section.size >= BLOB_OBJECT_AT + ID_SIZE) {
-        memcpy(out, section.data + BLOB_OBJECT_AT, ID_SIZE);
+    } else if (section.size >= BLOB_AT_OBJECT_ID + ID_SIZE) {
+        memcpy(out, section.data + BLOB_AT_OBJECT_ID, ID_SIZE);
     }
 }
 
