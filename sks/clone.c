@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
-#include "sks/wipe.h"
+#include "base/wipe.h"
 
 #define SIGNATURE 64u
 #define MAC 32u

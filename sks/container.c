@@ -5,8 +5,8 @@
 
 #include <string.h>
 
+#include "base/wipe.h"
 #include "sks/shamir.h"
-#include "sks/wipe.h"
 
 static const uint8_t zero_iv[12]; /* each share has a key of its own */
 

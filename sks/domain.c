@@ -4,8 +4,8 @@
 
 #include <string.h>
 
+#include "base/wipe.h"
 #include "sks/blob.h"
-#include "sks/wipe.h"
 
 enum { AT_CHALLENGE = 8, AT_KEYRING_ID = 24, AT_LK = 40, AT_POLICIES = 72 };
 _Static_assert(sizeof(struct domain) == DOMAIN_PUBLIC + CRYPT_KEY, "the struct is the encoding");

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "sks/wipe.h"
+#include "base/wipe.h"
 
 #define HEAD (ID_SIZE + CRYPT_NONCE)
 _Static_assert(sizeof(struct masking_key) == ID_SIZE + CRYPT_KEY, "the struct is the encoding");

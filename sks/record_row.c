@@ -4,9 +4,9 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/wipe.h"
 #include "sks/record.h"
 #include "sks/scrypt_cost.h"
-#include "sks/wipe.h"
 
 #define ROW_FLAGS (RECORD_MUST_CHANGE | RECORD_LOCKED | RECORD_NO_WRAP)
 #define SCRYPT_R 8u

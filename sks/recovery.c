@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-#include "sks/key_box.h"
-#include "sks/wipe.h"
+#include "base/crypt/key_box.h"
+#include "base/wipe.h"
 
 /* CUK, DK, domain id, chunk key, SMK set, sizes of membership list and record */
 #define FIXED (3u * CRYPT_KEY + ID_SIZE + SMK_SET_SIZE + 8u)

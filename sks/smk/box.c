@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "sks/wipe.h"
+#include "base/wipe.h"
 
 #define PLAIN (SMK_BACKUP_BOX - CRYPT_TAG)
 #define KEYS (SMK_SET_SIZE + 32u)

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
-#include "sks/wipe.h"
+#include "base/wipe.h"
 
 #define LABEL "ringkeep/1/rollover"
 #define STATEMENT (sizeof(LABEL) - 1 + ID_SIZE + 4u + ID_SIZE)

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "base/wipe.h"
 #include "sks/smk/smk.h"
-#include "sks/wipe.h"
 
 /* Which key opens a kind, and where such blobs come from. */
 static const struct kind_rule {

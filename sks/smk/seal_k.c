@@ -4,11 +4,11 @@
  * Thread-safe. */
 #include <string.h>
 
+#include "base/wipe.h"
 #include "proto/key/curve.h"
 #include "proto/key/pqc.h"
 #include "sks/attributes.h"
 #include "sks/smk/seal.h"
-#include "sks/wipe.h"
 
 #define K_VERSION 1u
 

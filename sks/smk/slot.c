@@ -4,8 +4,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/wipe.h"
 #include "sks/smk/smk.h"
-#include "sks/wipe.h"
 
 enum err smk_state_key(const uint8_t mtk[CRYPT_KEY],
                        const uint8_t core_id[ID_SIZE],

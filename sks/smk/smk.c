@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The key hierarchy: key and id derivations, the SMK set and the rollover rules. slot.c seals the
  * core's state. Pure functions on top of base/crypt; thread-safe. */
+#include "base/wipe.h"
 #include "sks/scrypt_cost.h"
 #include "sks/smk/smk.h"
 
 #include <assert.h>
 #include <string.h>
-
-#include "sks/wipe.h"
 
 #define NOTHING bytes_of(NULL, 0)
 #define SET_LABEL "ringkeep/1/smk-set"

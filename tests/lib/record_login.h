@@ -6,8 +6,8 @@
 
 #include <string.h>
 
+#include "base/wipe.h"
 #include "sks/record.h"
-#include "sks/wipe.h"
 
 static inline enum err record_row_login(const struct record_row *row,
                                         const uint8_t owner_id[ID_SIZE],

@@ -4,6 +4,7 @@
  * Every step overwrites both state slots. Key manager thread. */
 #include <string.h>
 
+#include "base/wipe.h"
 #include "hsm-sim/core/member/login_keys.h"
 #include "hsm-sim/core/state/class_tags.h"
 #include "hsm-sim/core/state/memory.h"
@@ -11,7 +12,6 @@
 #include "hsm-sim/core/state/shares.h"
 #include "hsm-sim/core/state/time.h"
 #include "sks/smk/seal.h"
-#include "sks/wipe.h"
 
 /* What the core will hold after a step. */
 struct step {

@@ -4,13 +4,13 @@
  */
 #include <string.h>
 
+#include "base/wipe.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/login/session.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/policy.h"
 #include "hsm-sim/core/state/seen.h"
 #include "hsm-sim/core/state/time.h"
-#include "sks/wipe.h"
 
 /* The schedule's entries among the cluster record's policies. */
 enum { HOME_EVERY_S = 200, HOME_DUE_S = 201 };

@@ -4,10 +4,10 @@
 
 #include <string.h>
 
+#include "base/wipe.h"
 #include "hsm-sim/core/state/answer.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
-#include "sks/wipe.h"
 
 #define SET_SCOPED __attribute__((cleanup(smk_set_wipe))) struct smk_set
 

@@ -3,11 +3,11 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "base/crypt/key_box.h"
 #include "proto/stc/handshake.h"
 #include "proto/suite.h"
 #include "sks/clone.h"
 #include "sks/domain.h"
-#include "sks/key_box.h"
 #include "tests/lib/classical_envelope.h"
 #include "tests/lib/vectors.h"
 

@@ -2,8 +2,8 @@
 /* Encrypts data so that only the owner of a private key can open it. Backups and keyring migration
  * files use this for the part that is meant for a core (docs/internals/formats.md 10, 12). No I/O;
  * thread-safe. */
-#ifndef RINGKEEP_SKS_KEY_BOX_H
-#define RINGKEEP_SKS_KEY_BOX_H
+#ifndef RINGKEEP_BASE_CRYPT_KEY_BOX_H
+#define RINGKEEP_BASE_CRYPT_KEY_BOX_H
 
 #include "base/crypt/hybrid.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Stack buffers for keys, which are wiped on every exit from their scope. Internal to sks/. Structs
+/* Stack buffers for keys, which are wiped on every exit from their scope. Structs
  * that hold secrets have their own *_wipe functions. */
-#ifndef RINGKEEP_SKS_WIPE_H
-#define RINGKEEP_SKS_WIPE_H
+#ifndef RINGKEEP_BASE_WIPE_H
+#define RINGKEEP_BASE_WIPE_H
 
 #include "base/bytes.h"
 

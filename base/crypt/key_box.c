@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Encrypts data to a public key, using an ephemeral key, and decrypts it. */
-#include "sks/key_box.h"
+#include "base/crypt/key_box.h"
 
-#include "sks/wipe.h"
+#include "base/wipe.h"
 
 static const uint8_t used_once[12]; /* a zero IV is safe: the key is used once */
 
