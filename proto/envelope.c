@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "base/crypt/key_box.h"
+#include "base/wipe.h"
 
 #define PIN_PLAIN 545u /* command, len, new_len, PIN 255, new PIN 255, ts 32 */
 #define AT_PIN 3u
@@ -18,12 +20,6 @@ _Static_assert(AT_TS + ENVELOPE_TS == PIN_PLAIN, "PIN envelope's plain text");
 _Static_assert(32u + PIN_PLAIN + CRYPT_TAG == ENVELOPE_PIN, "PIN envelope");
 
 static const uint8_t zero_iv[12]; /* k is used once */
-
-static void wipe_key(uint8_t (*key)[32])
-{
-    bytes_wipe(*key, sizeof(*key));
-}
-#define KEY_SCOPED(name) __attribute__((cleanup(wipe_key))) uint8_t name[32]
 
 /* ---- Contexts ---- */
 
@@ -157,19 +153,16 @@ static enum err seal_pin(struct hybrid_public to,
                          const uint8_t e_private[32],
                          uint8_t *out)
 {
-    KEY_SCOPED(k);
     const struct hybrid_use b = pin_binding(context);
     uint8_t aad[AAD_MAX];
     uint8_t made[LIMIT_PIN_ENVELOPE];
-    const size_t share = hybrid_share_size(to.kem != NULL);
     uint8_t plain[PIN_PLAIN];
     if (!lengths_fit(pin->command, pin->pin_size, pin->new_pin_size)) {
         return ERR_PIN_LENGTH;
     }
-    TRY(hybrid_send(to, e_private, &b, made, k));
     encode_pin(pin, plain);
-    const enum err e = gcm_seal(k, zero_iv, binding_aad(&b, aad), bytes_of(plain, sizeof(plain)),
-                                made + share, made + share + PIN_PLAIN);
+    const enum err e =
+        key_box_seal(&b, to, e_private, binding_aad(&b, aad), bytes_of(plain, sizeof(plain)), made);
     bytes_wipe(plain, sizeof(plain));
     if (e == ERR_OK) {
         memcpy(out, made, envelope_pin_size(to.kem != NULL));
@@ -191,9 +184,7 @@ enum err envelope_pin_seal_to(struct hybrid_public to,
                               const struct envelope_pin *pin,
                               uint8_t *out)
 {
-    KEY_SCOPED(e_private);
-    TRY(crypt_random(e_private, sizeof(e_private)));
-    return seal_pin(to, context, pin, e_private, out);
+    return seal_pin(to, context, pin, NULL, out);
 }
 
 enum err envelope_pin_open_as(struct bytes envelope,
@@ -201,19 +192,15 @@ enum err envelope_pin_open_as(struct bytes envelope,
                               const uint8_t context[ENVELOPE_PIN_CONTEXT],
                               struct envelope_pin *out)
 {
-    KEY_SCOPED(k);
     const struct hybrid_use b = pin_binding(context);
     uint8_t aad[AAD_MAX];
     uint8_t copy[LIMIT_PIN_ENVELOPE];
-    const size_t share = hybrid_share_size(own.seed != NULL);
     uint8_t plain[PIN_PLAIN];
     if (envelope.size != envelope_pin_size(own.seed != NULL)) {
         return ERR_MALFORMED;
     }
     memcpy(copy, envelope.data, envelope.size);
-    TRY(hybrid_receive(own, copy, &b, k));
-    TRY(gcm_unseal(k, zero_iv, binding_aad(&b, aad), bytes_of(copy + share, PIN_PLAIN),
-                   copy + share + PIN_PLAIN, plain));
+    TRY(key_box_open(&b, own, binding_aad(&b, aad), bytes_of(copy, envelope.size), plain));
     const enum err e = decode_pin(plain, out);
     bytes_wipe(plain, sizeof(plain));
     return e;
@@ -242,7 +229,6 @@ static enum err seal_import(struct hybrid_public to,
                             const uint8_t e_private[32],
                             uint8_t *out)
 {
-    KEY_SCOPED(k);
     SECRET_SCOPED plain = { 0 };
     const struct hybrid_use b = import_binding(context);
     uint8_t aad[AAD_MAX];
@@ -258,9 +244,7 @@ static enum err seal_import(struct hybrid_public to,
         hybrid_mark(out);
         out += HYBRID_MARK;
     }
-    TRY(hybrid_send(to, e_private, &b, out, k));
-    out += hybrid_share_size(to.kem != NULL);
-    return gcm_seal(k, zero_iv, binding_aad(&b, aad), secret_bytes(&plain), out, out + plain.size);
+    return key_box_seal(&b, to, e_private, binding_aad(&b, aad), secret_bytes(&plain), out);
 }
 
 enum err envelope_import_seal_with(const uint8_t recipient_pub[32],
@@ -278,9 +262,7 @@ enum err envelope_import_seal_to(struct hybrid_public to,
                                  struct bytes material,
                                  uint8_t *out)
 {
-    KEY_SCOPED(e_private);
-    TRY(crypt_random(e_private, sizeof(e_private)));
-    return seal_import(to, context, material, e_private, out);
+    return seal_import(to, context, material, NULL, out);
 }
 
 enum err envelope_import_key_as(const uint8_t *share,

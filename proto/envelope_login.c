@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "base/wipe.h"
 #include "proto/envelope_purpose.h"
 
 #define L_LABEL "ringkeep/1/login-key"
@@ -22,12 +23,6 @@
 #define TWO_SIGNERS_FROM 3u
 
 _Static_assert(CRYPT_NONCE + REPLY_PLAIN + CRYPT_TAG == ENVELOPE_LOGIN_REPLY, "login reply");
-
-static void wipe_key(uint8_t (*key)[32])
-{
-    bytes_wipe(*key, sizeof(*key));
-}
-#define KEY_SCOPED(name) __attribute__((cleanup(wipe_key))) uint8_t name[32]
 
 static bool same_pub(const uint8_t a[32], const uint8_t b[32])
 {

@@ -33,7 +33,8 @@ enum err migration_box_seal(const struct migration_box *b,
     memcpy(plain.data + 64, b->ks, CRYPT_KEY);
     memcpy(plain.data + 96, b->pub, CRYPT_KEY);
     memcpy(plain.data + FIXED, b->record, b->record_size);
-    return key_box_seal("house", to, clear, secret_bytes(&plain), out);
+    const struct hybrid_use use = { .label = "house" };
+    return key_box_seal(&use, to, NULL, clear, secret_bytes(&plain), out);
 }
 
 enum err migration_box_open(struct bytes sealed,
@@ -48,7 +49,8 @@ enum err migration_box_open(struct bytes sealed,
     }
     const size_t size = sealed.size - around;
     TRY(secret_alloc(&plain, size));
-    TRY(key_box_open("house", own, clear, sealed, plain.data));
+    const struct hybrid_use use = { .label = "house" };
+    TRY(key_box_open(&use, own, clear, sealed, plain.data));
     memcpy(out->rows_key, plain.data, CRYPT_KEY);
     memcpy(out->record_key, plain.data + 32, CRYPT_KEY);
     memcpy(out->ks, plain.data + 64, CRYPT_KEY);

@@ -154,7 +154,8 @@ enum err recovery_box_seal(const struct recovery_box *b,
     SECRET_SCOPED plain = { 0 };
     TRY(secret_alloc(&plain, FIXED + b->membership_size + b->record_size));
     encode(b, plain.data);
-    return key_box_seal("backup", to, clear, secret_bytes(&plain), out);
+    const struct hybrid_use use = { .label = "backup" };
+    return key_box_seal(&use, to, NULL, clear, secret_bytes(&plain), out);
 }
 
 enum err recovery_box_open(struct bytes sealed,
@@ -169,6 +170,7 @@ enum err recovery_box_open(struct bytes sealed,
     }
     const size_t size = sealed.size - around;
     TRY(secret_alloc(&plain, size));
-    TRY(key_box_open("backup", own, clear, sealed, plain.data));
+    const struct hybrid_use use = { .label = "backup" };
+    TRY(key_box_open(&use, own, clear, sealed, plain.data));
     return decode(secret_bytes(&plain), out);
 }

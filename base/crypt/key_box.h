@@ -13,15 +13,17 @@ static inline size_t key_box_around(bool hybrid)
     return hybrid_share_size(hybrid) + CRYPT_TAG;
 }
 
-/* `label` names the purpose. `clear` is associated data: authenticated, but not encrypted. out
+/* `ephemeral` must be NULL, which generates a key, except in known-answer tests.
+ * `clear` is associated data: authenticated, but not encrypted. out
  * receives plain.size + key_box_around bytes. */
-enum err key_box_seal(const char *label,
+enum err key_box_seal(const struct hybrid_use *use,
                       struct hybrid_public to,
+                      const uint8_t *ephemeral,
                       struct bytes clear,
                       struct bytes plain,
                       uint8_t *out) MUST_USE;
 /* sealed.size must exceed key_box_around, and out receives the difference. ERR_BAD_TAG. */
-enum err key_box_open(const char *label,
+enum err key_box_open(const struct hybrid_use *use,
                       struct hybrid_private own,
                       struct bytes clear,
                       struct bytes sealed,

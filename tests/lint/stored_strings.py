@@ -19,7 +19,7 @@ CHARACTERS = re.compile(r"'[^'\\]'(?:,\s*'[^'\\]')+")
 NUMERIC_MAGIC = re.compile(r"#define STATE_MAGIC 0x([0-9a-f]{8})u")
 # Code that passes a label to crypt_hk, directly or through a wrapper, by path prefix.
 HK_USES = (
-    ("", r"\b(?:crypt_hk|key_box_seal|key_box_open)\([^;{]*;"),
+    ("", r"\bcrypt_hk\([^;{]*;"),
     ("sks/smk/", r"\b(?:derive|key_of)\([^;{]*;|\buse_label\[\w*\] = \{[^;]*;"),
     ("", r"\bstruct hybrid_use \w+ = \{[^;]*;"),
     ("proto/ped/quorum.c", r"\bstruct box \w+ = \{[^;]*;"),

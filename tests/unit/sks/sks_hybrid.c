@@ -53,7 +53,7 @@ Test(hybrid, envelopes_and_boxes_match_the_known_answers)
     cr_assert(bytes_equal(bytes_of(out, sizeof out), known("kem")));
     OK(envelope_pin_open_as(known("pin"), own, zeros, &pin));
     cr_assert(bytes_equal(bytes_of(pin.pin, pin.pin_size), text));
-    OK(key_box_open("backup", own, text, known("box"), out));
+    OK(key_box_open(&(struct hybrid_use){ .label = "backup" }, own, text, known("box"), out));
     cr_assert(bytes_equal(bytes_of(out, text.size), text));
     cr_assert_eq(hybrid_lead(import), LIMIT_KEM_LEAD);
     OK(envelope_import_key_as(import.data + HYBRID_MARK, own, zeros, key));
@@ -100,7 +100,8 @@ Test(hybrid, one_key_alone_opens_nothing)
     uint8_t out[8];
     for (size_t i = 0; i < 2; i++) {
         (void)gives(envelope_pin_open_as(known("pin"), halves[i], zeros, &pin), ERR_BAD_TAG);
-        (void)gives(key_box_open("backup", halves[i], bytes_of_text("a secret"), known("box"), out),
+        (void)gives(key_box_open(&(struct hybrid_use){ .label = "backup" }, halves[i],
+                                 bytes_of_text("a secret"), known("box"), out),
                     ERR_BAD_TAG);
     }
     const struct bytes stripped = bytes_of(known("pin").data + LIMIT_KEM_CIPHERTEXT, ENVELOPE_PIN);
