@@ -18,7 +18,7 @@ static void free_key(EVP_PKEY **k)
 {
     EVP_PKEY_free(*k);
 }
-#define KEY_SCOPED __attribute__((cleanup(free_key))) EVP_PKEY
+#define PKEY_SCOPED __attribute__((cleanup(free_key))) EVP_PKEY
 static void free_context(EVP_PKEY_CTX **c)
 {
     EVP_PKEY_CTX_free(*c);
@@ -110,7 +110,7 @@ bool bench_verify_ec(const struct bench_public *p,
                      size_t size)
 {
     uint8_t der[120], *end = der;
-    KEY_SCOPED *key = make_ec(p);
+    PKEY_SCOPED *key = make_ec(p);
     CONTEXT_SCOPED *ctx = key == NULL ? NULL : EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
     ECDSA_SIG *sig = ECDSA_SIG_new();
     if (ctx == NULL || sig == NULL || size != p->size - 1 ||
@@ -131,7 +131,7 @@ bool bench_verify_rsa(const struct bench_public *p,
                       const uint8_t *signature,
                       size_t size)
 {
-    KEY_SCOPED *key = make_rsa(p);
+    PKEY_SCOPED *key = make_rsa(p);
     DIGEST_SCOPED *ctx = EVP_MD_CTX_new();
     return key != NULL && ctx != NULL &&
            EVP_DigestVerifyInit_ex(ctx, NULL, "SHA256", NULL, NULL, key, NULL) == 1 &&
@@ -144,7 +144,7 @@ bool bench_verify_pure(const char *type,
                        const uint8_t *signature,
                        size_t size)
 {
-    KEY_SCOPED *key = EVP_PKEY_new_raw_public_key_ex(NULL, type, NULL, p->bytes, p->size);
+    PKEY_SCOPED *key = EVP_PKEY_new_raw_public_key_ex(NULL, type, NULL, p->bytes, p->size);
     DIGEST_SCOPED *ctx = EVP_MD_CTX_new();
     return key != NULL && ctx != NULL &&
            EVP_DigestVerifyInit_ex(ctx, NULL, NULL, NULL, NULL, key, NULL) == 1 &&
@@ -156,7 +156,7 @@ bool bench_encrypt_oaep(const struct bench_public *p,
                         uint8_t *out,
                         size_t *size)
 {
-    KEY_SCOPED *key = make_rsa(p);
+    PKEY_SCOPED *key = make_rsa(p);
     CONTEXT_SCOPED *ctx = key == NULL ? NULL : EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
     return ctx != NULL && EVP_PKEY_encrypt_init(ctx) == 1 &&
            EVP_PKEY_CTX_set_rsa_padding(ctx, RSA_PKCS1_OAEP_PADDING) == 1 &&
@@ -179,7 +179,7 @@ bool bench_ecdh_point(uint8_t point[65])
 static bool agree(const struct bench_public *p, uint8_t secret[32])
 {
     size_t size = 32;
-    KEY_SCOPED *key = make_ec(p);
+    PKEY_SCOPED *key = make_ec(p);
     CONTEXT_SCOPED *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, own, NULL);
     return key != NULL && ctx != NULL && EVP_PKEY_derive_init(ctx) == 1 &&
            EVP_PKEY_derive_set_peer(ctx, key) == 1 && EVP_PKEY_derive(ctx, secret, &size) == 1 &&

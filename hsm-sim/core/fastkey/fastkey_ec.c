@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "base/crypt/fresh.h"
+#include "base/crypt/scoped.h"
 
 enum curve { P256, P384, P521, SECP256K1, BRAINPOOL256, BRAINPOOL384, BRAINPOOL512, CURVES };
 
@@ -41,12 +42,6 @@ struct fastkey_ec {
     BN_CTX *ctx;
 };
 
-static void free_bn(BIGNUM **bn)
-{
-    BN_clear_free(*bn);
-    *bn = NULL;
-}
-#define BN_SCOPED __attribute__((cleanup(free_bn))) BIGNUM
 static void free_signature(ECDSA_SIG **s)
 {
     ECDSA_SIG_free(*s);
@@ -58,7 +53,7 @@ static void free_key(EC_KEY **k)
     EC_KEY_free(*k);
     *k = NULL;
 }
-#define KEY_SCOPED __attribute__((cleanup(free_key))) EC_KEY
+#define EC_KEY_SCOPED __attribute__((cleanup(free_key))) EC_KEY
 
 static bool template_open(struct template *t, int nid)
 {
@@ -183,7 +178,7 @@ enum err fastkey_ec_verify(struct fastkey_ec *f,
 enum err fastkey_ec_generate(struct fastkey_ec *f, unsigned curve, uint8_t *out)
 {
     enum curve c = find(curve);
-    KEY_SCOPED *key = EC_KEY_new();
+    EC_KEY_SCOPED *key = EC_KEY_new();
     size_t n;
     if (c == CURVES) {
         return ERR_CURVE;

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/crypt/fresh.h"
+#include "base/crypt/scoped.h"
 #include "hsm-sim/core/fastkey/sodium.h"
 
 enum kind { ED25519, ED448, X25519, X448, KINDS };
@@ -32,18 +33,6 @@ struct fastkey_ecx {
     struct sodium *sodium; /* NULL: not installed */
 };
 
-static void free_key(EVP_PKEY **k)
-{
-    EVP_PKEY_free(*k);
-    *k = NULL;
-}
-#define KEY_SCOPED __attribute__((cleanup(free_key))) EVP_PKEY
-static void free_ctx(EVP_PKEY_CTX **c)
-{
-    EVP_PKEY_CTX_free(*c);
-    *c = NULL;
-}
-#define CTX_SCOPED __attribute__((cleanup(free_ctx))) EVP_PKEY_CTX
 /* The context lets go of its key. */
 static void reset_md(EVP_MD_CTX **c)
 {
@@ -131,7 +120,7 @@ enum err fastkey_ecx_public(struct fastkey_ecx *f,
                             uint8_t *out)
 {
     enum kind k = find(curve);
-    KEY_SCOPED *key = NULL;
+    PKEY_SCOPED *key = NULL;
     size_t size;
     if (k == KINDS) {
         return ERR_CURVE;
@@ -149,8 +138,8 @@ enum err fastkey_ecx_public(struct fastkey_ecx *f,
 enum err fastkey_ecx_generate(struct fastkey_ecx *f, unsigned curve, uint8_t *out)
 {
     enum kind k = find(curve);
-    KEY_SCOPED *key = NULL;
-    CTX_SCOPED *ctx = NULL;
+    PKEY_SCOPED *key = NULL;
+    PKEY_CTX_SCOPED *ctx = NULL;
     size_t private_size, public_size;
     (void)f;
     if (k == KINDS) {
@@ -173,7 +162,7 @@ enum err fastkey_ecx_generate(struct fastkey_ecx *f, unsigned curve, uint8_t *ou
 enum err fastkey_ecx_check_point(struct fastkey_ecx *f, unsigned curve, struct bytes point)
 {
     enum kind k = find(curve);
-    KEY_SCOPED *key = NULL;
+    PKEY_SCOPED *key = NULL;
     if (k == KINDS) {
         return ERR_CURVE;
     }
@@ -249,7 +238,7 @@ enum err fastkey_ecx_sign(struct fastkey_ecx *f,
                           size_t *size)
 {
     enum kind k = find(curve);
-    KEY_SCOPED *key = NULL;
+    PKEY_SCOPED *key = NULL;
     size_t made;
     if (k == KINDS || kinds[k].signature_size == 0) {
         return ERR_CURVE;
@@ -280,7 +269,7 @@ enum err fastkey_ecx_verify(struct fastkey_ecx *f,
                             struct bytes signature)
 {
     enum kind k = find(curve);
-    KEY_SCOPED *key = NULL;
+    PKEY_SCOPED *key = NULL;
     if (k == KINDS || kinds[k].signature_size == 0) {
         return ERR_CURVE;
     }
@@ -295,9 +284,9 @@ enum err fastkey_ecx_derive(
     struct fastkey_ecx *f, unsigned curve, struct bytes material, struct bytes point, uint8_t *out)
 {
     enum kind k = find(curve);
-    KEY_SCOPED *key = NULL;
-    KEY_SCOPED *peer = NULL;
-    CTX_SCOPED *ctx = NULL;
+    PKEY_SCOPED *key = NULL;
+    PKEY_SCOPED *peer = NULL;
+    PKEY_CTX_SCOPED *ctx = NULL;
     size_t size;
     if (k == KINDS || kinds[k].signature_size != 0) {
         return ERR_CURVE;

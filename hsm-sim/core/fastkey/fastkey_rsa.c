@@ -12,15 +12,10 @@
 #include <string.h>
 
 #include "base/crypt/fresh.h"
+#include "base/crypt/scoped.h"
 
 #define E_SIZE 8u
 
-static void free_bn(BIGNUM **bn)
-{
-    BN_clear_free(*bn);
-    *bn = NULL;
-}
-#define BN_SCOPED __attribute__((cleanup(free_bn))) BIGNUM
 static void wipe_em(uint8_t (*em)[FASTKEY_RSA_BYTES])
 {
     bytes_wipe(*em, sizeof *em);

@@ -4,6 +4,7 @@
  * validates the complete key afterwards. */
 #include <openssl/bn.h>
 
+#include "base/crypt/scoped.h"
 #include "hsm-sim/core/fastkey/rsa_parts.h"
 
 #define E_SIZE 8u
@@ -25,12 +26,6 @@ static void parts_drop(struct parts *x)
     BN_CTX_free(x->ctx);
 }
 #define PARTS_SCOPED __attribute__((cleanup(parts_drop))) struct parts
-
-static void free_bn(BIGNUM **bn)
-{
-    BN_clear_free(*bn);
-}
-#define BN_SCOPED __attribute__((cleanup(free_bn))) BIGNUM
 
 static size_t size_of(unsigned part, size_t k)
 {

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/crypt/scoped.h"
 #include "hsm-sim/core/multibuf/multibuf.h"
 #include "hsm-sim/core/mechanism/internal.h"
 #include "hsm-sim/core/object/object.h"
@@ -19,12 +20,6 @@
 #define FIXED_MAX 8192u
 #define COUNTER_BITS 32u /* what OpenSSL's KBKDF has, first in its input */
 #define LENGTH_BITS_MAX 64u
-
-static void free_kdf(EVP_KDF_CTX **c)
-{
-    EVP_KDF_CTX_free(*c);
-}
-#define KDF_SCOPED __attribute__((cleanup(free_kdf))) EVP_KDF_CTX
 
 /* Parameters of one derivation. OpenSSL only reads what they point to. */
 struct list {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "base/crypt/scoped.h"
 #include "base/log.h"
 #include "hsm-sim/core/multibuf/internal.h"
 #include "hsm-sim/core/fastkey/rsa_parts.h"
@@ -37,12 +38,6 @@ static void put_edge(unsigned i, size_t size, uint8_t *out)
 }
 
 /* -- keys ------------------------------------------------------------------------------------ */
-
-static void free_bn(BIGNUM **bn)
-{
-    BN_free(*bn);
-}
-#define BN_SCOPED __attribute__((cleanup(free_bn))) BIGNUM
 
 /* Primes so little below a power of two, the less first or the greater. */
 static bool make_rsa(unsigned which, unsigned turned, uint8_t *material)

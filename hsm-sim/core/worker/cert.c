@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "base/crypt/scoped.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/key/template.h"
@@ -25,14 +26,6 @@
 #define P256_SCALAR 32u
 #define P256_POINT 65u
 
-static void free_pkey(EVP_PKEY **p)
-{
-    EVP_PKEY_free(*p);
-}
-static void free_x509(X509 **x)
-{
-    X509_free(*x);
-}
 static void free_ring(struct seal_ring *r)
 {
     seal_ring_drop(r);
@@ -49,22 +42,10 @@ static void free_params(OSSL_PARAM **p)
 {
     OSSL_PARAM_free(*p); /* wipes what came from a secure BIGNUM */
 }
-static void free_pkey_ctx(EVP_PKEY_CTX **c)
-{
-    EVP_PKEY_CTX_free(*c);
-}
-static void free_bn(BIGNUM **n)
-{
-    BN_clear_free(*n);
-}
-#define PKEY_SCOPED __attribute__((cleanup(free_pkey))) EVP_PKEY
-#define X509_SCOPED __attribute__((cleanup(free_x509))) X509
 #define RING_SCOPED __attribute__((cleanup(free_ring))) struct seal_ring
 #define NAMES_SCOPED __attribute__((cleanup(free_names))) GENERAL_NAMES
 #define BUILD_SCOPED __attribute__((cleanup(free_build))) OSSL_PARAM_BLD
 #define PARAMS_SCOPED __attribute__((cleanup(free_params))) OSSL_PARAM
-#define PKEY_CTX_SCOPED __attribute__((cleanup(free_pkey_ctx))) EVP_PKEY_CTX
-#define BN_SCOPED __attribute__((cleanup(free_bn))) BIGNUM
 
 /* -- keys ------------------------------------------------------------------------------ */
 
@@ -312,7 +293,7 @@ enum err worker_ca_create(struct worker *w, const struct core_request *r, struct
 {
     const struct bytes label = r->section[CORE_IN(CA_CREATE, cluster_label)];
     PKEY_SCOPED *key = NULL;
-    X509_SCOPED *x = X509_new();
+    CERT_SCOPED *x = X509_new();
     if (r->number != 0 || !printable(label, NAME_CHARACTERS)) {
         return ERR_ATTRIBUTE;
     }
@@ -408,7 +389,7 @@ static enum err parse_spki(struct bytes der, EVP_PKEY **out)
 static enum err parse_ca(struct bytes der, EVP_PKEY *key, X509 **out)
 {
     const uint8_t *at = der.data;
-    X509_SCOPED *x = der.size > 0 ? d2i_X509(NULL, &at, (long)der.size) : NULL;
+    CERT_SCOPED *x = der.size > 0 ? d2i_X509(NULL, &at, (long)der.size) : NULL;
     if (x == NULL || at != der.data + der.size || EVP_PKEY_eq(X509_get0_pubkey(x), key) != 1) {
         return ERR_DATA_INVALID;
     }
@@ -424,7 +405,7 @@ static enum err parse_old(struct bytes der, EVP_PKEY *ca_key, uint64_t now_s, X5
 {
     const uint8_t *at = der.data;
     time_t now = (time_t)now_s;
-    X509_SCOPED *x = d2i_X509(NULL, &at, (long)der.size);
+    CERT_SCOPED *x = d2i_X509(NULL, &at, (long)der.size);
     if (x == NULL || at != der.data + der.size) {
         return ERR_DATA_INVALID;
     }
@@ -443,7 +424,7 @@ static enum err parse_old(struct bytes der, EVP_PKEY *ca_key, uint64_t now_s, X5
 static enum err find_issuer(struct bytes der, const struct lineage *lineage, EVP_PKEY **out)
 {
     const uint8_t *at = der.data;
-    X509_SCOPED *x = der.size > 0 ? d2i_X509(NULL, &at, (long)der.size) : NULL;
+    CERT_SCOPED *x = der.size > 0 ? d2i_X509(NULL, &at, (long)der.size) : NULL;
     *out = x != NULL ? X509_get_pubkey(x) : NULL;
     return der.size == 0 || is_among_newest(lineage, 1 + LIMIT_CA_EARLIER, *out) ? ERR_OK
                                                                                  : ERR_REFUSED;
@@ -453,7 +434,7 @@ static enum err find_issuer(struct bytes der, const struct lineage *lineage, EVP
 static enum err set_owner(struct worker *w, const struct core_request *r, EVP_PKEY *ca_key, X509 *x)
 {
     PKEY_SCOPED *key = NULL;
-    X509_SCOPED *old = NULL;
+    CERT_SCOPED *old = NULL;
     if (r->section[CORE_IN(ISSUE, certificate)].size == 0) {
         TRY(parse_spki(r->section[CORE_IN(ISSUE, spki)], &key));
         return add_name(X509_get_subject_name(x), "CN", r->section[CORE_IN(ISSUE, name)]) &&
@@ -473,7 +454,7 @@ static enum err set_owner(struct worker *w, const struct core_request *r, EVP_PK
 static enum err redate_ca(struct worker *w, const struct core_request *r, struct answer *a)
 {
     PKEY_SCOPED *key = NULL;
-    X509_SCOPED *ca = NULL;
+    CERT_SCOPED *ca = NULL;
     time_t now = (time_t)clock_wall_s(w->clock);
     struct lineage lineage;
     TRY(open_ca_key(w, r, KEYMGR_SYS_SERVER, &lineage, &key));
@@ -500,8 +481,8 @@ enum err worker_issue(struct worker *w, const struct core_request *r, struct ans
     PKEY_SCOPED *ca_key = NULL;
     PKEY_SCOPED *issuer = NULL;
     struct lineage lineage;
-    X509_SCOPED *ca = NULL;
-    X509_SCOPED *x = X509_new();
+    CERT_SCOPED *ca = NULL;
+    CERT_SCOPED *x = X509_new();
     const bool renews = r->section[CORE_IN(ISSUE, certificate)].size > 0;
     if (renews && r->number == KEYMGR_SYS_CA) {
         return redate_ca(w, r, a);
@@ -562,8 +543,8 @@ enum err worker_ca_replace(struct worker *w, const struct core_request *r, struc
 {
     PKEY_SCOPED *old_key = NULL;
     PKEY_SCOPED *key = NULL;
-    X509_SCOPED *old = NULL;
-    X509_SCOPED *x = X509_new();
+    CERT_SCOPED *old = NULL;
+    CERT_SCOPED *x = X509_new();
     struct lineage lineage;
     bool overlap = false;
     TRY(open_ca_key(w, r, KEYMGR_SYS_SERVER, &lineage, &old_key));
