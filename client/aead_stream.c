@@ -8,6 +8,7 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
 #include "client.pb-c.h"
+#include "base/crypt/digest_chain.h"
 #include "client/base/pb.h"
 #include "client/chains.h"
 #include "client/stream.h"
@@ -74,26 +75,18 @@ static void divide(struct stream *x, unsigned most)
     }
 }
 
-static void extend_digest(uint8_t digest[DIGEST_SIZE], struct bytes more)
-{
-    const struct bytes both[] = { bytes_of(digest, DIGEST_SIZE), more };
-    uint8_t next[DIGEST_SIZE];
-    digest_sha256(both, 2, next);
-    memcpy(digest, next, sizeof next);
-}
-
 /* What the core compares before it gives the tag. */
 static void digest_chunks(const struct stream *x, uint8_t out[DIGEST_SIZE])
 {
     for (unsigned i = 0; i < x->count; i++) {
         uint8_t digest[DIGEST_SIZE] = { 0 };
         for (size_t at = x->segment[i].done; at < x->segment[i].end; at += chunk_size(x)) {
-            extend_digest(digest, chunk_at(x, at));
+            digest_extend(digest, chunk_at(x, at));
         }
         if (i == 0) {
             memcpy(out, digest, sizeof digest);
         } else {
-            extend_digest(out, bytes_of(digest, sizeof digest));
+            digest_extend(out, bytes_of(digest, sizeof digest));
         }
     }
 }

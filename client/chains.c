@@ -43,13 +43,8 @@ static enum err begin_next(struct run *r, unsigned i)
 
 static enum err step(struct chain *x)
 {
-    client_waiter_check(&x->call.waiter);
-    x->call.wake_ms = x->call.deadline_ms;
-    const enum err e = client_call_step(&x->call);
+    const enum err e = client_call_poll(&x->call);
     x->in_flight = e == CLIENT_WAITS;
-    if (!x->in_flight) {
-        client_waiter_check(&x->call.waiter); /* the end of a connection may have notified it */
-    }
     return e;
 }
 

@@ -202,12 +202,8 @@ int ringkeep_queue_derive(struct ringkeep_queue *q,
 
 static void step(struct ringkeep_queue *q, struct place *p)
 {
-    client_waiter_check(&p->call.waiter);
-    p->call.wake_ms = p->call.deadline_ms;
-    p->error = client_call_step(&p->call);
+    p->error = client_call_poll(&p->call);
     if (p->error != CLIENT_WAITS) {
-        client_waiter_check(
-            &p->call.waiter); /* the end of a connection may have told it meanwhile */
         p->begun = false;
         put(&q->ended, p);
     }

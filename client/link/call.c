@@ -332,6 +332,17 @@ enum err client_call_step(struct client_call *call)
     }
 }
 
+enum err client_call_poll(struct client_call *call)
+{
+    client_waiter_check(&call->waiter);
+    call->wake_ms = call->deadline_ms;
+    const enum err e = client_call_step(call);
+    if (e != CLIENT_WAITS) {
+        client_waiter_check(&call->waiter); /* a closing connection may have notified it */
+    }
+    return e;
+}
+
 void client_call_begin(struct client_call *call,
                        struct ringkeep_client *c,
                        struct client_request *r)

@@ -134,6 +134,9 @@ void client_call_begin(struct client_call *call,
                        struct client_request *r);
 /* CLIENT_WAITS, or how the call ended. */
 enum err client_call_step(struct client_call *call) MUST_USE;
+/* One step for a caller that drives many calls. Also resets the timer and consumes notifications.
+ */
+enum err client_call_poll(struct client_call *call) MUST_USE;
 void client_call_cancel(struct client_call *call);
 /* Starts background work that no call should wait for: probing a member that is down, and opening a
  * spare connection. */

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "base/crypt/digest_chain.h"
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "sks/continuation.h"
@@ -150,18 +151,10 @@ static enum err begin(const struct step *x, struct bytes digest, struct state *s
 
 /* -- chunks -- */
 
-static void extend_digest(struct state *s, struct bytes more)
-{
-    const struct bytes both[] = { bytes_of(s->so_far, sizeof s->so_far), more };
-    uint8_t next[DIGEST_SIZE];
-    digest_sha256(both, 2, next);
-    memcpy(s->so_far, next, sizeof next);
-}
-
 static enum err encrypt_chunk(struct step *x, struct state *s)
 {
     if (commits(x, s)) {
-        extend_digest(s, x->call.data);
+        digest_extend(s->so_far, x->call.data);
     }
     return x->mode->chunk(x->mech, &x->call, &s->whole);
 }
@@ -267,7 +260,7 @@ static enum err join_next(const struct step *x, struct bytes sealed, struct stat
         next.start != s->whole.done || next.whole.done != next.end) {
         return ERR_CONTINUATION;
     }
-    extend_digest(s, bytes_of(next.so_far, sizeof next.so_far));
+    digest_extend(s->so_far, bytes_of(next.so_far, sizeof next.so_far));
     return mech_gcm_stream_join(x->mech, &x->call, &s->whole, &next.whole);
 }
 
