@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/parse.h"
 #include "base/syserr.h"
 
 static void on_consensus(uv_timer_t *timer)
@@ -44,8 +45,8 @@ enum err heartbeat_start(struct heartbeat *h, uv_loop_t *serving, uv_loop_t *con
     if (given == NULL) {
         return ERR_OK;
     }
-    const unsigned long fd = strtoul(given, &end, 10);
-    const unsigned long every_ms = *end == ':' ? strtoul(end + 1, &end, 10) : 0;
+    const unsigned long fd = decimal_prefix(given, &end);
+    const unsigned long every_ms = *end == ':' ? decimal_prefix(end + 1, &end) : 0;
     if (fd > INT_MAX || every_ms < 2 || *end != '\0') {
         return ERR_CONFIG;
     }

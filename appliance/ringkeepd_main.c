@@ -41,6 +41,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/crypt/x509.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 
 #define EXIT_CONFIG 2
@@ -173,9 +174,8 @@ static void on_hangup(uv_signal_t *handle, int number)
 
 static bool parse_number(const char *text, unsigned *out)
 {
-    char *end = NULL;
-    const unsigned long n = strtoul(text, &end, 10);
-    if (*text < '0' || *text > '9' || *end != '\0' || n < 1 || n > LIMIT_WORKERS) {
+    const unsigned long n = decimal_or(text, LIMIT_WORKERS, 0);
+    if (n == 0) {
         return false;
     }
     *out = (unsigned)n;

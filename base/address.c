@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/parse.h"
 
 #define DIGITS "0123456789"
 /* Container engines allow the underscore in service names. */
@@ -19,12 +20,11 @@ enum err address_split(const char *text, char *host, size_t host_size, unsigned 
     const char *colon = strrchr(text, ':');
     const char *begin = text;
     const char *end = colon;
-    if (colon == NULL || colon == text || colon[1] < '0' || colon[1] > '9') {
+    if (colon == NULL || colon == text) {
         return ERR_CONFIG;
     }
-    char *rest = NULL;
-    const unsigned long number = strtoul(colon + 1, &rest, 10);
-    if (*rest != '\0' || number == 0 || number > 65535) {
+    const unsigned long number = decimal_or(colon + 1, 65535, 0);
+    if (number == 0) {
         return ERR_CONFIG;
     }
     if (*begin == '[' && end[-1] == ']') {

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/parse.h"
 #include "base/text.h"
 
 #define FILE_MAX_SIZE 1048576u
@@ -86,13 +87,7 @@ static const char *current_section(const char *name)
 static enum err set_number(struct reader *r, const struct config_key *k, const char *value)
 {
     uint64_t number = 0;
-    bool good = true;
-    for (const char *at = value; *at != '\0' && good; at++) {
-        const unsigned digit = (unsigned)(*at - '0');
-        good = *at >= '0' && *at <= '9' && number <= (UINT64_MAX - digit) / 10;
-        number = number * 10 + (good ? digit : 0);
-    }
-    if (!good || number < k->minimum || number > k->maximum) {
+    if (!decimal_parse(value, k->maximum, &number) || number < k->minimum) {
         return refuse(r, "%s must be a number from %llu to %llu, not '%s'", k->key,
                       (unsigned long long)k->minimum, (unsigned long long)k->maximum, value);
     }
@@ -183,13 +178,11 @@ static const char *plain_value(const struct reader *r, char *value)
 
 static enum err read_pair(struct reader *r, char *text)
 {
-    char *equals = strchr(text, '=');
-    if (equals == NULL) {
+    char *key = NULL, *raw = NULL;
+    if (!setting_split(text, &key, &raw)) {
         return refuse(r, "expected a section or 'key = value'");
     }
-    *equals = '\0';
-    const char *key = text_trim(text);
-    const char *value = plain_value(r, text_trim(equals + 1));
+    const char *value = plain_value(r, raw);
     if (*key == '\0') {
         return refuse(r, "a value without a key");
     }

@@ -16,6 +16,7 @@
 
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 
 #define TEXT (sizeof(struct tpm_index) + 1)
@@ -33,7 +34,7 @@ bool tpm_pcrs_valid(const char *text)
     for (unsigned count = 0; count < 8; count++) {
         const size_t digits = strspn(text, "0123456789");
         if (digits == 0 || digits > 2 || (digits == 2 && text[0] == '0') ||
-            strtoul(text, NULL, 10) > 23) {
+            decimal_prefix(text, NULL) > 23) {
             return false;
         }
         if (text[digits] != ',') {
@@ -212,7 +213,7 @@ enum err tpm_binding(const struct tpm_index *t, enum tpm_binding *out)
     *out = TPM_UNMEASURED;
     for (const char *at = t->pcrs; *at != '\0' && *out != TPM_NO_BANK; at += strspn(at, ",")) {
         enum tpm_binding one = TPM_NO_BANK;
-        TRY(binding_of_pcr(t, (unsigned)strtoul(at, NULL, 10), &one));
+        TRY(binding_of_pcr(t, (unsigned)decimal_prefix(at, NULL), &one));
         *out = one == TPM_UNMEASURED ? *out : one;
         at += strcspn(at, ",");
     }

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/crypt/crypt.h"
 #include "base/log.h"
+#include "base/parse.h"
 #include "gateway/auth/auth.h"
 #include "gateway/kmip/kmip.h"
 #include "gateway/kmip/unreadable.h"

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/parse.h"
 #include "base/syserr.h"
 #include "raft-glue/workarounds/manifest.h"
 #include "raft-glue/workarounds/payload.h"
@@ -97,7 +98,7 @@ static bool read_number(const char **at, char end, uint64_t *out)
     if (**at < '0' || **at > '9') {
         return false;
     }
-    *out = strtoull(*at, &stop, 10);
+    *out = decimal_prefix(*at, &stop);
     const bool good = *stop == end;
     *at = good && end != '\0' ? stop + 1 : stop;
     return good;

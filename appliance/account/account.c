@@ -14,6 +14,7 @@
 #include "appliance/command/request.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
+#include "base/parse.h"
 #include "base/random.h"
 #include "keyring/store/query.h"
 
@@ -272,14 +273,12 @@ static void put_token(struct admin_request *r)
 void admin_account_add_token(struct admin_request *r)
 {
     const char *text = admin_argument(r, "days");
-    char *end = NULL;
-    const unsigned long days = text == NULL ? DAYS : strtoul(text, &end, 10);
+    const unsigned long days = text == NULL ? DAYS : decimal_or(text, DAYS_MOST, 0);
     struct proof *p = admin_state(r, sizeof *p, NULL);
     if (p == NULL || !is_name(r, "account")) {
         return;
     }
-    if (days == 0 || days > DAYS_MOST ||
-        (text != NULL && (*text < '0' || *text > '9' || *end != '\0'))) {
+    if (days == 0) {
         admin_fail(r, ERR_USAGE, "days must be a number from 1 to 3650");
         return;
     }

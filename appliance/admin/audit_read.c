@@ -11,6 +11,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/periodic/audit_query.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 #include "proto/audit/audit.h"
 #include "sks/blob.h"
@@ -163,7 +164,7 @@ static void read_chunk(struct admin_request *r)
     const char *offset = admin_argument(r, "offset");
     q.file = (char *)(uintptr_t)admin_argument(r, "file"); /* packing does not write */
     q.has_offset = 1;
-    q.offset = offset == NULL ? 0 : strtoull(offset, NULL, 10);
+    q.offset = offset == NULL ? 0 : decimal_prefix(offset, NULL);
     audit_query_send(r->a, address_of(r->state), &q, on_chunk, r);
 }
 

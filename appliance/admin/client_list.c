@@ -9,6 +9,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "base/crypt/x509.h"
+#include "base/parse.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -140,13 +141,12 @@ static void begin_walk(struct admin_request *r)
 void admin_client_list(struct admin_request *r)
 {
     const char *text = admin_argument(r, "ending");
-    char *end = NULL;
-    const unsigned long days = text == NULL ? 0 : strtoul(text, &end, 10);
+    const unsigned long days = text == NULL ? 0 : decimal_or(text, 36500, 0);
     struct walk *w = admin_state(r, sizeof *w, NULL);
     if (w == NULL) {
         return;
     }
-    if (text != NULL && (*text < '0' || *text > '9' || *end != '\0' || days == 0 || days > 36500)) {
+    if (text != NULL && days == 0) {
         admin_fail(r, ERR_USAGE, "ending must be a number of days, such as 30");
         return;
     }

@@ -9,6 +9,7 @@
 #include "appliance/command/preview.h"
 #include "appliance/command/record_edit.h"
 #include "base/crypt/base64.h"
+#include "base/parse.h"
 #include "keyring/store/rollover.h"
 #include "proto/account.h"
 #include "proto/approval.h"
@@ -209,7 +210,6 @@ static const char *parse_quorum(const struct admin_request *r, struct approval_r
     const char *life = admin_argument(r, "for");
     uint8_t encoded[LIMIT_APPROVAL_RULE];
     struct approval_rule checked;
-    char *end = NULL;
     while (at != NULL) {
         const size_t size = strcspn(at, ",");
         if (rule->count == LIMIT_APPROVERS ||
@@ -219,8 +219,8 @@ static const char *parse_quorum(const struct admin_request *r, struct approval_r
         }
         at = at[size] == ',' ? at + size + 1 : NULL;
     }
-    const unsigned long number = strtoul(need != NULL ? need : "", &end, 10);
-    if (number == 0 || number > rule->count || *end != '\0') {
+    const unsigned long number = decimal_lenient_or(need != NULL ? need : "", rule->count, 0);
+    if (number == 0) {
         return "the number of approvals must be between 1 and the number of approvers";
     }
     rule->need = (uint8_t)number;

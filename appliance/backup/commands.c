@@ -14,6 +14,7 @@
 #include "appliance/command/preview.h"
 #include "appliance/command/request.h"
 #include "appliance/backup/internal.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 #include "keyring/store/rows.h"
 
@@ -34,9 +35,7 @@ static bool is_there(struct admin_request *r)
 static uint64_t number_of(const struct admin_request *r, const char *name)
 {
     const char *text = admin_argument(r, name);
-    char *end = NULL;
-    const uint64_t n = text == NULL ? 0 : strtoull(text, &end, 10);
-    return text == NULL || *text < '0' || *text > '9' || *end != '\0' ? UINT64_MAX : n;
+    return text == NULL ? UINT64_MAX : decimal_or(text, UINT64_MAX, UINT64_MAX);
 }
 
 /* -- backup key --------------------------------------------------------------------------- */

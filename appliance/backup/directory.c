@@ -15,6 +15,7 @@
 
 #include "appliance/limits.h"
 #include "base/file.h"
+#include "base/parse.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -236,11 +237,11 @@ static bool read_drill(const char *path, struct backups_known *out)
         return false;
     }
     char *rest = fgets(line, sizeof line, f);
-    out->drill_s = rest == NULL ? 0 : strtoull(line, &rest, 10);
+    out->drill_s = rest == NULL ? 0 : decimal_prefix(line, &rest);
     out->drill_succeeded = rest != NULL && strcmp(rest, " 1\n") == 0;
     rest = fgets(line, sizeof line, f);
-    out->drill_opened = rest == NULL ? 0 : strtoull(line, &rest, 10);
-    out->drill_objects = rest == NULL ? 0 : strtoull(rest, NULL, 10);
+    out->drill_opened = rest == NULL ? 0 : decimal_prefix(line, &rest);
+    out->drill_objects = rest == NULL ? 0 : decimal_prefix(rest, NULL);
     (void)fclose(f);
     return true;
 }

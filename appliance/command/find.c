@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/crypt/x509.h"
+#include "base/parse.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 
@@ -150,18 +151,8 @@ void admin_find_rows(struct admin_request *r, admin_walk walk)
 
 uint64_t admin_find_duration_s(const char *text, uint64_t most_s)
 {
-    static const struct {
-        char unit;
-        unsigned seconds;
-    } units[] = { { 'm', 60 }, { 'h', 3600 }, { 'd', 86400 } };
-    char *end = NULL;
-    const unsigned long count = *text >= '0' && *text <= '9' ? strtoul(text, &end, 10) : 0;
-    for (size_t i = 0; i < sizeof units / sizeof units[0] && count > 0; i++) {
-        if (*end == units[i].unit && end[1] == '\0' && count <= most_s / units[i].seconds) {
-            return (uint64_t)count * units[i].seconds;
-        }
-    }
-    return 0;
+    uint64_t seconds = 0;
+    return duration_parse_simple(text, "mhd", &seconds) && seconds <= most_s ? seconds : 0;
 }
 
 bool admin_find_resets(const struct core_reply *policies)

@@ -10,6 +10,7 @@
 #include "appliance/command/request.h"
 #include "appliance/task/core_port.h"
 #include "base/log.h"
+#include "base/parse.h"
 #include "proto/answer.h"
 #include "proto/audit/audit.h"
 #include "proto/policy.h"
@@ -215,7 +216,7 @@ static bool is_covered(const struct admin_request *r)
     const char *offset = admin_argument(r, "offset");
     return strcmp(r->row->command, "audit note") == 0 ||
            (strcmp(r->row->command, "backup put") == 0 && offset != NULL &&
-            strtoull(offset, NULL, 10) != 0);
+            decimal_prefix(offset, NULL) != 0);
 }
 
 static void on_admitted(void *arg, enum err e, const struct core_reply *reply)

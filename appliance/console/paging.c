@@ -2,6 +2,7 @@
 /* Selects one page of a list. */
 #include "appliance/console/paging.h"
 #include "appliance/limits.h"
+#include "base/parse.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,7 +40,7 @@ static enum err take_number(json_t *in, const char *name, size_t most, size_t *o
 {
     char text[8] = "";
     TRY(take_text(in, name, text, sizeof text));
-    *out = text[0] == '\0' ? *out : strtoul(text, NULL, 10);
+    *out = text[0] == '\0' ? *out : decimal_prefix(text, NULL);
     return text[strspn(text, DIGITS)] == '\0' && *out <= most ? ERR_OK : ERR_USAGE;
 }
 

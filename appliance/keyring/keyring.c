@@ -11,6 +11,7 @@
 #include "appliance/state/catalogue.h"
 #include "appliance/state/new_record.h"
 #include "appliance/state/attempts.h"
+#include "base/parse.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
 #include "proto/policy.h"
@@ -468,7 +469,7 @@ void admin_objects(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     struct page page = { r, 0 };
     const char *after = admin_argument(r, "after"); /* handle of the last row shown */
-    const uint64_t from = after == NULL ? 0 : strtoull(after, NULL, 10);
+    const uint64_t from = after == NULL ? 0 : decimal_prefix(after, NULL);
     if (!admin_view(r, &view, NULL)) {
         return;
     }

@@ -15,6 +15,7 @@
 #include "appliance/state/attempts.h"
 #include "appliance/monitoring/internal.h"
 #include "base/crypt/x509.h"
+#include "base/parse.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -163,7 +164,7 @@ static uint64_t memory(void)
     const ssize_t size = read(fd, text, sizeof text - 1);
     (void)close(fd);
     const char *second = size > 0 ? strchr(text, ' ') : NULL;
-    return second == NULL ? 0 : strtoull(second, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE);
+    return second == NULL ? 0 : decimal_prefix(second, NULL) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
 static double seconds(struct timeval t)

@@ -9,6 +9,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/keyring/keyring.h"
 #include "appliance/command/record_edit.h"
+#include "base/parse.h"
 #include "proto/policy.h"
 
 #include <command.pb-c.h>
@@ -27,7 +28,7 @@ struct partition {
 static bool read_number(const char *text, const char *units, uint64_t most, uint64_t *out)
 {
     char *end = NULL;
-    *out = strtoull(text, &end, 10);
+    *out = decimal_prefix(text, &end);
     const char *unit = *end == '\0' ? NULL : strchr(units, toupper((unsigned char)*end));
     if (isdigit((unsigned char)text[0]) == 0 || *out > most) {
         return false;

@@ -14,6 +14,7 @@
 
 #include "appliance/periodic/export.h"
 #include "base/file.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 
 #define ENDING ".log"
@@ -153,7 +154,7 @@ enum match {
 static enum match open_match(struct export_file *f, const struct audit_status *core)
 {
     struct stat st;
-    f->begins = strtoull(strrchr(f->path, '-') + 1, NULL, 10);
+    f->begins = decimal_prefix(strrchr(f->path, '-') + 1, NULL);
     if (lstat(f->path, &st) != 0 || !S_ISREG(st.st_mode)) {
         return MATCH_NONE;
     }

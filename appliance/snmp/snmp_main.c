@@ -11,6 +11,7 @@
 #include "appliance/snmp/snmp.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 
 #define EXIT_USAGE 2
@@ -60,9 +61,7 @@ static bool parse(int argc, char **argv, struct options *o)
 /* 0: no number of seconds that may be. */
 static unsigned seconds(const char *text)
 {
-    char *end = NULL;
-    const unsigned long n = strtoul(text, &end, 10);
-    return *text >= '0' && *text <= '9' && *end == '\0' && n <= EVERY_MOST_S ? (unsigned)n : 0;
+    return (unsigned)decimal_or(text, EVERY_MOST_S, 0);
 }
 
 static void on_alert(const struct snmp_alert *a)

@@ -2,6 +2,7 @@
 /* Parses the daemon's list of SSH users and converts it to passwd(5) lines. No I/O. */
 #include "appliance/ssh/ssh_users.h"
 #include "appliance/limits.h"
+#include "base/parse.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,7 +32,7 @@ static bool take_number(const char *text, unsigned limit, unsigned *out)
     if (size == 0 || size > 9 || strspn(text, "0123456789") != size) {
         return false;
     }
-    *out = (unsigned)strtoul(text, NULL, 10);
+    *out = (unsigned)decimal_prefix(text, NULL);
     return *out < limit;
 }
 

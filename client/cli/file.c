@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/parse.h"
 #include "base/text.h"
 #include "client/cli/internal.h"
 
@@ -75,7 +76,7 @@ static int descriptor_of(const char *path)
         }
         if (strcmp(directory, own) == 0) {
             return name[0] != '\0' && name[strspn(name, "0123456789")] == '\0'
-                       ? (int)strtol(name, NULL, 10)
+                       ? (int)decimal_prefix(name, NULL)
                        : -1;
         }
         const ssize_t n = readlink(at, next, sizeof(next) - 1);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "client/cli/help.h"
 
 enum {
@@ -103,9 +104,8 @@ static enum err add_source(struct cli *s, const struct table *t, unsigned which,
     if (which % 2 == 0) {
         source->file = value;
     } else {
-        char *end = NULL;
-        const long fd = strtol(value, &end, 10);
-        if (*value == '\0' || *end != '\0' || fd < 0 || fd > 65535) {
+        const uint64_t fd = decimal_lenient_or(value, 65535, UINT64_MAX);
+        if (fd == UINT64_MAX) {
             return cli_error(s, ERR_USAGE, "--%s: '%s' is not a file descriptor", t->name[which],
                              value);
         }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/file.h"
+#include "base/parse.h"
 #include "base/text.h"
 #include "client/base/limits.h"
 
@@ -61,18 +62,18 @@ static const char *parse_line(char *line, const char *value[KINDS])
     if (line[0] == '\0' || line[0] == '#') {
         return NULL;
     }
-    const char *name = text_trim(strsep(&line, "="));
-    const struct secret_kind *kind = secret_kind_of(name);
-    if (line == NULL || kind == NULL) {
+    char *name = NULL, *secret = NULL;
+    const struct secret_kind *kind =
+        setting_split(line, &name, &secret) ? secret_kind_of(name) : NULL;
+    if (kind == NULL) {
         return "expected NAME = VALUE, where NAME is so, po, co, domain or auditor";
     }
     if (value[kind - kinds] != NULL) {
         return "an earlier line has the same name; remove one of them";
     }
-    line = text_trim(line);
-    value[kind - kinds] = line;
-    return line[0] == '\0' || strlen(line) > LIMIT_PASSWORD ? "the value is empty or too long"
-                                                            : NULL;
+    value[kind - kinds] = secret;
+    return secret[0] == '\0' || strlen(secret) > LIMIT_PASSWORD ? "the value is empty or too long"
+                                                                : NULL;
 }
 
 enum err secrets_file_get(struct cli *s, const char *purpose, struct cli_password *out)

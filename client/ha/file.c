@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/file.h"
+#include "base/parse.h"
 #include "base/text.h"
 #include "client/base/text.h"
 #include "client/base/limits.h"
@@ -61,7 +62,7 @@ static const char *read_section(char *line, struct ha_file *f, struct ha_definit
 {
     char *label = NULL;
     line[strlen(line) - 1] = '\0';
-    const unsigned long number = strtoul(line + 1, &label, 10);
+    const unsigned long number = decimal_prefix(line + 1, &label);
     if (number >= LIMIT_HA_GROUPS || *label++ != ' ' || !ha_label_is_valid(label)) {
         return "expected [NUMBER LABEL] with a number from 0 to 15";
     }
@@ -75,13 +76,12 @@ static const char *read_section(char *line, struct ha_file *f, struct ha_definit
     return NULL;
 }
 
-static const char *read_setting(char *value, struct ha_file *f, struct ha_definition *d)
+static const char *read_setting(char *line, struct ha_file *f, struct ha_definition *d)
 {
-    const char *name = text_trim(strsep(&value, "="));
-    if (value == NULL) {
+    char *name = NULL, *value = NULL;
+    if (!setting_split(line, &name, &value)) {
         return "expected NAME = VALUE";
     }
-    value = text_trim(value);
     if (d == NULL) {
         return strcmp(name, "only") == 0 ? read_flag(value, &f->only)
                                          : "expected a group's section";

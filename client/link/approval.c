@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/parse.h"
 #include "client/base/text.h"
 #include "proto/frame.h"
 
@@ -33,7 +34,7 @@ bool client_approval_wait(uint64_t *waited_s)
     if (wanted == NULL || wanted[0] == '\0') {
         return false;
     }
-    const uint64_t most_s = least(strtoull(wanted, &end, 10), LIMIT_APPROVAL_S);
+    const uint64_t most_s = least(decimal_prefix(wanted, &end), LIMIT_APPROVAL_S);
     if (*end != '\0' || wanted[0] == '-') {
         (void)fprintf(stderr, "ringkeep: RINGKEEP_APPROVAL_WAIT must be a number of seconds\n");
         return false;

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 
 #include "base/address.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 #include "cluster/limits.h"
 #include "cluster/link/lookup.h"
@@ -519,12 +520,11 @@ enum err link_parse_address(const char *address, struct sockaddr_storage *out)
 {
     char host[LIMIT_ADDRESS];
     const char *colon = strrchr(address, ':');
-    char *end = NULL;
     if (colon == NULL || colon == address || (size_t)(colon - address) >= sizeof host) {
         return ERR_CONFIG;
     }
-    const unsigned long port = strtoul(colon + 1, &end, 10);
-    if (port == 0 || port > 65535 || end == colon + 1 || *end != '\0') {
+    const unsigned long port = decimal_lenient_or(colon + 1, 65535, 0);
+    if (port == 0) {
         return ERR_CONFIG;
     }
     const bool six = address[0] == '[' && colon[-1] == ']';

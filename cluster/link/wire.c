@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 #include "cluster/limits.h"
 #include "cluster/link/link.h"
@@ -106,7 +107,7 @@ enum err wire_next_port(const char *address, char out[LIMIT_ADDRESS])
     if (colon == NULL) {
         return ERR_CONFIG;
     }
-    const unsigned long port = strtoul(colon + 1, NULL, 10);
+    const unsigned long port = decimal_prefix(colon + 1, NULL);
     const int n =
         snprintf(out, LIMIT_ADDRESS, "%.*s:%lu", (int)(colon - address), address, port + 1);
     return port > 0 && port < 65535 && n > 0 && n < (int)LIMIT_ADDRESS ? ERR_OK : ERR_CONFIG;

@@ -10,6 +10,7 @@
 
 #include "base/file.h"
 #include "base/log.h"
+#include "base/parse.h"
 #include "cluster/limits.h"
 #include "cluster/log/internal.h"
 
@@ -38,7 +39,7 @@ void contact_open(struct cluster *c)
     path_of(c, "confirmed", path);
     FILE *f = fopen(path, "re");
     if (f != NULL && fgets(text, sizeof text, f) != NULL) {
-        c->log->contact.wall_s = strtoull(text, NULL, 10);
+        c->log->contact.wall_s = decimal_prefix(text, NULL);
     }
     if (f != NULL) {
         (void)fclose(f);

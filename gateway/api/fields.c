@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/crypt/base64.h"
+#include "base/parse.h"
 #include "gateway/limits.h"
 
 #define EVERY_BYTE(value) (0x0101010101010101ull * (value))
@@ -224,7 +225,7 @@ bool fields_next(struct bytes *array, struct fields *out)
 bool number_parse(const char *text, uint32_t *out)
 {
     const size_t digits = strspn(text, "0123456789");
-    const unsigned long long number = strtoull(text, NULL, 10);
+    const unsigned long long number = decimal_prefix(text, NULL);
     *out = (uint32_t)number;
     return digits > 0 && number <= UINT32_MAX &&
            (text[digits] == '\0' || strcmp(text + digits, ".0") == 0);
@@ -235,33 +236,6 @@ bool flag_parse(const char *text, bool *out)
     *out = strcasecmp(text, "true") == 0 || strcasecmp(text, "t") == 0 || strcmp(text, "1") == 0;
     return *out || strcasecmp(text, "false") == 0 || strcasecmp(text, "f") == 0 ||
            strcmp(text, "0") == 0;
-}
-
-bool duration_parse(const char *text, uint64_t *out_s)
-{
-    double total = 0;
-    const char *at = text;
-    do {
-        char *end = NULL;
-        const double number = strtod(at, &end);
-        if (end == at || end != at + strspn(at, "0123456789.") || (*end == '\0' && at != text)) {
-            return false;
-        }
-        switch (*end) {
-            case 'd': total += number * 86400; break;
-            case 'h': total += number * 3600; break;
-            case 'm': total += number * 60; break;
-            case 's':
-            case '\0': total += number; break;
-            default: return false;
-        }
-        at = *end == '\0' ? end : end + 1;
-    } while (*at != '\0');
-    if (total > UINT32_MAX || (total > 0 && total < 1)) { /* 0 would mean no limit */
-        return false;
-    }
-    *out_s = (uint64_t)total;
-    return true;
 }
 
 void fields_refuse(struct fields *f, enum field which, const char *problem)
@@ -395,6 +369,6 @@ uint32_t fields_versioned(struct fields *f, enum field which, bool url, struct b
     if (decode_base64(bytes_of(s.at, (size_t)(s.end - s.at)), url, out) != ERR_OK) {
         fields_refuse(f, which, "is not valid base64");
     }
-    const uint32_t version = (uint32_t)strtoul((const char *)digits, NULL, 10);
+    const uint32_t version = (uint32_t)decimal_prefix((const char *)digits, NULL);
     return version == 0 ? 1 : version; /* Vault's first releases wrote v0 for version 1 */
 }

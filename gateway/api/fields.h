@@ -44,7 +44,5 @@ uint32_t fields_versioned(struct fields *f, enum field which, bool url, struct b
 
 bool number_parse(const char *text, uint32_t *out);
 bool flag_parse(const char *text, bool *out);
-/* Seconds, or Go's notation with d, h, m and s, such as "1h30m". At most UINT32_MAX seconds. */
-bool duration_parse(const char *text, uint64_t *out_s);
 
 #endif

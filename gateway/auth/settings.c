@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Converts the loosely typed fields of Vault's clients into one stored form. */
+#include "base/parse.h"
 #include "base/text.h"
 #include "gateway/auth/auth.h"
 

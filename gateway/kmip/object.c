@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "client/named/key.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -171,7 +172,7 @@ static enum err find_version(struct kmip_call *c,
     char name[RINGKEEP_NAME_MAX + 1] = "", *end = name;
     struct ringkeep_named *key = NULL;
     const size_t stem = named_label_stem(label);
-    const unsigned long number = stem == 0 ? 1 : strtoul(label + stem + 1, &end, 10);
+    const unsigned long number = stem == 0 ? 1 : decimal_prefix(label + stem + 1, &end);
     if (*end != '\0' || number == 0 ||
         !kmip_text(bytes_of(label, stem == 0 ? strlen(label) : stem), name)) {
         return ERR_NOTFOUND;

@@ -13,6 +13,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/parse.h"
+
 #define HEARTBEAT_MIN_MS 20u
 #define HEARTBEAT_MAX_MS 500u
 #define RESTART_USEC "300000000" /* TimeoutStartSec of the unit */
@@ -41,8 +43,8 @@ bool run_notify_open(void)
     const char *path = getenv("NOTIFY_SOCKET");
     manager_size = path == NULL ? 0 : fill_address(path, &manager);
     const char *usec = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
-    if (usec != NULL && (pid == NULL || strtol(pid, NULL, 10) == getpid())) {
-        watchdog_ms = strtoull(usec, NULL, 10) / 1000;
+    if (usec != NULL && (pid == NULL || decimal_prefix(pid, NULL) == (uint64_t)getpid())) {
+        watchdog_ms = decimal_prefix(usec, NULL) / 1000;
     }
     (void)unsetenv("NOTIFY_SOCKET");
     return manager_size > 0;

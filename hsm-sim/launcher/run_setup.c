@@ -18,6 +18,7 @@
 
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/parse.h"
 #include "hsm-sim/exit.h"
 
 void run_setup_refuse(const char *what, const char *which)
@@ -219,7 +220,7 @@ static void read_arguments(struct run_setup *s, int argc, char **argv)
     if (s->mtk[variable] != 0) {
         memcpy(s->mtk, "RINGKEEP_MTK=", variable);
     }
-    s->workers = (unsigned)strtoul(number, NULL, 10);
+    s->workers = (unsigned)decimal_prefix(number, NULL);
     if (s->directory[0] == 0 || s->binaries[0] == 0 || s->workers < 1 ||
         s->workers > LIMIT_WORKERS || optind != argc ||
         (strcmp(s->multibuf, "yes") != 0 && strcmp(s->multibuf, "no") != 0)) {

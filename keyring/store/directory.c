@@ -16,6 +16,7 @@
 
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 
 #define FIRST_NUMBER 1u
@@ -41,7 +42,7 @@ static bool parse_number(const char *text, const char *tail, unsigned *out)
 {
     char *end = NULL;
     errno = 0;
-    const unsigned long number = strtoul(text, &end, 10);
+    const unsigned long number = decimal_prefix(text, &end);
     if (errno != 0 || text[0] < '1' || text[0] > '9' || number > INT_MAX ||
         strcmp(end, tail) != 0) {
         return false;
@@ -125,7 +126,7 @@ uint64_t store_directory_marked_s(const char *dir)
     }
     const ssize_t n = read(fd, text, sizeof(text) - 1);
     (void)close(fd);
-    return n > 0 ? strtoull(text, NULL, 10) : 0;
+    return n > 0 ? decimal_prefix(text, NULL) : 0;
 }
 
 /* -- beginning ------------------------------------------------------------------------ */

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/parse.h"
+
 #define LINK_START "{\"consistency\":["
 #define HEX ((size_t)2 * AUDIT_HASH)
 
@@ -50,8 +52,8 @@ static bool read_link(struct bytes line, struct audit_consistency *out)
         !take_hash(strchr(root, ':') + 2, out->from_root)) {
         return false;
     }
-    out->from = strtoull(strchr(from, ':') + 1, NULL, 10);
-    out->to = strtoull(strchr(to, ':') + 1, NULL, 10);
+    out->from = decimal_prefix(strchr(from, ':') + 1, NULL);
+    out->to = decimal_prefix(strchr(to, ':') + 1, NULL);
     return bytes_equal(line, bytes_of(again, audit_consistency_text(out, again)));
 }
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/parse.h"
 #include "client/base/pb.h"
 
 #include <admin.pb-c.h>
@@ -268,7 +269,7 @@ enum err cli_backup_key(struct cli *s)
         drop_files(s, count);
         return e;
     }
-    g.needed = (unsigned)strtoul(s->argument[0], NULL, 10); /* the member has read it, too */
+    g.needed = (unsigned)decimal_prefix(s->argument[0], NULL); /* the member has read it, too */
     return give_all(s, &g);
 }
 

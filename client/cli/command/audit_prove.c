@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_heads.h"
 #include "client/cli/command/audit_source.h"
@@ -230,9 +231,8 @@ static enum err prove(struct cli *s, struct proving *p)
 enum err cli_audit_prove(struct cli *s)
 {
     const bool consistency = strcmp(s->argument[0], "consistency") == 0;
-    char *rest = NULL;
-    const uint64_t wanted = strtoull(s->argument[0], &rest, 10);
-    if (!consistency && (*rest != '\0' || wanted == 0)) {
+    const uint64_t wanted = decimal_lenient_or(s->argument[0], UINT64_MAX, 0);
+    if (!consistency && wanted == 0) {
         return cli_error(s, ERR_USAGE,
                          "'%s' is not a record number: 'ringkeep audit search' shows it as n",
                          s->argument[0]);

@@ -11,6 +11,7 @@
 #include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
 #include "base/file.h"
+#include "base/parse.h"
 #include "base/random.h"
 #include "client/base/pb.h"
 #include "client/cli/internal.h"
@@ -60,10 +61,8 @@ static void batch_drop(struct batch *b)
 static enum err take_count(struct batch *b)
 {
     struct cli *s = b->s;
-    char *end = NULL;
-    const unsigned long n = strtoul(s->options.count, &end, 10);
-    if (s->options.count[0] < '1' || s->options.count[0] > '9' || *end != '\0' ||
-        n > LIMIT_KEYRINGS) {
+    const unsigned long n = decimal_or(s->options.count, LIMIT_KEYRINGS, 0);
+    if (s->options.count[0] == '0' || n == 0) {
         return cli_error(s, ERR_USAGE, "keyring create: invalid --count '%s'; use 1 to %u",
                          s->options.count, LIMIT_KEYRINGS);
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/parse.h"
 #include "base/text.h"
 
 #define TEMPLATE_MAX 65536u
@@ -46,9 +47,8 @@ void policy_text_reason(enum policy_scope scope,
 
 static bool parse_number(const char *text, uint32_t *out)
 {
-    char *end = NULL;
-    const unsigned long value = strtoul(text, &end, 10);
-    if (!isdigit((unsigned char)text[0]) || *end != '\0' || value > UINT32_MAX) {
+    const uint64_t value = decimal_or(text, UINT32_MAX, UINT64_MAX);
+    if (value > UINT32_MAX) {
         return false;
     }
     *out = (uint32_t)value;
@@ -184,13 +184,12 @@ static const char *parse_setting(const struct template_reader *t,
     char copy[TEMPLATE_LINE];
     uint32_t number = 0;
     (void)snprintf(copy, sizeof(copy), "%s", line);
-    char *equals = strchr(copy, '=');
-    if (equals == NULL) {
+    char *key = NULL, *value = NULL;
+    if (!setting_split(copy, &key, &value)) {
         return "write number = value";
     }
-    *equals = '\0';
-    const char *given = text_unquote(text_trim(equals + 1));
-    if (!parse_policy(t->section, text_trim(copy), &number)) {
+    const char *given = text_unquote(value);
+    if (!parse_policy(t->section, key, &number)) {
         return "no such policy in this section";
     }
     v->number = (uint8_t)number;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/parse.h"
 #include "client/cli/command/machine.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/command/setup.h"
@@ -87,7 +88,7 @@ static enum err take_address(struct setup *x, const char *text)
     const bool has_port = colon != NULL && !plain6 && (text[0] != '[' || colon[-1] == ']');
     const int size = has_port ? (int)(colon - text) : (int)strlen(text);
     char *end = NULL;
-    const unsigned long port = has_port ? strtoul(colon + 1, &end, 10) : PORT;
+    const unsigned long port = has_port ? decimal_prefix(colon + 1, &end) : PORT;
     char last[2 * LIMIT_ADDRESS]; /* with the highest port that the member uses */
     (void)snprintf(x->host, sizeof(x->host), plain6 ? "[%.*s]" : "%.*s", size, text);
     (void)snprintf(last, sizeof(last), "%s:%lu", x->host, port + PORTS - 1);
@@ -223,7 +224,7 @@ static enum err ask_invites(struct setup *x)
                                 "Number of additional members to invite", "0" };
     char *end = NULL;
     TRY(ask(x->s, &q, text, sizeof(text)));
-    x->invites = (unsigned)strtoul(text, &end, 10);
+    x->invites = (unsigned)decimal_prefix(text, &end);
     return text[0] >= '0' && text[0] <= '9' && *end == '\0' && x->invites < LIMIT_MEMBERS
                ? ERR_OK
                : cli_error(x->s, ERR_USAGE, "setup: invalid number of invites '%s'; use 0 to %u",

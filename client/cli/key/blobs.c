@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/file.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 #include "client/cli/attempts.h"
 #include "client/cli/key/selection.h"
@@ -53,9 +54,9 @@ static enum err read_passwords(struct cli *s, size_t prompts, struct passwords *
 
 static enum err read_needed(struct cli *s, size_t count, unsigned *out)
 {
-    char *end = NULL;
-    const size_t needed = s->options.needed == NULL ? count : strtoul(s->options.needed, &end, 10);
-    if (end != NULL && (*end != '\0' || needed == 0 || needed > count)) {
+    const size_t needed =
+        s->options.needed == NULL ? count : decimal_lenient_or(s->options.needed, count, 0);
+    if (s->options.needed != NULL && needed == 0) {
         return cli_error(s, ERR_USAGE, "--needed must be from 1 to the number of passwords, %zu",
                          count);
     }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "client/cli/key/show.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/version.h"
@@ -10,39 +11,32 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* Returns what follows the number, or NULL if there is none below 2^32. */
-static const char *parse_number(const char *text, uint32_t *out)
-{
-    char *end = NULL;
-    const unsigned long long number = strtoull(text, &end, 10);
-    *out = (uint32_t)number;
-    return text[0] >= '0' && text[0] <= '9' && number <= UINT32_MAX ? end : NULL;
-}
-
 static enum err parse_version(struct cli *s, const char *text, uint32_t *out)
 {
-    const char *rest = text == NULL ? "" : parse_number(text, out);
-    return rest != NULL && *rest == '\0'
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "'%.64s' is not a version number; see 'ringkeep key show'",
-                           text);
+    uint64_t number = 0;
+    if (text == NULL) {
+        return ERR_OK;
+    }
+    if (!decimal_parse(text, UINT32_MAX, &number)) {
+        return cli_error(s, ERR_USAGE, "'%.64s' is not a version number; see 'ringkeep key show'",
+                         text);
+    }
+    *out = (uint32_t)number;
+    return ERR_OK;
 }
 
 static enum err parse_period(struct cli *s, uint64_t *out)
 {
     const char *text = s->options.rotate_every;
-    uint32_t count = 0;
     if (text == NULL || strcmp(text, "never") == 0 || strcmp(text, "0") == 0) {
         return ERR_OK;
     }
-    const char *unit = parse_number(text, &count);
-    if (unit == NULL || (strcmp(unit, "h") != 0 && strcmp(unit, "d") != 0)) {
+    if (!duration_parse_simple(text, "hd", out)) {
         return cli_error(
             s, ERR_USAGE,
             "invalid --rotate-every '%.64s'; use hours or days, such as 12h or 90d, or never",
             text);
     }
-    *out = (uint64_t)count * (*unit == 'h' ? 3600u : 86400u);
     return ERR_OK;
 }
 

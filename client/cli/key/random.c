@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "base/crypt/base64.h"
+#include "base/parse.h"
 #include "client/cli/staged_file.h"
 #include "client/base/limits.h"
 #include "client/ringkeep.h"
@@ -20,9 +21,8 @@ static enum err parse(struct cli *s, unsigned *format, size_t *size)
     const struct cli_options *o = &s->options;
     const char *count = s->argument_count > 0 ? s->argument[0] : "32";
     const char *name = o->format != NULL ? o->format : names[o->out != NULL ? RAW : HEX];
-    char *end = NULL;
-    const unsigned long long number = strtoull(count, &end, 10);
-    if (*end != '\0' || number == 0 || number > LIMIT_CLI_RANDOM) {
+    const unsigned long long number = decimal_lenient_or(count, LIMIT_CLI_RANDOM, 0);
+    if (number == 0) {
         return cli_error(s, ERR_USAGE, "random: '%.64s' is not a number of bytes from 1 to %u",
                          count, LIMIT_CLI_RANDOM);
     }

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/parse.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -80,13 +81,13 @@ const struct pqc_row *key_type_pqc(const char *text)
 
 unsigned long key_type_bits(const char *text, const char *family)
 {
-    char *end = NULL;
     const char *rest = after(text, family);
     if (rest == NULL || *rest == '\0') {
         return 0;
     }
-    const unsigned long bits = strtoul(rest + (strchr(SEPARATORS, *rest) != NULL), &end, 10);
-    return *end != '\0' || bits > 65536 || bits % 8 != 0 ? 0 : bits;
+    const unsigned long bits =
+        decimal_lenient_or(rest + (strchr(SEPARATORS, *rest) != NULL), 65536, 0);
+    return bits % 8 != 0 ? 0 : bits;
 }
 
 static uint64_t number_of(struct bytes attributes, uint32_t attribute)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -28,9 +29,9 @@ enum err key_named_find(struct cli *s,
 static uint32_t cut_version(char *label)
 {
     const size_t stem = named_label_stem(label);
-    char *end = NULL;
-    const unsigned long long number = stem == 0 ? 0 : strtoull(label + stem + 1, &end, 10);
-    if (number == 0 || number > UINT32_MAX || *end != '\0') {
+    const unsigned long long number =
+        stem == 0 ? 0 : decimal_lenient_or(label + stem + 1, UINT32_MAX, 0);
+    if (number == 0) {
         return 0;
     }
     label[stem] = '\0';

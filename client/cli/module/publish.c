@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "base/crypt/sshsig.h"
+#include "base/parse.h"
 #include "base/text.h"
 #include "client/cli/internal.h"
 #include "client/base/limits.h"
@@ -28,12 +29,11 @@ static enum err read_module(struct cli *s, size_t most, struct buf *out)
 static enum err take_number(
     struct cli *s, const char *what, const char *text, uint32_t most, uint8_t field[4])
 {
-    char *end = NULL;
     if (text == NULL) {
         return ERR_OK;
     }
-    const unsigned long long number = strtoull(text, &end, 10);
-    if (*end != '\0' || number == 0 || number > most) {
+    const unsigned long long number = decimal_lenient_or(text, most, 0);
+    if (number == 0) {
         return cli_error(s, ERR_USAGE, "%s must be a number from 1 to %u, not '%.64s'", what, most,
                          text);
     }

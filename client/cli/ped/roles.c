@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/parse.h"
 #include "client/cli/ped/ped.h"
 #include "proto/role.h"
 
@@ -78,10 +79,10 @@ static enum err read_holder(struct cli *s, const char *argument, struct ped_hold
 
 static enum err read_plan(struct cli *s, struct ped_quorum *plan)
 {
-    char *end = NULL;
     const size_t count = s->argument_count - 1;
-    const unsigned long need = strtoul(s->options.need != NULL ? s->options.need : "", &end, 10);
-    if (count == 0 || count > LIMIT_PED_HOLDERS || *end != '\0' || need == 0 || need > count) {
+    const unsigned long need =
+        decimal_lenient_or(s->options.need != NULL ? s->options.need : "", count, 0);
+    if (count == 0 || count > LIMIT_PED_HOLDERS || need == 0) {
         return cli_error(s, ERR_USAGE,
                          "give 1 to %u holders, and with --need how many of them must answer",
                          LIMIT_PED_HOLDERS);
