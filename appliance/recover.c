@@ -19,6 +19,7 @@
 #include "base/crypt/digest.h"
 #include "base/random.h"
 #include "base/syserr.h"
+#include "base/utc.h"
 #include "keyring/store/store.h"
 #include "cluster/cluster.h"
 #include "raft-glue/recover.h"
@@ -141,10 +142,9 @@ static void make_confirm_code(const struct cluster_remains *r, char out[WORD_SIZ
 static void show_time(const char *path)
 {
     struct stat st;
-    struct tm tm;
     char text[40] = "never";
-    if (stat(path, &st) == 0 && gmtime_r(&st.st_mtime, &tm) != NULL) {
-        (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &tm);
+    if (stat(path, &st) == 0) {
+        (void)utc_format((uint64_t)st.st_mtime, "%Y-%m-%d %H:%M:%S UTC", text, sizeof text);
     }
     say("last known state of the other members, recorded at %s:\n", text);
 }

@@ -15,6 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/utc.h"
+
 #define MESSAGE_SIZE 1024u
 #define LINE_SIZE 4096u /* PIPE_BUF: a write of this size to a pipe is not torn */
 #define CUT "..."
@@ -67,13 +69,10 @@ static void put_escaped(struct line *l, const char *text, bool quoted)
 static void put_time(struct line *l)
 {
     struct timespec now = { 0 };
-    struct tm tm = { 0 };
     char date[32] = "";
     char text[48];
     (void)clock_gettime(CLOCK_REALTIME, &now);
-    if (gmtime_r(&now.tv_sec, &tm) != NULL) {
-        (void)strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%S", &tm);
-    }
+    (void)utc_format((uint64_t)now.tv_sec, "%Y-%m-%dT%H:%M:%S", date, sizeof(date));
     snprintf(text, sizeof(text), "%s.%03ldZ", date, now.tv_nsec / 1000000);
     put_raw(l, text);
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/utc.h"
 #include "http/limits.h"
 #include "http/message.h"
 
@@ -103,10 +104,10 @@ static void add_number(struct http_server *s, size_t number)
 static void add_date(struct http_server *s)
 {
     const time_t now = (time_t)clock_wall_s(clock_system());
-    struct tm parts;
-    if (now != s->date_s && gmtime_r(&now, &parts) != NULL) {
+    if (now != s->date_s) {
         s->date_s = now;
-        (void)strftime(s->date, sizeof s->date, "\r\ndate: %a, %d %b %Y %H:%M:%S GMT", &parts);
+        (void)utc_format((uint64_t)now, "\r\ndate: %a, %d %b %Y %H:%M:%S GMT", s->date,
+                         sizeof s->date);
     }
     add(s, s->date);
 }

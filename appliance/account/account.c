@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "appliance/command/access.h"
 #include "appliance/account/custom_role.h"
@@ -16,6 +15,7 @@
 #include "base/crypt/digest.h"
 #include "base/parse.h"
 #include "base/random.h"
+#include "base/utc.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -256,16 +256,12 @@ static void put_token(struct admin_request *r)
 {
     struct proof *p = r->state;
     char text[32] = "";
-    const time_t end = (time_t)p->end_s;
-    struct tm tm;
     const enum err e = make_token(r, p);
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
         return;
     }
-    if (gmtime_r(&end, &tm) != NULL) {
-        (void)strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &tm);
-    }
+    (void)utc_format(p->end_s, UTC_RFC3339, text, sizeof text);
     admin_text(r, "ends", text);
     put_proof(r);
 }

@@ -2,7 +2,6 @@
 /* Handles `whoami`, `account list`, `account keys` and `account roles`. Loop thread. */
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "appliance/command/access.h"
 #include "appliance/account/custom_role.h"
@@ -13,6 +12,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/task/wire.h"
+#include "base/utc.h"
 
 /* -- whoami --------------------------------------------------------------------------------- */
 
@@ -104,10 +104,8 @@ static void put_key(struct admin_request *r, const Ringkeep__AccountKey *key)
                                          [ACCOUNT_TOKEN] = "token",
                                          [ACCOUNT_OIDC] = "oidc" };
     char id[ACCOUNT_KEY_TEXT], end[32] = "";
-    const time_t when = (time_t)key->end_s;
-    struct tm tm;
-    if (key->has_end_s && gmtime_r(&when, &tm) != NULL) {
-        (void)strftime(end, sizeof end, "%Y-%m-%dT%H:%M:%SZ", &tm);
+    if (key->has_end_s) {
+        (void)utc_format(key->end_s, UTC_RFC3339, end, sizeof end);
     }
     admin_row_begin(r);
     admin_text(r, "kind",

@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/request.h"
 #include "appliance/state/accounts.h"
+#include "base/utc.h"
 #include "proto/account.h"
 #include "proto/delegation.h"
 
@@ -25,15 +25,11 @@ static uint64_t seconds_of(const char *text)
 static void on_delegation(struct admin_request *r, const struct core_reply *core)
 {
     char text[DELEGATION_TEXT], end[32] = "";
-    const time_t when = (time_t)core->number;
-    struct tm tm;
     if (core->section[CORE_OUT(DELEGATE, token)].size != DELEGATION_SIZE) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
-    if (gmtime_r(&when, &tm) != NULL) {
-        (void)strftime(end, sizeof end, "%Y-%m-%dT%H:%M:%SZ", &tm);
-    }
+    (void)utc_format(core->number, UTC_RFC3339, end, sizeof end);
     admin_text(r, "power", delegation_text(core->section[CORE_OUT(DELEGATE, token)].data, text));
     admin_text(r, "ends", end);
     bytes_wipe(text, sizeof text);

@@ -4,12 +4,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "base/crypt/x509.h"
 #include "base/parse.h"
+#include "base/utc.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -42,11 +42,8 @@ static void put_affinity(struct admin_request *r,
 static void put_end(struct admin_request *r, int64_t left_s)
 {
     char text[16] = "";
-    const time_t end = (time_t)((int64_t)clock_wall_s(r->a->clock) + left_s);
-    struct tm tm;
-    if (gmtime_r(&end, &tm) != NULL) {
-        (void)strftime(text, sizeof text, "%Y-%m-%d", &tm);
-    }
+    (void)utc_format((uint64_t)((int64_t)clock_wall_s(r->a->clock) + left_s), "%Y-%m-%d", text,
+                     sizeof text);
     admin_text(r, "certificate_ends", text);
 }
 

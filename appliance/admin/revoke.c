@@ -3,10 +3,10 @@
  * The reply lists those members, and says how long the others may keep serving the client
  * (docs/internals/replication.md 14). Loop thread. */
 #include <stdio.h>
-#include <time.h>
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
+#include "base/utc.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -72,12 +72,11 @@ static enum err read_client(struct revocation *v, const struct store_view *view)
 static void put_end(struct admin_request *r, const struct revocation *v)
 {
     char text[64] = "when the first revocation said";
-    const time_t end = (time_t)(v->done_s + (uint64_t)v->max_stale_h * 3600u);
-    struct tm tm;
     if (!v->again && v->max_stale_h == LIMIT_STALE_FOR_EVER) {
         (void)snprintf(text, sizeof text, "never by itself (max_stale 255)");
-    } else if (!v->again && gmtime_r(&end, &tm) != NULL) {
-        (void)strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ at the latest", &tm);
+    } else if (!v->again) {
+        (void)utc_format(v->done_s + (uint64_t)v->max_stale_h * 3600u,
+                         "%Y-%m-%dT%H:%M:%SZ at the latest", text, sizeof text);
     }
     admin_text(r, "stops", text);
 }

@@ -10,12 +10,12 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "appliance/limits.h"
 #include "base/file.h"
 #include "base/parse.h"
+#include "base/utc.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -49,11 +49,8 @@ void backup_path(const struct settings *s, const char *name, char out[BACKUP_PAT
 
 static void make_name(const struct backup_head *h, const char *tag, char out[BACKUP_NAME])
 {
-    const time_t at = (time_t)h->time;
-    struct tm utc = { 0 };
     char when[20] = "", hex[9];
-    (void)gmtime_r(&at, &utc);
-    (void)strftime(when, sizeof when, "%Y%m%d-%H%M%S", &utc);
+    (void)utc_format(h->time, "%Y%m%d-%H%M%S", when, sizeof when);
     (void)snprintf(out, BACKUP_NAME, "%.19s-%.8s%.19s%s", when,
                    hex_from(bytes_of(h->backup_id, 4), hex), tag,
                    h->migration ? MIGRATION_ENDING : ENDING);

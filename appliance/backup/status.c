@@ -6,6 +6,7 @@
 
 #include "appliance/command/request.h"
 #include "appliance/backup/backup.h"
+#include "base/utc.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
@@ -19,12 +20,10 @@
 /* Formats the time followed by `more`, or returns "none" for time 0. */
 static const char *date_of(uint64_t s, const char *more, char out[DATE_TEXT])
 {
-    const time_t at = (time_t)s;
-    struct tm tm = { 0 };
-    if (s == 0 || gmtime_r(&at, &tm) == NULL) {
+    if (s == 0 || !utc_format(s, "%Y-%m-%d %H:%M UTC", out, DATE_TEXT)) {
         return "none";
     }
-    const size_t size = strftime(out, DATE_TEXT, "%Y-%m-%d %H:%M UTC", &tm);
+    const size_t size = strlen(out);
     (void)snprintf(out + size, DATE_TEXT - size, "%s", more);
     return out;
 }

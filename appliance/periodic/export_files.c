@@ -9,13 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "appliance/periodic/export.h"
 #include "base/file.h"
 #include "base/parse.h"
 #include "base/syserr.h"
+#include "base/utc.h"
 
 #define ENDING ".log"
 #define FLAGS (O_RDWR | O_APPEND | O_NOFOLLOW | O_CLOEXEC)
@@ -89,12 +89,8 @@ bool export_file_is_intact(const struct export_file *f)
 /* 20261221T101502Z-000000123456.log */
 static void name_file(struct export_file *f, const char *directory, uint64_t time_s)
 {
-    const time_t t = (time_t)time_s;
     char date[32] = "";
-    struct tm utc;
-    if (gmtime_r(&t, &utc) != NULL) {
-        (void)strftime(date, sizeof date, "%Y%m%dT%H%M%SZ", &utc);
-    }
+    (void)utc_format(time_s, "%Y%m%dT%H%M%SZ", date, sizeof date);
     (void)snprintf(f->path, sizeof f->path, "%s/%s-%012llu" ENDING, directory, date,
                    (unsigned long long)f->begins);
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/utc.h"
 #include "client/base/pb.h"
 #include "client/cli/internal.h"
 #include "client/cli/format.h"
@@ -116,10 +117,7 @@ static bool is_time(const Ringkeep__AdminField *f)
 
 void format_time(uint64_t seconds, char out[FORMAT_TIME_SIZE])
 {
-    const time_t at = (time_t)seconds;
-    struct tm utc;
-    if (gmtime_r(&at, &utc) == NULL ||
-        strftime(out, FORMAT_TIME_SIZE, "%Y-%m-%d %H:%M:%S UTC", &utc) == 0) {
+    if (!utc_format(seconds, "%Y-%m-%d %H:%M:%S UTC", out, FORMAT_TIME_SIZE)) {
         (void)snprintf(out, FORMAT_TIME_SIZE, "%llu", (unsigned long long)seconds);
     }
 }

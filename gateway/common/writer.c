@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/crypt/base64.h"
+#include "base/utc.h"
 #include "gateway/limits.h"
 
 #define FORMAT_MAX 512u
@@ -102,10 +103,6 @@ void writer_json(struct writer *w, json_t *value)
 
 char *time_text(uint64_t unix_s, char out[TIME_TEXT])
 {
-    const time_t when = (time_t)unix_s;
-    struct tm parts;
-    if (gmtime_r(&when, &parts) == NULL || strftime(out, TIME_TEXT, "%FT%TZ", &parts) == 0) {
-        out[0] = '\0';
-    }
+    (void)utc_format(unix_s, UTC_RFC3339, out, TIME_TEXT);
     return out;
 }

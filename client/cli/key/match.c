@@ -8,6 +8,7 @@
 #include <jansson.h>
 #include <p11-kit/pkcs11.h>
 
+#include "base/utc.h"
 #include "client/cli/format.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
@@ -49,10 +50,7 @@ static void hex_attribute(struct bytes list, uint32_t type, char out[129])
 /* "never" where no member has used it. */
 static void last_use(const struct ringkeep_use_count *use, char out[32])
 {
-    const time_t t = (time_t)use->last_s;
-    struct tm tm;
-    if (use->count == 0 || gmtime_r(&t, &tm) == NULL ||
-        strftime(out, 32, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0) {
+    if (use->count == 0 || !utc_format(use->last_s, UTC_RFC3339, out, 32)) {
         (void)snprintf(out, 32, "never");
     }
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/utc.h"
 #include "client/cli/backup/smk.h"
 #include "client/cli/key/selection.h"
 #include "client/cli/progress.h"
@@ -219,13 +220,9 @@ enum err cli_archive_list(struct cli *s)
     json_t *rows = json_array();
     for (; n < all.size / sizeof(struct archive_slot) && n < LIMIT_ARCHIVES; n++) {
         const struct archive_slot *slot = (const struct archive_slot *)all.data + n;
-        const time_t made = (time_t)get_u64(slot->head.made_s);
         const json_int_t objects = (json_int_t)get_u64(slot->head.objects);
         const char **cell = &cells[4 * (n + 1)];
-        struct tm date;
-        if (gmtime_r(&made, &date) != NULL) {
-            (void)strftime(text[n][2], sizeof text[n][2], "%Y-%m-%dT%H:%M:%SZ", &date);
-        }
+        (void)utc_format(get_u64(slot->head.made_s), UTC_RFC3339, text[n][2], sizeof text[n][2]);
         (void)snprintf(text[n][3], sizeof text[n][3], "%lld", objects);
         cell[0] = printable(slot->name, sizeof slot->name, text[n][0]);
         cell[1] = printable(slot->head.label, sizeof slot->head.label, text[n][1]);
