@@ -5,8 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/parse.h"
@@ -21,7 +20,6 @@
 
 #define TEXT (sizeof(struct tpm_index) + 1)
 #define NOT_INSTALLED 127
-#define STEP_MS 5u
 #define PCR_SIZE 32u
 #define PCR_DEBUG 16u
 #define PCR_APPLICATION 23u
@@ -83,20 +81,6 @@ enum err tpm_index_save(const char *path, const struct tpm_index *t)
 
 /* -- tpm2-tools ------------------------------------------------------------------------------- */
 
-/* The environment is replaced, because TSS2_LOG would trace the key. */
-__attribute__((noreturn)) static void become(const struct tpm_index *t,
-                                             const char *const *argv,
-                                             const int fds[3])
-{
-    char tcti[sizeof t->tcti + 16], quiet[] = "TSS2_LOG=all+none";
-    char *const environment[] = { tcti, quiet, NULL };
-    (void)snprintf(tcti, sizeof tcti, "TPM2TOOLS_TCTI=%s", t->tcti);
-    if (dup2(fds[0], 0) >= 0 && dup2(fds[1], 1) >= 0 && dup2(fds[2], 2) >= 0) {
-        (void)execvpe(argv[0], (char *const *)(uintptr_t)argv, environment);
-    }
-    _exit(NOT_INSTALLED);
-}
-
 static const char *explain(char *output)
 {
     static const struct {
@@ -132,23 +116,23 @@ static enum err run(
     int status = -1;
     last_cause = CAUSE_OTHER;
     FD_SCOPED errors = memfd_create("tpm", MFD_CLOEXEC);
-    const int fds[3] = { in < 0 ? errors : in, out < 0 ? errors : out, errors };
-    const pid_t pid = errors < 0 ? -1 : fork();
-    if (pid == 0) {
-        become(t, argv, fds);
+    /* The environment is replaced, because TSS2_LOG would trace the key. */
+    char tcti[sizeof t->tcti + 16], quiet[] = "TSS2_LOG=all+none";
+    char *const environment[] = { tcti, quiet, NULL };
+    (void)snprintf(tcti, sizeof tcti, "TPM2TOOLS_TCTI=%s", t->tcti);
+    const struct child_options child = { .argv = argv,
+                                         .environment = environment,
+                                         .stdio = { in < 0 ? errors : in, out < 0 ? errors : out,
+                                                    errors } };
+    pid_t pid = 0;
+    const int error = errors < 0 ? errno : child_start(&child, &pid);
+    if (errors < 0 || error == EAGAIN || error == ENOMEM) {
+        return syserr_code(error, "start %s", argv[0]);
     }
-    if (pid < 0) {
-        return syserr("start %s", argv[0]);
+    if (error == 0 && !child_wait(pid, LIMIT_TPM_MS, &status)) {
+        return syserr_code(ETIMEDOUT, "%s TPM index %s", doing, t->index);
     }
-    for (unsigned waited = 0; waitpid(pid, &status, WNOHANG) == 0; waited += STEP_MS) {
-        if (waited >= LIMIT_TPM_MS) {
-            (void)kill(pid, SIGKILL);
-            (void)waitpid(pid, &status, 0);
-            return syserr_code(ETIMEDOUT, "%s TPM index %s", doing, t->index);
-        }
-        (void)poll(NULL, 0, STEP_MS);
-    }
-    if (WIFEXITED(status) && WEXITSTATUS(status) == NOT_INSTALLED) {
+    if (error != 0 || (WIFEXITED(status) && WEXITSTATUS(status) == NOT_INSTALLED)) {
         last_cause = CAUSE_LASTING;
         return syserr_code(0, "run %s: install tpm2-tools", argv[0]);
     }

@@ -3,9 +3,7 @@
  * backups and manages keys, and in a child process that work cannot stall or crash the daemon. */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -13,6 +11,7 @@
 
 #include "appliance/admin_listener/listener.h"
 #include "appliance/console/internal.h"
+#include "base/child.h"
 #include "base/file.h"
 #include "proto/client_files.h"
 
@@ -109,30 +108,6 @@ static enum err open_input(const struct console_task *t, struct bytes input, int
     return sent == (ssize_t)input.size ? ERR_OK : ERR_BUSY;
 }
 
-/* Returns an errno value. The child inherits this thread's low priority, and no other descriptor.
- */
-static int spawn(char *const argv[], char *const environment[], int in, int out, pid_t *pid)
-{
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t none;
-    (void)sigemptyset(&none);
-    (void)posix_spawn_file_actions_init(&files);
-    (void)posix_spawnattr_init(&attributes);
-    (void)posix_spawnattr_setsigmask(&attributes, &none);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-    const bool ready =
-        posix_spawn_file_actions_adddup2(&files, in, STDIN_FILENO) == 0 &&
-        posix_spawn_file_actions_adddup2(&files, out, STDOUT_FILENO) == 0 &&
-        posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) == 0 &&
-        posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1) == 0;
-    const int error =
-        ready ? posix_spawn(pid, argv[0], &files, &attributes, argv, environment) : ENOMEM;
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)posix_spawnattr_destroy(&attributes);
-    return error;
-}
-
 static int start(struct console_task *t, char *const argv[], bool admin, int in)
 {
     char temporary[CONSOLE_PATH];
@@ -145,7 +120,12 @@ static int start(struct console_task *t, char *const argv[], bool admin, int in)
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return errno;
     }
-    const int error = spawn(argv, environment, in, ends[1], &pid);
+    /* The child inherits this thread's low priority. */
+    const struct child_options child = { .argv = (const char *const *)argv,
+                                         .environment = environment,
+                                         .stdio = { in, ends[1], -1 },
+                                         .isolated = true };
+    const int error = child_start(&child, &pid);
     (void)close(ends[1]);
     if (error != 0) {
         (void)close(ends[0]);
@@ -190,23 +170,11 @@ void console_run(struct console_task *t,
     }
 }
 
-/* Beside the daemon in a build directory, or in PREFIX/bin. */
-static void find_cli(char out[CONSOLE_PATH])
-{
-    char self[SETTINGS_PATH] = "";
-    const char *directory =
-        readlink("/proc/self/exe", self, sizeof self - 1) > 0 ? dirname(self) : "/usr/bin";
-    (void)snprintf(out, CONSOLE_PATH, "%s/ringkeep", directory);
-    if (access(out, X_OK) != 0) {
-        (void)snprintf(out, CONSOLE_PATH, "%s/../../bin/ringkeep", directory);
-    }
-}
-
 void console_cli(struct console_task *t, json_t *arguments, struct bytes login, console_cb next)
 {
     const char *configured = t->c->a->settings->console.command;
     char path[CONSOLE_PATH];
-    find_cli(path);
+    (void)program_find_sibling("ringkeep", "../../bin", path, sizeof path);
     (void)json_array_insert_new(arguments, 0, json_string("--json"));
     console_run(t, configured[0] != '\0' ? configured : path, arguments, login, next);
 }

@@ -8,10 +8,9 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/child.h"
 #include "client/cli/internal.h"
 
 #define CHUNK 16384u
@@ -25,26 +24,18 @@ static enum err make_pair(struct cli *s, int out[2])
     return ERR_OK;
 }
 
-__attribute__((noreturn)) static void become(const char *command, int fd)
-{
-    if (dup2(fd, STDIN_FILENO) >= 0 && dup2(fd, STDOUT_FILENO) >= 0) {
-        (void)execl("/bin/sh", "sh", "-c", command, (char *)NULL);
-    }
-    _exit(127);
-}
-
 enum err admin_relay_open(struct cli *s, struct admin_relay *out)
 {
     int pair[2] = { -1, -1 };
     TRY(make_pair(s, pair));
-    const pid_t pid = fork();
-    if (pid == 0) {
-        become(s->options.via, pair[1]);
-    }
+    const char *const argv[] = { "/bin/sh", "-c", s->options.via, "sh", NULL };
+    const struct child_options child = { .argv = argv, .stdio = { pair[1], pair[1], -1 } };
+    pid_t pid = 0;
+    const int error = child_start(&child, &pid);
     (void)close(pair[1]);
-    if (pid < 0) {
+    if (error != 0) {
         (void)close(pair[0]);
-        return cli_error(s, ERR_IO, "--via: %s", strerror(errno));
+        return cli_error(s, ERR_IO, "--via: %s", strerror(error));
     }
     *out = (struct admin_relay){ pair[0], pid };
     return ERR_OK;
@@ -52,15 +43,9 @@ enum err admin_relay_open(struct cli *s, struct admin_relay *out)
 
 void admin_relay_close(struct admin_relay *r)
 {
-    const uint64_t until = clock_mono_ms(clock_system()) + END_MS;
     (void)close(r->fd);
-    while (r->command > 0 && waitpid(r->command, NULL, WNOHANG) == 0) {
-        if (clock_mono_ms(clock_system()) >= until) {
-            (void)kill(r->command, SIGKILL);
-            (void)waitpid(r->command, NULL, 0);
-            break;
-        }
-        (void)usleep(2000);
+    if (r->command > 0) {
+        (void)child_wait(r->command, END_MS, NULL);
     }
     *r = (struct admin_relay){ -1, 0 };
 }

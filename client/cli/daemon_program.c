@@ -3,7 +3,6 @@
  * run ringkeepd (appliance/check.h, appliance/recover.h). It is found next to this executable or at
  * its installed relative path, for any PREFIX. */
 #include <errno.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +11,7 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/child.h"
 #include "base/text.h"
 #include "client/config.h"
 #include "client/cli/backup/backup.h"
@@ -30,9 +30,8 @@ static bool is_in(const char *directory, size_t size, const char *name, char out
 
 enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH])
 {
-    char self[PATH_MAX] = "", libexec[PATH_MAX + 32];
-    const ssize_t size = readlink("/proc/self/exe", self, sizeof(self) - 1);
-    const char *own = size > 0 ? dirname(self) : "this executable's directory";
+    char own[PATH_MAX] = "this executable's directory", libexec[PATH_MAX + 32];
+    (void)program_directory(own);
     (void)snprintf(libexec, sizeof(libexec), "%s/../libexec/ringkeep", own);
     if (is_in(own, strlen(own), name, out) || is_in(libexec, strlen(libexec), name, out)) {
         return ERR_OK;

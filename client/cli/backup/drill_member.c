@@ -17,6 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 
 #include <admin.pb-c.h>
@@ -93,43 +94,22 @@ static void remove_directory(const struct drill *d)
 
 /* -- the process that keeps it ------------------------------------------------------------ */
 
-static const char *const places[] = { "ringkeep-run", "../libexec/ringkeep/ringkeep-run" };
-
 __attribute__((noreturn)) static void become(const struct drill *d)
 {
     char path[PATH_MAX + 64], log[PATH_MAX + 32];
-    const ssize_t size = readlink("/proc/self/exe", path, PATH_MAX);
-    char *name = NULL;
-    if (size > 0) {
-        path[size] = '\0';
-        name = strrchr(path, '/');
-    }
     (void)snprintf(log, sizeof(log), "%s/start.log", d->dir);
     const int out = open(log, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     const int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
     const bool apart = setsid() >= 0 && out >= 0 && dup2(in, 0) >= 0 && dup2(out, 1) >= 0 &&
                        dup2(out, 2) >= 0 && prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) == 0;
-    for (size_t i = 0; apart && name != NULL && i < sizeof(places) / sizeof(places[0]); i++) {
+    if (apart && program_find_sibling("ringkeep-run", "../libexec/ringkeep", path, sizeof path)) {
         char directory[PATH_MAX + 64];
-        (void)snprintf(name + 1, sizeof(path) - (size_t)(name + 1 - path), "%s", places[i]);
         (void)snprintf(directory, sizeof(directory), "%.*s", (int)(strrchr(path, '/') - path),
                        path);
         (void)execl(path, "ringkeep-run", "--dir", d->dir, "--bin", directory, "--workers", "1",
                     (char *)NULL);
     }
     _exit(127);
-}
-
-static void end_launcher(pid_t launcher)
-{
-    const uint64_t until = clock_mono_ms(clock_system()) + END_MS;
-    (void)kill(launcher, SIGTERM);
-    while (waitpid(launcher, NULL, WNOHANG) == 0) {
-        if (clock_mono_ms(clock_system()) >= until) {
-            (void)kill(launcher, SIGKILL);
-        }
-        (void)poll(NULL, 0, POLL_MS);
-    }
 }
 
 /* The command says by a byte that the member is to start. Then nothing more comes but the end. */
@@ -144,7 +124,8 @@ __attribute__((noreturn)) static void keep(const struct drill *d, int line)
     }
     while (launcher > 0 && waitpid(launcher, NULL, WNOHANG) == 0) {
         if (poll(&end, 1, POLL_MS) != 0) {
-            end_launcher(launcher);
+            (void)kill(launcher, SIGTERM);
+            (void)child_wait(launcher, END_MS, NULL);
             break;
         }
     }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/child.h"
 #include "base/crypt/crypt.h"
 #include "base/file.h"
 #include "client/cli/backup/backup.h"
@@ -127,16 +128,16 @@ enum err cli_approval_show(struct cli *s)
 /* Returns ssh-keygen's exit code. It asks for a passphrase or a touch at the terminal. */
 static int run_signer(const char *key, const char *name_space, int in, int out)
 {
-    int status = 0;
-    const pid_t pid = fork();
-    if (pid == 0) {
-        if (dup2(in, STDIN_FILENO) >= 0 && dup2(out, STDOUT_FILENO) >= 0) {
-            (void)execlp("ssh-keygen", "ssh-keygen", "-q", "-Y", "sign", "-n", name_space, "-f",
-                         key, (char *)NULL);
-        }
-        _exit(NOT_STARTED);
+    const char *const argv[] = {
+        "ssh-keygen", "-q", "-Y", "sign", "-n", name_space, "-f", key, NULL
+    };
+    const struct child_options child = { .argv = argv, .stdio = { in, out, -1 } };
+    pid_t pid = 0;
+    int status = -1;
+    if (child_start(&child, &pid) != 0) {
+        return NOT_STARTED;
     }
-    return pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) ? WEXITSTATUS(status)
+    return child_wait(pid, CHILD_NO_TIMEOUT, &status) && WIFEXITED(status) ? WEXITSTATUS(status)
                                                                            : 1;
 }
 

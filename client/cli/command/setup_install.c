@@ -4,16 +4,15 @@
 #include <libgen.h>
 #include <poll.h>
 #include <pwd.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/child.h"
 #include "base/clock.h"
 #include "base/config.h"
 #include "base/file.h"
@@ -176,12 +175,12 @@ static enum err place_key(struct setup *x)
 
 static bool run(const char *first, const char *second, const char *third)
 {
-    char *const argv[] = { (char *)(uintptr_t) "systemctl", (char *)(uintptr_t)first,
-                           (char *)(uintptr_t)second, (char *)(uintptr_t)third, NULL };
+    const char *const argv[] = { "systemctl", first, second, third, NULL };
+    const struct child_options child = { .argv = argv, .stdio = { -1, -1, -1 } };
     pid_t pid = 0;
-    int status = 0;
-    return posix_spawnp(&pid, argv[0], NULL, NULL, argv, environ) == 0 &&
-           waitpid(pid, &status, 0) == pid && status == 0;
+    int status = -1;
+    return child_start(&child, &pid) == 0 && child_wait(pid, CHILD_NO_TIMEOUT, &status) &&
+           status == 0;
 }
 
 static bool answers(const struct cli *s)

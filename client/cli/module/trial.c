@@ -5,10 +5,10 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/child.h"
 #include "client/cli/backup/backup.h"
 #include "client/base/limits.h"
 
@@ -46,14 +46,13 @@ static bool run(const struct drill *d, const char *const *words, struct buf *sai
     if (pipe2(line, O_CLOEXEC) != 0) {
         return false;
     }
-    const pid_t pid = fork();
-    if (pid == 0) {
-        if (dup2(line[1], STDOUT_FILENO) >= 0 && dup2(line[1], STDERR_FILENO) >= 0 &&
-            chdir(d->dir) == 0) {
-            (void)execvp(words[0], (char *const *)(uintptr_t)words);
-        }
-        perror(words[0]);
-        _exit(1);
+    const struct child_options child = { .argv = words,
+                                         .directory = d->dir,
+                                         .stdio = { -1, line[1], line[1] } };
+    pid_t pid = 0;
+    const int error = child_start(&child, &pid);
+    if (error != 0) {
+        (void)dprintf(line[1], "%s: %s\n", words[0], strerror(error));
     }
     (void)close(line[1]);
     const enum err e = buf_read(said, line[0], LIMIT_DATA);
@@ -61,7 +60,7 @@ static bool run(const struct drill *d, const char *const *words, struct buf *sai
     if (said->size > 0) {
         said->data[said->size - 1] = '\0'; /* the final newline */
     }
-    return pid > 0 && waitpid(pid, &status, 0) == pid && status == 0 && e == ERR_OK;
+    return error == 0 && child_wait(pid, CHILD_NO_TIMEOUT, &status) && status == 0 && e == ERR_OK;
 }
 
 static const char *text_of(const struct buf *said)

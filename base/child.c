@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Starts programs with posix_spawn, which is safe in a process with threads. */
+#include "base/child.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+
+#define POLL_MS 2
+
+static bool add_actions(posix_spawn_file_actions_t *files, const struct child_options *o)
+{
+    for (int fd = 0; fd <= STDERR_FILENO; fd++) {
+        if (o->stdio[fd] >= 0 && posix_spawn_file_actions_adddup2(files, o->stdio[fd], fd) != 0) {
+            return false;
+        }
+    }
+    if (o->directory != NULL && posix_spawn_file_actions_addchdir_np(files, o->directory) != 0) {
+        return false;
+    }
+    return !o->isolated ||
+           (posix_spawn_file_actions_addopen(files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) == 0 &&
+            posix_spawn_file_actions_addclosefrom_np(files, STDERR_FILENO + 1) == 0);
+}
+
+int child_start(const struct child_options *options, pid_t *pid)
+{
+    char *const *argv = (char *const *)(uintptr_t)options->argv; /* exec does not write */
+    char *const *environment = options->environment != NULL ? options->environment : environ;
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t unblock;
+    sigset_t none;
+    int error = ENOMEM;
+    (void)sigemptyset(&none);
+    (void)posix_spawn_file_actions_init(&files);
+    (void)posix_spawnattr_init(&unblock);
+    (void)posix_spawnattr_setsigmask(&unblock, &none);
+    (void)posix_spawnattr_setflags(&unblock, POSIX_SPAWN_SETSIGMASK);
+    if (add_actions(&files, options)) {
+        error = options->isolated ? posix_spawn(pid, argv[0], &files, &unblock, argv, environment)
+                                  : posix_spawnp(pid, argv[0], &files, NULL, argv, environment);
+    }
+    (void)posix_spawn_file_actions_destroy(&files);
+    (void)posix_spawnattr_destroy(&unblock);
+    return error;
+}
+
+bool child_wait(pid_t pid, uint64_t timeout_ms, int *status)
+{
+    const uint64_t start_ms = clock_mono_ms(clock_system());
+    while (waitpid(pid, status, timeout_ms == CHILD_NO_TIMEOUT ? 0 : WNOHANG) == 0) {
+        if (clock_mono_ms(clock_system()) - start_ms >= timeout_ms) {
+            (void)kill(pid, SIGKILL);
+            (void)waitpid(pid, status, 0);
+            return false;
+        }
+        (void)poll(NULL, 0, POLL_MS);
+    }
+    return true;
+}
+
+bool program_directory(char out[PATH_MAX])
+{
+    char self[PATH_MAX] = "";
+    return readlink("/proc/self/exe", self, sizeof self - 1) > 0 &&
+           snprintf(out, PATH_MAX, "%s", dirname(self)) > 0;
+}
+
+bool program_find_sibling(const char *name, const char *relative, char *out, size_t capacity)
+{
+    char own[PATH_MAX] = "/usr/bin";
+    (void)program_directory(own);
+    if ((size_t)snprintf(out, capacity, "%s/%s", own, name) < capacity && access(out, X_OK) == 0) {
+        return true;
+    }
+    return (size_t)snprintf(out, capacity, "%s/%s/%s", own, relative, name) < capacity &&
+           access(out, X_OK) == 0;
+}
