@@ -292,10 +292,3 @@ enum err named_copy(struct named_copy *x, struct inventory *v)
     }
     return ERR_OK;
 }
-
-enum err named_copy_key(struct named_copy *x, const char *name)
-{
-    INVENTORY_SCOPED v = { 0 };
-    TRY(named_gather_key(&x->from, name, 0, &v));
-    return named_copy(x, &v);
-}

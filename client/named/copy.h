@@ -45,8 +45,6 @@ enum err named_send_unguarded(struct named_copy *x,
                               void *arg) MUST_USE;
 /* Copies the selected items. A conflict is a problem, not an error. */
 enum err named_copy(struct named_copy *x, struct inventory *v) MUST_USE;
-/* ERR_NOTFOUND: the source has no such named key. */
-enum err named_copy_key(struct named_copy *x, const char *name) MUST_USE;
 
 /* -- sealed.c. If the member is too old to list a container, its objects are stored as they are. */
 struct ringkeep_insertion;

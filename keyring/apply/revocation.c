@@ -89,9 +89,3 @@ bool revocation_concerns_leases(const struct store_view *v, const struct taking 
     const enum err e = query_uses(v, t->keyring_id, &uses);
     return e == ERR_NOTFOUND ? absent : e != ERR_OK || uses.strict == POLICY_STRICT_LEASE;
 }
-
-bool revocation_is_leased(const struct store_view *v, unsigned field, const void *op_message)
-{
-    const struct taking t = revocation_note(field, op_message);
-    return revocation_concerns_leases(v, &t, false);
-}

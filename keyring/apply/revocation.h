@@ -22,7 +22,5 @@ struct taking revocation_note(unsigned field, const void *op_message);
 /* Whether the revocation affects a keyring with leases in this view. Also true if the keyrings
  * cannot be read. `absent` is the result for a keyring that does not exist. */
 bool revocation_concerns_leases(const struct store_view *v, const struct taking *t, bool absent);
-/* Combines revocation_note and revocation_concerns_leases, before a command is proposed. */
-bool revocation_is_leased(const struct store_view *v, unsigned field, const void *op_message);
 
 #endif

@@ -287,7 +287,9 @@ static void check_at_taking(const struct store_view *view, struct attempt *a, st
     }
     const Ringkeep__Command *c = message;
     a->takes = revocation_is_any(c->op_case);
-    a->settles = revocation_is_leased(view, c->op_case, c->object_destroy); /* a union: any verb */
+    const struct taking taking =
+        revocation_note(c->op_case, c->object_destroy); /* a union: any verb */
+    a->settles = revocation_concerns_leases(view, &taking, false);
 }
 
 /* The request as this member makes it. False: the keyring is not there yet, and so no session
