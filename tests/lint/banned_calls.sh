@@ -28,6 +28,23 @@ renames=(
 )
 ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/file.c' "${renames[@]}"
 ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/file.c'
+numbers=(
+    ':!*/sandbox.c'                       # reads hexadecimal addresses
+    ':!client/cli/command/audit_search.c' # compares signed JSON integers
+)
+ban "parse numbers with base/parse.h" '\b(strtou?ll?|strto[ui]max|ato(i|ll?))\(' "${product[@]}" ':!base/parse.c' "${numbers[@]}"
+ban "split settings with setting_split (base/parse.h)" 'text_trim\((strsep\([^)]*"="|equals)' "${product[@]}" ':!base/parse.c'
+ban "format times with utc_format (base/utc.h)" '\bstrftime\(' "${product[@]}" ':!base/utc.c'
+forks=(
+    ':!hsm-sim/*child.c'                 # the launcher drops privileges before exec
+    ':!hsm-sim/*/probe.c'                # test hooks that check the sandbox
+    ':!appliance/*check.c'               # contains a crash of the store reader, without exec
+    ':!client/cli/backup/drill_member.c' # needs a supervisor and a parent death signal
+)
+ban "start programs with child_start (base/child.h)" '\b(v?fork|posix_spawnp?|popen)\(' "${product[@]}" ':!base/child.c' "${forks[@]}"
+ban "find programs with base/child.h" 'readlink\("/proc/self/exe' "${product[@]}" ':!base/child.c' ':!hsm-sim/*setup.c'
+ban "read binary fields with base/codec.h" '^static .*\b(take|read)_(u|be)(8|16|32|64)\(' "${product[@]}" ':!base/codec.h'
+ban "use base/crypt/scoped.h or base/wipe.h" '#define (BN|KEY|PKEY|PKEY_CTX|KDF)_SCOPED\b' "${product[@]}" ':!base/crypt/scoped.h' ':!base/wipe.h'
 ban "asserts stay on" '-DNDEBUG' Makefile '*.mk' deploy
 ban "nonces are drawn singly, never from a pool" '\bRAND_(bytes|pseudo_bytes)\s*\(' sks
 exit $status
