@@ -14,6 +14,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 
+#include "base/codec.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
 #include "base/crypt/ossl.h"
@@ -405,29 +406,14 @@ enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *o
 /* "openssh-key-v1\0", then strings (u32 size, bytes; big-endian): cipher, kdf, its options;
  * u32 1; the public key; the private part: two equal u32, the type's name, its parts. */
 
-static bool next_string(struct bytes *rest, struct bytes *out)
-{
-    if (rest->size < 4) {
-        return false;
-    }
-    const uint8_t *at = rest->data;
-    const size_t size = (size_t)at[0] << 24 | (size_t)at[1] << 16 | (size_t)at[2] << 8 | at[3];
-    if (size > rest->size - 4) {
-        return false;
-    }
-    *out = bytes_of(at + 4, size);
-    *rest = bytes_of(at + 4 + size, rest->size - 4 - size);
-    return true;
-}
-
 static bool next_strings(struct bytes *rest, struct bytes *out, size_t count)
 {
+    struct byte_reader r = reader_of(*rest);
     for (size_t i = 0; i < count; i++) {
-        if (!next_string(rest, &out[i])) {
-            return false;
-        }
+        out[i] = read_be_string(&r);
     }
-    return true;
+    *rest = bytes_of(r.at, r.left);
+    return !r.bad;
 }
 
 /* n, e, d, 1/q mod p, p, q. */
@@ -513,7 +499,7 @@ static enum err build_ssh(struct bytes private, EVP_PKEY **out)
         return ERR_DATA_INVALID;
     }
     struct bytes rest = bytes_of(private.data + 8, private.size - 8);
-    if (!next_string(&rest, &type)) {
+    if (!next_strings(&rest, &type, 1)) {
         return ERR_DATA_INVALID;
     }
     if (bytes_equal(type, bytes_of_text("ssh-rsa"))) {
