@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base/codec.h"
+
 #define RULE_HEAD 64u
 #define APPROVER_HEAD (DIGEST_SIZE + 1u)
 _Static_assert(RULE_HEAD + LIMIT_APPROVERS * (APPROVER_HEAD + LIMIT_APPROVER_NAME) +
@@ -111,63 +113,52 @@ static bool target_valid(const struct approval_target *t)
 }
 
 /* Appends one approver, whose key and name must be new to the rule. */
-static enum err decode_approver(struct bytes *in, struct approval_rule *r)
+static enum err decode_approver(struct byte_reader *in, struct approval_rule *r)
 {
     struct approver *a = &r->approver[r->count];
-    if (in->size < APPROVER_HEAD) {
+    read_bytes(in, a->key, DIGEST_SIZE);
+    const size_t size = read_u8(in);
+    if (size > LIMIT_APPROVER_NAME) {
         return ERR_MALFORMED;
     }
-    const size_t size = in->data[DIGEST_SIZE];
-    if (size > LIMIT_APPROVER_NAME || size > in->size - APPROVER_HEAD) {
-        return ERR_MALFORMED;
-    }
-    memcpy(a->key, in->data, DIGEST_SIZE);
-    memcpy(a->name, in->data + APPROVER_HEAD, size);
-    bool valid = strlen(a->name) == size && approver_name_valid(a->name) &&
+    read_bytes(in, a->name, size);
+    bool valid = !in->bad && strlen(a->name) == size && approver_name_valid(a->name) &&
                  approval_rule_approver(r, a->key) == r->count;
     for (unsigned i = 0; i < r->count; i++) {
         valid = valid && strcmp(r->approver[i].name, a->name) != 0;
     }
-    *in = bytes_of(in->data + APPROVER_HEAD + size, in->size - APPROVER_HEAD - size);
     r->count++;
     return valid ? ERR_OK : ERR_MALFORMED;
 }
 
-static enum err decode_key_name(struct bytes *in, size_t size, struct approval_rule *r)
-{
-    if (size > in->size || (size > 0 && !approval_names(r->target.object_id))) {
-        return ERR_MALFORMED;
-    }
-    memcpy(r->key_name, in->data, size);
-    *in = bytes_of(in->data + size, in->size - size);
-    return strlen(r->key_name) == size ? ERR_OK : ERR_MALFORMED;
-}
-
 enum err approval_rule_next(struct bytes *list, struct approval_rule *out)
 {
-    const uint8_t *at = list->data;
+    struct byte_reader in = reader_of(*list);
     memset(out, 0, sizeof *out);
-    if (list->size < RULE_HEAD) {
-        return ERR_MALFORMED;
-    }
-    const unsigned count = at[2];
-    out->target.operation = at[0];
-    out->need = at[1];
-    out->life_s = get_u32(at + 4);
-    out->version = get_u64(at + 8);
-    memcpy(out->target.keyring_id, at + 16, ID_SIZE);
-    memcpy(out->target.object_id, at + 32, ID_SIZE);
-    memcpy(out->recovery, at + 48, ID_SIZE);
-    if (count > LIMIT_APPROVERS || out->need > count || out->life_s > LIMIT_APPROVAL_S ||
+    out->target.operation = read_u8(&in);
+    out->need = read_u8(&in);
+    const unsigned count = read_u8(&in);
+    const size_t name_size = read_u8(&in);
+    out->life_s = read_u32(&in);
+    out->version = read_u64(&in);
+    read_bytes(&in, out->target.keyring_id, ID_SIZE);
+    read_bytes(&in, out->target.object_id, ID_SIZE);
+    read_bytes(&in, out->recovery, ID_SIZE);
+    if (in.bad || count > LIMIT_APPROVERS || out->need > count || out->life_s > LIMIT_APPROVAL_S ||
         (count > 0 && (out->need == 0 || out->life_s < LIMIT_APPROVAL_LEAST_S)) ||
         !target_valid(&out->target)) {
         return ERR_MALFORMED;
     }
-    *list = bytes_of(at + RULE_HEAD, list->size - RULE_HEAD);
     while (out->count < count) {
-        TRY(decode_approver(list, out));
+        TRY(decode_approver(&in, out));
     }
-    return decode_key_name(list, at[3], out);
+    read_bytes(&in, out->key_name, name_size);
+    if (in.bad || strlen(out->key_name) != name_size ||
+        (name_size > 0 && !approval_names(out->target.object_id))) {
+        return ERR_MALFORMED;
+    }
+    *list = bytes_of(in.at, in.left);
+    return ERR_OK;
 }
 
 /* -- matching -- */
