@@ -18,7 +18,6 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/parse.h"
 #include "base/syserr.h"
 #include "hsm-sim/core/sandbox/sandbox.h"
 #include "hsm-sim/exit.h"
@@ -91,8 +90,9 @@ static int run_worker(const char *multibuf)
 /* A number from 0 to most; -1: none. */
 static int number_from(const char *text, unsigned most)
 {
-    const unsigned long n = text == NULL ? ULONG_MAX : decimal_lenient_or(text, most, ULONG_MAX);
-    return n <= most ? (int)n : -1;
+    char *rest = NULL;
+    const unsigned long n = text == NULL ? ULONG_MAX : strtoul(text, &rest, 10);
+    return n <= most && rest != text && *rest == 0 ? (int)n : -1;
 }
 
 int main(int argc, char **argv)

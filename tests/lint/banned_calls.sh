@@ -29,6 +29,7 @@ renames=(
 ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/file.c' "${renames[@]}"
 ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/file.c'
 numbers=(
+    ':!*/hsm_main.c'                      # keeps the text parsers out of the core
     ':!*/sandbox.c'                       # reads hexadecimal addresses
     ':!client/cli/command/audit_search.c' # compares signed JSON integers
 )
