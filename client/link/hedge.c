@@ -196,7 +196,7 @@ static void fill(struct client_call *call, struct client_try *t, struct client_r
         const uint64_t patience_ms = least_ms == 0 ? 0 : client_pool_patience_ms(c, t->member);
         call->second_ms = patience_ms < least_ms ? least_ms : patience_ms;
         call->second_at_ms = least_ms == 0 ? UINT64_MAX : c->now_ms + call->second_ms;
-        call->beside = 1ull << t->member | call->avoid;
+        call->beside = 1ull << t->member | call->avoid | r->never;
         call->rounds = 0;
     }
 }
@@ -261,7 +261,7 @@ static bool begin_second(struct client_call *call)
     }
     if (member == CLIENT_NO_MEMBER) {
         call->rounds++;
-        call->beside = 1ull << call->first.member;
+        call->beside = 1ull << call->first.member | call->request->never;
         call->second_at_ms = c->now_ms + LIMIT_HEDGE_LAST_MS;
         return false;
     }
