@@ -97,7 +97,6 @@
 #define LIMIT_METRICS_MS 250u      /* how long a response is cached */
 #define LIMIT_LIVE_MS 10000u       /* a loop stalled this long fails the liveness check */
 #define LIMIT_READY_STALE_S 300u   /* a member cut off for longer is not ready */
-#define LIMIT_ENDING_DAYS 30u      /* client certificates count as expiring within this */
 #define LIMIT_ENDING_ROWS 256u     /* of those, examined per response */
 
 /* The web console (docs/operations/console.md) */

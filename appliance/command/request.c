@@ -515,12 +515,12 @@ static enum err end_hold(struct admin_request *r)
 
 static void on_login(struct admin_request *r, const struct core_reply *core)
 {
+    r->handle = core->number; /* first, so that a failure still ends the login */
     const enum err e = end_hold(r);
     if (e != ERR_OK) {
         admin_fail(r, e, "cannot write to the Raft log directory: fix that, then authorize again");
         return;
     }
-    r->handle = core->number;
     r->role = 0;
     log_act(r, "login", ERR_OK);
     r->next(r);
