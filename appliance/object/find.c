@@ -32,7 +32,7 @@
 
 struct find_row {
     uint8_t object_id[ID_SIZE];
-    uint64_t handle, generation;
+    uint64_t handle, generation, stamp;
     uint64_t changed; /* index, where it is looked for by that */
     bool is_private, known, gone;
     struct buf attributes;
@@ -217,6 +217,13 @@ static void answer(struct request *r)
 
 static void ask_more(struct request *r);
 
+/* An id and a generation can recur with another key, as when a named key is restored and rotated.
+ * The random nonce tells the two blobs apart. */
+static uint64_t stamp_of(const struct blob_header *h)
+{
+    return h->generation ^ get_u64(h->nonce);
+}
+
 static enum err keep(struct request *r, struct find_row *row, struct bytes attributes)
 {
     TRY(buf_append(&row->attributes, attributes, LIMIT_BLOB));
@@ -228,7 +235,7 @@ static enum err keep(struct request *r, struct find_row *row, struct bytes attri
     }
     /* A catalogue that is full or out of memory only costs the next find time. */
     const enum err cached = catalogue_put(r->a->catalogue, r->session.keyring_id, row->object_id,
-                                          row->generation, attributes, clock_mono_ms(r->a->clock));
+                                          row->stamp, attributes, clock_mono_ms(r->a->clock));
     return cached == ERR_NOMEM || cached == ERR_TOO_LARGE ? ERR_OK : cached;
 }
 
@@ -277,6 +284,7 @@ static enum err ask_row(struct request *r, const struct store_view *view, unsign
     enum err result = asked == NULL ? ERR_NOMEM : blob_parse(wire_bytes(object->blob), &h);
     if (result == ERR_OK) {
         row->generation = h.generation;
+        row->stamp = stamp_of(&h);
         *asked = (struct asked){ r, i };
         const struct core_request q = { .command = CORE_ATTRIBUTES,
                                         .handle = r->session.handle,
@@ -350,7 +358,7 @@ static enum err add_row(struct request *r,
     row->changed = op->at;
     row->is_private = h->kind != BLOB_PUBLIC;
     if (!r->session.stc &&
-        catalogue_get(r->a->catalogue, r->session.keyring_id, object_id, h->generation,
+        catalogue_get(r->a->catalogue, r->session.keyring_id, object_id, stamp_of(h),
                       clock_mono_ms(r->a->clock), &attributes) == ERR_OK) {
         row->known = true;
         return buf_append(&row->attributes, attributes, LIMIT_BLOB);

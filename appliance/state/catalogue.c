@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A bounded cache of attributes by keyring, object and generation: a hash table
+/* A bounded cache of attributes by keyring, object and stamp: a hash table
  * over all rows, a list per keyring (to drop it), one list by use (to stay in
  * bounds). Loop thread. */
 #include "appliance/state/catalogue.h"
@@ -16,7 +16,7 @@ struct ring; /* one keyring's rows */
 
 struct row {
     uint8_t object_id[ID_SIZE];
-    uint64_t generation;
+    uint64_t stamp;
     struct ring *ring;
     struct row *chain;             /* bucket */
     struct row *newer, *older;     /* by use */
@@ -177,7 +177,7 @@ static void link_row(struct catalogue *c, struct row *r)
 enum err catalogue_put(struct catalogue *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const uint8_t object_id[ID_SIZE],
-                       uint64_t generation,
+                       uint64_t stamp,
                        struct bytes attributes,
                        uint64_t now_ms)
 {
@@ -200,7 +200,7 @@ enum err catalogue_put(struct catalogue *c,
         drop_row(c, row_find(c, c->oldest->ring, c->oldest->object_id));
     }
     memcpy(r->object_id, object_id, ID_SIZE);
-    r->generation = generation;
+    r->stamp = stamp;
     r->ring = ring;
     r->size = attributes.size;
     if (attributes.size > 0) {
@@ -214,7 +214,7 @@ enum err catalogue_put(struct catalogue *c,
 enum err catalogue_get(struct catalogue *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const uint8_t object_id[ID_SIZE],
-                       uint64_t generation,
+                       uint64_t stamp,
                        uint64_t now_ms,
                        struct bytes *out)
 {
@@ -224,7 +224,7 @@ enum err catalogue_get(struct catalogue *c,
     }
     ring->used_ms = now_ms;
     struct row **at = row_find(c, ring, object_id);
-    if (*at == NULL || (*at)->generation != generation) {
+    if (*at == NULL || (*at)->stamp != stamp) {
         return ERR_NOTFOUND;
     }
     use_unlink(c, *at);

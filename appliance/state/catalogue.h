@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Caches the attributes that the core returned for stored objects, so that FIND need not open each
- * blob again. A row is valid for one generation of one object. The set of objects always comes from
- * a view of the store, so a search never shows a state older than its view
+ * blob again. A row is valid for one blob, which `stamp` identifies. The set of objects always
+ * comes from a view of the store, so a search never shows a state older than its view
  * (docs/internals/replication.md 18).
  *
  * An attacker who compromises the daemon can read the cache, so it never holds the CKA_VALUE of a
@@ -22,14 +22,14 @@ void catalogue_close(struct catalogue *c); /* wipes; NULL is fine */
 enum err catalogue_put(struct catalogue *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const uint8_t object_id[ID_SIZE],
-                       uint64_t generation,
+                       uint64_t stamp,
                        struct bytes attributes,
                        uint64_t now_ms) MUST_USE;
-/* ERR_NOTFOUND: not there, or of another generation. Borrowed until the next call. */
+/* ERR_NOTFOUND: the row is missing or has another stamp. *out is valid until the next call. */
 enum err catalogue_get(struct catalogue *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const uint8_t object_id[ID_SIZE],
-                       uint64_t generation,
+                       uint64_t stamp,
                        uint64_t now_ms,
                        struct bytes *out) MUST_USE;
 void catalogue_drop_object(struct catalogue *c,
