@@ -435,6 +435,7 @@ static void try_roles(const struct admin_row *row, unsigned own)
     fixture_start(k);
     fixture_pair(k, admin_listener_server(k->a.admins));
     k->peers = true;
+    k->m3_alive = strcmp(row->command, "member remove") == 0; /* it must leave a majority */
     if (strncmp(row->command, "partition ", 10) == 0) {
         make_partition(k);
     }
