@@ -39,7 +39,7 @@ struct report {
     bool json;
     bool first; /* no field was written yet */
     unsigned damages;
-    int worst; /* INVALID, UNREADABLE or ABSENT, else SOUND */
+    int worst; /* the first of INVALID, UNREADABLE or ABSENT; otherwise CONSISTENT */
     char problems[64][TEXT];
     unsigned problem_count;
 };
@@ -50,7 +50,7 @@ struct store_result {
     struct store_scan scan;
 };
 
-/* -- what is said ------------------------------------------------------------------------- */
+/* -- output -- */
 
 static void put_text(const char *text)
 {
@@ -151,7 +151,7 @@ static void say_scan(struct report *r, const struct store_scan *s)
     }
 }
 
-/* False: the reader died. */
+/* Scans the store in a child process. Returns false if the child died or could not start. */
 static bool scan_apart(const char *dir, struct store_result *out)
 {
     int fd[2], status = 0;
@@ -220,7 +220,8 @@ static void check_log(struct report *r, const char *path)
 
 /* -- the core's state --------------------------------------------------------------------- */
 
-/* 1 whole, 0 empty or not there, -1 damaged, -2 not to be read. */
+/* Checks a core state file. Returns 1 if intact, 0 if empty or missing, -1 if damaged, -2 if
+ * unreadable. */
 static int check_slot(const char *path)
 {
     static uint8_t data[1 << 21];
@@ -237,8 +238,8 @@ static int check_slot(const char *path)
     return smk_slot_core_id(bytes_of(data, (size_t)n), core_id) == ERR_OK ? 1 : -1;
 }
 
-/* Two slots are written in turn; one of them whole is enough. What is sealed in them
- * only the core can open. */
+/* Checks the framing of the core's two state files, which are written alternately. Only the core
+ * can open their sealed content. */
 static void check_core(struct report *r, const char *dir)
 {
     static const char *const words[] = { "not to be read", "damaged", "empty", "whole" };
@@ -266,7 +267,7 @@ bool check_is_world_writable(const char *path)
            !(S_ISDIR(s.st_mode) && (s.st_mode & S_ISVTX) != 0);
 }
 
-/* Makes a path from the configuration relative to dir, where the daemon would run. */
+/* Resolves a relative path from the configuration against dir, where the daemon would run. */
 static void resolve(const char *dir, char path[SETTINGS_PATH])
 {
     char whole[SETTINGS_PATH];
@@ -276,8 +277,8 @@ static void resolve(const char *dir, char path[SETTINGS_PATH])
     }
 }
 
-/* Only a warning: the file may be meant for another machine. The port is not tried, because the
- * running member has it. */
+/* Warns if this machine cannot bind the address; the file may be meant for another machine. The
+ * port is not tried, because a running member holds it. */
 static void check_address(struct report *r, const char *address)
 {
     char host[LIMIT_ADDRESS];
@@ -295,7 +296,7 @@ static void check_address(struct report *r, const char *address)
     freeaddrinfo(found);
 }
 
-/* What the daemon checks when it starts. *s is unchanged if the file cannot be parsed. */
+/* Repeats the daemon's startup checks. *s is unchanged if the file cannot be parsed. */
 static void check_settings(struct report *r, const char *dir, const char *file, struct settings *s)
 {
     char text[512] = "";
@@ -336,7 +337,7 @@ static void check_file(struct report *r, const char *file, const struct stat *st
     }
 }
 
-/* A copy of a member's data may come without a configuration. */
+/* Checks a member's directory. The configuration is optional, since a copy may lack it. */
 static void check_directory(struct report *r, const char *dir)
 {
     static struct settings s = { .store = "store", .raft = "raft" };
@@ -352,7 +353,7 @@ static void check_directory(struct report *r, const char *dir)
     check_core(r, dir);
 }
 
-/* -- all ---------------------------------------------------------------------------------- */
+/* -- the result -- */
 
 static int end(struct report *r)
 {

@@ -10,7 +10,7 @@
  * configuration; 3 the member is running or a directory is unreadable; 5 no member at path. */
 int check_main(const char *path, bool json);
 
-/* Whoever can write the configuration or a directory controls the member. A sticky directory such
+/* Whether anyone can write to path, and could thereby control the member. A sticky directory such
  * as /tmp does not count, nor does a missing file, which is reported where it is read. */
 bool check_is_world_writable(const char *path);
 #define CHECK_WRITABLE "it is world-writable: run chmod o-w"

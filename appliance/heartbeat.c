@@ -16,7 +16,7 @@ static void on_consensus(uv_timer_t *timer)
     atomic_store(&h->consensus_ran, true);
 }
 
-/* The pipe does not block; if it is full, the launcher has enough to read. */
+/* Sends a heartbeat if the consensus loop has run too. A full pipe is harmless and never blocks. */
 static void on_serving(uv_timer_t *timer)
 {
     struct heartbeat *h = timer->data;

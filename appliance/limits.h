@@ -6,64 +6,64 @@
 #include "base/limits.h"
 
 /* Operations, names and accounts */
-#define LIMIT_SSH_USERS_FILE 12582912u /* the file of accounts and their SSH keys */
+#define LIMIT_SSH_USERS_FILE 12582912u /* bytes in the file of accounts and their SSH keys */
 #define LIMIT_SSH_USERS_ROUNDS 1000u   /* changes of that file per run of ringkeep-people */
 #define LIMIT_ENDING_DAYS 30u          /* days of warning before a certificate expires */
 
 /* The cluster */
-#define LIMIT_PARTITION_BURST_MS 50u  /* how early an operation may take its turn */
-#define LIMIT_PARTITION_WAIT_MS 2000u /* for a turn; beyond it the member is busy */
+#define LIMIT_PARTITION_BURST_MS 50u  /* how early a rate-limited operation may start */
+#define LIMIT_PARTITION_WAIT_MS 2000u /* longest rate-limit delay; beyond it, ERR_BUSY */
 #define LIMIT_SWEEP_COMMANDS 256u     /* per second, 32 rows each, to purge a deleted keyring */
-#define LIMIT_CERT_NAMES_TEXT 512u    /* the list of those names, as text */
+#define LIMIT_CERT_NAMES_TEXT 512u    /* bytes in a certificate's list of host names */
 
 /* Connections and queues */
 #define LIMIT_CLIENT_CONNECTIONS 4096u
 #define LIMIT_OWN_FILES 512u        /* descriptors kept for store, log, core and peers */
 #define LIMIT_ADMIN_CONNECTIONS 32u /* each for root, SSH and HTTPS */
-#define LIMIT_ADMIN_SHARE 8u        /* of those, per account */
+#define LIMIT_ADMIN_SHARE 8u        /* admin connections per account */
 #define LIMIT_TURN_REQUESTS 512u    /* requests that a listener reads per loop iteration */
-#define LIMIT_TURN_SHARE 64u        /* of those, the maximum per client */
-#define LIMIT_TURN_LEAST 4u         /* and the minimum, however many clients there are */
+#define LIMIT_TURN_SHARE 64u        /* maximum requests per client and iteration */
+#define LIMIT_TURN_LEAST 4u         /* minimum share, however many clients there are */
 #define LIMIT_SEND_QUEUE (4u * 1024u * 1024u)  /* bytes waiting on one connection */
 #define LIMIT_FIND_ROWS 64u                    /* rows in one FIND reply */
-#define LIMIT_CATALOGUE (256u * 1024u * 1024u) /* a member's attribute cache, in total */
+#define LIMIT_CATALOGUE (256u * 1024u * 1024u) /* bytes in a member's attribute cache */
 #define LIMIT_LOGIN_WAITING 256u               /* queued logins per member */
 #define LIMIT_LOGIN_ROUNDS 32u    /* keyring roles whose passwords are checked at once */
-#define LIMIT_LOGIN_ROUND_MS 500u /* how long successful logins wait for more of a role */
-#define LIMIT_FIND_IN_FLIGHT 32u  /* attribute calls of one FIND in the core */
+#define LIMIT_LOGIN_ROUND_MS 500u /* how long queued logins may share a reservation */
+#define LIMIT_FIND_IN_FLIGHT 32u  /* concurrent core calls for the attributes of one FIND */
 #define LIMIT_FIND_SCAN 2048u     /* rows scanned per loop iteration */
 
 /* Searching and resealing */
 #define LIMIT_SEARCH_TURN_US 100u    /* time for all searches per loop iteration */
 #define LIMIT_SEARCHES_WAITING 4096u /* queued per client; 1/n of it if n clients wait */
 #define LIMIT_SEARCH_BACKLOG 64u     /* with more untagged objects, a search lists the keyring */
-#define LIMIT_RESEAL_IN_FLIGHT 16u   /* calls of the resealer in the core */
+#define LIMIT_RESEAL_IN_FLIGHT 16u   /* concurrent core calls for resealing */
 #define LIMIT_RESEAL_RETRY_MS 1000u  /* pause after a batch that failed */
 #define LIMIT_RESEAL_CHECK_MS 60000u /* between two checks of a fully indexed keyring */
 #define LIMIT_CATALOGUE_IDLE_S 900u
 
 /* The core */
-#define LIMIT_GRACE_SAVE_MS 600000u /* of a grace period, a crash forgets at most this much */
+#define LIMIT_GRACE_SAVE_MS 600000u /* elapsed deletion grace time that a crash may lose */
 #define LIMIT_USES 32768u           /* keys whose uses a member counts (policy 63) */
-#define LIMIT_USES_SHOWN 1000u      /* of those, shown in metrics */
+#define LIMIT_USES_SHOWN 1000u      /* keys whose use counts appear in metrics */
 #define LIMIT_RESERVED_MS 1000u     /* wait for a login's reservation; then fail over */
 #define LIMIT_CLIENT_LINES 20u      /* security log lines per connection and second */
 #define LIMIT_SIGNED_HEARTBEAT_S 600u
-#define LIMIT_CA_AFTER_SMK_S 86400u /* from an SMK rollover for cause to that of the CA */
+#define LIMIT_CA_AFTER_SMK_S 86400u /* delay of CA rotation after an SMK rollover for cause */
 #define LIMIT_CA_ROWS 256u          /* clients, and secrets, in one `ca rotate status` */
 
 /* Quorum approval (docs/operations/approvals.md) */
-#define LIMIT_RELATED_STEPS 4096u /* of the search for keys named like a CU's public key */
+#define LIMIT_RELATED_STEPS 4096u /* search steps for keys with a CU public key's label or id */
 #define LIMIT_APPROVAL_USUAL_S 86400u
 
 /* The audit log (docs/operations/audit.md) */
 #define LIMIT_AUDIT_RETRY_MS 200u    /* between attempts to record an outcome */
-#define LIMIT_AUDIT_CLASSES_MS 6000u /* `audit classes` waits for the other members */
+#define LIMIT_AUDIT_CLASSES_MS 6000u /* how long `audit classes` waits for other members */
 #define LIMIT_AUDIT_FLUSH_MS 2000u   /* wait for the exported files to catch up with the core */
 #define LIMIT_AUDIT_QUERY_MS 8000u   /* wait for a member's head, or for a chunk of its log */
 
 /* Functionality modules. */
-#define LIMIT_MODULE_ATTEMPTS 16u /* of one request whose state changed meanwhile */
+#define LIMIT_MODULE_ATTEMPTS 16u /* attempts of a request whose state changes concurrently */
 
 /* Times, milliseconds */
 #define LIMIT_KEYGEN_CALL_MS 150000u /* the daemon's wait, including queued keys */
@@ -74,8 +74,8 @@
 
 /* SMK rollover (docs/internals/rollover.md) */
 #define LIMIT_ROLLOVER_RECORDS 16u   /* records being resealed at once */
-#define LIMIT_ROLLOVER_BATCHES 12u   /* under way per member; one while clients are busy */
-#define LIMIT_ROLLOVER_SLOW_MS 250u  /* a batch that takes longer lowers that number */
+#define LIMIT_ROLLOVER_BATCHES 12u   /* in flight per member; one while clients are busy */
+#define LIMIT_ROLLOVER_SLOW_MS 250u  /* a slower batch reduces the number in flight */
 #define LIMIT_ROLLOVER_REST_MS 3000u /* between batches while clients are busy */
 #define LIMIT_ROLLOVER_NAMES 8u      /* waiting keyrings that `status` names */
 
@@ -86,7 +86,7 @@
 #define LIMIT_BACKUPS_ROTATED 4096u     /* scheduled backups that one round of retention compares */
 #define LIMIT_BACKUP_JOBS 64u           /* finished jobs whose result a member remembers */
 #define LIMIT_BACKUP_SKEW_S 300u        /* larger differences are clock jumps or future dates */
-#define LIMIT_BACKUP_RETRY_S 600u       /* between two attempts of the schedule */
+#define LIMIT_BACKUP_RETRY_S 600u       /* delay before a scheduled backup is retried */
 #define LIMIT_BACKUP_LATE_S 3600u       /* a scheduled backup that is this late counts as failed */
 #define LIMIT_BACKUP_ANNOUNCE_MS 30000u /* between attempts to log the first backup */
 
@@ -97,23 +97,23 @@
 #define LIMIT_METRICS_MS 250u      /* how long a response is cached */
 #define LIMIT_LIVE_MS 10000u       /* a loop stalled this long fails the liveness check */
 #define LIMIT_READY_STALE_S 300u   /* a member cut off for longer is not ready */
-#define LIMIT_ENDING_ROWS 256u     /* of those, examined per response */
+#define LIMIT_ENDING_ROWS 256u     /* expiring certificates examined per response */
 
 /* The web console (docs/operations/console.md) */
-#define LIMIT_CONSOLE_SESSIONS 256u       /* with unused links, per member */
+#define LIMIT_CONSOLE_SESSIONS 256u       /* per member, including unused sign-in links */
 #define LIMIT_CONSOLE_SESSIONS_OF_ONE 16u /* per account; the least recently used one ends */
-#define LIMIT_CONSOLE_LINK_S 600u         /* also for a sign-in at an OpenID provider */
-#define LIMIT_CONSOLE_IDLE_S 1800u        /* default */
-#define LIMIT_CONSOLE_SESSION_S 28800u    /* default */
+#define LIMIT_CONSOLE_LINK_S 600u         /* lifetime of a sign-in link or OpenID sign-in */
+#define LIMIT_CONSOLE_IDLE_S 1800u        /* default idle timeout */
+#define LIMIT_CONSOLE_SESSION_S 28800u    /* default session lifetime */
 #define LIMIT_CONSOLE_BODY 16384u         /* bytes of a request */
-#define LIMIT_CONSOLE_PAGE 500u           /* rows */
-#define LIMIT_CONSOLE_OFFSET 20000u       /* rows before a page */
+#define LIMIT_CONSOLE_PAGE 500u           /* rows per page */
+#define LIMIT_CONSOLE_OFFSET 20000u       /* maximum row offset of a page */
 #define LIMIT_CONSOLE_PROGRAMS 6u /* child processes for accounts, and as many for sign-ins */
-#define LIMIT_CONSOLE_PROGRAMS_OF_ONE 3u /* per account or address */
-#define LIMIT_CONSOLE_OUTPUT 16777216u   /* bytes held from one of them */
-#define LIMIT_CONSOLE_MS 240000u         /* for one request */
-#define LIMIT_OIDC_S 10u                 /* for one request to the provider */
-#define LIMIT_OIDC_CACHE_S 300u          /* of its configuration */
+#define LIMIT_CONSOLE_PROGRAMS_OF_ONE 3u /* child processes per account or address */
+#define LIMIT_CONSOLE_OUTPUT 16777216u   /* bytes of output buffered per child process */
+#define LIMIT_CONSOLE_MS 240000u         /* timeout of one request */
+#define LIMIT_OIDC_S 10u                 /* timeout of a request to the OpenID provider */
+#define LIMIT_OIDC_CACHE_S 300u          /* how long the provider's configuration is cached */
 #define LIMIT_LOAD_STEP_S 60u
 #define LIMIT_LOAD_STEPS 60u
 #define LIMIT_LOAD_QUERY_MS 1500u /* wait for another member's counts */

@@ -27,7 +27,7 @@
 #include <command.pb-c.h>
 
 enum { DONE = 0, REFUSED = 1, FAILED = 70 };
-#define WORD_SIZE 17u /* 16 digits */
+#define WORD_SIZE 17u /* 16 hex digits and a NUL */
 
 __attribute__((format(printf, 1, 2))) static void say(const char *format, ...)
 {
@@ -49,9 +49,9 @@ _Noreturn static void give_up(int code, const char *text)
     end(code);
 }
 
-/* -- who answers ------------------------------------------------------------------------ */
+/* -- detecting running members -- */
 
-/* Somebody takes the connection within LIMIT_CONNECT_MS. */
+/* Whether a connection to the address succeeds within LIMIT_CONNECT_MS. */
 static bool takes(int family, const struct sockaddr *address, socklen_t size)
 {
     int error = 0;
@@ -104,7 +104,7 @@ static bool runs(const struct settings *s, const struct cluster_remains *r)
     return r != NULL && answers(r->peer_address);
 }
 
-/* A member that was only out of reach would go on as the old cluster. */
+/* Refuses recovery while any member is running, since it would continue the old cluster. */
 static void check_silence(const struct settings *s, const struct cluster_remains *r)
 {
     char text[256];
@@ -125,7 +125,7 @@ static void check_silence(const struct settings *s, const struct cluster_remains
 
 /* -- what may be lost ---------------------------------------------------------------------- */
 
-/* Of this state of this member, so that no old word does. */
+/* Derives the code from the cluster, epoch and last log entry, so that an outdated code fails. */
 static void make_confirm_code(const struct cluster_remains *r, char out[WORD_SIZE])
 {
     uint8_t last[16], sum[DIGEST_SIZE];
@@ -186,7 +186,7 @@ static void show(const struct cluster_remains *r)
         "them with their current data.\n");
 }
 
-/* Only a warning, because restoring an SMK backup starts with the recovery of such a member. */
+/* Warns if the core may lack the SMK. Not an error: an SMK restore starts from such a member. */
 static void show_smk(const struct settings *s, struct store *store)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -205,9 +205,9 @@ static void show_smk(const struct settings *s, struct store *store)
     }
 }
 
-/* -- doing it -------------------------------------------------------------------------------- */
+/* -- recovering -- */
 
-/* What root writes here the daemon must own. */
+/* If running as root, switches to the directory's owner, so that the daemon owns new files. */
 static void become_owner(const char *directory)
 {
     struct stat st;
@@ -219,7 +219,7 @@ static void become_owner(const char *directory)
     }
 }
 
-/* Goes on with the right word only. */
+/* Returns only if the code matches. If none was given, prints the expected code and exits. */
 static void check_confirm_code(const char *word, const char *wanted)
 {
     if (word != NULL && strcmp(word, wanted) == 0) {
@@ -236,7 +236,7 @@ static void check_confirm_code(const char *word, const char *wanted)
 
 _Noreturn void recover_main(const struct settings *s, const char *word)
 {
-    static struct cluster_remains remains; /* 6 KiB */
+    static struct cluster_remains remains; /* 6 KiB, kept off the stack */
     struct store *store = NULL;
     char text[512] = "", wanted[WORD_SIZE];
     uint8_t recovery_epoch[ID_SIZE];

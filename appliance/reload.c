@@ -28,7 +28,7 @@ static void note(void *arg, const char *section, const char *key)
 static void take_watch(struct appliance *a, struct settings *now, const struct settings *next)
 {
     char text[512] = "";
-    web_close(a->web); /* its thread reads the settings */
+    web_close(a->web); /* stop its thread first, because it reads the settings */
     a->web = NULL;
     memcpy(now->monitoring_listen, next->monitoring_listen, sizeof now->monitoring_listen);
     memcpy(now->monitoring_token, next->monitoring_token, sizeof now->monitoring_token);
@@ -40,7 +40,7 @@ static void take_watch(struct appliance *a, struct settings *now, const struct s
     memcpy(now->rest_key, next->rest_key, sizeof now->rest_key);
     now->console = next->console;
     if (a->periodic != NULL && cluster_is_member(a->cluster)) {
-        certificate_renew(periodic_certificate(a->periodic), NULL, NULL); /* for new names */
+        certificate_renew(periodic_certificate(a->periodic), NULL, NULL); /* names may be new */
     }
     const enum err e = web_open(a, &a->web, text, sizeof text);
     if (e != ERR_OK) {

@@ -66,9 +66,9 @@ struct daemon {
     bool stopping;
 };
 
-/* -- ends ----------------------------------------------------------------------------- */
+/* -- failures and shutdown -- */
 
-/* A local failure is never an outcome: the process ends, the launcher decides. */
+/* Exits so that the launcher restarts us. A local failure must never become a command's outcome. */
 static void fatal(void *arg, const char *reason)
 {
     (void)arg;
@@ -76,7 +76,7 @@ static void fatal(void *arg, const char *reason)
     _exit(EXIT_RESTART);
 }
 
-/* Nothing that goes away by itself: the launcher leaves it down. */
+/* Exits after a failure that a restart would not fix; the launcher leaves the member down. */
 static void stay_down(void *arg, const char *reason)
 {
     (void)arg;
@@ -84,7 +84,8 @@ static void stay_down(void *arg, const char *reason)
     _exit(EXIT_STAY_DOWN);
 }
 
-/* A failed system call explains itself, but its path may be relative. */
+/* Logs an error and returns `code`. A system error may name a relative path, so the user and
+ * working directory are added. */
 static int fail(int code, const char *what, enum err e, const char *text)
 {
     char here[PATH_MAX];
@@ -100,7 +101,7 @@ static int fail(int code, const char *what, enum err e, const char *text)
     return code;
 }
 
-/* Damage, a newer format or a wrong configuration does not go away by itself. */
+/* Maps an error to an exit code. A restart cannot fix damage, a newer format or bad settings. */
 static int code_of(enum err e)
 {
     if (e == ERR_CONFIG) {
@@ -118,7 +119,7 @@ static void stop(struct daemon *d)
     backups_close(d->a.backups);
     d->a.backups = NULL;
     periodic_close(d->a.periodic);
-    d->a.clients = NULL; /* what is applied from now on is told nobody */
+    d->a.clients = NULL; /* commands applied from now on notify no client */
     d->a.periodic = NULL;
     cluster_stop(d->a.cluster);
     uv_stop(d->a.loop);
@@ -132,7 +133,7 @@ static void on_leave(uv_timer_t *timer)
     }
 }
 
-/* A leader hands over first and serves meanwhile; an election does it otherwise. */
+/* Begins an orderly stop. A leader keeps serving while it hands over, up to LIMIT_HAND_OVER_MS. */
 static void on_stop(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->data;
@@ -153,7 +154,7 @@ static int check_writers(const char *path)
     return check_is_world_writable(path) ? fail(EXIT_CONFIG, path, ERR_CONFIG, CHECK_WRITABLE) : 0;
 }
 
-/* The working directory is the configuration file's. */
+/* Reloads the configuration file by its base name, since the daemon runs in its directory. */
 static void on_hangup(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->data;
@@ -182,7 +183,7 @@ static bool parse_number(const char *text, unsigned *out)
     return true;
 }
 
-/* ringkeepd --config FILE --recover [WORD] */
+/* Recognizes `ringkeepd --config FILE --recover [CODE]`. */
 static bool asks_for_recovery(int argc, char **argv, struct daemon *d)
 {
     const bool asks = (argc == 4 || argc == 5) && strcmp(argv[1], "--config") == 0 &&
@@ -208,7 +209,7 @@ static int parse_arguments(int argc, char **argv, struct daemon *d)
     return 0;
 }
 
-/* Shells and init systems give 1,024 descriptors and allow more. */
+/* Raises the descriptor limit to the hard limit; the usual soft limit is only 1,024. */
 static void raise_files(void)
 {
     struct rlimit files;
@@ -226,7 +227,7 @@ static void harden(void)
     raise_files();
     (void)signal(SIGPIPE, SIG_IGN);
     (void)umask(0077);
-    (void)setenv("UV_THREADPOOL_SIZE", "16", 1); /* raft's disk writes share it */
+    (void)setenv("UV_THREADPOOL_SIZE", "16", 1); /* Raft's disk writes share this pool */
 }
 
 static int check_key(const char *path)
@@ -243,7 +244,7 @@ static int check_key(const char *path)
                                       "other users can read this key: run chmod 600");
 }
 
-/* Paths in the file are relative to its directory. */
+/* Reads the configuration file and enters its directory, to which its paths are relative. */
 static int read_settings(struct daemon *d)
 {
     char error[512] = "", directory[SETTINGS_PATH];
@@ -323,7 +324,7 @@ static int make_identity(const struct daemon *d)
     return e == ERR_OK ? 0 : fail(EXIT_RESTART, "tls/member.key", e, NULL);
 }
 
-/* The core's rings: descriptors 3, 4, .. as the launcher laid them. */
+/* Opens the core's ring buffers, which the launcher passes as descriptors from 3 on. */
 static enum err open_core(struct daemon *d)
 {
     int fds[LIMIT_WORKERS * FDS_PER_WORKER];
@@ -520,8 +521,8 @@ int main(int argc, char **argv)
     }
     log_info("ringkeepd %s started as member %s", RINGKEEP_VERSION, d.settings.name);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
-    /* What is left belongs to the process: the store's last commit is done, and the
-     * replicated log is crash-safe (replica.h). */
+    /* Nothing else needs closing: the store's last commit is done, and the Raft log is crash-safe
+     * (replica.h). */
     executor_thread_close(d.applier);
     log_info("stopped");
     return 0;

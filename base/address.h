@@ -15,7 +15,7 @@ enum err address_split(const char *text, char *host, size_t host_size, unsigned 
 bool address_is_ip(const char *host);
 /* A well-formed DNS name, with or without the final dot. A mistyped IP address is not one. */
 bool address_is_name(const char *host);
-/* "host:port" with a host of either kind, shorter than LIMIT_ADDRESS. */
+/* Whether the text is "host:port" with an IP address or DNS name, and fits LIMIT_ADDRESS. */
 bool address_is_valid(const char *text);
 
 #endif

@@ -73,7 +73,7 @@ enum err secret_alloc(struct secret *s, size_t size) MUST_USE;
 enum err secret_copy(struct secret *s, struct bytes from) MUST_USE;
 struct secret secret_take(struct secret *s); /* moves, leaves {0} */
 void secret_drop(struct secret *s);
-/* The same for a secret of which only the first `written` bytes were ever modified. */
+/* Like secret_drop, but wipes only the first `written` bytes. The rest must still be zero. */
 void secret_drop_written(struct secret *s, size_t written);
 /* For a process that forks without exec while other threads use secrets. Call begin just before the
  * fork, and end after it in both processes, so that no thread is halfway through allocating or

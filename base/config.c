@@ -48,7 +48,7 @@ __attribute__((format(printf, 2, 3))) static enum err refuse(struct reader *r,
     return ERR_CONFIG;
 }
 
-/* Returns the end of a leading quoted value, or else the start of the text. */
+/* Returns the position after the line's quoted value, or the line's start if it has none. */
 static char *after_quotes(char *text)
 {
     char *value = text + strcspn(text, "=#");
@@ -72,7 +72,6 @@ static void cut_comment(char *text)
     }
 }
 
-/* Case-insensitive. */
 static bool same_section(const char *row, const char *section)
 {
     return strcasecmp(row == NULL ? "" : row, section) == 0;
@@ -143,7 +142,7 @@ static enum err set_key(struct reader *r, size_t index, const char *value)
         case CONFIG_BOOL: return set_bool(r, k, value);
         case CONFIG_LIST:
             if (!again) {
-                *k->count = 0; /* what the file names replaces the default */
+                *k->count = 0; /* the file's entries replace the default list */
             }
             return add_to_list(r, k, value);
         default: abort();
@@ -160,8 +159,8 @@ static bool names_a_file(const struct reader *r, const char *value)
     return n > 0 && (size_t)n < sizeof(path) && access(path, F_OK) == 0;
 }
 
-/* Without quotes and a `;` comment. Earlier releases kept single quotes and such comments, and may
- * have created a data directory of that name: a path that exists is left as it is. */
+/* Strips quotes and a `;` comment. Earlier releases kept single quotes and such comments, and may
+ * have created a data directory of that name, so an existing path is left unchanged. */
 static const char *plain_value(const struct reader *r, char *value)
 {
     if (strpbrk(value, ";'") != NULL && names_a_file(r, value)) {
@@ -241,7 +240,7 @@ static enum err read_lines(struct reader *r, struct buf *text)
     while (line < last) {
         char *end = memchr(line, '\n', (size_t)(last - line));
         end = end == NULL ? last : end;
-        *end = '\0'; /* there is a byte after the last */
+        *end = '\0'; /* in bounds, because text_clean appends a NUL */
         r->line++;
         TRY(read_one(r, line, (size_t)(end - line)));
         line = end + 1;

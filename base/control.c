@@ -92,7 +92,7 @@ enum err control_receive(int fd, unsigned wait_ms, struct control *out)
     return e;
 }
 
-/* The daemon reads these files, whatever root's umask is. */
+/* The daemon must be able to read these files, regardless of root's umask. */
 enum err control_save(const char *path, const struct control *m)
 {
     uint8_t frame[CONTROL_MAX];

@@ -7,11 +7,11 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
-/* Names in the member's directory. */
+/* File names in the member's directory. */
 #define CONTROL_SOCKET "run.sock"
 #define CONTROL_PENDING "tamper.pending" /* an event that no restarted core has confirmed */
 #define CONTROL_HOLD "core.hold"         /* TRANSPORT or DECOMMISSION: the core stays down */
-#define CONTROL_NOTE "tpm.pending"       /* a move of the MTK that the audit log lacks */
+#define CONTROL_NOTE "tpm.pending"       /* a move of the MTK that is not yet audited */
 
 #define CONTROL_HEAD 20u
 #define CONTROL_MAX (CONTROL_HEAD + LIMIT_CONTROL_TEXT)
@@ -21,27 +21,27 @@ enum control_op {
     CONTROL_TAMPER = 1,       /* text: the reason */
     CONTROL_DECOMMISSION = 2, /* also the reply to a TAMPER that has erased the core */
     CONTROL_TRANSPORT = 3,    /* text: the transport string; in the reply, the verification */
-    CONTROL_RECOVER = 4,      /* likewise */
-    CONTROL_MTK_MOVED = 5     /* text: where to */
+    CONTROL_RECOVER = 4,      /* text: as for CONTROL_TRANSPORT */
+    CONTROL_MTK_MOVED = 5     /* text: the MTK's new location */
 };
 
 struct control {
     uint8_t op;
     bool dry_run;
-    enum err error; /* of a reply, whose text may add the cause */
-    uint32_t tag;   /* repeated by the reply */
+    enum err error; /* a reply's result; its text may add the cause */
+    uint32_t tag;   /* matches a reply to its request */
     uint64_t time_s;
     char text[LIMIT_CONTROL_TEXT + 1]; /* without control characters */
 };
 void control_wipe(struct control *m);
 #define CONTROL_SCOPED __attribute__((cleanup(control_wipe))) struct control
 
-/* Cuts the text to `most` bytes, between characters, and replaces control characters. */
+/* Sets the text, cut to max_size bytes at a UTF-8 boundary, with control characters blanked. */
 void control_set_text(struct control *m, const char *text, size_t most);
 size_t control_encode(const struct control *m, uint8_t out[CONTROL_MAX]);
 enum err control_decode(struct bytes b, struct control *out) MUST_USE;
 
-/* On a SOCK_SEQPACKET socket. ERR_UNREACHABLE: it is closed. ERR_TIMEOUT, ERR_MALFORMED. */
+/* These use a SOCK_SEQPACKET socket. ERR_UNREACHABLE if closed; ERR_TIMEOUT, ERR_MALFORMED. */
 enum err control_send(int fd, const struct control *m) MUST_USE;
 enum err control_receive(int fd, unsigned wait_ms, struct control *out) MUST_USE;
 

@@ -16,7 +16,7 @@
 #include "base/mailbox.h"
 
 struct item {
-    struct message message; /* first: the item's completion */
+    struct message message; /* carries the completion; must be the first field */
     struct item *next;
     executor_work_cb work;
     executor_done_cb done;
@@ -65,7 +65,7 @@ static struct item *pop(struct list *l)
     return i;
 }
 
-/* On the loop thread. */
+/* Frees a finished job and runs its completion, on the loop thread. */
 static void open_item(struct message *l)
 {
     struct item *i = (struct item *)(void *)l;

@@ -13,7 +13,7 @@ typedef void (*executor_work_cb)(void *arg); /* on the executor's thread */
 typedef void (*executor_done_cb)(void *arg); /* on the posting (loop) thread; may be NULL */
 
 struct executor {
-    /* ERR_BUSY when the queue is full. */
+    /* Queues a job. ERR_BUSY if the queue is full. */
     enum err (*post)(void *impl, executor_work_cb work, executor_done_cb done, void *arg);
     /* From inside a job: run `done(arg)` on the loop thread, in order. */
     void (*complete)(void *impl, executor_done_cb done, void *arg);

@@ -17,15 +17,15 @@ struct fair_queue_client {
     struct fair_queue_client *chain;
     uint64_t share;
     uint64_t served_ns; /* total cost served */
-    uint64_t slow_turn; /* when it last had a slow key generated */
+    uint64_t slow_turn; /* sequence number of its last SLOW call */
     struct fair_queue_call *first[FAIR_QUEUE_KINDS], **last[FAIR_QUEUE_KINDS];
-    size_t place[FAIR_QUEUE_KINDS]; /* heap position, from 1; 0: no such call waits */
+    size_t place[FAIR_QUEUE_KINDS]; /* position in each heap, from 1; 0 if absent */
     unsigned waiting, slow_waiting, working, working_of[FAIR_QUEUE_KINDS];
     bool lately; /* it had a call since the last sweep */
 };
 
 struct heap {
-    struct fair_queue_client **at; /* [0] is first; the queue's `capacity` covers all clients */
+    struct fair_queue_client **at; /* min-heap with space for all clients */
     size_t count;
 };
 
@@ -34,10 +34,10 @@ struct fair_queue {
     struct fair_queue_client *bucket[BUCKETS];
     struct heap heap[FAIR_QUEUE_KINDS];
     size_t clients, capacity;
-    bool own;                 /* one of them is the member itself */
-    unsigned waiting;         /* calls */
+    bool own;                 /* one of the clients is the member itself */
+    unsigned waiting;         /* number of waiting calls */
     unsigned busy, slow_busy; /* clients with waiting calls, and with slow ones */
-    uint64_t now_ns;          /* total of the client that was served last */
+    uint64_t now_ns;          /* virtual time: the highest served_ns at the start of a call */
     uint64_t slow_turn;
 };
 

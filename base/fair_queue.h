@@ -29,7 +29,7 @@ enum fair_queue_kind {
     FAIR_QUEUE_MODULE_LARGE,
     FAIR_QUEUE_KINDS
 };
-#define FAIR_QUEUE_OWN 0u /* the share of the member itself */
+#define FAIR_QUEUE_OWN 0u /* the client id (share) of the member's own calls */
 
 struct fair_queue_client;
 /* The scheduler's part of a call. In use from fair_queue_put until fair_queue_end. */
@@ -37,7 +37,7 @@ struct fair_queue_call {
     struct fair_queue_call *next;
     struct fair_queue_client *client;
     enum fair_queue_kind kind;
-    uint32_t cost_ns; /* expected */
+    uint32_t cost_ns; /* expected processing time */
     uint64_t deadline_ms;
 };
 
@@ -68,9 +68,9 @@ unsigned fair_queue_waiting(const struct fair_queue *t);
 /* Whether more than one client has been active recently. */
 bool fair_queue_shared(const struct fair_queue *t);
 /* Call periodically to free idle clients whose history no longer affects scheduling. `all` frees
- * every client, and requires that no calls remain. */
+ * every idle client. */
 void fair_queue_sweep(struct fair_queue *t, bool all);
-/* All waiting and running calls of that call's client. */
+/* Returns how many calls this call's client has waiting or running. */
 unsigned fair_queue_outstanding(const struct fair_queue_call *call);
 unsigned fair_queue_waiting_clients(const struct fair_queue *t);
 

@@ -121,10 +121,10 @@ enum err file_make_directory(const char *path, mode_t mode, bool *created)
 
 /* -- the writer ---------------------------------------------------------------------------- */
 
-/* The most that a temporary name adds to a path. */
+/* The maximum number of bytes that a temporary name adds to a path. */
 #define TEMPORARY_SUFFIX (sizeof ".ringkeep-0123456789abcdef")
 
-/* Includes the final slash. */
+/* Returns the length of the path's directory part, including the final slash. */
 static int directory_size(const char *path)
 {
     const char *slash = strrchr(path, '/');

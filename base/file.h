@@ -64,7 +64,7 @@ enum err file_erase(const char *path) MUST_USE;
 
 /* Makes creations, renames and removals in a directory durable. */
 enum err file_sync_directory(const char *directory) MUST_USE;
-/* The same for the directory that contains `path`. */
+/* Syncs the directory that contains `path`. */
 enum err file_sync_name(const char *path) MUST_USE;
 /* Makes a file that was written in place durable, together with its name. */
 enum err file_sync(int fd, const char *path) MUST_USE;

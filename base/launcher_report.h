@@ -9,7 +9,7 @@
 #define LAUNCHER_REPORT_FILE "run.status"
 #define LAUNCHER_REPORT_TEXT 64u
 
-/* Members exchange these numbers. */
+/* Members send these numbers to each other, so they must not change. */
 enum launcher_process { LAUNCHER_DAEMON = 1, LAUNCHER_KEYMGR, LAUNCHER_WORKER, LAUNCHER_ITSELF };
 
 /* The start of the file, in the host's byte order. */
@@ -21,7 +21,7 @@ struct launcher_report {
 /* Reads the file in the working directory. Without one, all fields are zero. */
 struct launcher_report launcher_report_read(void);
 
-/* Encodes a process and the wait status of its last end. */
+/* Encodes a process and the wait status of its last exit. */
 uint32_t launcher_restarting(enum launcher_process process, int status);
 /* Returns "no", or a text such as "daemon (SIGSEGV)". It accepts any number. */
 const char *launcher_restarting_text(uint32_t restarting, char out[LAUNCHER_REPORT_TEXT]);

@@ -9,7 +9,7 @@
 /* Objects (docs/internals/formats.md 2) */
 #define LIMIT_BLOB 65536u
 #define LIMIT_RECORD 16384u
-#define LIMIT_ANNEX 12288u /* of that, all sections of the annex */
+#define LIMIT_ANNEX 12288u /* all annex sections of one record */
 #define LIMIT_ANNEX_SECTION 8192u
 #define LIMIT_POLICY_CHANGES 320u /* 64 policies, 5 bytes each */
 #define LIMIT_MEMBERSHIP_ROWS 32u
@@ -30,7 +30,7 @@
 #define LIMIT_PASSWORD 255u
 #define LIMIT_PASSWORD_MIN 8u
 #define LIMIT_DATA 65536u           /* one chunk of data to sign or encrypt */
-#define LIMIT_DATA_ADDED 32u        /* what encryption may add to it: padding, or a tag and an IV */
+#define LIMIT_DATA_ADDED 32u        /* padding, or tag and IV, added to a chunk */
 #define LIMIT_DATA_STREAM 67108864u /* one AES-GCM or AES-CCM operation, sent in such chunks */
 #define LIMIT_DATA_XTS 16777216u    /* one AES-XTS data unit: 2^20 blocks (SP 800-38E) */
 #define LIMIT_STREAM_SEGMENTS 8u    /* parts of one AES-GCM message that advance in parallel */
@@ -42,7 +42,7 @@
 #define LIMIT_NAME 64u
 #define LIMIT_ACCOUNT 32u /* name of an administrator */
 #define LIMIT_ACCOUNTS 256u
-#define LIMIT_ACCOUNT_NUMBERS 10000u /* ever created; numbers are not reused */
+#define LIMIT_ACCOUNT_NUMBERS 10000u /* accounts ever created; numbers are not reused */
 #define LIMIT_ACCOUNT_KEY 2048u      /* characters of an SSH key */
 #define LIMIT_ROLE_COMMANDS 192u     /* commands per account role */
 #define LIMIT_DELEGATE_S 604800u     /* longest lifetime of a delegation token */
@@ -51,9 +51,9 @@
 
 /* Applications' blobs and cloning (docs/internals/blob-formats.md) */
 #define LIMIT_CONTAINER_OBJECTS 128u  /* per blob or transfer, within LIMIT_BLOB bytes */
-#define LIMIT_CONTAINER_INPUT 86016u  /* those objects, each under its own seal */
-#define LIMIT_CONTAINER_REPLY 126976u /* the same with their attributes; fits a client frame */
-#define LIMIT_DOMAINS 3u              /* per keyring */
+#define LIMIT_CONTAINER_INPUT 86016u  /* a container's objects, each sealed separately */
+#define LIMIT_CONTAINER_REPLY 126976u /* unpacked objects and attributes; fits a client frame */
+#define LIMIT_DOMAINS 3u              /* cloning domains per keyring */
 #define LIMIT_DOMAIN_OFFER (80u + LIMIT_KEM_PUBLIC + 32u * LIMIT_DOMAINS)
 
 /* The cluster */
@@ -81,27 +81,27 @@
 #define LIMIT_COMMAND 262144u /* one encoded command of the replicated log */
 
 /* Connections and queues */
-#define LIMIT_CLIENT_SHARE 4u /* divisor: a client gets 1/4; unidentified ones 1/4 extra */
+#define LIMIT_CLIENT_SHARE 4u /* one client may use 1/4 of connections or waiters */
 #define LIMIT_REQUESTS_PER_CONNECTION 64u
 #define LIMIT_FAIR_QUEUE_CREDIT_MS 10u /* head start of a client that was idle */
 #define LIMIT_PEER_SEND_QUEUE 16777216u
 #define LIMIT_PROPOSALS 4096u /* proposed, not yet applied */
 #define LIMIT_INDEX_WAITERS 4096u
 #define LIMIT_MARK_EVERY 1024u   /* members compare digests every this many indexes */
-#define LIMIT_MARKS 8u           /* such digests that each member keeps */
+#define LIMIT_MARKS 8u           /* state digests that each member keeps */
 #define LIMIT_SCRUB_ROWS 16u     /* damaged rows that are reported */
 #define LIMIT_CHECK_PROBLEMS 32u /* reported by `ringkeep check` per directory */
 #define LIMIT_SESSIONS_PER_CONNECTION 256u
 
 /* Searching and resealing */
 #define LIMIT_SEARCH_VALUE 1024u    /* bytes of a label or id that the search index is asked for */
-#define LIMIT_SEARCH_TEMPLATE 2304u /* a class, a label and an id of that size */
+#define LIMIT_SEARCH_TEMPLATE 2304u /* a search template with class, label and id */
 #define LIMIT_RESEAL_BATCH 256u     /* objects in one command of the resealer */
 #define LIMIT_RESEAL_SCAN 1024u     /* handles that one batch examines */
 
 /* Snapshots and state transfer (docs/internals/replication.md 5, 21) */
-#define LIMIT_SNAPSHOT_THRESHOLD 16384u /* entries applied since the last one */
-#define LIMIT_SNAPSHOT_TRAILING 32768u  /* entries kept behind it */
+#define LIMIT_SNAPSHOT_THRESHOLD 16384u /* entries applied between snapshots */
+#define LIMIT_SNAPSHOT_TRAILING 32768u  /* log entries kept after a snapshot */
 #define LIMIT_LOG_BYTES 536870912u      /* in memory; snapshot at 1/2, leases ignored at 3/4 */
 #define LIMIT_LEASE_S 30u               /* a transfer's lease, renewed by its source */
 #define LIMIT_LEASE_ENTRIES 262144u     /* log growth allowed during one transfer */
@@ -111,17 +111,17 @@
 
 /* The core */
 #define LIMIT_STC_HELLO 3584u    /* either message of a channel's handshake */
-#define LIMIT_STC_IDENTITIES 80u /* of one keyring */
+#define LIMIT_STC_IDENTITIES 80u /* registered STC clients per keyring */
 #define LIMIT_WORKERS 16u
 #define LIMIT_TAMPER_REASON 100u
-#define LIMIT_CONTROL_TEXT 400u  /* of a message on the launcher's socket */
+#define LIMIT_CONTROL_TEXT 400u  /* text in a message on the launcher's socket */
 #define LIMIT_TPM_MS 20000u      /* for one run of tpm2-tools */
 #define LIMIT_USE_LEASE_MS 2000u /* lease to use strict keyrings, from its request */
 #define LIMIT_MAX_STALE_H 24u    /* default of keyring policy 53 (staleness), in hours */
 #define LIMIT_STALE_FOR_EVER 255u
 #define LIMIT_GRACE_DAYS 7u /* default of keyring policy 62 (grace period) */
 #define LIMIT_GRACE_MOST 90u
-#define LIMIT_KEY_CHECK_MS 1000u /* a cached keyring context is then fetched again */
+#define LIMIT_KEY_CHECK_MS 1000u /* how long a worker caches a login's keys */
 #define LIMIT_SCRYPT_THREADS 2u
 #define LIMIT_KEYMGR_FRAME 40960u
 #define LIMIT_GRANT_S 3600u     /* how long a key stays authorized */
@@ -141,7 +141,7 @@
 #define LIMIT_CERT_SERVER_DAYS 7u
 #define LIMIT_CERT_CA_DAYS 3650u
 #define LIMIT_CA_EARLIER 4u  /* retired CAs whose clients can still get a new certificate */
-#define LIMIT_CA_SPREAD_S 5u /* for every member to follow a rotation of the CA */
+#define LIMIT_CA_SPREAD_S 5u /* time for all members to see a CA rotation */
 #define LIMIT_CLOCK_EARLIEST_S 1796083200u   /* 2026-12-01: a clock before this date is wrong */
 #define LIMIT_CERT_CA_MISDATED_S 2051222400u /* 2035-01-01: a CA that ends sooner is misdated */
 
@@ -149,10 +149,10 @@
 #define LIMIT_APPROVERS 16u /* per rule */
 #define LIMIT_APPROVER_NAME 32u
 #define LIMIT_APPROVAL_KEY_NAME 255u
-#define LIMIT_APPROVAL_OBJECTS 131072u   /* that one approval covers */
-#define LIMIT_APPROVAL_CHUNK 16384u      /* bytes of their ids in one request */
+#define LIMIT_APPROVAL_OBJECTS 131072u   /* objects that one approval covers */
+#define LIMIT_APPROVAL_CHUNK 16384u      /* bytes of object ids in one request */
 #define LIMIT_APPROVAL_RULE 1359u        /* all rules share one LIMIT_ANNEX_SECTION */
-#define LIMIT_APPROVAL_TEXT 6144u        /* of a request */
+#define LIMIT_APPROVAL_TEXT 6144u        /* description in an approval request */
 #define LIMIT_SSH_SIGNATURE 2304u        /* with its key; enough for RSA-8192 */
 #define LIMIT_APPROVAL_SIGNATURES 36896u /* one from each approver, each with a u16 size */
 #define LIMIT_APPROVAL_S 604800u         /* longest lifetime of a request */
@@ -164,13 +164,13 @@
 #define LIMIT_PED_QUORUM (52u + LIMIT_PED_HOLDERS * 128u)
 #define LIMIT_PED_REQUEST_S 900u /* to complete a request, and again to use it */
 #define LIMIT_PED_COMMAND 2048u  /* a command with its arguments */
-#define LIMIT_PED_TEXT 6144u     /* of a request */
+#define LIMIT_PED_TEXT 6144u     /* description in a quorum request */
 #define LIMIT_PED_FILE 65536u
 
 /* The audit log (docs/operations/audit.md) */
-#define LIMIT_AUDIT_LINE 4096u /* of a record or a seal */
+#define LIMIT_AUDIT_LINE 4096u /* one record or seal */
 #define LIMIT_AUDIT_BATCH 128u /* records under one seal */
-#define LIMIT_AUDIT_TEXT 256u  /* a message of an application, before its escapes */
+#define LIMIT_AUDIT_TEXT 256u  /* an application's message, before escaping */
 #define LIMIT_AUDIT_MIB 16u    /* kept by a core until exported (HSM policy 60) */
 #define LIMIT_AUDIT_MIB_MOST 1024u
 #define LIMIT_AUDIT_KEPT 128u                    /* heads of removed members and of earlier logs */
@@ -183,13 +183,13 @@
 #define LIMIT_MODULES 32u /* names per keyring, loaded or not */
 #define LIMIT_MODULE_NAME 32u
 #define LIMIT_MODULE_CODE 122880u
-#define LIMIT_MODULE_CHUNK 30720u /* of code, per stored object */
-#define LIMIT_MODULE_FILE 129024u /* the code with its signature, or its seals */
+#define LIMIT_MODULE_CHUNK 30720u /* bytes of code per stored object */
+#define LIMIT_MODULE_FILE 129024u /* a module's code, signed or sealed */
 #define LIMIT_MODULE_FUEL_MOST 100000000u
 #define LIMIT_MODULE_MIB_MOST 32u
 #define LIMIT_MODULE_DATA 16384u      /* input, output, or an argument of an import */
 #define LIMIT_MODULE_SMALL 2048u      /* output that fits a small ring slot */
-#define LIMIT_MODULE_STATE_BLOB 1536u /* with its seal and tags */
+#define LIMIT_MODULE_STATE_BLOB 1536u /* a module's state, with its seal and tags */
 #define LIMIT_MODULE_TEXT 200u        /* a reason or an audit note */
 #define LIMIT_MODULE_KEYS 4u          /* per call */
 #define LIMIT_MODULE_MS 3000u         /* to run a call, and to wait for a process */
@@ -205,9 +205,9 @@
 #define LIMIT_REQUEST_MS 5000u
 #define LIMIT_CALL_MS 20000u
 #define LIMIT_ADMIN_MS 40000u         /* an admin command; a join includes the clone handshake */
-#define LIMIT_READ_BARRIER_MS 1000u   /* of that, for a read that may use older state */
+#define LIMIT_READ_BARRIER_MS 1000u   /* wait for current state before a stale read */
 #define LIMIT_HEDGE_MS 20u            /* shortest wait before a hedged request */
-#define LIMIT_HEDGE_LAST_MS 80u       /* longest, however slow the first member is */
+#define LIMIT_HEDGE_LAST_MS 80u       /* longest wait before a hedged request */
 #define LIMIT_KEYGEN_SHORT_BITS 3072u /* longer RSA keys are generated in the background */
 #define LIMIT_HANDSHAKE_MS 10000u
 #define LIMIT_CLOCK_AHEAD_S 30u  /* the leader's clock may lead a majority's by this */
@@ -216,8 +216,8 @@
 /* SMK rollover (docs/internals/rollover.md) */
 #define LIMIT_SYSTEM_BLOB 2048u           /* the sealed key of the CA */
 #define LIMIT_ROLLOVER_EVERY_S 315360000u /* longest interval of the schedule: 3,650 days */
-#define LIMIT_ROLLOVER_SMKS 8u            /* older SMKs that a keyring's census tells apart */
-#define LIMIT_ROLLOVER_KEYRINGS 64u       /* keyrings per such command */
+#define LIMIT_ROLLOVER_SMKS 8u            /* older SMKs counted separately per keyring */
+#define LIMIT_ROLLOVER_KEYRINGS 64u       /* keyrings per object-counting command */
 #define LIMIT_ROLLOVER_BATCH 98304u       /* bytes of objects per core call and command */
 
 /* Backups (docs/internals/formats.md 10) */
@@ -226,7 +226,7 @@
 #define LIMIT_BACKUP_SHARE_MANIFEST (8u + LIMIT_SHARES * 48u + LIMIT_KEM_PUBLIC)
 #define LIMIT_BACKUP_BOX 22080u /* the part of a backup that the core seals */
 #define LIMIT_BACKUP_FRONT (200u + LIMIT_BACKUP_SHARE_MANIFEST + LIMIT_BACKUP_BOX)
-#define LIMIT_BACKUP_CHUNK 1048576u /* rows that are sealed together */
+#define LIMIT_BACKUP_CHUNK 1048576u /* bytes of rows that are sealed together */
 #define LIMIT_BACKUP_READ 98304u    /* backup bytes per admin frame */
 #define LIMIT_STAGE_S 3600u         /* how long restored objects wait for their keyring's row */
 #define LIMIT_MIGRATION_S 604800u   /* time allowed to complete a keyring migration */

@@ -77,7 +77,7 @@ static void put_time(struct line *l)
     put_raw(l, text);
 }
 
-/* The journal takes a line's priority, as syslog numbers them, from its beginning. */
+/* Starts the line with its syslog priority, such as <3>, if it goes to systemd's journal. */
 static void put_priority(struct line *l, const char *level)
 {
     static const char *const names[] = { "error", "warn", "security", "info", "debug" };
@@ -87,7 +87,7 @@ static void put_priority(struct line *l, const char *level)
     }
 }
 
-/* `time level component`, or the JSON members of it. */
+/* Writes the time, level and component, as text or as JSON members. */
 static void put_head(struct line *l, const char *level)
 {
     put_priority(l, level);
@@ -109,8 +109,7 @@ static void put_member(struct line *l, const char *name, const char *value)
     put_raw(l, "\"");
 }
 
-/* Terminates and writes the line, and preserves errno. Truncation happens inside a value, so a
- * quote closes it. */
+/* Terminates and writes the line. Truncation happens inside a value, so a quote closes it. */
 static void emit(struct line *l, bool in_value)
 {
     if (l->full) {
@@ -241,7 +240,7 @@ void log_event(const struct log_event *event)
     put_optional(&l, "key", event->key);
     put_optional(&l, "unsaid", event->unreported == 0 ? NULL : unreported);
     put_member(&l, "code", event->code);
-    put_member(&l, "what", event->what); /* last: the one that may be long and cut */
+    put_member(&l, "what", event->what); /* last, because it may be truncated */
     emit(&l, true);
     errno = saved;
 }

@@ -21,7 +21,7 @@
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARN, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
 void log_init(const char *component, enum log_level level, bool json);
-/* Any thread, any time. */
+/* May be called from any thread at any time. */
 void log_set_level(enum log_level level);
 /* Parses "error", "warn", "info" or "debug". Returns false for any other name. */
 bool log_level_find(const char *name, enum log_level *out);

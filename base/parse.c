@@ -89,7 +89,7 @@ bool duration_parse(const char *text, uint64_t *out_s)
         total += number * unit_s;
         at = *end == '\0' ? end : end + 1;
     } while (*at != '\0');
-    if (total > UINT32_MAX || (total > 0 && total < 1)) { /* 0 would mean no limit */
+    if (total > UINT32_MAX || (total > 0 && total < 1)) { /* would round to 0, meaning no limit */
         return false;
     }
     *out_s = (uint64_t)total;

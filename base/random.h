@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 struct random_source {
-    void (*fill)(void *impl, void *out, size_t size); /* never fails; aborts if it must */
+    void (*fill)(void *impl, void *out, size_t size); /* aborts instead of failing */
     void *impl;
 };
 

@@ -7,8 +7,8 @@
 /* Accepts and closes connections that a listener cannot serve. The single handle for this is
  * preallocated, because it is needed when memory has run out. */
 struct turn_away {
-    uv_stream_t *listener; /* NULL: closed */
-    bool closing, another; /* another: arrived while the handle was in use */
+    uv_stream_t *listener; /* NULL after turn_away_close */
+    bool closing, another; /* another connection arrived while the handle was closing */
     union {
         uv_handle_t handle;
         uv_stream_t stream;

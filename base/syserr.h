@@ -12,14 +12,14 @@
 /* Records "cannot OPERATION: strerror(errno)" and returns ERR_IO. errno is preserved.
  *     return syserr("open %s", path); */
 enum err syserr(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* The same for calls that return their error number; libuv's negative ones work too. Sets errno.
- * With code 0 nothing is appended: the text already contains a library's reason. */
+/* Like syserr, for calls that return their error number; libuv's negative ones work too. Sets
+ * errno. With code 0 nothing is appended, for a text that already contains the reason. */
 enum err syserr_code(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* The recorded cause if e is ERR_IO and there is one, otherwise err_text(e). A cause is returned
  * only once, so that it cannot explain a later failure. Valid until the thread records another. */
 const char *syserr_text(enum err e);
-/* Discards the record: the error at hand came from another process. */
+/* Discards the recorded cause, for example when the current error came from another process. */
 void syserr_clear(void);
 
 /* Whether this error number means that a disk or a quota is full. */

@@ -7,15 +7,15 @@
 #include "base/bytes.h"
 
 #define TPM_FILE "mtk.tpm" /* in the member's directory: "INDEX PCRS TCTI\n" */
-/* Files of the same form. They name a second index during a move, until it is erased. */
+/* These files have TPM_FILE's format, and name a second index while the MTK is being moved. */
 #define TPM_FILE_NEXT "mtk.tpm.next"
 #define TPM_FILE_PREVIOUS "mtk.tpm.previous"
-#define TPM_ATTEMPTS 5u /* of a command during which some PCR was extended */
+#define TPM_ATTEMPTS 5u /* attempts at a command that a PCR extension interrupts */
 #define TPM_DEVICE "/dev/tpmrm0"
 
 struct tpm_index {
-    char index[11]; /* "0x01234567" */
-    char pcrs[64];  /* of the SHA-256 bank: "0,7" */
+    char index[11]; /* the NV index, such as "0x01234567" */
+    char pcrs[64];  /* PCR numbers in the SHA-256 bank, such as "0,7" */
     char tcti[256]; /* how tpm2-tools reach the TPM */
 };
 
@@ -39,7 +39,7 @@ const char *tpm_binding_warning(enum tpm_binding binding);
 enum err tpm_define(const struct tpm_index *t) MUST_USE;
 /* Writes the key and forbids further writes. */
 enum err tpm_fill(const struct tpm_index *t, struct bytes key) MUST_USE;
-/* *fd is a pipe that holds the key. The caller closes it. */
+/* Reads the key into a pipe, and returns the pipe's read end, which the caller closes. */
 enum err tpm_fetch(const struct tpm_index *t, int *fd) MUST_USE;
 enum err tpm_erase(const struct tpm_index *t) MUST_USE;
 /* After a failure: whether the same call may succeed later without an administrator's help. */
@@ -47,7 +47,7 @@ bool tpm_failure_may_pass(void);
 
 /* Whether an unfinished move in this member's directory may have left the MTK in an index. */
 bool tpm_has_leftovers(const char *directory);
-/* Erases such indexes, but never the enrolled one, and then removes the files that name them. */
+/* Erases the indexes of an unfinished move, but never the enrolled one, and removes their files. */
 enum err tpm_erase_leftovers(const char *directory) MUST_USE;
 
 #endif

@@ -14,10 +14,10 @@ have=$(df --output=avail -B1 "${TMPDIR:-/tmp}" | tail -n 1)
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 secrets=$DIR/secrets file=$DIR/all.rkbackup
 objects() { admin m1 --json keyring list | python3 -c 'import json,sys; print(next(r["objects"] for r in json.load(sys.stdin)["rows"] if r["label"] == "bulk"))'; }
-seconds() { # seconds COMMAND..: how long it takes
+seconds() { # seconds COMMAND..: runs the command and prints its duration
     local began
     began=$(date +%s.%N)
-    "$@" >"$DIR/said" 2>&1 || fail "$* ended with $?: $(tail -n 3 "$DIR/said")"
+    "$@" >"$DIR/output" 2>&1 || fail "$* ended with $?: $(tail -n 3 "$DIR/output")"
     awk -v a="$began" -v b="$(date +%s.%N)" 'BEGIN { printf "%.1f", b - a }'
 }
 
@@ -30,7 +30,7 @@ wait_for 60 "the admin socket" admin m1 --json status
 admin m1 cluster authorize --co-pin-file "$secrets/co.pin" >/dev/null
 wait_for 60 "m1 to be authorized" member_is m1 authorized
 served() { "$BUILD/ringkeep" slots | grep -qw demo; }
-wait_for 60 "its door to know the client" served
+wait_for 60 "the member to accept the client" served
 admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$secrets/po.pin" >/dev/null
 
 say "2. a backup while keys are made"

@@ -21,7 +21,7 @@ create_p256     -           ops:2000
 END
 }
 of_work() { work_table | awk -v name="$1" -v column="$2" '$1 == name { print $column }'; }
-# The rows that this machine can run.
+# Prints the workloads that this machine's OpenSSL supports.
 works() {
     if [[ $(openssl list -signature-algorithms) == *ML-DSA-65* ]]; then
         work_table
@@ -31,7 +31,7 @@ works() {
     fi
 }
 
-# speed NAME ARGUMENTS..: operations, or blocks of 1 KiB, a second
+# speed NAME ARGUMENTS..: prints the operations, or 1 KiB blocks, per second that openssl speed measures.
 speed() {
     local name=$1
     shift
@@ -43,12 +43,12 @@ speed() {
     fi
 }
 raw_fdatasync() { "$BUILD/ringkeep-bench" fdatasync "$DIR" "$1"; }
-# Of a process for each processor.
+# Prints a workload's baseline rate: openssl speed on all processors, or the fdatasync rate for key creation.
 base_of() {
     if [ "$1" = create_p256 ]; then raw_fdatasync 1; else speed "$1" -multi "$(nproc)" -seconds "$SPEED_SECONDS"; fi
 }
-# Processor microseconds an operation, of one process: openssl counts its own, not the
-# clock's, so that other load changes it little.
+# Prints the baseline's CPU microseconds per operation, in one process. openssl measures CPU time rather than wall
+# time, so other load has little effect.
 base_cpu_of() {
     [ "$1" != create_p256 ] || { echo 0; return; }
     awk -v rate="$(speed "$1" -seconds 1)" 'BEGIN { printf "%.2f", (rate > 0 ? 1e6 / rate : 0) }'

@@ -39,12 +39,12 @@ struct bench_figure {
     uint64_t ops, errors;
     uint32_t *latency; /* one per operation, up to a limit */
     size_t kept;
-    double last_us, gap_us; /* the last good result; the longest time without one */
+    double last_us, gap_us; /* time of the last good result; longest gap between two */
     char share[256];        /* requests answered per member: "m1:1000,m2:1010" */
     struct bench_cpu cpu;
 };
 double bench_now_us(void);
-/* "1,2,3" */
+/* Parses a comma-separated list of process ids. */
 void bench_pids_read(const char *text, int *out, unsigned *count);
 void bench_cpu_read(const struct bench_pids *pids, struct bench_cpu *out);
 void bench_figure_begin(struct bench_figure *f, const char *name);
@@ -75,19 +75,19 @@ bool bench_verify_ec(const struct bench_public *key,
                      const uint8_t digest[32],
                      const uint8_t *signature,
                      size_t size);
-/* PKCS#1 v1.5 over SHA-256 of the data. */
+/* Verifies a PKCS#1 v1.5 signature with SHA-256. */
 bool bench_verify_rsa(const struct bench_public *key,
                       const uint8_t *data,
                       size_t data_size,
                       const uint8_t *signature,
                       size_t size);
-/* For algorithms that sign the message itself. type: OpenSSL's name, such as "ED25519". */
+/* Verifies a signature over the unhashed message. `type` is OpenSSL's name, such as "ED25519". */
 bool bench_verify_pure(const char *type,
                        const struct bench_public *key,
                        const uint8_t data[32],
                        const uint8_t *signature,
                        size_t size);
-/* RSA-OAEP with SHA-256. *size: the capacity of out, then the size of the ciphertext. */
+/* Encrypts with RSA-OAEP and SHA-256. *size gives the capacity and receives the result's size. */
 bool bench_encrypt_oaep(const struct bench_public *key,
                         const uint8_t data[32],
                         uint8_t *out,
@@ -99,7 +99,7 @@ bool bench_ecdh_point(uint8_t point[65]);
 bool bench_verify_ecdh(const struct bench_public *key,
                        const uint8_t block[16],
                        const uint8_t sealed[16]);
-/* sealed: ciphertext and tag of 16. */
+/* Checks that `sealed`, an AES-GCM ciphertext with a 16-byte tag, decrypts to `data`. */
 bool bench_verify_gcm(const uint8_t key[32],
                       const uint8_t iv[12],
                       const uint8_t *data,

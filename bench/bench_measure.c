@@ -48,7 +48,7 @@ void bench_pids_read(const char *text, int *out, unsigned *count)
     }
 }
 
-/* utime and stime of /proc/PID/stat: fields 14 and 15, counted behind the name. */
+/* Returns a process's CPU time from utime and stime, fields 14 and 15 of /proc/PID/stat. */
 static double process_us(int pid)
 {
     char path[64], line[1024];
@@ -89,7 +89,7 @@ void bench_cpu_read(const struct bench_pids *pids, struct bench_cpu *out)
     }
 }
 
-/* -- a figure --------------------------------------------------------------------------- */
+/* -- results -- */
 
 void bench_figure_begin(struct bench_figure *f, const char *name)
 {
@@ -98,7 +98,7 @@ void bench_figure_begin(struct bench_figure *f, const char *name)
     if (f->latency == NULL) {
         bench_fail("no memory");
     }
-    memset(f->latency, 0, LATENCIES * sizeof(*f->latency)); /* its page faults are not the work's */
+    memset(f->latency, 0, LATENCIES * sizeof(*f->latency)); /* fault the pages in now */
 }
 
 void bench_figure_note(struct bench_figure *f, double latency_us, bool good)

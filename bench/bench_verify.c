@@ -44,7 +44,7 @@ bool bench_public_read(const uint8_t *attributes, size_t size, struct bench_publ
         template_get(list, CKA_PUBLIC_EXPONENT, &b) == ERR_OK) {
         out->rsa = true;
     } else if (template_get(list, CKA_EC_POINT, &a) == ERR_OK && a.size > 2) {
-        a = bytes_of(a.data + 2, a.size - 2); /* the OCTET STRING's head */
+        a = bytes_of(a.data + 2, a.size - 2); /* skip the OCTET STRING header */
     } else if (template_get(list, CKA_VALUE, &a) != ERR_OK) {
         return false;
     }
@@ -164,7 +164,7 @@ bool bench_encrypt_oaep(const struct bench_public *p,
            EVP_PKEY_encrypt(ctx, out, size, data, 32) == 1;
 }
 
-static EVP_PKEY *own; /* of one run */
+static EVP_PKEY *own; /* our side of the ECDH workload */
 
 bool bench_ecdh_point(uint8_t point[65])
 {

@@ -18,13 +18,13 @@
 
 #define KEYS 64u
 #define KEYS_RSA 8u
-#define KEYS_LONG 4u /* RSA keys that take a second each to make */
+#define KEYS_LONG 4u /* fewer large RSA keys, which are slow to generate */
 #define SAMPLES 512u
 #define SAMPLE_EVERY 61u
 #define DATA 1024u
 #define RESULT 4096u /* holds an ML-DSA-65 signature */
 #define WARM_US 500000.0
-#define GCM_IV_AT 8u /* in the parameter: behind two u32 */
+#define GCM_IV_AT 8u /* offset of the IV in the encoded parameter */
 
 struct key {
     uint8_t id[ID_SIZE], public_id[ID_SIZE];
@@ -39,7 +39,7 @@ struct sample {
     uint8_t iv[12];
     size_t out_size;
 };
-/* One call in flight; what it points at stays until it is done. */
+/* One call in flight, with the buffers that must stay valid until it completes. */
 struct slot {
     struct run *run;
     unsigned key;
@@ -75,7 +75,7 @@ struct run {
     struct bench_figure figure;
     bool measuring;
     struct buf private_list, public_list;
-    struct buf share, secret_list; /* ECDH: the parameter, and what a secret is to be */
+    struct buf share, secret_list; /* ECDH parameter and derived key template */
     int first_error;
 };
 
@@ -165,7 +165,7 @@ static void make_aes(struct run *r, struct key *k)
          "importing an AES key");
 }
 
-/* -- verdicts ------------------------------------------------------------------------------- */
+/* -- verifying results -- */
 
 static bool evaluate_ec(const struct run *r, const struct sample *s)
 {
@@ -205,7 +205,7 @@ static bool evaluate_accepted(const struct run *r, const struct sample *s)
                             &size) == ERR_SIGNATURE_INVALID;
 }
 
-/* out: the secret, sealed. It is an AES key, judged by what it makes of a block. */
+/* Checks a derived AES key, whose blob is in s->out, by encrypting one block with it. */
 static bool evaluate_secret(const struct run *r, const struct sample *s)
 {
     static const uint8_t block[16] = { 1, 2, 3 };
@@ -217,7 +217,7 @@ static bool evaluate_secret(const struct run *r, const struct sample *s)
            size == sizeof(sealed) && bench_verify_ecdh(&r->keys[s->key].public, block, sealed);
 }
 
-/* A created key is judged by a signature that it makes now. */
+/* Checks a created key by signing with it and verifying the signature. */
 static bool evaluate_made(const struct run *r, const struct sample *s)
 {
     static const uint8_t digest[32] = { 1, 2, 3 };
@@ -291,7 +291,7 @@ static void keep_result(struct run *r, const struct slot *s, const struct ringke
     }
 }
 
-/* A created key is judged by a signature that it makes afterwards. */
+/* Saves a created pair's private key id and public key for evaluate_made. */
 static void keep_made(struct run *r, const struct ringkeep_result *result)
 {
     struct sample *x = &r->samples[r->sampled++];
@@ -351,7 +351,7 @@ static int submit(struct run *r, struct slot *s)
                                                   false };
         return ringkeep_queue_derive(r->queue, &with, on_done, s);
     }
-    memcpy(s->data, &r->submitted, sizeof(r->submitted)); /* no two alike */
+    memcpy(s->data, &r->submitted, sizeof(r->submitted)); /* makes every message unique */
     const struct key *k = &r->keys[s->key];
     struct ringkeep_use use = { .operation = w->operation,
                                 .key = { .object_id = k->id },
@@ -470,7 +470,7 @@ static void evaluate_all(struct run *r)
     (void)fprintf(stderr, "%s: %u sampled results verified\n", r->work->name, r->sampled);
 }
 
-/* The other side's key is made here. */
+/* Generates the peer's ECDH key, and builds the mechanism parameter and the template. */
 static void prepare_ecdh(struct run *r)
 {
     uint8_t point[65];
@@ -525,8 +525,8 @@ static void set_up(struct run *r)
     }
 }
 
-/* A session's public key comes without a blob. A stored one has its attributes between a header and
- * two tags (sks/blob.h). */
+/* Adds an object's blob size to *arg. A session public key has no blob, so its stored size is
+ * computed as a header, the attributes and two tags (sks/blob.h). */
 static bool add_size(void *arg, const struct ringkeep_object *o)
 {
     enum { AROUND = 128 + 2 * 16 };
@@ -534,7 +534,7 @@ static bool add_size(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-/* How much a creation writes: a pair of the same template whose blobs come here. */
+/* Prints the bytes that one creation stores, measured on a session pair with the same template. */
 static void report_size(struct run *r)
 {
     size_t size = 0;

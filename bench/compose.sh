@@ -48,13 +48,13 @@ cluster_up() { # SIZE
     MEMBERS=$1 "$repo/deploy/compose/up.sh" >"$DIR.log" 2>&1 || { cat "$DIR.log" >&2; rm -f "$DIR.log"; fail "the cluster did not come up"; }
     rm -f "$DIR.log"
     # shellcheck source=/dev/null
-    . "$DIR/compose.env" # its network
+    . "$DIR/compose.env" # sets the cluster's network
 }
 
-# Client i prefers every CLIENTSth member from the ith on: in a small cluster they share.
-po() { # an act of the PO; its words only where it fails
-    admin m1 "$@" --po-pin-file "$(pin po)" >"$DIR/said" 2>&1 || { cat "$DIR/said" >&2; fail "ringkeep $1 $2"; }
+po() { # runs an admin command as the PO, and prints its output only on failure
+    admin m1 "$@" --po-pin-file "$(pin po)" >"$DIR/output" 2>&1 || { cat "$DIR/output" >&2; fail "ringkeep $1 $2"; }
 }
+# Registers the clients. Client i prefers members i, i + CLIENTS and so on, or all members if there is no member i.
 clients_up() { # SIZE
     local i m
     for i in $(seq 1 "$CLIENTS"); do
@@ -67,10 +67,10 @@ clients_up() { # SIZE
     done
 }
 
-# Of all members' processes by that name: "1,2,3".
+# Prints the comma-separated ids of the processes with this name in all members' containers.
 pids_of() { for m in $(members); do docker top "$(container "$m")" -o pid,comm; done | awk -v name="$1" '$2 == name { print $1 }' | paste -sd, -; }
 
-load_up() { # DAEMON_PIDS CORE_PIDS: results are in DIR/outI. With the host's processes a client sees their times.
+load_up() { # DAEMON_PIDS CORE_PIDS: starts the clients, which write DIR/outI. --pid host lets them read CPU times.
     local i
     for i in $(seq 1 "$CLIENTS"); do
         docker run --name "$(client_container "$i")" --network "$(network)" --pid host --read-only --cap-drop ALL --security-opt no-new-privileges \
@@ -88,18 +88,18 @@ load_ends() {
     [ "$code" -eq 0 ] || fail "a client saw an error"
 }
 
-# The line of one run. Each client saw the processor time that the members used for all clients.
+# Prints one run's result. Every client reports the members' total CPU time, so that is averaged over the clients.
 report() { # SIZE KILLED
     awk -v size="$1" -v killed="$2" -v clients="$CLIENTS" -v processors="$(nproc)" '
         { ops += $3; p50 = $4 > p50 ? $4 : p50; p99 = $5 > p99 ? $5 : p99; errors += $6; client += $3 * $7; members += $3 * ($8 + $9) / clients; gap = $10 > gap ? $10 : gap
           n = split($11, each, ","); for (i = 1; i <= n; i++) { split(each[i], pair, ":"); share[pair[1]] += pair[2]; all += pair[2] } }
         END {
             printf "bench compose members=%d killed=%s ops=%.0f p50_us=%d p99_us=%d errors=%d gap_ms=%d client_us=%.1f balance=", size, killed, ops, p50, p99, errors, gap, client / ops
-            for (i = 1; i <= size; i++) { part = share["m" i] / (all + !all); most = part > most ? part : most; printf "%s%.2f", (i == 1 ? "" : ","), part }
-            if (killed == "-") printf " members_us=%.1f own_machines_ops=%.0f", members / ops, processors * 1e6 / (most * members / ops)
+            for (i = 1; i <= size; i++) { part = share["m" i] / (all + !all); peak = part > peak ? part : peak; printf "%s%.2f", (i == 1 ? "" : ","), part }
+            if (killed == "-") printf " members_us=%.1f own_machines_ops=%.0f", members / ops, processors * 1e6 / (peak * members / ops)
             printf "\n" }' "$DIR"/out*
 }
-run_whole() { # SIZE
+run_healthy() { # SIZE
     load_up "$(pids_of ringkeepd)" "$(pids_of ringkeep-hsm)"
     load_ends
     report "$1" -
@@ -112,8 +112,8 @@ run_killed() { # SIZE: the last member dies half-way
     report "$1" "m$1"
 }
 
-# -- the page -------------------------------------------------------------------------------
-write_page() { # of the lines in DIR.lines
+# -- report --
+write_page() { # writes the table and the chart from DIR.lines
     python3 "$repo/bench/scale.py" "$WORK, $CLIENTS clients with $DEPTH calls in flight each, $SECONDS_EACH s a run; $(machine); $(date -u +%F)" <"$DIR.lines" >"$PAGE.md"
     sed 's/[^ =]*=//g' "$DIR.lines" | awk '$4 == "-" { print $3, $5, $NF }' >"$DIR.data"
     gnuplot -e "data='$DIR.data'; title='$(machine), $(date -u +%F)'; picture='$PAGE.svg'" "$repo/bench/scale.gp"
@@ -125,7 +125,7 @@ for size in $SIZES; do
     say "a cluster of $size"
     cluster_up "$size"
     clients_up "$size"
-    run_whole "$size" | tee -a "$DIR.lines"
+    run_healthy "$size" | tee -a "$DIR.lines"
     [ "$size" -eq 1 ] || run_killed "$size" | tee -a "$DIR.lines"
 done
 say "members and clients share $(nproc) processors here; own_machines_ops: what members on machines like this one, each by itself, have processor time for"

@@ -131,7 +131,7 @@ def shares():
 def idle(count):
     connections = [Connection("transit/encrypt/aes256-gcm96", {"plaintext": "AAAA" * 342}) for _ in range(int(count))]
     resident = re.search(r"VmRSS:\s*(\d+)", pathlib.Path(f"/proc/{PIDS['gateway'][0]}/status").read_text())
-    for connection in connections:  # all were still open
+    for connection in connections:  # check that every connection is still open
         connection.socket.sendall(connection.request)
         connection.receive()
     report("idle", sum(c.errors for c in connections), connections=count, resident_mib=int(resident[1]) / 1024, goal_mib=200)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make bench-ha`: a virtual slot over two clusters beside a real slot, its failover, and synchronization.
+# `make bench-ha`: compares an HA group of two clusters with a plain slot, and times failover and synchronization.
 # Variables: those of bench/lib.sh, ROUNDS, KEYS (P-256 pairs) and MEMBERS (per cluster).
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -45,7 +45,7 @@ idle=$(timed "${synchronize[@]}")
 created=$(timed "$BUILD/tests/standalone/ha_client" "$DIR/client/ringkeep.conf" demo "$HA_PIN" fill "$KEYS")
 copied=$(timed "${synchronize[@]}")
 awk -v n="$KEYS" '{ printf "bench ha_synchronize ratio=%.2f keys=%d seconds=%s create_seconds=%s rss_kib=%d idle_rss_kib=%d goal=2.0\n", $1 / $3, n, $1, $3, $2, $6 }' <<<"$copied $created $idle"
-# A new process, including its logins, beside one that reads every key of one member.
+# Times `hagroup list --check`, including its logins, against listing every key of one group member.
 agreed=$(timed "$BUILD/ringkeep" --config "$HA_CONF" --pin-file "$HA_PIN" hagroup list demo-ha --check)
 listed=$(timed "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" --pin-file "$HA_PIN" key list demo)
 awk -v n="$KEYS" '{ printf "bench ha_compare ratio=%.2f keys=%d seconds=%s idle_seconds=%s list_seconds=%s\n", $1 / $3, n, $1, $3, $5 }' <<<"$agreed $idle $listed"

@@ -11,12 +11,12 @@
 OBJECTS=${OBJECTS:-896000}
 THREADS=${THREADS:-4}
 [[ $OBJECTS =~ ^[0-9]+$ ]] && [ "$OBJECTS" -le 1000000 ] || fail "OBJECTS is a number up to 1000000 (the bound of one keyring), not '$OBJECTS'"
-need=$((OBJECTS * 4096)) # three stores, the joiner's, the source's copy
+need=$((OBJECTS * 4096)) # disk space for four stores and the sender's copy
 have=$(df --output=avail -B1 "${TMPDIR:-/tmp}" | tail -n 1)
 [ "$have" -gt $((need + 536870912)) ] || fail "$OBJECTS objects want $((need >> 20)) MiB in ${TMPDIR:-/tmp}"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 
-# Snapshots come early, so that the join is one by state and not by log.
+# Take snapshots early, so that the new member needs a state transfer instead of replaying the log.
 for i in 1 2 3 4; do write_conf "m$i" "$i" "$(printf 'snapshot_threshold = 1000\nsnapshot_trailing = 1000\n%s' "${RATE:+transfer_rate = $RATE}")"; done
 mv "$DIR/m4" "$DIR/later"
 say "1. a cluster of three"
@@ -41,18 +41,18 @@ writes_began=$(date +%s.%N)
 "$BUILD/tests/standalone/key_generator" "$RINGKEEP_CONF" demo "$DIR/secrets/demo.pin" 3600 "$THREADS" > >(watch_writes "$DIR/writes" 2>"$DIR/errors") &
 maker=$!
 bench_pids+=("$maker")
-was_cut() { [ "$(member_field "$(leader)" snapshot)" -gt 2000 ]; }
-wait_for 120 "the log to be cut" was_cut
+log_compacted() { [ "$(member_field "$(leader)" snapshot)" -gt 2000 ]; }
+wait_for 120 "the log to be cut" log_compacted
 mv "$DIR/later" "$DIR/m4"
 joined=$(date +%s.%N)
 begin_join m4 >"$DIR/join.log" 2>&1 || cat "$DIR/join.log"
 serves() { member_is m4 authorized && [ "$(member_field m4 fetches)" -ge 1 ] && [ "$(member_field m4 fetching)" = no ]; }
-near() { # it has what the leader had a moment before
+caught_up() { # succeeds once m4 has reached the leader's recent commit index
     local want
     want=$(member_field "$(leader)" committed) && [ "$(member_field m4 visible)" -ge "$want" ]
 }
 wait_for 900 "m4 to have the state" serves
-wait_for 300 "m4 to catch up" near
+wait_for 300 "m4 to catch up" caught_up
 took=$(awk -v a="$joined" -v b="$(date +%s.%N)" 'BEGIN { printf "%.1f", b - a }')
 sleep 3
 kill -0 "$maker" 2>/dev/null || fail "the maker of keys ended: $(tail -n 1 "$DIR/errors")"

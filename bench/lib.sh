@@ -5,17 +5,17 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 BUILD=${BUILD:-$here/build/dev}
 case $BUILD in /*) ;; *) BUILD=$here/$BUILD ;; esac
 DIR=$(mktemp -d "${TMPDIR:-/tmp}/ringkeep-bench.XXXXXX")
-BASE=${BASE:-$((10000 + (RANDOM % 200) * 100))} # below the ports that the kernel gives out
+BASE=${BASE:-$((10000 + (RANDOM % 200) * 100))} # below the ephemeral port range
 SECONDS_EACH=${SECONDS_EACH:-4} SPEED_SECONDS=${SPEED_SECONDS:-2}
 DEPTH=${DEPTH:-64} # calls in flight
-SPREAD=${SPREAD:-0} # over so many members; 0: all
+SPREAD=${SPREAD:-0} # number of members to spread calls over; 0 means all
 export BUILD DIR BASE
 # shellcheck source=deploy/lib.sh
 . "$here/deploy/lib.sh"
 # shellcheck source=bench/base.sh
 . "$here/bench/base.sh"
 
-bench_pids=() # more that a script started
+bench_pids=() # background processes to stop at exit
 stop_started() {
     kill -TERM "${bench_pids[@]}" 2>/dev/null || true
     wait "${bench_pids[@]}" 2>/dev/null || true
@@ -50,11 +50,9 @@ core_pids() {
     done | paste -sd, -
 }
 
-# mean A B
 mean() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.1f", (a + b) / 2 }'; }
-# The line that people and plots read. ratio: of rates, both of this run and machine;
-# cpu_ratio: of processor time an operation, which other load changes less.
-# line NAME BASE BASE_CPU_US FIGURE_LINE GOAL
+# line NAME BASE BASE_CPU_US FIGURE_LINE GOAL: prints one result. `ratio` is its rate over the baseline's rate from the
+# same run. `cpu_ratio` compares CPU time per operation, which other load affects less.
 line() {
     awk -v name="$1" -v base="$2" -v cpu="$3" -v goal="$5" '{
         printf "bench %s ratio=%.3f ops=%.0f p50_us=%d p99_us=%d errors=%d cpu_client_us=%s cpu_daemon_us=%s cpu_core_us=%s", name, $3 / base, $3, $4, $5, $6, $7, $8, $9
@@ -62,12 +60,12 @@ line() {
         printf " base=%.0f goal=%s\n", base, goal }' <<<"$4"
 }
 
-# load WORK: the load generator's line.
+# load WORK: runs the load generator and prints its "figure" line.
 load() {
     "$BUILD/ringkeep-bench" "$1" "$DIR/client/ringkeep.conf" demo "$DIR/secrets/demo.pin" "$SECONDS_EACH" "$DEPTH" "$SPREAD" "$(daemon_pids)" "$(core_pids)" || fail "$1 was not measured"
 }
-# figure WORK [SUFFIX GOAL]
-figure() { # the base is measured before and after: others may use the machine, too
+# figure WORK [SUFFIX GOAL]: measures one workload and prints its result.
+figure() { # the baseline runs before and after, because the machine's load may vary
     local before after out
     before=$(base_of "$1")
     out=$(load "$1")
@@ -75,8 +73,8 @@ figure() { # the base is measured before and after: others may use the machine, 
     line "$1${2:-}" "$(mean "$before" "$after")" "$(base_cpu_of "$1")" "$out" "${3:-$(of_work "$1" 3)}"
 }
 
-# A loop of P-256 signatures through a PKCS#11 module: this one over TLS, SoftHSM in its own
-# process, one after the other. p11_loop THREADS GOAL [SUFFIX]
+# p11_loop THREADS GOAL [SUFFIX]: measures P-256 signatures through Ringkeep's PKCS#11 module over TLS, then through
+# in-process SoftHSM, and prints the ratio.
 softhsm=/usr/lib/softhsm/libsofthsm2.so
 soft_setup() {
     [ ! -d "$DIR/softhsm" ] || return 0

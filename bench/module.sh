@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make bench-module`: P-256 signatures over 100 bytes through examples/modules/ascii.c, against plain ones; and what a
-# client keeps of its rate while another one calls an endless loop. Variables: those of bench/lib.sh, and ROUNDS.
+# `make bench-module`: compares P-256 signatures of 100 bytes through examples/modules/ascii.c with plain ones, and
+# measures a client's slowdown while another runs a looping module. Variables: those of bench/lib.sh, and ROUNDS.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/lib/module.sh
@@ -15,11 +15,11 @@ cluster_up
 say "machine: $(machine); $(date -u +%F); $SECONDS_EACH s each, $ROUNDS rounds"
 cores=$({ core_pids && for m in $(members); do module_pids "$m"; done; } | paste -sd,)
 
-measure() { # NAME KEY MODULE [CORE_PIDS]: rate, p99, and processor time in client, daemons, cores and all
+measure() { # NAME KEY MODULE [CORE_PIDS]: records rate, p99, and CPU time of client, daemons, cores and in total
     drive "$2" "$3" s "$SECONDS_EACH" "$DEPTH" "$(daemon_pids)" "${4:-}" |
         awk -v name="$1" '{ print name, $3, $5, $7, $8, $9, $7 + $8 + $9 } $6 > 0 { exit 1 }' | tee -a rates >&2 || fail "$1 had errors"
 }
-beside() { # NAME KEY MODULE LETTER: the other client's load
+beside() { # NAME KEY MODULE LETTER: measures while a second client runs this load
     AS=other drive "$2" "$3" "$4" 600 "$DEPTH" >/dev/null 2>&1 &
     local shell=$!
     nap 1

@@ -28,7 +28,7 @@ enum {
 static struct {
     struct ringkeep_client *client;
     struct ringkeep_queue *queue;
-    const char *module; /* "-": none */
+    const char *module; /* "-" to sign without a module */
     uint8_t keyring[ID_SIZE], key[ID_SIZE], input[100], digest[DIGEST_SIZE];
     struct bench_public public_key;
     struct bench_figure figure;

@@ -17,9 +17,9 @@
 
 #include "base/clock.h"
 
-#define MOST 64
+#define MOST 64 /* limit on threads and on slots */
 #define PIN 256
-#define TIMES 100000u /* of each thread; the last ones count */
+#define TIMES 100000u /* number of most recent latencies kept per thread */
 
 static CK_FUNCTION_LIST_PTR f;
 static CK_SLOT_ID slot;

@@ -17,7 +17,7 @@ softhsm_up() {
     export SOFTHSM2_CONF=$DIR/softhsm/conf
     softhsm2-util --init-token --free --label bench --so-pin 12345678 --pin 123456 >/dev/null
 }
-softhsm_figure() { # beside the base that our figure of this run was a ratio to
+softhsm_figure() { # measures SoftHSM against the baseline of Ringkeep's result in this run
     local base cpu figure
     base=$(sed -n "s/^bench $1 .* base=\([0-9]*\) .*/\1/p" "$out")
     cpu=$(sed -n "s/^bench $1 .* base_cpu_us=\([0-9.]*\) .*/\1/p" "$out")
@@ -25,7 +25,7 @@ softhsm_figure() { # beside the base that our figure of this run was a ratio to
     line "softhsm_$1" "$base" "${cpu:-0}" "$figure" -
 }
 
-etcd_figures() { # spread over three members as ours is, then all to the leader
+etcd_figures() { # measures puts spread over all three members, then sent only to the leader
     local base figure
     base=$(sed -n "s/^bench create_p256 .* base=\([0-9]*\) .*/\1/p" "$out")
     figure=$(etcd_puts "$DIR/notes" all)

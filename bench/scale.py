@@ -24,12 +24,12 @@ else to do and is the busiest member. A row with a dead member covers the time b
 
 
 def fields(line: str) -> dict[str, str]:
-    """The line's NAME=VALUE words."""
+    """Parses the NAME=VALUE pairs of a line."""
     return dict(word.split("=", 1) for word in line.split() if "=" in word)
 
 
 def row(f: dict[str, str]) -> str:
-    """One run as a row of the table."""
+    """Formats one run as a table row."""
     dead = "" if f["killed"] == "-" else f", {f['killed']} killed half-way"
     alone = f"{int(f['own_machines_ops']):,}" if "own_machines_ops" in f else ""
     shares = ", ".join(f"{float(s):.0%}" for s in f["balance"].split(","))

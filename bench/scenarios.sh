@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# shellcheck shell=bash disable=SC2154 # here is set by bench/lib.sh
+# shellcheck shell=bash disable=SC2154 # $here is set by bench/lib.sh
 # Figures of bench/quick.sh that need more than one load generator: other processes, another client, a new process or
 # another release. Each function uses the running cluster of bench/lib.sh.
 
@@ -13,13 +13,13 @@ busy_figure() {
     stop_started
 }
 
-# A client with 8 P-256 calls in flight, beside one with 540 RSA-2048 calls and alone.
+# Measures a client with 8 P-256 calls in flight, first alone and then against one with 540 RSA-2048 calls.
 fairness_figure() {
     local alone beside
     admin m1 client register greedy --out "$DIR/greedy" --po-pin-file "$DIR/secrets/po.pin" >"$DIR/greedy.out" 2>&1 || fail "$(cat "$DIR/greedy.out")"
     admin m1 keyring assign demo greedy --po-pin-file "$DIR/secrets/po.pin" >/dev/null
     alone=$(DEPTH=8 load p256_sign)
-    # It generates its keys first, then runs until after the measurement.
+    # The RSA client generates its keys first, then runs until after the measurement.
     "$BUILD/ringkeep-bench" rsa2048_sign "$DIR/greedy/ringkeep.conf" demo "$DIR/secrets/demo.pin" $((SECONDS_EACH + 10)) 540 0 $$ $$ >"$DIR/greedy.out" &
     bench_pids+=($!)
     sleep 4
@@ -31,14 +31,14 @@ fairness_figure() {
         printf "bench p256_beside_rsa ratio=%.3f ops=%.0f p50_us=%d p99_us=%d errors=%d base=%.0f rsa_ops=%.0f goal=ratio:0.35\n", $3 / alone, $3, $4, $5, $6, alone, other }' <<<"$beside"
 }
 
-# A new process that logs in and signs once, beside the password hash alone.
+# Times a new process that logs in and signs once, compared with the password hash alone.
 login_figure() {
     local user=("$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" --pin-file "$DIR/secrets/demo.pin")
     "${user[@]}" key generate demo --type ec:P-256 --label once >/dev/null
     "$here/bench/first_signature.py" "${user[@]}" sign demo once --in "$here/VERSION" --out "$DIR/once.sig"
 }
 
-# AES-256-GCM beside a build of an earlier release, which runs its own benchmark on its own cluster.
+# Compares AES-256-GCM with an earlier release, which runs its own benchmark on its own cluster.
 release_figure() {
     local release=4db5461 theirs tree
     # shellcheck source=tests/lib/release_build.sh
@@ -51,7 +51,7 @@ release_figure() {
     line aes_gcm_1k_release "$theirs" 0 "$(load aes_gcm_1k)" ratio:1.5
 }
 
-# Signatures as on a processor without AVX-512 IFMA. The cluster stays without multi-buffer batches.
+# Measures signatures as on a processor without AVX-512 IFMA. Leaves multi-buffer batches turned off.
 unbatched_figure() {
     "$here/deploy/down.sh" >/dev/null
     CORE_MULTIBUF=no cluster_up

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Part of `make bench-sks`: P-256 signatures from BLOBS different blobs beside those of one stored key, and the time
-# to clone CLONES key pairs beside the time to create them. Variables: these two, and SECONDS_EACH.
+# Part of `make bench-sks`: compares P-256 signing from BLOBS different blobs with signing by one stored key, and
+# cloning CLONES key pairs with creating them. Variables: these two, and SECONDS_EACH.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/lib/blobs.sh

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make bench-sks [OBJECTS=896000]`: creates the objects at three members, then replaces the SMK twice: on an otherwise
-# idle cluster, as the objects were created, and while one client signs at full speed and another writes. The
-# second rollover yields to the clients, so it is observed for BUSY_SECONDS. lowest_ratio also covers the phases before
-# resealing, in runs of 5 s.
+# `make bench-sks [OBJECTS=896000]`: creates the objects on three members, then replaces the SMK twice. The first
+# rollover runs on an idle cluster, and is compared with the creation time. During the second, one client signs at full
+# speed and another writes. It yields to them, so only BUSY_SECONDS of it are measured. lowest_ratio also covers the
+# phases before resealing, in runs of 5 s.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 OBJECTS=${OBJECTS:-896000}
@@ -21,7 +21,7 @@ begin() {
     began=$EPOCHREALTIME deadline=$((SECONDS + 3600))
     rollover start "${po[@]}" --co-pin-file "$DIR/secrets/co.pin" >/dev/null
 }
-goes_on() {
+in_progress() {
     [ "$SECONDS" -lt "$deadline" ] || fail "the rollover has not finished in an hour"
     memory
     ! is_done
@@ -37,7 +37,7 @@ memory
 begin
 wait_for 120 "the records" is_ready
 "$BUILD/tests/standalone/index_client" "${keyring[@]}" sign label-of-key-0
-while goes_on; do sleep 0.5; done
+while in_progress; do sleep 0.5; done
 rollover end "${po[@]}" >/dev/null
 took_s=$(since "$began")
 echo "bench smk_rollover_time ratio=$(ratio "$took_s" "$create_s") objects=$OBJECTS seconds=$took_s create_seconds=$create_s goal_at_most=1.0"
@@ -48,7 +48,7 @@ SECONDS_EACH=${BUSY_SECONDS:-20}
 left() { rollover status | awk '$1 == "objects_left" { left = $2 } END { print left + 0 }'; }
 base=$(signs | awk '{ print $3 }')
 begin
-until is_ready >/dev/null; do goes_on || break; SECONDS_EACH=5 signs; done >"$DIR/signs"
+until is_ready >/dev/null; do in_progress || break; SECONDS_EACH=5 signs; done >"$DIR/signs"
 before=$(left)
 signs >>"$DIR/signs"
 read -r rate lowest errors < <(awk 'NR == 1 || $3 < low { low = $3 } { errors += $6; last = $3 } END { print last, low, errors }' "$DIR/signs")
@@ -57,8 +57,8 @@ memory
 [ "$after" -gt 0 ] && [ "$after" -lt "$before" ] || fail "resealing did not last as long as the signing ($before, then $after left): raise OBJECTS"
 touch "$DIR/enough"
 wait "${bench_pids[-1]}" || fail "a write failed: $(grep -m 1 error "$DIR/writes")"
-pause_ms=$(awk '$1 == "acked" { if (last && $3 - last > most) most = $3 - last; last = $3 } END { print most - 100 }' "$DIR/writes")
-growth=$(awk '!($1 in idle) { idle[$1] = $2 } $2 - idle[$1] > most { most = $2 - idle[$1] } END { printf "%.0f", most / 1024 }' "$DIR/memory")
+pause_ms=$(awk '$1 == "acked" { if (last && $3 - last > peak) peak = $3 - last; last = $3 } END { print peak - 100 }' "$DIR/writes")
+growth=$(awk '!($1 in idle) { idle[$1] = $2 } $2 - idle[$1] > peak { peak = $2 - idle[$1] } END { printf "%.0f", peak / 1024 }' "$DIR/memory")
 echo "bench smk_rollover_signing ratio=$(ratio "$rate" "$base") lowest_ratio=$(ratio "$lowest" "$base") ops=$rate errors=$errors seconds=$SECONDS_EACH resealed=$((before - after)) goal=0.8"
 echo "bench smk_rollover_writes longest_pause_ms=$pause_ms goal_at_most=1000"
 echo "bench smk_rollover_memory daemon_growth_mib=$growth goal_at_most=64"

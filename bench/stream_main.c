@@ -33,7 +33,7 @@ static struct {
     uint8_t plain[SIZE], sealed[SIZE + CRYPT_TAG + IV], back[SIZE];
     SSL *sender, *receiver;
     struct bench_pids pids;
-    struct bench_cpu cpu; /* of CALLER_IV */
+    struct bench_cpu cpu; /* CPU time of the CALLER_IV encryptions */
     double us[KINDS][ROUNDS_MAX];
 } b;
 
@@ -209,7 +209,7 @@ int main(int argc, char **argv)
     for (size_t at = 0; at < SIZE; at += sizeof(uint64_t)) {
         put_u64(b.plain + at, at);
     }
-    run_round(0); /* handshakes and page faults */
+    run_round(0); /* warm-up, for handshakes and page faults */
     b.cpu = (struct bench_cpu){ 0 };
     const double until_us = bench_now_us() + strtod(argv[SECONDS], NULL) * 1e6;
     while (rounds < ROUNDS_MIN || (rounds < ROUNDS_MAX && bench_now_us() < until_us)) {

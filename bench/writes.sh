@@ -10,8 +10,8 @@ snapshots_between() {
     find "$DIR"/m*/ -name 'snapshot-*.meta' -newermt "@$1" ! -newermt "@$2" -printf '%h\n' | sort -u | wc -l
 }
 
-# Prints the "figure" line of the first run that is long enough. Snapshots during its warm-up or its checks do not
-# count, and neither do those in its last 0.3 s, whose pause might outlast it.
+# Lengthens the key creation run until every member snapshots during it, and prints its "figure" line. Snapshots in the
+# warm-up, the checks or the last 0.3 s do not count, because their pause might go unmeasured.
 creation_with_snapshots() {
     local seconds figure from to
     for seconds in "$SECONDS_EACH" 6 20 60; do

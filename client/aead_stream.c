@@ -30,14 +30,14 @@ struct stream {
     const uint8_t *keyring_id;
     const struct ringkeep_use *use;
     bool encrypts, core_iv;
-    struct bytes parameter, data, tag; /* tag: of a decryption */
-    size_t behind;                     /* what an encryption appends */
+    struct bytes parameter, data, tag; /* `tag` is set only for decryption */
+    size_t behind;                     /* bytes of tag and IV after the ciphertext */
     uint8_t *out;
-    unsigned count; /* 1: no split or join; the first and last chunks do their work */
+    unsigned count; /* number of segments; a single one needs no split and join requests */
     struct segment segment[SEGMENTS];
     uint8_t state[SEGMENTS * LIMIT_CONTINUATION];
     uint8_t said[TOTAL + DIGEST_SIZE];
-    uint8_t chunk_key[CRYPT_KEY], *chunk_tags; /* of a decryption */
+    uint8_t chunk_key[CRYPT_KEY], *chunk_tags; /* unseal the chunks of a decryption */
 };
 
 static const struct bytes none;
@@ -75,7 +75,8 @@ static void divide(struct stream *x, unsigned most)
     }
 }
 
-/* What the core compares before it gives the tag. */
+/* Computes the chained digest of the plaintext chunks. The core checks the chunks against this
+ * commitment before it releases the tag. */
 static void digest_chunks(const struct stream *x, uint8_t out[DIGEST_SIZE])
 {
     for (unsigned i = 0; i < x->count; i++) {
@@ -93,7 +94,8 @@ static void digest_chunks(const struct stream *x, uint8_t out[DIGEST_SIZE])
 
 /* -- requests ----------------------------------------------------------------------- */
 
-/* The first request has the parameter, and the others a state. */
+/* Builds one request. The first request (`state` is NULL) carries the mechanism parameter, and
+ * later ones the continuation state. `extra` is sent in the signature field. */
 static enum err build(const struct stream *x,
                       struct segment *s,
                       const uint8_t *state,
@@ -120,7 +122,8 @@ static bool ends_message(const struct stream *x, const struct segment *s)
     return x->count == 1 && s->end - s->done <= chunk_size(x);
 }
 
-/* The chunk follows the next state or, at the end of a decryption, the key of the chunks. */
+/* Stores the output chunk of a reply. The chunk is preceded by the next continuation state or, at
+ * the end of a decryption, by the key that unseals the chunks. */
 static enum err take_chunk(struct stream *x, struct segment *s, uint8_t *state, struct bytes answer)
 {
     const bool last = ends_message(x, s);
@@ -193,7 +196,7 @@ static enum err send_all(struct stream *x)
     put_u64(x->said, x->data.size);
     if (x->use->mechanism == CKM_AES_GCM && chunk_count(x) >= SEGMENTS) {
         const enum err e = send_segments(x);
-        if (e != ERR_USAGE && e != ERR_CONTINUATION) { /* how older members refuse segments */
+        if (e != ERR_USAGE && e != ERR_CONTINUATION) { /* older members refuse segments with these */
             return e;
         }
     }
@@ -206,7 +209,8 @@ static enum err send_all(struct stream *x)
 
 /* -- decrypt ------------------------------------------------------------------------ */
 
-/* In place, with the key that the right tag released. */
+/* Unseals the plaintext chunks in place, with the key that the core released after verifying the
+ * tag. */
 static enum err open_chunks(const struct stream *x)
 {
     for (size_t at = 0; at < x->data.size; at += chunk_size(x)) {
@@ -220,8 +224,8 @@ static enum err open_chunks(const struct stream *x)
     return ERR_OK;
 }
 
-/* What one request encrypted, one request must decrypt, because an approval or an authorization
- * for one use covers no more. */
+/* Decrypts in a single request. Data that took one request to encrypt must take one to decrypt,
+ * because an approval or a single-use authorization covers only one. */
 static enum err decrypt_at_once(struct stream *x)
 {
     struct client_request r = { .keyring_id = x->keyring_id };
@@ -248,7 +252,8 @@ static enum err decrypt(struct stream *x)
     return e;
 }
 
-/* Tag, and the IV where a core made it, stand behind the ciphertext. */
+/* Splits the tag, and the IV if a core generated it, off the end of the ciphertext, and encodes the
+ * parameter again with that IV. */
 static enum err take_tag(struct stream *x, struct mechanism_gcm p, struct buf *parameter)
 {
     x->data.size -= x->behind;

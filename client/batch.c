@@ -65,7 +65,7 @@ static struct client_batch *take_kept(struct ringkeep_client *c, const uint8_t k
     return b;
 }
 
-/* The newest first; the one that was not wanted for the longest time goes. */
+/* Caches the queue for reuse. If the cache is full, the least recently used queue is closed. */
 static void keep(struct ringkeep_client *c, struct client_batch *b)
 {
     unsigned count = 1;
@@ -123,7 +123,8 @@ static void on_done(void *arg, const struct ringkeep_result *result)
     item->out_size = result->size;
 }
 
-/* Submits until the queue is full; what cannot be submitted has its error. */
+/* Submits items until the queue is full, and returns the index of the next item. A rejected item
+ * gets its error code. */
 static size_t submit_some(struct client_batch *b,
                           struct ringkeep_item *items,
                           size_t from,

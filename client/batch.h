@@ -5,13 +5,15 @@
 
 #include "client/link/state.h"
 
-/* Call before the client's connections are closed. */
+/* Closes the cached queues. Call it before the client's connections are closed. */
 void client_batches_close(struct ringkeep_client *c);
-void client_batches_forget(struct ringkeep_client *c); /* in a forked child: frees, sends nothing */
-void client_queue_forget(struct ringkeep_queue *q);    /* the same for one queue (client/queue.c) */
-/* In the child's fork handler: async-signal-safe, and the memory stays. */
+/* In a forked child, these free all cached queues, or one queue, without sending anything. */
+void client_batches_forget(struct ringkeep_client *c);
+void client_queue_forget(struct ringkeep_queue *q);
+/* These close descriptors in the child's fork handler. They are async-signal-safe and free
+ * nothing. */
 void client_batches_close_descriptors(struct ringkeep_client *c);
 void client_queue_close_descriptors(struct ringkeep_queue *q);
-void client_close_descriptor(int *fd); /* if it is open; sets it to -1 (client/fork.c) */
+void client_close_descriptor(int *fd); /* closes *fd if it is open, and sets it to -1 */
 
 #endif

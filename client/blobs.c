@@ -35,7 +35,8 @@ int ringkeep_blob_info(const void *blob, size_t size, struct ringkeep_blob_info 
 
 /* -- the masking key -- */
 
-/* ERR_REFUSED: another change of the keyring's record came first. */
+/* Runs a step that changes the masking key. Retries after ERR_REFUSED, which means that a
+ * concurrent change of the keyring's record won. */
 static enum err edit(struct ringkeep_client *c, const uint8_t *keyring_id, enum container_step step)
 {
     CLIENT_TRANSFER_SCOPED t = { 0 };
@@ -184,7 +185,8 @@ enum err client_insert(struct ringkeep_client *c,
     struct container_header h;
     TRY(parse(blob, &h));
     TRY(take_passwords(with->passwords, with->password_count, &p));
-    /* Passwords for a blob without any: the caller would think that they had been checked. */
+    /* Also refuse passwords for an unprotected blob, or the caller would believe that they had been
+     * checked. */
     if (p.count < h.needed || (p.count > 0 && h.needed == 0)) {
         client_text_set("the blob needs %u of its %u passwords, not %u; supply that many",
                         (unsigned)h.needed, (unsigned)h.shares, p.count);

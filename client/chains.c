@@ -48,7 +48,7 @@ static enum err step(struct chain *x)
     return e;
 }
 
-/* Advances each chain until it waits or ends. *wake_ms falls to the earliest timer. */
+/* Advances each chain until it waits or ends, and lowers *wake_ms to the earliest timer. */
 static enum err advance(struct run *r, uint64_t *wake_ms)
 {
     r->sleeper.short_of = false;
@@ -72,7 +72,8 @@ static enum err drive(struct run *r)
         if (wake_ms == UINT64_MAX) {
             return ERR_OK;
         }
-        /* A connection may have become free, unannounced, while a callback ran. */
+        /* Limit the wait, because no wakeup arrives for a connection that became free while a
+         * callback ran. */
         const uint64_t soon_ms = r->client->now_ms + LIMIT_HEDGE_MS;
         client_mux_wait(r->client, &r->sleeper, wake_ms < soon_ms ? wake_ms : soon_ms);
     }

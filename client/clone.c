@@ -11,15 +11,16 @@
 
 struct round {
     struct ringkeep_keyring from, to;
-    const struct ringkeep_key *objects; /* NULL: the masking key */
+    const struct ringkeep_key *objects; /* NULL when cloning the masking key */
     size_t count;
     const struct key_rename *renames; /* NULL, or one for each object */
     struct buf choices;
     struct client_transfer source, target;
     size_t sent;
-    /* Seen before the first round. No round waits until the previous one's write is visible. */
+    /* The log indexes seen before the first round. All rounds use them, so that no round waits for
+     * the previous round's write to become visible. */
     uint64_t source_index, target_index;
-    enum err source_error; /* says nothing about the target's member */
+    enum err source_error; /* kept apart, so that it causes no failover at the target */
     char source_text[LIMIT_ERROR_TEXT];
 };
 
@@ -31,7 +32,7 @@ static void round_drop(struct round *x)
 }
 #define ROUND_SCOPED __attribute__((cleanup(round_drop))) struct round
 
-/* The whole message of the latest failure. */
+/* Formats the complete message of this thread's latest failure. */
 static void describe(enum err e, char out[LIMIT_ERROR_TEXT])
 {
     const char *text = client_text_get();

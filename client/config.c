@@ -132,9 +132,9 @@ static enum err check_members(const struct client_config *c, char *error, size_t
     return ERR_OK;
 }
 
-/* -- the whole file ------------------------------------------------------------------- */
+/* -- parsing -- */
 
-/* What one cluster's section may say. */
+/* The parsed values of one cluster's section. */
 struct section {
     char id[2 * ID_SIZE + 1];
     char directory[CLIENT_PATH];
@@ -166,7 +166,8 @@ static void add_text(struct file *f, const char *section, const char *key, char 
     add_key(f, section, key, CONFIG_TEXT, target, CLIENT_PATH, NULL);
 }
 
-/* [client] has the first cluster's files; the others' stand in their own sections. */
+/* Declares the configuration keys of one cluster. The first cluster's file paths are in [client];
+ * other clusters have them in their own sections. */
 static void add_cluster(struct file *f, unsigned index)
 {
     struct section *c = &f->cluster[index];
@@ -190,7 +191,7 @@ static void add_cluster(struct file *f, unsigned index)
     }
 }
 
-/* Defaults to the file names that a registration creates, in the section's directory. */
+/* Sets an empty path to its default, the file `name` in the section's directory. */
 static enum err set_default(char value[CLIENT_PATH], const char *directory, const char *name)
 {
     if (value[0] != '\0') {
@@ -225,7 +226,7 @@ static enum err read_file(const char *path, struct file *f, char *error, size_t 
     return e;
 }
 
-/* Has the file this cluster? The first one it must have. */
+/* Returns true if the file configures this cluster. Cluster 0 is mandatory, so it always counts. */
 static bool is_there(const struct section *s, unsigned index)
 {
     return index == 0 || s->id[0] != '\0' || s->config.member_count > 0 || s->directory[0] != '\0';

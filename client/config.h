@@ -11,8 +11,8 @@
 #define CLIENT_PATH 1024u
 
 struct client_config {
-    char path[CLIENT_PATH]; /* of the file itself */
-    char section[16];       /* of the cluster in it */
+    char path[CLIENT_PATH]; /* the configuration file */
+    char section[16];       /* the name of this cluster's section */
     char certificate[CLIENT_PATH];
     char key[CLIENT_PATH];
     char ca[CLIENT_PATH];
@@ -22,7 +22,7 @@ struct client_config {
     uint8_t cluster_id[ID_SIZE];
     char members[LIMIT_MEMBERS][LIMIT_ADDRESS];
     size_t member_count;
-    unsigned clusters; /* a bit for each index that the file has */
+    unsigned clusters; /* bit i is set if the file configures cluster i */
     bool discovery;    /* also use the addresses that the members advertise */
     bool stc;          /* every login uses a Secure Trusted Channel */
 };
@@ -33,8 +33,8 @@ enum err client_config_find(const char *path,
                             char out[CLIENT_PATH],
                             char *error,
                             size_t error_size) MUST_USE;
-/* The cluster of this index, 0 to LIMIT_CLUSTERS - 1; the whole file is read and checked.
- * ERR_NOTFOUND: it has no such section, with a sentence; never for 0. */
+/* Parses the entire file and returns the settings of cluster `index` (0 to LIMIT_CLUSTERS - 1).
+ * Returns ERR_NOTFOUND with a message if the file has no section for a nonzero index. */
 enum err client_config_read(const char *path,
                             unsigned index,
                             struct client_config *out,

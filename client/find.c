@@ -12,19 +12,19 @@
 #include "client/link/session.h"
 #include "client/link/internal.h"
 
-#define MINOR_OF_CHANGES 1u /* from this version on a member takes Find.changes_after */
+#define MINOR_OF_CHANGES 1u /* first protocol version with Find.changes_after */
 
 /* -- find --------------------------------------------------------------------------- */
 
 struct finding {
     const uint8_t *keyring_id;
     bool linearizable;
-    uint64_t page_ms;              /* for each page */
-    struct client_catalogue *have; /* a reference, or NULL */
+    uint64_t page_ms;              /* timeout of each page */
+    struct client_catalogue *have; /* a reference to the cached list, or NULL */
     struct client_catalogue *fresh;
-    struct client_changes changes; /* of `have`, in place of all pages */
+    struct client_changes changes; /* the changes to `cached` received so far */
     bool by_change, unchanged;
-    uint64_t until; /* the changes are there up to this index */
+    uint64_t until; /* log index up to which `changes` is complete */
 };
 
 static enum err take_objects(const Ringkeep__Reply *reply, struct finding *f)
@@ -38,7 +38,8 @@ static enum err take_objects(const Ringkeep__Reply *reply, struct finding *f)
     return ERR_OK;
 }
 
-/* A page of changes says how far it goes; one without that is a page of all objects. */
+/* Adds one page to the search. A reply without changes_until lists objects instead of changes, so
+ * the search then switches to a full listing. */
 static enum err take_page(const Ringkeep__Reply *reply, struct finding *f, bool *more)
 {
     *more = reply->has_more && reply->more;
@@ -62,8 +63,7 @@ static enum err take_page(const Ringkeep__Reply *reply, struct finding *f, bool 
     return stands ? ERR_PROTOCOL : ERR_OK;
 }
 
-/* Where the search stands decides what is asked. What we have belongs to the login that it was
- * seen with. */
+/* Fills in the request for the next page, from the cached list and the pages received so far. */
 static void aim(const struct finding *f, Ringkeep__Find *m)
 {
     const bool begins = f->fresh->count == 0 && f->changes.count == 0;
@@ -77,7 +77,7 @@ static void aim(const struct finding *f, Ringkeep__Find *m)
     m->has_after_handle = f->fresh->count > 0;
     m->after_handle = f->fresh->last;
     m->has_linearizable =
-        begins && f->linearizable; /* the first page's index is the later ones' least */
+        begins && f->linearizable; /* later pages are at least as new */
     m->linearizable = m->has_linearizable;
 }
 
@@ -99,7 +99,8 @@ static enum err make_fresh(struct finding *f, uint64_t serial)
     return ERR_OK;
 }
 
-/* The login, or the cluster's history, is not the one that our objects were seen with. */
+/* Returns true if the login or the recovery epoch has changed, which invalidates the objects read
+ * so far. */
 static bool is_other(const struct finding *f, const struct client_request *r)
 {
     const Ringkeep__Reply *reply = r->reply;
@@ -162,7 +163,8 @@ static enum err read_pages(struct client_call *call,
     return client_catalogue_apply(f->have, &f->changes, f->fresh);
 }
 
-/* Again at another member: it goes on, unless that one knows no changes. */
+/* Runs the search at one member. After a failover the search resumes, unless the login has changed
+ * or the new member is too old to send changes. */
 static enum err attempt_find(struct client_call *call, void *arg)
 {
     struct finding *f = arg;
@@ -193,8 +195,7 @@ static struct client_catalogue *reference(struct ringkeep_client *c,
     return have;
 }
 
-/* Puts the new catalogue in the keyring's place; one without index or of a login
- * that is gone is used once and not kept. */
+/* Caches the new list for the keyring, unless it has no log index or its login has ended. */
 static void keep_catalogue(struct ringkeep_client *c,
                            const uint8_t keyring_id[ID_SIZE],
                            struct client_catalogue *fresh)
@@ -208,7 +209,7 @@ static void keep_catalogue(struct ringkeep_client *c,
     client_unlock(c);
 }
 
-/* *out: a reference. */
+/* Brings the keyring's object list up to date. The caller must drop the reference in *out. */
 static enum err find(struct ringkeep_client *c,
                      const uint8_t *keyring_id,
                      bool linearizable,

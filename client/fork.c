@@ -53,7 +53,8 @@ void client_close_descriptor(int *fd)
     *fd = -1;
 }
 
-/* Only close(): shutdown() and epoll_ctl() would affect the parent, too. */
+/* Closes the child's copies of the descriptors. It must not use shutdown() or epoll_ctl(), which
+ * would also affect the parent. */
 static void close_inherited(struct ringkeep_client *c)
 {
     for (struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
@@ -105,7 +106,8 @@ void client_fork_unwatch(struct ringkeep_client *c)
     (void)pthread_mutex_unlock(&open_mutex);
 }
 
-/* Nobody was inside a connection: that needs the lock. */
+/* Frees one cluster's client in the child. Its connections are consistent, because the fork handler
+ * held the client's lock. */
 static void forget(struct ringkeep_client *c)
 {
     client_fork_unwatch(c);

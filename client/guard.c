@@ -107,7 +107,7 @@ struct plan {
     const struct client_guards *guards;
     struct buf *entries;
     enum err error;
-    /* Of the current request: */
+    /* The remaining fields describe the current request. */
     struct approval_grant_head head;
     struct bytes ids;
     unsigned member;
@@ -173,7 +173,8 @@ static int compare_entries(const void *a, const void *b)
 
 /* -- grants -- */
 
-/* Runs before each attempt, because a core keeps no list of a refused command. */
+/* Sends the object ids in chunks. This runs before each attempt, because a core discards the list
+ * when it refuses a command. */
 static enum err send_ids(struct client_call *call, void *arg)
 {
     struct plan *p = arg;
@@ -198,7 +199,8 @@ static enum err send_ids(struct client_call *call, void *arg)
     return ERR_OK;
 }
 
-/* Sends the entries of one rule, from *next on. Later requests go to the member that replied. */
+/* Requests a grant for the entries of one rule, and advances *next past them. Pins this thread's
+ * later requests to the member that replied. */
 static enum err ask_rule(struct plan *p, const struct entry **next, const struct entry *end)
 {
     BUF_SCOPED ids = { 0 };
@@ -221,7 +223,8 @@ static enum err ask_rule(struct plan *p, const struct entry **next, const struct
     return e;
 }
 
-/* Continues after a missing approval, so that one run opens all requests. */
+/* Runs the step for each rule. APPROVAL_STEP_CHECK continues after a missing approval, so that one
+ * run of the command opens all approval requests. */
 static enum err ask_rules(struct plan *p, enum approval_step step)
 {
     const struct entry *next = (const void *)p->entries->data,
@@ -272,7 +275,7 @@ enum err client_grant_begin(struct client_grant *g,
     qsort(entries.data, entries.size / sizeof(struct entry), sizeof(struct entry), compare_entries);
     g->number = random_u64(random_system());
     put_u64(p.head.number, g->number);
-    /* No rule's approval is spent while another's is missing. */
+    /* Check all rules first, so that no approval is consumed while another is missing. */
     const bool one_rule =
         get_u64(entries.data) == get_u64(entries.data + entries.size - sizeof(struct entry));
     enum err e = one_rule ? ERR_OK : ask_rules(&p, APPROVAL_STEP_CHECK);
@@ -297,7 +300,7 @@ static void end_one(struct client_grant *g)
     (void)snprintf(text, sizeof text, "%s", client_text_get());
     put_u64(head.number, g->number);
     m.head = client_pb_of(&head, sizeof head);
-    (void)!client_call_report(g->client, &r); /* otherwise the grant expires */
+    (void)!client_call_report(g->client, &r); /* if this fails, the grant expires */
     client_approval_unpin(g->keyring_id);
     g->client = NULL;
     if (own) {

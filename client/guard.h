@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reports the guards of keys, and obtains one approval for a command of several requests. The core
- * enforces both (docs/internals/approval-format.md). An HA group has the rules of all its members.
- */
+/* Reports the guards of keys (approval rules and module bindings), and obtains one approval for a
+ * command of several requests. The core enforces both (docs/internals/approval-format.md). An HA
+ * group has the rules of all its members. */
 #ifndef RINGKEEP_CLIENT_GUARD_H
 #define RINGKEEP_CLIENT_GUARD_H
 
@@ -15,44 +15,47 @@ struct client_guards {
 };
 void client_guards_drop(struct client_guards *g);
 #define CLIENT_GUARDS_SCOPED __attribute__((cleanup(client_guards_drop))) struct client_guards
-/* One request. It finds no rules without a login, or at a member of 0.4.0. */
+/* Fetches the keyring's approval rules. The result is empty without a login, or if the member runs
+ * release 0.4.0 or older. */
 enum err client_guards_read(struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],
                             struct client_guards *out) MUST_USE;
 
 struct client_guard {
-    unsigned need, approvers;           /* of the approval rule; 0: none */
-    char module[LIMIT_MODULE_NAME + 1]; /* empty: not bound */
+    unsigned need, approvers;           /* quorum and size of the approval rule; 0 if none */
+    char module[LIMIT_MODULE_NAME + 1]; /* the module that the key is bound to, or "" */
 };
-/* No I/O. True if the object has a guard, and so cannot leave its keyring. out may be NULL. */
+/* Returns true if an approval rule or a module binding keeps the object from leaving its keyring.
+ * Sends no request. `out` may be NULL. */
 bool client_guard_of(const struct client_guards *g,
                      const uint8_t object_id[ID_SIZE],
                      struct bytes attributes,
                      struct client_guard *out);
 
-/* What a command is about to do. */
+/* The action that a command needs approval for, and the objects that it affects. */
 struct client_intent {
     enum approval_action action;
-    struct bytes ids; /* in any order; may include unguarded objects */
+    struct bytes ids; /* object ids in any order; may include unguarded objects */
     struct bytes argument;
-    const struct client_guards *guards; /* NULL: they are read */
-    bool masking_key;                   /* APPROVAL_TO_CLONE: it is sent too */
+    const struct client_guards *guards; /* if NULL, client_grant_begin fetches them */
+    bool masking_key;                   /* APPROVAL_TO_CLONE includes the masking key */
 };
 struct client_grant {
-    struct ringkeep_client *client; /* NULL: nothing to end */
+    struct ringkeep_client *client; /* NULL while the grant is inactive */
     uint8_t keyring_id[ID_SIZE];
     uint64_t number;
-    struct client_grant *members; /* of an HA group; owned */
+    struct client_grant *members; /* owned array with the grants of an HA group's members */
     unsigned member_count;
 };
-/* Call it after all other checks and before the first change, because it spends the approval. With
- * ERR_OK, no rule holds back what this thread does with those objects until client_grant_end. With
- * ERR_APPROVAL, the error text names the request. Does nothing if *g is already active. */
+/* Obtains a grant for the intent. Call it after all other checks and before the first change,
+ * because it consumes the approval. On success, this thread needs no further approval for those
+ * objects until client_grant_end. On ERR_APPROVAL, the error text names the approval request. Does
+ * nothing if *g is already active. */
 enum err client_grant_begin(struct client_grant *g,
                             struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],
                             const struct client_intent *intent) MUST_USE;
-/* Keeps the error text. The client must still be open. */
+/* Ends the grant, and preserves the thread's error text. The client must still be open. */
 void client_grant_end(struct client_grant *g);
 #define CLIENT_GRANT_SCOPED __attribute__((cleanup(client_grant_end))) struct client_grant
 

@@ -16,9 +16,9 @@
 struct page {
     const struct client_history *history;
     Ringkeep__Find message;
-    struct client_position position; /* of the reply */
+    struct client_position position; /* as reported by the reply */
     bool more;
-    enum err result; /* no reason to ask another member */
+    enum err result; /* kept apart from the call's error, so that it causes no failover */
 };
 
 static enum err take_changes(struct page *p, const Ringkeep__Reply *reply)

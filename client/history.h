@@ -12,18 +12,20 @@ struct client_position {
     uint64_t record; /* version of the keyring's record */
 };
 struct client_history {
-    struct ringkeep_client *client; /* of the keyring's cluster */
+    struct ringkeep_client *client; /* the client for the keyring's cluster */
     const uint8_t *keyring_id;
     bool linearizable;
-    /* An object can be reported repeatedly. A member of 0.4.0 reports a NULL id. */
+    /* An object can be reported more than once. `id` is NULL if the member runs release 0.4.0 or
+     * older. */
     enum err (*changed)(void *arg, const struct ringkeep_object *o);
     enum err (*destroyed)(void *arg, const uint8_t *id);
     void *arg;
 };
-/* Needs no login, and calls no callback. */
+/* Reads the keyring's current position. Needs no login, and calls no callback. */
 enum err client_history_position(const struct client_history *h,
                                  struct client_position *out) MUST_USE;
-/* Advances *position. ERR_TOO_OLD: the history is incomplete, for example after a restore. */
+/* Reports all changes since *position, and advances it. Returns ERR_TOO_OLD if the history is
+ * incomplete, for example after a restore. */
 enum err client_history_read(const struct client_history *h,
                              struct client_position *position) MUST_USE;
 

@@ -12,9 +12,10 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-#define MINOR_OF_KEM 2u /* PROTOCOL_MINOR of members that know these requests */
+#define MINOR_OF_KEM 2u /* first protocol version with encapsulation */
 
-/* An older member would end the connection. */
+/* Checks the member's protocol version, because an older member would close the connection on these
+ * requests. */
 static enum err check_member(struct client_call *call, void *arg)
 {
     (void)arg;
@@ -28,7 +29,7 @@ static enum err check_member(struct client_call *call, void *arg)
 
 /* -- encapsulate ------------------------------------------------------------------------------ */
 
-/* The session's secret, before it is stored. */
+/* The shared secret as a sealed session object, before it is stored. */
 struct made {
     struct buf blob;
     enum err error;
@@ -72,7 +73,8 @@ static enum err encapsulate(struct ringkeep_client *c,
     return e;
 }
 
-/* Members make it for the session alone: asked twice they would send two secrets. */
+/* Creates the secret as a session object, and then copies it into the keyring. Members never store
+ * it directly, because a retried request would produce a different secret and ciphertext. */
 static enum err encapsulate_stored(struct ringkeep_client *c,
                                    const uint8_t *keyring_id,
                                    const struct ringkeep_derivation *with,

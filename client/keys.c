@@ -61,7 +61,7 @@ int ringkeep_wrap(struct ringkeep_client *c,
     return ringkeep_wrap_with(c, keyring_id, &with, out, out_size);
 }
 
-/* -- what makes one object ----------------------------------------------------------- */
+/* -- unwrap, derive and copy -- */
 
 struct making {
     struct client_ids ids;
@@ -229,7 +229,7 @@ int ringkeep_copy(struct ringkeep_client *c,
 
 /* -- reveal ------------------------------------------------------------------------------ */
 
-/* The ticket's secret, if that login is still held. */
+/* Copies the ticket's secret. Fails if the login with this serial number has ended. */
 static enum err copy_ts(struct ringkeep_client *c,
                         const uint8_t keyring_id[ID_SIZE],
                         uint64_t serial,
@@ -309,14 +309,14 @@ int ringkeep_trust(struct ringkeep_client *c,
     return (int)client_call_report(c, &r);
 }
 
-/* -- a key's own authorization data -------------------------------------------------------- */
+/* -- per-key authorization data -- */
 
 struct sealing {
     const uint8_t *keyring_id;
     uint8_t list[ENVELOPE_KEY_PURPOSE], challenge[ID_SIZE];
     struct bytes data;
     struct buf envelope;
-    ProtobufCBinaryData *to_challenge, *to_envelope; /* of the message */
+    ProtobufCBinaryData *to_challenge, *to_envelope; /* the message fields to fill in */
 };
 
 static enum err prepare_sealing(struct client_call *call, void *arg)

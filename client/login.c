@@ -26,7 +26,8 @@
 
 /* -- pins ------------------------------------------------------------------------- */
 
-/* The newest of the file (another process may have logged in) and memory. */
+/* Returns the pinned keys from memory or from the state file, whichever are newer. Another process
+ * may have updated the file. */
 static enum err get_pins(struct ringkeep_client *c, struct envelope_pinned *out)
 {
     struct envelope_pinned there;
@@ -52,7 +53,8 @@ static enum err get_pins(struct ringkeep_client *c, struct envelope_pinned *out)
     return ERR_OK;
 }
 
-/* A list that does not count leaves the pinned one. */
+/* Pins and saves the keys of a verified login, unless they are older than the current pins. An
+ * untrusted member list does not replace the pinned list. */
 static void set_pins(struct ringkeep_client *c,
                      const struct client_challenge *ch,
                      struct envelope_pinned *p)
@@ -107,7 +109,8 @@ static enum err ask_challenge(struct client_call *call,
     return ERR_OK;
 }
 
-/* What another member shows with a challenge of its own. */
+/* Requests a challenge from a member that is not yet in *tried, to obtain the signatures in its
+ * reply. */
 static enum err ask_other(struct client_call *call,
                           const uint8_t keyring_id[ID_SIZE],
                           uint64_t *tried,
@@ -122,7 +125,7 @@ static enum err ask_other(struct client_call *call,
     return e;
 }
 
-/* A second statement of the same login key, from another member. */
+/* Fetches another member's signed statement of the login key. */
 static enum err ask_second(struct client_call *call,
                            const uint8_t keyring_id[ID_SIZE],
                            uint64_t *tried,
@@ -137,9 +140,10 @@ static enum err ask_second(struct client_call *call,
 
 /* -- the list of members ------------------------------------------------------------- */
 
-#define OTHERS_ASKED 2u /* for their signature of a list: without it a login goes on */
+#define OTHERS_ASKED 2u /* members to ask for a second signature of the list */
 
-/* The member that signed L signed this I, too, and is pinned. */
+/* Returns true if the member that signed the reply's login key is pinned and has also signed the
+ * member list `i`. */
 static bool signs(const struct client_call *call,
                   const struct envelope_pinned *pins,
                   const struct Ringkeep__Reply *reply,
@@ -184,7 +188,8 @@ static bool list_counts(struct client_call *call,
     return counts;
 }
 
-/* published: statements of other members, which spare asking them. */
+/* Verifies the reply's login key against the pins. If it needs a second signer, the statements in
+ * `published` are tried before other members are asked. */
 static enum err choose_key(struct client_call *call,
                            const uint8_t keyring_id[ID_SIZE],
                            const struct envelope_pinned *pins,
@@ -209,19 +214,19 @@ static enum err choose_key(struct client_call *call,
     while (e == ERR_WRONG_STATE && client_now_ms() < call->deadline_ms) {
         const enum err asked = ask_second(call, keyring_id, &tried, second);
         if (asked == ERR_NOTFOUND) {
-            return ERR_REFUSED; /* no second signer to be had */
+            return ERR_REFUSED; /* no member is left to ask */
         }
         if (asked == ERR_OK) {
             more = bytes_of(second, sizeof(second));
             e = envelope_accept_two(pins, cluster, l, more, i, login, now, out);
         }
-        e = e == ERR_REFUSED || e == ERR_BAD_TAG ? ERR_WRONG_STATE : e; /* of that one: the next */
+        e = e == ERR_REFUSED || e == ERR_BAD_TAG ? ERR_WRONG_STATE : e; /* try the next member */
     }
     return e == ERR_WRONG_STATE ? ERR_REFUSED : e;
 }
 
-/* choose_key for a login. Advances *pins along the membership history if the cluster has changed.
- * ERR_IDENTITY: the key is not trusted. */
+/* Runs choose_key for a login, and advances *pins along the membership history if the cluster has
+ * changed. Returns ERR_IDENTITY if the key is not trusted. */
 static enum err follow_to_key(struct client_call *call,
                               const uint8_t keyring_id[ID_SIZE],
                               struct envelope_pinned *pins,
@@ -258,7 +263,8 @@ static enum err follow_to_key(struct client_call *call,
     return ERR_OK;
 }
 
-/* All members may be others since a restore. Nothing is lost where they are not. */
+/* Pins the members that replaced the known ones in a restore, if the reply has a valid statement of
+ * that succession. Otherwise the pins stay unchanged. */
 static void take_successors(struct ringkeep_client *c,
                             const struct Ringkeep__Reply *reply,
                             struct envelope_pinned *pins)
@@ -273,7 +279,8 @@ static void take_successors(struct ringkeep_client *c,
     client_unlock(c);
 }
 
-/* probe_private is NULL if this OpenSSL lacks ML-KEM. */
+/* Chooses the classical or the hybrid envelope suite, and refuses a downgrade from the pinned
+ * level. probe_private is NULL if this OpenSSL lacks ML-KEM. */
 static enum err choose_suite(unsigned pinned,
                              const uint8_t *probe_private,
                              struct bytes offer,
@@ -312,7 +319,7 @@ enum err client_login_challenge(struct client_call *call,
     TRY(ask_challenge(call, keyring_id, probe_private.data != NULL ? probe : NULL, &arena, &reply));
     take_successors(call->client, reply, &pins);
     client_lock(call->client);
-    const bool rotated = call->client->trust.rotated; /* logins then outlast their login key */
+    const bool rotated = call->client->trust.rotated; /* if so, logins outlast their login key */
     client_unlock(call->client);
     if (login || rotated) {
         TRY(follow_to_key(call, keyring_id, &pins, reply, &out->key));
@@ -338,15 +345,15 @@ struct attempt {
     const uint8_t *keyring_id;
     unsigned role;
     struct bytes password, new_password;
-    const uint8_t *object_id; /* the key whose use the password is for; NULL: a login */
+    const uint8_t *object_id; /* the key to authorize, or NULL for a login */
     bool change;
     bool end_sessions;
-    bool hybrid;     /* what a probe found */
-    bool divergence; /* an attempt to change ended without an answer */
-    bool logged_out; /* the change ended the logins of before */
+    bool hybrid;     /* result of client_login_probe */
+    bool divergence; /* an earlier attempt may have changed the password */
+    bool logged_out; /* the change ended the existing logins */
 };
 
-/* What one exchange needs besides: kept together to be wiped together. */
+/* The secrets and buffers of one password exchange, grouped so that they are wiped together. */
 struct sealed {
     struct envelope_pin pin;
     uint8_t envelope[LIMIT_PIN_ENVELOPE];
@@ -359,7 +366,8 @@ static void sealed_wipe(struct sealed *s)
 }
 #define SEALED_SCOPED __attribute__((cleanup(sealed_wipe))) struct sealed
 
-/* A core of release 1 knows logins alone. */
+/* Fills in the envelope's plaintext with the password and its purpose. Cores of release 1 do not
+ * distinguish logins from key authorizations, and get ENVELOPE_LOGIN for both. */
 static enum err fill_pin(const struct attempt *a,
                          const struct client_challenge *ch,
                          struct envelope_pin *out)
@@ -444,7 +452,8 @@ enum err client_login_adopt(struct ringkeep_client *c,
                        bytes_of(login.data + ENVELOPE_TS, login.size - ENVELOPE_TS), login.data);
 }
 
-/* The answer of a core that knows ts, or nothing is pinned and no ticket kept. */
+/* Verifies that the reply comes from a core that opened the envelope and so knows its secret ts.
+ * Only then are the keys pinned and the ticket kept. */
 static enum err take_reply(struct client_call *call,
                            const struct attempt *a,
                            const struct client_challenge *ch,
@@ -492,7 +501,8 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     return take_reply(call, a, &ch, &s, reply);
 }
 
-/* The list of members may change between challenge and answer, which then do not fit: once more. */
+/* Logs in at one member. Retries once after ERR_IDENTITY, because the member list may have changed
+ * between challenge and reply. */
 static enum err attempt_login(struct client_call *call, void *arg)
 {
     const enum err e = exchange_password(call, arg);
@@ -522,13 +532,13 @@ enum err client_login_probe(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-/* A change whose answer was lost may have happened: then the old password is
- * wrong, and the new one tells. */
+/* Changes the password at one member. An earlier attempt whose reply was lost may have succeeded,
+ * so a refusal of the old password is then followed by a login with the new one. */
 static enum err attempt_change(struct client_call *call, void *arg)
 {
     struct attempt *a = arg;
     enum err e = exchange_password(call, a);
-    if (e == ERR_IDENTITY) { /* as at a login */
+    if (e == ERR_IDENTITY) { /* see attempt_login */
         a->divergence = true;
         e = exchange_password(call, a);
     }
@@ -545,7 +555,7 @@ static enum err attempt_change(struct client_call *call, void *arg)
     return e;
 }
 
-/* -- the password once more, for one use of one key ------------------------------------- */
+/* -- context-specific login, for one use of one key -- */
 
 struct context {
     struct attempt attempt;
@@ -571,7 +581,7 @@ static enum err prepare_context(struct client_call *call, void *arg)
     return ERR_OK;
 }
 
-/* As at a login: the answer is of a core that knows ts. */
+/* Verifies the reply as take_reply does, and returns the authorization in it. */
 static enum err take_context(struct ringkeep_client *c,
                              const struct context *x,
                              const struct Ringkeep__Reply *reply,
@@ -662,9 +672,9 @@ int ringkeep_login(struct ringkeep_client *c,
     return size_ok(size) ? (int)client_call_run(c, &r) : ERR_PIN_LENGTH;
 }
 
-/* An empty keyring gets another key with its new password, and tickets of before hold the old
- * one. Who changed it and did not ask to be logged out stays logged in; where this fails, the
- * next request says so. */
+/* Logs in again if a password change ended the caller's login unasked. That happens when an empty
+ * keyring gets a new key with its new password, which invalidates its tickets. If this login fails,
+ * the next request reports it. */
 static void stay_logged_in(struct ringkeep_client *c, const struct attempt *a)
 {
     if (a->logged_out && !a->end_sessions && ringkeep_login_role(c, a->keyring_id) == a->role) {
@@ -714,7 +724,7 @@ int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
         client_login_forget(&k->login);
         client_catalogue_drop(k->catalogue);
         k->catalogue = NULL;
-        client_mux_retire(c, CLIENT_NO_MEMBER, keyring_id); /* their sessions end with them */
+        client_mux_retire(c, CLIENT_NO_MEMBER, keyring_id); /* closing the connections ends the sessions */
     }
     client_unlock(c);
     return was ? ERR_OK : ERR_LOGIN_REQUIRED;

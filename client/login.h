@@ -10,10 +10,10 @@
 struct client_challenge {
     uint8_t challenge[ID_SIZE];
     struct envelope_chosen key;
-    struct buf identities; /* I, as it came */
-    bool list_counts;      /* it may be pinned: members of the pinned one signed it */
-    bool has_purposes;     /* the core tells one purpose of a password from another */
-    bool hybrid;           /* envelopes are of suite 2, sealed to the key in `offer` too */
+    struct buf identities; /* the encoded list of member identities, as received */
+    bool list_counts;      /* pinned members signed the list, so it may be pinned */
+    bool has_purposes;     /* the core accepts envelopes that name the password's purpose */
+    bool hybrid;           /* use suite 2: also seal to the ML-KEM key in `offer` */
     struct suite_offer offer;
 };
 static inline struct hybrid_public client_challenge_key(const struct client_challenge *c)
@@ -38,13 +38,14 @@ enum err client_login_challenge(struct client_call *call,
 enum err client_login_probe(struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],
                             bool *hybrid) MUST_USE;
-/* Continues a login that another process made for this client. `login` is ts, then the ticket. */
+/* Adopts a login that another process made for this client. `login` is the ticket's secret followed
+ * by the ticket. */
 enum err client_login_adopt(struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],
                             unsigned role,
                             struct bytes login) MUST_USE;
-/* Normalizes a new password to its text (proto/password.h). ERR_PIN_LENGTH. ERR_REFUSED: it
- * contains an invisible character. */
+/* A new password, as normalized by client_login_new (proto/password.h). That function returns
+ * ERR_PIN_LENGTH for a bad length, and ERR_REFUSED for a control or invisible character. */
 struct client_new_password {
     uint8_t text[LIMIT_PASSWORD];
     size_t size;

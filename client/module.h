@@ -8,7 +8,8 @@
 
 struct Ringkeep__ModuleCall;
 
-/* ERR_USAGE, ERR_DATA_LENGTH. Points r at m. */
+/* Builds the message `m` and the request `r` for a module call. Returns ERR_USAGE or
+ * ERR_DATA_LENGTH for invalid arguments. */
 enum err client_module_request(const struct ringkeep_module_request *with,
                                struct Ringkeep__ModuleCall *m,
                                struct client_request *r) MUST_USE;

@@ -91,7 +91,7 @@ static bool open_mutex(pthread_mutex_t *mutex)
     return good;
 }
 
-/* One cluster of the file. */
+/* Creates the client for cluster `index` of the configuration file. */
 enum err client_open_cluster(const char *where, unsigned index, struct ringkeep_client **out)
 {
     struct ringkeep_client *c = calloc(1, sizeof(*c));
@@ -119,7 +119,8 @@ enum err client_open_cluster(const char *where, unsigned index, struct ringkeep_
     return ERR_OK;
 }
 
-/* The first cluster is the client that the caller has; the others hang on it. */
+/* Opens the file's other clusters and its HA groups, and links them to the first cluster's client
+ * `c`. */
 static enum err open_more(const char *where, struct ringkeep_client *c)
 {
     struct ringkeep_client **at = &c->more;

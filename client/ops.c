@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Making, changing and using keys. Ids and the base index of a write are chosen
- * once, before its first attempt: a retry anywhere is the same write. */
+/* Creates, changes and uses keys. A write's ids and base index are chosen before its first attempt,
+ * so that every member recognizes a retry. */
 #include <assert.h>
 #include <string.h>
 
@@ -73,7 +73,6 @@ static bool objects_ok(const struct Ringkeep__Reply *r, size_t wanted)
     return ok;
 }
 
-/* Shows what was made: the object asked for first, the public one of a pair last. */
 enum err client_ops_show_made(const struct Ringkeep__Reply *r,
                               size_t wanted,
                               const uint8_t first_id[ID_SIZE],
@@ -429,8 +428,8 @@ enum err client_ops_ref(const struct ringkeep_key *key, struct Ringkeep__KeyRef 
     return ERR_OK;
 }
 
-/* May another member be asked beside a slow one? An authorization is of one core, and may be for
- * one use; signatures of SLH-DSA take long anywhere. */
+/* Returns true if a slow request may also be sent to a second member. An authorization is valid at
+ * only one core, perhaps for one use, and SLH-DSA is slow on every member. */
 static bool is_repeatable(uint64_t mechanism, bool authorized)
 {
     return !authorized && (mechanism_needs(mechanism) & PQC_SLH_DSA) == 0;
@@ -511,7 +510,7 @@ int ringkeep_operate(struct ringkeep_client *c,
 }
 
 struct randomness {
-    const uint8_t *keyring_id; /* through whose channel; NULL: without STC */
+    const uint8_t *keyring_id; /* the keyring whose STC channel is used, or NULL */
     uint8_t *out;
     size_t size;
 };
@@ -534,7 +533,8 @@ static enum err attempt_random(struct client_call *call, void *arg)
     return e;
 }
 
-/* Keyrings stay allocated until the client is closed. */
+/* Returns the id of any keyring with a login, or NULL. The pointer stays valid until the client is
+ * closed. */
 static const uint8_t *any_login(struct ringkeep_client *c)
 {
     client_lock(c);
@@ -546,7 +546,8 @@ static const uint8_t *any_login(struct ringkeep_client *c)
     return k != NULL ? k->id : NULL;
 }
 
-/* The group that the application uses, or NULL if it uses a real slot. */
+/* Chooses the HA group that serves random bytes, preferring one with a login. Returns NULL if only
+ * a real keyring has a login. */
 static const uint8_t *random_group(struct ringkeep_client *c)
 {
     for (size_t i = 0; i < c->groups->count; i++) {
@@ -566,7 +567,7 @@ int ringkeep_random(struct ringkeep_client *c, void *out, size_t size)
     uint8_t *at = out;
     const uint8_t *keyring_id = c->config.stc ? any_login(c) : NULL;
     if (c->config.stc && keyring_id == NULL) {
-        return crypt_random(out, size); /* a daemon could read or choose the core's */
+        return crypt_random(out, size); /* without a channel, a daemon could read or forge them */
     }
     while (size > 0) {
         struct randomness x = { keyring_id, at, size < RANDOM_CHUNK ? size : RANDOM_CHUNK };

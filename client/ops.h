@@ -12,34 +12,39 @@ struct Ringkeep__KeyRef;
 struct Ringkeep__Operate;
 struct Ringkeep__Write;
 
-/* Chosen once for a write, before its first attempt. */
+/* The ids of a write. They are chosen before its first attempt, so that retries are idempotent. */
 struct client_ids {
     uint8_t request[ID_SIZE], object[ID_SIZE], public_object[ID_SIZE];
 };
 
-/* Generates the ids. The base index is the highest index seen. */
+/* Generates the ids of a write and fills in *out. Its base index is the highest log index that the
+ * client has seen. */
 void client_ops_begin_write(struct ringkeep_client *c,
                             struct client_ids *ids,
                             struct Ringkeep__Write *out);
-/* ERR_USAGE, ERR_DATA_LENGTH. Points m->key at key, and r at m. */
+/* Builds the request for a key operation. `r` points to `m`, which points to `key`. Returns
+ * ERR_USAGE, ERR_DATA_LENGTH or ERR_TOO_LARGE for invalid arguments. */
 enum err client_ops_operate(const struct ringkeep_use *use,
                             struct Ringkeep__KeyRef *key,
                             struct Ringkeep__Operate *m,
                             struct client_request *r) MUST_USE;
-/* ERR_TOO_LARGE. Points m at ids and write, and r at m. */
+/* Builds a key generation request. `r` points to `m`, which points to `ids` and `write`. Returns
+ * ERR_TOO_LARGE for an oversized template. */
 enum err client_ops_generate(const struct ringkeep_keygen_params *recipe,
                              const struct client_ids *ids,
                              struct Ringkeep__Write *write,
                              struct Ringkeep__Generate *m,
                              struct client_request *r) MUST_USE;
-/* client/keys.c. The same; key receives the base key's reference. ERR_USAGE, ERR_TOO_LARGE. */
+/* Builds a derivation request, like client_ops_generate. `key` receives the reference to the base
+ * key. Can also return the errors of client_ops_ref. */
 enum err client_ops_derive(const struct ringkeep_derivation *with,
                            const struct client_ids *ids,
                            struct Ringkeep__KeyRef *key,
                            struct Ringkeep__Write *write,
                            struct Ringkeep__Derive *m,
                            struct client_request *r) MUST_USE;
-/* A KeyRef of a stored object or of a blob. ERR_USAGE, ERR_TOO_LARGE. */
+/* Builds a reference to a stored object or a blob. Returns ERR_USAGE if `key` has neither, and
+ * ERR_TOO_LARGE for an oversized blob. */
 enum err client_ops_ref(const struct ringkeep_key *key, struct Ringkeep__KeyRef *out) MUST_USE;
 /* Seals `material` and the attribute list into an import envelope for one challenge of the
  * attempt's core. Each attempt needs a new one. */
@@ -49,21 +54,23 @@ enum err client_ops_envelope(struct client_call *call,
                              struct bytes material,
                              uint8_t challenge[ID_SIZE],
                              struct buf *envelope) MUST_USE;
-/* The reply's data to a caller's buffer; ERR_TOO_LARGE: *size says how much. */
+/* Copies the reply's data to `out`. *size is the capacity on entry and the data's length on return,
+ * also with ERR_TOO_LARGE. */
 enum err client_ops_give(const struct Ringkeep__Reply *reply, void *out, size_t *size) MUST_USE;
-/* client_call_run, then client_ops_give. */
+/* Runs the request, and returns the reply's data as client_ops_copy_data does. */
 enum err client_ops_fetch(struct ringkeep_client *c,
                           struct client_request *r,
                           void *out,
                           size_t *size) MUST_USE;
-/* Shows `wanted` objects of a reply: that of first_id first, the public one of a
- * pair last. ERR_PROTOCOL where the reply has others. */
+/* Passes the reply's new objects to `cb`, beginning with first_id, so that the public key of a pair
+ * comes last. Returns ERR_PROTOCOL unless there are `wanted` well-formed objects. */
 enum err client_ops_show_made(const struct Ringkeep__Reply *reply,
                               size_t wanted,
                               const uint8_t first_id[ID_SIZE],
                               ringkeep_object_cb cb,
                               void *arg) MUST_USE;
-/* client_call_run, and this. */
+/* Runs a request that creates objects, and passes them to `cb` as client_ops_deliver_objects
+ * does. */
 enum err client_ops_make(struct ringkeep_client *c,
                          struct client_request *r,
                          size_t wanted,

@@ -18,7 +18,7 @@ bool ringkeep_continues(uint64_t mechanism)
     return mechanism_continues(mechanism);
 }
 
-/* The next chunk of the caller's data. */
+/* Removes up to LIMIT_DATA bytes from the front of *rest, and returns them. */
 static struct bytes take_chunk(struct bytes *rest)
 {
     const size_t size = rest->size < LIMIT_DATA ? rest->size : LIMIT_DATA;
@@ -85,7 +85,7 @@ int ringkeep_part(struct ringkeep_client *c,
     m.mechanism = mechanism;
     do {
         const struct bytes chunk = take_chunk(&rest);
-        m.key = so_far.size == 0 || keyed ? &ref : NULL; /* else the continuation names it */
+        m.key = so_far.size == 0 || keyed ? &ref : NULL; /* otherwise the state names the key */
         m.data = client_pb_of(chunk.data, chunk.size);
         TRY(send_part(c, keyring_id, &m, &so_far));
     } while (rest.size > 0);

@@ -17,16 +17,16 @@
 #include "client/route.h"
 
 #define DEPTH_MAX 1024u
-#define POLL_MS LIMIT_HEDGE_MS /* how often deadlines and members are looked at */
+#define POLL_MS LIMIT_HEDGE_MS /* interval for checking deadlines and probing members */
 
 /* One call, from its submission to its callback. */
 struct place {
-    struct client_call call; /* first: its waiter leads here */
+    struct client_call call; /* must be first: the call's waiter is cast to this struct */
     struct place *next;
     ringkeep_done_cb cb;
     void *arg;
     bool begun;
-    enum err error; /* how it ended */
+    enum err error; /* the result, once the call has ended */
     struct client_request request;
     struct client_ids ids;
     Ringkeep__Operate operate;
@@ -35,7 +35,7 @@ struct place {
     Ringkeep__Derive derive;
     Ringkeep__ModuleCall module;
     Ringkeep__Write write;
-    struct ringkeep_object made[LIMIT_OBJECTS_PER_COMMAND]; /* of the reply, for the callback */
+    struct ringkeep_object made[LIMIT_OBJECTS_PER_COMMAND]; /* new objects, for the callback */
     size_t made_count;
 };
 
@@ -49,12 +49,12 @@ struct ringkeep_queue {
     uint8_t keyring_id[ID_SIZE];
     unsigned depth, pending, finished, members;
     int epoll,
-        event; /* what the application polls: the connections, and replies read by other threads */
+        event; /* `epoll` is ringkeep_queue_fd; `event` signals replies read by other threads */
     struct client_sleeper sleeper;
     uint64_t check_at_ms;
     struct place *places, *free;
-    struct line fresh, ended; /* not begun; not called back */
-    struct place *newest;     /* the last that was begun */
+    struct line fresh, ended; /* calls waiting to start, and waiting for their callback */
+    struct place *newest;     /* the most recently started call */
     bool inside, closing;
 };
 
@@ -72,7 +72,7 @@ static struct place *take(struct line *l)
     return p;
 }
 
-/* -- the end of a call -------------------------------------------------------------- */
+/* -- completion -- */
 
 static bool keep_object(void *arg, const struct ringkeep_object *object)
 {
@@ -100,7 +100,8 @@ static enum err read_reply(struct place *p, struct ringkeep_result *out)
     return ERR_OK;
 }
 
-/* The entry is freed before the callback, which may submit again. */
+/* Runs the callback of an ended call. The entry is released first, so that the callback can submit
+ * another call. */
 static void finish(struct ringkeep_queue *q, struct place *p)
 {
     struct ringkeep_result result = { 0 };
@@ -118,7 +119,7 @@ static void finish(struct ringkeep_queue *q, struct place *p)
 
 /* -- submitting ------------------------------------------------------------------------- */
 
-/* ERR_BUSY: poll first. */
+/* Prepares the next free entry, which submit then claims. Returns ERR_BUSY if the queue is full. */
 static enum err take_place(struct ringkeep_queue *q, struct place **out)
 {
     if (q->closing) {
@@ -198,7 +199,7 @@ int ringkeep_queue_derive(struct ringkeep_queue *q,
                   client_ops_derive(with, &p->ids, &p->key, &p->write, &p->derive, &p->request));
 }
 
-/* -- the poll; with the client's lock ------------------------------------------------------- */
+/* -- polling, under the client's lock -- */
 
 static void step(struct ringkeep_queue *q, struct place *p)
 {
@@ -236,7 +237,8 @@ static void go_on_reported(struct ringkeep_queue *q)
     }
 }
 
-/* Those whose time has come, or who were short of a connection. */
+/* Advances the calls whose timer has expired or that wait for a connection. Also probes the members
+ * every POLL_MS. */
 static void go_on_due(struct ringkeep_queue *q)
 {
     struct ringkeep_client *c = q->client;
@@ -268,7 +270,8 @@ static void enter(struct ringkeep_queue *q)
     }
 }
 
-/* From here on other threads tell of an answer that they read by the descriptor. */
+/* Flushes the requests and releases the lock. From now on, another thread that reads one of the
+ * queue's replies signals q->event. */
 static void leave(struct ringkeep_queue *q)
 {
     client_mux_flush(q->client);
@@ -323,8 +326,8 @@ unsigned ringkeep_queue_pending(const struct ringkeep_queue *q)
     return q->pending;
 }
 
-/* The descriptor watches the connections only from now on, so other applications do not pay for
- * it. */
+/* Adds the connections to the descriptor only when it is asked for, so that applications without an
+ * event loop avoid the cost. */
 int ringkeep_queue_fd(const struct ringkeep_queue *q)
 {
     if (q->group != NULL) {
@@ -334,12 +337,12 @@ int ringkeep_queue_fd(const struct ringkeep_queue *q)
     struct epoll_event e = { .events = EPOLLIN };
     const int fds[] = { q->event, q->client->mux.epoll };
     for (unsigned i = 0; i < 2; i++) {
-        (void)epoll_ctl(q->epoll, EPOLL_CTL_ADD, fds[i], &e); /* again: it has them */
+        (void)epoll_ctl(q->epoll, EPOLL_CTL_ADD, fds[i], &e); /* EEXIST on later calls */
     }
     return q->epoll;
 }
 
-/* -- life ------------------------------------------------------------------------------------ */
+/* -- open and close -- */
 
 static enum err set_up(struct ringkeep_queue *q)
 {
@@ -357,7 +360,7 @@ static enum err set_up(struct ringkeep_queue *q)
         q->places[i - 1].next = q->free;
         q->free = &q->places[i - 1];
     }
-    return client_call_report(q->client, &r); /* is there a member, and the login good? */
+    return client_call_report(q->client, &r); /* checks for a reachable member and a valid login */
 }
 
 int ringkeep_queue_open(struct ringkeep_client *c,
@@ -396,7 +399,8 @@ void client_queue_close_descriptors(struct ringkeep_queue *q)
     client_close_descriptor(&q->event);
 }
 
-/* In a forked child connections are client/fork.c's, and no callback is called. */
+/* Frees the queue without running callbacks or touching connections, so a forked child may call
+ * it. */
 void client_queue_forget(struct ringkeep_queue *q)
 {
     client_queue_close_descriptors(q);

@@ -169,7 +169,7 @@ enum ringkeep_operation { RINGKEEP_SIGN, RINGKEEP_VERIFY, RINGKEEP_ENCRYPT, RING
 
 /* A function with many arguments also has a form NAME_with that takes them in one of these structs.
  * The fields are named after the arguments, and unused fields are zero. */
-struct ringkeep_use { /* ringkeep_operate */
+struct ringkeep_use { /* arguments of ringkeep_operate */
     enum ringkeep_operation operation;
     struct ringkeep_key key;
     uint64_t mechanism;
@@ -180,7 +180,7 @@ struct ringkeep_use { /* ringkeep_operate */
     const void *signature;
     size_t signature_size;
 };
-struct ringkeep_keygen_params { /* ringkeep_generate */
+struct ringkeep_keygen_params { /* arguments of ringkeep_generate */
     uint64_t mechanism;
     const void *template_tlv;
     size_t template_size;
@@ -188,21 +188,21 @@ struct ringkeep_keygen_params { /* ringkeep_generate */
     size_t public_template_size;
     bool token;
 };
-#define ringkeep_recipe ringkeep_keygen_params /* its former name */
-struct ringkeep_material {                     /* ringkeep_import */
+#define ringkeep_recipe ringkeep_keygen_params /* alias for source compatibility */
+struct ringkeep_material {                     /* arguments of ringkeep_import */
     const void *template_tlv;
     size_t template_size;
     const void *material;
     size_t material_size;
     bool token;
 };
-struct ringkeep_wrapping { /* ringkeep_wrap */
+struct ringkeep_wrapping { /* arguments of ringkeep_wrap */
     struct ringkeep_key by, key;
     uint64_t mechanism;
     const void *parameter;
     size_t parameter_size;
 };
-struct ringkeep_unwrapping { /* ringkeep_unwrap, ringkeep_decapsulate */
+struct ringkeep_unwrapping { /* arguments of ringkeep_unwrap and ringkeep_decapsulate */
     struct ringkeep_key by;
     uint64_t mechanism;
     const void *parameter;
@@ -213,7 +213,7 @@ struct ringkeep_unwrapping { /* ringkeep_unwrap, ringkeep_decapsulate */
     size_t template_size;
     bool token;
 };
-struct ringkeep_derivation { /* ringkeep_derive, ringkeep_encapsulate */
+struct ringkeep_derivation { /* arguments of ringkeep_derive and ringkeep_encapsulate */
     struct ringkeep_key base;
     uint64_t mechanism;
     const void *parameter;
@@ -430,8 +430,8 @@ RINGKEEP_API int ringkeep_renew(struct ringkeep_client *c, void *out, size_t *ou
 #define RINGKEEP_POLICIES 64u
 struct ringkeep_policies {
     uint32_t core[RINGKEEP_POLICIES];      /* HSM policies of the responding member */
-    uint32_t keyring[RINGKEEP_POLICIES];   /* as configured */
-    uint32_t effective[RINGKEEP_POLICIES]; /* as restricted by that core */
+    uint32_t keyring[RINGKEEP_POLICIES];   /* keyring policies, as configured */
+    uint32_t effective[RINGKEEP_POLICIES]; /* keyring policies, as restricted by `core` */
 };
 struct ringkeep_policy {
     unsigned number;
@@ -452,7 +452,8 @@ struct ringkeep_policy_judgement {
 RINGKEEP_API int ringkeep_policies(struct ringkeep_client *c,
                                    const uint8_t keyring_id[16],
                                    struct ringkeep_policies *out);
-/* changes names each policy at most once. word is the confirmation code, or NULL. */
+/* Sets keyring policies. changes names each policy at most once. confirmation_code comes from a dry
+ * run, or is NULL. */
 RINGKEEP_API int ringkeep_set_policies(struct ringkeep_client *c,
                                        const uint8_t keyring_id[16],
                                        const struct ringkeep_policy *changes,
@@ -491,7 +492,8 @@ struct ringkeep_result {
 };
 typedef void (*ringkeep_done_cb)(void *arg, const struct ringkeep_result *result);
 
-/* depth is 1 to 1024. members is the number of members to spread calls over, or 0 for all. */
+/* Opens a queue. depth is 1 to 1024. members is the number of members to spread calls over, or 0
+ * for all. */
 RINGKEEP_API int ringkeep_queue_open(struct ringkeep_client *c,
                                      const uint8_t keyring_id[16],
                                      unsigned depth,
@@ -599,7 +601,8 @@ RINGKEEP_API int ringkeep_encapsulate(struct ringkeep_client *c,
                                       size_t *out_size,
                                       ringkeep_object_cb cb,
                                       void *arg);
-/* with->wrapped is the ciphertext. A wrong ciphertext yields a different secret, not an error. */
+/* Recovers a shared secret key from the ciphertext with->wrapped. A wrong ciphertext yields a
+ * different secret, not an error. */
 RINGKEEP_API int ringkeep_decapsulate(struct ringkeep_client *c,
                                       const uint8_t keyring_id[16],
                                       const struct ringkeep_unwrapping *with,

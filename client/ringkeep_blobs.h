@@ -16,19 +16,19 @@ extern "C" {
 #define RINGKEEP_BLOB_OBJECTS 128u
 #define RINGKEEP_BLOB_PASSWORDS 16u
 #define RINGKEEP_ERR_BLOB_INVALID 109
-#define RINGKEEP_ERR_BLOB_FOREIGN 110 /* of another keyring, or of an erased masking key */
+#define RINGKEEP_ERR_BLOB_FOREIGN 110 /* sealed by another keyring or an erased masking key */
 #define RINGKEEP_ERR_BLOB_PASSWORDS 111
 
 struct ringkeep_password {
     const void *data;
-    size_t size; /* 8 to 255 */
+    size_t size; /* 8 to 255 bytes */
 };
 struct ringkeep_extraction {
     const struct ringkeep_key *objects; /* stored or session objects of any class */
     size_t count;
     const struct ringkeep_password *passwords; /* all different; optional */
     size_t password_count;
-    unsigned needed; /* how many of them open the blob */
+    unsigned needed; /* number of passwords required to open the blob */
 };
 /* Seals objects into a blob, and leaves them in the keyring. Requires a majority. out and out_size
  * work as in ringkeep_operate. */
@@ -48,9 +48,9 @@ struct ringkeep_insertion {
     size_t password_count;
     unsigned flags;
 };
-/* Returns all of a blob's objects or none, with their ids, as the token or session objects that
- * they were. cb receives them in order. A stored object with the same id is kept, and passed
- * instead; if it is a version of a named key with another value, the result is ERR_CONFLICT. */
+/* Inserts all of a blob's objects or none. They keep their ids and remain token or session objects,
+ * and cb receives them in order. A stored object with the same id is kept, and passed instead; if
+ * it is a version of a named key with another value, the result is ERR_CONFLICT. */
 RINGKEEP_API int ringkeep_insert(struct ringkeep_client *c,
                                  const uint8_t keyring_id[16],
                                  const struct ringkeep_insertion *with,
@@ -65,8 +65,8 @@ struct ringkeep_blob_info {
 RINGKEEP_API int ringkeep_blob_info(const void *blob, size_t size, struct ringkeep_blob_info *out);
 
 struct ringkeep_masking_status {
-    unsigned keys;     /* 0: none yet; 2: a rollover is in progress */
-    uint8_t id[2][16]; /* of the current key and the previous one */
+    unsigned keys;     /* number of masking keys: 0, 1, or 2 during a rollover */
+    uint8_t id[2][16]; /* ids of the current and the previous key */
 };
 RINGKEEP_API int ringkeep_masking_status(struct ringkeep_client *c,
                                          const uint8_t keyring_id[16],
@@ -93,7 +93,8 @@ RINGKEEP_API int ringkeep_clone(const struct ringkeep_keyring *from,
                                 size_t count,
                                 ringkeep_object_cb cb,
                                 void *arg);
-/* Lets the target open the source's blobs. ERR_EXISTS: it has a different masking key. */
+/* Copies the masking key, so that the target can open the source's blobs. Returns ERR_EXISTS if the
+ * target has a different one. */
 RINGKEEP_API int ringkeep_clone_masking_key(const struct ringkeep_keyring *from,
                                             const struct ringkeep_keyring *to);
 

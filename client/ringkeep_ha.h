@@ -14,23 +14,24 @@ extern "C" {
 struct ringkeep_ha_member {
     uint8_t keyring_id[16];
     char label[33];
-    unsigned cluster; /* its number in the configuration */
+    unsigned cluster; /* the cluster's number in the configuration */
     bool standby;
     bool behind;   /* lacks a change that another member has; known after a login */
-    int error;     /* 0: reachable */
+    int error;     /* 0 if the member is reachable */
     uint64_t uses; /* key operations that it served for this client */
 };
 struct ringkeep_ha_state {
     unsigned count;
     struct ringkeep_ha_member member[RINGKEEP_HA_MEMBERS];
 };
-/* Contacts and compares the members. ERR_NOTFOUND: this is not a group's id. */
+/* Contacts and compares the group's members. Returns ERR_NOTFOUND if group_id is not an HA
+ * group. */
 RINGKEEP_API int ringkeep_ha_state(struct ringkeep_client *c,
                                    const uint8_t group_id[16],
                                    struct ringkeep_ha_state *out);
 
 struct ringkeep_ha_sync {
-    bool prune; /* remove the tombstones if every member is reachable and obeys them */
+    bool prune; /* remove the tombstones if every member is reachable and has applied them */
     /* Optional. Receives each object that a member would not store, change or destroy. For a
      * named key or the masking key, the object has only a label. */
     void (*on_refused)(void *arg,
@@ -38,8 +39,8 @@ struct ringkeep_ha_sync {
                        const struct ringkeep_object *object,
                        const char *why);
     void *arg;
-    uint64_t copied, changed, destroyed, refused; /* results */
-    unsigned absent;                              /* members that took no part */
+    uint64_t copied, changed, destroyed, refused; /* output: object counts */
+    unsigned absent;                              /* output: members that took no part */
 };
 /* Brings the reachable members up to date with each other. Requires a KRCO login. */
 RINGKEEP_API int ringkeep_ha_synchronize(struct ringkeep_client *c,

@@ -10,22 +10,22 @@
 extern "C" {
 #endif
 
-#define RINGKEEP_MODULE_DATA 16384u /* most input, and most output */
+#define RINGKEEP_MODULE_DATA 16384u /* maximum size of the input, and of the output */
 #define RINGKEEP_MODULE_KEYS 4u
-#define RINGKEEP_CKA_MODULE 0xd24b0070u /* a module's name; binds the key for good */
+#define RINGKEEP_CKA_MODULE 0xd24b0070u /* binds a key permanently to the named module */
 #define RINGKEEP_ERR_MODULE_ABSENT 163
 #define RINGKEEP_ERR_MODULE_REFUSED 164 /* ringkeep_last_text has the module's reason */
-#define RINGKEEP_ERR_MODULE_FAILED 165  /* the same for a trap or an exceeded limit */
+#define RINGKEEP_ERR_MODULE_FAILED 165  /* a trap or an exceeded limit; see ringkeep_last_text */
 #define RINGKEEP_ERR_KEY_BOUND 167
 
 struct ringkeep_module_request {
     const char *module;
     const void *input;
     size_t input_size;
-    const uint8_t *key_ids; /* 16 bytes for each stored key: the module's handles, from 0 */
+    const uint8_t *key_ids; /* 16-byte ids of stored keys, which the module sees as handles 0, 1... */
     size_t key_count;
-    const uint8_t *authorization; /* of the first key, as in struct ringkeep_key; or NULL */
-    size_t output_max;            /* 0: 2048. Fewer calls run at once if it is larger. */
+    const uint8_t *authorization; /* for the first key, as in struct ringkeep_key; or NULL */
+    size_t output_max;            /* 0 means 2048; a larger limit reduces concurrency */
 };
 
 /* *out_size is the capacity on entry, and the length on return. If the output exceeds it or
@@ -38,7 +38,7 @@ RINGKEEP_API int ringkeep_module_call(struct ringkeep_client *c,
                                       const struct ringkeep_module_request *request,
                                       void *out,
                                       size_t *out_size);
-/* What the request points to must stay valid until the callback. */
+/* Submits a module call. Memory that the request points to must stay valid until the callback. */
 RINGKEEP_API int ringkeep_queue_module_call(struct ringkeep_queue *q,
                                             const struct ringkeep_module_request *request,
                                             ringkeep_done_cb cb,

@@ -18,10 +18,10 @@
 
 struct ringkeep_record {
     const char *space, *name;
-    uint64_t revision; /* 0: it does not exist */
+    uint64_t revision; /* 0 if the record does not exist */
 };
-/* Sets record->revision and replaces the contents of *value, which may be NULL. The value is at
- * least as new as the revision. */
+/* Reads a record: sets record->revision and replaces the contents of *value, which may be NULL. The
+ * value is at least as new as the revision. */
 RINGKEEP_API int ringkeep_record_get(struct ringkeep_client *c,
                                      const uint8_t keyring_id[16],
                                      struct ringkeep_record *record,
@@ -51,7 +51,7 @@ RINGKEEP_API int ringkeep_record_list(struct ringkeep_client *c,
  * key pair with a separate HMAC secret. Concurrent callers always agree on every version. A name
  * has 1 to 255 bytes. An ordinary key with a unique label appears as version 1 of that name, and
  * its first rotation or configuration makes it a named key. */
-#define RINGKEEP_NAMED_VERSIONS 4096u /* untrimmed versions of one key; then ERR_FULL */
+#define RINGKEEP_NAMED_VERSIONS 4096u /* limit of untrimmed versions per key (ERR_FULL) */
 
 struct ringkeep_named_settings {
     uint32_t min_decryption_version; /* also for verifying; at least 1 */
@@ -64,8 +64,8 @@ struct ringkeep_named_settings {
 struct ringkeep_named {
     char name[RINGKEEP_NAME_MAX + 1];
     char type[32];     /* as in ringkeep_named_params, or "other" */
-    uint64_t key_type; /* CKK_; for a derived key, that of the keys derived from it */
-    uint64_t revision; /* 0: an ordinary key, found by its label */
+    uint64_t key_type; /* CKK_ constant; if `derived`, the type of the derived keys */
+    uint64_t revision; /* 0 for an ordinary key that was found by its label */
     uint32_t latest_version;
     uint64_t rotate_at_s; /* Unix time at which the next rotation is due; 0: never */
     struct ringkeep_named_settings settings;
@@ -76,10 +76,10 @@ struct ringkeep_named_version {
     uint32_t version;
     uint64_t created_s;    /* Unix time; 0 if unknown */
     uint8_t key_id[16];    /* object id of the secret or private key; never reused */
-    uint8_t public_id[16]; /* if has_public */
+    uint8_t public_id[16]; /* object id of the public key, if has_public */
     uint8_t hmac_id[16];   /* if has_hmac; equals key_id for the type "hmac" */
     bool has_public;
-    bool has_hmac; /* false for an ordinary key: call ringkeep_named_configure with no fields */
+    bool has_hmac; /* false for an ordinary key, until ringkeep_named_configure is called */
 };
 struct ringkeep_named_params {
     /* aes128-gcm96, aes192-gcm96, aes256-gcm96 (also NULL), chacha20-poly1305, hmac, ed25519,
@@ -91,7 +91,8 @@ struct ringkeep_named_params {
     uint64_t rotate_period_s;
 };
 RINGKEEP_API void ringkeep_named_free(struct ringkeep_named *key);
-/* Returns ERR_NOTFOUND only after confirming it with a majority. */
+/* Reads a snapshot of a named key. Returns ERR_NOTFOUND only after a majority has confirmed that
+ * the key does not exist. */
 RINGKEEP_API int ringkeep_named_get(struct ringkeep_client *c,
                                     const uint8_t keyring_id[16],
                                     const char *name,

@@ -41,8 +41,8 @@ CK_RV CA_SIMExtract(CK_SESSION_HANDLE session,
                     CK_BBOOL destroy,
                     CK_ULONG *size,
                     CK_BYTE *blob);
-/* Returns a blob's objects in order, as the token or session objects that they were. If handles is
- * NULL or too small, only *count is set and nothing is inserted. */
+/* Inserts a blob's objects, which remain token or session objects, and returns their handles in
+ * order. If handles is NULL or too small, only *count is set and nothing is inserted. */
 CK_RV CA_SIMInsert(CK_SESSION_HANDLE session,
                    CK_ULONG m,
                    CK_ULONG form,

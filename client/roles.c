@@ -16,10 +16,10 @@
 /* A password that accompanies the message, sealed again for each attempt. */
 struct setting {
     const uint8_t *keyring_id;
-    unsigned command; /* ENVELOPE_SET, or ENVELOPE_INIT_TOKEN: the present one */
+    unsigned command; /* ENVELOPE_SET (new password) or ENVELOPE_INIT_TOKEN (current one) */
     unsigned role;
     struct bytes password;
-    ProtobufCBinaryData *to_challenge, *to_envelope; /* of the message */
+    ProtobufCBinaryData *to_challenge, *to_envelope; /* the message fields to fill in */
     uint8_t challenge[ID_SIZE];
     uint8_t envelope[LIMIT_PIN_ENVELOPE];
 };
@@ -46,7 +46,7 @@ static enum err fill_pin(struct ringkeep_client *c,
     const struct bytes none = bytes_of(NULL, 0);
     uint8_t ts[ENVELOPE_TS];
     if (s->command == ENVELOPE_INIT_TOKEN) {
-        const unsigned command = ch->has_purposes ? s->command : ENVELOPE_LOGIN; /* release 1 */
+        const unsigned command = ch->has_purposes ? s->command : ENVELOPE_LOGIN; /* for older cores */
         return envelope_pin_fill(command, s->password, none, NULL, pin);
     }
     TRY(copy_ts(c, s->keyring_id, ts));
@@ -75,7 +75,7 @@ static enum err seal_set(struct client_call *call,
     return e;
 }
 
-/* The envelope fits one challenge of one core, so each attempt needs a new one. */
+/* Seals the password for this attempt. An envelope is valid for only one challenge of one core. */
 static enum err prepare_set(struct client_call *call, void *arg)
 {
     struct setting *s = arg;
@@ -157,7 +157,7 @@ int ringkeep_init_token(struct ringkeep_client *c,
     }
     m.has_challenge = 1;
     m.has_envelope = 1;
-    m.label = (char *)(uintptr_t)label; /* packing does not write */
+    m.label = (char *)(uintptr_t)label; /* protobuf-c only reads it */
     return (int)client_call_report(c, &r);
 }
 
@@ -171,7 +171,8 @@ int ringkeep_roles(struct ringkeep_client *c,
     return ringkeep_roles_bounds(c, keyring_id, out, capacity, count, &bounds, 0);
 }
 
-/* What a member of before says nothing of is as it is at first. */
+/* Reads the password length limits and the quota from the reply. Uses the default limits if they
+ * are invalid, or missing because the member is older. */
 static void take_bounds(const Ringkeep__Reply *reply, struct ringkeep_pin_bounds *out)
 {
     const bool there = reply->has_pin_min && reply->has_pin_max && reply->pin_min > 0 &&

@@ -18,7 +18,7 @@
 /* -- one cluster ------------------------------------------------------------------------ */
 
 struct reported {
-    struct ringkeep_slot *slot; /* LIMIT_ASSIGNMENTS_PER_CLIENT of them */
+    struct ringkeep_slot *slot; /* capacity: LIMIT_ASSIGNMENTS_PER_CLIENT */
     size_t count;
     bool more;
 };
@@ -56,7 +56,8 @@ static enum err take_page(struct client_call *call,
     return ERR_OK;
 }
 
-/* Page by page at one member, each after the last one's last keyring. */
+/* Reads all pages of the slot list from one member. The last keyring id of each page is the cursor
+ * for the next. */
 static enum err attempt_slots(struct client_call *call, void *arg)
 {
     struct reported *t = arg;
@@ -87,7 +88,7 @@ static void keep(struct ringkeep_client *c, struct reported *t)
     free(old);
 }
 
-/* most_ms 0: a whole call. */
+/* Refreshes one cluster's cached slot list. A timeout of 0 selects the usual call timeout. */
 static enum err ask_slots(struct ringkeep_client *c, uint64_t most_ms)
 {
     struct reported t = { .slot = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*t.slot)) };
@@ -106,7 +107,7 @@ static enum err ask_slots(struct ringkeep_client *c, uint64_t most_ms)
     return ERR_OK;
 }
 
-/* -- all of them ------------------------------------------------------------------------- */
+/* -- all clusters -- */
 
 static void give_slots(struct ringkeep_client *c,
                        struct ringkeep_slot *out,
@@ -131,8 +132,8 @@ static bool knows_slots(struct ringkeep_client *c)
     return knows;
 }
 
-/* Fails only if no cluster answers. If one of several is unreachable, it delays the application by
- * at most the connect timeout, and by less if its slots are already known. */
+/* Lists the slots of all clusters and HA groups. If one of several clusters is unreachable, its
+ * known slots are listed, and it delays the application by at most the connect timeout. */
 static int list(struct ringkeep_client *c,
                 bool again,
                 struct ringkeep_slot *out,

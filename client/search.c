@@ -14,20 +14,20 @@
 #include "proto/key/search.h"
 #include "proto/key/template.h"
 
-#define MINOR_OF_FILTERS 3u /* from this version on a member takes Find's filters */
+#define MINOR_OF_FILTERS 3u /* first protocol version with filters in Find */
 
 /* -- pages ----------------------------------------------------------------------------------- */
 
 struct pager {
     const uint8_t *keyring_id;
-    const struct ringkeep_filter *filter; /* NULL: all objects */
+    const struct ringkeep_filter *filter; /* NULL selects all objects */
     bool linearizable;
-    struct client_catalogue *into; /* gets the next page */
-    uint64_t last;                 /* handle; 0: no page yet */
+    struct client_catalogue *into; /* receives the objects of the next page */
+    uint64_t last;                 /* the last handle received, or 0 */
     bool more;
     uint64_t serial; /* the login and recovery epoch of the first page */
     uint8_t recovery_epoch[ID_SIZE];
-    enum err verdict; /* ends the search; another member is not asked because of it */
+    enum err verdict; /* an error that ends the search without a failover */
 };
 
 static void fill_request(const struct pager *p, bool new_member, Ringkeep__Find *m)
@@ -50,7 +50,8 @@ static void fill_request(const struct pager *p, bool new_member, Ringkeep__Find 
     }
 }
 
-/* Pages belong together only under one login and one history of the cluster. */
+/* Checks that the member applied the filter, and that the page has the same login and recovery
+ * epoch as the first page. */
 static enum err evaluate_page(struct pager *p, const struct client_request *r)
 {
     const Ringkeep__Reply *reply = r->reply;
@@ -72,7 +73,8 @@ static enum err evaluate_page(struct pager *p, const struct client_request *r)
                                                                      : ERR_OK;
 }
 
-/* Checked as a whole before any of it is taken, since another member may have to send it again. */
+/* Validates the entire page before any object is stored, because another member may have to send
+ * the page again. */
 static bool is_valid_page(const struct pager *p, const Ringkeep__Reply *reply)
 {
     struct ringkeep_object o = { .handle = p->last };
@@ -142,10 +144,11 @@ struct visitor {
     ringkeep_object_cb cb;
     void *arg;
     bool stopped;
-    struct ringkeep_filter wanted; /* all zero: every object */
+    struct ringkeep_filter wanted; /* an all-zero filter matches every object */
 };
 
-/* An absent attribute equals an empty one. */
+/* Returns true if `attributes` has every value of `wanted`. An absent attribute equals an empty
+ * one. */
 static bool has_all(struct bytes attributes, struct bytes wanted)
 {
     struct template_entry entry;
@@ -197,13 +200,15 @@ int ringkeep_list(struct ringkeep_client *c,
 
 /* -- look-ups -------------------------------------------------------------------------------- */
 
-/* ERR_UNSUPPORTED also if more than `most` objects pass. */
+/* Reads all pages of a look-up. Returns ERR_UNSUPPORTED if the caller should use the cached list
+ * instead, for example when pages remain after max_count objects. */
 static enum err read_matches(struct ringkeep_client *c, struct pager *p, size_t most)
 {
     do {
         const enum err e = read_page(c, p);
         if (e != ERR_OK) {
-            /* The cached list knows how to start over under another login or history. */
+            /* Fall back to the cached list, which can restart after a change of login or recovery
+             * epoch. */
             const bool moved = p->verdict == ERR_LOGIN_REQUIRED || p->verdict == ERR_INCARNATION;
             return moved ? ERR_UNSUPPORTED : e;
         }
@@ -228,7 +233,7 @@ int ringkeep_check_up(struct ringkeep_client *c,
         }
         sent.attributes = indexed.data;
         sent.attributes_size = indexed.size;
-        /* A large class is cheaper from the cached list when it is searched for again. */
+        /* Limit broad searches, because repeating them is cheaper with the cached list. */
         most = search_names_a_key(buf_bytes(&indexed)) ? most : LIMIT_SEARCH_LOCAL;
     }
     struct pager p = { .keyring_id = keyring_id,

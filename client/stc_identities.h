@@ -8,7 +8,7 @@
 
 /* Turns STC on whatever the configuration says. Call it directly after ringkeep_open. */
 void client_stc_enable(struct ringkeep_client *c);
-/* The hash of the key with which this client reaches the keyring. */
+/* Returns the hash of the public key that this client uses for the keyring's cluster. */
 const uint8_t *client_stc_fingerprint(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]);
 /* Registers the key under this name, or revokes it if name is NULL. */
 enum err client_stc_set(struct ringkeep_client *c,

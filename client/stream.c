@@ -51,7 +51,8 @@ enum err client_stream_explain(uint64_t mechanism, enum err e)
 
 /* -- CTR, XTS ----------------------------------------------------------------------- */
 
-/* Builds the parameter for the chunk at this offset. The counter must last for the message. */
+/* Builds the AES-CTR parameter for the chunk at offset `at`. Fails if the counter would wrap
+ * anywhere in the message. */
 static enum err counter_at(const struct ringkeep_use *use, size_t at, struct buf *out)
 {
     struct mechanism_ctr p;
@@ -107,7 +108,8 @@ static enum err stateless(struct ringkeep_client *c,
         return ERR_TOO_LARGE;
     }
     for (size_t at = 0; at < use->data_size;) {
-        /* XTS needs the last complete block together with a partial one. */
+        /* For ciphertext stealing, XTS needs the last complete block in the same chunk as a partial
+         * one. */
         const size_t left = use->data_size - at;
         const size_t chunk = left <= LIMIT_DATA          ? left
                              : left < LIMIT_DATA + BLOCK ? LIMIT_DATA - BLOCK
@@ -173,8 +175,8 @@ int client_stream(struct ringkeep_client *c,
             mechanism_stream_most(use->mechanism, use->operation == RINGKEEP_DECRYPT)) {
         return ERR_DATA_LENGTH;
     }
-    /* The operation may start again, in another cluster or without segments, and must then still
-     * find its input. */
+    /* Copy an input that the output would overwrite, because the operation may restart in another
+     * cluster or without segments. */
     if (is_cipher(use) && overlaps(use, out, *size)) {
         TRY(buf_append(&copy, bytes_of(use->data, use->data_size), SIZE_MAX));
         with.data = copy.data;

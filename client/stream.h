@@ -7,13 +7,15 @@
 #include "client/ops.h"
 
 bool client_stream_takes(const struct ringkeep_use *use);
-/* Also for a virtual slot. out may overlap the data. */
+/* Runs the operation in several requests, on a real keyring or a virtual slot. `out` may overlap
+ * the data. */
 int client_stream(struct ringkeep_client *c,
                   const uint8_t *keyring_id,
                   const struct ringkeep_use *use,
                   void *out,
                   size_t *size) MUST_USE;
-/* client/aead_stream.c: its part for AES-GCM and AES-CCM, on a real keyring and without overlap. */
+/* Implements client_stream for AES-GCM and AES-CCM. Requires a real keyring, and buffers that do
+ * not overlap. */
 enum err client_aead_stream(struct ringkeep_client *c,
                             const uint8_t *keyring_id,
                             const struct ringkeep_use *use,

@@ -13,14 +13,14 @@
 #include "client/route.h"
 
 #define MINOR_OF_TRANSFERS 4u
-#define MINOR_OF_CHOICES 5u /* and of previews */
+#define MINOR_OF_CHOICES 5u /* first protocol version with choices and previews */
 
 struct transfer_wire {
     Ringkeep__Transfer message;
     Ringkeep__Write write;
     struct client_ids ids;
     Ringkeep__KeyRef ref[LIMIT_CONTAINER_OBJECTS], *refs[LIMIT_CONTAINER_OBJECTS];
-    uint8_t wanted[LIMIT_CONTAINER_OBJECTS][CONTAINER_WANTED]; /* filled in by the STC plan */
+    uint8_t wanted[LIMIT_CONTAINER_OBJECTS][CONTAINER_WANTED]; /* filled in only for STC */
     uint8_t challenge[ID_SIZE];
     struct buf envelope;
 };
@@ -160,7 +160,8 @@ static void deliver(const struct delivery *d, const struct ringkeep_object *obje
     }
 }
 
-/* Only the ids of a named key's versions can arise twice, in keyrings that rotate separately. */
+/* Returns true for a version of a named key. Only such an id can stand for two different keys, in
+ * keyrings that rotate separately. */
 static bool is_version(const struct ringkeep_object *o)
 {
     struct stored_name n;
@@ -184,7 +185,8 @@ static bool on_stored(void *arg, const struct ringkeep_object *object)
     return false;
 }
 
-/* The keyring may have had an object with this id already. */
+/* Looks up and delivers the stored object instead of the one sent, because the keyring may already
+ * have had an object with this id. */
 static enum err deliver_stored(const struct client_transfer *t, struct delivery *d)
 {
     char hex[2 * ID_SIZE + 1];
@@ -200,7 +202,8 @@ static enum err deliver_stored(const struct client_transfer *t, struct delivery 
     return d->error;
 }
 
-/* `item` is the core's receipt and the attributes. The daemon supplied the blob and the handle. */
+/* Parses one result. `item` holds the core's receipt and the attributes. The blob comes from the
+ * daemon, so it must match the hash in the receipt. */
 static bool read_object(struct bytes item,
                         struct bytes blob,
                         uint64_t handle,

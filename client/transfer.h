@@ -9,17 +9,18 @@
 #include "proto/transfer.h"
 
 struct client_transfer {
-    struct ringkeep_client *client; /* of the keyring's cluster */
+    struct ringkeep_client *client; /* the client for the keyring's cluster */
     struct client_request request;
-    size_t objects;                  /* that the request names */
-    size_t chosen;                   /* 0: all objects are unpacked */
+    size_t objects;                  /* number of objects in the request */
+    size_t chosen;                   /* number of objects to unpack; 0 means all */
     struct bytes purpose, passwords; /* if set, each attempt seals them in an envelope */
-    struct transfer_wire *wire;      /* owned: the message */
+    struct transfer_wire *wire;      /* owned storage of the message */
 };
 void client_transfer_drop(struct client_transfer *t);
 #define CLIENT_TRANSFER_SCOPED __attribute__((cleanup(client_transfer_drop))) struct client_transfer
 
-/* t is {0} or an earlier step, which is dropped. `data` is borrowed. */
+/* Prepares the request for one step. *t must be zeroed or hold an earlier step, which is freed.
+ * `data` is borrowed. */
 enum err client_transfer_begin(struct client_transfer *t,
                                struct ringkeep_client *c,
                                const uint8_t keyring_id[ID_SIZE],
@@ -27,26 +28,29 @@ enum err client_transfer_begin(struct client_transfer *t,
                                struct bytes data) MUST_USE;
 /* Lets a member answer once it has reached this index, although the client has seen a later one. */
 void client_transfer_since(struct client_transfer *t, uint64_t index);
-/* Lets the step change the keyring. */
+/* Makes the request a write with its own id, so that the step may change the keyring. */
 void client_transfer_writes(struct client_transfer *t);
-/* Names as many of the objects as one request takes: t->objects. */
+/* Adds as many of the objects as fit into one request, and stores their number in t->objects. */
 enum err client_transfer_objects(struct client_transfer *t,
                                  const struct ringkeep_key *objects,
                                  size_t count) MUST_USE;
 /* Unpacks only these objects (key_choices_add). `choices` is borrowed. */
 void client_transfer_choose(struct client_transfer *t, struct bytes choices);
-/* ERR_RELEASE if the attempt's member is too old. */
+/* Returns ERR_RELEASE if the attempt's member is too old for transfers or, with `chooses`, for
+ * selecting objects. */
 enum err client_transfer_check_member(const struct client_call *call, bool chooses) MUST_USE;
 enum err client_transfer_run(struct client_transfer *t) MUST_USE;
 struct bytes client_transfer_result(const struct client_transfer *t);
-/* Passes the reply's objects to *cb, and clears *cb once that returns false. `count` is that of the
- * container. ERR_CONFLICT: the keyring has a different key under one of the ids. */
+/* Passes the reply's objects to *cb, and clears *cb once it returns false. `count` is the number of
+ * objects in the container. Returns ERR_CONFLICT if the keyring has a different key under one of
+ * the ids. */
 enum err client_transfer_show(const struct client_transfer *t,
                               size_t count,
                               ringkeep_object_cb *cb,
                               void *arg) MUST_USE;
 
-/* blobs.c: ringkeep_insert, as a preview or for some of the objects. */
+/* Options of client_insert (blobs.c), which extends ringkeep_insert with previews and a selection
+ * of objects. */
 struct client_unpacking {
     bool preview;
     struct bytes choices;
@@ -57,7 +61,7 @@ enum err client_insert(struct ringkeep_client *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const struct ringkeep_insertion *with,
                        const struct client_unpacking *how) MUST_USE;
-/* clone.c: ringkeep_clone for stored objects, each of which gets another identity. */
+/* Like ringkeep_clone for stored objects, but renames each copy as `renames` specifies. */
 enum err client_clone_renamed(const struct ringkeep_keyring *from,
                               const struct ringkeep_keyring *to,
                               const struct ringkeep_key *objects,

@@ -37,7 +37,7 @@ static enum err ask(struct ringkeep_client *c,
         if (e == ERR_OK) {
             e = take(r.reply, cb, arg);
             m.has_after =
-                r.reply->has_after && r.reply->after > m.after; /* a member may not keep us */
+                r.reply->has_after && r.reply->after > m.after; /* stop unless the cursor advances */
             m.after = r.reply->after;
         }
         message_drop(&r.arena);

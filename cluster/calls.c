@@ -11,13 +11,13 @@
 #include "cluster/outside.h"
 #include "proto/policy.h"
 
-/* Asked from outside and not answered: as many as the cluster's loop takes itself. */
+/* The limit on pending calls from the callers' loop, equal to what the cluster's loop accepts. */
 #define CALLS (LIMIT_PROPOSALS + LIMIT_INDEX_WAITERS + LIMIT_SETTLING)
 
 struct call {
     struct message message;
     struct cluster *c;
-    enum err (*begin)(struct call *k); /* on the cluster's loop */
+    enum err (*begin)(struct call *k); /* runs on the cluster's loop */
     struct buf command;
     uint64_t index;
     unsigned timeout_ms;
@@ -28,7 +28,7 @@ struct call {
     struct outcome outcome;
 };
 
-/* -- there and back ---------------------------------------------------------------------- */
+/* -- passing calls between the loops -- */
 
 static void open_answer(struct message *l)
 {
@@ -75,7 +75,7 @@ static void open_call(struct message *l)
     }
 }
 
-/* Without `begin` the answer is known: the caller's own loop brings it. */
+/* Posts a call to the cluster's loop. Without `begin`, posts its result to the callers' loop. */
 static enum err post(struct cluster *c, const struct call *call, struct bytes command)
 {
     struct outside *o = c->outside;
@@ -180,7 +180,7 @@ enum err cluster_settle(struct cluster *c, uint64_t index, replica_index_cb cb, 
                            : leasing_settle(c, index, cb, arg);
 }
 
-/* -- the lease ----------------------------------------------------------------------------- */
+/* -- the lease for strict keyrings -- */
 
 bool cluster_covers(struct cluster *c, unsigned strict, uint64_t shown)
 {
@@ -196,13 +196,13 @@ bool cluster_covers(struct cluster *c, unsigned strict, uint64_t shown)
     }
     struct outside *o = c->outside;
     if (use_lease_is_due(&n->lease, clock_boot_ms(c->o.clock)) &&
-        !atomic_exchange(&o->renew.under_way, true)) {
+        !atomic_exchange(&o->renew.pending, true)) {
         mailbox_put(&o->in, &o->renew.message);
     }
     return use_lease_holds(&n->lease, clock_boot_ms(c->o.clock)) && n->lease.index <= shown;
 }
 
-/* -- whose end is told in words ------------------------------------------------------------ */
+/* -- operations that complete with a text -- */
 
 struct reported {
     struct message message;
@@ -231,7 +231,7 @@ static void on_done(void *arg, enum err e, const char *text)
     outside_notify(t->c, &t->message);
 }
 
-/* The beginning is waited for: what it borrows is the caller's, and so is its error. */
+/* The arguments of a long operation. The caller blocks until it starts, so they can be borrowed. */
 struct beginning {
     struct reported *reported;
     enum err (*begin)(const struct beginning *b);
@@ -311,7 +311,7 @@ enum err cluster_retire(
     return outside_asks(c) ? begin(c, &b, cb, arg) : retire_ask(c, raft_id, membership, cb, arg);
 }
 
-/* -- acts ---------------------------------------------------------------------------------- */
+/* -- synchronous calls -- */
 
 static void act(struct cluster *c, void (*what)(void *arg), void *arg)
 {

@@ -13,7 +13,7 @@
 
 /* All of a member's state, in one allocation. */
 struct whole {
-    struct cluster cluster; /* first: it is freed by this address */
+    struct cluster cluster; /* must be first: on_unused frees this address */
     struct log_state log;
     struct health_state health;
     struct transfer_state transfer;
@@ -30,14 +30,14 @@ static void on_rows(struct cluster *c, struct directory *rows)
         return;
     }
     leasing_sync(c, &c->directory, rows);
-    memcpy(&c->directory, rows, sizeof *rows); /* with its padding */
+    memcpy(&c->directory, rows, sizeof *rows); /* copies padding, for bytewise comparison */
     peer_sync(c);
     listener_sync(&c->listeners->peer);
     stream_sync(&c->streams);
     transfer_sync(c);
 }
 
-/* Who was linked may lead, and knows nothing of this member yet. */
+/* Sends our status to a newly linked peer, and retries forwarding in case that peer leads. */
 static void on_linked(struct cluster *c)
 {
     c->health->status.next_ms = 0;
@@ -169,7 +169,7 @@ enum err cluster_open(const struct cluster_options *options, struct cluster **ou
     c->health->status.map_epoch = clock_wall_s(c->o.clock);
     contact_open(c);
     stream_init(&c->streams, c);
-    cluster_hold(c); /* until cluster_stop */
+    cluster_hold(c); /* released by cluster_stop */
     cluster_timer_open(c, &c->tick);
     visible_init(c);
     forward_init(c);

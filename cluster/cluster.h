@@ -66,15 +66,15 @@ enum err cluster_find_at(struct cluster *c, uint64_t raft_id, const char *peer_a
 bool cluster_members_settled(const struct cluster *c);
 /* Asks peers for the SMK now. A sealed member also does so every few seconds. */
 void cluster_peer_unseal(struct cluster *c);
-/* Has an unsealed core fetch this member's SMK set, once and by the same handshake. */
+/* Makes the unsealed core fetch member raft_id's SMKs once, by the peer unseal handshake. */
 void cluster_fetch_keys(struct cluster *c, uint64_t raft_id);
 
 /* -- recovery from a permanently lost majority: remains.c -- */
-/* These functions work on the data of a stopped member. The process must exit afterwards. */
+/* A stopped member's data. The process must exit after cluster_inspect or cluster_recover. */
 struct cluster_remains {
     uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE];
-    struct rollback_point last; /* of its log */
-    uint64_t applied_index;     /* of its store */
+    struct rollback_point last; /* last entry of the Raft log */
+    uint64_t applied_index;     /* last index applied to the store */
     bool pending;               /* an earlier recovery awaits the member's start */
     unsigned others;
     struct cluster_other {
@@ -83,7 +83,7 @@ struct cluster_remains {
         struct rollback_point stored; /* last known position on that member's disk */
     } other[LIMIT_MEMBERS];
     char name[LIMIT_NAME + 1], peer_address[LIMIT_ADDRESS];
-    char past_path[560]; /* file written when a peer was last heard */
+    char past_path[560]; /* rollback detection file; its mtime shows the last peer contact */
 };
 enum err cluster_check(struct store *store,
                        const char *raft_dir,
@@ -143,17 +143,17 @@ enum err cluster_query(struct cluster *c,
                        void *arg) MUST_USE;
 
 /* Decides whether this member may now use keys of a keyring with this strictness (enum
- * policy_strict). `shown` is the visible index that cluster_replica_status reported before the view
- * was opened. With strict=lease, renews the lease once half of it has elapsed, except on a
- * non-voting member. If false, the caller must confirm the use first: call cluster_read_index after
- * the request arrived, and open a view at that index. */
+ * policy_strict). `visible_index` must come from cluster_replica_status before the view was opened.
+ * With strict=lease, renews the lease once half of it has elapsed, except on a non-voting member.
+ * If false, the caller must confirm the use first: call cluster_read_index after the request
+ * arrived, and open a view at that index. */
 bool cluster_covers(struct cluster *c, unsigned strict, uint64_t shown);
 /* Calls cb with ERR_OK once no member can still use what the command at `index` revoked in
  * strict=lease keyrings: every member has applied it, or all earlier leases have expired. Call it
  * once the command is known to be committed. May return ERR_BUSY; cb may also get ERR_CANCELLED. */
 enum err cluster_settle(struct cluster *c, uint64_t index, replica_index_cb cb, void *arg) MUST_USE;
 struct cluster_lease_state {
-    uint64_t left_ms; /* 0: none */
+    uint64_t left_ms; /* 0 without a valid lease */
     uint64_t index, renewals;
 };
 void cluster_lease_status(const struct cluster *c, struct cluster_lease_state *out);
@@ -161,8 +161,8 @@ void cluster_lease_status(const struct cluster *c, struct cluster_lease_state *o
 /* Seconds since a majority last confirmed that this member was current, or UINT64_MAX if it never
  * has. Persists across restarts. */
 uint64_t cluster_stale_s(const struct cluster *c);
-/* True if a majority has confirmed that since this process started. Until then the store may lack
- * recent commits, which a power failure can undo. */
+/* True if a majority has confirmed this member's state since this process started. Until then the
+ * store may lack recent commits, which a power failure can undo. */
 bool cluster_is_confirmed(const struct cluster *c);
 
 /* -- status -- */
@@ -179,7 +179,7 @@ void cluster_scrub_status(const struct cluster *c, struct scrub *now, struct scr
 uint64_t cluster_map_epoch(const struct cluster *c);
 void cluster_replica_status(const struct cluster *c, struct replica_status *out);
 void cluster_transfer_status(const struct cluster *c, struct cluster_transfer *out);
-/* 16 bytes; all zero before there is a cluster. */
+/* Each of these copies a 16-byte id, which is all zeros before this member has a cluster. */
 void cluster_recovery_epoch(const struct cluster *c, uint8_t out[ID_SIZE]);
 void cluster_id(const struct cluster *c, uint8_t out[ID_SIZE]);
 void cluster_member_id(const struct cluster *c, uint8_t out[ID_SIZE]);

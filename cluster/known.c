@@ -6,11 +6,11 @@
 
 #include "cluster/outside.h"
 
-#define REST_MS 20u /* between two times that it is put together with no need */
+#define REST_MS 20u /* interval between routine updates of known_rest */
 
-/* -- who asks ----------------------------------------------------------------------------- */
+/* -- identifying the calling thread -- */
 
-static _Thread_local const struct cluster *here; /* whose thread this is */
+static _Thread_local const struct cluster *here; /* set only on a cluster's own thread */
 
 void outside_enter(const struct cluster *c)
 {
@@ -22,7 +22,7 @@ bool outside_asks(const struct cluster *c)
     return c->outside != NULL && c->outside->running && here != c;
 }
 
-/* -- what there is to see -------------------------------------------------------------------- */
+/* -- publishing and reading snapshots -- */
 
 static void check_now(const struct cluster *c, struct known_now *n)
 {
@@ -171,7 +171,7 @@ void cluster_lease_status(const struct cluster *c, struct cluster_lease_state *o
     };
 }
 
-/* -- cluster.h: its state ------------------------------------------------------------------ */
+/* -- cluster.h: the replicated state -- */
 
 bool cluster_has_state(const struct cluster *c)
 {
@@ -212,7 +212,7 @@ void cluster_transfer_status(const struct cluster *c, struct cluster_transfer *o
 
 /* -- cluster.h: all members ---------------------------------------------------------------- */
 
-/* As published, but for what stands in this member's store, which any thread can read. */
+/* Copies the published member table, but reads this member's index and digest from the store. */
 unsigned cluster_members(const struct cluster *c, struct cluster_member *out, unsigned capacity)
 {
     const struct known_rest *r = known_rest(c);

@@ -23,7 +23,7 @@ static const char *listener_class(const struct listener *d)
     return d->join ? "join" : "peer";
 }
 
-/* -- guests ------------------------------------------------------------------------- */
+/* -- incoming connections -- */
 
 static void unlist(struct guest *g)
 {
@@ -48,7 +48,7 @@ static void note_presence(struct guest *g, int change)
     }
     p->incoming = change > 0 ? p->incoming + 1 : p->incoming > 0 ? p->incoming - 1 : 0;
     if (p->incoming == 0) {
-        p->heard = false; /* its next status makes it live again */
+        p->heard = false; /* the peer counts as down until its next status */
         status_check_map(g->c);
     }
 }
@@ -67,7 +67,7 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
     guest_release(g);
 }
 
-/* -- what a member says ---------------------------------------------------------------- */
+/* -- incoming frames -- */
 
 static void on_status(struct guest *g, const struct frame *f)
 {
@@ -123,7 +123,7 @@ static void dispatch(struct guest *g, const struct frame *f)
 
 static const struct link_handlers handlers;
 
-/* The connection lives on as a stream; the guest ends. */
+/* Hands the connection over to a Raft stream, and releases the listener's state for it. */
 static void become_stream(struct guest *g)
 {
     struct cluster *c = g->c;

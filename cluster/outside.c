@@ -9,7 +9,7 @@
 #include "base/executor_thread.h"
 #include "base/syserr.h"
 
-/* -- turns ------------------------------------------------------------------------------ */
+/* -- messages between the loops -- */
 
 void outside_notify(struct cluster *c, struct message *l)
 {
@@ -19,7 +19,7 @@ void outside_notify(struct cluster *c, struct message *l)
     o->said_end = &l->next;
 }
 
-/* Who reads an answer sees the cluster at least as it was when that was given. */
+/* Publishes before sending, so that a caller never sees a snapshot older than its answer. */
 static void end_turn(struct cluster *c)
 {
     struct outside *o = c->outside;
@@ -35,7 +35,7 @@ static void end_turn(struct cluster *c)
     }
 }
 
-/* Before the loop waits again. */
+/* Runs just before the cluster's loop polls for I/O. */
 static void on_turn(uv_prepare_t *turn)
 {
     end_turn(turn->data);
@@ -62,25 +62,25 @@ void outside_run(struct cluster *c, void (*work)(void *arg), void *arg)
 {
     struct visit v = { .message.open = open_visit, .c = c, .work = work, .arg = arg };
     if (uv_sem_init(&v.done, 0) != 0) {
-        abort(); /* never, for a count of 0 */
+        abort(); /* sem_init cannot fail for an initial count of 0 */
     }
     mailbox_put(&c->outside->in, &v.message);
     uv_sem_wait(&v.done);
     uv_sem_destroy(&v.done);
 }
 
-/* -- news --------------------------------------------------------------------------------- */
+/* -- notifications -- */
 
 static void open_news(struct message *l)
 {
-    struct news *n = (struct news *)(void *)l;
-    atomic_store(&n->under_way, false);
+    struct notification *n = (struct notification *)(void *)l;
+    atomic_store(&n->pending, false);
     n->report(n->c);
 }
 
-static void spread(struct news *n)
+static void spread(struct notification *n)
 {
-    if (!atomic_exchange(&n->under_way, true)) {
+    if (!atomic_exchange(&n->pending, true)) {
         outside_notify(n->c, &n->message);
     }
 }
@@ -129,7 +129,7 @@ static void on_applied(void *arg, uint64_t index)
     spread(&c->outside->on_applied);
 }
 
-/* These end the process, on whatever thread. */
+/* fatal and stay_down end the process, so they call the owner directly from any thread. */
 static void fatal(void *arg, const char *reason)
 {
     const struct cluster_options *o = &((struct cluster *)arg)->outside->theirs;
@@ -142,7 +142,7 @@ static void stay_down(void *arg, const char *reason)
     o->stay_down(o->arg, reason);
 }
 
-/* -- the core ------------------------------------------------------------------------------ */
+/* -- proxy for the core -- */
 
 struct question {
     struct message message;
@@ -150,7 +150,7 @@ struct question {
     unsigned command, count;
     uint64_t handle, number;
     struct bytes section[CORE_SECTIONS];
-    struct buf data; /* of the sections */
+    struct buf data; /* storage that section[] points into */
     enum err error;
     cluster_core_cb cb;
     void *arg;
@@ -179,7 +179,7 @@ static void open_answer(struct message *l)
     free(q);
 }
 
-/* On the callers' loop; after the stop there is no other. */
+/* Passes the core's answer to the cluster's loop, or delivers it here if that loop has stopped. */
 static void on_answer(void *arg, enum err e, uint64_t number, const struct bytes *sections)
 {
     struct question *q = arg;
@@ -243,8 +243,8 @@ static bool authorized(void *impl)
     return atomic_load(&((struct cluster *)impl)->outside->authorized);
 }
 
-/* A long turn of the callers' loop says nothing of their core, but whoever is away for so
- * long serves nobody. */
+/* Reports the core's last sampled health. A slow iteration of the callers' loop does not count
+ * against it, but after OUTSIDE_STALL_MS without one the member is evidently not serving. */
 static bool healthy(void *impl)
 {
     struct cluster *c = impl;
@@ -300,7 +300,7 @@ static void check_at_core(struct cluster *c)
     atomic_store(&o->turned_ms, cluster_now_ms(c));
 }
 
-/* After the core's answers of this turn were heard: a turn that was long has made none late. */
+/* Samples after I/O, so that answers delayed by a long iteration do not make the core look late. */
 static void on_check(uv_check_t *check)
 {
     check_at_core(check->data);
@@ -308,14 +308,14 @@ static void on_check(uv_check_t *check)
 
 static void on_pulse(uv_timer_t *pulse)
 {
-    (void)pulse; /* so that there is a turn */
+    (void)pulse; /* only wakes the loop, so that on_check runs */
 }
 
-/* -- life ---------------------------------------------------------------------------------- */
+/* -- starting and stopping -- */
 
-static void set_news(struct cluster *c, struct news *n, void (*report)(struct cluster *c))
+static void set_news(struct cluster *c, struct notification *n, void (*report)(struct cluster *c))
 {
-    *n = (struct news){ .message.open = open_news, .c = c, .report = report };
+    *n = (struct notification){ .message.open = open_news, .c = c, .report = report };
 }
 
 static void stand_between(struct cluster *c)
@@ -395,7 +395,7 @@ static void stop_here(void *arg)
 {
     const struct ending *ending = arg;
     struct cluster *c = ending->c;
-    cluster_hold(c); /* callers may still look at it; the process ends next */
+    cluster_hold(c); /* never released: callers may use it until the process exits */
     ending->stop(c);
     uv_close((uv_handle_t *)&c->outside->turn, NULL);
     mailbox_close(&c->outside->in, NULL, NULL);

@@ -56,17 +56,17 @@ struct known {
     struct known_rest rest;
     _Atomic uint64_t now_number, rest_number;
 
-    /* The cluster's thread. */
+    /* Used only on the cluster's thread. */
     struct known_now next_now;
     struct known_rest next_rest;
     uint64_t rest_ms;
 
-    /* The callers' thread. */
+    /* Used only on the callers' thread. */
     struct known_now seen_now;
     struct known_rest seen_rest;
     uint64_t seen_now_number, seen_rest_number;
 };
-/* Call at the end of a loop iteration. whole: also publish known_rest, whatever its age. */
+/* Call at the end of a loop iteration. With `full`, also publishes known_rest, whatever its age. */
 void known_publish(struct cluster *c, bool whole);
 /* Return the published snapshot to outside callers, and current values to others. Valid until the
  * next call. */
@@ -76,32 +76,32 @@ const struct known_rest *known_rest(const struct cluster *c);
 /* -- the two threads: outside.c -------------------------------------------------------------- */
 
 /* A notification. Repeats are coalesced until it is delivered. */
-struct news {
+struct notification {
     struct message message;
     struct cluster *c;
-    atomic_bool under_way;
+    atomic_bool pending;
     void (*report)(struct cluster *c);
 };
 
 struct outside {
     pthread_t thread;
-    bool running; /* changed only by the callers' thread, while it is alone */
+    bool running; /* changed only while the cluster's thread is not running */
     struct mailbox in, out;
     struct known known;
 
-    /* The cluster's thread. */
+    /* Owned by the cluster's thread. */
     uv_prepare_t turn;
-    struct message *said, **said_end; /* queued in this iteration, sent together */
-    bool whole;                       /* one of them may depend on known_rest */
+    struct message *said, **said_end; /* sent together at the end of this iteration */
+    bool whole;                       /* a queued message may depend on known_rest */
     _Atomic uint64_t applied;
-    struct news on_change, on_authorized, on_applied;
+    struct notification on_change, on_authorized, on_applied;
 
-    /* The callers' thread. */
-    struct cluster_options theirs; /* as they were given */
+    /* Owned by the callers' thread. */
+    struct cluster_options theirs; /* the options as passed to cluster_open */
     uv_check_t check;
     uv_timer_t pulse;
     unsigned calls;
-    struct news renew;
+    struct notification renew;
 
     /* The state of the callers' core, as of their last loop iteration. */
     struct cluster_core core;
@@ -113,7 +113,7 @@ struct outside {
 
 /* The last step of cluster_open if the callers are on another loop. */
 enum err outside_open(struct cluster *c) MUST_USE;
-/* From now on the cluster's loop runs on its own thread. */
+/* Starts the thread that runs the cluster's loop. */
 enum err outside_start(struct cluster *c) MUST_USE;
 /* From the callers' thread: runs `work` on the cluster's thread and waits for it. `work` should
  * start long operations, not perform them. */

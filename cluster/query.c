@@ -8,7 +8,7 @@
 #include "cluster/outside.h"
 #include "peer.pb-c.h"
 
-#define QUERY_FROM 5u /* the command version whose members know PeerQuery */
+#define QUERY_FROM 5u /* first command version whose members accept PeerQuery */
 
 struct query {
     struct message mail;
@@ -60,7 +60,7 @@ static void send_answer(struct message *l)
     query_free(q);
 }
 
-/* Runs on the callers' loop; after the stop there is no other. */
+/* Answers a query on the callers' loop. The cluster's loop, if it is running, sends the reply. */
 static void serve(struct message *l)
 {
     struct query *q = (struct query *)(void *)l;

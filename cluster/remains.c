@@ -25,8 +25,8 @@ static void add_other(struct cluster_remains *out,
     }
 }
 
-/* What this member had heard of the others is read with the help of a cluster that is
- * never opened. */
+/* Lists the other members and their last known log positions. The temporary struct cluster is never
+ * opened; it exists only because rollback_sync_load needs one. */
 static enum err list_others(struct store *store,
                             const char *raft_dir,
                             const struct local_state *self,

@@ -36,7 +36,7 @@ finish() {
 }
 trap finish EXIT
 proxy=$(apt_proxy)
-# A line for each kind of work and for every 30 packages, so that one sees that it goes on.
+# Shows debootstrap's progress, with one line per phase and per 30 packages.
 show() {
     awk '/^I: Retrieving / && ++count % 30 == 0 { print "  " count " packages retrieved"; fflush() }
         /^I: (Retrieving|Extracting|Unpacking|Configuring) / && !seen[$2]++ { print "  " tolower($2) " .."; fflush() }'
@@ -57,7 +57,7 @@ find usr/share/doc -type l -delete
 rm -f etc/resolv.conf etc/hostname
 ' sh "$root" "$mirror" "$security" "$name"
 say "  importing .."
-# Tagged only once it is whole.
+# Tag the image only after a complete import, so that a partial one is never reused.
 if ! id=$(as_root tar -C "$root" -c . | docker import --change 'CMD ["bash"]' --message "debootstrap minbase $name" -); then
     fail "the container engine could not import the image; check the free disk space (docker system df)"
 fi

@@ -18,16 +18,16 @@ mkdir -p "${to%/*}"
 exec 9>"$to.lock"
 flock 9 # two builds may begin at once
 if [ "$(cat "$to/rows" 2>/dev/null)" = "$rows" ]; then
-    touch "$to/rows" # for make
+    touch "$to/rows" # make checks this timestamp
     exit 0
 fi
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-chmod 755 "$work" # apt fetches as a user of its own
+chmod 755 "$work" # apt downloads as the user _apt
 cd "$work"
 mkdir tree
-# shellcheck disable=SC2046 # one word for each release
+# shellcheck disable=SC2046 # each release must be a separate argument
 private_apt_begin "$architecture" $(awk '{ print $2 }' <<<"$rows" | sort -u)
 fetch() { private_apt "$name" "$@"; }
 say "fetching $(awk '{ print $3 " " $4 " of Debian " $2 }' <<<"$rows" | paste -sd, | sed 's/,/, /g')"

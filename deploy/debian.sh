@@ -8,7 +8,7 @@ debian_release() {
     (. /etc/os-release && [ "${ID:-} ${VERSION_ID:-}" = "debian 12" ] && echo 12) || echo 13
 }
 
-debian_name() { # 12
+debian_name() { # prints the code name of a release number
     case $1 in
         12) echo bookworm ;;
         13) echo trixie ;;
@@ -16,28 +16,28 @@ debian_name() { # 12
     esac
 }
 
-# What apt's own sources name for Debian: "" for its releases, "-security" for their updates.
+# debian_site SUFFIX: prints the Debian mirror in apt's sources. SUFFIX is "", or "-security" for security updates.
 debian_site() {
-    # Who is the origin is known once apt has its lists; before, the first source is taken.
-    # shellcheck disable=SC2016 # apt fills them in
+    # apt knows a source's origin only after `apt-get update`. Until then, use the first source.
+    # shellcheck disable=SC2016 # apt expands these placeholders
     targets() { apt-get indextargets "$@" --format '$(ORIGIN) $(RELEASE) $(COMPONENT) $(SITE)' 'Created-By: Packages' 2>/dev/null || true; }
     { targets && targets --no-release-info; } |
         awk -v suffix="$1" '/^(Debian|\$\(ORIGIN\)) / && sub(/^[a-z]+/, "", $2) && $2 == suffix && $3 == "main" && !found++ { print $4 }'
 }
-# The mirror to take packages from. DEBIAN_MIRROR=URL names another.
+# Prints the mirror to download from. DEBIAN_MIRROR=URL overrides it.
 debian_mirror() {
     local site=${DEBIAN_MIRROR:-$(debian_site "")}
     [ -n "$site" ] || fail "apt's sources name no mirror of Debian; give one: DEBIAN_MIRROR=URL"
     echo "$site"
 }
-# A proxy that apt uses on this host, for builds as well; "" where there is none.
+# Prints the HTTP proxy that apt uses on this host, if any, so that image builds can use it too.
 apt_proxy() {
     local proxy=""
     eval "$(apt-config shell proxy Acquire::http::Proxy 2>/dev/null)"
     printf '%s' "${proxy:-${http_proxy:-}}"
 }
 
-# private_apt_begin ARCHITECTURE RELEASE...: sets up an apt in the current directory that leaves the machine's alone.
+# private_apt_begin ARCHITECTURE RELEASE...: sets up separate apt sources, lists and cache in the current directory.
 private_apt_begin() {
     local architecture=$1 work=$PWD release mirror
     mkdir lists cache
@@ -45,7 +45,7 @@ private_apt_begin() {
     for release in "${@:2}"; do
         echo "deb [arch=$architecture target=Packages signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $(debian_name "$release") main"
     done >sources
-    # Proxies and passwords come from apt's configuration; what it runs after an update is left out.
+    # Proxies and passwords come from the host's apt configuration, but its update hooks are disabled.
     cat >conf <<END
 #clear APT::Update::Pre-Invoke;
 #clear APT::Update::Post-Invoke;
@@ -59,7 +59,7 @@ Dir::State::Status "/dev/null";
 Dir::Cache "$work/cache";
 END
 }
-private_apt() { # private_apt WHAT ARGUMENT...: shows apt's output only where it fails
+private_apt() { # private_apt WHAT ARGUMENT...: runs apt-get, and shows its output only on failure
     apt-get -c "$PWD/conf" -qq "${@:2}" >log 2>&1 </dev/null && return 0
     tail -n 5 log >&2
     fail "apt could not fetch $1 from $(debian_mirror); check that it is reachable, or set DEBIAN_MIRROR=URL"

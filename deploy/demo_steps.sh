@@ -7,7 +7,7 @@ work=$(mktemp -d)
 pids=()
 load=
 deaths >"$work/earlier"
-# However the demo ends, it fails if a process died that it did not kill.
+# Cleans up at exit, and fails if a process died that the demo did not kill.
 demo_end() {
     local died
     died=$(deaths "$work/expected" "${RINGKEEP_DEATH_LOG:-}" | grep -vxFf "$work/earlier") || true
@@ -52,7 +52,7 @@ EOF
 ssl() { OPENSSL_CONF="$work/openssl.cnf" openssl "$@"; }
 uri() { printf 'pkcs11:token=%s;object=%s;type=private;pin-source=file:%s' "$DEMO_TOKEN" "$1" "$PIN_FILE"; }
 ringkeep() { "$BUILD/ringkeep" --config "$RINGKEEP_CONF" "$@"; }
-quietly() { # its output only where it fails
+quietly() { # runs a command, and shows its output only on failure
     "$@" >"$work/log" 2>&1 || { cat "$work/log" >&2; fail "$1 $2 $3"; }
 }
 
@@ -95,7 +95,7 @@ start_load() { # start_load SECONDS
 }
 load_runs() { kill -0 "$load" 2>/dev/null; }
 stop_load() { kill -TERM "$load" 2>/dev/null || true; }
-# Waits for the end of the load; fails where a client saw an error.
+# Waits for the load to end, and fails if a client saw an error.
 end_load() {
     local code=0
     wait "$load" || code=$?

@@ -11,7 +11,7 @@ gateway_pid() {
     grep -qzxF -- "$DIR/$1/gateway.conf" "/proc/$pid/cmdline" 2>/dev/null && printf '%s\n' "$pid"
 }
 
-# The CA's key is deleted, so trusting ca.crt trusts only this gateway.
+# Creates a CA and the gateway's certificate. The CA's key is then deleted, so it can certify nothing else.
 gateway_certify() (
     local new=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 825)
     cd "$DIR/$1" && umask 077 &&

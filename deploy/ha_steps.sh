@@ -6,12 +6,12 @@ HA_PIN=$DIR/secrets/demo.pin
 HA_DOMAIN=$DIR/secrets/group.domain
 grouped() { "$BUILD/ringkeep" --config "$HA_CONF" --pin-file "$HA_PIN" "$@"; }
 
-share_secrets() { # before the second cluster is created
+share_secrets() { # must run before the second cluster is created
     mkdir -p "$DIR/second/secrets"
     cp -p "$HA_PIN" "$DIR/second/secrets/demo.pin"
     [ -s "$HA_DOMAIN" ] || "$BUILD/ringkeep" domain new "$HA_DOMAIN" >/dev/null
 }
-allow_cloning() { # in the cluster of the current DIR
+allow_cloning() { # applies to the cluster in the current DIR
     [[ $(admin m1 domain list demo) == *demo-domain* ]] ||
         admin m1 domain add demo demo-domain --secret-pin-file "$HA_DOMAIN" --co-pin-file "$DIR/secrets/co.pin" \
             --password-pin-file "$HA_PIN" >/dev/null || return

@@ -16,19 +16,19 @@ launcher() { if [ -x "$BIN/ringkeep-run" ]; then echo "$BIN/ringkeep-run"; else 
 say() { printf '%s\n' "$*"; }
 fail() { printf 'error: %s\n' "$*" >&2; exit 1; }
 
-# A launcher that root starts requires these users.
+# Creates the system users that a launcher needs when it is started as root.
 add_users() {
     local user
     [ "$EUID" -eq 0 ] || return 0
     for user in ringkeep ringkeep-core; do
         id "$user" >/dev/null 2>&1 && continue
         say "adding the system user $user"
-        # Two of these scripts may begin at once: then the other one has added it.
+        # A concurrent run may have just added the user.
         useradd --system --no-create-home --shell /usr/sbin/nologin "$user" || id "$user" >/dev/null
     done
 }
 
-# Sets DOOR to the options that reach a member's admin socket.
+# Sets ADMIN_OPTIONS to the options that reach a member's admin socket.
 admin_options() { ADMIN_OPTIONS=(--socket "$1/ctl/admin.sock"); }
 # Runs an admin command at one member: admin m1 COMMAND ...
 admin() {
@@ -38,22 +38,22 @@ admin() {
     (cd "$DIR" && "$BUILD/ringkeep" "${ADMIN_OPTIONS[@]}" --pins "$DIR/secrets/cores" "$@")
 }
 
-# Members of this directory, in order: m1 m2 ...
+# Prints the names of the members in DIR, in order: m1 m2 ...
 members() {
     find "$DIR" -maxdepth 1 -type d -name 'm[0-9]*' -printf '%f\n' 2>/dev/null | sort -V
 }
 
-# The launcher's pid where it runs, by its pid file and its command name.
+# Prints the pid of a member's launcher, or fails if it is not running.
 member_pid() {
     local pid
     pid=$(cat "$DIR/$1/run.pid" 2>/dev/null) || return 1
     [ -n "$pid" ] && [ "$(cat "/proc/$pid/comm" 2>/dev/null)" = ringkeep-run ] || return 1
-    # A pid file of another day may name another directory's launcher.
+    # A stale pid file may name another directory's launcher.
     tr '\0' ' ' <"/proc/$pid/cmdline" | grep -q -- "--dir $DIR/$1 " || return 1
     printf '%s\n' "$pid"
 }
 
-# The member's daemon: the launcher's child of that name.
+# Prints the pid of a member's daemon, which is a child of its launcher.
 daemon_pid() {
     local run
     run=$(member_pid "$1") || return 1
@@ -70,28 +70,28 @@ deaths() {
     awk -f "$repo/deploy/deaths.awk" "${logs[@]}" </dev/null
 }
 where_logs() { printf '%s' "$DIR/m*/log/"; }
-# nap SECONDS: sleep without a process; waits ask several times a second. Nobody writes into the pipe.
+# nap SECONDS: sleeps without forking, which keeps polling cheap, by reading from a pipe that never has data.
 nap() {
     [ -n "${nap_pipe:-}" ] || exec {nap_pipe}<> <(:)
     read -r -t "$1" -u "$nap_pipe" || true
 }
-# wait_for SECONDS WHAT COMMAND...: retries every 0.2 s, and prints what it is waiting for. Tests multiply the
-# timeout by WAIT_FACTOR.
+# wait_for SECONDS WHAT COMMAND...: retries the command every 0.2 s. On timeout, exits with an error that names WHAT.
+# Tests multiply the timeout by WAIT_FACTOR.
 wait_for() {
     local seconds=$(($1 * ${WAIT_FACTOR:-1})) what=$2 end
     shift 2
     end=$((EPOCHSECONDS + seconds))
     until "$@" >/dev/null 2>&1; do
         [ "$EPOCHSECONDS" -lt "$end" ] || {
-            last_errors >&2 || true # none is no reason to end without words
+            last_errors >&2 || true # finding none must not exit before the message
             fail "timed out after ${seconds} s: $what; see $(where_logs)"
         }
         nap 0.2
     done
 }
 
-# member_field m1 NAME...: of the member's own row in `status --json`, or of what stands before the
-# rows. By awk: waits ask several times a second, and python3 takes ten times as long to begin.
+# member_field m1 NAME...: prints fields of `status --json`, from the member's own row or else the top level. Uses awk
+# because this is polled several times a second, and python3 takes ten times as long to start.
 member_field() {
     admin "$1" --json status | awk -v RS='{' -v names="${*:2}" '
         function value(name,  text) {
@@ -112,7 +112,7 @@ member_field() {
         }'
 }
 member_is() { [ "$(member_field "$1" state 2>/dev/null)" = "$2" ]; }
-in_role() { # in_role leader: the first member that says so of itself
+in_role() { # in_role ROLE: prints the first member that reports this Raft role
     local m
     for m in $(members); do
         if [ "$(member_field "$m" role 2>/dev/null)" = "$1" ]; then

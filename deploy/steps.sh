@@ -3,9 +3,9 @@
 # The setup steps that turn running members into a serving cluster, shared by up.sh and compose/up.sh. Steps that an
 # earlier run completed are skipped. Source it after lib.sh.
 
-INHERIT_SECONDS=${INHERIT_SECONDS:-15} # that a member has before it is authorized by itself
+INHERIT_SECONDS=${INHERIT_SECONDS:-15} # time for a member to unseal from a peer before the CO authorizes it
 
-new_pin() { # random, 0600: a stated development convenience
+new_pin() { # writes a random password file with mode 0600, for development only
     [ -s "$DIR/secrets/$1" ] || (umask 077 && head -c 15 /dev/urandom | base64 | tr -d '\n' | tr '+/' 'ab' >"$DIR/secrets/$1")
 }
 pin() { printf '%s/secrets/%s.pin' "$DIR" "$1"; }
@@ -18,7 +18,7 @@ make_secrets() { # make_secrets MEMBERS
     for i in $(seq 1 "$1"); do new_pin "so-m$i.pin"; done
 }
 
-# A cluster once made keeps its size, and one half made its members: sets MEMBERS.
+# Resets MEMBERS to the existing cluster's size. Only a cluster whose setup is unfinished may still grow.
 keep_size() {
     local have
     mkdir -p "$DIR"
@@ -28,7 +28,7 @@ keep_size() {
     MEMBERS=$have
 }
 
-# The step of its set-up that a member needs next: init, join or none. Nothing if it does not say.
+# Prints the setup step that a member needs next: init, join or none. Prints nothing if it does not respond.
 next_step() {
     case $(member_field "$1" state) in
         "" | "core does not answer") ;;
@@ -40,10 +40,10 @@ next_step() {
 has_a_core() { [[ $(next_step "$1") =~ ^(join|none)$ ]]; }
 has_joined() { [ "$(next_step "$1")" = none ]; }
 
-# ask_patiently DONE MEMBER COMMAND...: the core hashes passwords, so on a busy machine it may answer too late.
+# admin_with_retry DONE MEMBER COMMAND...: the core hashes passwords, so on a busy machine it may answer too late.
 # Without an answer (exit 3) the command is retried, for three attempts in all, unless `DONE MEMBER` reports that it
 # took effect.
-ask_patiently() {
+admin_with_retry() {
     local is_done=$1 try code
     shift
     for try in 1 2 3; do
@@ -56,10 +56,10 @@ ask_patiently() {
     return "$code"
 }
 
-# A run that was cut off may have done it. CORE_POLICIES: a template for every core.
+# Initializes a core, unless an interrupted run already did. CORE_POLICIES names an optional policy template.
 init_core() {
     [ "$(next_step "$1")" != init ] ||
-        ask_patiently has_a_core "$1" init "$1" --so-pin-file "$(pin "so-$1")" ${CORE_POLICIES:+--policy-template "$CORE_POLICIES"} >/dev/null
+        admin_with_retry has_a_core "$1" init "$1" --so-pin-file "$(pin "so-$1")" ${CORE_POLICIES:+--policy-template "$CORE_POLICIES"} >/dev/null
 }
 
 make_cluster() {
@@ -73,9 +73,9 @@ make_cluster() {
 join_member() { # join_member m4 [INVITED BY]
     say "joining $1"
     init_core "$1"
-    (umask 077; ask_patiently false "${2:-m1}" --json member invite --po-pin-file "$(pin po)" | tail -n 1 |
+    (umask 077; admin_with_retry false "${2:-m1}" --json member invite --po-pin-file "$(pin po)" | tail -n 1 |
         python3 -c 'import json,sys; print(json.load(sys.stdin)["token"])' >"$DIR/secrets/token.$1")
-    ask_patiently has_joined "$1" member join "$(cat "$DIR/secrets/token.$1")" --so-pin-file "$(pin "so-$1")" \
+    admin_with_retry has_joined "$1" member join "$(cat "$DIR/secrets/token.$1")" --so-pin-file "$(pin "so-$1")" \
         --domain-pin-file "$(pin domain)" >/dev/null
     rm -f "$DIR/secrets/token.$1"
     wait_for 30 "$1 to be authorized" member_is "$1" authorized
@@ -94,13 +94,13 @@ make_client() {
     admin m1 keyring list | grep -qw demo || admin m1 keyring create demo --co-pin-file "$(pin co)" --password-pin-file "$(pin demo-first)" >/dev/null
     has_slot || admin m1 keyring assign demo demo-client --po-pin-file "$(pin po)" >/dev/null
     wait_for 10 "the client to see the keyring" has_slot
-    # The first password opens no key: the owner of the keyring changes it first.
+    # The initial password cannot be used for keys until the keyring's owner has changed it.
     keyring keyring passwd demo --pin-file "$(pin demo-first)" --new-pin-file "$(pin demo)" >/dev/null
     rm -f "$(pin demo-first)"
     touch "$DIR/made"
 }
 
-# After a whole restart everybody is sealed: one act of the Crypto Officer.
+# After a full restart all members are sealed, so the CO must authorize one of them.
 authorize_one() {
     local m
     for m in $(members); do
@@ -110,7 +110,7 @@ authorize_one() {
     admin m1 cluster authorize --co-pin-file "$(pin co)" >/dev/null
 }
 
-# The other members unseal from a peer, except those that were down for more than two hours.
+# Waits for the other members to unseal from a peer. Authorizes any that do not, as after two hours of downtime.
 authorize_left() {
     local m since
     for m in $(members); do
@@ -118,7 +118,7 @@ authorize_left() {
         until member_is "$m" authorized; do
             if [ $((SECONDS - since)) -ge $((INHERIT_SECONDS * ${WAIT_FACTOR:-1})) ]; then
                 say "authorizing $m, too"
-                admin "$m" cluster authorize --co-pin-file "$(pin co)" >/dev/null || true # it may have inherited just now
+                admin "$m" cluster authorize --co-pin-file "$(pin co)" >/dev/null || true # it may just have unsealed
                 break
             fi
             nap 0.2
@@ -127,7 +127,7 @@ authorize_left() {
     done
 }
 
-# The members m1 .. run and have their secrets: the cluster, its client, its keyring.
+# Creates or unseals the cluster, its client and its keyring. The members must be running, and the secrets exist.
 serve() {
     local m
     for m in $(members); do wait_for 20 "the admin socket of $m" admin "$m" --json status; done
@@ -142,7 +142,7 @@ serve() {
     make_client
 }
 
-tell() { # tell PREFIX OF THE TARGETS
+tell() { # prints a summary; the argument is the prefix of the make targets
     cat <<EOF
 
 A cluster of $(members | wc -l) members is up with the keyring 'demo'.

@@ -17,7 +17,7 @@ flock 9
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-chmod 755 "$work" # apt fetches as a user of its own
+chmod 755 "$work" # apt downloads as the user _apt
 cd "$work"
 say "fetching the $1 libraries of Debian $release"
 private_apt_begin "$1" "$release"

@@ -7,7 +7,7 @@
 # shellcheck source=deploy/steps.sh
 . "$(dirname "$0")/steps.sh"
 MEMBERS=${MEMBERS:-3}
-BASE=${BASE:-0} # added to every port, so that two clusters can stand side by side
+BASE=${BASE:-0} # added to every port, so that two clusters can run side by side
 [ ! -e "$DIR/compose.env" ] || fail "$DIR holds a cluster of make compose-up; give another DIR"
 [[ $MEMBERS =~ ^[1-9]$ ]] || fail "MEMBERS is a number from 1 to 9, not '$MEMBERS'"
 

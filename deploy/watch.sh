@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# watch.sh DIRECTORY PROGRAM ARGUMENT...: runs a launcher or a gateway that has no service manager. If a signal kills
-# it, this logs the line of hsm-sim/launcher/run_deaths.h. WATCH_PID_FILE: where to write the program's pid.
+# watch.sh DIRECTORY PROGRAM ARGUMENT...: runs a launcher or a gateway without a service manager, and logs a death by
+# signal in the format of hsm-sim/launcher/run_deaths.h. WATCH_PID_FILE names a file for the program's pid.
 (
     [ -z "${WATCH_PID_FILE:-}" ] || echo "$BASHPID" >"$WATCH_PID_FILE"
     exec "${@:2}"

@@ -14,7 +14,7 @@ static bool keep_blob(void *arg, const struct ringkeep_object *object)
 {
     struct work *w = arg;
     if (w->use.key.blob == NULL && object->blob_size > 0 &&
-        object->blob_size <= sizeof w->blob) { /* the private one comes first */
+        object->blob_size <= sizeof w->blob) { /* the private key comes first */
         memcpy(w->blob, object->blob, object->blob_size);
         w->use.key.blob = w->blob;
         w->use.key.blob_size = object->blob_size;

@@ -107,7 +107,7 @@ static const char *sign(struct service *s, struct request *r, const char *hex)
         const char pair[] = { hex[2 * i], hex[2 * i + 1], 0 };
         digest[i] = (unsigned char)strtoul(pair, NULL, 16);
     }
-    /* A blob without a password would go into .key as it is, saving this request. */
+    /* A blob without a password could be used directly as .key, without this insertion request. */
     const char *failure = load(s, r);
     if (failure != NULL) {
         return failure;

@@ -18,9 +18,9 @@ class Member:
         self.url, self.token = url + "/api/v1/", token
         self.trust = ssl.create_default_context(cafile=ca)
 
-    def ask(self, verb, **arguments):
-        """A verb as the command line has it: "keyring assign". Without arguments it is a question."""
-        request = urllib.request.Request(self.url + verb.replace(" ", "/"), headers={"Authorization": f"Bearer {self.token}"})
+    def call(self, command, **arguments):
+        """Runs a CLI command, such as "keyring assign". Uses GET without arguments, and POST with them."""
+        request = urllib.request.Request(self.url + command.replace(" ", "/"), headers={"Authorization": f"Bearer {self.token}"})
         if arguments:
             request.data = json.dumps(arguments).encode()
             request.add_header("Content-Type", "application/json")
@@ -31,12 +31,12 @@ class Member:
             return json.load(refused)  # {"ok": false, "error": .., "text": ..}
 
 
-def main(url, ca, token, power, keyring, *clients):
+def main(url, ca, token, delegation, keyring, *clients):
     member = Member(url, ca, Path(token).read_text(encoding="utf-8").strip())
-    po = [{"purpose": "po", "lent": Path(power).read_text(encoding="utf-8").strip()}]
+    po = [{"purpose": "po", "lent": Path(delegation).read_text(encoding="utf-8").strip()}]
     code = 0
     for client in clients:
-        answer = member.ask("keyring assign", keyring=keyring, client=client, logins=po)
+        answer = member.call("keyring assign", keyring=keyring, client=client, logins=po)
         if answer["ok"]:
             print(f"{client}: may use {keyring}")
         elif answer["error"] == "EXISTS":

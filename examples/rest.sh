@@ -8,7 +8,7 @@
 # token: a file with the API token of an account; the monitor role is sufficient.
 set -eu
 [ $# -eq 3 ] || { echo "usage: rest.sh URL CA-FILE TOKEN-FILE" >&2; exit 2; }
-# The token is no argument of curl's, which others on this machine could read.
+# Pass the token on standard input, because other users can read curl's arguments.
 answer=$(printf 'header = "Authorization: Bearer %s"\n' "$(cat "$3")" |
     curl --config - --silent --show-error --cacert "$2" --max-time 30 "$1/api/v1/status") || exit 2
 case $answer in

@@ -17,7 +17,7 @@ int main(int argc, char **argv)
         exit(1);
     }
     for (size_t i = 0; i < count; i++) {
-        memcpy(digests[i], &i, sizeof i); /* of whatever is to be signed */
+        memcpy(digests[i], &i, sizeof i); /* stands in for a real digest */
         items[i].use = (struct ringkeep_use){ .operation = RINGKEEP_SIGN,
                                               .key = { .object_id = key_id },
                                               .mechanism = CKM_ECDSA,
@@ -31,7 +31,7 @@ int main(int argc, char **argv)
         give_up("signing", error); /* items[i].error says which failed */
     }
 
-    /* The same items verify what was signed. */
+    /* Reuse the items to verify the signatures. */
     for (size_t i = 0; i < count; i++) {
         items[i].use.operation = RINGKEEP_VERIFY;
         items[i].use.signature = signatures[i];
@@ -39,7 +39,7 @@ int main(int argc, char **argv)
         items[i].out = NULL;
         items[i].out_size = 0;
     }
-    /* The public key has an id of its own; verifying with the private one is as good. */
+    /* Verification also accepts the private key's id, so the public key's id is not needed. */
     error = ringkeep_operate_many(c, keyring, items, count);
     printf("signed %zu, verified: %s\n", count, ringkeep_error_text(error));
     error = error == RINGKEEP_OK ? ringkeep_destroy(c, keyring, key_id) : error;

@@ -18,20 +18,20 @@ struct gateway {
     const struct gateway_config *config;
     struct gateway_mount mounts[LIMIT_GATEWAY_MOUNTS];
     size_t mount_count;
-    /* Separate, so that writes, uses of keys, cache refreshes and unauthenticated callers cannot
-     * delay one another. */
+    /* Separate thread pools, so that writes, key operations, cache refreshes and unauthenticated
+     * callers cannot delay one another. */
     struct gateway_pool *work, *bulk, *lookups, *logins;
     struct gateway_pool *kms, *kmip; /* NULL unless the protocol is configured */
     struct access_log *log;
-    struct net_listener *listener; /* of the transit API, or NULL */
-    unsigned active;               /* its requests in progress */
+    struct net_listener *listener; /* the transit API's listener, or NULL */
+    unsigned active;               /* transit requests in progress */
 };
 
 /* Returns the mount of this name, or NULL. Any thread. */
 struct gateway_mount *gateway_mount_find(struct gateway *g, const char *name);
 
-/* A protocol. `open` leaves *out NULL if it is not configured, and logs why it fails. `stop` stops
- * accepting requests. The process then exits once accepted work is done, and frees nothing. */
+/* A protocol or background service. `open` leaves *out NULL if it is not configured, and logs
+ * failures. `stop` refuses new requests. The process exits, freeing nothing, once work is done. */
 struct gateway_service {
     enum err (*open)(struct gateway *g, void **out);
     void (*stop)(void *service);

@@ -100,7 +100,7 @@ static enum err serve(struct process *p)
     TRY(gateway_pool_open(g->loop, &g->logins));
     (void)uv_timer_init(g->loop, &p->stopping);
     p->stopping.data = p;
-    /* libuv runs the first prepare handle last, so this follows those that send replies. */
+    /* libuv runs prepare handles in reverse order, so the flush follows those that send replies. */
     (void)uv_prepare_init(g->loop, &p->flush);
     p->flush.data = g->log;
     (void)uv_prepare_start(&p->flush, on_flush);
@@ -156,7 +156,7 @@ static enum err revoke_tokens(struct gateway *g)
     return ERR_OK;
 }
 
-/* JSON values may hold tokens and plaintext. */
+/* jansson's free function wipes memory, because JSON values may hold tokens and plaintext. */
 static void wipe_and_free(void *memory)
 {
     bytes_wipe(memory, malloc_usable_size(memory));

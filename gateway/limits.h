@@ -10,12 +10,12 @@
 #define LIMIT_GATEWAY_CONNECTIONS 16384u
 #define LIMIT_GATEWAY_MONITORS 64u /* connections of the monitoring endpoint */
 #define LIMIT_GATEWAY_BODY 33554432u
-#define LIMIT_GATEWAY_SMALL_BODY 65536u    /* of a route without bulk data */
+#define LIMIT_GATEWAY_SMALL_BODY 65536u    /* body size for routes without bulk data */
 #define LIMIT_GATEWAY_INLINE_BODY 1048576u /* larger ones are decoded off the event loop */
 #define LIMIT_GATEWAY_RESPONSE 134217728u
 #define LIMIT_GATEWAY_MEMORY 536870912u /* bytes of all requests in progress */
-#define LIMIT_GATEWAY_SHARE 134217728u  /* of those, for one token or role */
-#define LIMIT_GATEWAY_REQUESTS 4096u    /* in progress for one token or role */
+#define LIMIT_GATEWAY_SHARE 134217728u  /* the same for one token or role */
+#define LIMIT_GATEWAY_REQUESTS 4096u    /* concurrent requests of one token or role */
 /* Leaves 170 KiB of a decrypt request for other fields. */
 #define LIMIT_GATEWAY_PLAINTEXT 25034752u
 #define LIMIT_GATEWAY_ASSOCIATED (LIMIT_PARAMETER - 64u) /* leaves space for the nonce */
@@ -24,22 +24,22 @@
 #define LIMIT_GATEWAY_BATCH 10000u
 #define LIMIT_GATEWAY_JSON_DEPTH 32u
 #define LIMIT_GATEWAY_DEPTH 512u         /* calls in flight per mount */
-#define LIMIT_GATEWAY_ALONE_NS 16000000u /* their estimated cost while one token is active */
-#define LIMIT_GATEWAY_SHARED_NS 2000000u /* and while several are */
+#define LIMIT_GATEWAY_ALONE_NS 16000000u /* estimated work in flight with one active token */
+#define LIMIT_GATEWAY_SHARED_NS 2000000u /* the same with several active tokens */
 #define LIMIT_GATEWAY_THREADS 8u         /* per pool */
 #define LIMIT_GATEWAY_JOBS 4096u         /* per pool */
-#define LIMIT_GATEWAY_CACHE 16384u       /* tokens, and keys per mount */
-#define LIMIT_GATEWAY_STALE_MS 2000u     /* age of a cached token or key */
-#define LIMIT_GATEWAY_CHECK_MS 1000u     /* between checks of a mount's login */
-#define LIMIT_GATEWAY_UPKEEP_MS 300000u  /* between rounds of scheduled rotation and tidying */
-#define LIMIT_GATEWAY_STOP_MS 10000u     /* for requests in progress after SIGTERM */
+#define LIMIT_GATEWAY_CACHE 16384u       /* cached tokens, and cached keys per mount */
+#define LIMIT_GATEWAY_STALE_MS 2000u     /* maximum age of a cached token or key */
+#define LIMIT_GATEWAY_CHECK_MS 1000u     /* interval of a mount's login check */
+#define LIMIT_GATEWAY_UPKEEP_MS 300000u  /* interval of scheduled rotation and tidying */
+#define LIMIT_GATEWAY_STOP_MS 10000u     /* time for requests to finish after SIGTERM */
 #define LIMIT_GATEWAY_COUNTERS 1024u
-#define LIMIT_GATEWAY_ATTEMPTS 64u /* of a conditional write; roles tried for a certificate */
+#define LIMIT_GATEWAY_ATTEMPTS 64u /* conditional write attempts; roles tried per certificate */
 #define LIMIT_GATEWAY_POLICIES 32u /* per token */
 #define LIMIT_GATEWAY_ANCESTORS 4u
 #define LIMIT_GATEWAY_CREDENTIALS 10000u   /* tokens or secret ids of one role or parent */
 #define LIMIT_GATEWAY_TOKEN_S 3600u        /* default lease of a login */
-#define LIMIT_GATEWAY_TOKEN_MAX_S 2764800u /* default limit of renewals: 32 days */
+#define LIMIT_GATEWAY_TOKEN_MAX_S 2764800u /* default maximum lifetime: 32 days */
 
 /* Kubernetes KMS and KMIP (docs/integrations/kubernetes.md, kmip.md) */
 #define LIMIT_KMS_CONNECTIONS 32u
@@ -56,7 +56,7 @@
 #define LIMIT_KMIP_ATTRIBUTES 128u
 #define LIMIT_KMIP_FILTERS 4096u        /* bytes of a Locate request */
 #define LIMIT_KMIP_SCAN 10000u          /* keys that a Locate without a name reads */
-#define LIMIT_KMIP_WARNING_MS 86400000u /* between warnings about unreadable keys */
-#define LIMIT_KMIP_ATTEMPTS 16u         /* of a conditional write */
+#define LIMIT_KMIP_WARNING_MS 86400000u /* interval of warnings about unreadable keys */
+#define LIMIT_KMIP_ATTEMPTS 16u         /* attempts at a conditional write */
 
 #endif

@@ -16,7 +16,7 @@ struct task {
     struct gateway_mount *mount;
     struct gateway_pool *pool;
     executor_work_cb work;
-    unsigned pause_ms; /* until the next run; `work` may change it */
+    unsigned pause_ms; /* delay until the next run; `work` may change it */
     bool stopped;
 };
 

@@ -36,7 +36,7 @@ const char *http_header(const struct http_request *r, const char *name)
     return http_header_next(r, name, NULL);
 }
 
-/* out may be text. `plus` is what a + stands for. */
+/* Percent-decodes text into out, which may be the same buffer. Each + becomes `plus`. */
 static enum err decode(const char *text, size_t size, char plus, char *out, size_t out_size)
 {
     size_t used = 0;
@@ -137,7 +137,7 @@ static bool take_target(struct http_message *m)
     return true;
 }
 
-/* A proxy in front might heed another copy than we do. */
+/* Returns a header's value, and rejects duplicates because a proxy might use the other copy. */
 static const char *single(struct http_message *m, const char *name, const char *why)
 {
     const char *value = http_header(&m->r, name);

@@ -14,7 +14,7 @@ struct http_server;
 enum http_method {
     HTTP_METHOD_OTHER,
     HTTP_METHOD_GET,
-    HTTP_METHOD_HEAD, /* reply as to GET; the body is left out */
+    HTTP_METHOD_HEAD, /* handle like GET; the server omits the body */
     HTTP_METHOD_POST,
     HTTP_METHOD_PUT,
     HTTP_METHOD_DELETE,
@@ -25,35 +25,35 @@ enum http_method {
 struct http_request {
     enum http_method method;
     const char *path;  /* percent-decoded, without control characters */
-    const char *query; /* after the ?, as sent; "": none */
-    /* In `request`: never NULL, followed by a NUL, and the handler may change it. Wiped later. */
+    const char *query; /* the undecoded text after the ?, or "" */
+    /* In the `request` callback: non-NULL, NUL-terminated and writable. Wiped after the reply. */
     uint8_t *body;
     size_t body_size;
-    size_t body_limit;            /* `head` may lower it */
-    uint8_t address[NET_ADDRESS]; /* the peer's: IPv6, or IPv4 mapped into it */
-    void *user;                   /* the handler's; at first user_size zeroed bytes, or NULL */
+    size_t body_limit;            /* the `head` callback may lower this limit */
+    uint8_t address[NET_ADDRESS]; /* the peer's IPv6 or IPv4-mapped address */
+    void *user;                   /* handler state; starts as user_size zero bytes or NULL */
 };
 
 struct http_response {
     unsigned status;
-    const char *type;    /* NULL: no Content-Type */
-    const char *headers; /* lines that end in \r\n, or NULL; never the peer's text */
+    const char *type;    /* Content-Type, or NULL to omit it */
+    const char *headers; /* lines ending in \r\n, or NULL; never untrusted text */
     struct bytes body;
 };
 
 struct http_options {
     int fd;                                /* as in struct net_options */
-    struct tls_context *(*tls)(void *arg); /* likewise */
+    struct tls_context *(*tls)(void *arg); /* as in struct net_options */
     unsigned connections;
     size_t body_limit;
-    /* For large bodies and unsent responses together, of which one address gets half. Beyond it
-     * large requests get 503. At least twice body_limit. */
+    /* Byte budget for large bodies and unsent responses, at least twice body_limit. One address may
+     * use half. A large request that would exceed the budget gets status 503. */
     size_t memory;
-    /* For a request's head, its body, and sending a response. The last two get a second more for
-     * every LIMIT_HTTP_RATE bytes. 0: LIMIT_HTTP_MS. */
+    /* Timeout for each of reading the head, reading the body and sending the response; 0 means
+     * LIMIT_HTTP_MS. The last two get an extra second per LIMIT_HTTP_RATE bytes. */
     unsigned transfer_ms;
-    unsigned idle_ms;    /* between requests; 0: LIMIT_HTTP_IDLE_MS */
-    const char *headers; /* of every response; static, or NULL */
+    unsigned idle_ms;    /* timeout between requests; 0 means LIMIT_HTTP_IDLE_MS */
+    const char *headers; /* static header lines added to every response, or NULL */
     size_t user_size;
     void *arg;
     /* Optional: called before the body is read. It may refuse the request by replying before it
@@ -61,35 +61,35 @@ struct http_options {
     void (*head)(void *arg, struct http_request *r);
     void (*request)(void *arg, struct http_request *r);
     /* Optional: replies at once to a malformed, oversized or slow request in the protocol's own
-     * form. `why` needs no escaping in JSON. NULL: plain text. */
+     * format. `why` needs no escaping in JSON. The default is a plain text reply. */
     void (*refuse)(void *arg, struct http_request *r, unsigned status, const char *why);
 };
 
 enum err http_open(uv_loop_t *loop,
                    const struct http_options *o,
                    struct http_server **out) MUST_USE;
-/* For net_adopt, net_connections and net_listener_stop. */
+/* Returns the underlying listener, for net_adopt, net_connections and net_listener_stop. */
 struct net_listener *http_listener(struct http_server *s);
 /* Closes the idle connections now, and the other existing ones after their response. */
 void http_drain(struct http_server *s);
-/* Closes every connection. The loop must run once more. NULL is fine. */
+/* Closes the server and its connections. The loop must run again to free them. Accepts NULL. */
 void http_close(struct http_server *s);
 
-/* The first header of this lower-case name, trimmed, or NULL. */
+/* Returns the trimmed value of the first header with this lower-case name, or NULL. */
 const char *http_header(const struct http_request *r, const char *name);
-/* The next one after the value `previous`. */
+/* Like http_header, but continues after `previous`, a value that an earlier call returned. */
 const char *http_header_next(const struct http_request *r, const char *name, const char *previous);
-/* Decodes the query parameter at *at as "name=value" and advances. ERR_NOTFOUND: no more.
- * ERR_MALFORMED, ERR_TOO_LARGE. */
+/* Decodes the query parameter at *at as "name=value" and advances *at. Returns ERR_NOTFOUND at the
+ * end, and ERR_MALFORMED or ERR_TOO_LARGE for a bad parameter. */
 enum err http_query_next(const char **at, char *out, size_t size) MUST_USE;
-/* False: the parameter or cookie is absent, malformed or too long, or the cookie is repeated. */
+/* Copy a value to out. Return false if it is absent, malformed, too long or a repeated cookie. */
 bool http_query(const struct http_request *r, const char *name, char *out, size_t size);
 bool http_cookie(const struct http_request *r, const char *name, char *out, size_t size);
-/* For the peer's certificate. NULL: no TLS, or the connection has closed. */
+/* Returns the request's TLS connection, or NULL if it has closed or does not use TLS. */
 struct tls_conn *http_tls(const struct http_request *r);
 
-/* Sends the response, copying what it must, and frees r. Adds Date, Content-Length, Connection, and
- * Retry-After for 429 and 503. Calls nothing back. */
+/* Sends the response and frees r; unsent data is copied. Adds Date, Content-Length, Connection and,
+ * for 429 and 503, Retry-After. No callback runs during this call. */
 void http_reply(struct http_request *r, const struct http_response *response);
 
 #endif

@@ -14,7 +14,7 @@
 #include "http/stream_state.h"
 
 #define SWEEP_MS 250u
-#define ACCEPTS 8u /* per turn of the loop */
+#define ACCEPTS 8u /* maximum accepts per loop iteration */
 
 union address {
     struct sockaddr any;
@@ -57,7 +57,8 @@ const char *net_address_text(const uint8_t address[NET_ADDRESS], char out[NET_AD
     return out;
 }
 
-/* For IPv6 only the network counts, since one host can use all of it. */
+/* Records the peer's address and hashes it to an accounting bucket. Only the /64 prefix of an IPv6
+ * address is hashed, since one host can use all addresses in it. */
 static void identify(struct net_stream *s)
 {
     static const uint8_t mapped[12] = { [10] = 0xff, [11] = 0xff };
@@ -137,7 +138,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
             /* Only the first attempt is known to have a connection waiting. */
             const bool stuck = i == 0 && errno != EAGAIN && errno != ECONNABORTED;
             if (stuck && !(errno == EMFILE && evict(l))) {
-                (void)uv_poll_stop(poll); /* until the next sweep, or it would spin */
+                (void)uv_poll_stop(poll); /* avoid spinning; on_sweep restarts it */
             }
             return;
         }
@@ -155,7 +156,7 @@ static void expire(struct net_stream *s, uint64_t now_ms)
     }
 }
 
-/* A closed stream keeps its link until the loop frees it, so iterations may close streams. */
+/* Enforces deadlines. Closing while iterating is safe, since streams are freed only later. */
 static void on_sweep(uv_timer_t *timer)
 {
     struct net_listener *l = timer->data;

@@ -7,7 +7,7 @@
 
 #include "http/http.h"
 
-/* Bytes in large bodies and unsent responses. */
+/* Memory used by large bodies and unsent responses, in total and per address bucket. */
 struct http_budget {
     size_t limit, used, of_share[NET_SHARES];
 };
@@ -15,9 +15,9 @@ struct http_budget {
 enum http_stage { HTTP_IN_METHOD, HTTP_IN_HEAD, HTTP_IN_BODY, HTTP_COMPLETE };
 
 struct http_message {
-    struct http_request r; /* first, so that a request leads to its message */
+    struct http_request r; /* first, so that a request can be cast to its message */
     struct http_server *server;
-    struct net_stream *stream; /* NULL: it has closed */
+    struct net_stream *stream; /* NULL once the connection has closed */
     struct http_budget *budget;
     unsigned share;
     bool handed_over; /* the handler owes a reply */
@@ -26,21 +26,21 @@ struct http_message {
     llhttp_t parser;
     enum http_stage stage;
     char method[24];
-    struct buf head; /* the target, then each name and value, each with a NUL */
-    size_t fields;   /* offset of the first name */
+    struct buf head; /* NUL-terminated strings: the target, then header names and values */
+    size_t fields;   /* offset of the first header name in head */
     size_t parsed, capacity, charged;
     bool has_body, keeps_alive, expects;
-    unsigned status; /* of the refusal; 0: none */
+    unsigned status; /* HTTP status if the request is rejected, else 0 */
     const char *why;
     max_align_t user[];
 };
 
-/* Returns the number of bytes used. Stops after the head, at the end, and when it sets status. */
+/* Parses up to the end of the head or body, or to an error (m->status). Returns the bytes used. */
 size_t http_parse(struct http_message *m, struct bytes data);
-/* After the head: checks the announced body against the limits. May set status. */
+/* Checks Content-Length against the limits and allocates the body. Sets m->status on failure. */
 void http_admit_body(struct http_message *m);
 void http_message_drop(struct http_message *m);
-/* Validates a complete head and fills in the request. May set status. */
+/* Validates a complete head and fills in the request. Sets m->status on failure. */
 void http_check_head(struct http_message *m);
 void http_reject(struct http_message *m, unsigned status, const char *why);
 

@@ -8,7 +8,7 @@
 #include "http/message.h"
 
 #define HEAD_USUAL 512u
-#define FRAMING 6u /* bytes on the wire per byte of body, in chunks of one byte */
+#define FRAMING 6u /* worst-case wire bytes per body byte, with one-byte chunks */
 #define TOO_LARGE "the body exceeds the request size limit"
 #define NO_MEMORY "too many large requests are in progress: retry shortly"
 
@@ -228,7 +228,7 @@ size_t http_parse(struct http_message *m, struct bytes data)
     } else if (e != HPE_OK) {
         http_reject(m, 400, cause(e));
     }
-    /* Also limits what is not stored: blanks, chunk extensions and trailers. */
+    /* Count every parsed byte, to also limit discarded blanks, chunk extensions and trailers. */
     m->parsed += used;
     if (m->parsed > LIMIT_HTTP_HEAD + FRAMING * m->r.body_size) {
         reject_head(m);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes each connection through its requests, and writes the responses. */
+/* Drives the request cycle of each HTTP connection, and writes the responses. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -13,18 +13,18 @@
 struct http_server {
     struct http_options o;
     struct net_listener *listener;
-    unsigned holders; /* the listener and each message */
+    unsigned holders; /* one for the listener and one per message */
     struct http_budget budget;
     time_t date_s;
     char date[48];
-    char head[LIMIT_HTTP_HEAD]; /* of the response being written */
-    size_t head_size;           /* beyond the array: it did not fit */
+    char head[LIMIT_HTTP_HEAD]; /* status line and headers of the current response */
+    size_t head_size;           /* exceeds sizeof head if the headers did not fit */
 };
 
 struct connection {
-    struct http_message *message; /* NULL: between requests */
-    size_t charged;               /* for the unsent response */
-    bool used, last;              /* has had a request; ends after the next response */
+    struct http_message *message; /* NULL between requests */
+    size_t charged;               /* unsent response bytes charged to the budget */
+    bool used, last;              /* has received a request; closes after the next response */
 };
 
 static void release(void *arg)
@@ -147,8 +147,8 @@ static void send_response(const struct http_message *m, const struct http_respon
     bytes_wipe(s->head, s->head_size); /* may hold a cookie */
 }
 
-/* A response cannot be refused any more, so it may overdraw the budget, which keeps further large
- * requests out. At twice the budget, a peer that does not read loses its connection. */
+/* Charges unsent output to the budget. It is too late to refuse, so the budget may be exceeded,
+ * which blocks new large requests. Beyond twice the budget, the connection is closed. */
 static void charge_unsent(struct net_stream *stream, size_t size)
 {
     struct http_budget *b = &((struct http_server *)net_arg(stream))->budget;
@@ -227,7 +227,7 @@ static struct http_message *new_message(struct net_stream *stream)
     return m;
 }
 
-/* The body may neither stall nor trickle. */
+/* Sets the body's deadline, which limits each pause and enforces a minimum average rate. */
 static void await_body(struct http_message *m)
 {
     const uint64_t now_ms = clock_mono_ms(clock_system()), most = m->server->o.transfer_ms;
@@ -364,7 +364,7 @@ struct net_listener *http_listener(struct http_server *s)
     return s->listener;
 }
 
-/* Clients retry when a reused connection closes, but not when a new one does. */
+/* Leaves a new connection open for one request, since clients retry only if a reused one closes. */
 static void drain(struct net_stream *stream)
 {
     struct connection *c = net_state(stream);

@@ -10,7 +10,7 @@
 #include "http/limits.h"
 #include "http/stream_state.h"
 
-#define READS 8u /* per turn of the loop */
+#define READS 8u /* maximum reads per loop iteration */
 
 void *net_state(struct net_stream *s)
 {
@@ -165,7 +165,7 @@ static enum err decrypt(struct net_stream *s, size_t size)
     return ERR_OK;
 }
 
-/* True: more input may be waiting. */
+/* Reads once from the socket and processes the data. Returns true if it should be called again. */
 static bool receive(struct net_stream *s)
 {
     const ssize_t n = recv(s->fd, s->listener->input, NET_RECORD, MSG_DONTWAIT);
@@ -216,8 +216,8 @@ static void on_socket(uv_poll_t *poll, int status, int events)
     net_watch(s);
 }
 
-/* Held input waits for a writable socket, which gives the other connections their turn first. A
- * paused stream stays watched until input arrives, which saves system calls for every request. */
+/* Buffered input is delivered on the next writable event, so that other connections run first. A
+ * paused stream is polled until input arrives, which saves system calls for every request. */
 void net_watch(struct net_stream *s)
 {
     const bool writes = net_unsent(s) > 0 || (takes_input(s) && (s->held.size > 0 || s->ended));

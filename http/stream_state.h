@@ -7,20 +7,20 @@
 
 #include "http/stream.h"
 
-#define NET_RECORD 16384u /* plaintext of one TLS record */
+#define NET_RECORD 16384u /* maximum plaintext bytes in one TLS record */
 
 struct net_stream {
     LIST_ENTRY(net_stream) link;
-    uint64_t deadline_ms, turn; /* turn: orders the streams by their last progress */
+    uint64_t deadline_ms, turn; /* turn orders streams by last progress, for eviction */
     unsigned share;
     bool paused, finishing, closing;
     bool stalled; /* input arrived while paused, so the socket is not watched */
-    bool shaken;  /* the handshake is complete */
+    bool shaken;
     bool ended;   /* the peer sent close_notify */
     struct net_listener *listener;
     struct tls_conn *tls;
-    struct buf held, out; /* plaintext not yet used; bytes for the socket */
-    size_t sent;          /* of out */
+    struct buf held, out; /* unconsumed plaintext input; output queued for the socket */
+    size_t sent;          /* bytes of `out` already sent */
     int fd, events;
     uint8_t address[NET_ADDRESS];
     uv_poll_t poll;
@@ -38,9 +38,9 @@ struct net_listener {
     uint8_t input[NET_RECORD], output[NET_RECORD];
 };
 
-/* Watches the socket for what the stream's state requires. */
+/* Updates the events for which the socket is polled, according to the stream's state. */
 void net_watch(struct net_stream *s);
-/* One of the listener's handles or streams has closed. The last one frees it. */
+/* Drops the reference of a closed handle or stream, and frees the listener after the last one. */
 void net_release(struct net_listener *l);
 
 #endif

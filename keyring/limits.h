@@ -19,16 +19,16 @@
 
 /* Quorum approval (docs/operations/approvals.md) */
 #define LIMIT_APPROVALS 256u       /* open requests in a cluster */
-#define LIMIT_APPROVALS_OF_ONE 32u /* of those, per client, and reserved for administrators */
+#define LIMIT_APPROVALS_OF_ONE 32u /* open requests per client, or of all administrators */
 
 /* The audit log (docs/operations/audit.md) */
-#define LIMIT_AUDIT_KEPT_CORE 8u /* of these, for one core */
+#define LIMIT_AUDIT_KEPT_CORE 8u /* archived audit log heads per core */
 
 /* SMK rollover (docs/internals/rollover.md) */
 #define LIMIT_ROLLOVER_CENSUS 4096u /* objects counted per command; part of the log format */
 
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_DESTROYED 1000000u        /* tombstones that stop a restore of destroyed objects */
-#define LIMIT_DESTROYED_INDEXED 100000u /* indexed by one command; part of the log format */
+#define LIMIT_DESTROYED_INDEXED 100000u /* per indexing command; part of the log format */
 
 #endif

@@ -41,7 +41,7 @@ bool account_name_valid(const char *name)
 
 /* -- SSH keys -------------------------------------------------------------------------- */
 
-#define RSA_LEAST 256u /* bytes of the modulus */
+#define RSA_LEAST 256u /* a 2048-bit modulus */
 
 static const char *const types[] = {
     "ssh-ed25519",
@@ -63,7 +63,7 @@ static bool is_type(const char *word, size_t size)
     return false;
 }
 
-/* Checks that the blob names its own type and consists entirely of at least two strings. */
+/* Whether the blob is its type name followed by nonempty strings. Also rejects short RSA keys. */
 static bool is_blob(struct bytes blob, struct bytes type)
 {
     struct byte_reader r = reader_of(blob);

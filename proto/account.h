@@ -39,17 +39,17 @@ enum account_proof {
     ACCOUNT_TOKEN = 3,       /* id: SHA-256 of the token's text */
     ACCOUNT_OIDC = 4         /* id: SHA-256 of "oidc:ISSUER#SUBJECT" */
 };
-#define ACCOUNT_OIDC_SINCE 6u /* cluster version */
+#define ACCOUNT_OIDC_SINCE 6u /* first cluster version with OIDC credentials */
 #define ACCOUNT_OIDC_PREFIX "oidc:"
 #define ACCOUNT_KEY_ID 32u
 
 /* A line of a .pub or authorized_keys file. */
 struct account_ssh_key {
-    char text[LIMIT_ACCOUNT_KEY + 1]; /* type and base64 */
+    char text[LIMIT_ACCOUNT_KEY + 1]; /* the key type and the key in base64 */
     char note[LIMIT_NAME + 1];        /* the trailing comment, truncated */
     uint8_t id[ACCOUNT_KEY_ID];
 };
-/* On ERR_DATA_INVALID, *why is the end of a sentence that describes the problem. */
+/* Parses a public key line. On ERR_DATA_INVALID, *why is a phrase such as "is not an SSH key". */
 enum err account_ssh_key_parse(const char *line,
                                struct account_ssh_key *out,
                                const char **why) MUST_USE;

@@ -84,7 +84,7 @@ bool answer_find(const char *words, char between, struct answer_command *out)
     return false;
 }
 
-/* -- names ------------------------------------------------------------------------------- */
+/* -- argument and field names -- */
 
 static bool is(const char *text, const char *word, size_t size)
 {
@@ -157,7 +157,7 @@ bool answer_takes(const struct answer_command *v, const char *name, struct answe
 }
 
 static const struct {
-    const char *command, *key; /* the field by which its rows are in order */
+    const char *command, *key; /* key is the field by which the rows are sorted */
 } paged[] = {
     { "objects", "handle" },         { "keyring list", "keyring" },    { "client list", "client" },
     { "keyring clients", "client" }, { "client keyrings", "keyring" },

@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 
-/* Types of the FIELD rows. */
+/* The types of the FIELD rows in admin_field.def. */
 enum answer_type {
     ANSWER_TEXT,
     ANSWER_NUMBER,
@@ -30,13 +30,13 @@ struct answer_name {
     char name[LIMIT_NAME];
     enum answer_type type;
     const char *text;     /* description; "" if the command's help covers it */
-    bool needed, repeats; /* repeats: any number of times, as in "[client ..]" */
+    bool needed, repeats; /* repeats is set for a list such as "[client ..]" */
 };
 
-/* The column `does` of admin.def. */
+/* A command's effect, from the column `does` of admin.def. */
 enum answer_effect { ANSWER_READS, ANSWER_ACTS, ANSWER_DESTROYS };
-/* The command line sends a dry run with this before the command's name, so that a member of an
- * earlier release, which would ignore the argument dry_run and act, refuses it. */
+/* The CLI prefixes this to the command's name for a dry run. A member of an older release then
+ * refuses the command, where it would otherwise ignore the argument dry_run and execute it. */
 #define ANSWER_DRY_RUN "dry-run "
 
 struct answer_command {
@@ -56,16 +56,16 @@ bool answer_find(const char *words, char between, struct answer_command *out);
 const char *answer_public_name(const char *wire_name);
 const char *answer_wire_name(const char *public_name);
 
-/* Reads the next name of a list and advances *list. */
+/* Parses the next entry of a `takes`, `gives` or `rows` list and advances *list. */
 bool answer_next(const char **list, struct answer_name *out);
-/* The same for the column `arguments`. ERR_MALFORMED: bad syntax; ERR_NOTFOUND: no more
- * arguments. */
+/* Parses the next entry of an `arguments` list and advances *list. Returns ERR_NOTFOUND at the end,
+ * and ERR_MALFORMED for bad syntax. */
 enum err answer_argument(const char **list, struct answer_name *out) MUST_USE;
 /* Looks up a command's positional or named argument by name. */
 bool answer_takes(const struct answer_command *v, const char *name, struct answer_name *out);
-/* The field of a page's last row that is the next page's `after`. NULL: the list has no pages. */
+/* Returns the row field that serves as the cursor `after`, or NULL if the command is not paged. */
 const char *answer_page_key(const char *command);
-/* A field that may repeat is also collected in a list. Returns the list's name, or NULL. */
+/* Returns the name of the JSON array that collects a repeatable field, or NULL for other fields. */
 const char *answer_list(const char *name);
 
 /* Reads the purpose of the next password in `logins`. Returns false if there are no more. */

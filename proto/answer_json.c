@@ -13,7 +13,7 @@
 
 #include <admin.pb-c.h>
 
-/* -- bytes by their type ------------------------------------------------------------------ */
+/* -- binary fields -- */
 
 static json_t *of_hex(struct bytes b)
 {
@@ -26,7 +26,7 @@ static json_t *of_hex(struct bytes b)
     return out;
 }
 
-/* `name` selects whether the values are a core's or a keyring's policies. */
+/* Converts policy values to JSON: HSM policies if `name` is "core", otherwise a keyring's. */
 static json_t *of_values(const char *name, struct bytes b)
 {
     struct policy_set set;
@@ -105,7 +105,7 @@ static json_t *of_field(const char *list, const Ringkeep__AdminField *f)
     return f->text == NULL ? json_null() : json_string(f->text);
 }
 
-/* Takes ownership of value. Invalid UTF-8 becomes "?". */
+/* Sets a field and takes ownership of value. NULL, which invalid UTF-8 causes, becomes "?". */
 static void put(json_t *object, const char *name, json_t *value)
 {
     if (json_object_set_new(object, name, value) != 0) {

@@ -8,13 +8,12 @@
 #include "base/limits.h"
 
 #define COMMAND_WITH_KEY_GUARDS                                                                    \
-    7u /* the command version that brought named and inherited rules                               \
-        */
+    7u /* first version with named and inherited rules */
 
-/* The SSH signature namespaces of the two votes. */
+/* The SSH signature namespaces for approving and for rejecting a request. */
 #define APPROVAL_APPROVE "ringkeep-approve"
 #define APPROVAL_REJECT "ringkeep-reject"
-/* What makes a request unique: u64 nonce, u64 time of creation. */
+/* Size of the stamp that makes a request unique: a u64 nonce and the u64 creation time. */
 #define APPROVAL_STAMP 16u
 static inline uint64_t approval_created_s(const uint8_t stamp[APPROVAL_STAMP])
 {
@@ -24,7 +23,7 @@ static inline uint64_t approval_created_s(const uint8_t stamp[APPROVAL_STAMP])
 #define APPROVAL_ID_TEXT (2u * ID_SIZE + 1u)
 char *approval_id(struct bytes text, char out[APPROVAL_ID_TEXT]);
 
-/* In keymgr_keys.annex, where no section has this bit: extraction or cloning is guarded. */
+/* Set in a spare bit of keymgr_keys.annex if an approval rule guards extraction or cloning. */
 #define APPROVAL_GUARDS_TRANSFERS 1u
 
 enum approval_operation {
@@ -43,11 +42,11 @@ const char *approval_operation_name(unsigned number); /* "" if unknown */
 
 /* The other ids by which rules can cover a key; zero if absent. */
 struct approval_aliases {
-    uint8_t inherited[ID_SIZE];              /* CKA_RINGKEEP_GUARD */
-    uint8_t name[ID_SIZE], version[ID_SIZE]; /* hashes of NAME and NAME@N, from its label */
+    uint8_t inherited[ID_SIZE];              /* the key's CKA_RINGKEEP_GUARD */
+    uint8_t name[ID_SIZE], version[ID_SIZE]; /* hashes of NAME and NAME@N from the label */
 };
 
-/* What a rule guards, or what a request touches. In a rule, a zero id means all. */
+/* The operation, keyring and object of a rule or request. A zero id in a rule is a wildcard. */
 struct approval_target {
     uint8_t operation;
     uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
@@ -67,30 +66,30 @@ bool approver_name_valid(const char *name);
 
 struct approval_rule {
     struct approval_target target;
-    uint8_t need, count;       /* both 0 only in a request to remove the rule */
-    uint32_t life_s;           /* of a request */
-    uint64_t version;          /* of the cluster record that brought it */
-    uint8_t recovery[ID_SIZE]; /* start of the recovery key's public key at that time, or zero */
+    uint8_t need, count;       /* M of N approvers; both are 0 to remove the rule */
+    uint32_t life_s;           /* lifetime of an approval request */
+    uint64_t version;          /* version of the cluster record that added the rule */
+    uint8_t recovery[ID_SIZE]; /* prefix of the recovery public key at creation, or zero */
     struct approver approver[LIMIT_APPROVERS];
     char key_name[LIMIT_APPROVAL_KEY_NAME + 1]; /* NAME or NAME@N; empty in other rules */
 };
 size_t approval_rule_encode(const struct approval_rule *r, uint8_t out[LIMIT_APPROVAL_RULE]);
-/* Decodes the rule at the start of *list, and advances *list. ERR_MALFORMED. */
+/* Decodes the rule at the start of *list and advances *list, or returns ERR_MALFORMED. */
 enum err approval_rule_next(struct bytes *list, struct approval_rule *out) MUST_USE;
-/* The most specific rule that covers the target. Between an object id and a name, the earlier rule
- * wins, because the later one was set without its quorum. ERR_NOTFOUND, ERR_MALFORMED. */
+/* Finds the most specific rule for the target, or returns ERR_NOTFOUND or ERR_MALFORMED. If rules
+ * match by object id and by name, the older wins: its quorum never approved the newer one. */
 enum err approval_rule_find(struct bytes list,
                             const struct approval_target *target,
                             struct approval_rule *out) MUST_USE;
-/* The index of the approver with this key, or r->count. */
+/* Returns the index of the approver with this key, or r->count if there is none. */
 unsigned approval_rule_approver(const struct approval_rule *r, const uint8_t key[DIGEST_SIZE]);
 
 /* -- grants: one approval for the requests of one command -- */
 
-/* The comments give each action's argument. */
+/* The actions that a grant can cover. The comments describe each action's argument. */
 enum approval_action {
     APPROVAL_TO_DESTROY,
-    APPROVAL_TO_CLONE,        /* an offer of the destination, or CONTAINER_ARCHIVE */
+    APPROVAL_TO_CLONE,        /* the destination's offer, or CONTAINER_ARCHIVE */
     APPROVAL_TO_BIND,         /* the module's name */
     APPROVAL_TO_ENCRYPT_FILE, /* the file's SHA-256, or nothing for a stream */
     APPROVAL_ACTIONS
@@ -100,16 +99,16 @@ static inline uint8_t approval_operation_of(unsigned action)
     return action == APPROVAL_TO_CLONE ? APPROVAL_CLONE : APPROVAL_KEY;
 }
 enum approval_step {
-    APPROVAL_STEP_LIST,   /* the first object ids, ascending; a zero id is the masking key */
-    APPROVAL_STEP_APPEND, /* further ones */
-    APPROVAL_STEP_CHECK,  /* as START, but only tells whether the command is approved */
+    APPROVAL_STEP_LIST,   /* sends the first object ids, ascending; zero is the masking key */
+    APPROVAL_STEP_APPEND, /* sends further object ids */
+    APPROVAL_STEP_CHECK,  /* reports whether START would be approved */
     APPROVAL_STEP_START,  /* spends the approval */
     APPROVAL_STEP_END
 };
 struct approval_grant_head {
     uint8_t step, action;
-    uint8_t number[8]; /* the client's, for this command */
-    uint8_t rule[8];   /* its version; a command needs one grant for each rule */
+    uint8_t number[8]; /* chosen by the client to identify its command */
+    uint8_t rule[8];   /* the rule's version; a command needs one grant for each rule */
 };
 
 #endif

@@ -13,7 +13,7 @@ static const uint8_t pins_head[8] = { 'R', 'K', 'L', 'S', 1, 0, 0, 0 };
 size_t client_pins_encode(const struct envelope_pinned *p, uint8_t out[CLIENT_PINS_MAX])
 {
     memcpy(out, pins_head, sizeof(pins_head));
-    out[AT_SUITE - 1] = out[AT_SUITE] = p->suite; /* twice, so that damage cannot lower it */
+    out[AT_SUITE - 1] = out[AT_SUITE] = p->suite; /* twice, so corruption cannot downgrade it */
     memcpy(out + 8, p->lk_pub, sizeof(p->lk_pub));
     put_u64(out + 40, p->lk_version);
     return CLIENT_PINS_HEAD + envelope_identities_encode(&p->identities, out + CLIENT_PINS_HEAD);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The files of a client directory, which the command line and the web console write. login.state:
- *
- *   "RKLS" u8 format=1, 1 zero, u8 suite level twice, LKpub 32, lk_version u64, I (16 + 48 n) */
+/* The files of a client directory, which the CLI and the web console write. login.state holds:
+ *   "RKLS", u8 format 1, u8 zero, u8 suite level (twice), login public key 32,
+ *   u64 login key version, identity list (16 + 48 n bytes) */
 #ifndef RINGKEEP_PROTO_CLIENT_FILES_H
 #define RINGKEEP_PROTO_CLIENT_FILES_H
 
@@ -12,15 +12,15 @@
 
 size_t client_pins_encode(const struct envelope_pinned *p, uint8_t out[CLIENT_PINS_MAX]);
 enum err client_pins_decode(struct bytes in, struct envelope_pinned *out) MUST_USE;
-/* From L and I as the registration gives them: what the CLI writes at first. */
+/* Builds a new client's pins from the login key statement (l) and the identity list (i). */
 enum err client_pins_first(struct bytes l, struct bytes i, struct envelope_pinned *out) MUST_USE;
 
-/* ringkeep.conf up to its `member` lines. */
+/* Formats the part of ringkeep.conf that precedes the `member` lines. */
 #define CLIENT_CONFIG_HEAD 512u
 void client_config_head(const uint8_t cluster_id[ID_SIZE], bool stc, char out[CLIENT_CONFIG_HEAD]);
 
-/* The web console runs the command line with this environment variable, which says what standard
- * input is: a connection to the admin listener, or a login's secret followed by its ticket. */
+/* The web console sets this environment variable to tell the CLI what its standard input is: a
+ * connection to the admin listener, or a login's secret followed by its ticket. */
 #define CLIENT_STDIN "RINGKEEP_STDIN"
 #define CLIENT_STDIN_ADMIN "admin"
 #define CLIENT_STDIN_TICKET "ticket"

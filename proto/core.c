@@ -54,7 +54,7 @@ static const struct core_command_row rows[ROW_COUNT] = {
 #undef IN
 #undef NONE
 
-/* Code that serves several operations names the sections by one of them. */
+/* These operations share code that indexes sections by name, so their layouts must agree. */
 #define SAME(a, b, name) _Static_assert(CORE_IN(a, name) == CORE_IN(b, name), #a ", " #b ": " #name)
 #define SAME_USE(a, b)                                                                             \
     SAME(a, b, blob);                                                                              \
@@ -196,7 +196,7 @@ void core_reply_encode(const struct core_reply *r, uint8_t *out)
     put_sections(r->section, r->sealed, out + CORE_REPLY_HEAD);
 }
 
-/* Points the sections into the body. Returns false unless they fit; *rest follows them. */
+/* Splits body into its sections and the bytes after them (*rest). Returns false on overrun. */
 static bool get_sections(struct bytes body,
                          const uint8_t *sizes,
                          struct bytes *section,
@@ -265,7 +265,7 @@ enum err core_reply_decode(struct bytes b, struct core_reply *out)
     return ERR_OK;
 }
 
-/* Offsets of the fixed status layout; zero from STATUS_END on. */
+/* Field offsets in an encoded struct core_status. The bytes from STATUS_END on must be zero. */
 enum {
     STATUS_CORE_ID = 8,
     STATUS_CLUSTER_ID = 24,
@@ -347,7 +347,7 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     return ERR_OK;
 }
 
-/* Offsets of struct keymgr_keys; zero from KEYS_END on. */
+/* Field offsets in an encoded struct keymgr_keys. The bytes from KEYS_END on must be zero. */
 enum {
     KEYS_KEYRING = 0,
     KEYS_SMK = 16,

@@ -22,22 +22,22 @@
 #include "proto/role.h"
 
 #define CORE_SECTIONS 8u
-#define CORE_DESTROY_REPLACES 1u /* number of a DESTROY_CHECK whose object gets a successor */
+#define CORE_DESTROY_REPLACES 1u /* DESTROY_CHECK's number if the object is being replaced */
 #define CORE_REQUEST_HEAD 144u
 #define CORE_REPLY_HEAD 64u
 #define CORE_FRAME_HEAD 12u
-#define CORE_FRAME_INTERNAL 1u /* flag: the worker's own request, or one from a channel */
+#define CORE_FRAME_INTERNAL 1u /* the request comes from the worker itself or through STC */
 
 enum core_command {
 #define COMMAND(number, name, ...) CORE_##name = (number),
 #include "proto/table/core.def"
 #undef COMMAND
 };
-#define CORE_COMMAND_NUMBERS 384u /* above every operation number */
+#define CORE_COMMAND_NUMBERS 384u /* greater than every operation number */
 
-/* The index of a named section in an operation's request or reply: CORE_IN(SIGN, authorization).
- * These structures exist only for their offsets. For tables, the name no_section gives
- * CORE_SECTIONS. */
+/* The index of a named section in a request or reply, as in CORE_IN(SIGN, authorization). The
+ * structs below exist only to provide these offsets. The name no_section yields CORE_SECTIONS,
+ * which tables use to mean "none". */
 #define CORE_IN(command, name) offsetof(struct core_in_##command, name)
 #define CORE_OUT(command, name) offsetof(struct core_out_##command, name)
 /* The reply section of any operation that has just one. */
@@ -64,7 +64,6 @@ enum core_command {
 #undef OUT
 #undef NONE
 
-/* States of a core. */
 enum core_state {
     CORE_UNINITIALISED = 0,
     CORE_INITIALISED = 1,
@@ -84,7 +83,7 @@ enum core_state {
  *   bits 24..31  maximum staleness (policy 53)
  *   bits 32..39  grace period (policy 62), plus 1 */
 #define CORE_DESTROYS 1u
-#define CORE_DELAYS 2u      /* a full counter delays instead of locking */
+#define CORE_DELAYS 2u      /* too many failed logins delay a role instead of locking it */
 #define CORE_COUNTS_USES 4u /* count key uses (policy 63) */
 static inline uint32_t core_max_fail(uint64_t number)
 {
@@ -94,7 +93,7 @@ static inline uint32_t core_strict(uint64_t number)
 {
     return (uint32_t)(number >> 16 & 0xff);
 }
-/* 0: not specified. */
+/* Returns the maximum staleness in hours (policy 53), or 0 if the reply does not specify it. */
 static inline uint32_t core_max_stale(uint64_t number)
 {
     return (uint32_t)(number >> 24 & 0xff);
@@ -105,9 +104,9 @@ static inline uint32_t core_grace_days(uint64_t number)
     return said == 0 ? LIMIT_GRACE_DAYS : said - 1;
 }
 /* -- values of `number` in requests and replies -- */
-/* KEYRING_CREATE's number, which is fixed for the keyring's life. A record has DUAL_RESET if it has
- * dual identity and its KRSO may hold a wrapped KK, because HSM policy 15 (the SO can reset
- * passwords) was on. */
+/* A keyring's identity mode, passed as KEYRING_CREATE's number and fixed from then on. With SINGLE,
+ * the KRSO and KRCO share a password. DUAL_RESET also lets the KRSO's password wrap the keyring
+ * key, because HSM policy 15 (the SO can reset passwords) was on. */
 enum keymgr_identity {
     KEYMGR_IDENTITY_SINGLE = 0,
     KEYMGR_IDENTITY_DUAL = 1,
@@ -136,26 +135,26 @@ enum keymgr_zeroize { KEYMGR_ZEROIZE = 0, KEYMGR_FACTORY_RESET = 1 };
  * CORE_KEY_RENEW: the keyring got a new key, which ends all logins to it. */
 #define CORE_ACTIVE 1u
 #define CORE_KEY_RENEW 2u
-/* A flag beside the role CO in LOGIN_CORE's number, used after a recovery
- * (docs/internals/replication.md 9). Before the core replies or serves, it writes a new TK to disk,
- * which voids all existing handles and tickets. */
+/* A flag for the CO's LOGIN_CORE after a recovery (docs/internals/replication.md 9). Before the
+ * core replies or serves, it writes a new ticket key to disk, which voids all existing handles and
+ * tickets. */
 #define KEYMGR_RENEW 0x200u
 
-/* RESTORE_OPEN's number: only the key for the rows is needed. */
+/* RESTORE_OPEN's number to get only the key that decrypts the backup's rows. */
 #define KEYMGR_ROWS_ONLY 1u
 
-/* DIGEST's number. */
+/* DIGEST's number, which selects whether to continue the hash or finish it. */
 enum worker_digest { WORKER_DIGEST_ON = 0, WORKER_DIGEST_END = 1 };
 /* SYS_KEY's number: what the cluster's CA key will be used for. ISSUE takes the first two. A client
  * certificate requires a PO, so a daemon cannot create a client by itself. */
 enum keymgr_sys { KEYMGR_SYS_CLIENT = 0, KEYMGR_SYS_SERVER = 1, KEYMGR_SYS_CA = 2 };
-/* GRANT's number: what an authorization is for. */
+/* GRANT's number: how the caller was authorized to use a key, and for how long. */
 enum keymgr_grant {
-    KEYMGR_GRANT_KEY = 1,       /* the key's own data was verified; for LIMIT_GRANT_S */
-    KEYMGR_GRANT_KEY_ONCE = 2,  /* the same, for one use */
-    KEYMGR_GRANT_LOGIN_ONCE = 3 /* the login password was verified again; for one use */
+    KEYMGR_GRANT_KEY = 1,       /* by the key's authorization data, for LIMIT_GRANT_S */
+    KEYMGR_GRANT_KEY_ONCE = 2,  /* by the key's authorization data, for one use */
+    KEYMGR_GRANT_LOGIN_ONCE = 3 /* by the login password, for one use */
 };
-/* KEY_TRY's number. */
+/* KEY_TRY's number, which starts a per-key authorization attempt or reports its result. */
 enum keymgr_try { KEYMGR_TRY_BEGIN = 0, KEYMGR_TRY_RIGHT = 1, KEYMGR_TRY_WRONG = 2 };
 
 /* CLONE_M1's number: why the SMK is cloned. A daemon cannot start a push. */
@@ -164,11 +163,11 @@ enum clone_purpose { CLONE_JOIN = 1, CLONE_PEER_UNSEAL = 2, CLONE_PUSH = 3 };
  * cleartext, so that the donor's daemon can compare it with the link on which it arrived. */
 enum clone_request_at {
     CLONE_REQUEST_CLUSTER = 0,
-    CLONE_REQUEST_INVITE = 16, /* zero unless join */
+    CLONE_REQUEST_INVITE = 16, /* zero when unsealing from a peer */
     CLONE_REQUEST_JOINER = 32,
-    CLONE_REQUEST_ID = 48,    /* public keys of the joiner's core: Ed25519, */
-    CLONE_REQUEST_AK = 80,    /* X25519 */
-    CLONE_REQUEST_SPKI = 112, /* hash of its daemon's TLS key */
+    CLONE_REQUEST_ID = 48,    /* the joining core's Ed25519 public key */
+    CLONE_REQUEST_AK = 80,    /* the joining core's X25519 public key */
+    CLONE_REQUEST_SPKI = 112, /* hash of the joining daemon's TLS key */
     CLONE_REQUEST_SUITE = 144
 };
 #define CLONE_REQUEST 145u
@@ -176,9 +175,9 @@ enum clone_request_at {
 /* Who made a request, according to the daemon. The core records this, but never bases a decision on
  * it. */
 struct core_origin {
-    uint64_t operation;  /* the number by which client, daemon and core log it; 0: none */
-    uint8_t address[16]; /* IPv6, or IPv4 as ::ffff:a.b.c.d; zero: local */
-    uint8_t account[LIMIT_ACCOUNT]; /* zero-padded; empty for applications and the member */
+    uint64_t operation;  /* id in the client's, daemon's and core's logs, or 0 */
+    uint8_t address[16]; /* IPv6 or IPv4-mapped; zero for a local caller */
+    uint8_t account[LIMIT_ACCOUNT]; /* zero-padded; empty unless an administrator calls */
 };
 struct stc_exchange;
 struct core_request {
@@ -201,59 +200,58 @@ struct core_reply {
 
 /* Section 0 of a STATUS reply; fixed layout, little-endian, 256 bytes. */
 struct core_status {
-    uint32_t state, mtk_in_state; /* 1: the MTK is stored in the core's own directory */
+    uint32_t state, mtk_in_state; /* 1 if the MTK is stored in the core's own directory */
     uint8_t core_id[16], cluster_id[16], id_pub[32], ak_pub[32], smk_id[16];
     uint64_t membership_version, lk_version, handles, wall_s, scrypt_waiting;
-    uint32_t isolated;      /* 1: runs under an uid of its own */
-    uint32_t locked;        /* 1: memory is locked */
-    uint64_t policies;      /* a checksum of its policies, for comparison; never 0 */
-    uint32_t unhealthy;     /* 1: the self-test failed, nothing but STATUS is answered */
-    uint64_t clock_ahead_s; /* host clock's lead, if it causes refused logins; else 0 */
-    uint32_t tampered;      /* 1: locked by a tamper event */
-    uint64_t tamper_s;      /* time of that event, or of a cleared one until authorized; else 0 */
+    uint32_t isolated;      /* 1 if the core runs under its own uid */
+    uint32_t locked;        /* 1 if the core's memory is locked */
+    uint64_t policies;      /* checksum for comparing HSM policies; never 0 */
+    uint32_t unhealthy;     /* 1 if the self-test failed, so only STATUS is answered */
+    uint64_t clock_ahead_s; /* core's lead over the host clock if that blocks logins, or 0 */
+    uint32_t tampered;      /* 1 if a tamper event has locked the core */
+    uint64_t tamper_s;      /* time of the tamper event, kept until unsealing; or 0 */
     uint8_t suite;          /* enum suite_level */
-    uint8_t backup_suite; /* of new backups; 0 in a cluster of suite 1, or without a recovery key */
+    uint8_t backup_suite; /* suite of new backups; 0 under suite 1 or without a recovery key */
 };
 #define CORE_STATUS_SIZE 256u
 void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZE]);
 enum err core_status_decode(struct bytes b, struct core_status *out) MUST_USE;
 
-/* One role as ROLE_STATUS and KEYRING_ROLES show it, 16 bytes:
- * u8 role, u8 flags, u8 failures, u8 most, u32 zero, u64 wait_s. */
+/* A role's status in the replies to ROLE_STATUS and KEYRING_ROLES, in 16 bytes: u8 role, u8 flags,
+ * u8 failures, u8 max_failures, u32 zero, u64 wait_s. */
 enum core_role_flag {
     CORE_ROLE_EXISTS = 1,
     CORE_ROLE_MUST_CHANGE = 2,
-    CORE_ROLE_LOCKED = 4,     /* no attempt is accepted, until a newer record or ever */
-    CORE_ROLE_RESETTABLE = 8, /* the role above it can set a new password */
+    CORE_ROLE_LOCKED = 4,     /* the role is locked out, and no login attempt is accepted */
+    CORE_ROLE_RESETTABLE = 8, /* a superior role can reset the password */
     CORE_ROLE_DESTROYS = 16   /* reaching the failure limit is destructive */
 };
 struct core_role {
     uint8_t role, flags;
-    uint8_t failures, most; /* counted by this core */
-    uint64_t wait_s;        /* until this core accepts the next attempt */
+    uint8_t failures, most; /* failed logins at this core, and their limit */
+    uint64_t wait_s;        /* delay until this core accepts the next attempt */
 };
 #define CORE_ROLE_SIZE 16u
 void core_role_encode(const struct core_role *r, uint8_t out[CORE_ROLE_SIZE]);
 enum err core_role_decode(struct bytes b, struct core_role *out) MUST_USE;
 
-/* The reply to KEYS: what a worker needs for one handle. Fixed layout, 256 bytes. */
+/* The reply to KEYS: the keys and session data that a worker needs for a handle, in 256 bytes. */
 struct keymgr_keys {
     uint8_t keyring_id[16], smk_id[16], kk_id[16], family[16];
-    uint8_t bk[32], pub[32]; /* bk zero in a public session */
-    uint8_t ck[32];          /* of multi-part operations (sks/continuation.h) */
-    uint32_t role;           /* 5..8; 0 public session */
+    uint8_t bk[32], pub[32]; /* seal private and public objects; bk is zero without login */
+    uint8_t ck[32];          /* seals multi-part operation state (sks/continuation.h) */
+    uint32_t role;           /* ROLE_KRSO to ROLE_CU, or ROLE_PUBLIC */
     uint32_t has_bk;
-    uint64_t expires;        /* Unix s */
+    uint64_t expires;        /* the session's expiry in Unix seconds */
     uint64_t now_s;          /* the core's time, which only goes forward */
-    uint8_t client_spki[32]; /* whose login it is; zero: a public session */
+    uint8_t client_spki[32]; /* the client's key hash; zero in a public session */
     uint32_t audit;          /* which uses are audited (proto/audit/audit.h) */
     uint32_t annex;          /* annex_types of the newest record seen (sks/annex.h) */
-    uint64_t policies;       /* policy_bits of the newest record seen, restricted by the core's */
+    uint64_t policies;       /* the newest record's policy_bits, limited by HSM policies */
 };
 #define KEYMGR_KEYS_SIZE 256u
-/* One entry follows for each other SMK under which objects of the keyring are sealed: its id 16,
- * u64 time when it stopped being this cluster's SMK, pub 32, bk 32 (zero in a public session),
- * ck 32. */
+/* Size of the entry that KEYS returns for each older SMK that still seals objects of the keyring:
+ *   SMK id 16, u64 time of its replacement, pub 32, bk 32 (zero in a public session), ck 32 */
 #define KEYMGR_PREVIOUS_KEYS 120u
 void keymgr_keys_encode(const struct keymgr_keys *k, uint8_t out[KEYMGR_KEYS_SIZE]);
 enum err keymgr_keys_decode(struct bytes b, struct keymgr_keys *out) MUST_USE;
@@ -261,7 +259,7 @@ enum err keymgr_keys_decode(struct bytes b, struct keymgr_keys *out) MUST_USE;
 /* Total encoded size. */
 size_t core_request_size(const struct core_request *r);
 size_t core_reply_size(const struct core_reply *r);
-/* out must hold that many bytes. */
+/* Encode a message into out, which must hold core_request_size or core_reply_size bytes. */
 void core_request_encode(const struct core_request *r, uint8_t *out);
 void core_reply_encode(const struct core_reply *r, uint8_t *out);
 /* Encodes only the header, when the sections are already in place after it. */
@@ -304,7 +302,7 @@ struct core_command_row {
     uint32_t roles; /* ROLES_ANYONE, or a set of proto/role.h */
     enum core_leaves leaves;
     bool repeats;
-    uint8_t single_use; /* a section that must be empty for a repeat, or CORE_SECTIONS */
+    uint8_t single_use; /* section that must be empty to allow a retry, or CORE_SECTIONS */
     uint8_t stc;        /* a set of enum core_stc */
     uint32_t limit[CORE_SECTIONS];
 };
@@ -314,8 +312,8 @@ static inline unsigned core_command_stc(unsigned command)
     const struct core_command_row *row = core_command_find(command);
     return row != NULL ? row->stc : (unsigned)CORE_STC_SEALED;
 }
-/* For a row with roles: checks that a session of this role may call it. ERR_LOGIN_REQUIRED,
- * ERR_ROLE. */
+/* Checks that a session of this role may call the operation, which must not be ROLES_ANYONE. Fails
+ * with ERR_LOGIN_REQUIRED or ERR_ROLE. */
 static inline enum err core_command_may(const struct core_command_row *row, unsigned role)
 {
     if ((row->roles & UINT32_C(1) << role) != 0) {

@@ -10,7 +10,7 @@
 #define DELEGATION_TEXT (4u + 224u + 1u) /* "rkl_", base64, NUL */
 
 char *delegation_text(const uint8_t delegation[DELEGATION_SIZE], char out[DELEGATION_TEXT]);
-/* Returns false if the text is not a token, and thus a password. */
+/* Decodes a token. Returns false for any other text, which callers then treat as a password. */
 bool delegation_from_text(struct bytes text, uint8_t out[DELEGATION_SIZE]);
 /* Derives the value that stands in for the login's secret ts when a delegated login sets a new
  * password (docs/internals/formats.md 3). */

@@ -10,10 +10,9 @@
 #define ENCRYPTED_WRAPPED_MAX 1024u
 #define ENCRYPTED_CHECK 32u
 #define ENCRYPTED_HEADER_MAX (ENCRYPTED_FIXED + ENCRYPTED_WRAPPED_MAX + ENCRYPTED_CHECK)
-#define ENCRYPTED_CHUNK 65536u /* plaintext of every chunk but the last, which is shorter */
+#define ENCRYPTED_CHUNK 65536u /* plaintext bytes per chunk; the last chunk is shorter */
 #define ENCRYPTED_LABEL                                                                            \
-    "ringkeep/1/file" /* additional data or OAEP label of the wrapped secret                       \
-                       */
+    "ringkeep/1/file" /* AAD or OAEP label of the wrapped secret */
 
 enum encrypted_method { ENCRYPTED_AES_GCM = 1, ENCRYPTED_CHACHA, ENCRYPTED_RSA_OAEP };
 
@@ -25,8 +24,8 @@ struct encrypted_header {
     uint8_t wrapped[ENCRYPTED_WRAPPED_MAX];
     uint8_t check[ENCRYPTED_CHECK];
 };
-/* Sets *size to the header's size as far as `data` shows it, and returns ERR_DATA_LENGTH if data is
- * shorter. ERR_MALFORMED: another kind of file. ERR_UNSUPPORTED: a newer format. */
+/* Parses a header and sets *size to the bytes needed. Returns ERR_DATA_LENGTH if data is shorter
+ * than that, ERR_MALFORMED for another kind of file, and ERR_UNSUPPORTED for a newer format. */
 enum err encrypted_header_parse(struct bytes data,
                                 struct encrypted_header *out,
                                 size_t *size) MUST_USE;
@@ -34,8 +33,8 @@ size_t encrypted_header_write(const struct encrypted_header *h, uint8_t out[ENCR
 
 struct encrypted_stream {
     struct secret key;
-    uint64_t index; /* of the next chunk */
-    bool done;      /* the last chunk has passed */
+    uint64_t index; /* number of the next chunk */
+    bool done;      /* the last chunk has been processed */
 };
 void encrypted_stream_drop(struct encrypted_stream *s);
 /* Derives the chunk key. Sealing sets h->check; opening returns ERR_BAD_TAG if it differs. */
@@ -43,7 +42,7 @@ enum err encrypted_begin(struct encrypted_stream *s,
                          struct bytes secret,
                          bool seals,
                          struct encrypted_header *h) MUST_USE;
-/* Process the next chunk; a short one is the last. out is CRYPT_TAG longer or shorter than in. */
+/* Encrypt or decrypt the next chunk, adding or removing its tag. A short chunk ends the stream. */
 enum err encrypted_seal(struct encrypted_stream *s, struct bytes in, uint8_t *out) MUST_USE;
 enum err encrypted_open(struct encrypted_stream *s, struct bytes in, uint8_t *out) MUST_USE;
 

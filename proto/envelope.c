@@ -19,7 +19,7 @@
 _Static_assert(AT_TS + ENVELOPE_TS == PIN_PLAIN, "PIN envelope's plain text");
 _Static_assert(32u + PIN_PLAIN + CRYPT_TAG == ENVELOPE_PIN, "PIN envelope");
 
-static const uint8_t zero_iv[12]; /* k is used once */
+static const uint8_t zero_iv[12]; /* safe because each key encrypts one envelope */
 
 /* ---- Contexts ---- */
 
@@ -43,7 +43,7 @@ void envelope_import_context(const struct envelope_context *c,
     digest_sha256(&template_list, 1, out + 80);
 }
 
-/* label || context */
+/* Builds the envelope's additional authenticated data, label || context. */
 static struct bytes binding_aad(const struct hybrid_use *b, uint8_t out[AAD_MAX])
 {
     const size_t named = strlen(b->label);

@@ -23,20 +23,20 @@
 struct envelope_context {
     uint8_t cluster_id[ID_SIZE]; /* zero before there is a cluster */
     uint8_t challenge[ID_SIZE];
-    uint8_t kr_id[ID_SIZE];  /* core_id (HSM SO, Auditor), cluster_id (PO, CO) */
-    uint8_t role;            /* PIN envelope: the row compared or written */
+    uint8_t kr_id[ID_SIZE];  /* keyring id; core id (HSM SO, Auditor); cluster id (PO, CO) */
+    uint8_t role;            /* the role whose password a PIN envelope carries */
     uint8_t client_spki[32]; /* zero on the local admin socket */
 };
 #define ENVELOPE_PIN_CONTEXT 81u
 #define ENVELOPE_IMPORT_CONTEXT 112u
-/* cluster_id||c||kr_id||role||client_spki */
+/* Encodes cluster_id || challenge || kr_id || role || client_spki. */
 void envelope_pin_context(const struct envelope_context *c, uint8_t out[ENVELOPE_PIN_CONTEXT]);
-/* cluster_id||c||kr_id||client_spki||SHA-256(template as an A plaintext) */
+/* Encodes cluster_id || challenge || kr_id || client_spki || SHA-256(template_list). */
 void envelope_import_context(const struct envelope_context *c,
                              struct bytes template_list,
                              uint8_t out[ENVELOPE_IMPORT_CONTEXT]);
 
-/* ---- PIN envelope, 593 bytes, sealed to LK (keyring roles) or AK ---- */
+/* -- PIN envelope (593 bytes), sealed to the login key LK or to one core's key AK -- */
 #define ENVELOPE_PIN 593u
 #define ENVELOPE_TS 32u
 enum envelope_command { ENVELOPE_LOGIN = 1, ENVELOPE_CHANGE = 2, ENVELOPE_SET = 3 };
@@ -50,8 +50,8 @@ struct envelope_pin {
     uint8_t ts[ENVELOPE_TS];
 };
 void envelope_pin_wipe(struct envelope_pin *p);
-/* Sets the command and copies the PINs and ts; a NULL ts is generated. ERR_PIN_LENGTH if the
- * lengths do not suit the command. */
+/* Sets the command and copies the PINs and the ticket secret ts, which is generated if NULL.
+ * Returns ERR_PIN_LENGTH if the lengths do not suit the command. */
 enum err envelope_pin_fill(unsigned command,
                            struct bytes pin,
                            struct bytes new_pin,
@@ -62,7 +62,7 @@ enum err envelope_pin_seal_with(const uint8_t recipient_pub[32],
                                 const struct envelope_pin *pin,
                                 const uint8_t e_private[32],
                                 uint8_t out[ENVELOPE_PIN]) MUST_USE;
-/* These work in either suite. Suite 2 puts the ML-KEM ciphertext first. */
+/* The next four functions support both suites. Suite 2 prepends the ML-KEM ciphertext. */
 static inline size_t envelope_pin_size(bool hybrid)
 {
     return hybrid ? LIMIT_PIN_ENVELOPE : ENVELOPE_PIN;
@@ -79,22 +79,22 @@ enum err envelope_pin_open_as(struct bytes envelope,
                               struct hybrid_private own,
                               const uint8_t context[ENVELOPE_PIN_CONTEXT],
                               struct envelope_pin *out) MUST_USE;
-/* ENVELOPE_SET is authorized by the request's handle, so its ts must equal that of the handle's
- * ticket (whose client_spki is in the context). Otherwise ERR_REFUSED. Other commands always
- * pass. */
+/* Returns ERR_REFUSED if an ENVELOPE_SET lacks the secret ts of the ticket that authorizes it. Such
+ * an envelope holds no current password, so a daemon could otherwise forge one. Other commands
+ * always pass. */
 enum err envelope_pin_check_set(const struct envelope_pin *p,
                                 const uint8_t ticket_ts[ENVELOPE_TS]) MUST_USE;
 
 /* ---- Import envelope, sealed to LK: e_pub 32 || u32 length, material || tag ---- */
 #define ENVELOPE_IMPORT_OVERHEAD (32u + 4u + CRYPT_TAG)
 #define ENVELOPE_IMPORT_MAX (ENVELOPE_IMPORT_OVERHEAD + LIMIT_IMPORT_MATERIAL)
-/* out: material.size + ENVELOPE_IMPORT_OVERHEAD bytes. ERR_TOO_LARGE. */
+/* Writes material.size + ENVELOPE_IMPORT_OVERHEAD bytes to out, or returns ERR_TOO_LARGE. */
 enum err envelope_import_seal_with(const uint8_t recipient_pub[32],
                                    const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                                    struct bytes material,
                                    const uint8_t e_private[32],
                                    uint8_t *out) MUST_USE;
-/* The same in either suite. Suite 2 adds a lead of LIMIT_KEM_LEAD bytes. */
+/* Seals key material in either suite. Suite 2 adds a prefix of LIMIT_KEM_LEAD bytes. */
 enum err envelope_import_seal_to(struct hybrid_public to,
                                  const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                                  struct bytes material,
@@ -106,32 +106,32 @@ enum err envelope_import_key_as(const uint8_t *share,
                                 struct hybrid_private own,
                                 const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                                 uint8_t k[CRYPT_KEY]) MUST_USE;
-/* The worker's half, given the envelope without its lead. out: envelope.size -
- * ENVELOPE_IMPORT_OVERHEAD + 4 bytes (scratch for the length field); the material, *size bytes,
- * starts at out[0]. */
+/* The worker's half of opening: decrypts an envelope, given without its suite 2 prefix. out must
+ * hold envelope.size - ENVELOPE_IMPORT_OVERHEAD + 4 bytes, since the length field is decrypted
+ * there too. On success, the first *size bytes of out are the key material. */
 enum err envelope_import_open(struct bytes envelope,
                               const uint8_t k[CRYPT_KEY],
                               const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                               uint8_t *out,
                               size_t *size) MUST_USE;
 
-/* An import envelope that carries a key's own authorization data is bound to this instead of a
- * template. It is a single attribute that no template may contain. */
+/* An import envelope with per-key authorization data is bound to a purpose and an object id. They
+ * are encoded as one attribute that no real template may contain. */
 enum envelope_key { ENVELOPE_KEY_USE = 1, ENVELOPE_KEY_ASSIGN = 2 };
 #define ENVELOPE_KEY_PURPOSE (8u + 1u + ID_SIZE)
 void envelope_key_purpose(unsigned purpose,
                           const uint8_t object_id[ID_SIZE],
                           uint8_t out[ENVELOPE_KEY_PURPOSE]);
 
-/* ---- Revealed values: nonce 24 || XA(HK(ts, "reveal", request id), request id) ---- */
+/* -- Revealed values: nonce 24 || XAES ciphertext under HK(ts, "reveal", request id) -- */
 #define ENVELOPE_REVEAL_OVERHEAD (CRYPT_NONCE + CRYPT_TAG)
-/* out: value.size + ENVELOPE_REVEAL_OVERHEAD bytes. */
+/* Encrypts a value for the client. out receives value.size + ENVELOPE_REVEAL_OVERHEAD bytes. */
 enum err envelope_reveal_seal(const uint8_t ts[ENVELOPE_TS],
                               const uint8_t request_id[ID_SIZE],
                               struct bytes value,
                               uint8_t *out) MUST_USE;
-/* The key manager's half and the worker's half of sealing, so that the worker never sees ts. The
- * caller wipes k. */
+/* envelope_reveal_seal in two steps: the key manager derives k and the worker seals with it, so
+ * that the worker never sees ts. The caller wipes k. */
 enum err envelope_reveal_key(const uint8_t ts[ENVELOPE_TS],
                              const uint8_t request_id[ID_SIZE],
                              uint8_t k[CRYPT_KEY]) MUST_USE;
@@ -144,7 +144,7 @@ enum err envelope_reveal_seal_with(const uint8_t ts[ENVELOPE_TS],
                                    struct bytes value,
                                    const uint8_t nonce[CRYPT_NONCE],
                                    uint8_t *out) MUST_USE;
-/* out: sealed.size - ENVELOPE_REVEAL_OVERHEAD bytes. */
+/* Decrypts a revealed value. out receives sealed.size - ENVELOPE_REVEAL_OVERHEAD bytes. */
 enum err envelope_reveal_open(struct bytes sealed,
                               const uint8_t ts[ENVELOPE_TS],
                               const uint8_t request_id[ID_SIZE],
@@ -169,7 +169,7 @@ enum err envelope_login_key_sign(const uint8_t lk_pub[32],
                                  uint8_t out[ENVELOPE_LOGIN_KEY]) MUST_USE;
 /* Checks only the size (ERR_MALFORMED), not the signature. */
 enum err envelope_login_key_parse(struct bytes l, struct envelope_login_key *out) MUST_USE;
-/* ERR_MALFORMED, ERR_BAD_TAG. */
+/* Verifies a login key statement's signature. Fails with ERR_MALFORMED or ERR_BAD_TAG. */
 enum err envelope_login_key_verify(struct bytes l,
                                    const uint8_t cluster_id[ID_SIZE],
                                    const uint8_t id_pub[32]) MUST_USE;
@@ -188,24 +188,24 @@ struct envelope_identities {
 /* Returns the size written. */
 size_t envelope_identities_encode(const struct envelope_identities *i,
                                   uint8_t out[ENVELOPE_IDENTITIES_MAX]);
-/* ERR_MALFORMED. */
+/* Returns ERR_MALFORMED unless the size matches the count and the member ids strictly ascend. */
 enum err envelope_identities_decode(struct bytes in, struct envelope_identities *out) MUST_USE;
 /* Returns NULL if the member is not listed. */
 const struct envelope_identity *envelope_identities_find(const struct envelope_identities *i,
                                                          const uint8_t member_id[ID_SIZE]);
 
-/* Whether an id in I is the recovery key's: eight 0xfe bytes and a number, which no core generates.
- * The recovery key is not a member, and signs only once: the first I after a restore. */
+/* Whether an id in the identity list belongs to a recovery key: it starts with eight 0xfe bytes,
+ * unlike any core's. Such a key is not a member, and signs only the first list after a restore. */
 bool envelope_is_recovery(const uint8_t id[ID_SIZE]);
 
-/* ---- The client's rules ---- */
-/* What a client pins: from its registration file, then from its own state. */
+/* -- The client's rules for accepting a login key -- */
+/* The login key and member identities that a client trusts, set at registration and at logins. */
 struct envelope_pinned {
     uint8_t lk_pub[32];
     uint64_t lk_version;
     struct envelope_identities identities;
     uint8_t suite;    /* the highest enum suite_level seen */
-    bool two_signers; /* required however short the list is (proto/history.h); never saved */
+    bool two_signers; /* require two signers even for a short list (proto/history.h); not saved */
 };
 /* The login key that an envelope is sealed to. */
 struct envelope_chosen {
@@ -214,10 +214,10 @@ struct envelope_chosen {
 };
 #define ENVELOPE_LOGIN_KEY_AGE_S 172800u /* 48 h */
 #define ENVELOPE_LOGIN_KEY_AHEAD_S 300u
-/* Decides whether the client may use this L with this I. The pinned {LKpub, lk_version} is always
- * accepted. A higher lk_version is accepted only for a login or password change (`login`), within
- * its validity period, and from a pinned signer that I also lists. One signer is enough here.
- * ERR_MALFORMED, ERR_REFUSED, ERR_BAD_TAG. */
+/* Decides whether the client may use login key statement l with identity list i. The pinned key is
+ * always accepted. A newer one is accepted only for a login or password change (`login`), within
+ * its validity period, and if signed by one pinned member that i also lists. Fails with
+ * ERR_MALFORMED, ERR_REFUSED or ERR_BAD_TAG. */
 enum err envelope_accept(const struct envelope_pinned *pinned,
                          const uint8_t cluster_id[ID_SIZE],
                          struct bytes l,
@@ -225,11 +225,10 @@ enum err envelope_accept(const struct envelope_pinned *pinned,
                          bool login,
                          uint64_t now,
                          struct envelope_chosen *out) MUST_USE;
-/* The function that clients call: envelope_accept plus the rules of docs/internals/formats.md 8. A
- * new login key's lk_version may be any higher number. If three or more members are pinned,
- * another pinned signer must provide a second L with the same {LKpub, lk_version}. Pass an empty
- * `second` if there is none yet; ERR_WRONG_STATE then means that the client must request L from
- * another member. */
+/* envelope_accept plus the two-signer rule (docs/internals/formats.md 8); clients call this. If
+ * three or more members are pinned, a new login key, whose version may be any higher number, needs
+ * a matching statement from a second pinned member. Pass an empty `second` at first;
+ * ERR_WRONG_STATE then tells the client to fetch a statement from another member. */
 enum err envelope_accept_two(const struct envelope_pinned *pinned,
                              const uint8_t cluster_id[ID_SIZE],
                              struct bytes first,
@@ -239,16 +238,16 @@ enum err envelope_accept_two(const struct envelope_pinned *pinned,
                              uint64_t now,
                              struct envelope_chosen *out) MUST_USE;
 
-/* Replaces the pinned I after a restore, when all members are new. `successors` is the restored
- * cluster's first I || an Ed25519 signature by the pinned recovery key. ERR_REFUSED: it is not
- * newer, or not signed by that key. */
+/* Replaces the pinned identity list after a restore, when all members are new. `successors` is the
+ * restored cluster's first list, followed by the pinned recovery key's Ed25519 signature. Returns
+ * ERR_REFUSED if the list is not newer or the signature is invalid. */
 enum err envelope_successors_take(struct envelope_pinned *pinned,
                                   const uint8_t cluster_id[ID_SIZE],
                                   struct bytes successors) MUST_USE;
 
 /* ---- Login reply, 208 bytes: newest L, membership version, SHA-256(I), under ts ---- */
 #define ENVELOPE_LOGIN_REPLY 208u
-/* Used by a core. i is the encoded I. */
+/* Seals a core's reply to a login. l is the login key statement, and i the identity list. */
 enum err envelope_login_reply_seal(const uint8_t ts[ENVELOPE_TS],
                                    const uint8_t request_id[ID_SIZE],
                                    const uint8_t l[ENVELOPE_LOGIN_KEY],
@@ -260,9 +259,9 @@ enum err envelope_login_reply_seal_with(const uint8_t ts[ENVELOPE_TS],
                                         struct bytes i,
                                         const uint8_t nonce[CRYPT_NONCE],
                                         uint8_t out[ENVELOPE_LOGIN_REPLY]) MUST_USE;
-/* Used by the client, with the I that came with the challenge and the login key that its envelope
- * used. On ERR_OK the client pins *out from now on. On ERR_REFUSED it must drop the login and pin
- * nothing. */
+/* Opens a login reply at the client, and checks that it confirms the login key that was used and
+ * the identity list i from the challenge. On success the client pins *out. On ERR_REFUSED it must
+ * drop the login and pin nothing. */
 enum err envelope_login_reply_open(struct bytes reply,
                                    const uint8_t ts[ENVELOPE_TS],
                                    const uint8_t request_id[ID_SIZE],
@@ -278,7 +277,7 @@ struct envelope_token {
     uint8_t domain_id[ID_SIZE];
     uint8_t invite_id[ID_SIZE];
     uint8_t secret[32];
-    unsigned count; /* of addresses, 1..ENVELOPE_TOKEN_ADDRESSES */
+    unsigned count; /* number of addresses, 1..ENVELOPE_TOKEN_ADDRESSES */
     char address[ENVELOPE_TOKEN_ADDRESSES][LIMIT_ADDRESS]; /* "host:port" */
     /* The inviting core's HSM policies that differ from their initial values, as
      * policy_change_encode writes them. Tokens of release 0.2.0 do not have them. */
@@ -290,11 +289,11 @@ void envelope_token_wipe(struct envelope_token *t);
 /* ERR_TOKEN for an invalid count or address. */
 enum err envelope_token_encode(const struct envelope_token *t,
                                char out[ENVELOPE_TOKEN_TEXT]) MUST_USE;
-/* Accepts exactly what envelope_token_encode writes, with nothing around it. ERR_TOKEN. */
+/* Accepts exactly what envelope_token_encode writes. Any other text gives ERR_TOKEN. */
 enum err envelope_token_decode(const char *text, struct envelope_token *out) MUST_USE;
 
 /* ---- Words: 2 bytes become five letters, alternating consonants and vowels ---- */
-#define ENVELOPE_WORDS_MAX 32u /* bytes in */
+#define ENVELOPE_WORDS_MAX 32u /* maximum input size in bytes */
 #define ENVELOPE_WORDS_TEXT(bytes) ((bytes) / 2u * 6u)
 #define ENVELOPE_DOMAIN_SECRET 16u
 #define ENVELOPE_DOMAIN_SECRET_MIN 14u
@@ -302,7 +301,7 @@ enum err envelope_token_decode(const char *text, struct envelope_token *out) MUS
 /* size is even and in 2..ENVELOPE_WORDS_MAX. out receives ENVELOPE_WORDS_TEXT(size) bytes,
  * including the NUL. */
 void envelope_words(const uint8_t *in, size_t size, char *out);
-/* The inverse. ERR_MALFORMED unless the text is exactly size / 2 such words. */
+/* Reverses envelope_words. Returns ERR_MALFORMED unless text is exactly size / 2 valid words. */
 enum err envelope_words_parse(const char *text, uint8_t *out, size_t size) MUST_USE;
 /* Generates a domain secret of 8 words. */
 enum err envelope_domain_secret(char out[ENVELOPE_DOMAIN_TEXT]) MUST_USE;

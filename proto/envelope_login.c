@@ -29,7 +29,7 @@ static bool same_pub(const uint8_t a[32], const uint8_t b[32])
     return bytes_equal(bytes_of(a, 32), bytes_of(b, 32));
 }
 
-/* Order of two ids, byte by byte. */
+/* Compares two ids byte by byte, like memcmp. */
 static int id_order(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
 {
     for (size_t i = 0; i < ID_SIZE; i++) {
@@ -40,7 +40,7 @@ static int id_order(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
     return 0;
 }
 
-/* ---- L ---- */
+/* -- Login key statement (L) -- */
 
 static void signed_text(const uint8_t *body,
                         const uint8_t cluster_id[ID_SIZE],
@@ -93,7 +93,7 @@ enum err envelope_login_key_verify(struct bytes l,
     return ed25519_verify(id_pub, bytes_of(said, sizeof(said)), l.data + AT_SIGNATURE);
 }
 
-/* ---- I ---- */
+/* -- Identity list (I) -- */
 
 size_t envelope_identities_encode(const struct envelope_identities *i,
                                   uint8_t out[ENVELOPE_IDENTITIES_MAX])
@@ -155,7 +155,7 @@ static bool same_identities(const struct envelope_identities *a,
     return same;
 }
 
-/* label || cluster_id || I */
+/* Builds the bytes that an identity list's signature covers: label || cluster_id || list. */
 static struct bytes list_text(struct bytes i,
                               const uint8_t cluster_id[ID_SIZE],
                               uint8_t out[sizeof(I_LABEL) + ID_SIZE + ENVELOPE_IDENTITIES_MAX])
@@ -236,9 +236,9 @@ enum err envelope_successors_take(struct envelope_pinned *pinned,
     return ERR_OK;
 }
 
-/* ---- The client's rules ---- */
+/* -- The client's rules for accepting a login key -- */
 
-/* I must never have a lower membership version, and must be unchanged at the pinned version. */
+/* Refuses an identity list that is older than the pinned one, or differs at the same version. */
 static enum err check_identities(const struct envelope_identities *pinned,
                                  const struct envelope_identities *i)
 {
@@ -256,7 +256,7 @@ static bool is_pinned_key(const struct envelope_pinned *pinned, const struct env
     return l->lk_version == pinned->lk_version && same_pub(l->lk_pub, pinned->lk_pub);
 }
 
-/* now - 48 h <= time <= now + 300 s */
+/* Whether the statement is at most 48 hours old and at most 300 seconds in the future. */
 static bool times_fit(const struct envelope_login_key *l, uint64_t now)
 {
     const bool ahead = l->time > now && l->time - now > ENVELOPE_LOGIN_KEY_AHEAD_S;
@@ -264,7 +264,7 @@ static bool times_fit(const struct envelope_login_key *l, uint64_t now)
     return !ahead && !old;
 }
 
-/* A new login key: its signer is pinned, and I names it with the same ID. */
+/* Checks that a login key is newer and fresh, and that both lists hold the same signer's key. */
 static enum err check_new_key(const struct envelope_pinned *pinned,
                               const struct envelope_identities *i,
                               const struct envelope_login_key *l,
@@ -310,7 +310,7 @@ enum err envelope_accept(const struct envelope_pinned *pinned,
     return ERR_OK;
 }
 
-/* A second statement of the same key, by another pinned signer. */
+/* Checks that a different pinned member has signed a statement for the same login key. */
 static enum err check_second(const struct envelope_pinned *pinned,
                              const uint8_t cluster_id[ID_SIZE],
                              const struct envelope_login_key *first,

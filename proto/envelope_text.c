@@ -11,7 +11,7 @@
 #define TOKEN_PREFIX_SIZE 4u
 #define TOKEN_FIXED 81u /* three ids, secret, count */
 #define TOKEN_POLICIES                                                                             \
-    0x80u /* flag in the count, so that a cut token is not taken for an old one */
+    0x80u /* flag in the count byte, so that cutting off the policies is detected */
 #define TOKEN_BYTES                                                                                \
     (TOKEN_FIXED + ENVELOPE_TOKEN_ADDRESSES * LIMIT_ADDRESS + 1u + LIMIT_POLICY_CHANGES)
 #define BASE32_SIZE(bytes) (((bytes)*8u + 4u) / 5u)
@@ -50,7 +50,7 @@ static void base32_encode(const uint8_t *in, size_t size, char *out)
     *out = '\0';
 }
 
-/* Canonical only: no letter too many, the bits after the last byte zero. */
+/* Decodes base32, and rejects noncanonical input: a surplus character or nonzero padding bits. */
 static enum err base32_decode(const char *text, uint8_t *out, size_t capacity, size_t *size)
 {
     uint32_t bits = 0;
@@ -85,7 +85,7 @@ void envelope_token_wipe(struct envelope_token *t)
     bytes_wipe(t, sizeof(*t));
 }
 
-/* "host:port": printable, no space; the port after the last colon is 1..65535. */
+/* Whether text is "host:port" in printable ASCII without spaces, with a port of 1..65535. */
 static bool address_fits(const char *text, size_t size)
 {
     const char *colon = size == 0 ? NULL : memrchr(text, ':', size);

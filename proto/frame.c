@@ -121,18 +121,18 @@ enum err message_pack(struct buf *out, const void *message, size_t limit)
 
 /* -- unpacking -------------------------------------------------------------- */
 
-/* The arena holds a message's structs and a copy of its bytes. Most messages are a few byte fields.
- * One with many tiny submessages needs a small multiple of its payload, which later attempts
- * provide. */
+/* Arena sizes to try, as multiples of the payload size. The arena holds a message's structs and a
+ * copy of its bytes, so the first usually suffices. A message with many tiny submessages needs a
+ * larger one. */
 static const size_t arena_factors[] = { 1, 3, 24 };
 #define ARENA_SPARE 1536u
 #define ARENA_ALIGN 16u
 
-/* Stored at the start of its own memory. */
+/* A bump allocator. This header is stored at the start of the memory that it manages. */
 struct message_arena {
     struct secret memory;
     size_t used;
-    bool full; /* something did not fit */
+    bool full; /* an allocation has failed for lack of space */
 };
 
 static void *arena_alloc(void *data, size_t size)
@@ -150,10 +150,10 @@ static void *arena_alloc(void *data, size_t size)
 static void arena_free(void *data, void *pointer)
 {
     (void)data;
-    (void)pointer; /* all at once, in message_drop */
+    (void)pointer; /* message_drop frees the entire arena */
 }
 
-/* How many values a field holds; 0: it is not set. */
+/* Returns the number of values that a field holds, which is 0 if it is not set. */
 static size_t count_values(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
     const uint8_t *at = (const uint8_t *)message + field->offset;
@@ -180,7 +180,7 @@ static size_t count_values(const ProtobufCMessage *message, const ProtobufCField
     return set != 0 ? 1 : 0;
 }
 
-/* The message at place i of a field that holds messages. */
+/* Returns submessage i of a field of message type. */
 static const ProtobufCMessage *sub_at(const ProtobufCMessage *message,
                                       const ProtobufCFieldDescriptor *field,
                                       size_t i)
@@ -188,7 +188,7 @@ static const ProtobufCMessage *sub_at(const ProtobufCMessage *message,
     const ProtobufCMessage *sub = NULL;
     const uint8_t *at = (const uint8_t *)message + field->offset;
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        const uint8_t *list = NULL; /* of pointers */
+        const uint8_t *list = NULL; /* an array of pointers to messages */
         memcpy(&list, at, sizeof(list));
         at = list + i * sizeof(sub);
     }

@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 
-#define FRAME_HEAD 16u /* with the length */
+#define FRAME_HEAD 16u /* header size, including the length field */
 #define FRAME_REPLY 0x8000u
 #define PROTOCOL_MAJOR 1u
 /* The minor version in a hello says what the sender accepts.
@@ -35,7 +35,7 @@ enum err frame_parse(struct bytes input, size_t limit, struct frame *out, size_t
 /* Appends a frame with this payload. */
 enum err frame_append(
     struct buf *out, unsigned type, uint64_t request, struct bytes payload, size_t limit) MUST_USE;
-const char *frame_name(unsigned type); /* for logs; "unknown" */
+const char *frame_name(unsigned type); /* for logs; "unknown" if there is no such type */
 
 /* Wrappers around protobuf-c. message_append appends a framed message. Unpacking uses an arena that
  * message_drop wipes and frees, so client data never lingers on the heap. `descriptor` is, for
@@ -58,10 +58,10 @@ enum err message_hear(const void *descriptor,
                       struct bytes payload,
                       struct message_arena **arena,
                       void **out) MUST_USE;
-void message_drop(struct message_arena **arena); /* wipes; NULL is fine */
+void message_drop(struct message_arena **arena); /* wipes and frees; *arena may be NULL */
 /* Returns the highest field number that is set in the message or in a nested one. */
 unsigned message_top_field(const void *message);
 #define MESSAGE_SCOPED                                                                             \
-    __attribute__((cleanup(message_drop))) struct message_arena /* *name = NULL */
+    __attribute__((cleanup(message_drop))) struct message_arena /* initialize to NULL */
 
 #endif

@@ -6,16 +6,16 @@
 
 #include "base/crypt/digest.h"
 
-#define HEAD 5u /* u32 size of I, u8 signers */
+#define HEAD 5u /* entry header: u32 size of the identity list, u8 number of signers */
 #define SIGNER ((size_t)ID_SIZE + ENVELOPE_IDENTITIES_SIGNATURE)
-#define L_KEY 40u /* the public key and its version */
+#define L_KEY 40u /* the public key and version at the start of a login key statement */
 
 struct entry {
     struct bytes i, signers;
     struct envelope_identities list;
 };
 
-/* Leaves both arguments unchanged at the end, or at a malformed entry. */
+/* Reads the next entry. Returns false and changes nothing at the end or at a malformed entry. */
 static bool next_entry(struct bytes *rest, struct entry *out)
 {
     if (rest->size < HEAD) {

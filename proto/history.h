@@ -8,13 +8,13 @@
 #include "proto/envelope_purpose.h"
 
 #define COMMAND_WITH_HISTORY 7u
-#define HISTORY_MAX 16384u /* bytes; the oldest lists are dropped */
-#define HISTORY_SIGNERS 8u /* per list */
+#define HISTORY_MAX 16384u /* maximum bytes; the oldest lists are dropped to fit */
+#define HISTORY_SIGNERS 8u /* maximum signatures per list */
 
-/* Whether this member's signature of the list of this version would be added. */
+/* Whether the history still needs this member's signature for this version of the list. */
 bool history_lacks(struct bytes history, uint64_t version, const uint8_t member_id[ID_SIZE]);
-/* Fills the empty *out with the history and this signature of I, unless it is not lacking. Only
- * clients verify signatures. ERR_MALFORMED. ERR_REFUSED: another list has that version. */
+/* Copies the history to the empty *out, adding this signature of list i if history_lacks it. Only
+ * clients verify signatures. Returns ERR_REFUSED if another list has that version. */
 enum err history_add(struct bytes history,
                      struct bytes i,
                      const uint8_t member_id[ID_SIZE],
@@ -24,20 +24,20 @@ enum err history_add(struct bytes history,
 struct history_walk {
     const uint8_t *cluster_id;
     struct bytes history, successors;
-    bool new_key;                  /* the result is to vouch for a login key that is not pinned */
-    bool one_signer;               /* suffices for each list: a core trusts any one member */
-    struct envelope_pinned anchor; /* the client's pins; successors replace them */
-    struct envelope_pinned end;    /* the result */
+    bool new_key;                  /* the result will be used to accept a new login key */
+    bool one_signer;               /* one signature per list suffices, as it does for a core */
+    struct envelope_pinned anchor; /* the pins to start from; valid successors replace them */
+    struct envelope_pinned end;    /* output: the pins after the last accepted list */
 };
 /* Follows every list that enough members of the previous one signed. Ignores invalid entries. */
 void history_follow(struct history_walk *w);
-/* The pins against which to check this member's statements. The history can be cut short, so for a
- * new key it lets nobody sign alone who could not do so before. */
+/* Returns the pins for checking this signer's statements. An attacker could truncate the history,
+ * so a new login key needs two signers unless the anchor lets this one sign alone. */
 void history_pins_for(const struct history_walk *w,
                       const uint8_t signer[ID_SIZE],
                       struct envelope_pinned *out);
 
-/* What `client trust` compares: a hash of the CA's certificate, the key in L, and I. */
+/* Hashes the CA certificate, the login key and the identity list, for `client trust` to compare. */
 enum err history_fingerprint(struct bytes ca,
                              struct bytes l,
                              struct bytes i,

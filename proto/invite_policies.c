@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-/* NULL unless this release has the policy and lets it be set. */
+/* Returns an HSM policy's row, or NULL if the policy is unknown or cannot be set. */
 static const struct policy_row *settable(unsigned number)
 {
     const struct policy_row *row = policy_find(POLICY_OF_HSM, number);

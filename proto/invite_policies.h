@@ -7,15 +7,15 @@
 #include "proto/envelope.h"
 #include "proto/policy.h"
 
-#define INVITE_POLICIES_SINCE 5u /* older releases cannot read such a token */
+#define INVITE_POLICIES_SINCE 5u /* first cluster version whose members can read such a token */
 #define INVITE_POLICIES_TEXT (POLICY_NUMBERS * sizeof "63=4294967295")
 
 void invite_policies_put(struct envelope_token *t, const struct policy_set *core);
-/* False: the token has no policies. */
+/* Reads the inviting core's policies from a token. Returns false if the token has none. */
 bool invite_policies_get(const struct envelope_token *t, struct policy_set *out);
 
-/* Writes the values of `wanted` that differ in `have` as an argument of --policy, "15=1,33=10";
- * empty if none do. Returns whether one of them cannot be freely changed on a member, because that
+/* Formats the values of `wanted` that differ from `have` as an argument of --policy, such as
+ * "15=1,33=10", or as "" if none differ. Returns true if changing one of these policies on a member
  * may destroy its keys. */
 bool invite_policies_compare(const struct policy_set *have,
                              const struct policy_set *wanted,

@@ -12,12 +12,12 @@
 #define MODULE_PAGES_PER_MIB 16u
 #define MODULE_CHUNKS (LIMIT_MODULE_CODE / LIMIT_MODULE_CHUNK)
 
-/* What the publisher signs. These structures contain only bytes, and are their own encoding. */
+/* The manifest that the publisher signs. These structs hold only bytes and are stored as is. */
 struct module_manifest {
     uint8_t magic[8];
     uint8_t name[LIMIT_MODULE_NAME]; /* zero-padded */
     uint8_t version[4], fuel[4], memory_mib[4], size[4];
-    uint8_t hash[DIGEST_SIZE]; /* of the code */
+    uint8_t hash[DIGEST_SIZE]; /* SHA-256 of the code */
 };
 /* An unloaded module keeps its entry, so that older versions stay refused. */
 struct module_entry {
@@ -30,12 +30,12 @@ struct module_file {
     struct bytes code, signature; /* borrowed */
 };
 
-/* Letters, digits, '.', '_' and '-'. */
+/* Whether name has 1 to LIMIT_MODULE_NAME characters: letters, digits, '.', '_' or '-'. */
 bool module_is_name(struct bytes name);
 struct bytes module_name(const struct module_manifest *m);
-/* Sets all but the version and the limits. The name must be valid. */
+/* Fills in a manifest except for its version, fuel and memory limit. The name must be valid. */
 void module_manifest_init(struct module_manifest *m, struct bytes name, struct bytes code);
-/* Both return NULL, or the cause of a refusal. The caller must trust the resulting publisher. */
+/* Both return NULL if valid, else the reason. The caller decides whether to trust the publisher. */
 const char *module_manifest_verify(struct bytes manifest,
                                    struct bytes signature,
                                    struct module_entry *out);
@@ -43,13 +43,13 @@ const char *module_file_verify(struct bytes file, struct module_file *out);
 /* The publisher's fingerprint, as ssh-keygen prints it. Returns out. */
 #define MODULE_PUBLISHER 51u
 const char *module_publisher(const struct module_entry *e, char out[MODULE_PUBLISHER]);
-/* The text that the officers' command line seals to the core along with their passwords. */
+/* Hashes an entry into the hex text that the CLI seals to the core as the officers' consent. */
 #define MODULE_CONSENT ((size_t)2 * DIGEST_SIZE)
 void module_consent(const struct module_entry *e, char out[MODULE_CONSENT + 1]);
 
-/* Searches the annex section. NULL: not found. */
+/* Finds a module by name in a keyring's list of entries, or returns NULL. */
 const struct module_entry *module_find(struct bytes entries, struct bytes name);
-/* A higher version may replace an entry, and so may the same manifest. */
+/* Whether `next` has a higher version than `old` or the same manifest. This prevents downgrades. */
 bool module_may_replace(const struct module_entry *old, const struct module_entry *next);
 
 static inline uint64_t module_code_tag(const struct module_manifest *m)
@@ -62,10 +62,10 @@ static inline unsigned module_chunk_count(size_t size)
 }
 struct bytes module_chunk(struct bytes code, unsigned index);
 
-/* Whether the id is reserved: no client may create, see or destroy such an object. */
+/* Whether the id is reserved for modules. No client may create, see or destroy such an object. */
 bool module_owns_id(const uint8_t id[ID_SIZE]);
 void module_code_id(struct bytes name, uint64_t tag, unsigned chunk, uint8_t out[ID_SIZE]);
-/* key_id is empty for calls without a key. */
+/* Derives the id of a module's state object. key_id is empty for calls without a key. */
 void module_state_id(struct bytes name, struct bytes key_id, uint8_t out[ID_SIZE]);
 
 /* The reply number of MODULE_CALL, if the result depends on the state that the daemon supplied. */

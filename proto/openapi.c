@@ -54,7 +54,7 @@ static json_t *of_type(enum answer_type type)
     }
 }
 
-/* In OpenAPI 3.0, the siblings of a $ref are ignored. */
+/* Builds a field's schema. A $ref gets no description, since OpenAPI 3.0 ignores its siblings. */
 static json_t *of_name(const struct answer_name *n)
 {
     json_t *out = of_type(n->type);
@@ -64,8 +64,7 @@ static json_t *of_name(const struct answer_name *n)
     return out;
 }
 
-/* -- answers ------------------------------------------------------------------------------------
- */
+/* -- responses -- */
 
 static json_t *of_names(const char *list)
 {
@@ -95,8 +94,7 @@ static json_t *of_answer(const struct answer_command *v)
                      "#/components/responses/Failure");
 }
 
-/* -- requests ------------------------------------------------------------------------------------
- */
+/* -- requests -- */
 
 typedef void each_name(json_t *into, const struct answer_name *n);
 
@@ -149,12 +147,12 @@ static json_t *of_body(const struct answer_command *v)
                                0, "properties", "required");
     each_argument(v, schema, add_property);
     add_logins(schema, v->logins);
-    struct answer_name dry_run; /* which needs no password */
+    struct answer_name dry_run; /* a dry run needs no password, so logins is then optional */
     if (v->logins[0] != '\0' && !answer_takes(v, "dry_run", &dry_run)) {
         (void)json_array_append_new(json_object_get(schema, "required"), json_string("logins"));
     }
     if (json_array_size(json_object_get(schema, "required")) == 0) {
-        (void)json_object_del(schema, "required"); /* it may not be empty */
+        (void)json_object_del(schema, "required"); /* OpenAPI forbids an empty list */
     }
     return json_pack("{s:b, s:{s:{s:o}}}", "required", 1, "content", "application/json", "schema",
                      schema);
@@ -187,8 +185,7 @@ static json_t *of_command(const struct answer_command *v)
     return json_pack("{s:o}", v->read_only ? "get" : "post", out);
 }
 
-/* -- what the others refer to
- * ---------------------------------------------------------------------- */
+/* -- shared schemas -- */
 
 static json_t *of_object(const char *description,
                          const char *const names[],
@@ -206,7 +203,7 @@ static json_t *of_object(const char *description,
 #define OBJECT(description, names, types)                                                          \
     of_object(description, names, types, sizeof(types) / sizeof((types)[0]))
 
-/* Fixes the size of a hexadecimal property. */
+/* Restricts a hexadecimal property to between min and max bytes. */
 static json_t *with_size(json_t *object, const char *name, size_t least, size_t most)
 {
     json_t *property = json_object_get(json_object_get(object, "properties"), name);

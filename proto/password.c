@@ -45,7 +45,7 @@ static uint32_t unit(const uint8_t *at, bool big)
     return big ? (uint32_t)at[0] << 8 | at[1] : (uint32_t)at[1] << 8 | at[0];
 }
 
-/* Converts the text after the byte order mark. An unpaired surrogate is invalid. */
+/* Converts UTF-16 without its byte order mark to UTF-8. An unpaired surrogate sets w->bad. */
 static void put_utf16(struct writer *w, struct bytes in, bool big)
 {
     for (size_t i = 0; i + 1 < in.size; i += 2) {
@@ -92,8 +92,8 @@ size_t password_text(struct bytes given, uint8_t out[LIMIT_PASSWORD])
     return w.bad ? 0 : w.size;
 }
 
-/* Control characters, and invisible ones that come with pasted text: zero-width spaces and
- * direction marks. */
+/* Whether the text starts with a control character, or with an invisible one that pasted text may
+ * contain, such as a zero-width space or a direction mark. */
 static bool is_unseen(const uint8_t *at, size_t left)
 {
     static const char unseen[][4] = { "\xe2\x80\x8b", "\xe2\x80\x8e", "\xe2\x80\x8f",
@@ -124,7 +124,7 @@ enum err password_check(struct bytes text)
     return ERR_OK;
 }
 
-/* Skips duplicates. */
+/* Adds a form of the password, unless it is empty, too long or already listed. */
 static void add(struct password_forms *f, struct bytes form)
 {
     bool known = form.size == 0 || form.size > LIMIT_PASSWORD;

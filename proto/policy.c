@@ -62,7 +62,7 @@ bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT])
     if (!is_hsm && number == POLICY_FORCE_STC) {
         (void)snprintf(bound, sizeof bound, ": log in with stc = yes, from release 0.4.0 or later");
     }
-    /* A worker sees only the combined value of a keyring policy and its HSM policy. */
+    /* Name the related HSM policies too, since a worker cannot tell which one denied it. */
     for (size_t i = 0; i < PAIRS && !is_hsm; i++) {
         if ((unsigned)pairs[i].keyring == number) {
             policy_name(policy_find(POLICY_OF_HSM, pairs[i].hsm), name);
@@ -239,7 +239,7 @@ enum err policy_change_decode(struct bytes b, struct policy_changes *out)
     return ERR_OK;
 }
 
-/* -- judging -------------------------------------------------------------------------- */
+/* -- evaluating changes -- */
 
 static enum err evaluate_one(enum policy_scope scope,
                              const struct policy_change *c,
@@ -257,7 +257,7 @@ static enum err evaluate_one(enum policy_scope scope,
     return out->error;
 }
 
-/* The minimum and maximum password length must agree. The error goes to the one that was
+/* Refuses a minimum password length above the maximum, and marks whichever of the two was
  * changed. */
 static enum err evaluate_lengths(struct policy_verdicts *v, const struct policy_set *after)
 {

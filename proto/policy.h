@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
-/* NAME = number; HSM policies carry HSM_ in their names. */
+/* The policy numbers. The names of HSM policies begin with POLICY_HSM_. */
 enum policy {
 #define POLICY(scope, number, name, initial, least, most, looser, destructive, support, text)      \
     POLICY_##name = (number),
@@ -16,7 +16,7 @@ enum policy {
 #undef POLICY
 };
 enum policy_scope { POLICY_OF_HSM, POLICY_OF_KEYRING };
-/* A direction of change, and a set of them. */
+/* The directions in which a policy's value can change, as a bit mask. */
 enum policy_way { POLICY_NEVER = 0, POLICY_UP = 1, POLICY_DOWN = 2, POLICY_BOTH = 3 };
 
 /* The values of the keyring policy `strict` (52). */
@@ -28,7 +28,7 @@ struct policy_row {
     const char *name, *text;
     uint32_t initial, least, most; /* initial also applies if a record omits the policy */
     uint8_t looser, destructive;   /* enum policy_way */
-    bool acts;                     /* false: cannot be set here */
+    bool acts;                     /* false if Ringkeep lists the policy but cannot set it */
 };
 /* Writes the name that users see: lowercase, without the HSM_ prefix. */
 void policy_name(const struct policy_row *row, char out[LIMIT_NAME]);
@@ -42,7 +42,7 @@ static inline uint64_t policy_denial(enum policy_scope scope, enum policy policy
 bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT]);
 
 const struct policy_row *policy_rows(size_t *count);
-const struct policy_row *policy_find(enum policy_scope scope, unsigned number); /* NULL: none */
+const struct policy_row *policy_find(enum policy_scope scope, unsigned number); /* or NULL */
 
 /* Returns the value that a new keyring's record gets. This is `initial`, except for a policy whose
  * default has changed, where `initial` preserves the meaning of older records. */
@@ -54,8 +54,8 @@ struct policy_set {
     uint32_t value[POLICY_NUMBERS];
 };
 void policy_set_initial(enum policy_scope scope, struct policy_set *out);
-/* ERR_NOTFOUND: no such number; ERR_UNSUPPORTED: listed and not supported here;
- * ERR_REFUSED: out of range, or looser than the core's policy (hsm: NULL for scope HSM). */
+/* Checks a new value. Returns ERR_NOTFOUND or ERR_UNSUPPORTED for the policy, or ERR_REFUSED if the
+ * value is out of range or more permissive than `hsm` allows. hsm is NULL for HSM policies. */
 enum err policy_check(enum policy_scope scope,
                       unsigned number,
                       uint32_t value,
@@ -96,18 +96,18 @@ struct policy_changes {
     unsigned count;
     struct policy_change row[POLICY_NUMBERS];
 };
-/* Keeps the order. ERR_EXISTS: the number is there already; ERR_FULL. */
+/* Inserts a change in sorted order. Fails with ERR_EXISTS for a duplicate number, or ERR_FULL. */
 enum err policy_change_add(struct policy_changes *c, unsigned number, uint32_t value) MUST_USE;
 size_t policy_change_encode(const struct policy_changes *c,
                             uint8_t out[POLICY_CHANGE * POLICY_NUMBERS]);
-/* ERR_MALFORMED. */
+/* Returns ERR_MALFORMED for a wrong size, or numbers that are out of range or out of order. */
 enum err policy_change_decode(struct bytes b, struct policy_changes *out) MUST_USE;
 
 /* A core's verdict on one change. */
 struct policy_verdict {
     uint8_t number;
     bool destructive; /* the change erases the keys that it would weaken */
-    enum err error;   /* ERR_OK, or why it is not possible */
+    enum err error;   /* ERR_OK, or the reason why the change is refused */
     uint32_t from, to;
 };
 struct policy_verdicts {
@@ -129,7 +129,7 @@ size_t policy_change_encode_verdicts(const struct policy_verdicts *v,
                                      uint8_t out[POLICY_VERDICT * POLICY_NUMBERS]);
 enum err policy_change_decode_verdicts(struct bytes b, struct policy_verdicts *out) MUST_USE;
 
-/* Values of a scope by number, u32 each. */
+/* Encode and decode a policy set as one u32 for each policy number. */
 void policy_change_encode_set(const struct policy_set *set, uint8_t out[POLICY_VALUES]);
 enum err policy_change_decode_set(struct bytes b, struct policy_set *out) MUST_USE;
 

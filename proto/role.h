@@ -15,7 +15,7 @@ enum role {
     ROLE_COUNT
 };
 
-/* A set of roles. The empty set does not mean "nobody": see ROLES_ANYONE. */
+/* A set of roles, as a bit mask. The empty set is ROLES_ANYONE, and so does not mean "nobody". */
 #define ROLES(role) (UINT32_C(1) << ROLE_##role)
 /* No handle is checked: anyone who may use the listener is allowed. */
 #define ROLES_ANYONE 0u
@@ -24,19 +24,19 @@ enum role {
 #define ROLES_PO ROLES(PO)
 #define ROLES_CO ROLES(CO)
 #define ROLES_CORE (ROLES_HSM_SO | ROLES_AUDITOR | ROLES_PO | ROLES_CO)
-#define ROLES_OFFICERS (ROLES_PO | ROLES_CO) /* of the cluster */
+#define ROLES_OFFICERS (ROLES_PO | ROLES_CO) /* the cluster's officers */
 #define ROLES_WATCHERS (ROLES_HSM_SO | ROLES_AUDITOR)
 #define ROLES_KRSO ROLES(KRSO)
 #define ROLES_KRCO ROLES(KRCO)
-#define ROLES_MANAGERS (ROLES_KRSO | ROLES_KRCO) /* they create the roles below them */
+#define ROLES_MANAGERS (ROLES_KRSO | ROLES_KRCO) /* may create subordinate keyring roles */
 #define ROLES_GENERATORS (ROLES(KRCO) | ROLES(LCO))
 #define ROLES_USERS (ROLES_GENERATORS | ROLES(CU))
 #define ROLES_LOGIN (ROLES_USERS | ROLES_KRSO)
 #define ROLES_SESSION (ROLES_LOGIN | ROLES(PUBLIC))
 
-/* The effect of wrong passwords. When `most` attempts have failed, the role is locked or, with
- * `delays`, must wait: after attempt number most + n, for role_delay_s(n) seconds, which doubles up
- * to LIMIT_DELAY_LAST_S. */
+/* The effect of wrong passwords. After max_failures of them, the role is locked or, with `delays`,
+ * must wait role_delay_s(n) seconds after failure number max_failures + n. The delay doubles up to
+ * LIMIT_DELAY_LAST_S. */
 struct role_lockout {
     uint32_t most;
     bool delays;
@@ -48,7 +48,7 @@ void role_lockout_of(const struct policy_set *keyring, struct role_lockout *out)
 /* `over` is the number of failures beyond the limit. */
 uint64_t role_delay_s(uint64_t over);
 
-/* "krco"; "public" for 0; NULL for a number that is no role. Static storage. */
+/* Returns a static name such as "krco" or "public", or NULL if the number is not a role. */
 const char *role_name(unsigned role);
 /* Returns ROLE_COUNT if no role has this name. */
 unsigned role_find(const char *name);

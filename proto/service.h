@@ -23,11 +23,11 @@ enum service_fault {
     SERVICE_STARTING,
 };
 
-/* The two beginnings of a fault's text in `status`. */
+/* The prefixes of a fault's text in `status`, for a complete and for a partial outage. */
 #define SERVICE_STOPPED "serves no clients: "
 #define SERVICE_LIMITED "cannot serve every key: "
 
-/* "ok", or a sentence without its subject, the member's name. Accepts unknown numbers. */
+/* Returns "ok", or a phrase to print after the member's name. Accepts unknown numbers. */
 const char *service_fault_text(uint32_t fault);
 
 #endif

@@ -7,7 +7,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-#define RSA_4096_MAX 2432u /* bytes of such a key in an envelope, or as wrapped PKCS#8 */
+#define RSA_4096_MAX 2432u /* maximum bytes of an RSA-4096 key, in an envelope or wrapped */
 
 bool slow_import(struct bytes template_list, size_t size)
 {
@@ -19,7 +19,7 @@ bool slow_import(struct bytes template_list, size_t size)
 bool slow_unwrap(struct bytes template_list, size_t size)
 {
     uint64_t type = 0;
-    /* A missing type comes from the unwrapping key's template. */
+    /* Without a key type, assume RSA: the unwrapping key's template may supply that type. */
     return size > RSA_4096_MAX &&
            (template_get_u64(template_list, CKA_KEY_TYPE, &type) != ERR_OK || type == CKK_RSA);
 }

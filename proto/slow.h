@@ -7,7 +7,7 @@
 
 #include "proto/core.h"
 
-/* For importing or unwrapping a key that takes `size` bytes in its request. */
+/* Whether importing or unwrapping `size` bytes probably yields an RSA key above 4096 bits. */
 bool slow_import(struct bytes template_list, size_t size);
 bool slow_unwrap(struct bytes template_list, size_t size);
 bool slow_request(const struct core_request *r);

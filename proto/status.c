@@ -25,7 +25,7 @@ static const struct {
     { "backup_schedule", "on", "the backup schedule does not work", false, true },
 };
 
-/* The field `state` of the member that replied, unless it is "authorized". */
+/* The problem for each `state` of the member that replied, other than "authorized". */
 static const struct {
     const char *state, *problem;
     bool not_set_up;
@@ -40,8 +40,8 @@ static const struct {
     { "sealed", "this member is sealed", false },
 };
 
-/* Fields of a member's row, likewise. `value`, if not NULL, is the start of one bad value. Only the
- * first match counts, because nothing else is known of a member that does not answer. */
+/* Problems in a member's row. A field matches if it is not `ok` and starts with `value`, if given.
+ * Only the first match counts, since an unreachable member's other fields are unknown. */
 static const struct {
     const char *field, *ok, *value, *problem;
 } each[] = {
@@ -96,7 +96,7 @@ static bool is_bad(const char *value, const char *ok)
 
 /* -- problems ------------------------------------------------------------------------------ */
 
-/* NULL if the member is unsealed. */
+/* Describes the problem with the replying member's state, or returns NULL if it is unsealed. */
 static const char *state_problem(const Ringkeep__AdminReply *reply, bool *not_set_up)
 {
     const char *state = status_text(reply, "state");
@@ -196,7 +196,7 @@ bool status_serves(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *
 struct quorum {
     unsigned serving, voters;
     unsigned working;               /* voters that can acknowledge a write */
-    unsigned audit_full, accepting; /* unsealed members that refuse changes, and the others */
+    unsigned audit_full, accepting; /* unsealed members that refuse or accept changes */
     bool diverged;
 };
 
@@ -222,7 +222,7 @@ static struct quorum count_members(const Ringkeep__AdminReply *reply)
     return q;
 }
 
-/* What the number of working voters means for writes. Returns whether writes are possible. */
+/* Describes the cluster's ability to write, and returns whether writes are possible. */
 static bool describe_writes(const struct quorum *q, bool healthy, char *out, size_t size)
 {
     const unsigned needed = q->voters / 2 + 1;
@@ -252,7 +252,7 @@ const char *status_verdict(const Ringkeep__AdminReply *reply, char out[STATUS_LI
     const char *state = state_problem(reply, &not_set_up), *label = status_text(reply, "label");
     const char *name = label[0] != '\0' ? label : status_text(reply, "name");
     const bool healthy = status_problems(NULL, reply, NULL) == 0;
-    /* A removed member's table is out of date. */
+    /* Report only this member if it has no member list, or was removed and has a stale one. */
     if (state != NULL &&
         (reply->n_rows == 0 || strcmp(status_text(reply, "state"), "removed") == 0)) {
         const char *level = not_set_up ? "NOT SET UP" : "UNAVAILABLE";

@@ -9,8 +9,8 @@
 /* These numbers are stored. A cluster's level only rises. */
 enum suite_level { SUITE_CLASSICAL = 0, SUITE_HYBRID = 1, SUITE_REQUIRED = 2 };
 
-/* The struct is the encoding. The proof is a signature by the core's ID key, or a tag under the
- * login key, since a client may not know that core yet. */
+/* An offer, sent as is. The proof is a signature by the core's identity key or, since a client may
+ * not know that core yet, a tag derived from the login key. */
 struct suite_offer {
     uint8_t level;
     uint8_t kem[LIMIT_KEM_PUBLIC];
@@ -18,11 +18,11 @@ struct suite_offer {
 };
 
 enum err suite_offer_sign(struct suite_offer *o, const uint8_t id_private[32]) MUST_USE;
-/* probe: the client's ephemeral X25519 key. */
+/* Authenticates the offer with the login key. probe is the client's ephemeral X25519 public key. */
 enum err suite_offer_tag(struct suite_offer *o,
                          const uint8_t lk_private[32],
                          const uint8_t probe[32]) MUST_USE;
-/* Both return ERR_MALFORMED or ERR_BAD_TAG, and *out must then not be used. */
+/* Decode and authenticate an offer. After ERR_MALFORMED or ERR_BAD_TAG, *out must not be used. */
 enum err suite_offer_read_signed(struct bytes in,
                                  const uint8_t id_pub[32],
                                  struct suite_offer *out) MUST_USE;

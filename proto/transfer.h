@@ -14,12 +14,12 @@ enum transfer_effect {
 struct transfer_step {
     unsigned frame, command;
     enum transfer_effect effect;
-    unsigned data; /* the section that takes Transfer.data; CORE_SECTIONS: none */
+    unsigned data; /* the section that receives Transfer.data, or CORE_SECTIONS for none */
     /* Needs a state that a majority confirms. A member that lags would otherwise seal a blob under
      * a masking key that has been replaced, and the blob would be lost. */
     bool confirmed;
 };
-/* step is an enum container_step. NULL: unknown. */
+/* Looks up an enum container_step. Returns NULL for an unknown step. */
 const struct transfer_step *transfer_step_find(unsigned step);
 
 #endif

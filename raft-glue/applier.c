@@ -26,13 +26,13 @@ struct item {
 
 struct job {
     struct applier *applier;
-    struct item *items; /* NULL once the loop has them back */
+    struct item *items; /* NULL once the loop has reported their outcomes */
     size_t bytes;
-    uint64_t marker; /* everything up to here is in the store once this is done */
+    uint64_t marker; /* the applied index after this job */
     bool commit;
     bool backlog;   /* more commands wait, so fewer commits help to catch up */
     unsigned dirty; /* commands in the open transaction afterwards */
-    uint64_t stuck; /* not applied: the command that hit a damaged row, now or earlier */
+    uint64_t stuck; /* index of a command that hit a damaged row, now or earlier; else 0 */
 };
 
 struct applier {
@@ -41,20 +41,20 @@ struct applier {
     /* Loop thread. */
     uv_timer_t timer;
     struct item *first, **end;
-    unsigned count; /* in the list */
-    size_t bytes;   /* in the list and in a job */
+    unsigned count; /* queued items */
+    size_t bytes;   /* size of the queued items and of those in a job */
     uint64_t added, marker, posted, applied, visible;
     uint64_t wanted;
     uint64_t awaited; /* the last command whose outcome a proposer needs */
-    unsigned dirty;   /* as of the last job */
-    bool due;         /* the group commit's time is up */
+    unsigned dirty;   /* uncommitted commands after the last job */
+    bool due;         /* the group commit timer has expired */
     bool longer;      /* the deadline was extended because of heavy load */
     bool flush;       /* the next job commits */
     bool running, kicking, stopped;
     bool held;            /* until an adoption, or permanently if a row is damaged */
-    struct job job, last; /* the running one; the one of applier_stop */
+    struct job job, last; /* the running job, and the final one of applier_stop */
     struct adoption {
-        struct store_staged *staged; /* waits for its turn; NULL: none */
+        struct store_staged *staged; /* the state that awaits adoption, or NULL */
         uint64_t index;
         enum err error;
         void (*cb)(void *arg, enum err e);
@@ -63,7 +63,7 @@ struct applier {
 
     struct visit {
         struct applier *applier;
-        applier_visit_cb work; /* NULL: none in progress */
+        applier_visit_cb work; /* NULL if no visit is in progress */
         void (*done)(void *arg);
         void *arg;
     } visit;
@@ -72,7 +72,7 @@ struct applier {
     struct store_txn *txn;
     unsigned txn_count;
     size_t txn_size;
-    uint64_t stuck; /* the command that met a damaged row; 0: none */
+    uint64_t stuck; /* index of the command that hit a damaged row, or 0 */
 };
 
 /* -- executor's thread ------------------------------------------------------------ */
@@ -93,14 +93,14 @@ static void drop_open(struct applier *a)
     a->txn_size = 0;
 }
 
-/* A restart would fail the same way. The owner must find out whether this state is at fault and can
- * be replaced, which depends on whether the other members applied the command. */
+/* Stops applying after a command hits a damaged row. It does not exit, since a restart would fail
+ * again. The owner replaces this state if the other members could apply the command. */
 static void get_stuck(struct applier *a, const struct item *i)
 {
     log_error("applier: %s at index %llu read a damaged row: this member applies no more entries "
               "until it restarts or fetches another member's state",
               apply_command_name(bytes_of(i->command, i->size)), (unsigned long long)i->index);
-    drop_open(a); /* half of the command may be in it */
+    drop_open(a); /* the transaction may hold part of the command */
     a->stuck = i->index;
 }
 
@@ -189,7 +189,7 @@ static void run_abandon(void *arg)
 
 /* -- loop thread -------------------------------------------------------------------- */
 
-/* An adopted state may be ahead of the log that goes on being applied. */
+/* Never lowers the index, since an adopted state may be ahead of the entries being applied. */
 static void raise_to(uint64_t *index, uint64_t at_least)
 {
     *index = *index < at_least ? at_least : *index;
@@ -308,7 +308,7 @@ static void on_adopted(void *arg)
         raise_to(&a->posted, done.index);
         raise_to(&a->applied, done.index);
     }
-    become_visible(a, a->posted); /* what was open is committed, also where the state was refused */
+    become_visible(a, a->posted); /* run_adoption committed, even if it refused the state */
     done.cb(done.arg, done.error);
     applier_kick(a);
 }
@@ -340,7 +340,7 @@ static void fill(struct applier *a, struct job *j, size_t limit)
     j->commit = a->due || a->flush || (a->wanted != 0 && a->wanted <= j->marker);
 }
 
-/* The executor's queue is full: what was taken goes back to the front. */
+/* Returns a job's items to the front of the queue, after the executor refused the job. */
 static void put_back(struct applier *a, struct job *j)
 {
     if (j->items == NULL) {
@@ -386,7 +386,7 @@ static bool begin_adoption(struct applier *a)
 void applier_kick(struct applier *a)
 {
     if (a->kicking) {
-        return; /* an executor that runs jobs in the caller */
+        return; /* reentered from an executor that runs jobs inline */
     }
     a->kicking = true;
     while (!a->running && !a->stopped && a->adoption.staged != NULL && begin_adoption(a)) {
@@ -431,7 +431,7 @@ enum err applier_open(const struct applier_options *options, struct applier **ou
 enum err applier_add(struct applier *a, uint64_t index, struct bytes command, bool mine)
 {
     if (a->stopped || index <= a->added) {
-        return ERR_OK; /* once more: after a restart, a copy, or for a snapshot */
+        return ERR_OK; /* entries repeat after a restart or a transfer, or for a snapshot */
     }
     struct item *i = malloc(sizeof(*i) + command.size);
     if (i == NULL) {
@@ -527,7 +527,7 @@ enum err applier_visit(struct applier *a, applier_visit_cb work, void (*done)(vo
     a->visit = (struct visit){ a, work, done, arg };
     const enum err e = executor_post(a->options.executor, run_visit, on_visited, &a->visit);
     if (e != ERR_OK) {
-        a->visit.work = NULL; /* else it is the executor's until on_visited */
+        a->visit.work = NULL; /* on success, the executor owns it until on_visited */
     }
     return e;
 }

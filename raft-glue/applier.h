@@ -32,14 +32,14 @@ struct applier_options {
      * outcomes. */
     void (*on_damage)(void *arg, uint64_t index);
     void (*fatal)(void *arg, const char *reason);
-    void (*outdated)(void *arg, const char *reason); /* fatal: a command of a newer release */
+    void (*outdated)(void *arg, const char *reason); /* like `fatal`, for a too new command */
     void *arg;
 };
 
 enum err applier_open(const struct applier_options *options, struct applier **out) MUST_USE;
-/* Copies the command. ERR_NOMEM. */
+/* Queues a copy of a committed command. With `mine`, its outcome is reported. ERR_NOMEM. */
 enum err applier_add(struct applier *a, uint64_t index, struct bytes command, bool mine) MUST_USE;
-/* Everything up to index has been added. */
+/* Declares that all commands up to `index` have been added. */
 void applier_mark(struct applier *a, uint64_t index);
 /* Sets the lowest index that a reader is waiting for, or 0 if none is waiting. */
 void applier_want(struct applier *a, uint64_t index);
@@ -62,7 +62,7 @@ void applier_adopt(struct applier *a,
 bool applier_is_held(const struct applier *a);
 uint64_t applier_applied(const struct applier *a);
 uint64_t applier_visible(const struct applier *a); /* last index in the committed store */
-size_t applier_bytes(const struct applier *a);     /* waiting to be applied */
+size_t applier_bytes(const struct applier *a);     /* size of the unapplied commands */
 /* Runs `work` on the executor between two jobs, with the open transaction or NULL, then
  * `done` on the loop. ERR_BUSY. One at a time; not after applier_stop. */
 typedef void (*applier_visit_cb)(void *arg, struct store_txn *open);

@@ -19,7 +19,7 @@ static enum err error_of(int rc)
         case RAFT_DUPLICATEADDRESS: return ERR_EXISTS;
         case RAFT_BADID:
         case RAFT_NOTFOUND: return ERR_NOTFOUND;
-        case RAFT_NOCONNECTION: return ERR_TIMEOUT; /* it did not catch up in time */
+        case RAFT_NOCONNECTION: return ERR_TIMEOUT; /* the server did not catch up in time */
         case RAFT_NOMEM: return ERR_NOMEM;
         default: return ERR_WRONG_STATE;
     }
@@ -45,7 +45,7 @@ bool change_is_free(const struct change *c, const struct raft *raft)
     return !c->busy && libraft_uncommitted_change(raft) == 0 && libraft_leader_promotee(raft) == 0;
 }
 
-/* Nothing to do: answered at the next step. */
+/* Completes a change that is already in effect. The next change_step reports success. */
 static int already(struct change *c)
 {
     c->fired = true;
@@ -62,7 +62,7 @@ static int begin_add(struct change *c, struct raft *raft)
     if (strcmp(s->address, c->address) != 0) {
         return RAFT_DUPLICATEID;
     }
-    return already(c); /* an earlier attempt; a spare goes on to standby */
+    return already(c); /* added earlier; change_step still promotes a spare */
 }
 
 static int begin_assign(struct change *c, struct raft *raft)
@@ -119,7 +119,7 @@ enum err change_begin(struct change *c, struct raft *raft)
     return error_of(rc);
 }
 
-/* Returns true if it started the second step of an addition. */
+/* Starts promoting a newly added spare to standby. Returns true if that step is now running. */
 static bool goes_on(struct change *c, struct raft *raft)
 {
     const struct raft_server *s = libraft_server(raft, c->id);

@@ -18,7 +18,7 @@ struct change {
     int status;
     enum change_kind kind;
     raft_id id;
-    int role; /* the final role */
+    int role; /* the Raft role that the server should end up with */
     char address[LIMIT_ADDRESS];
     replica_index_cb cb;
     void *arg;

@@ -12,7 +12,7 @@
 
 struct handover {
     struct raft_transfer req;
-    bool busy;  /* no proposals are accepted */
+    bool busy;  /* a transfer is in progress, so proposals are refused */
     bool asked; /* the request was passed to libraft */
     uint64_t term, deadline_ms;
     uint64_t target[LIMIT_MEMBERS]; /* the first that has caught up is chosen */
@@ -22,7 +22,7 @@ struct handover {
 };
 
 void handover_init(struct handover *h);
-/* ERR_NOTFOUND: none of the ids is another voter. */
+/* Starts a transfer to one of `ids`. Returns ERR_NOTFOUND if none of them is another voter. */
 enum err handover_begin(struct handover *h,
                         const struct raft *raft,
                         const uint64_t *ids,

@@ -33,11 +33,11 @@ struct replica {
     struct workarounds workarounds; /* holds the raft_io */
     struct raft_fsm fsm;
     struct raft raft;
-    struct applier *applier; /* from replica_start on */
+    struct applier *applier; /* NULL until replica_start */
     struct proposals proposals;
     struct barriers barriers;
     struct reads reads;
-    struct waiters readers; /* of replica_wait_visible */
+    struct waiters readers; /* pending calls of replica_wait_visible */
     struct change change;
     struct handover handover;
     struct snapshots snapshots;
@@ -49,9 +49,9 @@ struct replica {
     uint64_t role_term;
     enum replica_role role;
     bool ready;
-    bool full;            /* takes no entries: replica_take_entries */
-    enum err refusal;     /* of proposals: replica_refuse */
-    uint64_t stuck_index; /* replica_status */
+    bool full;            /* refuses entries (replica_take_entries) */
+    enum err refusal;     /* error for all proposals (replica_refuse) */
+    uint64_t stuck_index; /* command that hit a damaged row, or 0 */
     bool started, stopped;
 };
 
@@ -61,7 +61,7 @@ _Noreturn void replica_die(struct replica *r, const char *reason);
 void replica_load_rollback(struct replica *r);
 void replica_keep_rollback(void *replica);
 void replica_step_rollback(struct replica *r);
-/* The raft_fsm of a replica; the applier must be open before the first apply. */
+/* Initializes the replica's raft_fsm. The applier must be open before the first apply. */
 void fsm_init(struct replica *r);
 
 #endif

@@ -22,19 +22,19 @@ enum { FORMAT = 1, BATCH_HEAD = 16, ENTRY_HEAD = 16, METADATA = 32, META_HEAD = 
 struct segment {
     char name[64];
     bool open;
-    uint64_t from; /* first index; of an open one its number */
+    uint64_t from; /* first index, or the sequence number of an open segment */
 };
 
 struct reading {
     const char *dir;
     struct log_check *out;
-    struct segment *segment; /* FILES */
+    struct segment *segment; /* array of MAX_SEGMENTS */
     unsigned count;
     uint64_t next;                    /* index of the next entry; 0: not known */
     struct replica_manifest manifest; /* of the first snapshot that was read */
 };
 
-/* -- small things ------------------------------------------------------------------------ */
+/* -- helpers -- */
 
 static void complain(struct log_check *out, const char *file, const char *what, uint64_t at)
 {
@@ -46,8 +46,7 @@ static void complain(struct log_check *out, const char *file, const char *what, 
     out->problems++;
 }
 
-/* CRC-32 with the polynomial 0x04c11db7, highest bit first, begun with `crc`, not
- * inverted: what libraft writes. */
+/* Continues libraft's CRC-32 from `crc`: polynomial 0x04c11db7, high bit first, no inversion. */
 static uint32_t crc_of(struct bytes b, uint32_t crc)
 {
     static const uint32_t polynomial = 0x04c11db7u;
@@ -60,7 +59,7 @@ static uint32_t crc_of(struct bytes b, uint32_t crc)
     return crc;
 }
 
-/* The file's bytes, to be unmapped; size 0: empty or unreadable. */
+/* Maps a file until unmap_file. The size is 0 if the file is empty or unreadable. */
 static struct bytes map_file(const char *dir, const char *name)
 {
     char path[512];
@@ -91,7 +90,7 @@ static struct bytes part(struct bytes file, size_t at, size_t size)
     return bytes_of(file.data + at, size);
 }
 
-/* Digits up to `end`, which is passed over unless it is the text's. */
+/* Parses a decimal number that `end` must follow. Skips `end` too, unless it is the final NUL. */
 static bool read_number(const char **at, char end, uint64_t *out)
 {
     char *stop = NULL;
@@ -189,7 +188,7 @@ static void check_segment(struct reading *r, const struct segment *s, struct byt
         const uint8_t *b = file.data + at;
         if (get_u32(b) != crc_of(part(file, at + 8, head - 8), 0)) {
             complain(r->out, s->name, "a batch header does not match its checksum", at);
-            return; /* its lengths mean nothing */
+            return; /* the header's lengths cannot be trusted */
         }
         if (get_u32(b + 4) != crc_of(part(file, at + head, size - head), 0)) {
             complain(r->out, s->name, "a batch's data does not match its checksum", at);

@@ -10,11 +10,11 @@
 #include "base/limits.h"
 
 struct log_check {
-    uint64_t term;                 /* of the metadata */
-    uint64_t first, last, entries; /* 0: none */
-    uint64_t snapshot;             /* the newest's index; 0: none */
+    uint64_t term;                 /* current term, from the metadata files */
+    uint64_t first, last, entries; /* index range and count; 0 if the log is empty */
+    uint64_t snapshot;             /* index of the newest snapshot, or 0 */
     unsigned segments, snapshots;
-    unsigned problems; /* all found; the first LIMIT_CHECK_PROBLEMS are listed */
+    unsigned problems; /* total; only the first LIMIT_CHECK_PROBLEMS are listed */
     struct log_problem {
         char file[64];
         char what[96];

@@ -14,7 +14,7 @@
 #include "raft-glue/limits.h"
 
 #define ZEROS 65536u
-#define CHUNKS 16u /* per write: log entries queue behind each one */
+#define CHUNKS 16u /* buffers per write; few, because log writes queue behind it */
 
 /* -- preallocation --------------------------------------------------------------------- */
 
@@ -37,7 +37,7 @@ static int fill(int fd, off_t at, off_t end)
     return 0;
 }
 
-/* Uses direct I/O, as the entries will. -EINVAL: not supported on this disk or for this size. */
+/* Zero-fills with direct I/O, as entries are written. Returns -EINVAL if that is unsupported. */
 static int fill_directly(int fd, off_t at, off_t end)
 {
     const int flags = fcntl(fd, F_GETFL);

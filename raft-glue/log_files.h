@@ -8,7 +8,7 @@
 #include <linux/aio_abi.h>
 #include <sys/types.h>
 
-/* 0 or a negative errno. */
+/* The fallocate and AIO functions return 0 or a negative errno. */
 int __real_UvOsFallocate(int fd, off_t offset, off_t size);
 int __wrap_UvOsFallocate(int fd, off_t offset, off_t size);
 int __real_UvOsIoDestroy(aio_context_t context);

@@ -8,7 +8,7 @@
 
 #define LOG_NAME_SIZE 256u
 
-/* The name of one of our files in dir. ERR_NOTFOUND: it has none. ERR_IO. */
+/* Finds any one of Ringkeep's files in dir. Returns ERR_NOTFOUND if there is none, or ERR_IO. */
 enum err log_find_file(const char *dir, char name[LOG_NAME_SIZE]) MUST_USE;
 
 #endif

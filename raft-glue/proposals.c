@@ -72,7 +72,7 @@ static void on_batch(struct raft_apply *req, int status, void *result)
     free(b);
 }
 
-/* How many of those that wait make one batch. */
+/* Returns how many of the waiting proposals fit into the next batch. */
 static unsigned batch_count(struct proposals *p)
 {
     size_t bytes = 0;
@@ -107,7 +107,7 @@ static int submit_batch(struct proposals *p, struct raft *raft)
     const unsigned n = batch_count(p);
     struct batch *b = calloc(1, sizeof(*b));
     if (b == NULL) {
-        return RAFT_NOTLEADER; /* nothing was appended: they fail as not proposed */
+        return RAFT_NOTLEADER; /* makes the caller fail the batch as never proposed */
     }
     for (unsigned i = 0; i < n; i++) {
         struct proposal *q = at(p, p->handed + p->logged + i);
@@ -127,7 +127,7 @@ static int submit_batch(struct proposals *p, struct raft *raft)
     return 0;
 }
 
-/* From the end, so that one callback sees a ring without the failed ones behind. */
+/* Fails the newest proposal. It is removed first, so that its callback sees a consistent ring. */
 static void fail_last(struct proposals *p)
 {
     const bool waited = p->waiting > 0;

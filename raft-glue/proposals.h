@@ -13,21 +13,21 @@ struct proposal {
     uint64_t index, term;
     replica_outcome_cb cb;
     void *arg;
-    uint8_t *payload; /* raft's heap, until it is appended */
+    uint8_t *payload; /* from raft_malloc; libraft owns it once it is appended */
     size_t size;
 };
 
 struct proposals {
-    struct proposal *ring; /* LIMIT_PROPOSALS */
+    struct proposal *ring; /* array of LIMIT_PROPOSALS */
     unsigned first, handed, logged, waiting;
-    unsigned batches;     /* appended, not yet committed */
+    unsigned batches;     /* batches appended but not yet committed */
     uint64_t appended_ms; /* when the last batch was appended */
     size_t bytes;
 };
 
 enum err proposals_open(struct proposals *p) MUST_USE;
 void proposals_close(struct proposals *p);
-/* ERR_BUSY when full in number or bytes. */
+/* Queues a copy of the command. Returns ERR_BUSY at the limit of proposals or bytes. */
 enum err proposals_add(struct proposals *p,
                        struct bytes command,
                        replica_outcome_cb cb,
@@ -43,7 +43,7 @@ void proposals_outcome(struct proposals *p, uint64_t index, const struct outcome
 /* Fails the pending proposals after leadership is lost. Those in the log have an unknown outcome,
  * and those still waiting were never proposed. */
 void proposals_fail(struct proposals *p);
-/* The same, including those handed to the applier, for when it reports no more outcomes. */
+/* Like proposals_fail, but includes those at the applier, for when it reports no more outcomes. */
 void proposals_lose(struct proposals *p);
 
 #endif

@@ -16,8 +16,8 @@
  * start of the round covers everything that was committed before then. A reader that arrives during
  * a round waits for the next one. */
 struct reads {
-    struct waiters asking, flying; /* for the next round; in this one */
-    uint64_t round;                /* number of the newest */
+    struct waiters asking, flying; /* readers of the next round, and of the current one */
+    uint64_t round;                /* sequence number of the newest round */
     uint64_t term, index, deadline_ms;
     raft_id voter[LIMIT_MEMBERS];
     bool reported[LIMIT_MEMBERS];
@@ -26,7 +26,7 @@ struct reads {
 };
 
 void reads_init(struct reads *r);
-/* ERR_BUSY past LIMIT_INDEX_WAITERS. */
+/* Queues a reader for the next round. Returns ERR_BUSY beyond LIMIT_INDEX_WAITERS. */
 enum err reads_ask(struct reads *r, replica_index_cb cb, void *arg) MUST_USE;
 /* Starts a round on a ready leader if readers are waiting and none is in progress. If it returns
  * true, the caller sends the query to every other voter in r->voter. */
@@ -47,13 +47,13 @@ struct barriers_shared;
 struct barriers {
     struct waiters asking;
     struct barriers_shared *done, **done_end;
-    unsigned in_flight; /* readers behind a barrier in the log */
+    unsigned in_flight; /* readers whose barrier has been appended */
 };
 
 void barriers_init(struct barriers *b);
-/* ERR_BUSY past LIMIT_INDEX_WAITERS. */
+/* Queues a reader for the next barrier. Returns ERR_BUSY beyond LIMIT_INDEX_WAITERS. */
 enum err barriers_ask(struct barriers *b, replica_index_cb cb, void *arg) MUST_USE;
-/* ERR_IO: a fatal libraft failure. */
+/* Appends one barrier for all queued readers. ERR_IO means a fatal libraft failure. */
 enum err barriers_submit(struct barriers *b, struct raft *raft) MUST_USE;
 void barriers_deliver(struct barriers *b);
 

@@ -11,7 +11,7 @@
 #include "base/syserr.h"
 #include "raft-glue/transport.h"
 
-/* Static: raft_uv keeps pointers to them. */
+/* These are static because raft_uv keeps pointers to them and is never closed. */
 static uv_loop_t loop;
 static struct transport transport;
 static struct raft_io io;

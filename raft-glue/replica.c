@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One member's Raft instance: implements the public interface and wires its parts together. Loop
- * thread.
+/* One member's Raft instance: implements replica.h and wires its parts together. Loop thread.
  *
  * libraft's callbacks only record what happened. `step` runs after each event, outside libraft, and
- * delivers the notifications. `turn` runs once at the end of a loop iteration that queued requests,
- * and issues one raft_apply for all proposals and one barrier for all readers. Neither runs while
- * the replica is idle. */
+ * delivers the notifications. on_submit runs once at the end of a loop iteration that queued
+ * requests, and issues one raft_apply for all proposals and one barrier for all readers. Neither
+ * runs while the replica is idle. */
 #include "raft-glue/replica.h"
 
 #include <assert.h>
@@ -31,7 +30,7 @@ _Noreturn void replica_die(struct replica *r, const char *reason)
     abort();
 }
 
-/* -- turn ----------------------------------------------------------------------------- */
+/* -- submitting queued requests -- */
 
 static void on_turn(uv_timer_t *timer);
 
@@ -45,7 +44,7 @@ static void ask_turn(struct replica *r)
 static void step(void *arg);
 static enum err check_leader(const struct replica *r);
 
-/* The next round of read indexes. */
+/* Starts the next read index round if readers are waiting, by asking each voter for its term. */
 static void ask_voters(struct replica *r)
 {
     const uint64_t deadline = clock_mono_ms(r->options.clock) + r->options.election_ms;
@@ -69,7 +68,7 @@ static void step_reads(struct replica *r)
     const bool leads = check_leader(r) == ERR_OK;
     const bool settled = leads && change_is_free(&r->change, &r->raft);
     reads_step(reads, &r->raft, leads, settled, clock_mono_ms(r->options.clock));
-    /* Request a turn only if it can start a round. libuv before 1.45 reruns a 0 ms timer that
+    /* Schedule on_submit only if it can start a round. libuv before 1.45 reruns a 0 ms timer that
      * restarts itself without ever polling for I/O. The end of a membership change is an event,
      * which leads back here. */
     if (reads->asking.count > 0 && reads->flying.count == 0 && settled) {
@@ -92,7 +91,7 @@ static void on_turn(uv_timer_t *timer)
     step(r);
 }
 
-/* -- step ------------------------------------------------------------------------------ */
+/* -- processing after each event -- */
 
 static enum replica_role role_of(const struct raft *raft)
 {
@@ -143,7 +142,7 @@ static void report_commit(struct replica *r)
     }
 }
 
-/* After each event of libraft and its disk, and after each turn. */
+/* Advances every part of the replica, after each libraft or disk event, and after on_submit. */
 static void step(void *arg)
 {
     struct replica *r = arg;
@@ -185,7 +184,7 @@ static void on_workaround(void *arg, const char *reason)
 
 static void on_alarm(uv_timer_t *timer);
 
-/* The timer goes to the next deadline, the applier gets the lowest index. */
+/* Sets the timer to the readers' next deadline, and tells the applier their lowest index. */
 static void arm_readers(struct replica *r)
 {
     const uint64_t next = waiters_next_deadline(&r->readers);
@@ -223,7 +222,7 @@ static void on_outcome(void *arg, uint64_t index, const struct outcome *outcome)
     proposals_outcome(&r->proposals, index, outcome);
 }
 
-/* The next leader reports the outcomes, including those of commands that were applied here. */
+/* Fails all pending proposals. Clients learn the outcomes when they retry at the next leader. */
 static void on_damage(void *arg, uint64_t index)
 {
     struct replica *r = arg;
@@ -442,8 +441,8 @@ static enum err check_leader(const struct replica *r)
                : ERR_NOT_LEADER;
 }
 
-/* The store's map is never resized: a leader takes nothing that makes it grow once three
- * quarters of it are in use (docs/internals/replication.md 10). */
+/* Refuses commands that grow the store once three quarters of its map are in use, because the map
+ * is never resized (docs/internals/replication.md 10). */
 static enum err check_quota(const struct replica *r, struct bytes command)
 {
     size_t quota = 0;
@@ -542,7 +541,7 @@ enum err replica_wait_visible(
     const uint64_t deadline = clock_mono_ms(r->options.clock) + timeout_ms;
     TRY(waiters_add(&r->readers, index, deadline, cb, arg));
     arm_readers(r);
-    ask_turn(r); /* the applier is kicked there, not in here */
+    ask_turn(r); /* defers applier_kick, which may run callbacks */
     return ERR_OK;
 }
 
@@ -646,8 +645,7 @@ enum err replica_hand_over(struct replica *r,
     return ERR_OK;
 }
 
-/* -- status ---------------------------------------------------------------------------------------
- */
+/* status */
 
 static uint64_t contact_age(const struct replica *r)
 {
@@ -665,7 +663,7 @@ void replica_status(const struct replica *r, struct replica_status *out)
     if (!r->started) {
         return;
     }
-    struct raft *raft = (struct raft *)(uintptr_t)&r->raft; /* getters that take no const */
+    struct raft *raft = (struct raft *)(uintptr_t)&r->raft; /* libraft's getters lack const */
     raft_id leader = 0;
     const char *address = NULL;
     raft_leader(raft, &leader, &address);

@@ -28,7 +28,7 @@ struct replica_server {
     uint64_t raft_id;
     char address[LIMIT_ADDRESS];
     enum replica_vote vote;
-    uint64_t match_index; /* on the leader */
+    uint64_t match_index; /* valid only on the leader */
 };
 
 /* Streams between members. A stream carries bytes one way, connector to acceptor;
@@ -51,7 +51,7 @@ struct replica_manifest {
 };
 
 struct uv_loop_s;
-struct replica_io; /* internal.h */
+struct replica_io; /* defined in internal.h */
 struct replica_options {
     struct uv_loop_s *loop;
     const char *raft_dir;           /* must exist */
@@ -66,7 +66,7 @@ struct replica_options {
     unsigned election_ms, heartbeat_ms;
     unsigned snapshot_threshold, snapshot_trailing; /* entries; 0: LIMIT_SNAPSHOT_* */
     size_t log_bytes;                               /* log size limit; 0: LIMIT_LOG_BYTES */
-    /* Never returns. On the loop thread or the applier's. */
+    /* Ends the process and never returns. Called on the loop thread or the applier's. */
     void (*fatal)(void *arg, const char *reason);
     /* Called instead of `fatal` when a restart would not help, because the log holds a command of a
      * newer release. If NULL, `fatal` is called. */
@@ -75,10 +75,10 @@ struct replica_options {
     /* Whether this wall time may be used to timestamp a command now. If not, the proposal fails
      * with ERR_NOT_LEADER. NULL accepts any time. */
     bool (*clock_fits)(void *arg, uint64_t wall_s);
-    /* Events, on the loop thread; may be NULL. on_role comes again with REPLICA_LEADER
-     * once the leader may propose (leader_ready). */
+    /* Optional event callbacks, on the loop thread. on_role is called a second time with
+     * REPLICA_LEADER once the leader may propose (leader_ready). */
     void (*on_role)(void *arg, enum replica_role role);
-    void (*on_applied)(void *arg, uint64_t index); /* visible index moved */
+    void (*on_applied)(void *arg, uint64_t index); /* the visible index advanced */
     /* The log entries that this member lacks have been discarded. The owner must fetch a state of
      * at least m->state_index from the source (or another member), and then call replica_fetched
      * once, but not from inside this callback. One fetch at a time. */
@@ -100,7 +100,7 @@ enum err replica_open(const struct replica_options *options, struct replica **ou
 /* Starts the log of a new cluster, with this member as the only voter. ERR_EXISTS unless the Raft
  * directory is empty. */
 enum err replica_bootstrap(struct replica *r) MUST_USE;
-/* ERR_CORRUPT or ERR_IO, with a message in `text`. */
+/* Loads the log and starts Raft. On ERR_CORRUPT or ERR_IO, `text` has the reason. */
 enum err replica_start(struct replica *r, char *text, size_t text_size) MUST_USE;
 /* Commits the open transaction. The log is crash-safe; libraft is not closed
  * (B16 in docs/internals/libraft-workarounds.md): the process exits next. */
@@ -191,19 +191,19 @@ void replica_lost(struct replica *r, uint64_t raft_id);
 
 struct replica_status {
     enum replica_role role;
-    bool leader_ready; /* own barrier committed: may propose */
+    bool leader_ready; /* the leader's own barrier is committed, so it may propose */
     uint64_t term, last_index, commit_index, applied_index, visible_index;
-    uint64_t leader_id;  /* raft id, 0 unknown */
-    uint64_t contact_ms; /* since the last message of the present leader; leader: 0 */
+    uint64_t leader_id;  /* Raft id, or 0 if unknown */
+    uint64_t contact_ms; /* time since the leader's last message; 0 on the leader */
     unsigned proposals, servers;
     uint64_t last_term;      /* term of last_index */
-    uint64_t snapshot_index; /* of the last snapshot; 0: none */
+    uint64_t snapshot_index; /* index of the last snapshot, or 0 */
     uint64_t log_entries;    /* kept in the log, in memory and on disk */
-    uint64_t log_bytes;      /* of their payloads */
+    uint64_t log_bytes;      /* total payload size of the log's entries */
     uint64_t fetches;        /* state fetches started by this process */
     bool fetching;
     bool handing_over;
-    bool held; /* the store is damaged: replica_renew */
+    bool held; /* applying is suspended because the store is damaged (replica_repair) */
     /* The index of a command that hit a damaged row, or 0. Nothing more is applied, and a leader
      * accepts no proposals and should transfer leadership. A restart retries the command. */
     uint64_t stuck_index;
@@ -215,19 +215,19 @@ void replica_status(const struct replica *r, struct replica_status *out);
  * what it knows about another member, or false if it knows nothing. */
 void replica_claim(struct replica *r, struct rollback_claim *out);
 bool replica_known(const struct replica *r, uint64_t raft_id, struct rollback_claim *out);
-/* Processes another member's claim about itself. ROLLBACK_WENT_BACK: that member was rolled back,
- * and its votes do not count for now. */
+/* Processes another member's claim about itself. Returns ROLLBACK_DETECTED if that member was
+ * rolled back, in which case its votes do not count for now. */
 enum rollback_news replica_heard(struct replica *r,
                                  uint64_t raft_id,
                                  const struct rollback_claim *claim);
-/* Processes what `from` knows about a member. If that is this member, ROLLBACK_WENT_BACK means that
+/* Processes what `from` knows about a member. If that is this member, ROLLBACK_DETECTED means that
  * it has lost some of that state and does not vote for now. */
 enum rollback_news replica_reported(struct replica *r,
                                     uint64_t from,
                                     uint64_t raft_id,
                                     const struct rollback_claim *most);
-/* A member's quarantine status. BEHIND: quarantined until it has stored entry `until`. LEVEL: it
- * has caught up, and votes again from the next term. */
+/* A member's quarantine status. NONE: not quarantined. BEHIND: quarantined until it has stored
+ * entry `until`. CAUGHT_UP: it votes again from the next term. */
 enum replica_rollback {
     REPLICA_ROLLBACK_COMPLETE,
     REPLICA_ROLLBACK_BEHIND,

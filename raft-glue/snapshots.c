@@ -35,7 +35,7 @@ void snapshots_init(struct replica *r)
     raft_set_install_snapshot_timeout(&r->raft, LIMIT_INSTALL_SNAPSHOT_MS);
 }
 
-/* -- how much the log holds ---------------------------------------------------------------- */
+/* -- measuring the log -- */
 
 static size_t size_of(const struct raft *raft, raft_index index)
 {
@@ -43,7 +43,8 @@ static size_t size_of(const struct raft *raft, raft_index index)
     return e != NULL ? e->buf.len : 0;
 }
 
-/* An SMK rollover sends every object through the log, which must not fill the memory. */
+/* Returns an entry's size, inflated for an SMK rollover's batches so that they are compacted
+ * sooner. A rollover sends every object through the log, which is held in memory. */
 static size_t weight_of(const struct raft *raft, raft_index index)
 {
     enum { SMALL = 4096, BATCH_WEIGHT = 8 };
@@ -69,7 +70,7 @@ void snapshots_measure(struct replica *r)
     }
 }
 
-/* How many of the newest entries up to `index` hold at most `bytes`; at least 1. */
+/* Returns how many of the newest entries up to `index` fit into `bytes` by weight, at least 1. */
 static unsigned count_fitting(const struct raft *raft, raft_index index, size_t bytes)
 {
     size_t sum = weight_of(raft, index);
@@ -87,8 +88,8 @@ static bool is_heavy(const struct replica *r)
     return r->snapshots.size.weight > r->snapshots.log_bytes / 2;
 }
 
-/* Whether the log is too large for any transfer lease to hold it. The join then fails, and writes
- * continue. */
+/* Whether the log is so large that it is compacted despite transfer leases. The transfer then
+ * fails, and writes continue. */
 static bool is_too_heavy(const struct replica *r)
 {
     return r->snapshots.size.bytes > r->snapshots.log_bytes / 4 * 3;
@@ -108,9 +109,9 @@ static void set_trailing(struct replica *r, raft_index index)
     raft_set_snapshot_trailing(&r->raft, fitting < s->trailing ? fitting : s->trailing);
 }
 
-/* -- taking one ---------------------------------------------------------------------- */
+/* -- taking a snapshot -- */
 
-/* ERR_NOTFOUND: there is no cluster yet. */
+/* Copies the cluster id and recovery epoch to *m. Returns ERR_NOTFOUND before a cluster exists. */
 static enum err read_history(const struct store_view *v, struct replica_manifest *m)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -123,7 +124,7 @@ static enum err read_history(const struct store_view *v, struct replica_manifest
     return ERR_OK;
 }
 
-/* The wall clock, or the stamp where that is ahead. */
+/* Whether a transfer lease forbids compaction, by the later of wall clock and store timestamp. */
 static bool is_leased(const struct replica *r, const struct store_view *v)
 {
     bool leased = false;
@@ -169,7 +170,7 @@ int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count
         return RAFT_BUSY;
     }
     workarounds_move_snapshot(&r->workarounds, m.index);
-    set_trailing(r, m.index); /* libraft reads it next */
+    set_trailing(r, m.index); /* libraft reads this setting after the callback */
     const uint64_t added = applier_added(r->applier);
     m.state_index = added < m.index ? added : m.index;
     struct raft_buffer *buf = raft_malloc(sizeof(*buf));
@@ -186,7 +187,7 @@ int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count
     return 0;
 }
 
-/* -- when --------------------------------------------------------------------------------- */
+/* -- deciding when a snapshot is due -- */
 
 /* Leases are checked only periodically, since one can postpone a due snapshot for a long time. */
 static bool is_due(struct replica *r)
@@ -232,7 +233,7 @@ static void on_asked(struct raft_barrier *req, int status)
     (void)status;
     free(req);
     s->asked = 0;
-    s->answered = true; /* libraft decides right after this */
+    s->answered = true; /* libraft considers a snapshot right after this callback */
 }
 
 /* Appends the barrier after which libraft requests a snapshot. Everything before it is durable. */
@@ -275,9 +276,9 @@ void snapshots_step(struct replica *r)
 
 /* -- another member's snapshot --------------------------------------------------------- */
 
-/* The recovery epoch may be older, since a recovered member offers a snapshot from before the
- * recovery. A member that is itself in another epoch never gets here, because its links are
- * refused. */
+/* Whether the snapshot belongs to this cluster. The recovery epoch is not compared, since a
+ * recovered member offers a snapshot from before the recovery. A member that is itself in another
+ * epoch never gets here, because its links are refused. */
 static bool same_history(const struct replica *r, const struct replica_manifest *m)
 {
     struct replica_manifest own;
@@ -326,7 +327,7 @@ bool snapshots_admit(void *arg, const struct raft_install_snapshot *install, raf
         return true;
     }
     if (applier_applied(r->applier) >= m.state_index) {
-        applier_flush(r->applier); /* offered again when that is committed */
+        applier_flush(r->applier); /* the leader's next offer will be accepted */
     } else {
         fetch(r, &m, from);
     }
@@ -352,8 +353,7 @@ bool snapshots_fit(void *arg, const struct raft_buffer *buf, char *text, size_t 
     return true;
 }
 
-/* -- what was fetched -----------------------------------------------------------------------------
- */
+/* installing a fetched state */
 
 static void end_fetch(struct replica *r, bool failed)
 {
@@ -389,8 +389,7 @@ void replica_fetched(struct replica *r, enum err e, struct store_staged *staged)
     applier_kick(r->applier);
 }
 
-/* -- a damaged state ------------------------------------------------------------------------------
- */
+/* replacing a damaged state */
 
 enum err replica_renew(struct replica *r,
                        uint64_t source_raft_id,

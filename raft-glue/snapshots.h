@@ -16,27 +16,27 @@
 #include "raft-glue/workarounds/workarounds.h"
 #include "raft-glue/replica.h"
 
-/* Bytes of the log that raft keeps in memory: the payloads of its entries. */
+/* The total payload size of the entries that libraft keeps in memory. */
 struct log_size {
     raft_index offset, last;
     uint64_t truncations;
     size_t bytes;
-    size_t weight; /* decides when the log is cut */
+    size_t weight; /* like `bytes`, but rollover batches count more; triggers snapshots */
 };
 
 struct snapshots {
-    unsigned threshold, trailing; /* entries */
+    unsigned threshold, trailing; /* entries between snapshots, and entries kept after one */
     size_t log_bytes;             /* limit on the log's size */
     struct log_size size;
     uint64_t overdue_ms;     /* when the replica pauses for a due snapshot; 0: none is due */
     uint64_t retry_ms;       /* next attempt after libraft took no snapshot */
     uint64_t lease_check_ms; /* next check after a transfer lease was found */
-    raft_term asked;         /* the leader's barrier is in the log; its term */
-    bool answered;           /* it was applied in this event */
-    bool held;               /* a leader's proposals wait */
-    bool fetching;           /* the owner fetches state for us */
+    raft_term asked;         /* term of the pending snapshot barrier, or 0 */
+    bool answered;           /* the snapshot barrier completed in this event */
+    bool held;               /* the leader holds back its proposals */
+    bool fetching;           /* the owner is fetching another member's state */
     uint64_t fetch_at_ms, fetches;
-    unsigned pause_ms; /* after a fetch that failed */
+    unsigned pause_ms; /* backoff after a failed fetch */
 };
 
 void snapshots_init(struct replica *r);
@@ -45,14 +45,14 @@ void snapshots_init(struct replica *r);
 void snapshots_measure(struct replica *r);
 /* The `due` callback of struct workarounds. */
 enum workarounds_due snapshots_due(void *arg);
-/* After each event: what a due snapshot needs next. */
+/* Call after each event. Drives an overdue snapshot: holds proposals, flushes, adds a barrier. */
 void snapshots_step(struct replica *r);
 /* Whether the log has reached its size limit. Until a snapshot truncates it, a leader returns
  * ERR_BUSY and a follower drops entries. */
 bool snapshots_log_is_full(const struct replica *r);
 /* The snapshot callback of raft_fsm. RAFT_BUSY, RAFT_NOMEM. */
 int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count);
-/* The `admits` and `fits` callbacks of struct workarounds. */
+/* The `admits` and `matches_store` callbacks of struct workarounds. */
 bool snapshots_admit(void *arg, const struct raft_install_snapshot *s, raft_id from);
 bool snapshots_fit(void *arg, const struct raft_buffer *manifest, char *text, size_t text_size);
 

@@ -21,7 +21,7 @@ static void on_pipe_closed(uv_handle_t *handle)
     raft_free(handle);
 }
 
-/* Takes fd. NULL: it is closed. */
+/* Wraps fd in a stream that owns it. On failure, closes fd and returns NULL. */
 static struct uv_stream_s *make_stream(struct uv_loop_s *loop, int fd)
 {
     uv_pipe_t *pipe = raft_malloc(sizeof(*pipe));

@@ -68,7 +68,6 @@ static bool is_reached(const struct waiter *x, uint64_t visible)
     return x->index <= visible + (mutant(early_reader) ? 1 : 0);
 }
 
-/* Ignores the index, which is 0 for readers that wait for a read index. */
 static bool is_late(const struct waiter *x, uint64_t now_ms)
 {
     return x->deadline_ms <= now_ms;
@@ -76,7 +75,7 @@ static bool is_late(const struct waiter *x, uint64_t now_ms)
 
 typedef bool (*due_cb)(const struct waiter *x, uint64_t at);
 
-/* Splits off those that are due. */
+/* Moves the waiters for which is_due returns true to `out`. */
 static void take(struct waiters *w, due_cb is_due, uint64_t at, struct waiters *out)
 {
     struct waiter *x = w->first;

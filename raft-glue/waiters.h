@@ -20,21 +20,21 @@ struct waiters {
 };
 
 void waiters_init(struct waiters *w);
-/* ERR_BUSY past LIMIT_INDEX_WAITERS. */
+/* Appends a waiter. Returns ERR_BUSY beyond LIMIT_INDEX_WAITERS. */
 enum err waiters_add(struct waiters *w,
                      uint64_t index,
                      uint64_t deadline_ms,
                      replica_index_cb cb,
                      void *arg) MUST_USE;
-uint64_t waiters_lowest(const struct waiters *w);        /* 0: none */
-uint64_t waiters_next_deadline(const struct waiters *w); /* UINT64_MAX: none */
-/* Calls those whose index is reached. */
+uint64_t waiters_lowest(const struct waiters *w);        /* 0 if the list is empty */
+uint64_t waiters_next_deadline(const struct waiters *w); /* UINT64_MAX if it is empty */
+/* Removes and calls the waiters whose index is at most `visible`. */
 void waiters_wake(struct waiters *w, uint64_t visible);
-/* Calls those whose deadline has passed, with ERR_TIMEOUT. */
+/* Removes the waiters whose deadline has passed, and calls them with ERR_TIMEOUT. */
 void waiters_expire(struct waiters *w, uint64_t now_ms);
 /* Moves all waiters to `to`, which must be empty. */
 void waiters_move(struct waiters *from, struct waiters *to);
-/* Calls all, in order. */
+/* Removes all waiters, and calls them in order with this result. */
 void waiters_finish(struct waiters *w, enum err e, uint64_t index);
 
 #endif

@@ -35,11 +35,11 @@ static inline struct bytes annex_bytes(const struct annex *a)
 {
     return bytes_of(a->data, a->size);
 }
-/* ERR_BAD_CONTENT. ERR_UNSUPPORTED: a section of a later release. */
+/* Validates and copies an annex. ERR_BAD_CONTENT; ERR_UNSUPPORTED for an unknown section. */
 enum err annex_decode(struct bytes encoded, struct annex *out) MUST_USE;
 /* The section's content, valid until the annex changes; empty if it is absent. */
 struct bytes annex_get(const struct annex *a, enum annex_type type);
-/* The same in a copy of annex_bytes. */
+/* Like annex_get, but on a copy of a valid annex's bytes. */
 struct bytes annex_find(struct bytes encoded, enum annex_type type);
 /* Adds or replaces a section; empty content removes it. content must not point into the annex.
  * ERR_FULL leaves the annex unchanged. */
@@ -48,7 +48,7 @@ void annex_remove(struct annex *a, enum annex_type type);
 enum annex_action annex_action_of(enum annex_type type, enum annex_event event);
 /* Removes the sections that do not survive the event. */
 void annex_carry(struct annex *a, enum annex_event event);
-/* ANNEX_BIT of every section present. */
+/* Returns a mask with the ANNEX_BIT of every section that is present. */
 uint32_t annex_types(const struct annex *a);
 
 #endif

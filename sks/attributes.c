@@ -9,7 +9,7 @@
 
 enum form { FORM_RAW, FORM_ULONG, FORM_ULONGS, FORM_BOOL, FORM_DATE, FORM_TEMPLATE };
 
-/* Types whose value has a form; every other is raw. Ranges, ascending. */
+/* Ascending ranges of the attribute types that have a fixed format. All others are raw bytes. */
 static const struct {
     uint32_t first, last;
     enum form form;
@@ -48,7 +48,7 @@ static enum form form_of(uint32_t type)
     return FORM_RAW;
 }
 
-/* The first nine follow each other in PKCS#11, too. */
+/* The first nine usages have consecutive CKA_ numbers. */
 #define FIRST_USAGES 9u
 
 uint32_t attributes_usage_type(unsigned bit)

@@ -35,7 +35,7 @@ void blob_prefix_write(unsigned kind, uint8_t out[BLOB_PREFIX])
     out[4] = (uint8_t)kind;
 }
 
-/* The checks that precede the check of the kind. */
+/* Checks the size, magic, format and suite, but not the kind. */
 static enum err check_magic(struct bytes input, size_t min, size_t max)
 {
     if (input.size < min || input.size > max || input.size < BLOB_PREFIX) {
@@ -127,7 +127,7 @@ void blob_header_write(const struct blob_header *h, uint8_t out[BLOB_HEADER])
 
 /* ---- Records ---- */
 
-/* Both formats have the same header. */
+/* Accepts records with and without an annex, whose headers differ only in the format byte. */
 static enum err check_record_prefix(struct bytes record, unsigned kind, bool *has_annex)
 {
     uint8_t prefix[BLOB_PREFIX];

@@ -40,7 +40,7 @@ enum blob_kind {
 
 #define BLOB_HEADER 128u
 #define BLOB_TAG 16u
-#define BLOB_OVERHEAD (BLOB_HEADER + 2u * BLOB_TAG) /* blob = this + len_a + len_k */
+#define BLOB_OVERHEAD (BLOB_HEADER + 2u * BLOB_TAG) /* a blob's size without its two sections */
 #define BLOB_NONCE 23u
 #define BLOB_K_MIN 48u
 
@@ -48,12 +48,12 @@ enum blob_kind {
 struct blob_header {
     uint8_t kind; /* BLOB_TOKEN..BLOB_SYSTEM */
     uint8_t smk_id[ID_SIZE];
-    uint8_t keyring_id[ID_SIZE]; /* kind 5: the cluster's id */
-    uint8_t kk_id[ID_SIZE];      /* zero exactly for kinds 4 and 5 */
+    uint8_t keyring_id[ID_SIZE]; /* the cluster's id for a system object */
+    uint8_t kk_id[ID_SIZE];      /* keyring key id; zero only for public and system objects */
     uint8_t object_id[ID_SIZE];
-    uint8_t bind[ID_SIZE]; /* kind 2: ticket family, never zero; else zero */
-    uint64_t generation;   /* from 1 */
-    uint32_t len_a, len_k; /* without their tags */
+    uint8_t bind[ID_SIZE]; /* a session object's ticket family; otherwise zero */
+    uint64_t generation;   /* starts at 1 and rises with each change */
+    uint32_t len_a, len_k; /* sizes of the attribute and key sections, without tags */
     uint8_t nonce[BLOB_NONCE];
 };
 enum err blob_parse(struct bytes blob, struct blob_header *out) MUST_USE;
@@ -66,8 +66,8 @@ void blob_header_write(const struct blob_header *h, uint8_t out[BLOB_HEADER]);
 /* Validates a header before it is written. ERR_MALFORMED. */
 enum err blob_header_check(const struct blob_header *h) MUST_USE;
 
-/* Keyring record (kind BLOB_RECORD) and cluster record (BLOB_CLUSTER_RECORD),
- * section 3: header 96 || sealed len || tag 16, at most LIMIT_RECORD. */
+/* A keyring or cluster record (formats.md 3) is header 96 || sealed body || tag 16, and at most
+ * LIMIT_RECORD bytes. */
 #define BLOB_RECORD_HEADER 96u
 #define BLOB_FORMAT_ANNEX 2u
 struct blob_record_header {
@@ -75,9 +75,9 @@ struct blob_record_header {
     bool has_annex; /* format BLOB_FORMAT_ANNEX */
     uint8_t smk_id[ID_SIZE];
     uint8_t owner_id[ID_SIZE]; /* keyring id; cluster id for the cluster record */
-    uint64_t version;          /* from 1 */
+    uint64_t version;          /* starts at 1 */
     uint64_t epoch;
-    uint32_t len; /* of the sealed body, without its tag */
+    uint32_t len; /* size of the sealed body, without its tag */
     uint8_t nonce[24];
 };
 enum err blob_record_parse(struct bytes record,
@@ -91,7 +91,7 @@ bool blob_record_accepts(uint64_t stored_version,
                          uint64_t version,
                          uint64_t epoch);
 
-/* Ticket, section 4: header 64 || sealed 184 || tag 16. */
+/* A ticket (formats.md 4) is header 64 || sealed 184 || tag 16. */
 #define BLOB_TICKET_HEADER 64u
 #define BLOB_TICKET_SEALED 184u
 #define BLOB_TICKET_SIZE (BLOB_TICKET_HEADER + BLOB_TICKET_SEALED + BLOB_TAG)
@@ -102,7 +102,7 @@ struct blob_ticket_header {
 };
 enum err blob_ticket_parse(struct bytes ticket, struct blob_ticket_header *out) MUST_USE;
 
-/* Membership list, section 5: all cleartext, with the nonce and tag at the end. */
+/* A membership list (formats.md 5) is all cleartext, with the nonce and tag at the end. */
 #define BLOB_MEMBERSHIP_HEADER 56u
 #define BLOB_MEMBERSHIP_ROW 120u
 enum blob_membership_state { BLOB_MEMBERSHIP_ACTIVE = 1, BLOB_MEMBERSHIP_REMOVED = 2 };
@@ -117,11 +117,11 @@ struct blob_membership_row {
     uint8_t member_id[ID_SIZE];
     uint8_t id_pub[32];
     uint8_t ak_pub[32];
-    uint8_t spki_hash[32]; /* of the member's peer TLS key */
+    uint8_t spki_hash[32]; /* hash of the member's peer TLS key */
     uint8_t state;         /* enum blob_membership_state */
     uint8_t suite;         /* highest suite that the member can open */
 };
-/* Also checks every row: its state, its zero bytes, and that ids are ascending and unique. */
+/* Parses the header, and checks every row's state and padding, and that ids strictly ascend. */
 enum err blob_membership_parse(struct bytes membership,
                                struct blob_membership_header *out) MUST_USE;
 /* Reads row i < count of a list that blob_membership_parse accepted. */
@@ -129,7 +129,7 @@ void blob_membership_row(struct bytes membership, unsigned i, struct blob_member
 void blob_membership_row_write(const struct blob_membership_row *row,
                                uint8_t out[BLOB_MEMBERSHIP_ROW]);
 
-/* Sealed invite, section 6: header 80 || sealed 40 || tag 16. */
+/* A sealed invite (formats.md 6) is header 80 || sealed 40 || tag 16. */
 #define BLOB_INVITE_HEADER 80u
 #define BLOB_INVITE_SEALED 40u
 #define BLOB_INVITE_SIZE (BLOB_INVITE_HEADER + BLOB_INVITE_SEALED + BLOB_TAG)

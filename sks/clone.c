@@ -50,11 +50,11 @@ static void hash2(struct bytes a, struct bytes b, uint8_t out[32])
     digest_sha256(chunks, 2, out);
 }
 
-/* ---- Signatures and MACs over label, transcript and the like ---- */
+/* -- Signatures and MACs -- */
 
 #define LABEL_MAX 32u
 
-/* Ed25519 over label || text; text is a transcript hash or P||e||n. */
+/* Concatenates label and text in `out`, as the input of a signature or a key derivation. */
 static struct bytes labelled(const char *label,
                              struct bytes text,
                              uint8_t out[LABEL_MAX + CLONE_M1])
@@ -149,7 +149,7 @@ static bool m1_fits(struct bytes m1)
     return m1.size == CLONE_M1 || m1.size == CLONE_M1 + LIMIT_KEM_PUBLIC;
 }
 
-/* th2 and the three keys. e_other, and M2's clear half for th2. */
+/* Derives the transcript hash th2, both sides' MAC keys, and the key that encrypts M3. */
 static enum err derive_keys(struct clone_run *r,
                             const uint8_t e_other[32],
                             const uint8_t m2_clear[64],
@@ -345,7 +345,7 @@ size_t clone_m3_size(const struct clone_key_set *key_set)
     return has_annex ? CLONE_M3_LONG : CLONE_M3;
 }
 
-/* CUK || SMK set || u32 len membership list || u32 len cluster record || both || zero */
+/* Encodes CUK || SMK set || u32 list size || u32 record size || list || record || zero padding. */
 static enum err encode_key_set(const struct clone_key_set *g, uint8_t *plain, size_t size)
 {
     const size_t room = size - KEY_SET_HEAD;

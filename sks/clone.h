@@ -48,21 +48,21 @@ enum err clone_request_decode(struct bytes in, struct clone_request *out) MUST_U
 /* P, the parameters that both sides sign. */
 struct clone_params {
     uint8_t purpose; /* enum clone_purpose */
-    uint8_t suite;   /* J's */
+    uint8_t suite;   /* the joiner's cipher suite */
     uint8_t cluster_id[ID_SIZE], donor_id[ID_SIZE], joiner_id[ID_SIZE];
     uint8_t donor_id_pub[32], joiner_id_pub[32], joiner_ak_pub[32], joiner_spki[32];
-    uint64_t membership_version; /* D's */
-    uint8_t invite_id[ID_SIZE];  /* zero unless join */
+    uint64_t membership_version; /* version of the donor's membership list */
+    uint8_t invite_id[ID_SIZE];  /* zero except in a join */
     uint8_t domain_id[ID_SIZE];
-    bool hybrid; /* D chose suite 2; not in P, but M1's size and signature show it */
+    bool hybrid; /* suite 2; not encoded in P, but M1's size and signature show it */
 };
 void clone_params_encode(const struct clone_params *p, uint8_t out[CLONE_P]);
-/* ERR_MALFORMED. */
+/* Returns ERR_MALFORMED for a wrong label, purpose, padding or invite id. */
 enum err clone_params_decode(const uint8_t in[CLONE_P], struct clone_params *out) MUST_USE;
 
 /* One side's randomness for a run. It comes from clone_randomness_generate, or from a test. */
 struct clone_randomness {
-    uint8_t ephemeral[32]; /* X25519 private */
+    uint8_t ephemeral[32]; /* X25519 private key */
     uint8_t nonce[32];
 };
 enum err clone_randomness_generate(struct clone_randomness *out) MUST_USE;
@@ -70,11 +70,11 @@ void clone_randomness_wipe(struct clone_randomness *c);
 
 enum clone_step {
     CLONE_IDLE,    /* not started, failed or finished */
-    CLONE_BEGUN,   /* D: M1 sent */
-    CLONE_PROVEN,  /* D: M2 verified; J: M2 sent */
-    CLONE_ALLOWED, /* D: the rules are satisfied */
-    CLONE_SENT,    /* D: M3 made */
-    CLONE_TAKEN    /* J: M3 verified */
+    CLONE_BEGUN,   /* the donor has sent M1 */
+    CLONE_PROVEN,  /* the donor has verified M2, or the joiner has sent it */
+    CLONE_ALLOWED, /* the donor has checked that the joiner may have the keys */
+    CLONE_SENT,    /* the donor has built M3 */
+    CLONE_TAKEN    /* the joiner has verified M3 */
 };
 
 /* The state of a run on either side. It is secret, and {0} when idle; see clone_*_drop. */
@@ -116,13 +116,13 @@ enum err clone_donor_check_rules(struct clone_donor *d,
                                  uint64_t now) MUST_USE;
 /* Returns the fingerprint, six words from SHA-256(th3), to compare with the joiner's before M3. */
 enum err clone_donor_fingerprint(const struct clone_donor *d, char out[CLONE_FINGERPRINT]) MUST_USE;
-/* What M3 carries. */
+/* The keys and records that M3 carries to the joiner. */
 struct clone_key_set {
     const uint8_t *cuk;
     const struct smk_set *set;
     struct bytes membership, cluster_record; /* both sealed */
 };
-/* CLONE_M3 or CLONE_M3_LONG: the size of the M3 that carries it. */
+/* Returns the size of M3 for this key set: CLONE_M3 or CLONE_M3_LONG. */
 size_t clone_m3_size(const struct clone_key_set *key_set);
 /* Builds M3. Call it only after the rules are satisfied and, for a join, the invite is marked as
  * spent both on disk and by a committed command. ERR_TOO_LARGE. */
@@ -146,9 +146,9 @@ struct clone_own {
 };
 /* The secrets with which J proves itself. All borrowed. */
 struct clone_proof {
-    const uint8_t *id_private;    /* 32, J's Ed25519 seed */
-    const uint8_t *dk;            /* 32, domain key */
-    const uint8_t *invite_secret; /* 32; NULL unless join */
+    const uint8_t *id_private;    /* the joiner's Ed25519 seed, 32 bytes */
+    const uint8_t *dk;            /* the domain key, 32 bytes */
+    const uint8_t *invite_secret; /* 32 bytes; NULL except in a join */
 };
 /* Checks M1 without answering it: its format, J's own fields, reflection and the signature. For an
  * unseal from a peer or a push, the donor must also be active in J's membership list (NULL if J has
@@ -172,7 +172,7 @@ struct clone_taken {
     uint8_t cuk[CRYPT_KEY];
     struct smk_set set;
     size_t membership_size, cluster_record_size;
-    uint8_t membership[LIMIT_MEMBERSHIP]; /* sealed: open under the set's SMK */
+    uint8_t membership[LIMIT_MEMBERSHIP]; /* sealed under the SMK in `set` */
     uint8_t cluster_record[LIMIT_RECORD];
 };
 /* Verifies and decrypts M3. `own` is J's current SMK set, or NULL. For an unseal from a peer or a

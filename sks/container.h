@@ -10,13 +10,13 @@
 struct container_key {
     uint8_t id[ID_SIZE];
     uint8_t lock[CRYPT_KEY]; /* for containers with passwords */
-    struct xaes *xaes;       /* for those without; NULL: no key */
+    struct xaes *xaes;       /* for containers without passwords; NULL if no key is set */
 };
 #define CONTAINER_KEY_SCOPED __attribute__((cleanup(container_key_drop))) struct container_key
 enum err container_key_open(const uint8_t id[ID_SIZE],
                             const uint8_t key[CRYPT_KEY],
                             struct container_key *out) MUST_USE;
-void container_key_drop(struct container_key *key); /* wipes; {0} is fine */
+void container_key_drop(struct container_key *key); /* wipes the key; accepts {0} */
 
 /* The caller sets purpose, count and object_id in *h; this fills in the rest, and writes
  * container_size(h) bytes. passwords may be NULL. */

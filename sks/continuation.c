@@ -14,7 +14,7 @@ enum {
     AT_ZERO,
     AT_NONCE = 72
 };
-/* ctx of CK */
+/* Offsets in the derivation context of the continuation key. */
 enum {
     CTX_KEYRING = 16,
     CTX_KK = 32,

@@ -38,7 +38,7 @@ enum continuation_operation {
 /* What a continuation is bound to, in addition to its login. */
 struct continuation {
     uint8_t smk_id[ID_SIZE], keyring_id[ID_SIZE];
-    uint8_t object_id[ID_SIZE]; /* zero: DIGEST */
+    uint8_t object_id[ID_SIZE]; /* the key's id; zero for a digest */
     uint64_t mechanism;
     uint8_t operation; /* enum continuation_operation */
 };
@@ -54,7 +54,7 @@ enum err continuation_seal(struct xaes *ck,
                            const struct continuation *c,
                            const uint8_t state[CONTINUATION_STATE],
                            uint8_t out[CONTINUATION_SIZE]) MUST_USE;
-/* The same with a given nonce, for continuation_seal and known-answer tests. */
+/* Like continuation_seal, but with a given nonce, for known-answer tests. */
 enum err continuation_seal_with(struct xaes *ck,
                                 const struct continuation *c,
                                 const uint8_t state[CONTINUATION_STATE],

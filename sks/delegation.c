@@ -10,7 +10,7 @@
 _Static_assert(DELEGATION_SIZE == DELEGATION_HEADER + DELEGATION_SEALED + BLOB_TAG,
                "header, sealed part, tag");
 
-/* Offsets. The header's nonce ends it. */
+/* Offsets in the header, and then in the sealed part. */
 enum { AT_TK_ID = 8, AT_CLUSTER = 24, AT_NONCE = 40 };
 enum { AT_ISSUED = 8, AT_EXPIRES = 16, AT_ACCOUNT = 24, AT_SALT = 56 };
 

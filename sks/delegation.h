@@ -19,7 +19,7 @@ struct delegation {
     uint8_t role; /* RECORD_PO or RECORD_CO */
     uint64_t issued, expires;
     uint8_t account[LIMIT_ACCOUNT]; /* zero-padded */
-    uint8_t salt[32];               /* of the officer's row, so a password change voids it */
+    uint8_t salt[32];               /* the officer's password salt; a change voids the token */
 };
 
 enum err delegation_seal(const struct delegation *l,

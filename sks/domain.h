@@ -12,18 +12,18 @@ struct domain {
     uint8_t label[LIMIT_LABEL]; /* padded with zeros */
     uint8_t key[CRYPT_KEY];
 };
-#define DOMAIN_PUBLIC (ID_SIZE + LIMIT_LABEL) /* the start of the struct, which may be shown */
+#define DOMAIN_PUBLIC (ID_SIZE + LIMIT_LABEL) /* the non-secret prefix of struct domain */
 struct domains {
     unsigned count;
     struct domain domain[LIMIT_DOMAINS];
 };
 void domains_wipe(struct domains *d);
 #define DOMAINS_SCOPED __attribute__((cleanup(domains_wipe))) struct domains
-/* The annex section. domains_bytes borrows from d. */
+/* Decode and encode the annex section. domains_bytes borrows from d. */
 enum err domains_decode(struct bytes section, struct domains *out) MUST_USE;
 struct bytes domains_bytes(const struct domains *d);
 
-/* What the target states about itself. Encoded, it is followed by one MAC for each domain. */
+/* The target keyring's offer to receive objects. Its encoding ends with one MAC per domain. */
 struct domain_offer {
     uint8_t challenge[ID_SIZE], keyring_id[ID_SIZE], lk_pub[32];
     uint64_t policies;
@@ -35,7 +35,7 @@ size_t domain_offer_size(const struct domain_offer *offer, unsigned domains);
 enum err domain_offer_write(const struct domain_offer *offer,
                             const struct domains *d,
                             uint8_t *out) MUST_USE;
-/* Without authenticating it. */
+/* Parses an offer without authenticating it. */
 enum err domain_offer_read(struct bytes encoded, struct domain_offer *offer) MUST_USE;
 /* Finds the first of our domains that authenticates the offer. ERR_MALFORMED, ERR_DOMAIN. */
 enum err domain_offer_check(struct bytes encoded,
@@ -45,26 +45,24 @@ enum err domain_offer_check(struct bytes encoded,
 
 /* The head of a transfer repeats the offer, and adds the source's ephemeral key. */
 struct domain_transfer {
-    uint8_t lead[LIMIT_KEM_LEAD]; /* zero in suite 1 */
+    uint8_t lead[LIMIT_KEM_LEAD]; /* marker and ML-KEM ciphertext; zero in suite 1 */
     uint8_t head[CONTAINER_TRANSFER_HEAD];
     uint8_t domain_id[ID_SIZE];
     uint8_t key[CRYPT_KEY];
 };
 bool domain_transfer_is_hybrid(const struct domain_transfer *t);
-/* What precedes the container. Borrows from t. */
+/* Returns the bytes that precede the container in a transfer. Borrows from t. */
 struct bytes domain_transfer_front(const struct domain_transfer *t);
 void domain_transfer_wipe(struct domain_transfer *t);
 #define DOMAIN_TRANSFER_SCOPED __attribute__((cleanup(domain_transfer_wipe))) struct domain_transfer
 enum err domain_send(const struct domain *common,
                      const struct domain_offer *offer,
                      struct domain_transfer *out) MUST_USE;
-/* A transfer that any keyring of the domain can receive, at any time. `source` describes the
- * sender. */
+/* Prepares a transfer from `source` that any keyring of the domain can receive, at any time. */
 enum err domain_archive(const struct domain *d,
                         const struct domain_offer *source,
                         struct domain_transfer *out) MUST_USE;
-/* Splits a transfer, setting t->head and t->domain_id. ERR_BLOB_INVALID, also for another purpose.
- */
+/* Splits a transfer into its head and container. ERR_BLOB_INVALID, also for a wrong purpose. */
 enum err domain_transfer_parse(struct bytes transfer,
                                enum container_purpose purpose,
                                struct domain_transfer *t,
@@ -75,7 +73,7 @@ enum err domain_receive(const struct domains *d,
                         struct hybrid_private own,
                         struct domain_transfer *t,
                         struct domain_offer *offer) MUST_USE;
-/* The policies in its head: the target's when it made the offer, or an archive's source's. */
+/* Returns the policy bits in the transfer's head: the target's, or for an archive the source's. */
 uint64_t domain_transfer_policies(const struct domain_transfer *t);
 
 #endif

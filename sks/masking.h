@@ -22,9 +22,9 @@ void masking_wipe(struct masking_keys *keys);
 struct bytes masking_bytes(const struct masking_keys *keys);
 enum err masking_decode(struct bytes plain, struct masking_keys *out) MUST_USE;
 
-/* False also for a section under an earlier KK, which was erased with the keyring's objects. */
+/* Whether the section holds masking keys under this keyring key, and not under an earlier one. */
 bool masking_exists(struct bytes section, const uint8_t kk_id[ID_SIZE]);
-/* Yields no keys unless masking_exists. */
+/* Decrypts the masking keys. Succeeds with no keys if masking_exists is false. */
 enum err masking_unwrap(struct bytes section,
                         const uint8_t kk_id[ID_SIZE],
                         const uint8_t kk[CRYPT_KEY],

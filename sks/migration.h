@@ -24,7 +24,7 @@ enum err migration_box_seal(const struct migration_box *b,
                             struct hybrid_public to,
                             struct bytes clear,
                             uint8_t *out) MUST_USE;
-/* ERR_MALFORMED, ERR_BAD_TAG. */
+/* Decrypts the box with the destination core's private key. ERR_MALFORMED, ERR_BAD_TAG. */
 enum err migration_box_open(struct bytes sealed,
                             struct hybrid_private own,
                             struct bytes clear,

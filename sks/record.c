@@ -87,7 +87,7 @@ static enum err decode_trusted(struct byte_reader *in, struct record *r)
     return ERR_OK;
 }
 
-/* Rows: of this record's roles, ascending; no wrap before the first KK. */
+/* Roles must ascend and suit the record's kind. No row may wrap a key before the record has one. */
 static enum err decode_rows(struct byte_reader *in, struct record *r)
 {
     const bool cluster = r->kind == BLOB_CLUSTER_RECORD;
@@ -111,7 +111,7 @@ static enum err decode_rows(struct byte_reader *in, struct record *r)
     return ERR_OK;
 }
 
-/* r has kind and the header's fields. */
+/* Decodes the body into r, whose kind and smk_id are already set. */
 static enum err decode_body(struct bytes body, bool has_annex, struct record *r)
 {
     struct byte_reader in = reader_of(body);
@@ -167,7 +167,7 @@ static size_t encode_body(const struct record *r, uint8_t out[BODY_MAX])
     return BODY_MAX - w.left;
 }
 
-/* Checks that the decoder accepts what was encoded, and that the sizes agree. */
+/* Validates a record before sealing, by decoding its encoded body again. */
 static enum err check_own(const struct record *r, struct bytes body)
 {
     __attribute__((cleanup(record_wipe))) struct record back = { .kind = r->kind };
@@ -407,7 +407,7 @@ void record_share_put(struct record *r, const struct record_share *share)
 {
     struct record_share s = *share;
     if (r->share_count > 0 && r->share[0].retired > s.retired) {
-        s.retired = r->share[0].retired; /* a clock that went back keeps the order */
+        s.retired = r->share[0].retired; /* keeps the order if the clock went back */
     }
     if (r->share_count == SMK_SHARES) {
         r->share_count--;

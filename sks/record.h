@@ -38,18 +38,18 @@ struct record_row {
     uint8_t role;  /* enum record_role */
     uint8_t flags; /* enum record_row_flag */
     uint8_t log_n;
-    uint8_t max_fail; /* from 1 */
+    uint8_t max_fail; /* limit of failed logins; at least 1 */
     uint64_t changed_at;
     uint8_t salt[32];
     uint8_t check[16];
-    uint8_t wrap[48]; /* of KK (CUK); zero with RECORD_NO_WRAP */
+    uint8_t wrap[48]; /* the wrapped keyring key or CUK; zero with RECORD_NO_WRAP */
 };
 struct record_policy {
     uint8_t number;
     uint32_t value;
 };
 struct record_share {
-    uint8_t smk_id[ID_SIZE]; /* old */
+    uint8_t smk_id[ID_SIZE]; /* the earlier SMK from which ks and pub derive */
     uint8_t ks[CRYPT_KEY];
     uint8_t pub[CRYPT_KEY];
     uint64_t retired; /* time of the rollover */
@@ -59,10 +59,10 @@ struct record_share {
 struct record {
     uint8_t kind; /* BLOB_RECORD or BLOB_CLUSTER_RECORD */
     uint8_t smk_id[ID_SIZE];
-    uint8_t owner_id[ID_SIZE]; /* keyring id, cluster id */
+    uint8_t owner_id[ID_SIZE]; /* the keyring's id, or the cluster's */
     uint64_t version, epoch;
     uint8_t state;          /* enum record_state */
-    uint8_t identity_mode;  /* opaque here */
+    uint8_t identity_mode;  /* single or dual identity; only the key manager interprets it */
     uint8_t kk_id[ID_SIZE]; /* cuk_id in the cluster record; zero before the first KK */
     uint8_t policy_count, share_count, trusted_count, row_count;
     struct record_policy policy[RECORD_POLICIES];
@@ -97,10 +97,10 @@ enum err record_floor_check(const struct record *r,
                             uint64_t floor_epoch) MUST_USE;
 
 /* Editing functions. All of them preserve the order. */
-struct record_row *record_row_find(struct record *r, unsigned role); /* NULL: absent */
+struct record_row *record_row_find(struct record *r, unsigned role); /* NULL if absent */
 const struct record_row *record_row_of(const struct record *r, unsigned role);
 enum err record_row_put(struct record *r,
-                        const struct record_row *row) MUST_USE; /* replaces; ERR_FULL */
+                        const struct record_row *row) MUST_USE; /* adds or replaces; ERR_FULL */
 void record_row_remove(struct record *r, unsigned role);
 bool record_policy_get(const struct record *r, unsigned number, uint32_t *value);
 enum err record_policy_put(struct record *r,
@@ -128,7 +128,7 @@ enum err record_derive(const struct record_row *row,
                        const uint8_t owner_id[ID_SIZE],
                        struct bytes password,
                        uint8_t dk[RECORD_DK]) MUST_USE;
-/* Constant time. ERR_PIN_INCORRECT. */
+/* Checks the output of record_derive against the row, in constant time. ERR_PIN_INCORRECT. */
 enum err record_row_compare(const struct record_row *row,
                             const uint8_t owner_id[ID_SIZE],
                             const uint8_t dk[RECORD_DK]) MUST_USE;
@@ -139,8 +139,8 @@ enum err record_row_unwrap(const struct record_row *row,
                            const uint8_t kk_id[ID_SIZE],
                            const uint8_t dk[RECORD_DK],
                            uint8_t kk[CRYPT_KEY]) MUST_USE;
-/* Wraps another key under the same password and salt; kk_id must be new, so that the wrap key is.
- * ERR_LOGIN_REQUIRED: dk is not of this row. */
+/* Wraps another key under the same password and salt. kk_id must be new, so that the wrapping key
+ * is never reused. ERR_LOGIN_REQUIRED if dk does not match the row. */
 enum err record_row_rewrap(struct record_row *row,
                            const uint8_t owner_id[ID_SIZE],
                            const uint8_t kk_id[ID_SIZE],
@@ -160,9 +160,8 @@ enum err record_row_set_with(struct record_row *row,
                              struct bytes password,
                              const uint8_t *kk,
                              const uint8_t salt[32]) MUST_USE;
-/* Called before RESERVE. A row with RECORD_MUST_CHANGE permits only a password change (2) or a new
- * password set by its SO (3); any other command is ERR_REFUSED. Callers report that to the user as
- * ERR_PIN_MUST_CHANGE. */
+/* Checks an envelope command before the attempt is counted. With RECORD_MUST_CHANGE, only changing
+ * (2) or setting (3) a password is allowed. Callers report ERR_REFUSED as ERR_PIN_MUST_CHANGE. */
 enum err record_row_command_check(const struct record_row *row, unsigned command) MUST_USE;
 
 #endif

@@ -90,7 +90,7 @@ enum err record_derive(const struct record_row *row,
     return crypt_scrypt(password, bytes_of(salt, sizeof(salt)), row->log_n, dk, RECORD_DK);
 }
 
-/* owner_id || role, and with kk_id the AAD of the wrap. */
+/* Writes owner_id || role || kk_id, the wrap's AAD. The password check omits kk_id. */
 static void wrap_context(const uint8_t owner_id[ID_SIZE],
                          unsigned role,
                          const uint8_t *kk_id,

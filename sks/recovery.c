@@ -8,7 +8,7 @@
 #include "base/crypt/key_box.h"
 #include "base/wipe.h"
 
-/* CUK, DK, domain id, chunk key, SMK set, sizes of membership list and record */
+/* The box's fixed part: CUK, DK, domain id, chunk key, SMK set, and the list and record sizes. */
 #define FIXED (3u * CRYPT_KEY + ID_SIZE + SMK_SET_SIZE + 8u)
 #define AT_SIZES (FIXED - 8u)
 _Static_assert(HYBRID_SHARE + CRYPT_TAG + FIXED + LIMIT_MEMBERSHIP + LIMIT_RECORD <=
@@ -93,7 +93,7 @@ enum err membership_put_recovery(struct membership *r,
     TRY(membership_make_space(r));
     r->version++;
     memset(row.member_id, 0xfe, 8);
-    for (unsigned i = 0; i < 8; i++) { /* big-endian, as ids are ordered */
+    for (unsigned i = 0; i < 8; i++) { /* big-endian, so that ids sort by version */
         row.member_id[8 + i] = (uint8_t)(r->version >> (56 - 8 * i));
     }
     memcpy(row.id_pub, key->id_pub, 32);
@@ -102,8 +102,7 @@ enum err membership_put_recovery(struct membership *r,
     return membership_put(r, &row);
 }
 
-/* -- the box -------------------------------------------------------------------------------------
- */
+/* the box */
 
 size_t recovery_box_size(const struct recovery_box *b, bool hybrid)
 {

@@ -45,7 +45,7 @@ enum err recovery_box_seal(const struct recovery_box *b,
                            struct hybrid_public to,
                            struct bytes clear,
                            uint8_t *out) MUST_USE;
-/* ERR_MALFORMED, ERR_BAD_TAG, ERR_BAD_CONTENT. */
+/* Decrypts the box with the recovery key. ERR_MALFORMED, ERR_BAD_TAG, ERR_BAD_CONTENT. */
 enum err recovery_box_open(struct bytes sealed,
                            struct hybrid_private own,
                            struct bytes clear,

@@ -7,7 +7,7 @@
 
 #include "base/crypt/crypt.h"
 
-/* No branch or table lookup depends on a or b. */
+/* Multiplies in GF(2^8). No branch or table lookup depends on a or b. */
 static uint8_t multiply(uint8_t a, uint8_t b)
 {
     unsigned product = 0, power = a;
@@ -18,7 +18,7 @@ static uint8_t multiply(uint8_t a, uint8_t b)
     return (uint8_t)product;
 }
 
-/* a^254 */
+/* Returns the inverse in GF(2^8), which is a^254. */
 static uint8_t invert(uint8_t a)
 {
     uint8_t power = a, result = 1;

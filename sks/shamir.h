@@ -11,10 +11,10 @@
 
 #define SHAMIR_SECRET 32u
 struct shamir_share {
-    uint8_t x; /* from 1 */
+    uint8_t x; /* the share's number, starting at 1 */
     uint8_t y[SHAMIR_SECRET];
 };
-/* 1 <= needed <= count <= LIMIT_SHARES. */
+/* Splits the secret into `count` shares. Requires 1 <= needed <= count <= LIMIT_SHARES. */
 enum err shamir_split(const uint8_t secret[SHAMIR_SECRET],
                       unsigned needed,
                       unsigned count,
@@ -25,8 +25,8 @@ void shamir_split_with(const uint8_t secret[SHAMIR_SECRET],
                        unsigned needed,
                        unsigned count,
                        struct shamir_share *out);
-/* Recovers the secret. Pass exactly as many shares as are needed; another number yields a different
- * secret. ERR_MALFORMED: an x is zero or occurs twice. */
+/* Recovers the secret. Too few shares yield a wrong secret without an error. ERR_MALFORMED if an x
+ * is zero or occurs twice. */
 enum err shamir_join(const struct shamir_share *share,
                      unsigned count,
                      uint8_t secret[SHAMIR_SECRET]) MUST_USE;

@@ -31,8 +31,8 @@ static void on_put(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, admin_done);
 }
 
-/* Access that a delegation token granted would outlast the token. Taking access away is allowed.
- * False: the request has ended. */
+/* Fails the request and returns false if it uses a delegation token, because the granted access
+ * would outlast the token. Commands that remove access need no such check. */
 static bool may_grant(struct admin_request *r)
 {
     if (r->delegation) {
@@ -42,7 +42,8 @@ static bool may_grant(struct admin_request *r)
     return true;
 }
 
-/* A name that may stand in the state. False: the request has ended. */
+/* Validates the account or role name in an argument. If invalid, fails the request and returns
+ * false. */
 static bool is_name(struct admin_request *r, const char *argument)
 {
     const char *name = admin_argument(r, argument);
@@ -55,7 +56,7 @@ static bool is_name(struct admin_request *r, const char *argument)
     return false;
 }
 
-/* The account's row, behind the quorum. False: the request has ended. */
+/* Loads the row of the `account` argument. On error, fails the request and returns false. */
 static bool find_account(struct admin_request *r, Ringkeep__AccountRow **out)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -157,13 +158,13 @@ void admin_account_delete_preview(struct admin_request *r)
     }
 }
 
-/* -- what proves them ----------------------------------------------------------------------- */
+/* -- credentials -- */
 
 struct proof {
     struct account_ssh_key ssh;
     enum account_proof kind;
     uint8_t id[ACCOUNT_KEY_ID];
-    uint64_t end_s; /* 0: for ever */
+    uint64_t end_s; /* expiry time; 0 if it never expires */
 };
 
 static void put_proof(struct admin_request *r)
@@ -237,7 +238,8 @@ void admin_account_add_key(struct admin_request *r)
 #define DAY_S UINT64_C(86400)
 #define TOKEN_BYTES 32u
 
-/* The text that is shown once; the state has its hash. */
+/* Generates a token and adds it to the reply, the only time it is shown. Only its hash is
+ * stored. */
 static enum err make_token(struct admin_request *r, struct proof *p)
 {
     uint8_t secret[TOKEN_BYTES];
@@ -283,7 +285,7 @@ void admin_account_add_token(struct admin_request *r)
     PO(put_token);
 }
 
-/* The one key whose id begins so; NULL: none, or several. */
+/* Returns the key whose id starts with `prefix`, or NULL if none or several do. */
 static const Ringkeep__AccountKey *find_key(const Ringkeep__AccountRow *row, const char *begin)
 {
     const Ringkeep__AccountKey *found = NULL;

@@ -40,7 +40,7 @@ void admin_whoami(struct admin_request *r)
         return;
     }
     if (!all && query_account(view, r->who->account, &account) != ERR_OK) {
-        admin_fail(r, ERR_IDENTITY, NULL); /* gone since it was looked up */
+        admin_fail(r, ERR_IDENTITY, NULL); /* deleted since the access check */
         return;
     }
     admin_text(r, "account", r->who->account);
@@ -142,7 +142,7 @@ void admin_account_keys(struct admin_request *r)
 
 /* -- roles -------------------------------------------------------------------------------- */
 
-/* "status, keyring list, .." */
+/* Adds a reply row with the role's name and its permitted commands. */
 static void put_role(struct admin_request *r, const struct store_view *view, const char *role)
 {
     char text[CUSTOM_ROLE_TEXT];

@@ -12,13 +12,13 @@
 
 #include "appliance/task/wire.h"
 
-#define CLIENTS 1000u /* of one request */
-#define UNDER_WAY 64u /* proposals */
-#define NAMED 100u    /* of those that it did not come to */
+#define CLIENTS 1000u /* maximum per request */
+#define UNDER_WAY 64u /* concurrent proposals */
+#define NAMED 100u    /* failed clients listed in the reply */
 
 struct item {
     struct admin_request *r;
-    char name[2 * X509_SPKI_HASH + 1]; /* or a key's hash */
+    char name[2 * X509_SPKI_HASH + 1]; /* the client's name, or its key hash in hex */
     uint8_t spki_hash[X509_SPKI_HASH];
     enum err error;
 };
@@ -26,10 +26,10 @@ struct many {
     uint8_t keyring_id[ID_SIZE];
     struct item item[CLIENTS];
     unsigned count, next, running;
-    uint64_t index; /* of the last */
+    uint64_t index; /* highest log index of the assignments */
 };
 
-/* -- one ------------------------------------------------------------------------------------ */
+/* -- one client -- */
 
 static void one_done(struct admin_request *r)
 {
@@ -50,7 +50,7 @@ static void fill(const struct many *m, const struct item *i, Ringkeep__Assign *o
     out->spki_hash = wire_array(i->spki_hash, X509_SPKI_HASH);
 }
 
-/* Names are looked up behind the quorum, so that a new client or keyring is seen. */
+/* Runs after a barrier, so that the lookups see a client or keyring that was just created. */
 static void assign_one(struct admin_request *r)
 {
     struct many *m = r->state;
@@ -63,7 +63,7 @@ static void assign_one(struct admin_request *r)
     }
 }
 
-/* -- many ------------------------------------------------------------------------------------- */
+/* -- many clients -- */
 
 static void say(struct admin_request *r)
 {
@@ -142,7 +142,7 @@ static void assign_many(struct admin_request *r)
     go_on(r);
 }
 
-/* A name a line; the same twice is one. */
+/* Parses one client name per line. Returns false for no names, too many, or an overlong one. */
 static bool take_names(struct admin_request *r, struct many *m, const char *at)
 {
     while (*at != '\0') {

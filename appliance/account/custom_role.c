@@ -32,11 +32,11 @@ static const struct composite {
     { "backup verify", { "backup put", "backup open", "backup progress" } },
     { "backup restore", { "backup put", "backup open", "backup progress" } },
     { "backup drill", { "backup drilled" } },
-    { "console login", { "console login" } }, /* here so that a role shows it */
+    { "console login", { "console login" } }, /* listed so that the role's description shows it */
     { "policy export", { "policy list" } },
 };
 
-/* These use keys or move them between clusters, so a group's word does not include them. */
+/* Groups omit these commands, because they use keys or move them between clusters. */
 static const char *const named_only[] = { "keyring export", "keyring import", "console login",
                                           "console passwd", "console keys" };
 
@@ -161,7 +161,7 @@ const char *custom_role_stored_text(const struct store_view *view,
 
 #define GROUP 12u
 
-/* What release 4db5461 stored for the group words that mean something else now. */
+/* The commands that release 4db5461 stored for groups that now expand differently. */
 static const struct {
     const char *finding, *commands[GROUP];
 } old_groups[] = {

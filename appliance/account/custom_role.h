@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Custom roles: expands the words of `account define-role` into the commands that are stored. A
- * stored role is a fixed list, so it gains nothing when a release adds a command to a group.
- * Loop thread. */
+/* Custom roles: expands the arguments of `account define-role` into the commands that are stored. A
+ * stored role is a fixed list, so it gains nothing when a release adds a command to a group. Loop
+ * thread. */
 #ifndef RINGKEEP_APPLIANCE_ACCOUNT_CUSTOM_ROLE_H
 #define RINGKEEP_APPLIANCE_ACCOUNT_CUSTOM_ROLE_H
 
@@ -11,21 +11,22 @@
 #define CUSTOM_ROLE_TEXT 4096u
 
 struct custom_role {
-    char *commands[LIMIT_ROLE_COMMANDS]; /* static strings, each once */
+    char *commands[LIMIT_ROLE_COMMANDS]; /* static strings, without duplicates */
     size_t count;
 };
 
-/* Adds a command or a group ("keyring list", "keyring") and the requests that it needs. False: the
- * word names nothing. */
+/* Adds a command ("keyring list") or a group ("keyring"), and the requests that it needs. Returns
+ * false if `selector` matches no command. */
 bool custom_role_add(struct custom_role *role, const char *word, size_t size);
-/* The commands that a user can type, separated by commas. */
+/* Lists the role's commands, separated by commas, omitting internal requests. */
 const char *custom_role_text(const struct custom_role *role, char out[CUSTOM_ROLE_TEXT]);
-/* The same for a built-in or stored role. */
+/* Like custom_role_text, for the built-in or stored role with this name. */
 const char *custom_role_stored_text(const struct store_view *view,
                                     const char *name,
                                     char out[CUSTOM_ROLE_TEXT]);
 
-/* For status: a `next` line for each role whose words an earlier release expanded differently. */
+/* Adds a `next` line to the status for each role whose groups an earlier release expanded
+ * differently. */
 void custom_role_put_next(struct admin_request *r);
 
 #endif

@@ -16,7 +16,7 @@
 
 #define USUAL_S 28800u /* 8 h */
 
-/* "8h", "30m", "2d"; NULL: the usual. 0: none of these, or too long. */
+/* Parses a lifetime such as "8h"; NULL gives the default. Returns 0 if invalid or too long. */
 static uint64_t seconds_of(const char *text)
 {
     return text == NULL ? USUAL_S : admin_find_duration_s(text, LIMIT_DELEGATE_S);

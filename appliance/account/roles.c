@@ -18,7 +18,7 @@
 
 #include "appliance/task/wire.h"
 
-/* -- state ---------------------------------------------------------------------------- */
+/* -- status of the core's roles -- */
 
 static const char *role_state(const struct core_role *r)
 {
@@ -78,7 +78,7 @@ void admin_hsm_roles(struct admin_request *r)
     admin_core(r, &q, "querying the core", on_hsm_roles);
 }
 
-/* -- a keyring's ------------------------------------------------------------------------ */
+/* -- status of a keyring's roles -- */
 
 static void show_fact(struct admin_request *r, const struct roles_fact *fact)
 {
@@ -178,7 +178,7 @@ static void on_changed(struct admin_request *r, const struct core_reply *core)
     changed(r);
 }
 
-/* Committed: this core takes it home at once, those of the others as they hear of it. */
+/* Loads the committed cluster record into this core now. Other cores load it as it reaches them. */
 static void report_core(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -221,7 +221,8 @@ static bool take_envelope(struct admin_request *r, const char *purpose, struct c
     return false;
 }
 
-/* The core's own roles are changed in the core; PO and CO by a command. */
+/* The HSM SO and Auditor passwords change in this core only. The PO and CO passwords are in the
+ * cluster record, so they also need a replicated command. */
 static void change_password(struct admin_request *r, const char *purpose, unsigned role)
 {
     struct core_request q = { .command = CORE_ROLE_PASSWORD, .number = role };
@@ -332,7 +333,7 @@ static void zeroized(struct admin_request *r)
 static void on_zeroized(struct admin_request *r, const struct core_reply *core)
 {
     (void)core;
-    r->handle = 0; /* gone with the rest */
+    r->handle = 0; /* zeroization has already closed the login */
     admin_refresh(r, zeroized);
 }
 

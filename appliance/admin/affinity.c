@@ -20,7 +20,7 @@ static void on_put(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, admin_done);
 }
 
-/* The argument `group`, in what is seen behind the quorum. False: the request has ended. */
+/* Resolves the `group` argument to its id. On error, fails the request and returns false. */
 static bool find_group(struct admin_request *r, uint64_t *out)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -119,7 +119,7 @@ static void prefer(struct admin_request *r)
     }
 }
 
-/* -- behind the password and the quorum ------------------------------------------------- */
+/* -- handlers, which require the PO's password and a quorum -- */
 
 #define COMMAND(name, act)                                                                         \
     void admin_##name(struct admin_request *r)                                                     \
@@ -168,13 +168,13 @@ void admin_affinity_remove_preview(struct admin_request *r)
 
 /* -- list --------------------------------------------------------------------------------- */
 
-#define CHUNK 512u /* clients looked at in one turn of the loop */
+#define CHUNK 512u /* clients counted per loop iteration */
 
-/* Clients are counted for all groups in one walk. */
+/* The client count of each group, gathered in one pass over all clients. */
 struct counting {
     uint64_t affinity[LIMIT_AFFINITY_GROUPS], clients[LIMIT_AFFINITY_GROUPS];
     unsigned groups;
-    uint8_t next[32]; /* SPKI hash that the walk goes on with */
+    uint8_t next[32]; /* SPKI hash at which the scan resumes */
 };
 
 struct listing {
@@ -202,7 +202,7 @@ static uint64_t *count_of(struct counting *c, uint64_t affinity)
     return NULL;
 }
 
-/* ERR_NOTFOUND: the walk is at its end. */
+/* Counts the next CHUNK clients. Returns ERR_NOTFOUND at the end of the table. */
 static enum err count_chunk(struct counting *c, const struct store_view *view)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -225,7 +225,7 @@ static enum err count_chunk(struct counting *c, const struct store_view *view)
     return ERR_OK;
 }
 
-/* "m1 m2 m3(standby)" */
+/* Adds the group's members to the reply, as in "m1 m2 m3(standby)". */
 static void put_members(struct listing *l, const Ringkeep__AffinityRow *group)
 {
     char text[LIMIT_MEMBERS * (LIMIT_NAME + 12)] = "";

@@ -11,7 +11,7 @@
 #include "appliance/periodic/export.h"
 #include "proto/audit/audit.h"
 
-/* -- how it stands -------------------------------------------------------------------------- */
+/* -- status -- */
 
 static void put_core(struct admin_request *r, const struct audit_export_status *f)
 {
@@ -83,7 +83,7 @@ void admin_audit_put_next(struct admin_request *r)
     admin_audit_put_classes(r);
 }
 
-/* -- another file ------------------------------------------------------------------------- */
+/* -- rotation -- */
 
 static void on_released(struct admin_request *r, const struct core_reply *core)
 {
@@ -92,7 +92,7 @@ static void on_released(struct admin_request *r, const struct core_reply *core)
     admin_done(r);
 }
 
-/* Where the Auditor holds the log, this lets go of what the files have. */
+/* Starts a new export file, and lets the core discard exported records that the Auditor holds. */
 static void rotate(struct admin_request *r)
 {
     if (r->a->audit == NULL || !audit_export_status(r->a->audit)->known) {

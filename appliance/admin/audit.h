@@ -4,10 +4,10 @@
 #define RINGKEEP_APPLIANCE_ADMIN_AUDIT_H
 
 struct admin_request;
-/* Add the status field, and the next step if the log is filling up. */
+/* Add the log's fill level to the status, and advice if the log needs attention. */
 void admin_audit_put(struct admin_request *r);
 void admin_audit_put_next(struct admin_request *r);
-/* Warns if members record different classes. */
+/* Warns if members record different audit classes. */
 void admin_audit_put_classes(struct admin_request *r);
 
 #endif

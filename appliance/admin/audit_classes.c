@@ -25,8 +25,8 @@ struct classes {
     uint64_t wait_until_ms;
 };
 
-/* Lists the other members that are up and record something else; `hold` is each member's own
- * matter. Returns how many there are. */
+/* Lists the other live members whose audit classes differ from `choice`, and returns their number.
+ * `hold` is ignored because it is set per member. */
 static unsigned find_differing(const struct admin_request *r, unsigned choice, char names[NAMES])
 {
     struct cluster_member members[LIMIT_MEMBERS];
@@ -59,7 +59,7 @@ void admin_audit_put_classes(struct admin_request *r)
     }
 }
 
-/* -- the answer ------------------------------------------------------------------------------- */
+/* -- the reply -- */
 
 static void answer(struct admin_request *r, const char *scope)
 {
@@ -119,7 +119,8 @@ static void on_applied(struct admin_request *r, const struct core_reply *core)
     await_members(r);
 }
 
-/* This core sees the setting now, or it would later undo a local choice that follows at once. */
+/* Applies the replicated setting to this core now; applied later, it could undo a newer local
+ * one. */
 static void apply_here(struct admin_request *r)
 {
     const struct classes *c = r->state;
@@ -161,7 +162,7 @@ static void issue(struct admin_request *r)
 
 /* -- this core -------------------------------------------------------------------------------- */
 
-/* Why the classes cannot be set for the whole cluster from here; NULL: they can. */
+/* Returns why this member cannot set the classes cluster-wide, or NULL if it can. */
 static const char *local_only_reason(const struct admin_request *r)
 {
     if (appliance_state_check(r->a, CORE_AUTHORIZED) != ERR_OK) {
@@ -182,7 +183,7 @@ static void on_chosen(struct admin_request *r, const struct core_reply *core)
     (void)core;
     core_port_set_audit_classes(r->a->port, c->choice | AUDIT_LOGMANAGE);
     if (r->a->audit != NULL) {
-        audit_export_round(r->a->audit); /* for `audit status` */
+        audit_export_round(r->a->audit); /* so that `audit status` shows the new classes */
     }
     if (admin_argument(r, "scope") != NULL || !cluster_is_member(r->a->cluster)) {
         answer(r, "member");

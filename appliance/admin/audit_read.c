@@ -162,13 +162,13 @@ static void read_chunk(struct admin_request *r)
 {
     Ringkeep__AuditQuery q = RINGKEEP__AUDIT_QUERY__INIT;
     const char *offset = admin_argument(r, "offset");
-    q.file = (char *)(uintptr_t)admin_argument(r, "file"); /* packing does not write */
+    q.file = (char *)(uintptr_t)admin_argument(r, "file"); /* packing only reads it */
     q.has_offset = 1;
     q.offset = offset == NULL ? 0 : decimal_prefix(offset, NULL);
     audit_query_send(r->a, address_of(r->state), &q, on_chunk, r);
 }
 
-/* <file> and <offset> as the previous answer gave them. */
+/* Returns one chunk of a log. To continue, pass the `file` and `offset` of the previous reply. */
 void admin_audit_read(struct admin_request *r)
 {
     struct cluster_member *m = admin_state(r, sizeof *m, NULL);
@@ -268,7 +268,7 @@ static bool has_core(const struct audit_kept *kept, size_t count, const uint8_t 
     return false;
 }
 
-/* Also of members that were removed: somebody may have their logs. */
+/* Lists the audit heads, including those of removed members, whose logs may still be verified. */
 static void show_heads(struct admin_request *r)
 {
     static const uint8_t no_member[8] = { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff };

@@ -20,7 +20,7 @@
 struct registration {
     struct buf spki, certificate, login_key, identities;
     uint8_t spki_hash[X509_SPKI_HASH];
-    uint64_t affinity; /* 0: none */
+    uint64_t affinity; /* id of the affinity group, or 0 */
     uint32_t ca_generation;
 };
 
@@ -111,7 +111,7 @@ static void on_login_key(struct admin_request *r, const struct core_reply *core)
 
 static void ask_login_key(struct admin_request *r, admin_core_cb cb)
 {
-    const struct core_request q = { .command = CORE_CHALLENGE }; /* for L and I */
+    const struct core_request q = { .command = CORE_CHALLENGE }; /* also returns login key and identities */
     admin_core(r, &q, "reading the login key", cb);
 }
 
@@ -161,7 +161,7 @@ static void issue(struct admin_request *r)
     admin_core(r, &q, "issuing the certificate", on_issued);
 }
 
-/* DER as bytes, or as hexadecimal text. */
+/* Reads the `spki` argument, which is DER in binary or hex, and computes its hash. */
 static enum err take_spki(const struct admin_request *r, struct registration *g)
 {
     struct bytes der;

@@ -19,17 +19,17 @@
 #define CHUNK 256u
 #define DAY_S INT64_C(86400)
 
-/* Which clients are shown. */
+/* The cursor and filters of a client listing. */
 struct walk {
-    uint8_t next[X509_SPKI_HASH]; /* where it goes on */
+    uint8_t next[X509_SPKI_HASH]; /* SPKI hash at which the scan resumes */
     bool of_keyring;
     uint8_t keyring_id[ID_SIZE];
-    int64_t within_s; /* their certificates end; 0: all */
+    int64_t within_s; /* only certificates that expire within this time; 0 for all */
 };
 
 /* -- one client ---------------------------------------------------------------------------- */
 
-/* The name of the group that it prefers; one that was deleted is none. */
+/* Adds the name of the client's affinity group, which is empty if the group was deleted. */
 static void put_affinity(struct admin_request *r,
                          const struct store_view *view,
                          const Ringkeep__ClientRow *row)
@@ -63,7 +63,8 @@ static bool is_shown(struct admin_request *r,
     return w->within_s == 0 || (!row->revoked && *left_s < w->within_s);
 }
 
-/* ERR_NOTFOUND: the reply is full. */
+/* Adds a row for the client if it matches the filters. Returns ERR_NOTFOUND if the reply is
+ * full. */
 static enum err take_client(struct admin_request *r,
                             const struct store_view *view,
                             struct bytes key,
@@ -84,9 +85,9 @@ static enum err take_client(struct admin_request *r,
     return ERR_OK;
 }
 
-/* -- all of them ------------------------------------------------------------------------------ */
+/* -- all clients -- */
 
-/* ERR_NOTFOUND: that was the last, or the reply is full. */
+/* Lists the next CHUNK clients. Returns ERR_NOTFOUND at the end, or if the reply is full. */
 static enum err take_chunk(struct admin_request *r, const struct store_view *view)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -123,7 +124,7 @@ static void go_on(struct admin_request *r)
     }
 }
 
-/* The page before ended with this row. */
+/* Starts the scan at the `after` argument, the last row of the previous page. */
 static void begin_walk(struct admin_request *r)
 {
     struct walk *w = r->state;
@@ -188,7 +189,7 @@ static enum err take_assignment(void *arg, struct bytes key, const Ringkeep__Ass
     }
     const enum err e = query_keyring(l->view, id.data, &keyring);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e; /* deleted; its assignments stay for a while */
+        return e == ERR_NOTFOUND ? ERR_OK : e; /* a deleted keyring keeps its assignments */
     }
     admin_row_begin(l->r);
     admin_text(l->r, "label", keyring->label);

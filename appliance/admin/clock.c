@@ -49,7 +49,7 @@ static void set_back(struct admin_request *r)
     }
 }
 
-/* By the PO or, where that password was given, the CO. */
+/* Logs in as the CO if the request carries that password, and otherwise as the PO. */
 void admin_cluster_clock(struct admin_request *r)
 {
     struct bytes challenge, envelope;

@@ -22,7 +22,8 @@
 #define FINGERPRINT 12u
 #define FINGERPRINT_KEY 8u
 
-/* The fingerprint that users compare: six words from SHA-256(ID), and the first bytes of ID. */
+/* Adds the core's fingerprint: six words from its identity key's hash, and the key's first
+ * bytes. */
 void admin_put_fingerprint(struct admin_request *r)
 {
     uint8_t hash[DIGEST_SIZE];
@@ -35,7 +36,7 @@ void admin_put_fingerprint(struct admin_request *r)
     admin_hex(r, "fingerprint_hex", bytes_of(s->id_pub, FINGERPRINT_KEY));
 }
 
-/* Text of 1..max bytes without control characters. */
+/* Reads the `label` argument. Returns whether it has 1 to `max` bytes and no control characters. */
 static bool label_of(const struct admin_request *r, size_t max, const char **out)
 {
     const char *label = admin_argument(r, "label");
@@ -88,7 +89,8 @@ void admin_challenge(struct admin_request *r)
 
 /* -- init --------------------------------------------------------------------------------- */
 
-/* The last moment at which policy 15 can be turned on without a loss. */
+/* Reports HSM policy 15 (so_reset), since this is the last chance to enable it without data
+ * loss. */
 static void on_first_policies(struct admin_request *r, const struct core_reply *core)
 {
     admin_text(r, "resets",
@@ -139,7 +141,7 @@ void admin_init(struct admin_request *r)
 
 /* -- cluster create ---------------------------------------------------------------------------- */
 
-/* An earlier one was cut off, or not waited for. */
+/* The error message for a core left behind by an interrupted `cluster create`. */
 static const char *half_made(void)
 {
     return "the core belongs to a cluster, but the Raft log has none: move raft/, store/ and core/ "
@@ -187,7 +189,7 @@ static void created(struct admin_request *r)
     admin_core(r, &q, "reading the HSM policies", on_policies);
 }
 
-/* The cluster stands; a certificate that failed is tried again by periodic.c. */
+/* Ignores errors: the cluster already exists, and periodic.c retries the certificate. */
 static void on_certificate(void *arg, enum err e)
 {
     (void)e;
@@ -336,8 +338,8 @@ void admin_authorize(struct admin_request *r)
 
 /* -- cluster unseal-from-peer ------------------------------------------------------------- */
 
-/* Grants nothing by itself: the donors' cores decide, from the membership list, the signed
- * heartbeat and the time window. */
+/* Asks the other members for the SMK. This needs no login, because the donors' cores decide from
+ * the membership list, the signed heartbeat and the time window. */
 void admin_peer_unseal(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);

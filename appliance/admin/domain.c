@@ -13,8 +13,8 @@
 
 #include "appliance/task/wire.h"
 
-/* The state is a struct admin_keyring_login, which has the keyring's id. False: the request has
- * ended. */
+/* Allocates r->state as a struct admin_keyring_login, and resolves the keyring into it. Returns
+ * false if the request has failed. */
 static bool begin(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;

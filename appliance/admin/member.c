@@ -102,7 +102,7 @@ static enum err fill_token(const struct admin_request *r,
     struct addresses x = { &i->token, members,
                            cluster_members(r->a->cluster, members, LIMIT_MEMBERS), false };
     TRY(query_each_member(view, bytes_of(NULL, 0), take_address, &x));
-    if (i->token.count == 0) { /* a cluster that was made just now does not know yet who is alive */
+    if (i->token.count == 0) { /* a new cluster does not know yet which members are alive */
         x.all = true;
         TRY(query_each_member(view, bytes_of(NULL, 0), take_address, &x));
     }
@@ -144,8 +144,8 @@ static void on_invite_policies(struct admin_request *r, const struct core_reply 
     create_invite(r);
 }
 
-/* While a member runs an older release, the joining one may too. The members are asked as well as
- * the cluster version because a new cluster invites before its version has risen. */
+/* Whether an invite may carry policies: if any member runs an older release, the joiner may too.
+ * The members' own versions count, because a new cluster invites before its version has risen. */
 static bool all_read_policies(const struct admin_request *r)
 {
     struct cluster_member members[LIMIT_MEMBERS];
@@ -188,7 +188,7 @@ static void drop_join(void *state)
     envelope_token_wipe(&j->token);
 }
 
-/* A member, with its state or with what has come of it so far. */
+/* Adds the new member's ids and state, and the progress of an unfinished state transfer. */
 static void put_joined(struct admin_request *r)
 {
     const struct cluster *c = r->a->cluster;
@@ -227,7 +227,7 @@ static void on_joined(void *arg, enum err e, const char *text)
 {
     struct admin_request *r = arg;
     const bool lags =
-        e == ERR_LAGGING && cluster_is_member(r->a->cluster); /* see `member arrival` */
+        e == ERR_LAGGING && cluster_is_member(r->a->cluster); /* the transfer continues */
     if (e != ERR_OK && !lags) {
         admin_fail(r, e, text != NULL && text[0] != '\0' ? text : NULL);
         return;
@@ -276,7 +276,7 @@ static void join_logged_in(struct admin_request *r)
     bytes_wipe(ids, sizeof ids);
 }
 
-/* Until it joins, the core holds nothing that a change of policy could destroy. */
+/* Compares HSM policies with the invite's before the join, while changing them destroys nothing. */
 static void on_join_policies(struct admin_request *r, const struct core_reply *core)
 {
     const struct join_state *j = r->state;
@@ -378,7 +378,7 @@ void admin_member_list(struct admin_request *r)
 
 /* -- address --------------------------------------------------------------------------------- */
 
-/* Gives nobody any power: members know each other by their keys. */
+/* Needs no password, because members authenticate each other by key, not by address. */
 void admin_member_address(struct admin_request *r)
 {
     struct cluster_member m;

@@ -60,7 +60,7 @@ void admin_policy_list(struct admin_request *r)
 
 /* -- set ------------------------------------------------------------------------------- */
 
-/* What the dry run of a destructive change is told besides. */
+/* For a destructive change, reports how many other live members hold the SMK. */
 static void put_loss(struct admin_request *r)
 {
     struct cluster_member members[LIMIT_MEMBERS];
@@ -109,7 +109,8 @@ static bool is_possible(const struct core_reply *core)
     return possible;
 }
 
-/* First judged, so that the answer can say each line's fault and what would be lost. */
+/* Applies the change if the core's dry run passed and any destruction is confirmed. Otherwise, or
+ * if only a dry run was requested, replies with each policy's verdict. */
 static void on_evaluated(struct admin_request *r, const struct core_reply *core)
 {
     const bool destroys = (core->number & CORE_DESTROYS) != 0;
@@ -137,8 +138,8 @@ static bool sets(const struct policy_changes *c, unsigned number, uint32_t value
     return false;
 }
 
-/* What the core cannot know: whether a member may still be downgraded to a release that refuses
- * these values, and whether the recovery key has a backup. */
+/* Checks what the core cannot know: that no member can be downgraded to a release that rejects
+ * these values, and that decommissioning on tamper would not erase the only copy of the keys. */
 static enum err check_tamper_policies(const struct appliance *a, struct bytes encoded)
 {
     STORE_VIEW_SCOPED *view = NULL;

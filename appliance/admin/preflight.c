@@ -39,7 +39,7 @@ bool admin_preflight(struct admin_request *r, uint64_t free_bytes)
                        s->raft, name);
         admin_fail(r, ERR_EXISTS, text);
     } else if (e != ERR_NOTFOUND) {
-        /* Not ERR_IO, after which a caller cannot tell whether the cluster exists. */
+        /* Avoid ERR_IO, which would leave the caller unsure whether the cluster was created. */
         const enum err refusal = syserr_classify(e) == ERR_FULL ? ERR_FULL : ERR_REFUSED;
         admin_fail(r, refusal, syserr_text(e));
     }

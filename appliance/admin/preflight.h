@@ -6,8 +6,8 @@
 
 #include "appliance/command/request.h"
 
-/* The log directory holds no log, and it and the store's are writable and have free_bytes left.
- * False: the request has been answered with the cause. */
+/* Checks that there is no old Raft log, and that the log and store directories are writable and
+ * have free_bytes available. Otherwise fails the request and returns false. */
 bool admin_preflight(struct admin_request *r, uint64_t free_bytes);
 
 #endif

@@ -35,7 +35,7 @@ static bool tls_problem(const struct appliance *a, char out[TEXT])
     return false;
 }
 
-/* The login key changes only when a member is removed, which a restore also does. */
+/* Whether a member was ever removed, as a restore also does. Only then can the login key change. */
 static bool has_removed_members(const struct appliance *a)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -90,7 +90,8 @@ void admin_access_put(struct admin_request *r)
     admin_text(r, "client_logins", login_problem(r->a, text) ? text : "ok");
 }
 
-/* The member announces a new name by itself, unless it is taken (cluster/health/address.c). */
+/* Reports a configured name that the cluster has not adopted. The member announces it
+ * automatically, unless another member has it (cluster/health/address.c). */
 static void put_next_name(struct admin_request *r)
 {
     struct cluster_member members[LIMIT_MEMBERS];

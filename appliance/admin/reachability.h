@@ -5,9 +5,9 @@
 
 #include "appliance/command/request.h"
 
-/* The fields client_tls and client_logins: "ok", or the cause and its remedy. */
+/* Adds the fields client_tls and client_logins: "ok", or the problem and its remedy. */
 void admin_access_put(struct admin_request *r);
-/* The same causes as next steps, and settings that are not in effect. */
+/* Adds `next` steps for TLS and login problems, and for settings that are not in effect. */
 void admin_access_put_next(struct admin_request *r);
 
 #endif

@@ -18,7 +18,7 @@
 
 #include "appliance/task/wire.h"
 
-/* Cluster version from which every core takes new keys from another while it works. */
+/* The first cluster version in which running cores can fetch renewed keys from each other. */
 #define RENEWS_FROM 2u
 #define SETTLE_TIMEOUT_MS 20000u
 #define SIGNATURE_TIMEOUT_MS 4000u
@@ -27,7 +27,7 @@
 struct removal {
     struct cluster_member member;
     bool orderly;
-    bool for_cause; /* in wrong hands: not asked, refused at once */
+    bool for_cause; /* compromised, so it is removed without being contacted */
     bool renews;    /* the cores generate new ticket and login keys */
     unsigned waited_ms;
     uint64_t version;
@@ -39,7 +39,7 @@ static void drop_removal(void *state)
     buf_drop(&((struct removal *)state)->membership);
 }
 
-/* -- after the core -------------------------------------------------------------------- */
+/* -- committing the removal -- */
 
 static const char *done_text(const struct removal *m)
 {
@@ -49,7 +49,7 @@ static const char *done_text(const struct removal *m)
     return m->for_cause ? "removed from the cluster for cause" : "deleted from the cluster";
 }
 
-/* What is left to do: nothing takes back from a core what it was given. */
+/* Returns the follow-up advice. A core that was not erased keeps its secrets permanently. */
 static const char *next_text(const struct removal *m)
 {
     if (m->orderly) {
@@ -146,7 +146,7 @@ static void on_membership(struct admin_request *r, const struct core_reply *core
     }
 }
 
-/* -- before it ----------------------------------------------------------------------------- */
+/* -- checks and preparation -- */
 
 static void make_membership(struct admin_request *r)
 {
@@ -168,7 +168,7 @@ static void make_membership(struct admin_request *r)
     admin_core(r, &q, "removing the member from the membership list", on_membership);
 }
 
-/* The cluster keeps the last head of the member's audit log, so it should cover all records. */
+/* Has a leaving member publish its audit head first, since the cluster keeps that head as final. */
 static void publish_head(struct admin_request *r)
 {
     const struct removal *m = r->state;
@@ -179,7 +179,8 @@ static void publish_head(struct admin_request *r)
     }
 }
 
-/* A standby does not help, because promoting it takes a majority of the remaining voters. */
+/* Whether the removal would leave only half of the voters alive. A standby does not help, because
+ * promoting it takes a majority. */
 static bool costs_majority(const struct admin_request *r, const struct cluster_member *leaving)
 {
     struct cluster_member members[LIMIT_MEMBERS];
@@ -219,7 +220,8 @@ static const char *objection(const struct admin_request *r, const struct removal
     return NULL;
 }
 
-/* Absent cores and clients may need the leaving member's signature to trust its successor. */
+/* Whether to wait for the leaving member to sign the current membership list. Offline cores and
+ * clients may need that signature to trust its successors. */
 static bool awaits_signature(const struct admin_request *r, const struct removal *m)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -230,8 +232,8 @@ static bool awaits_signature(const struct admin_request *r, const struct removal
            history_lacks(wire_bytes(row->history), row->membership_version, m->member.member_id);
 }
 
-/* The leader changes the Raft configuration one step at a time, so the previous join, removal or
- * recovery may still be in progress. */
+/* Waits for an earlier join, removal or recovery to finish, since the leader changes the Raft
+ * configuration one step at a time. */
 static void await_settled(struct admin_request *r)
 {
     struct removal *m = r->state;
@@ -251,7 +253,7 @@ static void await_settled(struct admin_request *r)
     }
 }
 
-/* NULL: the request has ended. */
+/* Resolves the member and checks that it may be removed. Returns NULL if the request has failed. */
 static const struct removal *find_removal(struct admin_request *r, bool orderly)
 {
     struct removal *m = admin_state(r, sizeof *m, drop_removal);

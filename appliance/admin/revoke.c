@@ -14,21 +14,21 @@
 #include "appliance/task/wire.h"
 
 #define POLL_MS 100u
-#define CONFIRM_MS 3000u /* members say each second what they have */
+#define CONFIRM_MS 3000u /* members report their applied index once a second */
 
 struct revocation {
     uint8_t spki_hash[X509_SPKI_HASH];
-    const struct store_view *view; /* while its keyrings are read */
-    bool again;                    /* it was revoked before */
-    uint32_t max_stale_h;          /* of its keyrings: the longest */
+    const struct store_view *view; /* valid only inside read_client */
+    bool again;                    /* the client was already revoked */
+    uint32_t max_stale_h;          /* the highest staleness limit of its keyrings */
     uint64_t index, begun_ms;
-    uint64_t done_s; /* when it was acknowledged */
+    uint64_t done_s; /* wall time at which the revocation was acknowledged */
 };
 
-/* -- how long a member that is cut off would serve it ---------------------------------- */
+/* -- how long a partitioned member could keep serving the client -- */
 
-/* A disconnected member may have missed a deletion too, so a soft-deleted keyring still counts. 0:
- * the keyring is destroyed. */
+/* Reads a keyring's staleness limit in hours, or 0 if it is destroyed. A soft-deleted keyring
+ * counts, because a partitioned member may have missed the deletion too. */
 static enum err hours_of(const struct store_view *view, struct bytes keyring_id, uint32_t *out)
 {
     struct query_uses uses;
@@ -125,7 +125,7 @@ static void look(struct admin_request *r)
     admin_later(r, POLL_MS, look);
 }
 
-/* -- the act ------------------------------------------------------------------------------ */
+/* -- the revocation -- */
 
 static void on_revoked(struct admin_request *r, const struct outcome *outcome)
 {

@@ -56,7 +56,7 @@ static void on_co(struct admin_request *r)
     admin_quorum(r, o->act);
 }
 
-/* A request owns one handle. The order holds the PO's until the CO has logged in. */
+/* A request holds only one core handle, so park the PO's in co_handle; on_co swaps the two. */
 static void on_po(struct admin_request *r)
 {
     struct order *o = r->state;
@@ -74,7 +74,7 @@ static void on_followed(struct admin_request *r, const struct core_reply *core)
     admin_rollover_report(r);
 }
 
-/* The reply thus means that this member's core has stored or erased the key. */
+/* Updates this member's core before replying, so that success means it stored or erased the key. */
 static void follow(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -128,7 +128,7 @@ static void draft(struct admin_request *r, const struct core_reply *core)
     admin_core(r, &q, "generating the next SMK", on_drafted);
 }
 
-/* How often a comma-separated list has this name; NULL counts every entry. */
+/* Counts the entries of a comma-separated list that equal `name`, or all if `name` is NULL. */
 static size_t count_name(const char *list, const char *name)
 {
     size_t count = 0;
@@ -175,7 +175,7 @@ static enum err choose_members(struct admin_request *r,
     return ERR_OK;
 }
 
-/* The last rollover may have ended at another member only a moment ago. */
+/* Updates the core first, because the previous rollover may have just ended at another member. */
 static void start(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The phase and progress of an SMK rollover, whom it waits for, and what to do next. */
+/* Reports an SMK rollover's phase and progress, the members it waits for, and the next steps. */
 #include "appliance/admin/rollover_status.h"
 
 #include <stdio.h>
@@ -234,7 +234,7 @@ static enum err put(struct admin_request *r, bool lists)
 
 void admin_rollover_put(struct admin_request *r)
 {
-    (void)!put(r, false); /* the rest of the status says what is wrong with the store */
+    (void)!put(r, false); /* other parts of `status` report store errors */
 }
 
 void admin_rollover_report(struct admin_request *r)

@@ -39,7 +39,7 @@ static const char *state_text(const struct admin_request *r)
         return "initialised";
     }
     if (cluster_is_damaged(r->a->cluster)) {
-        return "damaged"; /* its copy of the state */
+        return "damaged"; /* this member's store is being replaced */
     }
     if (r->a->restoring) {
         return "restoring";
@@ -113,7 +113,8 @@ static void put_transfer(struct admin_request *r)
     }
 }
 
-/* The lease for keyrings with strict=lease. It is held only while their keys are in use. */
+/* Reports the lease for keyrings with strict=lease, which is held only while their keys are in
+ * use. */
 static void put_lease(struct admin_request *r)
 {
     struct cluster_lease_state lease;
@@ -139,8 +140,7 @@ static void put_log(struct admin_request *r)
     put_transfer(r);
 }
 
-/* The result of scrubbing, which finds bytes that changed on disk. The stored digest cannot
- * reveal those. */
+/* Reports the last scrub. Scrubbing finds on-disk corruption, which the stored digest misses. */
 static void put_scrub(struct admin_request *r)
 {
     struct scrub now, last;

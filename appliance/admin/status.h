@@ -10,17 +10,17 @@
 
 /* What the to-do list needs to know about the members. */
 struct status_tally {
-    unsigned voters, alive, behind; /* alive: of the voters; behind: alive and in quarantine */
+    unsigned voters, alive, behind; /* all voters, live voters, and live voters in quarantine */
     unsigned standbys;
     char voter[LIMIT_NAME + 1]; /* the name of any one voter */
     uint32_t newest;            /* the highest cluster version that a member supports */
-    char old[STATUS_NAMES];     /* members that do not support it */
+    char old[STATUS_NAMES];     /* members that do not support `newest` */
     char away[STATUS_NAMES], sealed[STATUS_NAMES], differing[STATUS_NAMES];
     char audit_full[STATUS_NAMES]; /* other members whose full audit log refuses work */
     uint32_t service;              /* this member's enum service_fault */
-    char faulty[STATUS_NAMES];     /* other members with such a fault */
+    char faulty[STATUS_NAMES];     /* other members with a service fault */
     char restarting[STATUS_NAMES]; /* other members with a process that keeps restarting */
-    char full[STATUS_NAMES], low[STATUS_NAMES]; /* by disk space */
+    char full[STATUS_NAMES], low[STATUS_NAMES]; /* members with full or nearly full disks */
 };
 
 /* Adds the field contact_ms; UINT64_MAX means never. */

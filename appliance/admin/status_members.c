@@ -55,7 +55,8 @@ static void put_stale(struct admin_request *r, uint64_t stale_s)
     }
 }
 
-/* Each core enforces its own HSM policies (docs/reference/policies.md). */
+/* Compares a member's HSM policies with ours; each core has its own
+ * (docs/reference/policies.md). */
 static const char *policies_text(const struct admin_request *r, const struct cluster_member *m)
 {
     const uint64_t own = core_port_status(r->a->port)->policies;

@@ -200,7 +200,8 @@ static void put_next_version(struct admin_request *r, const struct status_tally 
 
 /* -- this member --------------------------------------------------------------------------- */
 
-/* The only useful step while the core is not working or the member has no cluster, else NULL. */
+/* Returns the only useful step if the core is not working or there is no cluster, otherwise
+ * NULL. */
 static const char *step_before_cluster(const struct appliance *a)
 {
     const enum core_state state = appliance_state(a);
@@ -225,7 +226,7 @@ static const char *step_before_cluster(const struct appliance *a)
            "member invite' there) or, to create one, run: ringkeep cluster create LABEL";
 }
 
-/* Adds the step for a member whose core lacks the cluster's keys. False: it has them. */
+/* Adds the next step and returns true if this member's core lacks the cluster's keys. */
 static bool put_next_without_keys(struct admin_request *r)
 {
     const bool empty = appliance_state(r->a) < CORE_MEMBER;
@@ -265,7 +266,8 @@ static void put_next_data(struct admin_request *r)
     }
 }
 
-/* The other faults have their steps elsewhere, or end by themselves. */
+/* Adds advice for a service fault. Faults not handled here are reported elsewhere or are
+ * transient. */
 static void put_next_service(struct admin_request *r, uint32_t fault)
 {
     char text[2 * LIMIT_LABEL + 256];

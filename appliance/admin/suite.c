@@ -16,7 +16,7 @@
 
 #include "appliance/task/wire.h"
 
-/* Until the other members have shown the record to their cores. */
+/* Time for the other members to pass the new cluster record to their cores. */
 #define SPREAD_MS (2u * LIMIT_KEY_CHECK_MS)
 
 void admin_put_suite(struct admin_request *r)
@@ -58,7 +58,7 @@ static void on_raised(struct admin_request *r, const struct core_reply *core)
     admin_later(r, SPREAD_MS, refresh);
 }
 
-/* False: the request has ended. */
+/* Checks that every member supports ML-KEM. If not, fails the request and returns false. */
 static bool check_members(struct admin_request *r)
 {
     struct cluster_member members[LIMIT_MEMBERS];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reports the cluster's suite, as this member's core has seen it. Loop thread. */
+/* Reports the cluster's cryptographic suite, as this member's core last saw it. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_ADMIN_SUITE_H
 #define RINGKEEP_APPLIANCE_ADMIN_SUITE_H
 

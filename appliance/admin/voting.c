@@ -71,7 +71,7 @@ void admin_member_demote(struct admin_request *r)
     begin(r, true);
 }
 
-/* -- a pair ------------------------------------------------------------------------------- */
+/* -- cluster pair -- */
 
 static void say_pair(struct admin_request *r)
 {

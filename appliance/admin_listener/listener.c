@@ -34,7 +34,7 @@ const struct admin_handler admin_handlers[] = {
 #include "proto/table/admin.def"
 };
 
-/* Somebody whom another thread lets in. */
+/* An authenticated connection that another thread has queued for this loop. */
 struct guest {
     struct guest *next;
     struct admin_who who;
@@ -45,10 +45,10 @@ struct admin_listener {
     struct appliance *a;
     struct server *root, *accounts, *https;
     uv_async_t wake;
-    unsigned parts;              /* of the four above, not yet closed */
-    const struct admin_who *now; /* whose connection is being taken in; NULL: it came by itself */
+    unsigned parts;              /* how many of the three servers and `wake` are open */
+    const struct admin_who *now; /* the caller during server_adopt; otherwise NULL */
     uint64_t uses;               /* counts connections and frames, for struct slot */
-    pthread_mutex_t lock;        /* around the next two */
+    pthread_mutex_t lock;        /* guards `pending` and `waiting` */
     struct guest *guests;
     unsigned waiting;
 };
@@ -60,8 +60,8 @@ static struct server *server_of(const struct admin_listener *d, const struct adm
     return who->kind == ADMIN_HTTPS ? d->https : d->accounts;
 }
 
-/* A refused connection takes no slot. It stays for LIMIT_HANDSHAKE_MS at most, and its requests are
- * answered with the refusal. */
+/* Attaches the caller's identity to a connection. A refused connection takes no slot: it stays for
+ * at most LIMIT_HANDSHAKE_MS, and its requests are answered with the refusal. */
 static enum err take_in(struct admin_listener *d,
                         struct server_conn *conn,
                         const struct admin_who *who)
@@ -75,7 +75,7 @@ static enum err take_in(struct admin_listener *d,
     return who->refusal != NULL ? ERR_OK : server_know(conn);
 }
 
-/* The kernel has said who it is. */
+/* Accepts a connection on root's socket, whose peer credentials the server has already checked. */
 static enum err on_root(void *arg, struct server_conn *conn)
 {
     static const struct admin_who root = { .account = "root",
@@ -84,8 +84,8 @@ static enum err on_root(void *arg, struct server_conn *conn)
     return take_in(arg, conn, &root);
 }
 
-/* At the local socket the kernel says which user it is, the state which account that is, and
- * root's list of users whether this machine agrees. */
+/* Maps the socket peer's uid to an account. Root's list of SSH users must confirm the mapping, so
+ * that an unrelated local user with that uid gets no access. */
 static enum err find_user(const struct admin_listener *d,
                           const struct server_conn *conn,
                           struct admin_who *who)
@@ -132,8 +132,8 @@ static void note_address(struct admin_who *who, const char *text)
     }
 }
 
-/* Only the first report counts: what follows may come from the user, through `relay`. What is no
- * plain key, such as a certificate, gets an id that no account has. */
+/* Records the SSH key that sshd accepted. Only the first report counts, since the user can send
+ * more through `relay`. Anything but a plain key, such as a certificate, matches no account. */
 static void note_key(struct admin_who *who, const char *text)
 {
     struct account_ssh_key key;
@@ -144,8 +144,8 @@ static void note_key(struct admin_who *who, const char *text)
     who->has_key = true;
 }
 
-/* An account's shell passes on what sshd told it, in frames without an answer. The address is for
- * the log alone, and the key can only restrict the connection. */
+/* Handles a one-way frame in which an account's shell reports sshd's client address or key. Neither
+ * needs trust: the address is only logged, and the key can only restrict access. */
 static void note_origin(struct admin_who *who, const struct frame *frame)
 {
     MESSAGE_SCOPED *arena = NULL;
@@ -190,9 +190,9 @@ static void on_free(void *arg, struct server_conn *conn)
     free(server_user(conn));
 }
 
-/* -- guests --------------------------------------------------------------------------------- */
+/* -- connections from other threads -- */
 
-/* False: too many wait. */
+/* Queues a connection for the loop. Returns false if the queue is full. */
 static bool add_guest(struct admin_listener *d, struct guest *g)
 {
     (void)pthread_mutex_lock(&d->lock);
@@ -242,7 +242,7 @@ static void on_wake(uv_async_t *wake)
     for (struct guest *g = take_guests(d), *next = NULL; g != NULL; g = next) {
         next = g->next;
         d->now = &g->who;
-        if (server_adopt(server_of(d, &g->who), g->fd) != ERR_OK) { /* the other end sees the end */
+        if (server_adopt(server_of(d, &g->who), g->fd) != ERR_OK) { /* the caller reads EOF */
             log_warn("admin listener: out of memory for a connection of %s", g->who.account);
         }
         d->now = NULL;
@@ -288,7 +288,8 @@ static enum err open_server(struct admin_listener *d, bool root, struct server *
     return ERR_OK;
 }
 
-/* Next to root's socket, in a directory that SSH users may traverse. */
+/* Opens root's socket and, beside it, the accounts' socket. SSH users must traverse the
+ * directory. */
 static enum err listen_local(struct admin_listener *d, const char *path)
 {
     char directory[SETTINGS_PATH], other[SETTINGS_PATH];

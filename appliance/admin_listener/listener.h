@@ -12,13 +12,13 @@ struct admin_listener;
 /* One for each row, in the same order. */
 extern const struct admin_handler admin_handlers[];
 
-/* Listens on settings->socket, and for accounts beside it; path NULL: adopted descriptors only
- * (tests). */
+/* Listens at `path` for root, and on a second socket beside it for accounts. Tests pass NULL to
+ * serve only adopted descriptors. */
 enum err admin_listener_open(struct appliance *a,
                              const char *path,
                              struct admin_listener **out) MUST_USE;
-void admin_listener_close(struct admin_listener *d);            /* NULL is fine */
-struct server *admin_listener_server(struct admin_listener *d); /* root's */
+void admin_listener_close(struct admin_listener *d);            /* accepts NULL */
+struct server *admin_listener_server(struct admin_listener *d); /* the server of root's socket */
 
 /* Returns a connected, blocking socket for a caller who has already authenticated as `who`. The
  * caller exchanges frames of admin.proto on it, as on the local socket, and closes it. End of file

@@ -40,7 +40,7 @@ static unsigned share_of(const struct census *c, const char *account)
     return share;
 }
 
-/* Revoked before valid, idle before busy, then the larger share, then the least recently used. */
+/* Eviction order: revoked first, then idle, then the larger share, then the least recently used. */
 static bool goes_before(const struct candidate *a, const struct candidate *b)
 {
     if (a->revoked != b->revoked) {
@@ -52,8 +52,8 @@ static bool goes_before(const struct candidate *a, const struct candidate *b)
     return a->share != b->share ? a->share > b->share : a->used < b->used;
 }
 
-/* An account that has its share replaces only its own connections. A busy connection gives way only
- * to an account with clearly fewer. NULL: there is none. */
+/* Returns the connection to evict, or NULL. An account at its limit replaces only its own. A valid,
+ * busy connection is evicted only for an account that has at least two fewer. */
 static struct server_conn *choose(const struct census *c, struct store *store, const char *account)
 {
     const unsigned own = share_of(c, account);
@@ -84,7 +84,7 @@ enum err slots_make_room(struct server *server, struct store *store, const struc
     if (!has_share && c.count < LIMIT_ADMIN_CONNECTIONS) {
         return ERR_OK;
     }
-    /* Each HTTPS connection carries a request, so none of the account's own is left over. */
+    /* HTTPS connections are never idle, so an account at its limit may not replace one. */
     struct server_conn *conn =
         has_share && who->kind == ADMIN_HTTPS ? NULL : choose(&c, store, who->account);
     if (conn == NULL) {

@@ -10,12 +10,12 @@
 
 /* The server_user of an admin connection. */
 struct slot {
-    struct admin_who who; /* first, so that requests can take server_user as their caller */
-    uint64_t used;        /* higher: it was opened or sent a frame more recently */
+    struct admin_who who; /* must be first: requests read server_user as an admin_who */
+    uint64_t used;        /* recency of its last activity; higher is newer */
 };
 
-/* Closes another connection if `who` would otherwise find no slot. ERR_BUSY: the account has its
- * share, or nothing can be closed. */
+/* Closes another connection if `who` would otherwise find no slot. Returns ERR_BUSY if no
+ * connection may be closed. */
 enum err slots_make_room(struct server *server,
                          struct store *store,
                          const struct admin_who *who) MUST_USE;

@@ -18,7 +18,7 @@
 
 /* -- showing -- */
 
-/* The value of the request's line with this start, or "". */
+/* Returns the rest of the line that follows `start` in the request's text, or "". */
 static const char *line_of(const Ringkeep__ApprovalRow *row,
                            const char *start,
                            char out[LIMIT_NAME + 1])
@@ -121,7 +121,7 @@ static enum err read_request(const struct admin_request *r, struct found *f)
     return tally_read(r->a, f->row, &f->tally);
 }
 
-/* False: the administrative request has ended. */
+/* Loads the named approval request. On error, fails the admin request and returns false. */
 static bool find_request(struct admin_request *r, struct found *f)
 {
     const enum err e = read_request(r, f);
@@ -141,7 +141,7 @@ static void put_votes(struct admin_request *r, const struct found *f)
     admin_text(r, "rejected_by", f->tally.rejected_by);
 }
 
-/* The core knows only ids. */
+/* Adds the keyring's label and the client's name, since the core's text contains only ids. */
 static void put_names(struct admin_request *r, const Ringkeep__ApprovalRow *row)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -182,7 +182,7 @@ void admin_approval_show(struct admin_request *r)
 
 /* -- voting -- */
 
-/* The request may be gone already, but the vote has counted. */
+/* Replies with the current votes. Succeeds even if the approval request is already gone. */
 static void vote_counted(struct admin_request *r)
 {
     FOUND_SCOPED f = { 0 };
@@ -212,7 +212,7 @@ static const char *signature_problem(enum err e)
                : "this is not an SSH signature: give the output of 'ssh-keygen -Y sign'";
 }
 
-/* False: the administrative request has ended. */
+/* Verifies that an approver signed the request, and fills in `vote`. Otherwise fails r. */
 static bool check_vote(struct admin_request *r,
                        const struct found *f,
                        struct buf *signature,

@@ -23,7 +23,7 @@
 #include "appliance/task/wire.h"
 
 #define FINGERPRINT_DIGITS 43u
-/* Until the other members have shown the record to their cores, and workers have asked again. */
+/* Time for a changed rule to reach the other members' cores and their workers' caches. */
 #define SPREAD_MS (2u * LIMIT_KEY_CHECK_MS + 200u)
 
 /* -- listing -- */
@@ -134,7 +134,7 @@ void admin_approval_rules(struct admin_request *r)
     admin_read_barrier(r, list_rules);
 }
 
-/* -- arguments; these functions return what is wrong, or NULL -- */
+/* -- parsing arguments; a returned text is an error message -- */
 
 static const char *parse_key(const char *key, struct approval_rule *rule)
 {
@@ -182,7 +182,7 @@ static const char *parse_operation(const struct admin_request *r,
     return key != NULL ? parse_key(key, rule) : NULL;
 }
 
-/* NAME=SHA256:DIGITS */
+/* Parses an approver given as NAME=SHA256:FINGERPRINT. */
 static bool parse_approver(const char *text, size_t size, struct approver *out)
 {
     static const char middle[] = "=SHA256:";
@@ -232,7 +232,7 @@ static const char *parse_quorum(const struct admin_request *r, struct approval_r
     checked = *rule;
     checked.key_name[0] = '\0';
     checked.target =
-        (struct approval_target){ .operation = APPROVAL_INVITE }; /* not resolved yet */
+        (struct approval_target){ .operation = APPROVAL_INVITE }; /* a placeholder target */
     struct bytes list = bytes_of(encoded, approval_rule_encode(&checked, encoded));
     return approval_rule_next(&list, &checked) == ERR_OK
                ? NULL
@@ -241,7 +241,8 @@ static const char *parse_quorum(const struct admin_request *r, struct approval_r
 
 /* -- changing -- */
 
-/* No officer can read labels, but the id of a named key's record follows from its name. */
+/* Checks that the rule's key exists, or fails the request. The PO cannot read labels, so a named
+ * key is found by its record id, which is derived from its name. */
 static bool check_key(struct admin_request *r,
                       const struct store_view *view,
                       const struct approval_rule *rule)
@@ -270,7 +271,8 @@ static bool check_key(struct admin_request *r,
     return false;
 }
 
-/* A rule outlives its keyring and key, so a removal takes any id. False: the request has ended. */
+/* Resolves the rule's keyring and key, or fails the request and returns false. A removal accepts
+ * any id, because a rule outlives its keyring and key. */
 static bool resolve_target(struct admin_request *r, struct approval_rule *rule)
 {
     STORE_VIEW_SCOPED *view = NULL;

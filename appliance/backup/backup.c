@@ -18,10 +18,10 @@
 #include "base/random.h"
 
 #define NICE 10      /* a tenth of the weight of the threads that serve clients */
-#define AGAIN_S 600u /* between two reads of the directory */
+#define AGAIN_S 600u /* interval between scans of the directory */
 #define HOUR_S 3600u
 #define POLL_MS 1000u
-#define JOBS 4u       /* that wait for the job's thread */
+#define JOBS 4u       /* queue length of the job thread */
 #define FILE_JOBS 64u /* queued for the directory thread */
 
 enum err backup_job_begin(struct backups *b, const char *what)
@@ -70,7 +70,7 @@ bool backup_job_find(const struct backups *b, const char *id, struct backup_job 
 
 void backup_job_record(struct admin_request *r)
 {
-    struct backups *b = r->a->backups; /* NULL: the daemon stops */
+    struct backups *b = r->a->backups; /* NULL during shutdown */
     if (b != NULL && b->busy && b->record == NULL) {
         b->record = command_record_start_job(r);
     }
@@ -94,7 +94,7 @@ void backup_job_end(struct backups *b, enum err e, const char *text)
 
 enum err backup_job_post(struct backups *b, executor_work_cb work, executor_done_cb done, void *arg)
 {
-    TRY(backup_job_stopped(b)); /* the thread is gone, or going */
+    TRY(backup_job_stopped(b)); /* the thread is closed during shutdown */
     return executor_post(executor_thread_executor(b->thread), work, done, arg);
 }
 
@@ -125,7 +125,8 @@ static void run_check(void *arg)
     backups_scan(b->a, &b->seen);
 }
 
-/* A backup starts only if the directory has just responded. */
+/* Adopts the scan's result. A due backup starts only here, when the directory has just
+ * responded. */
 static void on_looked(void *arg)
 {
     struct backups *b = arg;
@@ -166,7 +167,7 @@ static void on_timer(uv_timer_t *timer)
     }
 }
 
-/* -- its life ----------------------------------------------------------------------------- */
+/* -- startup and shutdown -- */
 
 static void settle_down(void *arg)
 {
@@ -192,7 +193,7 @@ enum err backups_open(struct appliance *a, struct backups **out)
     b->what = "";
     a->restoring = partial_restore_is_there(a->settings);
     task_begin(&b->task, a, LIMIT_REQUEST_MS, b);
-    /* The first backup reports a directory that is missing. */
+    /* A failure is ignored here; the first backup reports a missing directory. */
     (void)!file_make_directory(a->settings->backup_directory, 0700, NULL);
     backup_schedule_open(b);
     sweep(b, 0);
@@ -210,8 +211,8 @@ enum err backups_open(struct appliance *a, struct backups **out)
     return ERR_OK;
 }
 
-/* A job that waits for the cluster or the core still gets its answer, and ends by itself then.
- * Where none comes, what it has belongs to the process, which ends next. */
+/* Frees b unless a job still awaits the cluster or the core. Then b leaks, because the reply may
+ * yet arrive and the process is about to exit. */
 static void on_closed(uv_handle_t *handle)
 {
     struct backups *b = handle->data;

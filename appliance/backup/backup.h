@@ -14,23 +14,23 @@ enum err backups_open(struct appliance *a, struct backups **out) MUST_USE;
  * reply arrives. Accepts NULL. */
 void backups_close(struct backups *b);
 
-/* For status and metrics. */
+/* A summary of the backup directory, for status and metrics. */
 struct backups_known {
-    uint64_t last_s;      /* date of this cluster's newest backup in the directory; 0: none */
-    uint64_t scheduled_s; /* the same among those that the schedule made */
-    bool future_dated;    /* it has backups dated in the future, which count for neither */
-    uint64_t drill_s;     /* when the last drill ended; 0: there was none */
+    uint64_t last_s;      /* time of this cluster's newest backup, or 0 */
+    uint64_t scheduled_s; /* time of its newest scheduled backup, or 0 */
+    bool future_dated;    /* some backups are dated in the future; both times ignore them */
+    uint64_t drill_s;     /* when the last restore drill ended, or 0 */
     bool drill_succeeded;
     uint64_t drill_opened, drill_objects; /* objects opened, and objects in the backup */
 };
 /* Reads the backup directory. It blocks, so do not call it on a thread that serves clients. */
 void backups_scan(const struct appliance *a, struct backups_known *out);
-/* The cached result. External changes to the directory appear within ten minutes. */
-void backups_known(const struct backups *b, struct backups_known *out); /* NULL is fine */
-bool backups_busy(const struct backups *b);                             /* NULL is fine */
-/* Why the scheduled backup is missing. NULL: it is not, or there is no schedule. b may be NULL. */
+/* Returns the last scan's result. External changes to the directory appear within ten minutes. */
+void backups_known(const struct backups *b, struct backups_known *out); /* b may be NULL */
+bool backups_busy(const struct backups *b);                             /* b may be NULL */
+/* Returns why the scheduled backup is missing, or NULL if none is. b may be NULL. */
 const char *backups_schedule_failure(const struct backups *b);
-/* Has any member ever completed a backup, as far as this one knows? b may be NULL. */
+/* Whether any member is known to have completed a backup. b may be NULL. */
 struct Ringkeep__ClusterRow;
 bool backups_exist(const struct backups *b, const struct Ringkeep__ClusterRow *cluster);
 /* Removes the data of a failed or interrupted restore, before the store is opened.
@@ -44,8 +44,8 @@ void backups_put_status(struct admin_request *r);
 /* Writes a warning for someone about to destroy this core's SMK if no other core has it; otherwise
  * an empty string. */
 void backups_smk_fate(const struct appliance *a, char *out, size_t size);
-uint64_t backups_smk_time(const struct Ringkeep__ClusterRow *cluster); /* 0: no SMK backup */
-void backups_put_next(struct admin_request *r); /* for `status`, if no backup has the SMK */
+uint64_t backups_smk_time(const struct Ringkeep__ClusterRow *cluster); /* 0 if there is no SMK backup */
+void backups_put_next(struct admin_request *r); /* adds backup advice to `status` */
 /* True if this member has its data and was not removed, but its core holds none of the cluster's
  * keys. The SMK may then be restored from a Backup HSM. */
 bool backups_smk_is_lost(const struct appliance *a);

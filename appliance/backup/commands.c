@@ -31,7 +31,7 @@ static bool is_there(struct admin_request *r)
     return true;
 }
 
-/* A number in an argument; UINT64_MAX: none. */
+/* Parses a decimal argument. Returns UINT64_MAX if it is absent or invalid. */
 static uint64_t number_of(const struct admin_request *r, const char *name)
 {
     const char *text = admin_argument(r, name);
@@ -70,7 +70,7 @@ static void on_committed(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, give_key);
 }
 
-/* The shares leave once every member will know the key. */
+/* Commits the new recovery key before releasing its shares, so that every member will know it. */
 static void on_key(struct admin_request *r, const struct core_reply *core)
 {
     struct key_state *k = r->state;
@@ -106,7 +106,7 @@ static void make_key(struct admin_request *r)
     admin_core(r, &q, "generating the recovery key", on_key);
 }
 
-/* "alice,bob,carol" */
+/* Parses distinct, comma-separated holder names, and checks k->needed against their number. */
 static enum err read_holders(struct key_state *k, const char *names)
 {
     while (names != NULL && k->count < LIMIT_SHARES) {
@@ -146,7 +146,7 @@ void admin_backup_key(struct admin_request *r)
     admin_act(r, "po", ROLE_PO, make_key);
 }
 
-/* -- making, and what becomes of a job ---------------------------------------------------- */
+/* -- backup create and backup progress -- */
 
 static void on_begun(void *arg, enum err e, const char *text)
 {
@@ -206,10 +206,10 @@ struct job {
     struct admin_request *r;
     char path[BACKUP_PATH];
     uint64_t offset;
-    struct bytes data; /* that comes; the request's */
+    struct bytes data; /* the uploaded chunk; borrowed from the request */
     enum err error;
     char text[256];
-    /* what was found there */
+    /* Results from the directory thread. */
     struct backup_file *files;
     size_t count;
     uint8_t *chunk;
@@ -224,7 +224,7 @@ static void drop_job(void *state)
     free(x->chunk);
 }
 
-/* NULL: the request has ended. */
+/* Allocates the request's job state. Returns NULL if the request has failed. */
 static struct job *begin_job(struct admin_request *r)
 {
     struct job *x = is_there(r) ? admin_state(r, sizeof *x, drop_job) : NULL;
@@ -242,10 +242,11 @@ static void run_job(struct job *x, executor_work_cb work, executor_done_cb done)
     }
 }
 
-/* Who asks for the status next is told of it. */
+/* Ends a request that changed the directory, updating the cache so that `status` shows the
+ * change. */
 static void end_change(struct job *x, const char *text)
 {
-    struct backups *b = x->r->a->backups; /* NULL: the daemon stops */
+    struct backups *b = x->r->a->backups; /* NULL during shutdown */
     if (x->error != ERR_OK) {
         admin_fail(x->r, x->error, text);
         return;
@@ -298,7 +299,7 @@ void admin_backup_list(struct admin_request *r)
     }
 }
 
-/* The path of the argument `backup`. NULL: the request has ended. */
+/* Starts a job on the file in the `backup` argument. Returns NULL if the request has failed. */
 static struct job *begin_at_file(struct admin_request *r)
 {
     const char *name = admin_argument(r, "backup");
@@ -357,7 +358,8 @@ void admin_backup_read(struct admin_request *r)
 
 #define FOREIGN "this backup belongs to another cluster: delete it there, or as root on this member"
 
-/* An account's rights end at its own cluster, also in a shared directory. Root owns the machine. */
+/* Limits an account to this cluster's backups, since the directory may be shared. Root is
+ * exempt. */
 static void restrict_account(struct job *x)
 {
     if (x->r->who->kind != ADMIN_LOCAL) {
@@ -440,7 +442,7 @@ static enum err take_chunk(const char *path, uint64_t offset, struct bytes data)
         (void)(fd < 0 ? 0 : close(fd));
         return ERR_REFUSED;
     }
-    errno = ENOSPC; /* a short write sets none */
+    errno = ENOSPC; /* a short write does not set errno */
     const bool fits = pwrite(fd, data.data, data.size, (off_t)offset) == (ssize_t)data.size;
     if (close(fd) != 0 || !fits) {
         (void)syserr("write the uploaded backup to %s", path);
@@ -502,8 +504,8 @@ static void on_drilled(void *arg)
     end_change(arg, "cannot write to the backup directory");
 }
 
-/* A drill runs outside this member, which cannot check the report. So it believes only root on its
- * own machine, who could write the result's file anyway. NULL: the report is accepted. */
+/* Returns why a drill report is refused, or NULL. The member cannot verify a drill, so it trusts
+ * only local root, who could write the result file anyway. */
 static const char *drill_refusal(const struct admin_request *r)
 {
     struct bytes id = { NULL, 0 };

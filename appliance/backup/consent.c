@@ -102,7 +102,7 @@ static void ask_copy(struct admin_request *r, struct core_request *login, uint64
         bytes_of(c->keyring_count, sizeof c->keyring_count);
 }
 
-/* The copy's row mirrors the policies in its record, which are the live keyring's. */
+/* Builds the copy's row from the live keyring's, because its record has the live policies. */
 static enum err take_copy(struct admin_request *r, const struct core_reply *core)
 {
     Ringkeep__KeyringRow *row = NULL;

@@ -43,7 +43,7 @@ static Ringkeep__RestoredRow *current(struct restore *x)
     return restore_batch_row(x, x->reseal.at);
 }
 
-/* In place: a resealed blob has the size of the old one. */
+/* Rewrites the current row in place, which works because resealing keeps a blob's size. */
 static enum err replace_current(struct restore *x, struct bytes blob)
 {
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
@@ -77,7 +77,8 @@ static enum err copy_current(struct restore *x)
     return restore_ask(x, q, on_copied);
 }
 
-/* For an object that was deleted or replaced since the backup. */
+/* Copies an object that was deleted or replaced since the backup, unless it is a revoked
+ * credential. */
 static enum err copy_unless_revoked(struct restore *x, struct bytes attributes)
 {
     ROW_SCOPED Ringkeep__ObjectRow *live = NULL;

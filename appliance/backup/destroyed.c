@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides which objects of a backup were destroyed after it was made. Times cannot tell: a member
- * that is cut off dates old data as new. So every tombstone that this cluster has and the file
- * lacks counts. The job's thread loads the list and cancels entries. */
+/* Decides which objects of a backup were destroyed after it was made. Timestamps are unreliable,
+ * because a partitioned member dates old data as new. Instead, every tombstone counts that this
+ * cluster has and the file lacks. The job's thread loads the list and cancels entries. */
 #include "appliance/backup/restore.h"
 
 #include <stdlib.h>
@@ -27,7 +27,7 @@ static int order(const void *a, const void *b)
     return memcmp(a, b, offsetof(struct tombstone, cancelled));
 }
 
-/* False: the key is of another keyring. */
+/* Parses a tombstone's key. Returns false if it is malformed or belongs to another keyring. */
 static bool parse(const struct restore *x, struct bytes key, struct tombstone *out)
 {
     if (key.size != TOMBSTONE_KEY || memcmp(key.data + 8, x->source_id, ID_SIZE) != 0) {
@@ -136,13 +136,13 @@ static const struct tombstone *find(const struct restore *x,
 bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SIZE])
 {
     static const uint8_t all[ID_SIZE];
-    /* An exported keyring has no tombstones that could place it before or after a reset. */
+    /* An export has no tombstones to show whether it predates a C_InitToken, so ignore those. */
     return find(x, OF_OBJECT, object_id) != NULL ||
            (x->kind != RESTORE_MIGRATION && find(x, OF_OBJECT, all) != NULL);
 }
 
-/* Either the object was destroyed before cluster version 7, or tombstones of credentials with its
- * size were dropped, and the file is older than those. */
+/* Whether the object may be a revoked credential: its tombstone is unclassified (as before cluster
+ * version 7), or tombstones for credentials of its size were dropped since the backup. */
 static bool may_be_revoked(const struct restore *x, const struct blob_header *h)
 {
     uint8_t size[ID_SIZE] = { 0 };
@@ -163,10 +163,10 @@ enum restore_omission restore_omission_of(const struct restore *x,
         return OMIT_NOTHING;
     }
     const struct tombstone *revoked = find(x, OF_CREDENTIAL, h.object_id);
-    if (revoked != NULL && handle <= revoked->handle) { /* a higher handle: created again since */
+    if (revoked != NULL && handle <= revoked->handle) { /* a higher handle was created later */
         return OMIT_REVOKED;
     }
-    /* The other cluster may have created or inserted it again. */
+    /* In a migration, a higher handle means that the other cluster created the object again. */
     const struct tombstone *own = find(x, OF_OBJECT, h.object_id);
     const bool newer = x->kind == RESTORE_MIGRATION && own != NULL && handle > own->handle;
     if (!x->with_destroyed && !newer && restore_is_destroyed(x, h.object_id)) {

@@ -61,7 +61,7 @@ void backup_name_of(const struct backup_head *h, char out[BACKUP_NAME])
     make_name(h, "", out);
 }
 
-/* -- whose a file is ------------------------------------------------------------------------- */
+/* -- file ownership -- */
 
 void backup_owner_read(const struct appliance *a, struct backup_owner *out)
 {
@@ -201,9 +201,9 @@ enum err backup_free_space(
     return ERR_OK;
 }
 
-/* -- what status and metrics tell --------------------------------------------------------- */
+/* -- data for status and metrics -- */
 
-/* Each cluster has its own file. Earlier releases wrote one for the directory, named DRILL. */
+/* Builds the path of this cluster's drill result. Earlier releases shared one file, named DRILL. */
 static void drill_path(const struct settings *s,
                        const struct backup_owner *owner,
                        char out[BACKUP_PATH])
@@ -247,7 +247,7 @@ struct survey {
     const struct settings *s;
     struct backup_owner owner;
     uint64_t now_s;
-    bool shared; /* with another cluster */
+    bool shared; /* the directory also holds another cluster's backups */
     struct backups_known *known;
 };
 

@@ -30,24 +30,24 @@ static const uint8_t no_client[32]; /* client key hash: zero for the local liste
 
 struct trial {
     struct backups *b;
-    /* where it stands */
+    /* The position of the scan. */
     enum store_table table; /* STORE_KEYRINGS, then STORE_SOFT_DELETED */
     uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
-    bool begun, in_keyring; /* there is such a keyring, such an object */
+    bool begun, in_keyring; /* whether keyring_id and object_id, respectively, are valid */
     char label[LIMIT_LABEL + 1];
-    uint64_t handle; /* of the keyring, without a login */
-    /* the keyring whose password was given */
+    uint64_t handle; /* core handle of the current keyring, without a login */
+    /* Core handle and id of the keyring whose password was given. */
     uint64_t login;
     uint8_t login_id[ID_SIZE];
-    /* what came of it */
+    /* Objects that could not be decrypted. */
     uint64_t closed;
-    char first[160]; /* that does not open */
+    char first[160]; /* message about the first one */
 };
 
 static void next_keyring(struct trial *t);
 static void next_object(struct trial *t);
 
-/* -- its end ------------------------------------------------------------------------------ */
+/* -- completion -- */
 
 static void finish(struct trial *t, enum err e, const char *text)
 {
@@ -71,7 +71,7 @@ static void finish_all(struct trial *t)
     finish(t, ERR_OK, "");
 }
 
-/* Asks the core; where that fails at once, the answer is this error. */
+/* Calls the core. If the call cannot be sent, the drill ends with that error. */
 static void ask(struct trial *t, const struct core_request *q, core_reply_cb cb)
 {
     const enum err e = core_call(t->b->a->core, q, LIMIT_CALL_MS, cb, t);
@@ -97,7 +97,7 @@ static void note_closed(struct trial *t, const char *label, int size)
     }
 }
 
-/* Its key does not open. Its label may. */
+/* Records an object that failed to open, with its label if the attributes are still readable. */
 static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
 {
     struct trial *t = arg;
@@ -133,7 +133,7 @@ static void on_object(void *arg, enum err e, const struct core_reply *reply)
     ask(t, &q, on_attributes);
 }
 
-/* The next one that the core can open. ERR_NOTFOUND: the keyring has no more. */
+/* Finds the next object, skipping private ones without a login. ERR_NOTFOUND after the last. */
 static enum err find_object(struct trial *t,
                             const struct store_view *view,
                             Ringkeep__ObjectRow **out)
@@ -256,7 +256,7 @@ static void next_keyring(struct trial *t)
 
 static void open_ca(void *arg);
 
-/* It signs this member's certificate. */
+/* Renewing this member's certificate proves that the core can open the CA's key. */
 static void on_certificate(void *arg, enum err e)
 {
     struct trial *t = arg;
@@ -285,7 +285,7 @@ static struct trial *trial_of(const struct admin_request *r)
 
 static void drop_trial(void *state)
 {
-    free(*(struct trial **)state); /* NULL once it is under way */
+    free(*(struct trial **)state); /* NULL once the job has taken ownership */
 }
 
 static void begin(struct admin_request *r)
@@ -314,7 +314,7 @@ static void on_open(struct admin_request *r, const struct core_reply *core)
     begin(r);
 }
 
-/* The record of the keyring whose password was given. */
+/* Loads the row of the keyring whose password was given, or fails the request. */
 static bool find_record(struct admin_request *r, struct Ringkeep__KeyringRow **out)
 {
     STORE_VIEW_SCOPED *view = NULL;

@@ -36,22 +36,22 @@ struct backup_job {
     uint64_t done, total;
 };
 
-/* schedule.c. Times in milliseconds are of the boot clock. */
+/* The state of schedule.c. Millisecond times use the boot clock. */
 struct backup_schedule {
     uint64_t retry_at_ms, announce_at_ms;
     bool overdue;
     uint64_t overdue_since_ms;
-    char failure[256];     /* of the last attempt; empty: none */
+    char failure[256];     /* why the last attempt failed, or empty */
     int64_t boot_s;        /* wall time of the boot, as last computed */
     bool jumped;           /* the wall clock was set since the last scheduled backup */
-    uint64_t steady_at_ms; /* until then no file expires by its age */
+    uint64_t steady_at_ms; /* no file expires by age before this time */
 };
 
 struct admin_request;
 struct command_record;
 struct backups {
     struct appliance *a;
-    struct executor_thread *thread;    /* the job's */
+    struct executor_thread *thread;    /* runs the current job */
     struct executor_thread *directory; /* directory I/O, which must not wait hours for a job */
     uv_timer_t timer;
     struct task task;
@@ -68,32 +68,32 @@ struct backups {
     bool sweeps;               /* the scan also deletes abandoned files */
     struct backups_known seen; /* owned by the directory thread during a scan */
 
-    bool leaves; /* partial_restore.c: a restore has failed, and the daemon ends next */
+    bool leaves; /* a restore failed, so the daemon is about to restart */
     bool drill;  /* this member was restored for a drill: drill.c */
 
     /* The current or last job. */
     char job_id[BACKUP_JOB_ID];
     bool busy;
-    const char *what;              /* "create", "restore" */
-    struct command_record *record; /* of the command that started it; NULL: the schedule did */
+    const char *what;              /* its kind, such as "create" or "restore" */
+    struct command_record *record; /* audit record of its command; NULL if scheduled */
     enum err error;
-    char text[BACKUP_TEXT];       /* the failure message */
-    char name[BACKUP_NAME];       /* of the backup that was made */
-    _Atomic uint64_t done, total; /* rows */
+    char text[BACKUP_TEXT];       /* the result or failure message */
+    char name[BACKUP_NAME];       /* file name of the backup that it created */
+    _Atomic uint64_t done, total; /* progress in rows */
 };
-/* True if a job is running or none may start. */
+/* Whether a new job must wait, because one is running or the daemon is about to restart. */
 static inline bool backup_job_waits(const struct backups *b)
 {
     return b->busy || b->leaves;
 }
-/* ERR_BUSY: another job is running. */
+/* Starts a job with a new id. Returns ERR_BUSY if backup_job_waits is true. */
 enum err backup_job_begin(struct backups *b, const char *what) MUST_USE;
 void backup_job_end(struct backups *b, enum err e, const char *text);
-/* id NULL: the running or the last job. False: no such job is remembered. */
+/* Finds a job by id, or the current or last job if id is NULL. Returns false if it is unknown. */
 bool backup_job_find(const struct backups *b, const char *id, struct backup_job *out);
-/* The request is about to be answered: the outcome of its job gets an audit record, too. */
+/* Arranges an audit record for the outcome of the request's job. Call before admin_done. */
 void backup_job_record(struct admin_request *r);
-/* Runs work on the job's thread, then done on the loop thread. ERR_BUSY. */
+/* Runs `work` on the job's thread, then `done` on the loop. ERR_BUSY if the queue is full. */
 enum err backup_job_post(struct backups *b,
                          executor_work_cb work,
                          executor_done_cb done,
@@ -102,9 +102,9 @@ static inline enum err backup_job_stopped(const struct backups *b)
 {
     return atomic_load(&b->stop) ? ERR_CANCELLED : ERR_OK;
 }
-/* The same on the directory thread, so that no client waits for a slow disk or a lost mount. The
- * loop thread only closes files that a restore has read. Daemon startup and shutdown do wait.
- * ERR_BUSY: the queue is full. */
+/* Like backup_job_post, on the directory thread, so that no client waits for a slow disk or a lost
+ * mount. The loop thread touches the directory only at startup and shutdown, and to close files
+ * that a restore has read. */
 enum err backup_directory_post(struct backups *b,
                                executor_work_cb work,
                                executor_done_cb done,
@@ -130,7 +130,7 @@ bool backup_is_name(const char *name);
 bool backup_is_migration(const char *name);
 void backup_path(const struct settings *s, const char *name, char out[BACKUP_PATH]);
 void backup_name_of(const struct backup_head *h, char out[BACKUP_NAME]);
-/* Lists at most LIMIT_BACKUPS backups, newest first. Returns their number. */
+/* A backup in the directory. backup_list returns up to LIMIT_BACKUPS of them, newest first. */
 struct backup_file {
     char name[BACKUP_NAME];
     uint64_t size;
@@ -147,7 +147,7 @@ bool backup_file_verify(const struct settings *s, struct backup_file *f);
 
 /* Identifies this cluster's files. Log indexes are comparable only within one recovery epoch. */
 struct backup_owner {
-    bool known; /* false: this member belongs to no cluster */
+    bool known; /* false if this member belongs to no cluster */
     uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE];
 };
 void backup_owner_read(const struct appliance *a, struct backup_owner *out);
@@ -165,29 +165,29 @@ enum err backup_drill_write(const struct appliance *a, const struct backups_know
 
 /* -- deleting: retention.c ------------------------------------------------------------------- */
 
-/* After the scheduled backup `made`: keeps it and the owner's scheduled backups with the highest
- * log indexes, [backup] keep in all. */
+/* Deletes the owner's old scheduled backups. Keeps the new backup `made` and those with the highest
+ * log indexes, [backup] keep in total, and always one that a majority confirmed. */
 void backup_rotate(const struct settings *s,
                    const struct backup_owner *owner,
                    const struct backup_head *made);
 /* Deletes abandoned temporary files that are older than older_s seconds. */
 void backup_sweep(const struct settings *s, const struct backup_owner *owner, uint64_t older_s);
-/* Creates and locks the temporary file of a new backup. -1 with errno. */
+/* Creates and locks the temporary file of a new backup. Returns -1 and sets errno on failure. */
 int backup_part_open(const struct settings *s, const struct backup_head *h, char path[BACKUP_PATH]);
 
 /* -- creating a backup: make.c ------------------------------------------------------------ */
 
-/* Starts a backup, whose result is the job's. Once the directory has responded, `begun` learns
- * whether it could start. `begun` is not called if this function fails. */
+/* Starts a backup job. Once the directory has responded, `begun` reports whether the backup could
+ * start. `begun` is not called if backup_make itself fails. */
 typedef void (*backup_begun_cb)(void *arg, enum err e, const char *text);
 enum err backup_make(struct backups *b, backup_begun_cb begun, void *arg) MUST_USE;
-/* Reports to backup_schedule_ended. rotate: apply retention afterwards. */
+/* Starts a backup that reports to backup_schedule_ended and, if `rotate`, applies retention. */
 enum err backup_make_scheduled(struct backups *b, bool rotate) MUST_USE;
-/* Exports one keyring for another cluster. front is what the core sealed. Takes ownership of the
- * view and the key that were used for that core request. */
+/* Exports one keyring for another cluster. `front` is the file's start, as the core sealed it.
+ * Takes ownership of the view and the key that were used for that core request. */
 struct backup_migration {
     struct store_view *view;
-    struct secret key; /* of the rows */
+    struct secret key; /* encrypts the rows */
     uint8_t keyring_id[ID_SIZE];
     uint64_t objects;
 };
@@ -199,15 +199,15 @@ enum err backup_make_migration(struct backups *b,
 
 struct backup_row {
     unsigned table;
-    struct bytes key, value; /* borrowed until the next one */
+    struct bytes key, value; /* valid until the next backup_rows_next */
 };
-/* From the first. *why as in proto/backup/backup.h. */
+/* Opens a backup file at its first row. On error, *why is a static text with the reason. */
 enum err backup_rows_open(const char *path,
                           const uint8_t key[CRYPT_KEY],
                           struct backup_rows **out,
                           const char **why) MUST_USE;
-void backup_rows_close(struct backup_rows *r); /* NULL is fine */
-/* ERR_NOTFOUND after the last row: the whole file was valid. */
+void backup_rows_close(struct backup_rows *r); /* accepts NULL */
+/* Reads the next row. ERR_NOTFOUND means that the file has ended and all of it was valid. */
 enum err backup_rows_next(struct backup_rows *r, struct backup_row *out, const char **why) MUST_USE;
 /* Encodes the header of a row within a chunk, for rows from export_rows. */
 void backup_row_head(unsigned table,
@@ -217,13 +217,13 @@ void backup_row_head(unsigned table,
 
 /* -- cleanup after a failed cluster restore: partial_restore.c ---------------------------- */
 
-/* Call before writing anything. ERR_EXISTS: this member's directories are not empty. ERR_FULL. */
+/* Writes the marker; call first. ERR_EXISTS if the member has data, ERR_FULL if the write fails. */
 enum err partial_restore_begin(struct backups *b, const uint8_t recovery_epoch[ID_SIZE]) MUST_USE;
-/* All rows are there. From here on the core may have the keys. */
+/* Records that all rows are stored. Only then may the core receive the keys. */
 enum err partial_restore_complete(const struct backups *b) MUST_USE;
-/* The core has the keys, so this member may serve. */
+/* Removes the marker once the core has the keys, so that this member may serve. */
 void partial_restore_end(struct backups *b);
-/* The job failed: the daemon restarts, and the member is then empty. */
+/* After a failed restore, schedules a restart of the daemon, which discards the partial data. */
 void partial_restore_leave(struct backups *b);
 void partial_restore_check(struct backups *b); /* every second */
 bool partial_restore_is_there(const struct settings *s);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the keyring of `backup restore --keyring` in the file, and decides from what the cluster
- * has of it how it returns: whole, from its grace period, as single keys, or as a copy. */
+/* Finds the keyring of `backup restore --keyring` in the file. Its state in the cluster decides how
+ * it is restored: entirely, by undeleting it, as single keys, or as a copy. */
 #include "appliance/backup/restore.h"
 
 #include <stdio.h>
@@ -16,9 +16,9 @@
 #include "appliance/task/wire.h"
 #include "proto/rollover.h"
 
-/* -- which keyring ----------------------------------------------------------------------------- */
+/* -- choosing the keyring -- */
 
-/* Ascending precedence. A label means what it meant in the backup, unless keys are to be added. */
+/* How well a keyring matches the name, worst first. The backup's labels win, except with --key. */
 enum rank { RANK_NONE, RANK_RENAMED, RANK_DELETED, RANK_LABEL, RANK_EXACT };
 
 enum err restore_keyring_find_live(struct restore *x)
@@ -131,7 +131,7 @@ static void on_undeleted(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, undeleted);
 }
 
-/* The cluster's own state of it is newer than any backup, so none of that is replaced. */
+/* Undeletes the keyring instead of restoring it, because that state is newer than any backup. */
 static void undelete(struct restore *x)
 {
     Ringkeep__KeyringReturn m = RINGKEEP__KEYRING_RETURN__INIT;
@@ -155,7 +155,7 @@ static void on_shares(struct admin_request *r, const struct core_reply *core)
     restore_consent_begin(restore_of(r));
 }
 
-/* The backup's objects may be under SMKs whose shares the live record has dropped. */
+/* Has the core open the backup's record, since the live one may lack key shares for older SMKs. */
 static void open_shares(struct restore *x)
 {
     const struct core_request q = { .command = CORE_ROLLOVER_BACKUP,
@@ -174,7 +174,8 @@ static enum err refuse(struct restore *x, enum err e, const char *text)
     return e;
 }
 
-/* Its key is replaced by C_InitToken, and by a change of password while it is empty. */
+/* Whether the keyring's key changed since the backup: by C_InitToken, or a new password while
+ * empty. */
 static bool has_other_key(const Ringkeep__KeyringRow *old, const Ringkeep__KeyringRow *live)
 {
     return old->has_kk_id && live->has_kk_id && !bytes_all_zero(wire_bytes(old->kk_id)) &&
@@ -247,7 +248,7 @@ static enum err check_label(struct restore *x, const struct store_view *view)
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* *next: the step that restores it. */
+/* Checks the request against the cluster, and sets *next to the step that restores the keyring. */
 static enum err decide(struct restore *x, void (**next)(struct restore *x))
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -297,7 +298,7 @@ void restore_keyring_begin(struct restore *x)
         return;
     }
     x->text[0] = '\0';
-    sessions_close_handle(r->a->sessions, r->handle); /* the HSM SO's */
+    sessions_close_handle(r->a->sessions, r->handle); /* ends the HSM SO's login */
     r->handle = 0;
     admin_act(r, "co", ROLE_CO, authorized);
 }

@@ -26,36 +26,36 @@ struct make {
     struct store_view *view;
     struct secret key;
     struct buf front;
-    bool first_of_smk; /* since a rollover */
+    bool first_of_smk; /* this is the first backup since an SMK rollover */
     uint8_t smk_id[ID_SIZE];
     struct backup_head head;
-    uint8_t keyring_id[ID_SIZE]; /* where it is one for another cluster */
+    uint8_t keyring_id[ID_SIZE]; /* set only for a keyring export */
     bool scheduled, rotate;
     struct backup_owner owner;
     char part[BACKUP_PATH]; /* empty once the file has its final name */
     char name[BACKUP_NAME];
     int fd;
-    uint64_t size;         /* at most, about */
-    backup_begun_cb begun; /* NULL: nobody waits for it */
+    uint64_t size;         /* estimated upper bound of the file size */
+    backup_begun_cb begun; /* may be NULL */
     void *asker;
     bool unconfirmed; /* no majority confirmed that the view is current */
     enum err error;
     char text[256];
-    /* the thread's */
+    /* Owned by the job's thread. */
     uint8_t *plain, *sealed;
     size_t used;
     struct digest *hash, *rows;
     struct backup_end end;
-    uint8_t last[BACKUP_END]; /* said and signed */
+    uint8_t last[BACKUP_END]; /* the file's trailer, including its signature */
 };
 
-/* Runs on the job's thread, so that the loop never waits for the directory. */
+/* Closes the file and deletes it if unfinished. Runs on the job's thread, except at shutdown. */
 static void put_away(void *arg)
 {
     struct make *m = arg;
     if (m->fd >= 0) {
         if (m->part[0] != '\0') {
-            (void)unlink(m->part); /* under the lock: afterwards the name may be another daemon's */
+            (void)unlink(m->part); /* before close unlocks it and another daemon can reuse the name */
         }
         (void)close(m->fd);
         m->fd = -1;
@@ -100,7 +100,7 @@ static void finish(struct make *m, enum err e, const char *text)
     }
     backup_job_end(m->b, e, text);
     if (m->fd < 0 || backup_job_post(m->b, put_away, drop, m) != ERR_OK) {
-        put_away(m); /* only where the daemon stops is there something left */
+        put_away(m); /* the file is still open only during shutdown */
         drop(m);
     }
 }
@@ -207,11 +207,11 @@ static void run_write(void *arg)
     if (m->error != ERR_OK) {
         put_away(m);
     }
-    store_view_close(m->view); /* an open one makes the store's file grow */
+    store_view_close(m->view); /* an open view makes the store's file grow */
     m->view = NULL;
 }
 
-/* -- the thread: the end ------------------------------------------------------------------ */
+/* -- the job's thread: completes the file -- */
 
 static enum err complete(struct make *m)
 {
@@ -229,7 +229,7 @@ static enum err complete(struct make *m)
         return fail_writing(m);
     }
     m->part[0] = '\0';
-    /* Old backups go only once the new one survives a crash. Not every file system syncs names. */
+    /* Make the new name durable before deleting old backups. EINVAL means no directory sync. */
     if (file_sync_directory(s->backup_directory) != ERR_OK && errno != EINVAL) {
         return fail_writing(m);
     }
@@ -296,7 +296,7 @@ static void on_written(void *arg)
     }
 }
 
-/* The view and the key are there, and what the core has sealed. */
+/* Starts writing the file, beginning with the core's sealed `front`. Needs m->view and m->key. */
 static enum err begin_writing(struct make *m, struct bytes front)
 {
     TRY(backup_head_parse(front, &m->head));
@@ -316,7 +316,7 @@ static void on_front(void *arg, enum err e, const struct core_reply *reply)
     }
 }
 
-/* The cluster's row names who may open it; without a recovery key nobody could. */
+/* Asks the core to seal the file's front to the recovery key. Fails if the cluster has none. */
 static enum err ask_core(struct make *m)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;

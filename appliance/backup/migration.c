@@ -17,9 +17,9 @@
 
 #include "appliance/task/wire.h"
 
-#define OBJECT_SIZE 2048u /* of most objects, in a file */
+#define OBJECT_SIZE 2048u /* estimated bytes per exported object */
 
-/* -- there: keyring request -------------------------------------------------------------------- */
+/* -- destination: keyring request -- */
 
 static void on_request(struct admin_request *r, const struct core_reply *core)
 {
@@ -40,7 +40,7 @@ void admin_keyring_request(struct admin_request *r)
     admin_core(r, &q, "creating the request", on_request);
 }
 
-/* -- here: keyring export ----------------------------------------------------------------- */
+/* -- source: keyring export -- */
 
 struct export
 {
@@ -59,7 +59,7 @@ static void drop_export(void *state)
 
 static void on_sealed(struct admin_request *r, const struct core_reply *core)
 {
-    struct backups *b = r->a->backups; /* NULL: the daemon stops */
+    struct backups *b = r->a->backups; /* NULL during shutdown */
     struct export *x = r->state;
     const enum err e = b == NULL
                            ? ERR_CANCELLED
@@ -123,7 +123,7 @@ static void run_space(void *arg)
 static void on_space(void *arg)
 {
     struct export *x = arg;
-    const struct backups *b = x->r->a->backups; /* NULL: the daemon stops */
+    const struct backups *b = x->r->a->backups; /* NULL during shutdown */
     const enum err stopped = b == NULL ? ERR_CANCELLED : backup_job_stopped(b);
     const enum err e = stopped != ERR_OK ? stopped : x->error;
     if (e != ERR_OK) {
@@ -133,7 +133,8 @@ static void on_space(void *arg)
     seal_keyring(x->r);
 }
 
-/* No view stays open while waiting for the directory, since that would grow the store's file. */
+/* Checks the free disk space. No view stays open meanwhile, since that would grow the store's
+ * file. */
 static void ask_room(struct admin_request *r)
 {
     struct export *x = r->state;
@@ -164,7 +165,7 @@ void admin_keyring_export(struct admin_request *r)
     }
 }
 
-/* -- there: keyring import ---------------------------------------------------------------- */
+/* -- destination: keyring import -- */
 
 static const char *open_text(enum err e)
 {
@@ -253,7 +254,7 @@ void admin_keyring_import(struct admin_request *r)
     }
 }
 
-/* Said before the file is spent. */
+/* Checks that the keyring's id and label are unused, before the single-use file is consumed. */
 static enum err check_free(struct restore *x, const char *label)
 {
     STORE_VIEW_SCOPED *view = NULL;

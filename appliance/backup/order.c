@@ -23,7 +23,7 @@ static bool has_usable_date(const struct backup_head *h, uint64_t now_s)
     return !backup_is_unconfirmed(h) && h->time <= now_s + LIMIT_BACKUP_SKEW_S;
 }
 
-/* epoch: that of `than`, or NULL if it is unknown. */
+/* Whether f holds a later state than `than`, whose recovery epoch is `epoch` (NULL if unknown). */
 static bool is_newer(const struct backup_file *f,
                      const struct backup_head *than,
                      const char *epoch,

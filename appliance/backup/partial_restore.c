@@ -32,10 +32,10 @@
 #include "appliance/task/wire.h"
 #include "raft-glue/log_names.h"
 
-#define LEAVE_MS 1000u /* lets the caller learn the cause first */
+#define LEAVE_MS 1000u /* lets the caller read the error first */
 #define MARK_TEXT (2u * ID_SIZE + 1u)
 
-/* Rows are coming; all are there, and the core is asked to take the keys; all is being removed. */
+/* The marker's stages: rows are being written, all rows are stored, the data is being removed. */
 enum half { HALF_ROWS, HALF_WHOLE, HALF_GOING, HALF_NONE };
 static const char *const names[] = { "restore.rows", "restore.whole", "restore.going" };
 
@@ -71,7 +71,7 @@ static enum err drop(const struct settings *s, enum half mark)
     return unlink(path) == 0 ? file_sync_directory(s->store) : syserr("remove %s", path);
 }
 
-/* -- a restore --------------------------------------------------------------------------------- */
+/* -- during a restore -- */
 
 static enum err check_empty(const struct appliance *a)
 {
@@ -126,7 +126,7 @@ void partial_restore_end(struct backups *b)
     if (drop(b->a->settings, HALF_WHOLE) == ERR_OK) {
         b->a->restoring = false;
     } else {
-        leave(b, "cannot write to the store directory"); /* partial_restore_check goes on there */
+        leave(b, "cannot write to the store directory"); /* partial_restore_check retries */
     }
 }
 
@@ -136,13 +136,13 @@ void partial_restore_leave(struct backups *b)
     (void)snprintf(b->text + used, sizeof b->text - used, "; this member restarts with no data");
     b->leaves = true;
     uv_timer_set_repeat(&b->timer, LEAVE_MS);
-    (void)uv_timer_again(&b->timer); /* fails for one that never began */
+    (void)uv_timer_again(&b->timer); /* fails only if the timer was never started */
 }
 
-/* -- after a start ----------------------------------------------------------------------------- */
+/* -- after a restart -- */
 
-/* All rows were there when the daemon ended. The core alone knows whether it has the keys: then all
- * is well. Else nothing can open the rows, and they go. */
+/* Resolves a restore that was interrupted after all rows were stored. It is complete if the core
+ * has the keys. Otherwise nothing can open the rows, so the daemon restarts to discard them. */
 static void evaluate(struct backups *b)
 {
     const struct core_status *core = core_port_status(b->a->port);
@@ -171,7 +171,7 @@ bool partial_restore_is_there(const struct settings *s)
     return find(s) != HALF_NONE;
 }
 
-/* -- before anything is open -------------------------------------------------------------- */
+/* -- at startup, before the store is opened -- */
 
 static enum err read_mark(const struct settings *s, uint8_t recovery_epoch[ID_SIZE])
 {
@@ -183,8 +183,8 @@ static enum err read_mark(const struct settings *s, uint8_t recovery_epoch[ID_SI
     return n < 0 ? syserr("read %s", path) : hex_to(text, recovery_epoch, ID_SIZE);
 }
 
-/* ERR_NOTFOUND: the data are of another history than the mark. A store without a cluster's row has
- * applied nothing. */
+/* Returns ERR_NOTFOUND if the store belongs to another recovery epoch than the marker. A store
+ * without a cluster row has applied nothing, so it counts as a match. */
 static enum err compare(struct store *store, const uint8_t recovery_epoch[ID_SIZE])
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -207,7 +207,7 @@ static enum err check_mark(const struct settings *s)
     if (read != ERR_OK) {
         return read == ERR_IO
                    ? read
-                   : ERR_NOTFOUND; /* cut off while it was written: nothing came after it */
+                   : ERR_NOTFOUND; /* a torn marker, so the restore wrote nothing else */
     }
     TRY(store_open(s->store, &store));
     const enum err e = compare(store, recovery_epoch);
@@ -215,7 +215,7 @@ static enum err check_mark(const struct settings *s)
     return e;
 }
 
-/* The log directory was empty when the marker was written, so our files in it are the restore's. */
+/* Deletes the Raft log. None existed when the marker was written, so the restore created it. */
 static enum err empty_log(const struct settings *s)
 {
     char name[LOG_NAME_SIZE], path[SETTINGS_PATH + sizeof name];

@@ -52,7 +52,7 @@ enum err restore_plan_add(const struct restore_plan *p,
 /* -- the live keyring -------------------------------------------------------------------------- */
 
 struct live {
-    const struct inventory_item *item; /* NULL: the keyring lacks the object */
+    const struct inventory_item *item; /* NULL if the keyring lacks the object */
     const struct plan_object *object;
 };
 
@@ -130,7 +130,8 @@ static bool has_new_attributes(const struct restore_plan *p, const uint8_t subje
     return state != NULL && differs(p, state) && find_live(p, subject).item != NULL;
 }
 
-/* A name that was removed from a live object stays removed. A claim without an object is free. */
+/* Decides whether to restore a KMIP name record. A name removed from a live object stays removed,
+ * and a live record whose object no longer exists is replaced. */
 static void plan_kmip_name(struct restore_plan *p, const struct inventory_item *item)
 {
     struct plan_object *o = plan_object_of(&p->backup, item);
@@ -191,7 +192,7 @@ static enum err add_settings(struct restore_plan *p)
     return ERR_OK;
 }
 
-/* ERR_CONFLICT, ERR_FULL. */
+/* Merges `incoming` with the live settings into s->value, or returns ERR_CONFLICT or ERR_FULL. */
 static enum err merge_settings(struct plan_settings *s,
                                struct live live,
                                const struct key_state *incoming)
@@ -214,10 +215,10 @@ static enum err merge_settings(struct plan_settings *s,
 
 struct named {
     const struct inventory_item *head;
-    struct key_state state;                 /* the backup's */
-    uint64_t names;                         /* that select any part */
-    uint32_t first, last;                   /* of the selected versions */
-    const struct inventory_item *different; /* the first part that has another live value */
+    struct key_state state;                 /* the key's settings in the backup */
+    uint64_t names;                         /* bits of the --key names that select any part */
+    uint32_t first, last;                   /* range of the selected versions */
+    const struct inventory_item *different; /* the first part whose live value differs */
 };
 
 static void survey(const struct restore_plan *p, struct named *k)
@@ -239,7 +240,7 @@ static void survey(const struct restore_plan *p, struct named *k)
     }
 }
 
-/* Such a part has no attributes, so the inventory cannot attach it to its key. */
+/* Reports damaged parts of a key. They have no attributes, so they are found by derived id. */
 static void report_damaged_parts(struct restore_plan *p, const struct named *k)
 {
     uint8_t id[ID_SIZE];
@@ -302,7 +303,7 @@ static void note_unknown_versions(struct restore_plan *p)
     }
 }
 
-/* Tells what the key still cannot do after the restore. */
+/* Adds notes on what the key still cannot do after the restore. */
 static void add_notes(struct restore_plan *p, const struct named *k, const struct key_state *result)
 {
     uint8_t id[ID_SIZE];
@@ -337,7 +338,7 @@ static enum err plan_versions(struct restore_plan *p, const struct named *k)
     TRY(add_settings(p));
     struct plan_settings *s = p->settings;
     s->blob = buf_bytes(&plan_object_of(&p->backup, k->head)->blob);
-    /* A deleted key keeps its latest number, so that no rotation gives it to another key. */
+    /* A deleted key keeps its latest version number, so that a rotation cannot reuse it. */
     key_state_narrow(&incoming, k->first, live.item != NULL ? k->last : incoming.latest);
     const bool conflicts =
         (k->different != NULL && (live.item == NULL || k->different->version <= k->last)) ||
@@ -384,7 +385,8 @@ static bool was_named(const struct restore_plan *p, const char *label)
     return p->was_destroyed(p->arg, id);
 }
 
-/* The key may have become version 1 of a named key after the backup, and then been trimmed. */
+/* Handles an ordinary key whose label is now in use. If a named key adopted it as version 1 after
+ * the backup, makes that version usable again; otherwise reports the conflict. */
 static enum err plan_label(struct restore_plan *p, const struct inventory_item *key)
 {
     const struct plan_object *o = plan_object_of(&p->backup, key);

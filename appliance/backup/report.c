@@ -23,7 +23,7 @@ void restore_report_add(struct restore_report *r, const char *format, ...)
     end[1] = ' ';
     r->size += 2 + (size_t)size;
     for (; *end != '\0'; end++) {
-        if ((unsigned char)*end < ' ' || *end == '\x7f') { /* any user can choose a label */
+        if ((unsigned char)*end < ' ' || *end == '\x7f') { /* labels are untrusted input */
             *end = '?';
         }
     }

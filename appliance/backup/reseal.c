@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Restores keys into a live keyring under the KRCO's login. The core first describes the objects of
- * the backup and of the keyring, from which plan.c selects. Each object then returns in one
+ * the backup and of the keyring, from which plan.c selects. Each object is then written in its own
  * command, and the keys' records follow, so repeating an interrupted restore completes it. Loop
  * thread. */
 #include "appliance/backup/restore.h"
@@ -191,7 +191,7 @@ static void on_written(void *arg, enum err e, const struct outcome *outcome)
     if (restore_again(x, e, write_object)) {
         return;
     }
-    if (e == ERR_EXISTS) { /* by an attempt whose reply was lost, or else by another writer */
+    if (e == ERR_EXISTS) { /* written by our own attempt whose reply was lost, or by another writer */
         e = x->lost > 0 ? ERR_OK : ERR_CONFLICT;
     }
     x->lost = 0;
@@ -318,7 +318,7 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     struct restore *x = arg;
     struct restore_plan *p = &x->plan;
     char text[BACKUP_TEXT];
-    (void)e; /* they are committed, even if this member does not show them yet */
+    (void)e; /* the writes are committed, even if not yet visible here */
     (void)index;
     report_copies(p);
     if (p->credentials > 0) {

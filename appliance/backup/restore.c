@@ -19,7 +19,7 @@
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 
-/* -- its life ---------------------------------------------------------------------------------- */
+/* -- completion and cleanup -- */
 
 static void drop(struct restore *x)
 {
@@ -50,8 +50,8 @@ static void run_unlink(void *arg)
     (void)unlink(path);
 }
 
-/* The directory thread works in order, so the next upload follows this cleanup. If its queue is
- * full, a later sweep cleans up. */
+/* Ends the job and queues the upload's deletion, which the directory thread runs before any later
+ * upload. If its queue is full, a later sweep deletes the file. */
 void restore_end(struct restore *x, enum err e, const char *text)
 {
     struct backups *b = x->b;
@@ -64,7 +64,7 @@ void restore_end(struct restore *x, enum err e, const char *text)
     drop(x);
 }
 
-/* What a request holds while it is not answered: where it ends before, so does the job. */
+/* The request's state. If the request ends before restore_detach_request, the job ends with it. */
 struct holder {
     struct admin_keyring_login login; /* for consent.c */
     struct restore *x;
@@ -184,7 +184,7 @@ enum err restore_scan(struct restore *x)
 
 /* -- the shares --------------------------------------------------------------------------- */
 
-/* Whose share the core did not take. */
+/* Writes an error message that names the holder of the rejected share; `number` counts from 1. */
 static void name_holder(struct restore *x, uint64_t number)
 {
     const unsigned i = (unsigned)number - 1;
@@ -265,7 +265,7 @@ static void logged_in(struct admin_request *r)
     task_core(&r->task, &q, on_open);
 }
 
-/* -- the beginning ------------------------------------------------------------------------ */
+/* -- starting a restore -- */
 
 static enum err read_ends(struct restore *x)
 {
@@ -321,7 +321,7 @@ static const char *const kinds[] = {
     [RESTORE_INSPECT] = "look", [RESTORE_CLUSTER] = "cluster", [RESTORE_KEYRING] = "keyring"
 };
 
-/* Into an empty member, and none that has a newer backup of that cluster. */
+/* A cluster restore requires an empty member that has no newer backup of that cluster. */
 static enum err check_cluster(struct restore *x)
 {
     const struct appliance *a = x->b->a;

@@ -19,7 +19,7 @@ enum restore_kind {
     RESTORE_KEYRING,
     RESTORE_MIGRATION, /* a keyring of another cluster */
     /* What RESTORE_KEYRING becomes when the keyring is live: */
-    RESTORE_KEYS, /* destroyed objects return to it */
+    RESTORE_KEYS, /* adds destroyed objects back to the live keyring */
     RESTORE_COPY  /* a new keyring gets the backup's objects */
 };
 /* What the core returned for starting the restored cluster. */
@@ -39,7 +39,7 @@ enum restore_part {
 struct restore_consent {
     uint8_t keyring_count[8];
     uint8_t copy_ticket[BLOB_TICKET_SIZE];
-    uint64_t handle[2]; /* of the live keyring, and of its copy */
+    uint64_t handle[2]; /* core handles of the live keyring and of its copy */
 };
 
 /* The steps of RESTORE_KEYS, in order. Only the last two write. */
@@ -51,16 +51,16 @@ enum restore_pass {
     PASS_SETTINGS
 };
 
-/* Objects on their way through the core: reseal.c, copy.c. */
+/* The state of passing objects through the core for resealing (reseal.c, copy.c). */
 struct restore_reseal {
     enum restore_pass pass;
-    size_t at;                      /* row of the batch */
-    struct rows_key cursor;         /* of restore_next_live */
-    struct plan_settings *settings; /* the next to write */
+    size_t at;                      /* index of the current row in the batch */
+    struct rows_key cursor;         /* position of restore_next_live */
+    struct plan_settings *settings; /* the next key record to write */
     /* The current object. */
     uint8_t id[ID_SIZE];
     struct buf blob;
-    uint64_t handle; /* of the live object that is read or replaced; 0: none */
+    uint64_t handle; /* handle of the live object that is read or replaced, or 0 */
     uint32_t failed;
     uint64_t restored;
 };
@@ -74,13 +74,13 @@ enum restore_omission {
     OMIT_KINDS
 };
 
-struct tombstone; /* destroyed.c */
-struct batch;     /* rows on their way: restore_apply.c */
+struct tombstone; /* defined in destroyed.c */
+struct batch;     /* defined in restore_apply.c */
 struct restore {
     struct backups *b;
-    struct admin_request *request; /* until it is answered */
+    struct admin_request *request; /* NULL once it has been answered */
     enum restore_kind kind;
-    bool drill; /* into a member that is removed afterwards */
+    bool drill; /* restoring into a temporary member for a drill */
     char path[BACKUP_PATH];
     void (*next)(struct restore *x); /* called after restore_read_ends */
     char newer[BACKUP_NAME];         /* a newer backup of this cluster in the directory, or empty */
@@ -89,31 +89,31 @@ struct restore {
     size_t front_size;
     struct backup_head head;
     struct backup_share_manifest share_manifest;
-    uint64_t run; /* of the core */
+    uint64_t run; /* the core's id for this restore */
     struct secret key;
     struct buf part[RESTORE_PARTS];
     enum err error;
     char text[256];
-    /* what the file holds */
+    /* Results of scanning the file. */
     struct Ringkeep__ClusterRow *cluster;
-    struct Ringkeep__KeyringRow *keyring; /* the one that is wanted */
-    unsigned rank, rivals; /* how well it fits the name; other keyrings that fit as well */
-    bool name_is_live;     /* a live keyring has the name, and this id: */
+    struct Ringkeep__KeyringRow *keyring; /* the keyring to restore */
+    unsigned rank, rivals; /* how well it matches the name; how many others match equally */
+    bool name_is_live;     /* the name also identifies a live keyring, live_id */
     uint8_t live_id[ID_SIZE];
-    uint8_t source_id[ID_SIZE]; /* of the keyring whose objects are read from the file */
+    uint8_t source_id[ID_SIZE]; /* the keyring whose objects are read from the file */
     uint64_t keyrings;
     struct restore_consent consent;
     struct restore_reseal reseal;
     struct restore_plan plan;
-    /* its rows */
+    /* State for writing the file's rows. */
     struct backup_rows *rows;
     struct batch *batch;
     uint64_t last_index, staged, omitted[OMIT_KINDS];
     struct restore_report omitted_ids;
     bool file_ended;
-    uint64_t waiting; /* objects that the members hold for this keyring */
+    uint64_t waiting; /* objects staged in the store for this keyring, by any restore */
     bool with_destroyed;
-    struct tombstone *destroyed; /* of the keyring; NULL: not read yet */
+    struct tombstone *destroyed; /* the keyring's tombstones; NULL until loaded */
     size_t destroyed_count;
     uint64_t last_revocation; /* the highest position among the file's revoked credentials */
     uint64_t max_revoked_handle;
@@ -123,14 +123,14 @@ struct restore {
     uint8_t member_id[ID_SIZE], recovery_epoch[ID_SIZE];
 };
 
-/* Starts a job on the uploaded file. NULL: the request has ended. */
+/* Starts a job on the uploaded file. Returns NULL if the request has failed. */
 struct restore *restore_begin(struct admin_request *r, const char *what);
 /* Reads the file's header, front and trailer on the directory thread. Then calls next, with
  * x->error set. */
 void restore_read_ends(struct restore *x, void (*next)(struct restore *x));
 /* Reads the whole file without writing anything, then continues according to x->kind. */
 enum err restore_scan(struct restore *x) MUST_USE;
-void restore_fail(struct restore *x, enum err e, const char *text); /* text NULL: x->text */
+void restore_fail(struct restore *x, enum err e, const char *text); /* text defaults to x->text */
 void restore_end(struct restore *x, enum err e, const char *text);
 struct restore *restore_of(const struct admin_request *r);
 /* Answers the request while the job continues. */
@@ -138,34 +138,34 @@ void restore_let_go(struct restore *x);
 void restore_cluster_begin(struct restore *x);
 /* Restores the keyring's objects under x->label. On ERR_OK the request has been answered. */
 enum err restore_feed(struct restore *x, const char *label) MUST_USE;
-/* The keyring's row, with the record that a core has made for it. */
+/* Puts a record from the core into x->keyring, along with its id, version and epoch. */
 enum err restore_take_record(struct restore *x, struct bytes record) MUST_USE;
 void restore_put_keyring(void *restore);
-/* Row i of the current batch; NULL behind the last. */
+/* Returns row i of the current batch, or NULL past the end. */
 struct Ringkeep__RestoredRow *restore_batch_row(struct restore *x, size_t i);
 void restore_batch_remove(struct restore *x, size_t i); /* the last row takes its index */
-/* The batch has been through the core: it is written, and the next one read. */
+/* Writes the current batch, if it has rows to stage, and then reads the next one. */
 void restore_batch_ready(void *restore);
 /* Reads the file from its beginning. */
 void restore_rewind(struct restore *x);
-/* Whether a write that failed with e is sent again, by cb. */
+/* If a write that failed with e should be retried, schedules cb and returns true. */
 bool restore_again(struct restore *x, enum err e, void (*cb)(void *));
 
-/* -- which keyring, and how it returns: keyring.c ----------------------------------------- */
+/* -- choosing the keyring and how to restore it: keyring.c -- */
 /* Before the scan: notes the live keyring that the request names. */
 enum err restore_keyring_find_live(struct restore *x) MUST_USE;
-/* During the scan, for each row: x->keyring becomes the one that the request names. */
+/* Called for each scanned row. Keeps the best match for the requested name in x->keyring. */
 enum err restore_keyring_choose(struct restore *x, const struct backup_row *row) MUST_USE;
-/* After the scan, with the request still open. */
+/* Logs the CO in and restores the chosen keyring. Call after the scan, before replying. */
 void restore_keyring_begin(struct restore *x);
 
 /* -- consent.c, reseal.c ------------------------------------------------------------------ */
-/* Logs the live keyring's KRCO in, makes the copy's record if there is one, and starts feeding. */
+/* Logs the live keyring's KRCO in, creates a copy's record if needed, and calls restore_feed. */
 void restore_consent_begin(struct restore *x);
 void restore_reseal_batch(struct restore *x);
-void restore_reseal_end(struct restore *x); /* RESTORE_KEYS: the file is at its end */
+void restore_reseal_end(struct restore *x); /* ends a RESTORE_KEYS pass over the file */
 
-/* The live keyring's next object at or after reseal.cursor; sets reseal.id. ERR_NOTFOUND. */
+/* Loads the next live object from reseal.cursor and sets reseal.id. ERR_NOTFOUND at the end. */
 enum err restore_next_live(struct restore *x, struct Ringkeep__ObjectRow **out) MUST_USE;
 /* The live keyring's object with the key of this row. *out stays NULL if there is none. */
 enum err restore_find_live(const struct restore *x,
@@ -179,24 +179,24 @@ void restore_object_failed(struct restore *x, enum err e);
 
 /* -- copy.c ------------------------------------------------------------------------------- */
 void restore_copy_batch(struct restore *x);
-/* The copy has the live record's modules, so it needs their live code instead of the backup's.
- * _next_code yields it after the file's rows, on the job's thread. ERR_NOTFOUND at the end. */
+/* A copy has the live record's modules, so it needs their live code instead of the backup's.
+ * restore_copy_next_code yields that code on the job's thread, then ERR_NOTFOUND. */
 bool restore_copy_is_code(const uint8_t id[ID_SIZE], struct bytes blob);
 enum err restore_copy_next_code(struct restore *x, struct backup_row *out) MUST_USE;
 
-/* -- what this cluster remembers as destroyed: destroyed.c -------------------------------- */
+/* -- this cluster's tombstones: destroyed.c -- */
 enum err restore_destroyed_load(struct restore *x) MUST_USE;
-/* The file has this tombstone too, so the objects in the file are newer than it. */
+/* Cancels a tombstone that the file also has, because the file's objects are newer than it. */
 void restore_destroyed_cancel(struct restore *x, struct bytes key);
 bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SIZE]);
 enum restore_omission restore_omission_of(const struct restore *x,
                                           struct bytes blob,
                                           uint64_t handle);
-/* The stamp of the object's newest tombstone. False: it has none. */
+/* Reads the stamp of the object's newest tombstone. Returns false if it has none. */
 bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out);
 
-/* -- of another cluster: migration.c ------------------------------------------------------ */
-void restore_migration_begin(struct restore *x); /* the file was read, the request is open */
-void restore_migration_take(struct restore *x);  /* all objects are staged */
+/* -- importing from another cluster: migration.c -- */
+void restore_migration_begin(struct restore *x); /* after the scan, before replying */
+void restore_migration_take(struct restore *x);  /* once all objects are staged */
 
 #endif

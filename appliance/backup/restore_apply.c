@@ -20,9 +20,9 @@
 #include "appliance/task/wire.h"
 
 #define ROWS 2048u
-#define BYTES (LIMIT_RESTORE_ROWS - LIMIT_BLOB) /* then no more rows go in */
+#define BYTES (LIMIT_RESTORE_ROWS - LIMIT_BLOB) /* a batch this large takes no more rows */
 #define BUSY_MS 50u
-#define AGAIN 400u /* times that a write is sent once more while there is no leader */
+#define AGAIN 400u /* retries of writes that found no leader or got no outcome */
 #define IDS_SHOWN 8u
 
 struct batch {
@@ -52,7 +52,7 @@ static bool keeps_object(struct restore *x, const struct backup_row *row)
     return why == OMIT_NOTHING;
 }
 
-/* May set x->error. */
+/* Whether this row of the file is restored. Also cancels tombstones, and may set x->error. */
 static bool is_wanted(struct restore *x, const struct backup_row *row)
 {
     if (x->kind == RESTORE_CLUSTER) {
@@ -137,8 +137,8 @@ static void next_batch(struct restore *x)
     }
 }
 
-/* Rows that were written already are the same ones. BUSY: of a keyring that was deleted, objects
- * are still going, or too much waits for its turn. */
+/* Retrying is safe, because rewritten rows are identical. ERR_BUSY is retried without limit: a
+ * deleted keyring is still being purged, or the proposal queue is full. */
 bool restore_again(struct restore *x, enum err e, void (*cb)(void *))
 {
     const bool lost = e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER || e == ERR_NO_QUORUM;
@@ -294,7 +294,7 @@ static void on_member(void *arg, enum err e, const struct core_reply *reply)
     core_port_refresh(x->b->a->port, on_known, x);
 }
 
-/* The rows that a backup would have now. */
+/* Digest and count of the restored store's rows, for comparison with the backup's trailer. */
 struct compared {
     struct restore *x;
     struct digest *digest;
@@ -464,8 +464,8 @@ static void say_restored(struct restore *x, enum err e)
                     : NULL);
 }
 
-/* It already exists, possibly from an attempt whose reply was lost. The version tells, since each
- * restore generates its own. */
+/* After ERR_EXISTS, checks whether our own attempt created the keyring and lost the reply. Each
+ * restore generates its own record version, so a match proves it. */
 static void on_found(void *arg, enum err e, uint64_t index)
 {
     struct restore *x = arg;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Everything that the daemon deletes from the backup directory on its own. Other clusters and
- * members may share the directory, so each file must first prove to be ours. Any thread. */
+/* Deletes old scheduled backups and abandoned temporary files. Other clusters and members may share
+ * the directory, so ownership and locks are checked first. Any thread. */
 #include "appliance/backup/internal.h"
 
 #include <dirent.h>
@@ -38,7 +38,7 @@ static bool collect(void *arg, struct backup_file *f)
     return c->count < LIMIT_BACKUPS_ROTATED;
 }
 
-/* Equal indexes mean equal contents. Then the name decides, which begins with the date. */
+/* Sorts by descending log index. Equal indexes mean equal contents; the later name comes first. */
 static int highest_index_first(const void *left, const void *right)
 {
     const struct backup_file *a = left, *b = right;
@@ -65,7 +65,7 @@ void backup_rotate(const struct settings *s,
     if (keep == 0 && c.count > 0 && c.file[0].head.index > made->index) {
         keep = 1; /* this member is behind another one that shares the directory */
     }
-    bool confirmed = !backup_is_unconfirmed(made); /* one made with a majority always stays */
+    bool confirmed = !backup_is_unconfirmed(made); /* always keep one majority-confirmed backup */
     for (size_t i = 0; i < c.count; i++) {
         const bool first_confirmed = !confirmed && !backup_is_unconfirmed(&c.file[i].head);
         confirmed = confirmed || first_confirmed;
@@ -84,8 +84,7 @@ void backup_rotate(const struct settings *s,
 
 /* -- temporary files ------------------------------------------------------------------------- */
 
-/* Locks an open file and checks that the path still names it. A file system without locks passes.
- */
+/* Locks an open file, if locks are supported, and checks that the path still names it. */
 static bool claim(int fd, const char *path)
 {
     struct stat opened, named;
@@ -128,7 +127,7 @@ static int is_temporary(const struct dirent *entry)
     return backup_is_migration(name) || strcmp(name, BACKUP_UPLOAD) == 0 || is_part(name) ? 1 : 0;
 }
 
-/* Leaves a file that a daemon is still writing, and a keyring that another cluster exported. */
+/* Deletes a temporary file, unless a daemon holds its lock or another cluster exported it. */
 static void sweep_file(const char *path, const char *name, const struct backup_owner *owner)
 {
     uint8_t bytes[BACKUP_HEAD];

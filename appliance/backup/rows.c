@@ -95,7 +95,7 @@ static enum err open_chunk(struct backup_rows *r, const char **why)
     return ERR_OK;
 }
 
-/* So many bytes from r->at on are there. ERR_NOTFOUND: not one more comes. */
+/* Decrypts chunks until `size` bytes follow r->at. Returns ERR_NOTFOUND at a clean end of data. */
 static enum err want(struct backup_rows *r, size_t size, const char **why)
 {
     while (r->plain.size - r->at < size) {
@@ -107,7 +107,7 @@ static enum err want(struct backup_rows *r, size_t size, const char **why)
     return ERR_OK;
 }
 
-/* All rows were there, and nothing else: the file's own end says so, too. */
+/* Verifies the row counts and digest against the trailer. Returns ERR_NOTFOUND if they match. */
 static enum err check_end(struct backup_rows *r, const char **why)
 {
     struct bytes sealed;

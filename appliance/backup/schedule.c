@@ -113,7 +113,7 @@ static bool seen_here(const struct backups *b)
 bool backups_exist(const struct backups *b, const struct Ringkeep__ClusterRow *cluster)
 {
     return cluster->backed_up || cluster->has_successors ||
-           seen_here(b); /* heirs: it was restored */
+           seen_here(b); /* has_successors: it came from a restore */
 }
 
 static void on_announced(void *arg, enum err e, const struct outcome *outcome)
@@ -121,7 +121,7 @@ static void on_announced(void *arg, enum err e, const struct outcome *outcome)
     (void)arg, (void)e, (void)outcome; /* the next round reads the result from the store */
 }
 
-/* Other members cannot see this one's directory, and nobody sees a file made with --out. */
+/* Records in the log that a backup exists, since other members cannot see this member's files. */
 static void announce(struct backups *b)
 {
     STORE_VIEW_SCOPED *view = NULL;

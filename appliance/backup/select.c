@@ -7,7 +7,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* Takes the first name off the list; *list is NULL behind the last. */
+/* Takes the first name off the list, and sets *list to NULL after the last. */
 static struct bytes next_name(const char **list)
 {
     const char *name = *list, *end = strchr(name, '\n');
@@ -51,7 +51,7 @@ uint64_t restore_select_object(const char *names,
     return matched;
 }
 
-/* NAME@2 finds its version even if that was relabeled. */
+/* Selects versions given as NAME@2 by number, so that a relabeled version is still found. */
 static void select_versions(const struct restore_plan *p)
 {
     const char *names = p->names;
@@ -80,7 +80,8 @@ static void select_subjects(const struct plan_side *side)
     }
 }
 
-/* A secret or private key selects its version. A public key or certificate revives no secret. */
+/* Extends a secret or private key's selection to the rest of its version. Selecting only a public
+ * key or certificate never restores a secret. */
 static void select_members(const struct plan_side *side, const struct inventory_item *head)
 {
     struct key_state state;

@@ -26,8 +26,8 @@ static void drop_file(void *state)
     buf_drop(state);
 }
 
-/* Passes the membership list to the core immediately, so that applications that log in from now on
- * also learn that key. */
+/* Replies with the file. The core gets the new membership list at once, so that clients that log in
+ * from now on learn to trust the backup's successor key. */
 static void give_file(struct admin_request *r)
 {
     if (r->a->periodic != NULL) {
@@ -42,7 +42,7 @@ static void on_committed(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, give_file);
 }
 
-/* The file leaves once every member will know the key that is in it. */
+/* Commits the membership list with the backup's successor key before releasing the file. */
 static void on_file(struct admin_request *r, const struct core_reply *core)
 {
     Ringkeep__MembershipPut put = RINGKEEP__MEMBERSHIP_PUT__INIT;
@@ -83,7 +83,7 @@ void admin_smk_backup(struct admin_request *r)
     }
 }
 
-/* -- who may go on with these data -------------------------------------------------------- */
+/* -- preconditions of a restore -- */
 
 static enum err find_own(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
 {
@@ -105,11 +105,11 @@ bool backups_smk_is_lost(const struct appliance *a)
            query_each_member(view, bytes_of(NULL, 0), find_own, &raft_id) == ERR_OK && raft_id == 0;
 }
 
-/* Others that run would be cut off from their own cluster, or still have the SMK. Lost ones leave
- * no majority. */
+/* Returns why the other members prevent a restore, or NULL. A running member would be cut off or
+ * still has the SMK, and lost members leave no quorum until `cluster recover`. */
 static const char *find_other(const struct appliance *a, char out[256])
 {
-    static struct cluster_member members[LIMIT_MEMBERS]; /* the loop thread's */
+    static struct cluster_member members[LIMIT_MEMBERS]; /* static is safe: loop thread only */
     const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
     bool leads = false;
     for (unsigned i = 0; i < count; i++) {
@@ -131,7 +131,7 @@ static const char *find_other(const struct appliance *a, char out[256])
                  "lost, stop this one and run ringkeep cluster recover first";
 }
 
-/* What can be told without a password. */
+/* Returns why this file cannot be restored here, or NULL. These checks need no password. */
 static const char *find_obstacle(const struct appliance *a,
                                  const Ringkeep__ClusterRow *row,
                                  struct bytes file)
@@ -185,7 +185,7 @@ static void restored(struct admin_request *r)
     admin_done(r);
 }
 
-/* No ticket of before is good: there is nothing left to renew after a recovery. */
+/* The restore voids all earlier tickets, so a recovery's pending ticket key renewal is done. */
 static void on_member(struct admin_request *r, const struct core_reply *core)
 {
     (void)core;
@@ -207,7 +207,8 @@ static void on_data_ready(struct admin_request *r, const struct outcome *outcome
     admin_visible(r, outcome->index, take_keys);
 }
 
-/* The data first: where this is cut off, the same core restores once more. */
+/* Commits the membership before the core takes the SMK, so an interrupted restore can be
+ * repeated. */
 static void on_open(struct admin_request *r, const struct core_reply *core)
 {
     struct restoring *x = r->state;

@@ -98,7 +98,7 @@ void backups_put_next(struct admin_request *r)
 
 void backups_smk_fate(const struct appliance *a, char *out, size_t size)
 {
-    static struct cluster_member members[LIMIT_MEMBERS]; /* the loop thread's */
+    static struct cluster_member members[LIMIT_MEMBERS]; /* static is safe: loop thread only */
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);

@@ -15,7 +15,7 @@
 
 #define POLL_MS 100u
 
-/* The reply waits until this member serves the new state. */
+/* Delays the reply until this member's TLS files match the new stage, or a timeout. */
 static void await_files(struct admin_request *r)
 {
     struct ca_order *o = ca_order_read(r);

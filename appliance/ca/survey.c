@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles `ca rotate status`. Only the core can read a record, so it is asked about each. */
+/* Handles `ca rotate status`. Records are sealed, so the core examines each for exposed secrets. */
 #include "appliance/ca/survey.h"
 
 #include <stdio.h>
@@ -86,7 +86,7 @@ static void add_secrets(struct admin_request *r, const struct core_reply *core)
     }
 }
 
-/* Leaves k empty after the last one. */
+/* Loads the next queued keyring that still exists. Leaves k->row NULL if none remains. */
 static enum err next_keyring(struct admin_request *r, struct rollover_keyring *k)
 {
     struct ca_order *o = r->state;

@@ -9,17 +9,18 @@
 struct ca_order {
     struct Ringkeep__ClusterRow *cluster; /* owned */
     unsigned polls;
-    /* The survey: */
+    /* Used by ca_survey. */
     admin_cb done;
     bool lists;
     unsigned clients, secrets;
-    struct buf keyrings; /* ids still to ask the core about */
+    struct buf keyrings; /* ids of the keyrings that the core has yet to examine */
     char name[LIMIT_NAME + 1];
     bool deleted;
 };
-/* Creates the state if needed, and reads the cluster's row again. NULL: the request has ended. */
+/* Returns the request's state, creating it if needed, with a fresh copy of the cluster row. On
+ * error, fails the request and returns NULL. */
 struct ca_order *ca_order_read(struct admin_request *r);
-/* Counts, and with `lists` adds rows to the reply. */
+/* Counts the clients and secrets still to be replaced. With `lists`, also adds a row for each. */
 void ca_survey(struct admin_request *r, bool lists, admin_cb done);
 /* Ends the request with the reply of `ca rotate status`. */
 void ca_report(struct admin_request *r);

@@ -26,13 +26,13 @@ struct client_listener {
     struct searches *searches;
     struct ahead ahead;
     bool listening;
-    bool complained;  /* that the port is taken */
-    uint64_t revoked; /* clients, when the connections were last looked through */
+    bool complained;  /* a failure to listen has been logged */
+    uint64_t revoked; /* number of revoked clients at the last check */
 };
 
 void client_listener_share(struct client_listener *d, struct client *c)
 {
-    c->share = get_u64(c->spki_hash) | 1; /* 0 is the member's own */
+    c->share = get_u64(c->spki_hash) | 1; /* never 0, which identifies the member itself */
     c->sessions.share = c->share;
     c->ahead = &d->ahead;
     c->searches = d->searches;
@@ -57,7 +57,7 @@ static enum err on_ready(void *arg, struct server_conn *conn)
     if (client_check(c, view) == ERR_OK && server_know(conn) != ERR_OK) {
         log_debug("no free connection slot for client=%s", c->who);
     }
-    return ERR_OK; /* who is not known now is told at its first request, in time */
+    return ERR_OK; /* an unregistered client gets its error at its first request */
 }
 
 static void on_frame(void *arg, struct server_conn *conn, const struct frame *frame)
@@ -88,7 +88,7 @@ static void on_free(void *arg, struct server_conn *conn)
     free(c);
 }
 
-/* No request is under way any more. */
+/* Frees the listener, once the server has closed and all requests have ended. */
 static void on_end(void *arg)
 {
     struct client_listener *d = arg;
@@ -96,8 +96,8 @@ static void on_end(void *arg)
     free(d);
 }
 
-/* Limits authenticated and unauthenticated connections together so that the daemon keeps the
- * descriptors that it needs: half of them if the descriptor limit is low. */
+/* Returns the limit on all connections, authenticated or not. It reserves LIMIT_OWN_FILES
+ * descriptors for the daemon, or half of them if the descriptor limit is low. */
 static unsigned places(void)
 {
     const unsigned most = LIMIT_CLIENT_CONNECTIONS + LIMIT_CLIENT_CONNECTIONS / LIMIT_CLIENT_SHARE;
@@ -148,7 +148,7 @@ void client_listener_close(struct client_listener *d)
     }
 }
 
-/* Tried again every second: said once. */
+/* Starts listening. This is retried every second, so a failure is logged only once. */
 static enum err listen_once_more(struct client_listener *d)
 {
     const char *address = d->a->settings->bind_client;
@@ -219,7 +219,7 @@ static void let_go(void *arg, struct server_conn *conn)
     }
 }
 
-/* Rows of revoked clients stay, their names go: the difference only grows. */
+/* Revoking a client keeps its row but removes its name, so the difference counts revocations. */
 void client_listener_check(struct client_listener *d)
 {
     STORE_VIEW_SCOPED *view = NULL;

@@ -10,20 +10,20 @@
 struct client_listener;
 enum err client_listener_open(struct appliance *a, struct client_listener **out) MUST_USE;
 void client_listener_close(struct client_listener *d); /* NULL is fine */
-/* Listens when tls/server.crt, server.key and ca.crt are there and loads them for
- * new connections. ERR_NOTFOUND: not there yet. */
+/* Loads the TLS key and certificates for new connections, and starts listening if necessary.
+ * Returns ERR_NOTFOUND if tls/server.key, server.crt or ca.crt does not exist yet. */
 enum err client_listener_reload(struct client_listener *d) MUST_USE;
 bool client_listener_listening(const struct client_listener *d);
 unsigned client_listener_connections(const struct client_listener *d);
-/* Drops all connections: their requests are tried elsewhere. */
+/* Drops all connections, so that clients reconnect or retry at other members. */
 void client_listener_shake(struct client_listener *d);
 /* Call when the store has advanced. Closes the connections of newly revoked clients. */
 void client_listener_check(struct client_listener *d);
-/* Once a second: security_report_unreported for each client. */
+/* Logs how many of each client's log entries were suppressed. Call once a second. */
 void client_listener_report_unreported(struct client_listener *d);
 /* Sets up the client's fair scheduling share from c->spki_hash. */
 void client_listener_share(struct client_listener *d, struct client *c);
-/* The server below, for tests that adopt a descriptor. */
+/* Returns the underlying server, so that tests can call server_adopt. */
 struct server *client_listener_server(struct client_listener *d);
 
 #endif

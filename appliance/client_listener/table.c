@@ -7,7 +7,7 @@
 
 #include <client.pb-c.h>
 
-/* Least states by the words of ops.def. */
+/* Maps the `state` column of ops.def to the minimum core state that a request requires. */
 enum needs {
     NEEDS_ANY = CORE_UNINITIALISED,
     NEEDS_INITIALISED = CORE_INITIALISED,

@@ -5,9 +5,9 @@
 
 #include "appliance/request/dispatch.h"
 
-/* NULL: no such request. */
+/* Returns the ops.def row for a frame type, or NULL if the type is unknown. */
 const struct op_row *dispatch_find(unsigned type);
-/* Takes a frame of a client; answers now or later. */
+/* Handles a client's frame. The reply may be sent before or after this returns. */
 void dispatch_frame(struct appliance *a, struct client *c, const struct frame *frame);
 
 #endif

@@ -10,13 +10,12 @@
 
 #include <command.pb-c.h>
 
-/* Internal requests that users never type are permitted with each command that sends them (NULL:
- * with any). A row here also widens stored roles; additions for new definitions only belong in
- * custom_role.c. */
+/* Internal requests that a role may send if it lists the command `with`, or always if that is NULL.
+ * A row here also widens stored roles; to affect only new definitions, use custom_role.c. */
 static const struct {
     const char *command, *with;
 } companions[] = {
-    { "challenge", NULL }, /* every password is sealed for one */
+    { "challenge", NULL }, /* needed to send any password */
     { "whoami", NULL },
     { "console sign-in", NULL },
     { "console sign-out", NULL },
@@ -64,7 +63,8 @@ bool access_role_may(const struct store_view *view, const char *role, const stru
     return query_account_role(view, role, &made) == ERR_OK && made_role_may(made, row->command);
 }
 
-/* "operator or admin may do this": the least first. */
+/* Writes the refusal, naming the built-in roles that may run the command, least privileged
+ * first. */
 static void say_who_may(const struct admin_row *row, const char *role, char *text, size_t text_size)
 {
     static const enum account_role order[] = { ACCOUNT_MONITOR, ACCOUNT_AUDIT, ACCOUNT_OPERATOR,
@@ -82,7 +82,7 @@ static void say_who_may(const struct admin_row *row, const char *role, char *tex
                    role, who);
 }
 
-/* The connection's account, if what proved it still holds. */
+/* Loads the connection's account. For SSH, the session's key must still belong to that account. */
 static enum err find_account(const struct store_view *view,
                              const struct admin_who *who,
                              Ringkeep__AccountRow **out,

@@ -10,7 +10,7 @@
 #include "keyring/store/store.h"
 #include "proto/account.h"
 
-/* The values of that column, as sets of built-in roles. */
+/* The values of the `may` column of admin.def, as sets of built-in roles. */
 #define ACCESS_OF(role) (1u << ACCOUNT_##role)
 enum access_set {
     ACCESS_GOVERN = ACCESS_OF(ADMIN),
@@ -19,18 +19,18 @@ enum access_set {
     ACCESS_LOOK = ACCESS_AUDIT | ACCESS_OF(MONITOR)
 };
 
-/* role is the name of a built-in or custom role. */
+/* Whether the named role, built-in or custom, may run the command. */
 bool access_role_may(const struct store_view *view, const char *role, const struct admin_row *row);
 
-/* Checks against this member's current state. ERR_IDENTITY: the account does not exist. ERR_ROLE:
- * the command requires another role. Both write a message to text. */
+/* Checks that the caller may run the command, by this member's current state. Returns ERR_IDENTITY
+ * for an unknown account or key, or ERR_ROLE, with a message in `text`. */
 enum err access_check(struct store *s,
                       const struct admin_who *who,
                       const struct admin_row *row,
                       char *text,
                       size_t text_size) MUST_USE;
 
-/* The account, or the SSH key that opened this connection, no longer exists. */
+/* Whether the account, or the SSH key that opened this connection, no longer exists. */
 bool access_revoked(struct store *s, const struct admin_who *who);
 
 /* The holder that this caller's delegation tokens must be sealed for (accounts_holder). */
@@ -38,8 +38,8 @@ enum err access_holder(struct store *s,
                        const struct admin_who *who,
                        uint8_t holder[LIMIT_ACCOUNT]) MUST_USE;
 
-/* For a caller whose role permits `backup read`. False: a custom role has that command only to
- * download the keyrings that it exports, and may not read backups of the whole cluster. */
+/* Whether a caller who may send `backup read` may read backups of the whole cluster. False for a
+ * custom role that has the command only to download the keyrings that it exports. */
 bool access_reads_backups(struct store *s, const struct admin_who *who);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One decision serves both `console passwords`, which the page asks before it shows a password
- * field, and the check of a command that a session sends. */
+/* Decides whether a browser may supply passwords. The same code answers `console passwords`, which
+ * the page sends before showing a password field, and checks a session's commands. */
 #include "appliance/command/console_passwords.h"
 
 #include <stdio.h>
@@ -28,7 +28,7 @@ static const struct admin_row *command_of(const struct admin_request *r)
     return row == NULL ? r->row : row;
 }
 
-/* An empty reason allows the passwords. */
+/* Reports or enforces the decision. An empty `reason` means that passwords are allowed. */
 static void decide(struct admin_request *r, const char *reason, const char *text)
 {
     if (only_asks(r)) {
@@ -80,7 +80,7 @@ static void on_holders(void *arg, enum err e, const struct core_reply *core)
     }
 }
 
-/* r->role is the last role that the core was asked about. */
+/* Checks whether the command's next login role requires a PED. r->role is the last role checked. */
 static void ask_next_role(struct admin_request *r)
 {
     ROW_SCOPED Ringkeep__KeyringRow *keyring = keyring_of(r);
@@ -112,7 +112,7 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
     } else if (has_keyring && keyring.value[POLICY_FORCE_STC] != 0) {
         decide(r, "stc",
                "this keyring requires a secure trusted channel (policy 37): use the command line");
-    } else if (only_asks(r)) { /* the core refuses such a password itself */
+    } else if (only_asks(r)) { /* for a real command, the core itself enforces PED roles */
         ask_next_role(r);
     } else {
         decide(r, "", "");

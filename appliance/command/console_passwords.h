@@ -5,7 +5,7 @@
 
 #include "appliance/command/request.h"
 
-/* A tail call: runs the request's handler if it may, and otherwise fails with the reason. */
+/* Runs the request's handler if its passwords are allowed, or else fails the request. Tail call. */
 void console_passwords_admit(struct admin_request *r);
 
 #endif

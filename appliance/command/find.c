@@ -11,7 +11,7 @@
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 
-/* Exactly 2 * size hexadecimal digits. */
+/* Decodes `text` into `out`. Returns false unless it is exactly 2 * size hex digits. */
 static bool is_hex(const char *text, uint8_t *out, size_t size)
 {
     return strlen(text) == 2 * size && hex_to(text, out, size) == ERR_OK;

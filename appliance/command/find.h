@@ -18,16 +18,16 @@ bool admin_find_keyring(struct admin_request *r,
 bool admin_find_client(struct admin_request *r,
                        const struct store_view *view,
                        uint8_t spki_hash[32]);
-/* The member of the argument `member`, by its name or id. */
+/* Resolves the `member` argument, a name or id. On error, fails the request and returns false. */
 bool admin_find_member(struct admin_request *r, struct cluster_member *out);
-/* True if m is the only voting member. */
+/* Whether every member other than m is non-voting. */
 bool admin_find_last_voter(const struct admin_request *r, const struct cluster_member *m);
 /* Resolves an affinity group's name. A NULL name yields 0, meaning no group. */
 bool admin_find_affinity(struct admin_request *r,
                          const struct store_view *view,
                          const char *name,
                          uint64_t *out);
-/* The seconds of "30m", "8h" or "2d"; 0 for any other text, or above most_s. */
+/* Parses "30m", "8h" or "2d" into seconds. Returns 0 if the text is invalid or exceeds max_s. */
 uint64_t admin_find_duration_s(const char *text, uint64_t most_s);
 /* SPKI hash of this member's own TLS key. */
 enum err admin_find_own_spki(const struct admin_request *r, uint8_t hash[32]) MUST_USE;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The handlers that admin.def names. Only commands that DESTROY define a preview. */
+/* Declares the handlers that admin.def names. Only destructive commands define a preview. */
 #ifndef RINGKEEP_APPLIANCE_COMMAND_HANDLERS_H
 #define RINGKEEP_APPLIANCE_COMMAND_HANDLERS_H
 

@@ -58,7 +58,7 @@ void admin_keyring_login_drop(void *state)
     new_record_drop(&l->record);
 }
 
-/* ERR_REFUSED: the record changed meanwhile. */
+/* ERR_REFUSED means that the record changed concurrently, so it is reported as ERR_BUSY. */
 static void on_put(void *arg, enum err e, const struct outcome *outcome)
 {
     (void)outcome;
@@ -80,7 +80,7 @@ static void put_record(struct admin_request *r, const struct core_reply *core)
     task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put);
 }
 
-/* A core that did not answer may have compared. */
+/* An unanswered call counts as an attempt, because the core may have compared the password. */
 static void on_compared(void *arg, enum err e, const struct core_reply *core)
 {
     struct admin_request *r = arg;
@@ -136,7 +136,7 @@ static void compare(void *arg, enum err e, uint64_t index)
 static void on_reserved(void *arg, enum err e, const struct outcome *outcome)
 {
     struct admin_request *r = arg;
-    if (outcome == NULL) { /* it may stand: withdraw it */
+    if (outcome == NULL) { /* the reservation may have committed, so withdraw it */
         resolve(r, e, false);
     } else if (e != ERR_OK) {
         finish(r, e, outcome);

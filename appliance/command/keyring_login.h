@@ -12,17 +12,18 @@
 /* Must be the first member of r->state. The caller sets keyring_id. */
 struct admin_keyring_login {
     uint8_t keyring_id[ID_SIZE];
-    uint8_t client[32];               /* that may use the ticket; zero: none */
-    uint8_t ticket[BLOB_TICKET_SIZE]; /* the result */
+    uint8_t client[32];               /* key hash of the client that may use the ticket, or zero */
+    uint8_t ticket[BLOB_TICKET_SIZE]; /* set on success */
     uint8_t attempt_id[ID_SIZE];
     unsigned role;
     uint64_t start_ms;
     enum err result;
     admin_cb next;
-    bool change; /* the caller asks to change the password instead, and drops the state */
-    bool right;  /* the password */
+    bool change; /* change the password instead; needs admin_keyring_login_drop */
+    bool right;  /* the core accepted the password */
     struct new_record record;
-    /* Optional: another core operation that includes the login, and the caller's own error text. */
+    /* Optional hooks: `ask` adapts the core request, `take` reads its reply, `fail` reports
+     * errors. */
     void (*ask)(struct admin_request *r, struct core_request *login, uint64_t keyrings);
     enum err (*take)(struct admin_request *r, const struct core_reply *core);
     void (*fail)(struct admin_request *r, enum err e);

@@ -11,7 +11,7 @@
 
 #include "appliance/task/wire.h"
 
-#define SHOWN 256u /* bytes of an argument; a longer one is shown by its digest */
+#define SHOWN 256u /* longer arguments are shown to holders as a digest */
 
 static enum err describe_argument(const Ringkeep__AdminArgument *a, struct buf *out)
 {
@@ -26,7 +26,7 @@ static enum err describe_argument(const Ringkeep__AdminArgument *a, struct buf *
                        hidden ? hex_from(bytes_of(digest, sizeof digest), hex) : a->text);
         TRY(buf_append(out, bytes_of_text(line), LIMIT_PED_COMMAND));
     }
-    /* The core shows policies itself, and a proof differs each time that a command is repeated. */
+    /* Omit `changes`, which the core displays itself, and `proof`, which differs on each retry. */
     if (!a->has_data || strcmp(a->name, "changes") == 0 || strcmp(a->name, "proof") == 0) {
         return ERR_OK;
     }

@@ -6,7 +6,7 @@
 #include "appliance/command/request.h"
 
 /* Adds the command and its arguments to a LOGIN_CORE request, which then borrows `text`. The core
- * shows them to the holders, and grants the login for no other. */
+ * shows them to the key holders, and grants the login for that command only. */
 void admin_ped_describe(const struct admin_request *r, struct core_request *q, struct buf *text);
 
 #endif

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Dry runs. For a command that DESTROYS (admin.def), the dispatch calls HANDLER_preview instead of
- * the handler. A preview needs the account's right but no password: it finds the object, fails
- * where the command would, and otherwise ends the request with admin_preview. Loop thread. */
+/* Dry runs. For a command marked DESTROYS in admin.def, the dispatcher calls HANDLER_preview
+ * instead of the handler. A preview needs the account's permission but no password. It fails where
+ * the command would, and otherwise ends with admin_preview. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_COMMAND_PREVIEW_H
 #define RINGKEEP_APPLIANCE_COMMAND_PREVIEW_H
 
 #include "appliance/command/request.h"
 
-/* Ends the request. The text continues "would": "delete account alice". */
+/* Ends the request with a description of what it would do, such as "delete account alice". */
 void admin_preview(struct admin_request *r, const char *format, ...) FREES_FIRST
     __attribute__((format(printf, 2, 3)));
 

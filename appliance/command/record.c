@@ -21,15 +21,15 @@
 #include "appliance/task/wire.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-#define OUTCOME_SPACE 48u /* of the note, kept free of arguments */
+#define OUTCOME_SPACE 48u /* bytes of the note reserved for the outcome */
 #define CUT "..."
 
-/* These come first in the note, so that long arguments cannot push them out. */
+/* These arguments come first in the note, so that long ones cannot push them out. */
 static const char *const objects[] = { "keyring", "client", "member", "account", "group",
                                        "backup",  "label",  "name",   "role" };
 /* An argument with one of these in its name is never recorded. */
 static const char *const secrets[] = { "token", "password", "secret", "share", "power" };
-/* Fields of the answer that say what was done. */
+/* Reply fields that are copied into the note, because they describe the result. */
 static const char *const results[] = { "id", "backup", "made", "assigned", "not_assigned" };
 
 /* -- the note --------------------------------------------------------------------------------- */
@@ -85,7 +85,7 @@ static void append_policies(struct command_record *c, struct bytes data)
     }
 }
 
-/* Only arguments that the command declares: any other may be a secret in the wrong place. */
+/* Adds the arguments to the note, except undeclared ones, which might be misplaced secrets. */
 static void describe_arguments(const struct admin_request *r, struct command_record *c)
 {
     const Ringkeep__AdminRequest *m = r->message;
@@ -132,7 +132,7 @@ static void find_member(const struct admin_request *r, const char *name, uint8_t
     }
 }
 
-/* Before the handler runs: afterwards the name may be gone. */
+/* Resolves keyring, client and member names to ids before the handler can delete or rename them. */
 static void describe_ids(const struct admin_request *r, struct command_record *c)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -167,7 +167,8 @@ static void describe(struct admin_request *r)
     describe_ids(r, c);
 }
 
-/* Some commands answer with success and report in a field that they did nothing, or only a part. */
+/* Copies a reply field into the record. Some successful replies report a full or partial failure in
+ * a field, which then becomes the recorded result. */
 static void describe_field(struct admin_request *r, const Ringkeep__AdminField *f)
 {
     struct command_record *c = &r->record;
@@ -209,8 +210,8 @@ static enum err ask(struct command_record *c, unsigned command, core_reply_cb cb
     return task_ask(&c->task, &q, cb, c);
 }
 
-/* A success that needs no record from here: the core records a note itself, and the first chunk of
- * an upload stands for the others. */
+/* Whether success needs no record here: the core records `audit note` itself, and the first chunk
+ * of an upload stands for the rest. */
 static bool is_covered(const struct admin_request *r)
 {
     const char *offset = admin_argument(r, "offset");
@@ -224,7 +225,7 @@ static void on_admitted(void *arg, enum err e, const struct core_reply *reply)
     struct command_record *c = arg;
     (void)reply;
     c->admitted = e == ERR_OK;
-    c->cb(c->task.owner, e == ERR_UNSUPPORTED ? ERR_OK : e); /* a core of an earlier release */
+    c->cb(c->task.owner, e == ERR_UNSUPPORTED ? ERR_OK : e); /* older cores lack this operation */
 }
 
 void command_record_admit(struct admin_request *r, command_record_cb cb)
@@ -288,7 +289,7 @@ void command_record_finish(struct admin_request *r, enum err e, command_record_c
     }
     c->handle = r->handle;
     c->cb = cb;
-    /* A refusal does not wait long for a core that is down. */
+    /* If the command was never admitted and the core is down, wait only briefly. */
     const bool patient = c->admitted || core_port_answering(r->a->port);
     task_begin(&c->task, r->a, patient ? LIMIT_REQUEST_MS : LIMIT_AUDIT_RETRY_MS, r);
     send_outcome(c);
@@ -311,7 +312,7 @@ struct command_record *command_record_start_job(struct admin_request *r)
 
 static void on_job_recorded(void *arg, enum err e)
 {
-    (void)e; /* it is logged */
+    (void)e; /* on_recorded has logged any error */
     free(arg);
 }
 

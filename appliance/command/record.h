@@ -9,12 +9,12 @@
 
 struct admin_request;
 
-/* e: why the core did not admit the command, or did not write its record. */
+/* `e` is ERR_OK, or the reason that the core did not admit or record the command. */
 typedef void (*command_record_cb)(void *arg, enum err e);
 
 struct command_record {
     struct task task;
-    const char *command; /* NULL: not described yet */
+    const char *command; /* NULL until the record has been filled in */
     uint8_t id[ID_SIZE], keyring[ID_SIZE], client[32], object[ID_SIZE];
     char note[LIMIT_AUDIT_TEXT + 1];
     unsigned flags; /* enum audit_command_flag */
@@ -24,14 +24,14 @@ struct command_record {
     command_record_cb cb;
 };
 
-/* Before the handler. These three may call back at once. */
+/* Reserves space for the record before the handler runs. Calls cb with r, possibly at once. */
 void command_record_admit(struct admin_request *r, command_record_cb cb);
-/* At the end of the request, with its error. The argument of both callbacks is r. */
+/* Writes the record with the request's result `e`. Calls cb with r, possibly at once. */
 void command_record_finish(struct admin_request *r, enum err e, command_record_cb cb);
 
-/* For a command that answers while its job goes on: call this before admin_done. Its own record
- * then says "job=started", and command_record_end_job writes a second one with the job's outcome
- * and frees the copy. NULL if there is no memory; that is accepted below. */
+/* For a command whose job continues after the reply; call before admin_done. Marks its record
+ * "job=started" and returns a copy, or NULL if out of memory. command_record_end_job records the
+ * job's outcome and frees the copy; it accepts NULL. */
 struct command_record *command_record_start_job(struct admin_request *r);
 void command_record_end_job(struct command_record *job, enum err e);
 

@@ -16,7 +16,7 @@ static void finish(struct admin_request *r)
     record_edit_free(&x);
 }
 
-/* The change is committed whatever the core answers: it may have seen a newer record already. */
+/* Ignores errors: the change is committed, and the core may already have seen a newer record. */
 static void on_seen(void *arg, enum err e, const struct core_reply *core)
 {
     struct admin_request *r = arg;

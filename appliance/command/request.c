@@ -33,7 +33,7 @@
 
 #include "appliance/task/wire.h"
 
-/* -- end -------------------------------------------------------------------------- */
+/* -- completion -- */
 
 /* Returns the message for an error that has no text of its own: the step that failed (`doing` may
  * be NULL), the cause and the next step. */
@@ -57,7 +57,7 @@ static void send_plain(struct server_conn *conn, uint64_t number, enum err e, co
     }
 }
 
-/* An invite token is the one text here that must not stay on the heap. */
+/* Wipes the reply's top-level texts, which may hold invite, account or delegation tokens. */
 static void wipe_fields(Ringkeep__AdminReply *reply)
 {
     for (size_t i = 0; i < reply->n_fields; i++) {
@@ -122,8 +122,8 @@ static bool is_question(const struct admin_row *row)
     return row->logins[0] == '\0';
 }
 
-/* A system call's cause, if there is one, and ERR_FULL for a full disk. The core returns ERR_IO
- * without a cause, so its disk is examined here. */
+/* Returns the failed system call's message or NULL, and sets *e to ERR_FULL for a full disk. The
+ * core returns ERR_IO without a cause, so its disk is examined here. */
 static const char *explain_io(enum err *e)
 {
     struct statvfs st;
@@ -146,7 +146,7 @@ static void send_failure(struct admin_request *r, enum err e, const char *advice
 static void on_failure_recorded(void *arg, enum err recorded)
 {
     struct admin_request *r = arg;
-    (void)recorded; /* the command's own error is the answer */
+    (void)recorded; /* the reply carries the command's own error */
     send_failure(r, r->error, r->advice);
 }
 
@@ -210,7 +210,7 @@ void *admin_state(struct admin_request *r, size_t size, void (*drop)(void *state
     return r->state;
 }
 
-/* -- begin --------------------------------------------------------------------------- */
+/* -- dispatch -- */
 
 static enum err open_request(struct admin_request *r, const struct frame *frame)
 {
@@ -246,16 +246,16 @@ static void drop_refused(struct admin_request *r, enum err e)
     end(r);
 }
 
-/* For what the core records. */
+/* Stores the caller's identity in the task, for the core's audit records. */
 static void note_origin(struct admin_request *r)
 {
     struct core_origin *o = &r->task.origin;
     o->operation = r->number;
     memcpy(o->address, r->who->address, sizeof o->address);
-    memcpy(o->account, r->who->account, strlen(r->who->account)); /* zeros behind */
+    memcpy(o->account, r->who->account, strlen(r->who->account)); /* the field is already zeroed */
 }
 
-/* A command that changes something must not ignore an argument. */
+/* Rejects unknown arguments, because a command that changes something must not ignore any. */
 static enum err check_arguments(const struct admin_request *r, char *text, size_t text_size)
 {
     const Ringkeep__AdminRequest *m = r->message;
@@ -386,7 +386,7 @@ enum err admin_envelope(const struct admin_request *r,
 
 /* -- the core ------------------------------------------------------------------------------ */
 
-/* What the counter does when it is full, so that nobody learns it too late. */
+/* Describes what happens after the role's last failed attempt, to warn the user in time. */
 static const char *full_counter(unsigned role)
 {
     switch (role) {
@@ -457,7 +457,7 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
         approval_obtain(&r->task, reply->number, bytes_of("", 0), on_approval);
         return;
     }
-    e = e == ERR_APPROVAL ? ERR_APPROVAL_USED : e; /* an equal command was faster */
+    e = e == ERR_APPROVAL ? ERR_APPROVAL_USED : e; /* an identical command used it first */
     if ((e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT) && reply != NULL && r->role != 0) {
         fail_password(r, e, reply->number);
         return;
@@ -500,7 +500,7 @@ void admin_core(struct admin_request *r,
     task_core(&r->task, q, on_core);
 }
 
-/* The first login of a Crypto Officer after a recovery renewed the ticket key. */
+/* Resumes service after a cluster recovery, once the CO's login has renewed the ticket key. */
 static enum err end_hold(struct admin_request *r)
 {
     if (r->role != ROLE_CO || !core_port_holds(r->a->port)) {
@@ -557,7 +557,8 @@ bool admin_cluster_record(struct admin_request *r,
     return true;
 }
 
-/* What the login is for: much of it the core never sees. An invite's token is a secret. */
+/* Formats the command and its arguments for the login's audit record, since the core never sees
+ * many commands. An invite token is secret and is omitted. */
 static struct bytes purpose_of(const struct admin_request *r, char out[LIMIT_AUDIT_TEXT])
 {
     const Ringkeep__AdminRequest *m = r->message;
@@ -601,7 +602,7 @@ static void login_by_delegation(struct admin_request *r, unsigned role, struct b
                    "delegation tokens are suspended after a cluster recovery: the CO must first "
                    "log in with the password");
     } else if (access_holder(r->a->store, r->who, holder) != ERR_OK) {
-        admin_fail(r, ERR_IDENTITY, NULL); /* deleted since the request began */
+        admin_fail(r, ERR_IDENTITY, NULL); /* the account has just been deleted */
     } else if (admin_cluster_record(r, &q, &row)) {
         q.section[CORE_IN(DELEGATION_LOGIN, purpose)] = purpose_of(r, what);
         admin_core(r, &q, "the login with a delegation token", on_login);
@@ -671,7 +672,7 @@ void admin_propose(struct admin_request *r,
     task_propose(&r->task, NULL, field, op_message, on_outcome);
 }
 
-/* Index 0: no majority answered. */
+/* An error with index 0 means that no majority answered; otherwise the local store lagged. */
 static void on_visible(void *arg, enum err e, uint64_t index)
 {
     struct admin_request *r = arg;

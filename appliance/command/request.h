@@ -17,24 +17,24 @@ typedef void (*admin_core_cb)(struct admin_request *r, const struct core_reply *
 typedef void (*admin_outcome_cb)(struct admin_request *r, const struct outcome *outcome);
 typedef void (*admin_cb)(struct admin_request *r);
 
-#define ADMIN_ROWS 512u /* in one reply; the rest with the argument `after` */
+#define ADMIN_ROWS 512u /* maximum per reply; the `after` argument requests the next page */
 
 struct admin_request {
     struct task task;
-    struct appliance *a; /* the task's */
+    struct appliance *a; /* same as task.a */
     struct server_conn *conn;
-    const struct admin_who *who; /* the connection's */
+    const struct admin_who *who; /* the caller; borrowed from the connection */
     const struct admin_row *row;
     const struct admin_handler *handler;
-    uint64_t number; /* of the frame */
+    uint64_t number; /* the frame's request number */
     struct message_arena *arena;
     const void *message; /* Ringkeep__AdminRequest */
     void *reply;         /* Ringkeep__AdminReply, owned */
-    void *into;          /* the Ringkeep__AdminRow that fields go to; NULL: the reply */
-    uint64_t handle;     /* core handle of the login; 0: none */
-    unsigned role;       /* whose password the core compares; 0: none */
+    void *into;          /* the open Ringkeep__AdminRow, or NULL for top-level fields */
+    uint64_t handle;     /* core handle of the login, or 0 */
+    unsigned role;       /* the role whose password is being checked, or 0 */
     bool delegation;     /* the login uses a delegation token */
-    bool dry_run;        /* it only reports what it would do */
+    bool dry_run;        /* only report what the command would do */
     bool failed_memory;  /* a field could not be allocated, so the request will fail */
     void *state;
     void (*state_drop)(void *state);
@@ -45,9 +45,9 @@ struct admin_request {
     struct command_record record;
     struct secret asked;      /* the last core request, encoded, to repeat it once it is approved */
     struct record_edit *edit; /* record_edit.h; owned */
-    uint32_t unlocks;         /* the keyring role whose failures that edit clears; 0: none */
-    enum err error;           /* of a failure whose record is being written */
-    char *advice;             /* the same; owned */
+    uint32_t unlocks;         /* the keyring role whose failed logins `edit` clears, or 0 */
+    enum err error;           /* a failure's code, kept while its audit record is written */
+    char *advice;             /* that failure's message; owned */
 };
 
 /* Starts a request from an unvalidated frame. Holds the connection. `handlers` has one entry for
@@ -61,40 +61,40 @@ void admin_done(struct admin_request *r) FREES_FIRST;
 void admin_fail(struct admin_request *r, enum err e, const char *text) FREES_FIRST;
 /* The command-specific message for e, or NULL to use the general one (error_text.c). */
 const char *admin_error_text(const char *command, enum err e);
-/* The same for a login with a delegation token. */
+/* Like admin_error_text, for a login with a delegation token. */
 const char *admin_delegation_error_text(enum err e);
 void *admin_state(struct admin_request *r, size_t size, void (*drop)(void *state));
 
-/* Fields of the reply, or of the row begun last. Copied. */
+/* Add a field to the open row, or else to the reply. Name and value are copied. */
 void admin_text(struct admin_request *r, const char *name, const char *text);
 void admin_number(struct admin_request *r, const char *name, uint64_t number);
 void admin_data(struct admin_request *r, const char *name, struct bytes data);
 void admin_hex(struct admin_request *r, const char *name, struct bytes data); /* as text */
 void admin_row_begin(struct admin_request *r);
-/* The fields fingerprint and fingerprint_hex of this member's core. */
+/* Adds the fields fingerprint and fingerprint_hex of this member's core. */
 void admin_put_fingerprint(struct admin_request *r);
 void admin_row_end(struct admin_request *r); /* fields go to the reply again */
 size_t admin_row_count(const struct admin_request *r);
 
-/* Arguments by name. NULL: absent. data: also given as text. */
+/* Look up an argument's text or binary data by name. They return NULL or false if it is absent. */
 const char *admin_argument(const struct admin_request *r, const char *name);
 bool admin_argument_data(const struct admin_request *r, const char *name, struct bytes *out);
-/* ERR_USAGE: no envelope for this purpose, or of the wrong size. */
+/* Finds the password envelope for `purpose`. Returns ERR_USAGE if it is missing or malformed. */
 enum err admin_envelope(const struct admin_request *r,
                         const char *purpose,
                         struct bytes *challenge,
                         struct bytes *envelope) MUST_USE;
 
-/* LOGIN_CORE with the envelope of this purpose; then next, with r->handle set. */
+/* Logs `role` in to the core with the envelope for `purpose`, sets r->handle and calls next. */
 void admin_login(struct admin_request *r, const char *purpose, unsigned role, admin_cb next);
-/* Opens the newest view and, unless row is NULL, reads the cluster's row. The caller owns both.
- * False: the request has ended. */
+/* Opens the newest view and, unless row is NULL, reads the cluster's row. The caller owns both. On
+ * error, fails the request and returns false. */
 struct Ringkeep__ClusterRow;
 bool admin_view(struct admin_request *r,
                 struct store_view **view,
                 struct Ringkeep__ClusterRow **row) MUST_USE;
-/* Puts the replicated cluster record into section 2 of q. The record points into *row, which the
- * caller owns and must keep until after admin_core. False: the request has ended. */
+/* Puts the replicated cluster record into section 2 of q. It points into *row, which the caller
+ * owns and must keep until after admin_core. On error, fails the request and returns false. */
 bool admin_cluster_record(struct admin_request *r,
                           struct core_request *q,
                           struct Ringkeep__ClusterRow **row) MUST_USE;

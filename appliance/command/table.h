@@ -12,13 +12,13 @@ struct admin_request;
 struct admin_row {
     const char *command;
     enum core_state state;
-    unsigned may; /* built-in roles (appliance/command/access.h) */
+    unsigned may; /* built-in roles that may run it (appliance/command/access.h) */
     const char *logins, *help;
     bool read_only; /* it changes nothing */
     bool destroys;  /* it has a dry run */
 };
 const struct admin_row *admin_listener_rows(size_t *count);
-const struct admin_row *admin_listener_find(const char *command); /* NULL: no such command */
+const struct admin_row *admin_listener_find(const char *command); /* NULL if unknown */
 
 struct admin_handler {
     void (*run)(struct admin_request *r);

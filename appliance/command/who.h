@@ -18,20 +18,21 @@ enum admin_listener_kind {
 };
 
 struct admin_who {
-    char account[LIMIT_ACCOUNT + 1]; /* "root": ADMIN_LOCAL, or root's console session */
+    char account[LIMIT_ACCOUNT + 1]; /* "root" for ADMIN_LOCAL and root's console sessions */
     char origin[64];                 /* for display: "local", "ssh 192.0.2.7", "https 192.0.2.7" */
-    uint8_t address[16];             /* as struct core_origin has it */
+    uint8_t address[16];             /* IP address, in the format of struct core_origin */
     enum admin_listener_kind kind;
     bool browser;    /* a session of the web console */
     bool by_console; /* the console itself composed the request */
-    /* The rest is for ADMIN_SSH and the console, except that REST also notes its key. */
+    /* The fields below apply to SSH and console sessions; REST also records its key. */
     const char *refusal; /* why this process maps to no account; NULL if it maps to one */
-    unsigned number;     /* the account's, which a later account of its name does not share */
+    unsigned number;     /* account number; differs for a later account of the same name */
     bool has_key;        /* the shell reported which key sshd accepted */
     uint8_t key[ACCOUNT_KEY_ID];
 };
 
-/* No account can have this name. */
+/* Whether the caller is root. Comparing the name is safe, because no account can be named
+ * "root". */
 static inline bool admin_is_root(const struct admin_who *who)
 {
     return who->kind == ADMIN_LOCAL || (who->browser && strcmp(who->account, "root") == 0);

@@ -4,8 +4,8 @@
 
 #include "appliance/console/internal.h"
 
-/* The member knows the name and the account may read it. The command line would prefer a local
- * file of that name. */
+/* The backup exists and the account may read it. Refuses a name that could be a local path, because
+ * the CLI would verify that file instead of the stored backup. */
 static void on_readable(struct console_task *t, json_t *result)
 {
     const char *name = console_text(t->in, "backup");

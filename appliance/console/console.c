@@ -56,7 +56,7 @@ static bool refuse(struct http_request *r, unsigned status, enum err e, const ch
     return false;
 }
 
-/* A browser presents its certificate whichever site makes the request. */
+/* Detects request forgery: a browser presents its certificate whichever site makes the request. */
 static bool is_cross_site(const struct http_request *r, const char *host, bool plain)
 {
     const char *site = http_header(r, "sec-fetch-site"), *origin = http_header(r, "origin");
@@ -113,14 +113,14 @@ bool console_meet(struct console *c,
     const struct console_route *route = find_route(r->path);
     const char *host = http_header(r, "host");
     struct console_session found;
-    /* Another site could point its own name at this machine. */
+    /* Prevents DNS rebinding, in which another site points its own name at this machine. */
     if (plain && (host == NULL || !console_is_loopback(host))) {
         return refuse(r, 403, ERR_REFUSED, "open this address as localhost or 127.0.0.1");
     }
     if (h->gets && console_send_file(r, h->path)) {
         return false;
     }
-    /* No other site can make a browser add a token. */
+    /* Bearer tokens are exempt, because another site cannot make a browser send one. */
     if (strncasecmp(h->authorization, "Bearer ", strlen("Bearer ")) != 0 &&
         strcmp(h->path, "/api/openapi.json") != 0 && is_cross_site(r, host, plain)) {
         return refuse(r, 403, ERR_REFUSED,

@@ -11,24 +11,24 @@
 #include "http/http.h"
 
 struct console;
-/* ERR_CONFIG with a message. */
+/* Validates the [console] settings. On ERR_CONFIG, `text` describes the problem. */
 enum err console_check(const struct settings_console *s, char *text, size_t size) MUST_USE;
 enum err console_open(struct appliance *a,
                       struct rest *rest,
                       uv_loop_t *loop,
                       struct console **out) MUST_USE;
-void console_close(struct console *c); /* after all requests have expired; NULL is fine */
+void console_close(struct console *c); /* call after all requests have ended; accepts NULL */
 
-/* Examines a request's head; r->user is its rest_visit, and `plain` means the listener without TLS.
- * True: it is for REST, and h->session may now point to *session. False: it has been answered, or
- * the visit has a route for console_request. */
+/* Routes a request by its headers. r->user is its rest_visit, and `plain` means no TLS. Returns
+ * true if REST must handle it; h->session may then point to *session. Otherwise the request has
+ * been answered, or its rest_visit has a route for console_request. */
 bool console_meet(struct console *c,
                   struct http_request *r,
                   bool plain,
                   struct rest_head *h,
                   struct admin_who *session);
 void console_request(struct console *c, struct http_request *r);
-/* Fails the requests that are overdue at this time. NULL is fine. */
+/* Fails the requests whose deadline has passed. `c` may be NULL. */
 void console_expire(struct console *c, uint64_t now_ms);
 
 #endif

@@ -24,7 +24,7 @@ static json_t *hex_of(struct bytes b)
     return text;
 }
 
-/* Makes a key if there is none, or if the last one was revoked. */
+/* Describes the console's client as JSON. First generates its key, if missing or revoked. */
 static enum err describe(const struct appliance *a, const char *keyring, json_t **out)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -59,7 +59,7 @@ static enum err describe(const struct appliance *a, const char *keyring, json_t 
     return ERR_OK;
 }
 
-/* Puts the description into t->held. False: the task has ended. */
+/* Puts the client's description into t->held. On error, fails the task and returns false. */
 static bool load(struct console_task *t)
 {
     if (!console_permits(t, "console login")) {

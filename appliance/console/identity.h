@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The client as which a member's console uses keyrings. The PO registers, assigns and revokes it
- * like any other. Its directory is `console` in the member's TLS directory. */
+/* The client identity with which a member's console uses keyrings. The PO registers, assigns and
+ * revokes it like any other client. Its files are in `console` in the member's TLS directory. */
 #ifndef RINGKEEP_APPLIANCE_CONSOLE_IDENTITY_H
 #define RINGKEEP_APPLIANCE_CONSOLE_IDENTITY_H
 
@@ -9,12 +9,12 @@
 #define CONSOLE_UNASSIGNED                                                                         \
     "the console's client may not use this keyring: register it, and assign the keyring to it"
 
-/* Checks that the client is registered and has the keyring, and gives its hash. Any thread. */
+/* Whether the client is registered, unrevoked and assigned the keyring. Sets `hash`. Any thread. */
 bool console_identity_has(const struct appliance *a,
                           const struct store_view *view,
                           const uint8_t keyring_id[ID_SIZE],
                           uint8_t hash[X509_SPKI_HASH]);
-/* Updates the directory from the store and a reply of `challenge`, which it modifies. */
+/* Updates the client's files from the store and from a `challenge` reply, which it modifies. */
 enum err console_identity_refresh(const struct appliance *a, json_t *challenge) MUST_USE;
 
 /* The path of one of the client's files. */

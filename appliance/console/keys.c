@@ -26,10 +26,10 @@ static void on_pem(struct console_task *t, json_t *result)
     }
 }
 
-/* No option here may name a file or a program. */
+/* The browser supplies the values, so no option in this table may name a file or a program. */
 static const struct action {
     const char *name, *group, *command;
-    unsigned arguments; /* of the keyring and the key's name */
+    unsigned arguments; /* positional arguments: 1 for the keyring, 2 to add the key's name */
     console_cb done;
     struct {
         const char *field, *option;
@@ -92,7 +92,7 @@ static bool add_option(json_t *arguments, const char *option, const json_t *valu
     return json_array_append_new(arguments, argument) == 0;
 }
 
-/* NULL: a value has the wrong type. */
+/* Builds the action's CLI arguments. Returns NULL if an input has the wrong type. */
 static json_t *command_line(const struct console_task *t, const struct action *a)
 {
     static const char *const positional[] = { "keyring", "name" };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Routes that return one page of a list: the rows of any reading command, or audit records. */
+/* Routes that return one page of a list: the rows of any read-only command, or audit records. */
 #include "appliance/console/internal.h"
 
 static bool open_paging(struct console_task *t)
@@ -44,7 +44,7 @@ static void on_record(struct console_task *t, json_t *line)
     if (json_object_get(line, "n") != NULL) {
         paging_add(&t->paging, line);
     } else if (t->held == NULL) {
-        t->held = json_incref(line); /* the failure */
+        t->held = json_incref(line); /* a line that is not a record reports an error */
     }
 }
 

@@ -17,7 +17,7 @@
 #include "http/jwt.h"
 
 #define CURL "/usr/bin/curl"
-#define FLOW 32u /* bytes: a u64 time, then random ones */
+#define FLOW 32u /* size in bytes: a u64 start time, then random bytes */
 #define DERIVED BASE64_SIZE(DIGEST_SIZE)
 #define SECRET_FILE 4096u
 #define TEXT_MOST ((size_t)4 * LIMIT_CONSOLE_BODY)
@@ -27,7 +27,8 @@ struct flow {
     char state[DERIVED], nonce[DERIVED], verifier[DERIVED];
 };
 
-/* Only a matching state shows that this member issued the flow, and so that its time is true. */
+/* Derives the flow's values and checks its age. The flow's start time can be trusted only once the
+ * caller has matched the derived state, which proves that this member issued the flow. */
 static enum err read_flow(const struct console_task *t, struct flow *out)
 {
     char *const values[] = { out->state, out->nonce, out->verifier };
@@ -90,7 +91,7 @@ static enum err compose(struct buf *out, const struct part *parts, size_t count)
     return ERR_OK;
 }
 
-/* `options` is a curl configuration, which keeps secrets out of the arguments. */
+/* Fetches `url` with curl. `options` is a curl configuration, sent on stdin to hide its secrets. */
 static void fetch(struct console_task *t, const char *url, struct bytes options, console_cb next)
 {
     const char *ca = t->c->a->settings->console.ca;
@@ -104,7 +105,7 @@ static void fetch(struct console_task *t, const char *url, struct bytes options,
     console_run(t, CURL, arguments, options, next);
 }
 
-/* False: the task has ended. */
+/* Checks that curl returned a JSON object. If not, fails the task and returns false. */
 static bool was_fetched(struct console_task *t, const json_t *result, const char *what)
 {
     char text[LIMIT_ERROR_TEXT];
@@ -122,7 +123,7 @@ static bool was_fetched(struct console_task *t, const json_t *result, const char
     return false;
 }
 
-/* -- to the provider ------------------------------------------------------------------------- */
+/* -- redirecting the browser to the provider -- */
 
 static enum err authorization_url(struct console_task *t, struct buf *out)
 {
@@ -210,7 +211,7 @@ void console_oidc_start(struct console_task *t)
     }
 }
 
-/* -- back from the provider -------------------------------------------------------------------- */
+/* -- completing the sign-in when the browser returns -- */
 
 /* OpenID Connect Core 3.1.3.7. Returns why the claims are refused, or NULL. */
 static const char *check_claims(const struct console_task *t, const json_t *claims)

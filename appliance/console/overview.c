@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The console's first view: the evaluation of `ringkeep status`, and `cluster load`. */
+/* The console's overview page, built from the `status` and `cluster load` commands. */
 #include "appliance/console/internal.h"
 #include "proto/status.h"
 
 #include <admin.pb-c.h>
 
 struct problems {
-    json_t *list; /* critical ones first */
+    json_t *list; /* critical problems come first */
     size_t critical;
     bool outage; /* the cluster cannot write, which makes every problem critical */
 };
@@ -36,7 +36,7 @@ static void put_steps(json_t *overview, const Ringkeep__AdminReply *reply)
     console_put(overview, "advice", advice);
 }
 
-/* Lag is in log entries, behind the member that has applied the most. */
+/* Adds `serving`, `self` and `lag` (log entries behind the most advanced member) to each row. */
 static void annotate(const json_t *members, const Ringkeep__AdminReply *reply)
 {
     json_int_t newest = 0;

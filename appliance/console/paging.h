@@ -22,11 +22,11 @@ struct paging {
     "search takes up to 255 bytes, order asc or desc, limit 1 to 500, and offset 0 to 20000; "     \
     "search or reverse the order to reach later rows"
 
-/* Moves search, sort, order, offset and limit out of `in` into a zeroed *p. ERR_USAGE. */
+/* Moves search, sort, order, offset and limit from `in` to a zeroed *p. ERR_USAGE if invalid. */
 enum err paging_open(struct paging *p, json_t *in) MUST_USE;
 void paging_add(struct paging *p, json_t *row);
 void paging_add_all(struct paging *p, const json_t *rows);
-/* {rows, total, all, offset} */
+/* Returns the page as {rows, total, all, offset}. */
 json_t *paging_result(struct paging *p);
 void paging_drop(struct paging *p);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Routes that describe the policies, and say whether a form may take passwords. */
+/* Routes that describe the policies and report whether a form may accept passwords. */
 #include "appliance/console/internal.h"
 #include "proto/policy.h"
 

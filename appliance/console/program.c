@@ -66,7 +66,7 @@ static void on_output(uv_poll_t *poll, int status, int events)
         if (t->on_line != NULL) {
             take_lines(t);
         }
-    } else if (size == 0) { /* both programs close their output only by exiting */
+    } else if (size == 0) { /* the CLI and curl close stdout only when they exit */
         *at = '\0';
         console_stop_waiting(t);
         reap(t);
@@ -76,7 +76,8 @@ static void on_output(uv_poll_t *poll, int status, int events)
     }
 }
 
-/* Callers who have not signed in have their own pool, shared by address. */
+/* Whether the caller may start another child process. Limits apply in total and per account;
+ * anonymous callers have a separate pool, limited per origin. */
 static bool has_share(const struct console_task *t)
 {
     const bool stranger = t->who.account[0] == '\0';
@@ -192,7 +193,7 @@ bool console_cli_succeeded(struct console_task *t, json_t *result)
         return false;
     }
     rest_refuse(e, console_text(result, "text"), &a);
-    a.status = a.status == 401 ? 403 : a.status; /* a keyring login ended, not the session */
+    a.status = a.status == 401 ? 403 : a.status; /* 401 would sign the browser out */
     console_send(t, &a);
     return false;
 }

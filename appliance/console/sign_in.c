@@ -77,7 +77,7 @@ bool console_identify(const struct console *c,
            (certificate_of(c, r, key) && memcmp(key, out->who.key, sizeof key) == 0);
 }
 
-/* The session, and the commands that its role allows. NULL: the account cannot be read. */
+/* Returns the session and its permitted commands as JSON, or NULL if the account is unreadable. */
 static json_t *describe(const struct appliance *a, const struct console_session *s)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -142,7 +142,7 @@ static void begin(struct console_task *t, enum console_method method, const stru
     const struct rest_head head = { .authorization = "", .session = &t->session.who };
     t->session = (struct console_session){ .method = method, .who = *who };
     set_origin(t->r, &t->session.who);
-    if (!rest_who(t->c->rest, &head, &t->who, &a)) { /* the account's rate limit */
+    if (!rest_who(t->c->rest, &head, &t->who, &a)) { /* applies the account's rate limit */
         console_send(t, &a);
         return;
     }
@@ -232,6 +232,6 @@ void console_sign_out(struct console_task *t)
         return;
     }
     console_session_end(t->c->a, s.id);
-    t->may_fail = true; /* a core that is down keeps nobody signed in */
+    t->may_fail = true; /* signing out must succeed even if the core is down */
     console_call(t, "console sign-out", json_pack("{ss}", "session", s.id), on_signed_out);
 }

@@ -68,7 +68,7 @@ void console_send(struct console_task *t, struct rest_answer *a)
     console_stop_waiting(t);
     console_program_stop(t);
     if (a->status != 200 && t->session.id[0] != '\0') {
-        console_session_end(t->c->a, t->session.id); /* a sign-in without its audit record */
+        console_session_end(t->c->a, t->session.id); /* undo a sign-in that failed */
     }
     console_answer(t->r, a);
     LIST_REMOVE(t, link);
@@ -148,7 +148,7 @@ static void on_reply(uv_poll_t *poll, int status, int events)
     (void)events;
     if (e == ERR_NOTFOUND) {
         if (status < 0) {
-            (void)uv_poll_start(poll, UV_READABLE, on_reply); /* read on, up to the error */
+            (void)uv_poll_start(poll, UV_READABLE, on_reply); /* libuv stops polling on error */
         }
         return;
     }

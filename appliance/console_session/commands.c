@@ -74,7 +74,7 @@ void admin_console(struct admin_request *r)
     }
 }
 
-/* Whoever may remove an account's credentials may also end its sessions. */
+/* Gets the session in `slot` if it is the caller's own, or the caller may remove account keys. */
 static bool visible_at(const struct admin_request *r, size_t slot, struct console_session *out)
 {
     char text[256];

@@ -60,7 +60,7 @@ static bool is_current(const struct appliance *a, const struct console_session *
     return s->id[0] != '\0' && clock_boot_ms(a->clock) < end_ms(a, s);
 }
 
-/* ERR_NOTFOUND: the account, or the credential that the caller used, is gone. */
+/* Looks up the account's number. ERR_NOTFOUND if the account or credential is gone or expired. */
 static enum err account_number(const struct appliance *a,
                                const struct admin_who *who,
                                unsigned *out)

@@ -18,14 +18,14 @@
 
 #include "appliance/task/wire.h"
 
-#define KEYRINGS 64u                         /* of one request */
-#define UNDER_WAY (2 * LIMIT_SCRYPT_THREADS) /* each thread has work while a result commits */
+#define KEYRINGS 64u                         /* maximum per request */
+#define UNDER_WAY (2 * LIMIT_SCRYPT_THREADS) /* keeps threads busy while results commit */
 
 enum item_state { ITEM_WAITS, ITEM_MADE, ITEM_THERE };
 
 struct item {
     struct admin_request *r;
-    const char *label; /* of the request, as is: */
+    const char *label; /* borrowed from the request, like `envelope` */
     const Ringkeep__AdminEnvelope *envelope;
     uint8_t id[ID_SIZE];
     enum item_state state;
@@ -35,12 +35,12 @@ struct batch {
     struct item item[KEYRINGS];
     unsigned count, next, running, made;
     unsigned identity; /* enum keymgr_identity */
-    uint64_t keyrings; /* in the store, when it began */
-    uint64_t index;    /* of the last one */
-    enum err error;    /* no further one is begun */
+    uint64_t keyrings; /* number of keyrings when the batch began */
+    uint64_t index;    /* highest log index of the creations */
+    enum err error;    /* the first error; it stops further creations */
 };
 
-/* -- the end ----------------------------------------------------------------------- */
+/* -- completion -- */
 
 static void say(struct admin_request *r)
 {
@@ -66,7 +66,7 @@ static void say(struct admin_request *r)
 
 static void go_on(struct admin_request *r);
 
-/* One less is under way. */
+/* Records the result for one keyring, and continues the batch. */
 static void ended(struct item *i, enum err e)
 {
     struct batch *b = i->r->state;
@@ -122,7 +122,7 @@ static void on_record(void *arg, enum err e, const struct core_reply *core)
 static enum err begin(struct item *i)
 {
     const struct batch *b = i->r->state;
-    uint8_t there_are[8]; /* policy 33 bounds them; those before this one count */
+    uint8_t there_are[8]; /* for HSM policy 33; includes earlier keyrings of this batch */
     struct core_request q = { .command = CORE_KEYRING_CREATE,
                               .handle = i->r->handle,
                               .number = b->identity };
@@ -135,7 +135,7 @@ static enum err begin(struct item *i)
     return task_ask(&i->r->task, &q, on_record, i);
 }
 
-/* -- all of them ----------------------------------------------------------------------- */
+/* -- the batch -- */
 
 static void go_on(struct admin_request *r)
 {
@@ -175,7 +175,7 @@ static void check_and_begin(struct admin_request *r)
     go_on(r);
 }
 
-/* Arguments `keyring` (label and id) and envelopes `password` go together in their order. */
+/* Pairs the `keyring` arguments (label and id) with the `password` envelopes, in order. */
 static bool take_items(struct admin_request *r, struct batch *b)
 {
     const Ringkeep__AdminRequest *m = r->message;

@@ -68,7 +68,7 @@ static enum err match(void *arg, struct bytes key, const Ringkeep__SoftDeletedRo
     return same ? ERR_NOTFOUND : ERR_OK;
 }
 
-/* ERR_NOTFOUND; ERR_USAGE: several had this label. */
+/* Finds a soft-deleted keyring by label or id. Returns ERR_USAGE if the label is ambiguous. */
 static enum err find_soft_deleted(const struct admin_request *r,
                                   const struct store_view *view,
                                   struct deletion *d)
@@ -101,7 +101,8 @@ static bool has_word(const struct admin_request *r, const char *wanted)
     return word != NULL && strcmp(word, wanted) == 0;
 }
 
-/* Behind the quorum again: the label may have gone to another keyring. */
+/* Resolves the keyring to delete and its grace period, or fails the request and returns false.
+ * Called again after the barrier, because the label may have moved to another keyring. */
 static bool find_purging(struct admin_request *r, struct deletion *d)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -181,7 +182,7 @@ static void propose_delete(struct admin_request *r, const struct core_reply *cor
     }
 }
 
-/* Approval rules are in the cluster record's annex. */
+/* Has the core check the approval rules, unless the cluster record has no annex and so no rules. */
 static void check_approval(struct admin_request *r)
 {
     struct deletion *d = r->state;

@@ -23,8 +23,8 @@
 
 /* -- create ------------------------------------------------------------------------ */
 
-/* Says who can reset a forgotten password and how to choose otherwise. The choice is permanent, so
- * this is shown while starting over still loses nothing. */
+/* Explains who can reset a forgotten password and how to choose otherwise. The choice is permanent,
+ * so this is shown while starting over still loses nothing. */
 static const char *reset_warning(const struct admin_creation *c, bool resets)
 {
     if (c->identity == KEYMGR_IDENTITY_SINGLE) {
@@ -42,7 +42,7 @@ static const char *reset_warning(const struct admin_creation *c, bool resets)
                     "reset the KRCO only if the policy is turned on before a core becomes a member";
 }
 
-/* With two officers the first password is the KRSO's, who makes the other one. */
+/* Adds the next steps. In a dual-identity keyring the KRSO logs in first and creates the KRCO. */
 static void say_next(struct admin_request *r)
 {
     char text[3 * LIMIT_LABEL + 256];
@@ -274,7 +274,7 @@ static void put_hindrance(struct admin_request *r, const Ringkeep__KeyringRow *r
     admin_text(r, "logins", text[0] == '\0' ? "taken" : text);
 }
 
-/* An upper bound, from the handles above the index's cursor: counting them would cost too much. */
+/* Adds an upper bound on the objects missing from the search index; counting would be too slow. */
 static void put_unindexed(struct admin_request *r, const Ringkeep__KeyringRow *row)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -289,12 +289,12 @@ static void put_unindexed(struct admin_request *r, const Ringkeep__KeyringRow *r
     admin_number(r, "unindexed", count);
 }
 
-/* Keyrings and deleted ones in one order, that of their ids, so that a list goes on at an id. */
+/* Live and soft-deleted keyrings are listed together in id order, so a page can resume at an id. */
 struct listing {
     struct admin_request *r;
     const struct store_view *view;
-    uint8_t from[ID_SIZE]; /* deleted ones from here on are due */
-    bool full;             /* the reply */
+    uint8_t from[ID_SIZE]; /* soft-deleted keyrings from this id on are not listed yet */
+    bool full;             /* the reply is full */
 };
 
 static void put_keyring(struct admin_request *r,
@@ -326,7 +326,7 @@ static enum err put_deleted(struct listing *l, struct bytes key, struct bytes va
     return ERR_OK;
 }
 
-/* Those before this id; empty: all that are left. */
+/* Lists the soft-deleted keyrings with ids below `until`, or all the rest if `until` is empty. */
 static enum err put_deleted_until(struct listing *l, struct bytes until)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -383,7 +383,7 @@ struct pair {
     uint8_t keyring_id[ID_SIZE], spki_hash[32];
 };
 
-/* Names are looked up behind the quorum, so that a new client or keyring is seen. */
+/* Resolves the keyring and client, or returns NULL. Runs after a barrier, so it sees new ones. */
 static struct pair *find_pair(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -431,11 +431,11 @@ void admin_keyring_unassign(struct admin_request *r)
 
 /* -- objects ------------------------------------------------------------------------------ */
 
-#define OBJECT_ROWS 1500u /* of about 64 bytes in one frame */
+#define OBJECT_ROWS 1500u /* per reply frame, at about 64 bytes each */
 
 struct page {
     struct admin_request *r;
-    uint64_t last; /* handle shown last */
+    uint64_t last; /* handle of the last object listed */
 };
 
 static enum err take_object(void *arg,
@@ -448,7 +448,7 @@ static enum err take_object(void *arg,
     struct blob_header h;
     if (admin_row_count(r) == OBJECT_ROWS) {
         admin_row_end(r);
-        admin_number(r, "more", page->last); /* the next `after` */
+        admin_number(r, "more", page->last); /* the next page's `after` argument */
         return ERR_NOTFOUND;
     }
     if (blob_parse(blob, &h) != ERR_OK) {

@@ -5,12 +5,12 @@
 
 #include "appliance/command/request.h"
 
-/* The start of r->state for admin_keyring_make, which sets keyring_id. */
+/* Must be the first member of r->state for admin_keyring_make, which sets keyring_id. */
 struct admin_creation {
     uint8_t keyring_id[ID_SIZE];
     unsigned identity; /* enum keymgr_identity */
     struct bytes policies;
-    struct Ringkeep__PartitionLimits *limits; /* NULL: not a partition */
+    struct Ringkeep__PartitionLimits *limits; /* NULL unless the keyring is a partition */
 };
 /* A tail call: logs the CO in, creates the keyring and replies. */
 void admin_keyring_make(struct admin_request *r);
@@ -25,7 +25,7 @@ void admin_keyring_fill(const struct admin_request *r,
                         const char *label,
                         void *keyring_put);
 
-/* 1 to LIMIT_LABEL bytes, none of them a control character. */
+/* Whether the label has 1 to LIMIT_LABEL bytes and no control characters. */
 bool admin_keyring_is_label(const char *label);
 
 #endif

@@ -20,7 +20,7 @@ void server_log(struct server *s, const char *what, enum err e)
     }
 }
 
-/* -- the lists ---------------------------------------------------------------------- */
+/* -- connection lists -- */
 
 void server_list_add(struct server_conn *c, enum server_connection_slot place)
 {
@@ -50,7 +50,7 @@ unsigned server_connections(const struct server *s)
     return count;
 }
 
-/* -- how many ------------------------------------------------------------------------- */
+/* -- connection limits -- */
 
 /* A real client authenticates within milliseconds, so the oldest unauthenticated connection is the
  * one to close. */
@@ -87,9 +87,9 @@ enum err server_know(struct server_conn *c)
     return ERR_OK;
 }
 
-/* -- how long ------------------------------------------------------------------------- */
+/* -- timeouts -- */
 
-/* NULL: it may stay. */
+/* Returns why the connection has timed out, or NULL if it has not. */
 static const char *overdue(const struct server_conn *c, uint64_t now)
 {
     if (c->place == SLOT_UNKNOWN) {

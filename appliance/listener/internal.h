@@ -12,15 +12,15 @@
 #define SERVER_CLEAR SERVER_CHUNK
 #define SERVER_SWEEP_MS 500u
 
-/* A connection's state. An unknown connection has not presented a known key. A leaving one has no
- * descriptor any more, but may still be held. */
+/* The list that a connection is on. SLOT_UNKNOWN is not yet authenticated, and SLOT_KNOWN is.
+ * SLOT_LEAVING has been dropped, but requests may still hold a reference to it. */
 enum server_connection_slot { SLOT_UNKNOWN, SLOT_KNOWN, SLOT_LEAVING, SERVER_CONNECTION_SLOTS };
 struct server_list {
     struct server_conn *newest, *oldest;
     unsigned count;
 };
 
-/* State shared by all connections of one key. */
+/* Connection and request counts shared by all connections with the same client key. */
 struct server_share {
     struct server_share *next;
     uint8_t spki_hash[X509_SPKI_HASH];
@@ -28,11 +28,11 @@ struct server_share {
     uint64_t turn; /* the loop iteration that `taken` refers to */
     unsigned taken;
 };
-#define SERVER_SHARES 256u /* buckets */
+#define SERVER_SHARES 256u /* hash buckets in server.shares */
 
 struct server {
     struct server_options o;
-    struct tls_context *tls; /* owned; NULL: plain */
+    struct tls_context *tls; /* owned; NULL without TLS */
     union {
         uv_handle_t handle;
         uv_stream_t stream;
@@ -41,19 +41,19 @@ struct server {
     } listener;
     struct turn_away *away;
     bool listening, local, closing;
-    char path[108]; /* of the local socket */
+    char path[108]; /* the local socket's path */
     uv_prepare_t flush;
     uv_timer_t sweep;
     uv_idle_t hurry;
-    unsigned handles; /* of the four above, not yet closed */
+    unsigned handles; /* how many of the four libuv handles above are open */
     struct server_list lists[SERVER_CONNECTION_SLOTS];
     struct server_share *shares[SERVER_SHARES];
     uint64_t turn;
     unsigned sharing, shared; /* active clients in this iteration and the previous one */
-    struct server_conn *later, *later_last; /* deferred to the next iteration */
+    struct server_conn *later, *later_last; /* queue deferred to the next iteration */
     unsigned later_count;
     struct server_conn *dirty;
-    uint64_t log_s; /* second that log_lines counts */
+    uint64_t log_s; /* the second to which log_lines applies */
     unsigned log_lines;
     uint8_t chunk[SERVER_CHUNK];
     uint8_t clear[SERVER_CLEAR]; /* the chunk, decrypted; wiped after use */
@@ -69,17 +69,17 @@ struct server_conn {
     } io;
     enum server_connection_slot place;
     struct server_conn *older, *newer, *dirty_next, *later_next, *later_last;
-    struct server_share *share; /* NULL: not known by a key */
+    struct server_share *share; /* NULL until authenticated by TLS */
     struct server_share alone;  /* used if share is NULL */
-    struct tls_conn *tls;       /* NULL: plain */
-    struct frames in;           /* keeps no memory while no part of a frame is there */
-    struct buf out;             /* plaintext, until the iteration ends */
-    struct buf sending;         /* on its way to the kernel */
+    struct tls_conn *tls;       /* NULL without TLS */
+    struct frames in;           /* input; allocated only for pending frames */
+    struct buf out;             /* plaintext replies of this loop iteration */
+    struct buf sending;         /* data of the uv_write in progress */
     uv_write_t write;
     uint64_t since_ms;
-    uint64_t part_ms;                  /* since when a part of a frame is there; 0: none */
-    uint64_t sending_ms;               /* while `writing`: since when */
-    uint8_t spki_hash[X509_SPKI_HASH]; /* of a known one, with TLS */
+    uint64_t part_ms;                  /* when the partial frame began, or 0 */
+    uint64_t sending_ms;               /* when the write in progress began */
+    uint8_t spki_hash[X509_SPKI_HASH]; /* the authenticated TLS client's key */
     unsigned held;
     bool ready, ending, shut, closing, closed, writing, is_dirty, is_later;
     void *user;
@@ -87,17 +87,17 @@ struct server_conn {
 
 void server_list_add(struct server_conn *c, enum server_connection_slot place);
 void server_list_remove(struct server_conn *c);
-/* Closes the oldest unknown connection if a new one needs its slot. */
+/* Drops the oldest unauthenticated connection if there are too many of them. */
 void server_make_space(struct server *s);
 /* Drops connections that have timed out, and frees the empty buffers of the others. */
 void server_sweep(struct server *s);
-/* A line of the security log, LIMIT_REFUSALS_LOGGED a second at most. */
+/* Writes to the security log, at most LIMIT_REFUSALS_LOGGED lines per second. */
 void server_log(struct server *s, const char *what, enum err e);
 
-/* ERR_BUSY: its key has as many connections as it may. */
+/* Counts the connection against its client key. Returns ERR_BUSY at the per-key limit. */
 enum err server_share_join(struct server_conn *c) MUST_USE;
 void server_share_leave(struct server_conn *c);
-/* May this connection start another request in this loop iteration? */
+/* Charges one request to the client's quota for this loop iteration. False if none is left. */
 bool server_turn_takes(struct server_conn *c);
 void server_turn_wait(struct server_conn *c);
 void server_turn_forget(struct server_conn *c);
@@ -109,7 +109,7 @@ void server_stream_start(struct server_conn *c);
 void server_stream_dirty(struct server_conn *c);
 void server_stream_trim(struct server_conn *c);
 void server_stream_flush(struct server_conn *c);
-/* Handshake over: tells the owner. */
+/* Marks the connection ready and calls on_ready, closing the connection if that fails. */
 void server_became_ready(struct server_conn *c);
 
 #endif

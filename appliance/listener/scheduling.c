@@ -9,7 +9,7 @@
 
 #include "appliance/limits.h"
 
-/* -- one client's share --------------------------------------------------------------- */
+/* -- per-client quotas -- */
 
 static struct server_share **find(struct server *s, const uint8_t spki_hash[X509_SPKI_HASH])
 {
@@ -68,11 +68,11 @@ bool server_turn_takes(struct server_conn *c)
     return true;
 }
 
-/* -- who waits for the next turn --------------------------------------------------------- */
+/* -- connections deferred to the next loop iteration -- */
 
 static void on_hurry(uv_idle_t *idle)
 {
-    (void)idle; /* the loop does not sleep while it is active */
+    (void)idle; /* an active idle handle keeps the loop from sleeping */
 }
 
 void server_turn_wait(struct server_conn *c)
@@ -106,7 +106,7 @@ void server_turn_forget(struct server_conn *c)
     }
 }
 
-/* Those that are out of their share again go to the end of the queue. */
+/* Renews the quotas and resumes each deferred connection once, even if it is deferred again. */
 void server_turn_begin(struct server *s)
 {
     unsigned count = s->later_count;

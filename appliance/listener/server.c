@@ -15,7 +15,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 
-/* -- end of life ---------------------------------------------------------------- */
+/* -- closing and freeing -- */
 
 static void free_server(struct server *s)
 {
@@ -54,7 +54,7 @@ static void on_conn_closed(uv_handle_t *handle)
     }
 }
 
-/* A connection that is to be flushed this turn may close before. */
+/* Removes a closing connection from the list of connections to flush. */
 static void forget_dirty(struct server_conn *c)
 {
     struct server_conn **at = &c->server->dirty;
@@ -152,7 +152,7 @@ enum err server_peer_ids(const struct server_conn *c, unsigned *uid, unsigned *g
     return ERR_OK;
 }
 
-/* Root and the daemon's own user; nobody else, whatever the file's mode says. */
+/* Unless `any_user` is set, admits only root and the daemon's user, whatever the socket's mode. */
 static bool peer_allowed(const struct server_conn *c)
 {
     unsigned uid = 0, gid = 0;
@@ -218,7 +218,7 @@ enum err server_adopt(struct server *s, int fd)
     return ERR_OK;
 }
 
-/* -- once a turn and once in a while ------------------------------------------------ */
+/* -- per-iteration and periodic work -- */
 
 static void on_flush(uv_prepare_t *handle)
 {
@@ -237,7 +237,7 @@ static void on_sweep(uv_timer_t *timer)
     server_sweep(timer->data);
 }
 
-/* -- the server itself -------------------------------------------------------------- */
+/* -- opening, listening and closing -- */
 
 enum err server_open(const struct server_options *options, struct server **out)
 {
@@ -265,7 +265,7 @@ enum err server_open(const struct server_options *options, struct server **out)
 
 void server_set_tls(struct server *s, struct tls_context *context)
 {
-    tls_context_close(s->tls); /* connections keep what they need of it */
+    tls_context_close(s->tls); /* open connections hold their own references */
     s->tls = context;
 }
 
@@ -276,7 +276,7 @@ static void on_handle_closed(uv_handle_t *handle)
     free_server(s);
 }
 
-/* The port was taken: its handle is gone, the owner may try again. */
+/* The handle of a failed listen attempt has closed, so the caller may now retry. */
 static void on_failed_closed(uv_handle_t *handle)
 {
     struct server *s = handle->data;
@@ -308,7 +308,7 @@ enum err server_listen_tcp(struct server *s, const char *address)
     char host[LIMIT_ADDRESS];
     unsigned port = 0;
     if (s->listening) {
-        return ERR_BUSY; /* also while the handle of a failed try closes */
+        return ERR_BUSY; /* also while the handle of a failed attempt is closing */
     }
     TRY(settings_address(address, host, sizeof host, &port));
     memset(&to, 0, sizeof to);
@@ -344,7 +344,7 @@ enum err server_listen_local(struct server *s, const char *path)
     const int bound = uv_pipe_bind(&s->listener.pipe, path);
     (void)umask(before);
     TRY(listening(s, bound, path));
-    memcpy(s->path, path, strlen(path) + 1); /* fits: checked above */
+    memcpy(s->path, path, strlen(path) + 1); /* the length was checked above */
     return chmod(path, mode) == 0 ? ERR_OK : syserr("set the mode of %s", path);
 }
 
@@ -357,7 +357,7 @@ void server_drop_all(struct server *s)
     }
 }
 
-/* A connection that is dropped goes to another list. */
+/* Reads the next link before each call, because dropping a connection moves it to another list. */
 void server_each(struct server *s, void (*each)(void *arg, struct server_conn *c), void *arg)
 {
     for (unsigned place = 0; place < SLOT_LEAVING; place++) {
@@ -390,7 +390,7 @@ void server_close(struct server *s)
     }
 }
 
-/* -- for the owner -------------------------------------------------------------------- */
+/* -- sending, and connection properties -- */
 
 enum err server_send(struct server_conn *c, unsigned type, uint64_t request, const void *message)
 {

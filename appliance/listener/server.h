@@ -24,59 +24,59 @@ struct server;
 struct server_conn;
 
 struct server_handlers {
-    /* Handshake done (TLS) or peer credentials right (local). Call server_know
-     * here or later. An error closes the connection. */
+    /* Called after the TLS handshake, or after a local peer's uid is accepted. Call
+     * server_authenticate here or later. Returning an error closes the connection. */
     enum err (*on_ready)(void *arg, struct server_conn *c);
     void (*on_frame)(void *arg, struct server_conn *c, const struct frame *frame);
     void (*on_close)(void *arg, struct server_conn *c); /* only after on_ready */
-    void (*on_free)(void *arg, struct server_conn *c);  /* the last holder is gone */
-    void (*on_end)(void *arg);                          /* after server_close: nothing calls back */
+    void (*on_free)(void *arg, struct server_conn *c);  /* after the last release */
+    void (*on_end)(void *arg);                          /* the last callback of all */
     void *arg;
 };
 struct server_options {
     uv_loop_t *loop;
     const struct clock *clock;
     const char *name;     /* for logs */
-    unsigned connections; /* authenticated ones; `strangers` are additional */
+    unsigned connections; /* limit on authenticated connections */
     unsigned strangers;
-    unsigned per_key;   /* of the known ones, where there is TLS */
-    size_t frame_limit; /* of a known connection */
-    bool any_user;      /* at the local socket: the owner looks at server_peer_ids itself */
+    unsigned per_key;   /* limit on connections per TLS client key */
+    size_t frame_limit; /* largest frame after authentication */
+    bool any_user;      /* admit any local uid; the caller checks server_peer_ids */
     struct server_handlers handlers;
     /* Called after the last of the frames that arrived together. May be NULL. */
     void (*on_frames_end)(struct server_conn *c);
 };
 
 enum err server_open(const struct server_options *options, struct server **out) MUST_USE;
-/* New connections use this context from now on. Taken over; NULL: no TLS. */
+/* Sets the TLS context for new connections and takes ownership of it. NULL disables TLS. */
 void server_set_tls(struct server *s, struct tls_context *context);
-/* ERR_IO: the address cannot be bound, for example because the port is in use. It may be retried
- * after the loop has run. ERR_BUSY until then, and if the server already listens. */
+/* Listens on a TCP address. Returns ERR_IO if it cannot be bound; retry after the loop has run.
+ * Returns ERR_BUSY if retried earlier, or if the server is already listening. */
 enum err server_listen_tcp(struct server *s, const char *address) MUST_USE;
-/* Mode 0600; an old socket of that name is removed. Only root and our own uid are
- * served, unless the options say any_user: mode 0666. */
+/* Listens on a Unix socket, replacing any old one. The socket has mode 0600 and admits only root
+ * and this process's user. With `any_user`, it has mode 0666 and admits everyone. */
 enum err server_listen_local(struct server *s, const char *path) MUST_USE;
-/* Serves a connected descriptor (tests). Taken over, also on failure. */
+/* Serves an already connected descriptor, and takes ownership of it even on failure. */
 enum err server_adopt(struct server *s, int fd) MUST_USE;
-/* Stops listening, drops all connections and frees itself when the loop has run
- * their close callbacks and nobody holds one. NULL is fine. */
+/* Stops listening and drops all connections. The server is freed once the loop has closed them and
+ * all have been released. Accepts NULL. */
 void server_close(struct server *s);
 unsigned server_connections(const struct server *s);
-void server_drop_all(struct server *s); /* goes on listening */
-/* Calls `each` for every ready connection. It may drop that connection. */
+void server_drop_all(struct server *s); /* the server keeps listening */
+/* Calls `each` for every ready connection. The callback may drop that connection. */
 void server_each(struct server *s, void (*each)(void *arg, struct server_conn *c), void *arg);
 
 /* Marks the connection as authenticated: it may send larger frames, and only the frame timeout
  * applies. ERR_BUSY: all slots, or all for its key, are in use; it stays unauthenticated. */
 enum err server_know(struct server_conn *c) MUST_USE;
-/* Appends a framed message; the connection ends when LIMIT_SEND_QUEUE is passed.
- * ERR_TOO_LARGE: the message passes the frame limit (nothing appended). */
+/* Queues a message, and drops the connection if its queue exceeds LIMIT_SEND_QUEUE. Returns
+ * ERR_TOO_LARGE, queuing nothing, if the message exceeds the frame limit. */
 enum err server_send(struct server_conn *c,
                      unsigned type,
                      uint64_t request,
                      const void *message) MUST_USE;
-void server_end(struct server_conn *c);  /* after what is queued */
-void server_drop(struct server_conn *c); /* at once */
+void server_end(struct server_conn *c);  /* closes after sending queued replies */
+void server_drop(struct server_conn *c); /* closes immediately */
 void server_hold(struct server_conn *c);
 void server_release(struct server_conn *c);
 unsigned server_held(const struct server_conn *c);
@@ -85,10 +85,10 @@ enum err server_peer_spki(struct server_conn *c, uint8_t out[X509_SPKI_HASH]) MU
 enum err server_peer_certificate(struct server_conn *c, struct buf *der) MUST_USE;
 /* The peer's address, in the form of struct core_origin. Zero if local or unknown. */
 void server_peer_address(const struct server_conn *c, uint8_t out[16]);
-/* Converts a result of getpeername to that form. */
+/* Converts a socket address to 16 bytes of IPv6, mapping IPv4. Other families give zeros. */
 struct sockaddr_storage;
 void server_address(const struct sockaddr_storage *from, uint8_t out[16]);
-/* The uid and gid of a local socket's peer. ERR_IDENTITY: the kernel does not report them. */
+/* Gets the uid and gid of a local socket's peer, or returns ERR_IDENTITY. */
 enum err server_peer_ids(const struct server_conn *c, unsigned *uid, unsigned *gid) MUST_USE;
 void server_set_user(struct server_conn *c, void *user);
 void *server_user(const struct server_conn *c);

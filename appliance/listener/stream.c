@@ -8,18 +8,18 @@
 
 #include "appliance/limits.h"
 
-#define KEPT_OUT ((size_t)262144) /* largest queue that is kept until the next sweep */
-/* What was sealed at once: the queue and what TLS adds. */
+#define KEPT_OUT ((size_t)262144) /* larger output buffers are freed right after use */
+/* Limit on one write: a full send queue, with ample margin for TLS overhead. */
 #define SENDING_LIMIT ((size_t)2 * (size_t)LIMIT_SEND_QUEUE)
 
-/* A bad peer: one line, and out. */
+/* Logs invalid input and closes the connection. */
 static void refuse(struct server_conn *c, enum err e)
 {
     server_log(c->server, "connection closed after invalid input", e);
     server_end(c);
 }
 
-/* Hands out the whole frames that are there, as many as the client has a right to now. */
+/* Dispatches complete frames until the client's quota for this loop iteration is used up. */
 static enum err take_frames(struct server_conn *c)
 {
     struct frame frame;
@@ -85,7 +85,7 @@ static enum err take_cipher(struct server_conn *c, struct bytes chunk)
     if (!c->ready) {
         bool done = false;
         const enum err e = tls_handshake(c->tls, &done);
-        server_stream_dirty(c); /* the answer, or the alert that says why not */
+        server_stream_dirty(c); /* send the handshake response, or the alert on failure */
         TRY(e);
         if (!done) {
             return ERR_OK;
@@ -95,7 +95,7 @@ static enum err take_cipher(struct server_conn *c, struct bytes chunk)
     return c->closing ? ERR_OK : take_clear(c);
 }
 
-/* Whoever begins a frame ends it in time (appliance/listener/connection_slots.c looks). */
+/* Records when a partial frame began to arrive, so that server_sweep can time it out. */
 static void note_part(struct server_conn *c)
 {
     if (c->is_later ||
@@ -163,7 +163,7 @@ void server_stream_dirty(struct server_conn *c)
     }
 }
 
-/* -- out ---------------------------------------------------------------------- */
+/* -- output -- */
 
 static void on_written(uv_write_t *write, int status)
 {
@@ -197,7 +197,7 @@ static void empty_out(struct server_conn *c)
     buf_clear(&c->out);
 }
 
-/* What may leave now: ciphertext, or the plain bytes themselves. */
+/* Sets *pending to the bytes to write, first encrypting the queued replies if TLS is in use. */
 static enum err seal(struct server_conn *c, struct bytes *pending)
 {
     if (c->tls == NULL) {
@@ -225,7 +225,7 @@ static void sent(struct server_conn *c, size_t size)
     }
 }
 
-/* The kernel takes all of it as a rule; the rest waits in `sending`. */
+/* Writes as much as the socket accepts now, and sends the rest asynchronously from c->sending. */
 static enum err push(struct server_conn *c, struct bytes pending)
 {
     uv_buf_t chunk = uv_buf_init((char *)(uintptr_t)pending.data, (unsigned)pending.size);

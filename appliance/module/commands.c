@@ -21,11 +21,11 @@
 struct module_op {
     struct admin_keyring_login login;
     struct appliance *a;
-    uint64_t public_handle; /* seals the code */
+    uint64_t public_handle; /* the core session used to seal the code */
     struct bytes encoded;
     struct module_file file;
     struct module_manifest old;
-    unsigned old_chunks; /* still to remove */
+    unsigned old_chunks; /* chunks of the old code still to be removed */
 };
 
 static void op_drop(void *state)
@@ -36,7 +36,7 @@ static void op_drop(void *state)
     }
 }
 
-/* Sends an operation that takes the keyring's record. */
+/* Sends a core operation with the record of the keyring that the request names. */
 static void ask(struct admin_request *r, unsigned command, admin_core_cb cb)
 {
     static const uint8_t no_client[32];
@@ -107,7 +107,7 @@ void admin_module_list(struct admin_request *r)
     admin_read_barrier(r, list);
 }
 
-/* NULL: the request has ended. */
+/* Finds the module that the request names. If it is absent, fails the request and returns NULL. */
 static const struct module_entry *named(struct admin_request *r,
                                         const struct core_reply *core,
                                         bool must_be_loaded)
@@ -143,8 +143,7 @@ void admin_module_show(struct admin_request *r)
 
 /* -- unload -- */
 
-/* The command has taken effect, so a chunk that is already gone or stays behind does not fail it.
- */
+/* Destroys the old code chunk by chunk. The command has taken effect, so errors do not fail it. */
 static void remove_old_code(void *arg, enum err e, const struct outcome *outcome)
 {
     struct admin_request *r = arg;

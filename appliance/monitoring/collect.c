@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects the metrics that need no loop thread state: from separate views of the store, from
- * files, and from this process. */
+/* Collects the metrics that do not depend on the loop thread, from the store, files and this
+ * process. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <math.h>
@@ -28,7 +28,7 @@
 struct locked {
     const struct store_view *view;
     uint64_t now_s, count;
-    uint8_t last[ID_SIZE]; /* a keyring has a row for each role with wrong passwords */
+    uint8_t last[ID_SIZE]; /* the previous keyring, since each may have several login rows */
 };
 
 static enum err note_locked(void *arg, struct bytes key, const Ringkeep__LoginRow *counters)
@@ -46,7 +46,7 @@ static enum err note_locked(void *arg, struct bytes key, const Ringkeep__LoginRo
     return ERR_OK;
 }
 
-/* -- certificates of clients --------------------------------------------------------------- */
+/* -- expiring client certificates -- */
 
 static void note_ending(struct monitoring_ending *e, struct bytes value, uint64_t now_s)
 {
@@ -77,7 +77,7 @@ const struct monitoring_ending *monitoring_ending(const struct monitoring_walk *
     return k->whole ? &k->last : &k->now;
 }
 
-/* Each row is some 20 us of work; a member may have ten thousand. */
+/* Scans the next LIMIT_ENDING_ROWS clients. At 20 us each, all 10,000 would take too long. */
 static void walk_clients(struct monitoring_walk *k, const struct store_view *view, uint64_t now_s)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -97,7 +97,7 @@ static void walk_clients(struct monitoring_walk *k, const struct store_view *vie
         end_walk(k);
         return;
     }
-    memcpy(k->from, key.data, key.size); /* the next time's first */
+    memcpy(k->from, key.data, key.size); /* the next call resumes here */
     k->from_size = key.size;
 }
 
@@ -150,10 +150,10 @@ static uint64_t open_files(void)
         count += d->d_name[0] != '.' ? 1 : 0;
     }
     (void)closedir(directory);
-    return count - 1; /* the directory itself */
+    return count - 1; /* excludes the descriptor that opendir used */
 }
 
-/* The second number of the file counts pages. */
+/* Returns the resident set size in bytes. The second field of statm gives it in pages. */
 static uint64_t memory(void)
 {
     char text[128] = "";

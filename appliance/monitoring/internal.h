@@ -22,8 +22,8 @@ struct monitoring_ending {
 struct monitoring_walk {
     uint8_t from[STORE_KEY_MAX];
     size_t from_size;
-    struct monitoring_ending now, last; /* of this walk so far, and of the last whole one */
-    bool whole;                         /* there was one */
+    struct monitoring_ending now, last; /* results of the current and the previous scan */
+    bool whole;                         /* a scan has finished, so `last` is valid */
 };
 /* The result of the last complete scan, or else the partial result. */
 const struct monitoring_ending *monitoring_ending(const struct monitoring_walk *k);
@@ -31,17 +31,17 @@ const struct monitoring_ending *monitoring_ending(const struct monitoring_walk *
 struct monitoring {
     struct appliance *a;
     uv_timer_t timer;
-    struct monitoring_reported next; /* the loop thread's */
+    struct monitoring_reported next; /* being filled by the loop thread */
     pthread_mutex_t lock;            /* protects only the copying of `reported` */
     struct monitoring_reported reported;
     struct monitoring_walk walk; /* owned by the scraping thread */
 };
 
-/* Everything in `seen`. */
+/* Collects the metrics that come from the store, files and this process. */
 void monitoring_see(struct monitoring *w, struct monitoring_seen *out);
 
-/* -- text --------------------------------------------------------------------------------- */
-/* A sample's line; labels without the braces, or "". */
+/* -- Prometheus text format -- */
+/* Appends one sample line. `labels` has no braces, and may be empty. */
 enum err monitoring_sample(struct buf *out,
                            const char *name,
                            const char *labels,
@@ -49,7 +49,7 @@ enum err monitoring_sample(struct buf *out,
 /* Escapes a label value for the Prometheus text format. */
 #define MONITORING_LABEL 512u
 void monitoring_label(const char *text, char out[MONITORING_LABEL]);
-/* The samples of a metric that has labels: series.c. */
+/* Appends all samples of a metric with labels. These functions are defined in series.c. */
 typedef enum err monitoring_series(const struct monitoring *w,
                                    const struct monitoring_snapshot *f,
                                    const char *name,

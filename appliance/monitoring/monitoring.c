@@ -32,7 +32,7 @@ enum err monitoring_open(struct appliance *a, struct monitoring **out)
     w->a = a;
     w->timer.data = w;
     (void)pthread_mutex_init(&w->lock, NULL);
-    (void)uv_timer_init(a->loop, &w->timer); /* neither fails for a new timer */
+    (void)uv_timer_init(a->loop, &w->timer); /* init and start cannot fail for a new timer */
     (void)uv_timer_start(&w->timer, on_timer, 0, REPORT_MS);
     *out = w;
     return ERR_OK;

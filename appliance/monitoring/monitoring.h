@@ -15,7 +15,7 @@ void monitoring_close(struct monitoring *w);
 
 /* Takes a snapshot. Call from one thread at a time, not the loop thread. */
 void monitoring_check(struct monitoring *w, struct monitoring_snapshot *out);
-/* Appends the text. ERR_TOO_LARGE past LIMIT_METRICS. */
+/* Appends the snapshot as Prometheus text. Returns ERR_TOO_LARGE if it exceeds LIMIT_METRICS. */
 enum err monitoring_text(struct monitoring *w,
                          const struct monitoring_snapshot *f,
                          struct buf *out) MUST_USE;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes each partition's use and limits. */
+/* Writes the metrics for each partition's usage and limits. */
 #include <stdio.h>
 
 #include "appliance/monitoring/internal.h"

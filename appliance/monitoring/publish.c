@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Gathers the metrics that only the loop thread may read. All are in memory, so this sends no
- * request and does not read the disk. */
+/* Gathers the metrics that only the loop thread may read, without waiting for the core or for other
+ * members. */
 #include <math.h>
 #include <stdio.h>
 
@@ -187,7 +187,7 @@ unsigned monitoring_voters(const struct monitoring_reported *t)
     return voters;
 }
 
-/* Who is in quarantine does not help (docs/internals/replication.md 12). */
+/* A quarantined voter does not count toward the quorum (docs/internals/replication.md 12). */
 int monitoring_spare(const struct monitoring_reported *t)
 {
     int helping = 0;

@@ -33,7 +33,7 @@ static enum err put_count(struct buf *out, const char *name, const char *labels,
 
 /* -- requests ----------------------------------------------------------------------------- */
 
-/* Kind and strictness as one number, so that one loop sees all. */
+/* A cell is a pair of request kind and strict mode, numbered so that one loop covers all pairs. */
 #define CELLS (COUNTS_KINDS * COUNTS_STRICT)
 struct cell {
     unsigned kind, strict;
@@ -76,8 +76,8 @@ enum err monitoring_series_requests(const struct monitoring *w,
     return ERR_OK;
 }
 
-/* Each bucket counts those below it, too; the count is the last one's, whatever is added
- * meanwhile. */
+/* Writes a cumulative latency histogram. _count is taken from the +Inf bucket, so the two agree
+ * even if requests complete during the scrape. */
 static enum err put_times(const struct counts_times *t,
                           const char *labels,
                           const char *name,
@@ -148,7 +148,7 @@ static enum err put_keyring(const struct counts_keyring *k,
     return ERR_OK;
 }
 
-/* Labels are looked up now: a keyring that was deleted has none, and no line. */
+/* Writes a keyring's counters under its current label. Skips unused slots and deleted keyrings. */
 static enum err put_used(const struct store_view *view,
                          const struct counts_keyring *k,
                          const char *name,
@@ -239,7 +239,7 @@ enum err monitoring_series_key_last(const struct monitoring *w,
 
 /* -- members ------------------------------------------------------------------------------- */
 
-/* kind: what the name is of, the label's own. */
+/* Writes a sample with one label, whose key is `kind` and whose value is `name`. */
 static enum err put_named(
     struct buf *out, const char *metric, const char *kind, const char *name, double value)
 {

@@ -10,10 +10,10 @@
 
 /* Published by the loop thread: publish.c. */
 struct monitoring_reported {
-    uint64_t reported_ms;                 /* monotonic; 0: nothing yet */
-    char unready[MONITORING_REASON];      /* why this member serves no clients; empty: it does */
-    bool authorized, answering, tampered; /* the core */
-    bool restarting;                      /* any process of this member */
+    uint64_t reported_ms;                 /* monotonic time; 0 before the first report */
+    char unready[MONITORING_REASON];      /* why this member is not serving, or empty */
+    bool authorized, answering, tampered; /* the core's state */
+    bool restarting;                      /* a process of this member keeps restarting */
     struct core_status core;
     struct core_rings_stats rings;
     unsigned connections, sessions, logins_waiting;
@@ -24,11 +24,11 @@ struct monitoring_reported {
     struct cluster_member member[LIMIT_MEMBERS];
     unsigned members;
     struct scrub scrub;
-    bool audited; /* the audit log is known */
+    bool audited; /* the audit fields below are valid */
     int audit_percent;
     uint64_t audit_records, audit_lost;
     double smk_age_s, smk_phase, smk_keyrings, smk_objects;
-    double backup_missing, backup_failing; /* NAN: no recovery key; no schedule */
+    double backup_missing, backup_failing; /* NAN without a recovery key / a schedule */
 };
 
 /* Collected by the scraping thread: collect.c. */
@@ -39,11 +39,11 @@ struct monitoring_seen {
     uint64_t locked;        /* keyrings with a role that refuses logins */
     uint64_t clock_ahead_s; /* cluster time minus this machine's time */
     uint64_t store_size, store_limit, disk_free;
-    double server_left_s, ca_left_s; /* certificates; NAN: there is none */
-    uint64_t ending;                 /* clients whose certificate ends within LIMIT_ENDING_DAYS */
+    double server_left_s, ca_left_s; /* time until the certificate expires; NAN if missing */
+    uint64_t ending;                 /* client certificates expiring within LIMIT_ENDING_DAYS */
     double cpu_s;
     uint64_t memory, files, files_limit;
-    double backup_s, drill_s, drill_succeeded, drill_opened; /* NAN: there was none */
+    double backup_s, drill_s, drill_succeeded, drill_opened; /* NAN if never run */
 };
 
 struct monitoring_snapshot {
@@ -53,12 +53,12 @@ struct monitoring_snapshot {
 
 /* Describes why this member is not serving clients, or returns NULL if it is. Loop thread. */
 const char *monitoring_unready(const struct appliance *a);
-/* Loop thread. */
+/* Gathers the metrics that only the loop thread may read. */
 void monitoring_report(const struct appliance *a, struct monitoring_reported *out);
 
-/* -- of members, as this one sees them ---------------------------------------------------- */
+/* -- cluster members, as seen from this member -- */
 bool monitoring_is_silent(const struct cluster_member *m);
-/* This member's own row; NULL: there is none yet. */
+/* Returns this member's own entry, or NULL if it is not listed yet. */
 const struct cluster_member *monitoring_self(const struct monitoring_reported *t);
 unsigned monitoring_silent(const struct monitoring_reported *t);
 unsigned monitoring_others_restarting(const struct monitoring_reported *t);

@@ -8,9 +8,9 @@
 #include "appliance/limits.h"
 #include "appliance/monitoring/internal.h"
 
-/* -- sources that take more than a field ------------------------------------------------ */
+/* -- helpers for the `source` column of metric.def -- */
 
-/* Of what is not there, nothing is said: it would raise an alert. */
+/* Returns NAN, which omits the metric, if the value is unavailable. A zero could raise an alert. */
 static double monitoring_if(bool is_there, int value)
 {
     return is_there ? (double)value : (double)NAN;
@@ -41,14 +41,14 @@ static unsigned monitoring_shortage(const struct monitoring_reported *t)
     return self == NULL ? 0 : (unsigned)self->space;
 }
 
-/* -- lines ------------------------------------------------------------------------------ */
+/* -- formatting lines -- */
 
 static enum err put(struct buf *out, const char *text, int size)
 {
     return size < 0 ? ERR_TOO_LARGE : buf_append(out, bytes_of(text, (size_t)size), LIMIT_METRICS);
 }
 
-/* A whole number as one: most are. */
+/* Formats a sample value. Integers are written in full, without a fraction or exponent. */
 static int number(double value, char *out, size_t size)
 {
     if (isinf(value)) {
@@ -79,11 +79,11 @@ static enum err head(struct buf *out, const char *name, const char *type, const 
     return put(out, text, n < (int)sizeof text ? n : -1);
 }
 
-/* How many bytes the character at `at` has in UTF-8; 0: it is none. */
+/* Returns the length in bytes of the UTF-8 character at `at`, or 0 if it is invalid. */
 static size_t character(const unsigned char *at)
 {
     static const struct {
-        unsigned char mask, is, least; /* of the first byte; of the second, where that is more */
+        unsigned char mask, is, least; /* first byte's pattern; overlong limit */
         size_t size;
     } kinds[] = {
         { 0x80, 0x00, 0, 1 }, { 0xe0, 0xc0, 0, 2 }, { 0xf0, 0xe0, 0xa0, 3 }, { 0xf8, 0xf0, 0x90, 4 }
@@ -94,7 +94,7 @@ static size_t character(const unsigned char *at)
         }
         for (size_t j = 1; j < kinds[i].size; j++) {
             if ((at[j] & 0xc0) != 0x80) {
-                return 0; /* the zero at the end, too */
+                return 0; /* also stops at the terminating NUL */
             }
         }
         const bool overlong = (kinds[i].size == 2 && at[0] < 0xc2) ||
@@ -126,7 +126,7 @@ void monitoring_label(const char *text, char out[MONITORING_LABEL])
     out[used] = '\0';
 }
 
-/* -- all rows --------------------------------------------------------------------------- */
+/* -- expanding metric.def -- */
 
 static enum err put_value(
     struct buf *out, const char *name, const char *type, const char *help, double value)

@@ -17,7 +17,7 @@
 struct authorize_op {
     uint8_t object_id[ID_SIZE], attempt_id[ID_SIZE];
     uint64_t reserved_index, failed;
-    enum err result; /* what the client will hear */
+    enum err result; /* the result to report to the client */
     bool right, not_compared;
     struct command_origin resolve;
     uint8_t authorization[ID_SIZE];
@@ -43,7 +43,7 @@ static void resolve(struct request *r);
 static void on_resolved(struct request *r, enum err e, const struct outcome *outcome)
 {
     const struct authorize_op *op = r->state;
-    if (request_again(r, e, outcome, resolve)) { /* the same request id: counted once */
+    if (request_again(r, e, outcome, resolve)) { /* a resend keeps its id, so it counts once */
         return;
     }
     if (outcome != NULL) {
@@ -53,7 +53,7 @@ static void on_resolved(struct request *r, enum err e, const struct outcome *out
         finish(r, op->result);
         return;
     }
-    /* Not committed, or the reservation had expired: no authorization leaves. */
+    /* The resolution did not commit, or the reservation expired, so withhold the authorization. */
     finish(r, outcome != NULL ? ERR_TIMEOUT : ERR_NO_QUORUM);
 }
 
@@ -94,7 +94,7 @@ static void on_compared(struct request *r, enum err e, const struct core_reply *
     begin_resolve(r, e);
 }
 
-/* The key is read behind the reservation: no older data are compared. */
+/* Reads the key after the reservation is visible, so stale authorization data is never compared. */
 static enum err compare(struct request *r)
 {
     const Ringkeep__KeyAuthorize *m = r->message;
@@ -140,7 +140,7 @@ static void on_reserved(struct request *r, enum err e, const struct outcome *out
         request_visible_within(r, outcome->index, LIMIT_RESERVED_MS, on_visible);
         return;
     }
-    if (request_again(r, e, e == ERR_BUSY ? NULL : outcome, reserve)) { /* the same attempt */
+    if (request_again(r, e, e == ERR_BUSY ? NULL : outcome, reserve)) { /* resend this attempt */
         return;
     }
     request_fail(r, e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER ? ERR_NO_QUORUM : e);

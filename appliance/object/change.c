@@ -74,7 +74,7 @@ static enum err parse(struct request *r, struct create_op *op)
     return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
-/* A session object: its next generation goes back to its holder. */
+/* Changes a session object. The new blob is returned to the client instead of being stored. */
 static void change_carried(struct request *r, struct create_op *op, struct core_request *q)
 {
     const Ringkeep__SetAttributes *m = r->message;
@@ -178,7 +178,7 @@ static void on_destroyed(struct request *r, enum err e, const struct outcome *ou
     request_reply(r, &reply);
 }
 
-/* check: the reply to DESTROY_CHECK, or NULL. */
+/* Proposes the destruction. `check` is the DESTROY_CHECK reply, or NULL if the object is absent. */
 static void propose_destroy(struct request *r, const struct core_reply *check)
 {
     const struct destroy_op *op = r->state;
@@ -194,7 +194,7 @@ static void propose_destroy(struct request *r, const struct core_reply *check)
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_DESTROY, &m, on_destroyed);
 }
 
-/* The core says whether it may go; an object that no core can open may. */
+/* Proceeds if the core permits the destruction, as it does for an object that it cannot open. */
 static void on_checked(struct request *r, enum err e, const struct core_reply *core)
 {
     if (e != ERR_OK) {
@@ -213,7 +213,7 @@ void op_destroy(struct request *r)
             ? query_object(r->view, r->session.keyring_id, m->object_id.data, &row)
             : ERR_MALFORMED;
     if (found == ERR_NOTFOUND &&
-        !r->confirmed) { /* too new for this member? Then the core is asked */
+        !r->confirmed) { /* this member may lag, and an existing object needs the core's check */
         dispatch_confirm(r);
         return;
     }
@@ -224,7 +224,7 @@ void op_destroy(struct request *r)
     const struct bytes chunk = wire_bytes(m->object_id);
     enum err e = wire_copy(m->object_id, op->object_id, ID_SIZE);
     if (e == ERR_OK) {
-        /* No core checks an absent object, and a module's first state may be on its way. */
+        /* Refuse module ids here: the core cannot check a state object still being created. */
         e = module_owns_id(op->object_id) ? ERR_PROHIBITED
                                           : op_create_origin(r, m->write, &chunk, 1, &op->origin);
     }
@@ -233,11 +233,11 @@ void op_destroy(struct request *r)
         return;
     }
     if (found == ERR_NOTFOUND) {
-        propose_destroy(r, NULL); /* the first outcome of a retry, or ERR_NOTFOUND */
+        propose_destroy(r, NULL); /* yields an earlier attempt's outcome, or ERR_NOTFOUND */
         return;
     }
     if (found != ERR_OK) {
-        request_fail(r, found); /* it is there, and the core has not said that it may go */
+        request_fail(r, found); /* never destroy an existing object without the core's check */
         return;
     }
     struct core_request q = { .command = CORE_DESTROY_CHECK,

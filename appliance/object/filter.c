@@ -73,7 +73,7 @@ enum err find_filter_take_tags(struct find_filter *f, const struct core_reply *c
     return ERR_OK;
 }
 
-/* ERR_NOTFOUND: the filter's one object does not exist. */
+/* Resolves a filter by id or handle. Returns ERR_NOTFOUND if the object does not exist. */
 static enum err handle_of(const struct find_filter *f,
                           const struct store_view *view,
                           const uint8_t keyring_id[ID_SIZE],

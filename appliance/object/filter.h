@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The filter of a FIND: which objects of the keyring are worth opening. Loop thread. */
+/* The filter of a FIND request, which selects the objects that may match. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_OBJECT_FILTER_H
 #define RINGKEEP_APPLIANCE_OBJECT_FILTER_H
 
@@ -10,16 +10,16 @@ struct find_filter {
     enum { FILTER_NONE, FILTER_TEMPLATE, FILTER_OBJECT_ID, FILTER_HANDLE } kind;
     struct bytes value; /* the template or the object id, borrowed from the request */
     uint64_t handle;
-    struct tags_query tags; /* of the template */
+    struct tags_query tags; /* the template's search tags */
 };
 
-/* From the request's message. ERR_MALFORMED. */
+/* Parses the filter in the request's message. Returns ERR_MALFORMED if it is invalid. */
 enum err find_filter_parse(const struct request *r, struct find_filter *out) MUST_USE;
-/* Is the index complete enough to answer a template? While r->view is open. */
+/* Sets *out if the search index is complete enough for a template search. Requires r->view. */
 enum err find_filter_indexed(const struct request *r, bool *out) MUST_USE;
-/* Takes the core's reply to SEARCH_TAGS. ERR_PROTOCOL. */
+/* Copies the tags from the core's SEARCH_TAGS reply. ERR_PROTOCOL if they are malformed. */
 enum err find_filter_take_tags(struct find_filter *f, const struct core_reply *core) MUST_USE;
-/* As tags_next, for any kind of filter. */
+/* Advances the search past handle `after`, like tags_next but for any kind of filter. */
 enum err find_filter_next(const struct find_filter *f,
                           const struct store_view *view,
                           const uint8_t keyring_id[ID_SIZE],

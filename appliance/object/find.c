@@ -33,33 +33,33 @@
 struct find_row {
     uint8_t object_id[ID_SIZE];
     uint64_t handle, generation, stamp;
-    uint64_t changed; /* index, where it is looked for by that */
+    uint64_t changed; /* log index of the change, when listing changes */
     bool is_private, known, gone;
     struct buf attributes;
 };
 struct find_op {
     struct find_row row[LIMIT_FIND_ROWS];
     unsigned count;
-    unsigned next; /* first row not yet asked for */
+    unsigned next; /* next row whose attributes must be fetched */
     unsigned in_flight;
     unsigned looked; /* rows read in this chunk, returned or not */
-    uint64_t last;   /* handle looked at last */
+    uint64_t last;   /* cursor: the last handle, or log index, examined */
     bool full, more;
     enum err error;
     unsigned unreadable;                /* objects of this page that the core cannot open */
-    uint64_t index;                     /* of the first view: what changed later may be missing */
-    bool by_change;                     /* what changed after `last`, which is an index then */
-    uint64_t at;                        /* the index whose changes are being taken */
-    uint64_t gone[2 * LIMIT_FIND_ROWS]; /* and rows that went while they were being read */
+    uint64_t index;                     /* log index of the first view read for this page */
+    bool by_change;                     /* list the changes after log index `last` */
+    uint64_t at;                        /* the log index whose changes are being read */
+    uint64_t gone[2 * LIMIT_FIND_ROWS]; /* handles of destroyed or unreadable objects */
     uint8_t gone_id[2 * LIMIT_FIND_ROWS][ID_SIZE];
     unsigned gone_count;
     bool paused;                   /* the chunk ended before the page was full */
-    const struct store_view *view; /* while changes are taken */
+    const struct store_view *view; /* set only while changes are being read */
     struct search search;
     uint64_t record_version;
     struct buf trusted; /* ids of the keys that the KRSO trusts */
     struct find_filter filter;
-    uint64_t changed_index; /* of the keyring, when the search began */
+    uint64_t changed_index; /* the keyring's last change when the search began */
 };
 struct asked {
     struct request *r;
@@ -85,7 +85,7 @@ static bool is_trusted(const struct find_op *op, const uint8_t object_id[ID_SIZE
     return false;
 }
 
-/* The record says it, not the object: what its blob holds is what nobody can change. */
+/* Adds CKA_TRUSTED to a trusted key. Trust is stored in the keyring's record, not in the blob. */
 static enum err mark_row(const struct find_op *op, struct find_row *row)
 {
     const bool trusted = row->known && is_trusted(op, row->object_id);
@@ -100,10 +100,10 @@ static enum err mark_trusted(struct find_op *op)
     return ERR_OK;
 }
 
-/* -- the answer --------------------------------------------------------------------- */
+/* -- the reply -- */
 
-/* The client goes on after the last row that it got; of changes, after the last index of
- * which it got all. */
+/* Ends the page after `count` rows. The client resumes after the last row or, when listing changes,
+ * after the last log index that the page covers completely. */
 static void cut_short(struct find_op *op, unsigned count)
 {
     op->more = true;
@@ -124,7 +124,7 @@ static void drop_rows(struct find_op *op)
     op->full = op->more = false;
 }
 
-/* What one index changed does not fit a page: all objects come, one by one. */
+/* Restarts as a full listing, because the changes of a single log index do not fit in a page. */
 static void start_over(struct request *r)
 {
     struct find_op *op = r->state;
@@ -134,7 +134,7 @@ static void start_over(struct request *r)
     wait_for_turn(r);
 }
 
-/* A client goes on after the last object that it got: from a page without any it cannot. */
+/* Detects an empty page that is not the last: the client would have no handle to resume from. */
 static bool is_dead_end(const struct find_op *op)
 {
     unsigned gone = 0;
@@ -170,7 +170,7 @@ static void answer(struct request *r)
     for (unsigned i = 0; i < op->count; i++) {
         const struct find_row *row = &op->row[i];
         if (row->gone) {
-            /* Left out of changes, it would stay with the client as it was before them. */
+            /* Report the object as destroyed, or the client would keep its stale copy. */
             if (op->by_change) {
                 add_gone(op, row->handle, row->object_id);
             }
@@ -233,7 +233,7 @@ static enum err keep(struct request *r, struct find_row *row, struct bytes attri
     if (((const Ringkeep__Find *)r->message)->uncached || r->session.stc) {
         return ERR_OK;
     }
-    /* A catalogue that is full or out of memory only costs the next find time. */
+    /* Failing to cache the attributes only slows the next search, so it is not an error. */
     const enum err cached = catalogue_put(r->a->catalogue, r->session.keyring_id, row->object_id,
                                           row->stamp, attributes, clock_mono_ms(r->a->clock));
     return cached == ERR_NOMEM || cached == ERR_TOO_LARGE ? ERR_OK : cached;
@@ -250,9 +250,9 @@ static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
     if (e == ERR_OK && reply != NULL) {
         e = keep(at.r, row, reply->section[CORE_OUT(ATTRIBUTES, attributes)]);
     } else if (e == ERR_REFUSED) {
-        /* One object that cannot be opened must not hide the others; of a blob's
-         * faults the core tells no more. */
-        if (op->unreadable++ == 0) { /* a keyring of them would fill the log */
+        /* Skip an object that cannot be opened, so that it does not hide the others. The core
+         * reports every fault in a blob as ERR_REFUSED. */
+        if (op->unreadable++ == 0) { /* log once per page, to avoid a flood */
             security_log(at.r, "stored object cannot be opened", e);
             log_warn(
                 "object %s cannot be opened and is skipped: remove it with ringkeep key destroy",
@@ -267,7 +267,7 @@ static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
     ask_more(at.r);
 }
 
-/* The blob is read again: a page of blobs is not kept in memory. */
+/* Requests row i's attributes from the core. Rereads the blob, since pages do not keep blobs. */
 static enum err ask_row(struct request *r, const struct store_view *view, unsigned i)
 {
     struct find_op *op = r->state;
@@ -312,7 +312,7 @@ static enum err ask_rows(struct request *r)
         e = op->row[op->next].known ? ERR_OK : ask_row(r, view, op->next);
         op->next += e == ERR_OK ? 1 : 0;
     }
-    /* The ring is full: go on when an answer comes. */
+    /* ERR_BUSY means that the core's ring is full. The next reply resumes the requests. */
     return e == ERR_BUSY && op->in_flight > 0 ? ERR_OK : e;
 }
 
@@ -343,7 +343,7 @@ static bool is_hidden(const struct request *r, bool is_private)
     return is_private && !session_sees_private(&r->session);
 }
 
-/* The caller has checked that the row fits. */
+/* Adds an object to the page, with cached attributes if any. The caller ensures that it fits. */
 static enum err add_row(struct request *r,
                         const uint8_t object_id[ID_SIZE],
                         uint64_t handle,
@@ -399,7 +399,7 @@ static enum err take_row(void *arg,
     return count_row(r);
 }
 
-/* As it is in this view, unless a later change comes, which shows it. */
+/* Adds a changed object to the page, unless a later change supersedes this one. */
 static enum err take_changed(struct request *r, const struct change *c)
 {
     struct find_op *op = r->state;
@@ -416,7 +416,7 @@ static enum err take_changed(struct request *r, const struct change *c)
     return e;
 }
 
-/* Pages and chunks end only between two indexes. */
+/* Adds one change to the page. Chunks end only between log indexes, and so do pages if possible. */
 static enum err take_change(void *arg, const struct change *c)
 {
     struct request *r = arg;
@@ -445,7 +445,7 @@ static enum err take_change(void *arg, const struct change *c)
     return take_changed(r, c);
 }
 
-/* What changed after op->last; everything by handle, where that is not remembered. */
+/* Scans the changes after log index op->last. Returns ERR_TOO_OLD if they have been pruned. */
 static enum err check_at_changes(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
@@ -460,7 +460,7 @@ static enum err check_at_changes(struct request *r, const struct store_view *vie
     return e;
 }
 
-/* The filter's candidates above op->last. */
+/* Scans the filter's candidates whose handles are above op->last. */
 static enum err check_at_candidates(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
@@ -472,7 +472,7 @@ static enum err check_at_candidates(struct request *r, const struct store_view *
                 ? query_objects_by_handle(view, keyring_id, step.handle - 1, 1, take_row, r)
                 : ERR_OK);
         if (op->full || op->last >= step.handle) {
-            continue; /* take_row has counted it */
+            continue; /* take_row has already handled this step */
         }
         op->last = step.handle;
         TRY(count_row(r));
@@ -497,7 +497,7 @@ static void wait_for_turn(struct request *r)
     }
 }
 
-/* Reads one chunk. */
+/* Scans one chunk. Then fetches the page's attributes, or waits for another time slice. */
 static void look(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
@@ -509,7 +509,7 @@ static void look(struct request *r, const struct store_view *view)
         e = check_at_changes(r, view);
     }
     if (e == ERR_TOO_OLD && op->count + op->gone_count > 0) {
-        op->more = true; /* pruned since the first chunk; the next page reports it */
+        op->more = true; /* changes were pruned mid-page; the next request detects that */
         e = ERR_OK;
     } else if (e == ERR_TOO_OLD && op->by_change) {
         op->by_change = false;
@@ -574,7 +574,7 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
 {
     struct find_op *op = r->state;
     if ((e == ERR_REFUSED || e == ERR_LAGGING) && !task_expired(&r->task)) {
-        request_later(r, RETRY_MS, ask_again); /* it has seen a newer record than this view */
+        request_later(r, RETRY_MS, ask_again); /* the core has a newer record than our view */
         return;
     }
     if (e == ERR_OK) {
@@ -594,7 +594,7 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
     request_core(r, &q, on_tags);
 }
 
-/* Nothing new since the client looked: neither objects nor which keys are trusted. */
+/* Whether the client's cache is current, for both the objects and the keyring's record. */
 static bool is_known(const Ringkeep__Find *m, const Ringkeep__KeyringRow *row)
 {
     return m->has_known_index && m->known_index >= row->changed_index &&
@@ -611,7 +611,7 @@ static void begin(struct request *r, const Ringkeep__KeyringRow *row, const stru
     op->filter = *f;
     op->changed_index = row->changed_index;
     op->last = m->has_after_handle ? m->after_handle : 0;
-    /* Which keys are trusted is no change of theirs: then all are looked at again. */
+    /* Trust changes are not in the change log, so a changed record forces a full listing. */
     if (m->has_changes_after && m->has_known_record && m->known_record == row->version) {
         op->by_change = true;
         op->last = m->changes_after;
@@ -656,6 +656,6 @@ void op_find(struct request *r)
     if (indexed) {
         begin(r, row, &filter);
     } else {
-        request_reply(r, &reply); /* without changed_index: the client lists the keyring */
+        request_reply(r, &reply); /* omitting changed_index makes the client list everything */
     }
 }

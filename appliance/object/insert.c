@@ -20,7 +20,7 @@ struct insertion {
     size_t count, stored;
     uint8_t id[MOST][ID_SIZE];
     Ringkeep__ObjectInfo info[MOST];
-    ProtobufCBinaryData carried[MOST]; /* empty for a token object */
+    ProtobufCBinaryData carried[MOST]; /* session objects' blobs; empty for token objects */
 };
 
 static void drop(void *state)
@@ -57,7 +57,7 @@ static void on_outcome(struct request *r, enum err e, const struct outcome *outc
     answer(r, outcome->fresh ? outcome->number : 0);
 }
 
-/* rows borrow from x and from the core's reply. */
+/* Parses the core's reply into x, and fills a row per token object. The rows point into both. */
 static enum err take(struct insertion *x, const struct core_reply *core, Ringkeep__NewObject *rows)
 {
     const struct bytes tags = core->section[CORE_OUT(BLOB_INSERT, tags)];

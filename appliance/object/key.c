@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Generate, import, create public objects; unwrap, derive, encapsulate, decapsulate, copy: the
- * core makes the blobs, one command stores them. Loop thread. */
+/* Handles the requests that create objects, such as generate, import, unwrap, derive and copy. The
+ * core seals the blobs, and one command stores those of token objects. Loop thread. */
 #include <assert.h>
 #include <string.h>
 
@@ -49,7 +49,7 @@ static void on_stored_blobs(struct request *r, enum err e, const struct core_rep
     op_related_propose(r);
 }
 
-/* As far as the request tells; what was made is looked at once more. */
+/* Predicts which algorithms the new key needs. The core's result is checked again later. */
 static unsigned needs_of(const struct core_request *q)
 {
     const bool bare = q->command == CORE_IMPORT || q->command == CORE_CREATE_PUBLIC;
@@ -83,7 +83,7 @@ static void wait_longer(struct request *r, const struct core_request *q)
     }
 }
 
-/* Asks the core, unless the store knows the answer to this request id. */
+/* Has the core create the objects, unless the store already has an outcome for this request id. */
 static void make(struct request *r, const struct core_request *q, bool token)
 {
     if (token && op_create_remembered(r)) {
@@ -94,7 +94,7 @@ static void make(struct request *r, const struct core_request *q, bool token)
         request_fail(r, e);
         return;
     }
-    if (r->session.stc) { /* the attributes will be sealed */
+    if (r->session.stc) { /* a secure channel hides the result's attributes from the daemon */
         ((struct create_op *)r->state)->needs = needs_of(q);
     }
     wait_longer(r, q);
@@ -247,7 +247,7 @@ static enum err parse_public(struct request *r, struct create_op *op)
     TRY(template_check(wire_bytes(m->template_)));
     TRY(wire_copy(m->object_id, op->object[0].object_id, ID_SIZE));
     if (r->session.role == ROLE_CU && !r->session.stc) {
-        stored_crypto_user_id(m->object_id.data, op->object[0].object_id); /* as the core does */
+        stored_crypto_user_id(m->object_id.data, op->object[0].object_id); /* the core's mapping */
     }
     op->count = 1;
     const struct bytes chunks[] = { wire_bytes(m->template_), wire_bytes(m->object_id) };
@@ -273,9 +273,9 @@ void op_create_public(struct request *r)
     make(r, &q, true);
 }
 
-/* -- keys from keys -------------------------------------------------------------------------- */
+/* -- creating keys from existing keys -- */
 
-/* What UNWRAP, DERIVE, DECAPSULATE and COPY have in common. */
+/* The arguments shared by UNWRAP, DERIVE, ENCAPSULATE, DECAPSULATE and COPY. */
 struct from_key {
     const Ringkeep__KeyRef *key;
     struct bytes template_list, object_id, parameter;
@@ -313,7 +313,7 @@ static enum err parse_from(struct request *r, const struct from_key *f, struct c
     return op_create_origin(r, f->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
-/* q's sections but the key's blob are set. */
+/* Adds the source key and the template to q, and sends it. The caller fills the other sections. */
 static void make_from(struct request *r, const struct from_key *f, struct core_request *q)
 {
     OP_REF_SCOPED key = { 0 };

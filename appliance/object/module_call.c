@@ -18,11 +18,11 @@
 #include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
-#define BACKOFF_MS 8u /* at most, times the attempts so far */
+#define BACKOFF_MS 8u /* the maximum retry delay grows by this much per attempt */
 
 struct call_op {
     uint8_t state_id[ID_SIZE];
-    uint64_t revision; /* the state's handle; 0: there is none */
+    uint64_t revision; /* the state object's handle, or 0 if there is no state */
     unsigned attempts;
     struct buf output, reason;
 };
@@ -48,7 +48,8 @@ static void release(struct request *r, struct bytes output, struct bytes reason)
     request_reply(r, &reply);
 }
 
-/* The core accepts a channel's request only once, so there the client must repeat it. */
+/* Retries the call after a random delay. The core accepts a request on a secure trusted channel
+ * only once, so such a client must retry by itself. */
 static void again(struct request *r, enum err e, uint64_t index)
 {
     struct call_op *op = r->state;
@@ -62,7 +63,7 @@ static void again(struct request *r, enum err e, uint64_t index)
     request_later(r, jitter % (1 + BACKOFF_MS * op->attempts++), dispatch_again);
 }
 
-/* -- code -- */
+/* -- supplying the module's code to the core -- */
 
 static void on_supplied(struct request *r, enum err e, const struct core_reply *core)
 {
@@ -98,7 +99,7 @@ static enum err supply(struct request *r, uint64_t tag)
     return ERR_OK;
 }
 
-/* -- state -- */
+/* -- confirming and committing the module's state -- */
 
 /* *out stays NULL if there is no state yet. */
 static enum err find_state(const struct request *r,
@@ -155,7 +156,7 @@ static void commit(struct request *r, const struct core_reply *core)
     m.n_objects = 1;
     m.objects = &objects;
     m.condition = &condition;
-    /* A new request id each time: an earlier attempt's outcome must not release this output. */
+    /* Each attempt has a new request id, so an earlier outcome cannot release this output. */
     request_origin(r, op->state_id, r->index, &origin);
     memcpy(origin.client, r->client->spki_hash, sizeof origin.client);
     request_propose(r, &origin, RINGKEEP__COMMAND__OP_OBJECTS_CREATE, &m, on_committed);
@@ -240,7 +241,7 @@ static enum err ask(struct request *r, struct call_op *op)
 
 void op_module_call(struct request *r)
 {
-    if (!transfer_core_is_current(r)) { /* the record says which version may run */
+    if (!transfer_core_is_current(r)) { /* the keyring's record determines the module version */
         return;
     }
     struct call_op *op = r->state != NULL ? r->state : request_state(r, sizeof *op, call_drop);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sign, verify, encrypt, decrypt, wrap, reveal: a read of the blob, one call of the
- * core; no raft, no disk write. Loop thread. */
+/* Handles sign, verify, encrypt, decrypt, wrap and reveal. Each reads the key's blob and calls the
+ * core once, without writing to the Raft log. Loop thread. */
 #include <assert.h>
 #include <string.h>
 
@@ -62,7 +62,7 @@ static void ask_core(struct request *r, struct bytes blob)
     request_core(r, &q, on_result);
 }
 
-/* Some signatures of SLH-DSA take a worker more than a second, and others may wait before it. */
+/* Extends the deadline for SLH-DSA, whose signatures can take over a second each and may queue. */
 static void wait_longer(struct request *r, uint64_t mechanism)
 {
     if (r->type == FRAME_SIGN && (mechanism_needs(mechanism) & PQC_SLH_DSA) != 0) {
@@ -82,7 +82,7 @@ void op_operate(struct request *r)
     if (m->data.len > mechanism_data_most(m->mechanism, r->type == FRAME_DECRYPT)) {
         e = ERR_TOO_LARGE;
     } else if (r->type <= FRAME_VERIFY && m->has_signature != operations[r->type].verify) {
-        /* Encryptions are exempt: their chunks use that field to describe the complete message. */
+        /* Only encrypt and decrypt skip this check: they reuse `signature` for multi-part data. */
         e = ERR_MALFORMED;
     }
     e = e == ERR_OK ? op_ref_open(r, m->key, &key) : e;
@@ -96,7 +96,7 @@ void op_operate(struct request *r)
 
 /* -- wrap, reveal ----------------------------------------------------------------------- */
 
-/* With the keyring's record: which keys its security officer trusts is in there. */
+/* Sends WRAP to the core with the keyring's record, which lists the trusted wrapping keys. */
 static enum err ask_wrap(struct request *r, const Ringkeep__Wrap *m)
 {
     OP_REF_SCOPED wrapping = { 0 };

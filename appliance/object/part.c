@@ -22,7 +22,7 @@ void op_part(struct request *r)
                               .number = m->operation };
     enum err e = m->data.len <= LIMIT_DATA ? ERR_OK : ERR_TOO_LARGE;
     if (e == ERR_OK && m->key == NULL && !m->has_continuation) {
-        e = ERR_MALFORMED; /* only the core knows whether the mechanism takes both */
+        e = ERR_MALFORMED; /* a key or a continuation is required; the core checks the rest */
     }
     if (e == ERR_OK && m->key != NULL) {
         e = op_ref_open(r, m->key, &key);

@@ -20,7 +20,7 @@ void op_ref_drop(struct op_ref *ref)
     memset(ref, 0, sizeof *ref);
 }
 
-/* A session object: its holder sends it. */
+/* Checks a key sent in the request: an inline public key, an extracted blob or a session object. */
 static enum err carried(const struct request *r, struct bytes blob, struct op_ref *out)
 {
     struct blob_header h;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The key that a request names: a stored object by id, or the client's own session object as a
- * blob of kind 2 (docs/internals/formats.md 2). Key operations also take an extracted blob. While
- * r->view is open; loop thread. */
+/* Resolves the key that a request names: a stored object by id, or a session object by its blob
+ * (BLOB_SESSION, docs/internals/formats.md 2). Key operations also accept an extracted blob. These
+ * functions require an open r->view. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_OBJECT_REF_H
 #define RINGKEEP_APPLIANCE_OBJECT_REF_H
 
@@ -10,11 +10,11 @@
 struct Ringkeep__ObjectRow;
 struct op_ref {
     struct bytes blob;               /* borrowed from the message, or from `row` */
-    struct Ringkeep__ObjectRow *row; /* the store's, owned */
+    struct Ringkeep__ObjectRow *row; /* owned; NULL unless the key is stored */
 };
 #define OP_REF_SCOPED __attribute__((cleanup(op_ref_drop))) struct op_ref
 void op_ref_drop(struct op_ref *ref);
-/* key: a Ringkeep__KeyRef *. ERR_NOTFOUND; who has no ticket sees public ones alone. */
+/* Resolves a Ringkeep__KeyRef. A stored object that the session may not see gives ERR_NOTFOUND. */
 enum err op_ref_open(const struct request *r, const void *key, struct op_ref *out) MUST_USE;
 enum err op_ref_stored(const struct request *r, struct bytes id, struct op_ref *out) MUST_USE;
 

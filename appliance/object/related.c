@@ -13,7 +13,7 @@
 
 #include "appliance/task/wire.h"
 
-/* ERR_OK: the core was asked. ERR_NOTFOUND: nothing is left to ask. */
+/* Acts on a step's result: ERR_OK if a core call is pending, ERR_NOTFOUND if all are done. */
 static void proceed(struct request *r, enum err e)
 {
     if (e == ERR_NOTFOUND) {
@@ -23,7 +23,7 @@ static void proceed(struct request *r, enum err e)
     }
 }
 
-/* -- a new version -- */
+/* -- inheriting guards in a new key version -- */
 
 static enum err ask_inherit(struct request *r, const uint8_t *source_id, request_core_cb cb)
 {
@@ -37,11 +37,11 @@ static enum err ask_inherit(struct request *r, const uint8_t *source_id, request
     TRY(store_view_open(r->a->store, &view));
     TRY(query_keyring(view, r->session.keyring_id, &keyring));
     if (condition.handle >= keyring->next_handle) {
-        return ERR_CONFLICT; /* a future record, which no core could check */
+        return ERR_CONFLICT; /* the handle is not assigned yet, so the core cannot check it */
     }
     TRY(query_object(view, r->session.keyring_id, condition.object_id.data, &record));
     if (record->handle != condition.handle) {
-        return ERR_NOTFOUND; /* the log gives a conflict, or the outcome of an earlier attempt */
+        return ERR_NOTFOUND; /* proposing yields a conflict, or an earlier attempt's outcome */
     }
     const enum err e = source_id != NULL
                            ? query_object(view, r->session.keyring_id, source_id, &source)
@@ -85,7 +85,7 @@ static void on_record_visible(struct request *r, enum err e, uint64_t index)
     proceed(r, e == ERR_OK ? ask_inherit(r, NULL, on_source_id) : e);
 }
 
-/* -- a CU's public key -- */
+/* -- checking a CU's public key for conflicts -- */
 
 static void ask_public(struct request *r, struct bytes other, request_core_cb cb)
 {
@@ -96,7 +96,7 @@ static void ask_public(struct request *r, struct bytes other, request_core_cb cb
     request_core(r, &q, cb);
 }
 
-/* Searches by label, and then by CKA_ID. Leaves the handle in search.after. */
+/* Finds the next object that may share the label or CKA_ID. Its handle is left in search.after. */
 static enum err find_candidate(struct request *r, const struct store_view *view)
 {
     struct create_op *op = r->state;

@@ -15,7 +15,7 @@
 
 #include "appliance/task/wire.h"
 
-/* A refusal means that the core has seen a newer record, which is as good. */
+/* ERR_REFUSED means that the core already has a newer record, so the request can proceed. */
 static void on_record_seen(struct request *r, enum err e, const struct core_reply *core)
 {
     if (e == ERR_OK) {
@@ -53,7 +53,7 @@ bool transfer_key_passes(struct request *r, const void *key)
            transfer_core_is_current(r);
 }
 
-/* An extraction takes all objects or none. Cloning takes as many as fit, and the client goes on. */
+/* Collects the objects' blobs. An extraction must fit entirely; cloning takes what fits. */
 static enum err gather(const struct request *r, struct buf *blobs)
 {
     const Ringkeep__Transfer *m = r->message;

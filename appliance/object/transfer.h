@@ -5,15 +5,14 @@
 
 #include "appliance/request/ops.h"
 
-/* Call first in a handler that takes an application's blob as its key (a Ringkeep__KeyRef, or
- * NULL). False: the core has yet to see the record with the masking key, and the handler will run
- * again. */
+/* Call first in a handler whose `key` (a Ringkeep__KeyRef, or NULL) may be an application's blob,
+ * because the core needs the keyring's current masking key. On false, the handler must return: the
+ * request has failed, or will be dispatched again. */
 bool transfer_key_passes(struct request *r, const void *key) MUST_USE;
-/* Takes a core's reply of unpacked objects, stores the token objects in one command, and replies.
- */
+/* Handles the objects that the core unpacked: stores token objects in one command, and replies. */
 void transfer_insert(struct request *r, enum err e, const struct core_reply *core);
 
-/* True if the core has seen the keyring's record. Otherwise the handler runs again once it has. */
+/* Whether the core has the keyring's current record. If not, sends it and reruns the handler. */
 bool transfer_core_is_current(struct request *r);
 
 #endif

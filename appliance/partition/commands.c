@@ -17,14 +17,14 @@
 #include "appliance/task/wire.h"
 
 struct partition {
-    struct admin_creation keyring; /* first, for admin_keyring_make */
+    struct admin_creation keyring; /* must be first, for admin_keyring_make */
     Ringkeep__PartitionLimits limits;
     struct policy_changes changes;
     uint8_t policies[LIMIT_POLICY_CHANGES];
     uint32_t version;
 };
 
-/* A decimal number, optionally followed by one of `units`: each is 1,024 times the one before. */
+/* Parses a decimal number up to `max`. The nth letter of `units`, as a suffix, means 1024^n. */
 static bool read_number(const char *text, const char *units, uint64_t most, uint64_t *out)
 {
     char *end = NULL;
@@ -40,7 +40,7 @@ static bool read_number(const char *text, const char *units, uint64_t most, uint
     return *end == '\0' && *out <= most;
 }
 
-/* NULL: the request has ended. */
+/* Creates the request's state from `size` and `rate`. On error, fails it and returns NULL. */
 static struct partition *begin(struct admin_request *r)
 {
     const char *size = admin_argument(r, "size"), *rate = admin_argument(r, "rate");
@@ -66,7 +66,7 @@ static struct partition *begin(struct admin_request *r)
     return p;
 }
 
-/* Resolves the argument `keyring`. False: the request has ended. */
+/* Finds the partition named by `keyring`. On error, fails the request and returns false. */
 static bool find(struct admin_request *r, uint8_t id[ID_SIZE], Ringkeep__KeyringRow **row)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -161,7 +161,7 @@ void admin_partition_show(struct admin_request *r)
 
 /* -- create -- */
 
-/* Turns on what the version stands for, unless the request or an HSM policy says otherwise. */
+/* Enables cloning, and masking for version 1, unless the request or an HSM policy prevents it. */
 static enum err add_defaults(struct partition *p, const struct policy_set *hsm)
 {
     const struct policy_change defaults[] = {

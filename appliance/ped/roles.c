@@ -20,7 +20,7 @@ struct target {
     admin_core_cb done;
 };
 
-/* NULL: the request has ended. */
+/* Creates the request's state from its `role`. On error, fails the request and returns NULL. */
 static struct target *begin(struct admin_request *r)
 {
     const unsigned role = ped_role_find(admin_argument(r, "role"));
@@ -37,7 +37,7 @@ static struct target *begin(struct admin_request *r)
     return t;
 }
 
-/* Leaves *row NULL for other roles than a keyring's. False: the request has ended. */
+/* Loads the keyring if the role belongs to one. On error, fails the request and returns false. */
 static bool find_keyring(struct admin_request *r, Ringkeep__KeyringRow **row)
 {
     struct target *t = r->state;
@@ -105,7 +105,7 @@ static void read_holders(struct admin_request *r)
     admin_core(r, &q, "reading the role", t->done);
 }
 
-/* The HSM SO, the Auditor and a domain need no cluster. */
+/* Runs `next` after the barrier, or at once for the HSM SO, Auditor and domain, which are local. */
 static void after_barrier(struct admin_request *r,
                           void (*barrier)(struct admin_request *, admin_cb),
                           admin_cb next)
@@ -151,7 +151,7 @@ void admin_ped_remove_preview(struct admin_request *r)
     ask_holders(r, preview_removal);
 }
 
-/* -- changes -- */
+/* -- changing how a role authenticates -- */
 
 static void send_change(struct admin_request *r)
 {

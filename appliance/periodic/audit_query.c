@@ -29,7 +29,7 @@ static enum err pack(const ProtobufCMessage *message, struct buf *out)
     return ERR_OK;
 }
 
-/* Finds the file of this name, or the first one without a name, and the one after it. */
+/* Finds the exported file named `wanted`, or the first file if that is NULL, and its successor. */
 static enum err find_file(const struct appliance *a,
                           const char *wanted,
                           char name[FILE_NAME],
@@ -51,7 +51,7 @@ static enum err find_file(const struct appliance *a,
     return e;
 }
 
-/* The newest file is being written: what has no seal yet comes later. */
+/* Returns how much of a file may be read. The file being written is served up to its last seal. */
 static uint64_t whole_of(const struct appliance *a, const char *path)
 {
     const struct audit_export_status *f = a->audit == NULL ? NULL : audit_export_status(a->audit);

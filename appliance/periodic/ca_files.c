@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Derives the files from the cluster's row, so that a crash between two of them does no harm. */
+/* Derives the TLS files from the cluster row, so the next run repairs an interrupted update. */
 #include "appliance/periodic/ca_files.h"
 
 #include <unistd.h>
@@ -79,7 +79,7 @@ enum err ca_files_write(const struct appliance *a, const Ringkeep__ClusterRow *c
              (x509_cert_read(path_of(a, PREVIOUS, &p), &previous) == ERR_OK &&
               !serves_overlap(a, c, buf_bytes(&previous)));
     if (c->ca == NULL) {
-        (void)unlink(path_of(a, "ca-clients.crt", &p)); /* after the restore of an older backup */
+        (void)unlink(path_of(a, "ca-clients.crt", &p)); /* stale after restoring an old backup */
         return ERR_OK;
     }
     const enum err e = write_all(a, c, *renew ? bytes_of(NULL, 0) : buf_bytes(&server), &changed);

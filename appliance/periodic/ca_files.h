@@ -11,7 +11,7 @@
 #include "appliance/task/appliance.h"
 #include "keyring/store/ca.h"
 
-/* Sets *renew if the rotation requires a new server certificate. */
+/* Updates the TLS files from the cluster row. Sets *renew if a new server certificate is needed. */
 enum err ca_files_write(const struct appliance *a,
                         const struct Ringkeep__ClusterRow *c,
                         bool *renew) MUST_USE;

@@ -33,7 +33,7 @@ static void finish(struct certificate *c, enum err e)
     c->asking = false;
     c->cb = NULL;
     if (e != ERR_OK && e != ERR_SEALED && e != ERR_IO && e != ERR_LAGGING &&
-        e != ERR_BUSY) { /* the listener reports those */
+        e != ERR_BUSY) { /* the excluded errors are transient or logged elsewhere */
         log_warn("server certificate: %s", syserr_text(e));
     }
     if (cb != NULL) {
@@ -41,7 +41,7 @@ static void finish(struct certificate *c, enum err e)
     }
 }
 
-/* Not valid yet, or expired sooner than any that was made under a right clock. */
+/* Detects a CA certificate issued under a wrong clock: not yet valid, or expired too early. */
 static bool is_misdated(struct bytes ca, uint64_t now_s)
 {
     int64_t left_s = 0;
@@ -50,8 +50,8 @@ static bool is_misdated(struct bytes ca, uint64_t now_s)
            (left_s > 0 || (int64_t)now_s + left_s < (int64_t)LIMIT_CERT_CA_MISDATED_S);
 }
 
-/* Sets *stale where tls/ca.crt is not valid now: the CA was made under a wrong clock, and the core
- * has to sign it again with other dates. Such a copy stays for as long as the store's is no use. */
+/* Writes the stored CA certificate to tls/ca.crt, unless that file holds a re-dated copy that is
+ * still needed. Sets *stale if the certificate is misdated, so that the core must re-sign it. */
 static enum err write_ca(const struct certificate *c, const Ringkeep__ClusterRow *row, bool *stale)
 {
     char path[TLS_PATH];
@@ -94,7 +94,7 @@ static bool has_names(struct bytes der, const struct settings_names *names)
     return all;
 }
 
-/* One that is not valid yet was issued while the clock was ahead. */
+/* Whether the server certificate needs renewal: missing, half expired, future-dated or misnamed. */
 static bool is_needed(const struct certificate *c, const struct settings_names *names)
 {
     char path[TLS_PATH];

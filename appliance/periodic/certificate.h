@@ -15,7 +15,7 @@ struct certificate {
     bool asking;
     certificate_cb cb;
     void *arg;
-    /* Set when the owner closes: the pending reply has no effect other than to call this. */
+    /* Set when the owner shuts down. A pending core reply then only calls this function. */
     void (*closed)(void *owner);
     void *owner;
 };
@@ -23,7 +23,7 @@ struct certificate {
  * needed. Calls cb (may be NULL) once, with ERR_OK also if there was nothing to do, or immediately
  * with ERR_BUSY if another renewal is running. */
 void certificate_renew(struct certificate *c, certificate_cb cb, void *arg);
-/* The CA certificate for clients: `stored`, or tls/ca.crt where only that is valid now. */
+/* Gets the CA certificate for clients: `stored`, or its re-dated copy if only that is valid now. */
 enum err certificate_ca(const struct appliance *a, struct bytes stored, struct buf *out) MUST_USE;
 
 #endif

@@ -13,7 +13,7 @@
 #include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
-#define CHUNK 100u /* a second: LIMIT_CLIENTS take two minutes */
+#define CHUNK 100u /* clients per second, so LIMIT_CLIENTS take about two minutes */
 
 static void note(struct expiry_found *f, const Ringkeep__ClientRow *row, uint64_t now_s)
 {
@@ -28,7 +28,7 @@ static void note(struct expiry_found *f, const Ringkeep__ClientRow *row, uint64_
     }
 }
 
-/* ERR_NOTFOUND: that was the last. */
+/* Scans the next CHUNK clients. Returns ERR_NOTFOUND when it reaches the end of the table. */
 static enum err take_chunk(struct expiry *e, const struct appliance *a)
 {
     STORE_VIEW_SCOPED *view = NULL;

@@ -7,14 +7,14 @@
 #include "appliance/task/appliance.h"
 
 struct expiry_found {
-    unsigned clients; /* within LIMIT_ENDING_DAYS, or over */
-    int64_t first_s;  /* until the first of them ends */
+    unsigned clients; /* certificates expired, or expiring within LIMIT_ENDING_DAYS */
+    int64_t first_s;  /* seconds until the earliest expiry */
     char first[LIMIT_NAME + 1];
 };
 struct expiry {
-    uint8_t next[32];          /* where the walk goes on */
-    struct expiry_found found; /* by the walk under way, */
-    struct expiry_found last;  /* and by the last whole one */
+    uint8_t next[32];          /* client key at which the scan resumes */
+    struct expiry_found found; /* result so far of the current scan */
+    struct expiry_found last;  /* result of the last complete scan */
 };
 void expiry_check(struct expiry *e, const struct appliance *a);
 

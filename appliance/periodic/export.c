@@ -16,17 +16,17 @@
 #include "base/log.h"
 #include "base/syserr.h"
 
-#define CHUNKS ((size_t)1024 * 1024) /* written and synced at once */
+#define CHUNKS ((size_t)1024 * 1024) /* bytes collected before each write and sync */
 
 struct audit_export {
     struct appliance *a;
     struct task task;
     struct audit_export_status snapshot;
     struct export_file file;
-    uint8_t log[ID_SIZE]; /* the core's log when the file was chosen */
+    uint8_t log[ID_SIZE]; /* id of the core's log when the file was chosen */
     bool diverged;        /* the last file that was resumed is not a copy of the core's log */
-    bool report;          /* the next mark records an interruption */
-    uint64_t next_at;     /* the next file begins there; 0: not decided */
+    bool report;          /* the next AUDIT_MARK must record an interruption */
+    uint64_t next_at;     /* log offset of the next file, or 0 if undecided */
     bool busy, closing, rotate, started;
     struct buf text;
     uv_work_t work;
@@ -38,7 +38,7 @@ struct audit_export {
 
 static enum err begin_file(struct audit_export *x, uint64_t at)
 {
-    x->started = false; /* unless this succeeds */
+    x->started = false; /* stays false if the file cannot be created */
     TRY(export_file_create(&x->file, x->a->settings->audit, at, clock_wall_s(x->a->clock)));
     (void)snprintf(x->snapshot.file, sizeof x->snapshot.file, "%s", x->file.path);
     x->snapshot.position = at;
@@ -48,7 +48,7 @@ static enum err begin_file(struct audit_export *x, uint64_t at)
     return ERR_OK;
 }
 
-/* The core has released what it exported, so only the administrator knows if a copy exists. */
+/* Reports a lost export file. The core cannot export the records that it has released again. */
 static void note_interruption(struct audit_export *x, const char *cause)
 {
     struct audit_export_status *f = &x->snapshot;
@@ -61,8 +61,8 @@ static void note_interruption(struct audit_export *x, const char *cause)
     x->report = true;
 }
 
-/* The new file may begin in the middle of the log: then another one follows at once, which can be
- * read alone. */
+/* Starts a file at log offset `at`. If that is mid-log, also requests a rotation, so that the
+ * following file starts at a seal and can be verified on its own. */
 static enum err begin_after_gap(struct audit_export *x, uint64_t at)
 {
     x->rotate = x->rotate || at > 0;
@@ -76,13 +76,13 @@ static enum err replace_file(struct audit_export *x)
                    strrchr(x->file.path, '/') + 1);
     note_interruption(x, cause);
     export_file_close(&x->file);
-    /* With `hold` the core still has some or all of that file, and exports it again. */
+    /* If the Auditor holds the log, the core still has records of that file. Export them again. */
     const uint64_t from = x->snapshot.core.from;
     return begin_after_gap(x, from > x->file.begins ? from : x->file.begins);
 }
 
-/* Continues the file that reaches furthest into what the core still has. Whatever both have is
- * compared before the core releases it. */
+/* Resumes the file that reaches furthest into the core's log, or starts a new one. Records that the
+ * file already has are compared before the core releases them. */
 static enum err start(struct audit_export *x)
 {
     const struct audit_status *core = &x->snapshot.core;
@@ -140,7 +140,7 @@ static bool ask(struct audit_export *x, unsigned command, uint64_t number, core_
     return !x->closing && task_ask(&x->task, &q, cb, x) == ERR_OK;
 }
 
-/* Up to where this file goes. */
+/* Returns the log offset at which writing to the current file stops in this round. */
 static uint64_t end_of(const struct audit_export *x)
 {
     return x->next_at != 0 ? x->next_at : x->snapshot.core.to;
@@ -149,7 +149,7 @@ static uint64_t end_of(const struct audit_export *x)
 static void on_released(void *arg, enum err e, const struct core_reply *reply)
 {
     struct audit_export *x = arg;
-    (void)e; /* held by the Auditor, or another second */
+    (void)e; /* the Auditor may hold the log; otherwise a later release covers these records */
     (void)reply;
     const bool ends = x->next_at != 0 && x->snapshot.position == x->next_at;
     x->snapshot.whole = x->snapshot.position >= end_of(x) ? x->snapshot.position - x->file.begins
@@ -251,7 +251,7 @@ static bool is_due(const struct audit_export *x)
                                                 s->audit_rotate_hours * 3600));
 }
 
-/* The log and the store come first on a disk that is nearly full. */
+/* Keeps disk_floor free, because the Raft log and the store have priority over the export. */
 static bool has_space(const struct audit_export *x)
 {
     struct statvfs v;
@@ -259,7 +259,7 @@ static bool has_space(const struct audit_export *x)
            (uint64_t)v.f_bavail * v.f_frsize > x->a->settings->disk_floor;
 }
 
-/* Once for each bound that it passes. */
+/* Logs a warning when the core's log usage rises past the warning or the alarm threshold. */
 static void warn(struct audit_export *x, unsigned before)
 {
     const unsigned now = x->snapshot.percent;
@@ -278,7 +278,7 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
                     : e;
     f->known = e == ERR_OK;
     if (e != ERR_OK || x->closing) {
-        end_round(x, ERR_OK); /* the core does not answer: others say so */
+        end_round(x, ERR_OK); /* an unresponsive core is reported elsewhere */
         return;
     }
     const unsigned before = f->percent;
@@ -316,7 +316,7 @@ const struct audit_export_status *audit_export_status(const struct audit_export 
     return &x->snapshot;
 }
 
-/* -- life --------------------------------------------------------------------------------- */
+/* -- opening and closing -- */
 
 enum err audit_export_open(struct appliance *a, struct audit_export **out)
 {

@@ -11,28 +11,28 @@
 
 struct audit_export;
 enum err audit_export_open(struct appliance *a, struct audit_export **out) MUST_USE;
-/* Frees itself once what is under way has ended. NULL is fine. */
+/* Stops the export, and frees x once the current round has finished. Accepts NULL. */
 void audit_export_close(struct audit_export *x);
 void audit_export_round(struct audit_export *x);
-/* The next round begins another file. */
+/* Makes the next round start a new file. */
 void audit_export_rotate(struct audit_export *x);
 
 /* Warning and alarm thresholds, in percent of the core's log capacity. */
 #define AUDIT_EXPORT_WARN 75u
 #define AUDIT_EXPORT_ALARM 90u
 struct audit_export_status {
-    bool known; /* the core has said how its log is */
+    bool known; /* the core answered the last status request */
     struct audit_status core;
     unsigned percent;  /* used share of the core's log capacity */
-    uint64_t position; /* up to where the files reach */
-    uint64_t whole;    /* bytes of `file` that end with a seal: what readers get */
-    enum err problem;  /* why nothing is written now */
+    uint64_t position; /* log offset up to which records are exported */
+    uint64_t whole;    /* readable prefix of `file`, which ends with a seal */
+    enum err problem;  /* why the last round failed, or ERR_OK */
     char file[SETTINGS_PATH + 80];
-    char interrupted[288]; /* when and how a file last went missing; empty: none did */
+    char interrupted[288]; /* time and cause of the last loss of a file, or empty */
 };
 const struct audit_export_status *audit_export_status(const struct audit_export *x);
 
-/* Lists a directory's files in order. The caller frees each name and the list. */
+/* Lists the exported log files, sorted by name. The caller frees each name and the list. */
 enum err audit_export_list(const char *directory, char ***names, size_t *count) MUST_USE;
 
 #endif

@@ -28,7 +28,7 @@ static int by_name(const void *a, const void *b)
 
 static bool is_export(const char *name)
 {
-    int size = 0; /* the date and the position, as name_file writes them; others are not ours */
+    int size = 0; /* length of the date and offset prefix that name_file writes */
     (void)sscanf(name, "%*[0-9]T%*[0-9]Z-%*[0-9]%n", &size);
     return size > 0 && strcmp(name + size, ENDING) == 0;
 }
@@ -43,7 +43,7 @@ enum err audit_export_list(const char *directory, char ***names, size_t *count)
         return ERR_NOTFOUND;
     }
     while ((entry = readdir(dir)) !=
-           NULL) { // NOLINT(concurrency-mt-unsafe): this folder is one thread's
+           NULL) { // NOLINT(concurrency-mt-unsafe): only this thread uses dir
         char **more = is_export(entry->d_name) ? realloc(list, (n + 1) * sizeof *list) : NULL;
         if (more != NULL) {
             list = more;
@@ -86,7 +86,7 @@ bool export_file_is_intact(const struct export_file *f)
 
 /* -- new files -------------------------------------------------------------------------------- */
 
-/* 20261221T101502Z-000000123456.log */
+/* Builds the path from the time and the log offset, such as 20261221T101502Z-000000123456.log. */
 static void name_file(struct export_file *f, const char *directory, uint64_t time_s)
 {
     char date[32] = "";
@@ -101,7 +101,7 @@ enum err export_file_create(struct export_file *f,
                             uint64_t now_s)
 {
     if (f->begins == begins && f->size == 0 && export_file_is_intact(f)) {
-        return ERR_OK; /* it is that file already */
+        return ERR_OK; /* the open file is empty and already starts at this offset */
     }
     export_file_close(f);
     *f = (struct export_file){ .fd = -1, .begins = begins, .began_s = now_s };
@@ -142,11 +142,11 @@ static bool ends_in_log(const struct export_file *f, const uint8_t log[ID_SIZE])
 
 enum match {
     MATCH_NONE,
-    MATCH_OFFSETS, /* it ends in the core's range: perhaps the log from before a zeroize */
-    MATCH_LOG      /* it ends in the core's log, perhaps beyond it if the core was put back */
+    MATCH_OFFSETS, /* only the offsets fit; the file may predate a zeroization */
+    MATCH_LOG      /* same log id; the file may be ahead if the core was rolled back */
 };
 
-/* Opens f if it matches. Names say nothing about order: the clock may have been wrong. */
+/* Opens f if it may continue the core's log. Ignores the date in its name, which may be wrong. */
 static enum match open_match(struct export_file *f, const struct audit_status *core)
 {
     struct stat st;

@@ -8,9 +8,9 @@
 #include "proto/audit/audit.h"
 
 struct export_file {
-    int fd;          /* -1: none */
-    uint64_t begins; /* offset in the log of its first byte */
-    uint64_t size;   /* that it must have */
+    int fd;          /* -1 if no file is open */
+    uint64_t begins; /* log offset of the file's first byte */
+    uint64_t size;   /* expected size, to detect outside changes */
     uint64_t began_s;
     char path[SETTINGS_PATH + 80];
 };
@@ -20,14 +20,14 @@ enum err export_file_create(struct export_file *f,
                             const char *directory,
                             uint64_t begins,
                             uint64_t now_s) MUST_USE;
-/* Opens the file that ends within the text that the core keeps. ERR_NOTFOUND: there is none. */
+/* Opens the file that ends within the records that the core retains, or returns ERR_NOTFOUND. */
 enum err export_file_resume(struct export_file *f,
                             const char *directory,
                             const struct audit_status *core) MUST_USE;
 /* False if the file was moved, deleted, replaced, truncated or extended by someone else. */
 bool export_file_is_intact(const struct export_file *f);
-/* Makes the file hold this text, from this offset of the log, and syncs it. ERR_CORRUPT: it
- * already holds other text there. ERR_NOTFOUND: it is not intact. ERR_IO. */
+/* Appends and syncs the log text at `offset`, verifying any part that the file already has. Returns
+ * ERR_CORRUPT if that part differs, ERR_NOTFOUND if the file is not intact, or ERR_IO. */
 enum err export_file_write(struct export_file *f, uint64_t offset, struct bytes text) MUST_USE;
 void export_file_close(struct export_file *f);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Measures how long this member has seen each deleted keyring, by the boot clock. A keyring is
- * purged only when that is its whole grace period, so no jump of the wall clock destroys one. The
- * times are saved in a local file; losing it only delays the purge. Loop thread. */
+/* Measures, by the boot clock, how long this member has seen each keyring as soft-deleted. A purge
+ * requires the full grace period by this measure too, so a wall clock jump cannot destroy a
+ * keyring. The times are saved in a local file; losing it only delays the purge. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_PERIODIC_GRACE_H
 #define RINGKEEP_APPLIANCE_PERIODIC_GRACE_H
 
@@ -12,7 +12,7 @@
 
 struct grace_entry {
     uint8_t keyring_id[ID_SIZE];
-    uint64_t until_s; /* of its row; a later one means that it was deleted again */
+    uint64_t until_s; /* end of the grace period; a later one means a new deletion */
     uint64_t seen_ms;
 };
 
@@ -23,10 +23,10 @@ struct grace {
     struct grace_entry entry[LIMIT_KEYRINGS]; /* sorted by id */
 };
 
-/* Loads what an earlier process saved in `directory`. */
+/* Loads the elapsed times that an earlier process saved in `directory`. */
 void grace_open(struct grace *g, const char *directory, const struct clock *clock);
-/* Adds the time since the last call. Calls `due` for each keyring whose grace period is over by
- * both clocks. */
+/* grace_count adds the time since its last call, and calls `due` for each keyring whose grace
+ * period has ended by both the boot clock and the wall clock. */
 typedef void (*grace_due)(void *arg, const uint8_t keyring_id[ID_SIZE]);
 void grace_count(struct grace *g,
                  const struct store_view *view,

@@ -26,14 +26,14 @@ struct audit_heads {
     uint64_t due_ms;
     /* Refreshes are numbered; one is under way while started > finished. */
     uint64_t wanted, started, finished;
-    enum err result;         /* of the last one */
-    uint64_t text_end;       /* the log's length at its end */
-    uint64_t flush_until_ms; /* how long readers wait for the files to reach that length */
+    enum err result;         /* result of the last refresh */
+    uint64_t text_end;       /* the log's length after the last refresh */
+    uint64_t flush_until_ms; /* deadline for the export to reach text_end */
 };
 
 static void begin_refresh(struct audit_heads *h);
 
-/* The last callback of a closing one frees it. */
+/* Ends a run. Frees h if it is closing, and otherwise starts any queued refresh. */
 static void end(struct audit_heads *h)
 {
     h->busy = false;
@@ -64,7 +64,7 @@ static void on_length(void *arg, enum err e, const struct core_reply *reply)
     end(h);
 }
 
-/* e: whether the cluster has the head now. */
+/* Finishes a refresh or a periodic run. `e` is ERR_OK if the cluster now has the current head. */
 static void published(struct audit_heads *h, enum err e)
 {
     if (h->started > h->finished) {
@@ -107,7 +107,7 @@ static void on_head(void *arg, enum err e, const struct core_reply *reply)
     published(h, e);
 }
 
-/* Reads the head that the cluster has of this core; all zero if it has none. */
+/* Reads the head that this member last published to the store, or zeros if there is none. */
 static enum err read_known(const struct audit_heads *h,
                            const struct store_view *view,
                            struct audit_seal *out)
@@ -141,7 +141,7 @@ void audit_heads_round(struct audit_heads *h, const struct store_view *view)
     }
 }
 
-/* -- on request ------------------------------------------------------------------------------- */
+/* -- refreshing on request -- */
 
 static enum err read_known_now(const struct audit_heads *h, struct audit_seal *out)
 {
@@ -150,7 +150,7 @@ static enum err read_known_now(const struct audit_heads *h, struct audit_seal *o
     return read_known(h, view, out);
 }
 
-/* A log that has not grown costs no write, however often it is asked for. */
+/* Publishes the head only if it has changed, so that repeated refreshes cause no Raft writes. */
 static void on_status(void *arg, enum err e, const struct core_reply *reply)
 {
     struct audit_heads *h = arg;
@@ -178,8 +178,8 @@ static void on_confirmed(void *arg, enum err e, uint64_t index)
     }
 }
 
-/* A majority confirms this member's state first. The core remembers only the last few heads that
- * it gave out, and would take a forgotten one in the cluster for a rollback of its own disk. */
+/* Starts a refresh with a read barrier, to avoid using a stale head. The core remembers only its
+ * last few heads, and would mistake a forgotten one for a rollback of its own disk. */
 static void begin_refresh(struct audit_heads *h)
 {
     const enum err e = appliance_state_check(h->a, CORE_AUTHORIZED);
@@ -203,7 +203,7 @@ uint64_t audit_heads_refresh(struct audit_heads *h)
     return ticket;
 }
 
-/* Can readers see the log up to text_end? */
+/* Whether the exported files are readable up to text_end. */
 static bool is_flushed(const struct audit_heads *h)
 {
     const struct audit_export_status *f = audit_export_status(h->a->audit);
@@ -225,7 +225,7 @@ bool audit_heads_refreshed(struct audit_heads *h, uint64_t ticket, enum err *res
     return audit_export_status(h->a->audit)->problem != ERR_OK;
 }
 
-/* -- life ------------------------------------------------------------------------------------- */
+/* -- opening and closing -- */
 
 enum err audit_heads_open(struct appliance *a, struct audit_heads **out)
 {

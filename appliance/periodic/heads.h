@@ -9,15 +9,15 @@
 
 struct audit_heads;
 enum err audit_heads_open(struct appliance *a, struct audit_heads **out) MUST_USE;
-/* Frees itself once what is under way has ended. NULL is fine. */
+/* Stops publishing, and frees h once the call in progress has finished. Accepts NULL. */
 void audit_heads_close(struct audit_heads *h);
-/* Of an authorized member, each second. */
+/* Publishes the head if that is due. Call every second while the member is unsealed. */
 void audit_heads_round(struct audit_heads *h, const struct store_view *view);
 
 /* Publishes the head now if the log has grown, and lets the exported files catch up. Returns a
  * ticket for audit_heads_refreshed. Requests that overlap share one run. */
 uint64_t audit_heads_refresh(struct audit_heads *h);
-/* False: not finished yet, ask again. True: *result says whether the cluster has the head. */
+/* Polls a refresh. Returns true once it has finished, with *result ERR_OK if it was published. */
 bool audit_heads_refreshed(struct audit_heads *h, uint64_t ticket, enum err *result);
 
 #endif

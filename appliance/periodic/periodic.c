@@ -34,17 +34,17 @@
 #include "appliance/task/wire.h"
 
 #define ROUND_MS 1000u
-#define CERTIFICATE_ROUNDS 60u /* how often the certificate's life is looked at */
+#define CERTIFICATE_ROUNDS 60u /* rounds between checks of the server certificate */
 #define SWEEP_ROUNDS 10u
 #define EXPIRE_ROUNDS 3u
 #define EXPIRE_BATCH 16u
 #define RECORD_BATCH 16u
-#define NEWS_MS 20u     /* from a command to RECORD_SEEN; many commands are one look */
-#define NEWS_PER_MS 16u /* sessions; so that looking stays a small part of the time */
+#define NEWS_MS 20u     /* delay before RECORD_SEEN, to batch many commands */
+#define NEWS_PER_MS 16u /* each 16 sessions add 1 ms, to limit scanning time */
 #define LOGIN_KEY_S 86400u
 #define RETRY_S 10u
 
-/* What the core is asked for or told, each once at a time. */
+/* The periodic core requests. At most one of each kind is in flight. */
 enum question_number {
     ASK_SIGNED_HEARTBEAT,
     ASK_LOGIN_KEY,
@@ -58,32 +58,32 @@ struct question {
     struct periodic *d;
     bool asking;
     bool unpublished;  /* the last statement was not committed */
-    uint64_t due_ms;   /* of what is asked for; 0: at once */
+    uint64_t due_ms;   /* when to send the request next; 0 means now */
     uint64_t reported; /* version that the core has seen */
 };
 
 struct periodic {
-    struct task task; /* see in_time */
+    struct task task; /* shared by all calls; see renewed_task */
     struct appliance *a;
     uv_timer_t timer, news;
-    unsigned held; /* by the timers until they are closed, and by each question */
+    unsigned held; /* references: one per open timer and per pending core call */
     uint64_t rounds;
     bool was_authorized, closing, core_hung;
     struct question question[QUESTIONS];
     uint64_t lk_version;
-    uint64_t unsigned_version;     /* of the membership list, if the history lacks our signature */
+    uint64_t unsigned_version;     /* membership version that we have yet to sign, or 0 */
     uint32_t version_reported;     /* cluster version, sent with the membership list */
-    unsigned reporting;            /* RECORD_SEEN under way */
-    bool left_out;                 /* a keyring, because a batch was full */
-    bool report_again;             /* a record was not taken */
-    const struct store_view *view; /* of the round */
+    unsigned reporting;            /* RECORD_SEEN calls in flight */
+    bool left_out;                 /* a keyring was skipped because the batch was full */
+    bool report_again;             /* a RECORD_SEEN failed, so resend all records */
+    const struct store_view *view; /* valid only during a round */
     struct certificate certificate;
     struct ssh_users_notes notes;
     struct expiry expiry;
     struct grace grace;
-    int64_t clock_offset_s; /* wall clock less boot clock, in the last round */
+    int64_t clock_offset_s; /* wall clock minus boot clock, in the last round */
     bool core_was_ahead;
-    bool ca_changed; /* and the TLS files do not show it yet */
+    bool ca_changed; /* the TLS files do not reflect the current CA stage yet */
 };
 
 static uint64_t now_ms(const struct periodic *d)
@@ -91,15 +91,15 @@ static uint64_t now_ms(const struct periodic *d)
     return clock_mono_ms(d->a->clock);
 }
 
-/* Each question and each command has this long from now. */
+/* Renews the shared task's deadline to LIMIT_REQUEST_MS from now, and returns the task. */
 static const struct task *in_time(struct periodic *d)
 {
     task_extend(&d->task, LIMIT_REQUEST_MS);
     return &d->task;
 }
 
-/* Call after each reply. True: the periodic tasks are closing and may be freed, which their last
- * holder does. */
+/* Call after dropping a reference. Returns true if d is closing, in which case the caller must not
+ * use it again: the last reference frees it. */
 static bool is_over(struct periodic *d)
 {
     const bool closing = d->closing;
@@ -118,7 +118,7 @@ static void on_ignored(void *arg, enum err e, const struct outcome *outcome)
     }
 }
 
-/* A command of the cluster itself. */
+/* Proposes a command that has no client. A failed outcome is only logged. */
 static enum err propose(struct periodic *d, unsigned field, const void *message)
 {
     return task_send(in_time(d), NULL, field, message, on_ignored, NULL);
@@ -187,7 +187,7 @@ static enum err put_identities(struct periodic *d, const struct core_reply *core
     return m.signature.len > 0 ? propose(d, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m) : ERR_SEALED;
 }
 
-/* `put` takes what the core has signed to all members; what has none only tells. */
+/* `put` replicates what the core has signed. It is NULL for requests that only inform the core. */
 struct question_row {
     unsigned command;
     uint64_t every_s;
@@ -269,10 +269,10 @@ static void ask_what_is_due(struct periodic *d)
     }
 }
 
-/* -- what the core must know ----------------------------------------------------------- */
+/* -- passing replicated state to the core -- */
 
-/* The cluster's record: a password of PO or CO that was changed at another member; until this
- * core hears of it, it takes the old one. */
+/* Passes a newer membership list, cluster record or audit classes to the core. Until it has the new
+ * record, the core still accepts a PO or CO password that was changed at another member. */
 static void report_cluster(struct periodic *d)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -318,8 +318,8 @@ static void on_record_reported(void *arg, enum err e, const struct core_reply *r
     }
 }
 
-/* Keyrings with sessions here: a raised epoch ends their old handles. Others are
- * shown to the core with each login and open. */
+/* Passes the changed record of a keyring with open sessions to the core, so that a raised epoch
+ * invalidates old handles. Other keyrings' records reach the core at each login or open. */
 static void report_record(void *arg, struct session_keyring *k)
 {
     struct periodic *d = arg;
@@ -347,7 +347,7 @@ static void forget_reported(void *arg, struct session_keyring *k)
     k->seen = 0;
 }
 
-/* -- the leader's ------------------------------------------------------------------------- */
+/* -- cleanup by the leader -- */
 
 struct expired {
     struct periodic *d;
@@ -418,8 +418,8 @@ static void take_ended(void *arg, const uint8_t keyring_id[ID_SIZE])
     }
 }
 
-/* Deleted keyrings that nobody took back in time. Every member measures that time, since any may
- * become the leader; the command's stamp must agree. */
+/* Purges soft-deleted keyrings after their grace period. Every member measures the period, since
+ * any may become the leader. The applier also checks it against the command's timestamp. */
 static void end_deleted(struct periodic *d)
 {
     struct ended x = { .count = 0 };
@@ -447,7 +447,7 @@ static void sweep(struct periodic *d)
     const struct bytes any = bytes_of(NULL, 0);
     Ringkeep__KeyringDelete m = RINGKEEP__KEYRING_DELETE__INIT;
     if (!leads(d) || store_seek(d->view, STORE_PURGING, any, any, &id, &value) != ERR_OK ||
-        value.size > 0) { /* of a keyring that is being restored */
+        value.size > 0) { /* a value marks a keyring that is being restored */
         return;
     }
     m.keyring_id = wire_array(no_keyring, ID_SIZE);
@@ -458,7 +458,7 @@ static void sweep(struct periodic *d)
     }
 }
 
-/* -- reservations that nobody resolves any more ------------------------------------------- */
+/* -- orphaned login reservations -- */
 
 struct orphans {
     struct periodic *d;
@@ -471,7 +471,7 @@ struct orphans {
     } row[EXPIRE_BATCH];
 };
 
-/* An earlier process of this member had it, or a member that was removed. */
+/* Whether an earlier run of this daemon, or a removed member, made the reservation. */
 static bool is_orphan(const struct orphans *x, const Ringkeep__Reservation *r)
 {
     ROW_SCOPED Ringkeep__MemberRow *member = NULL;
@@ -499,8 +499,8 @@ static enum err take_orphans(void *arg, struct bytes key, const Ringkeep__LoginR
     return x->count < EXPIRE_BATCH ? ERR_OK : ERR_FULL;
 }
 
-/* As failed: a comparison may have been made, and its answer have got out. Without this
- * the role is busy until LIMIT_RESERVATION_S are over. */
+/* Resolves orphaned reservations, which would otherwise block their role for LIMIT_RESERVATION_S.
+ * They count as failures, because the password may have been compared and the result leaked. */
 static void resolve_orphans(struct periodic *d)
 {
     struct orphans x = { .d = d, .leads = leads(d) };
@@ -519,7 +519,7 @@ static void resolve_orphans(struct periodic *d)
 
 /* -- the round ------------------------------------------------------------------------------ */
 
-/* A core that was sealed meanwhile may have forgotten what it was told. */
+/* Returns true if the core was just unsealed. It may have lost state, so all is resent. */
 static bool note_authorized(struct periodic *d)
 {
     const struct cluster_core *core = core_port_cluster(d->a->port);
@@ -535,7 +535,7 @@ static bool note_authorized(struct periodic *d)
     return news;
 }
 
-/* True: the wall clock or the core's time was stepped. What they stamped is then made again. */
+/* Returns true if the wall clock or the core's time jumped, which makes a heartbeat due. */
 static bool note_clock_step(struct periodic *d)
 {
     const int64_t offset_s =
@@ -551,7 +551,7 @@ static bool note_clock_step(struct periodic *d)
     return stepped;
 }
 
-/* Keeps the mark in this member's row, for which its peers refuse to unseal it, up to date. */
+/* Updates the tamper mark in this member's row. Peers refuse to unseal a marked member. */
 static void report_tamper(struct periodic *d)
 {
     Ringkeep__MemberTamper m = RINGKEEP__MEMBER_TAMPER__INIT;
@@ -601,7 +601,7 @@ static void as_member(struct periodic *d)
     }
 }
 
-/* What waits at a core that hangs is tried elsewhere: its clients are let go, once. */
+/* Disconnects all clients when the core starts to hang, so that they retry at other members. */
 static void watch_core(struct periodic *d)
 {
     const bool hangs = core_port_hangs(d->a->port);
@@ -637,7 +637,7 @@ void periodic_run(struct periodic *d)
     expiry_check(&d->expiry, d->a);
 }
 
-/* -- news ------------------------------------------------------------------------------------- */
+/* -- reacting to store changes -- */
 
 static void on_news(uv_timer_t *timer);
 
@@ -647,8 +647,8 @@ static void check_soon(struct periodic *d)
     (void)uv_timer_start(&d->news, on_news, delay_ms < ROUND_MS ? delay_ms : ROUND_MS, 0);
 }
 
-/* Policies, locks and epochs bind when the core has seen the record: at once here,
- * whoever changed it; a keyring that a full batch left out comes with the next look. */
+/* Disconnects revoked clients and passes changed records to the core, since policies, locks and
+ * epochs take effect only then. Runs again soon if the records did not fit in one batch. */
 static void on_news(uv_timer_t *timer)
 {
     struct periodic *d = timer->data;
@@ -703,7 +703,7 @@ enum err periodic_open(struct appliance *a, struct periodic **out)
     d->timer.data = d;
     d->news.data = d;
     d->held = 2;
-    (void)uv_timer_init(a->loop, &d->timer); /* neither fails for a new timer */
+    (void)uv_timer_init(a->loop, &d->timer); /* init and start cannot fail for a new timer */
     (void)uv_timer_init(a->loop, &d->news);
     (void)uv_timer_start(&d->timer, on_timer, 0, ROUND_MS);
     *out = d;

@@ -11,11 +11,11 @@
 
 struct periodic;
 enum err periodic_open(struct appliance *a, struct periodic **out) MUST_USE;
-/* Call when the store has advanced. Relevant changes reach the core 20 ms later. */
+/* Call when the store has advanced. Changed keyring records reach the core 20 ms to 1 s later. */
 void periodic_applied(struct periodic *d);
-/* Stops the timers; frees itself when the loop has run and the core has answered. NULL is fine. */
+/* Stops the timers. Frees d once they have closed and the core has replied. Accepts NULL. */
 void periodic_close(struct periodic *d);
-/* One round, now (the timer's work; also after a change). */
+/* Runs one round now. The timer calls this every second, and others may call it after a change. */
 void periodic_run(struct periodic *d);
 struct certificate *periodic_certificate(struct periodic *d);
 const struct expiry_found *periodic_expiry(const struct periodic *d);

@@ -29,12 +29,12 @@ struct resealer {
     struct appliance *a;
     struct task task;
     bool busy, closing;
-    /* The batch under way: */
+    /* The current batch. */
     uint8_t keyring_id[ID_SIZE];
-    uint64_t handle; /* the core's, of a user's session */
+    uint64_t handle; /* core handle of a logged-in user's session */
     struct item item[LIMIT_RESEAL_BATCH];
     unsigned count, next, in_flight;
-    enum err error; /* the first; nothing more is asked after it */
+    enum err error; /* the first error, which stops further core calls */
 };
 
 static uint64_t now_ms(const struct resealer *s)
@@ -90,7 +90,7 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     }
 }
 
-/* The next batch starts from the cursor, so this one has to show in the store first. */
+/* Waits until the batch is visible, because the next batch starts from the stored cursor. */
 static void on_committed(void *arg, enum err e, const struct outcome *outcome)
 {
     struct resealer *s = arg;
@@ -102,8 +102,8 @@ static void on_committed(void *arg, enum err e, const struct outcome *outcome)
     task_visible(&s->task, outcome->index, LIMIT_CALL_MS, on_visible);
 }
 
-/* Whatever the core has answered counts, even if the login ended halfway. A batch without objects
- * moves the cursor over those that have tags already. */
+/* Commits the tags obtained so far, even if the login ended mid-batch. An empty batch still
+ * advances the cursor past objects that already have tags. */
 static enum err propose(struct resealer *s)
 {
     Ringkeep__ObjectsReseal m = RINGKEEP__OBJECTS_RESEAL__INIT;
@@ -130,7 +130,7 @@ static enum err propose(struct resealer *s)
     return task_send(&s->task, NULL, RINGKEEP__COMMAND__OP_OBJECTS_RESEAL, &m, on_committed, s);
 }
 
-/* -- through the core ------------------------------------------------------------------------ */
+/* -- obtaining tags from the core -- */
 
 static void ask_more(struct resealer *s);
 
@@ -160,7 +160,7 @@ static enum err ask_item(struct resealer *s, const struct store_view *view, stru
     struct blob_header h;
     const enum err e = query_object(view, s->keyring_id, i->object_id, &row);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e; /* destroyed meanwhile */
+        return e == ERR_NOTFOUND ? ERR_OK : e; /* skip an object destroyed meanwhile */
     }
     TRY(blob_parse(wire_bytes(row->blob), &h));
     i->generation = h.generation;
@@ -180,7 +180,7 @@ static enum err ask_items(struct resealer *s)
         e = ask_item(s, view, &s->item[s->next]);
         s->next += e == ERR_OK ? 1 : 0;
     }
-    return e == ERR_BUSY && s->in_flight > 0 ? ERR_OK : e; /* the ring is full for now */
+    return e == ERR_BUSY && s->in_flight > 0 ? ERR_OK : e; /* the next reply frees a ring slot */
 }
 
 static void ask_more(struct resealer *s)
@@ -197,7 +197,7 @@ static void ask_more(struct resealer *s)
     }
 }
 
-/* -- which objects, of which keyring --------------------------------------------------------- */
+/* -- choosing a keyring and its objects -- */
 
 static enum err add_item(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle, bool tagged)
 {
@@ -231,7 +231,7 @@ static bool may_begin(const struct resealer *s)
 struct choice {
     const struct store_view *view;
     uint64_t now_ms;
-    const struct session_keyring *best; /* the one that has waited longest */
+    const struct session_keyring *best; /* the keyring that has waited longest */
 };
 
 static void consider(void *arg, struct session_keyring *k)
@@ -261,8 +261,8 @@ void resealer_round(struct resealer *s)
     }
 }
 
-/* A client searches this keyring: starts at once if it has untagged objects, because the login may
- * not last until the next round. */
+/* Called when a client searches a keyring. Starts indexing its untagged objects at once, because
+ * the login may not last until the next round. */
 static void wake(struct resealer *s, const struct store_view *view, const uint8_t *keyring_id)
 {
     if (!may_begin(s)) {

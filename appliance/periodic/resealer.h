@@ -14,9 +14,9 @@
 
 /* Sets a->resealer and a->wake_resealer. */
 enum err resealer_open(struct appliance *a) MUST_USE;
-/* Clears them. The resealer frees itself once the batch under way has ended. */
+/* Clears a->resealer and a->wake_resealer. The resealer is freed after its current batch. */
 void resealer_close(struct appliance *a);
-/* Starts a batch if one is due. Of an authorized member, each second. */
+/* Starts a batch if one is due. Call every second while the member is unsealed. */
 void resealer_round(struct resealer *s);
 
 #endif

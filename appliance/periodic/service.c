@@ -21,22 +21,21 @@
 #include "appliance/task/wire.h"
 
 #define RECHECK_MS 200u
-#define RETRY_MS 1000u        /* before the scan asks about the same keyring again */
-#define REFUSED_MS 5000u      /* more if the core refused its record, since that is logged */
-#define SCAN_MS 60000u        /* between scans; an unseal or new ticket keys start one at once */
-#define LOGIN_KEY_VERSION 32u /* its offset in a login key statement */
+#define RETRY_MS 1000u        /* delay before checking the same keyring again */
+#define REFUSED_MS 5000u      /* extra delay after a refused record, which is logged */
+#define SCAN_MS 60000u        /* scan interval; an unseal or new ticket keys cut it short */
+#define LOGIN_KEY_VERSION 32u /* offset of the version in a login key statement */
 
-/* A pass over the keyrings in search of a lapsed activation. It stays at the first that it finds.
- */
+/* A scan of the keyrings for a lapsed role activation. It stops at the first such keyring. */
 struct scan {
     enum service_fault result;
     uint64_t lk_version, due_ms;
-    uint8_t cursor[ID_SIZE + 1]; /* a keyring's id; one more byte seeks the next */
+    uint8_t cursor[ID_SIZE + 1]; /* a keyring's id; including the extra byte seeks past it */
     size_t cursor_size;
 };
 
 struct service {
-    struct appliance *a; /* NULL once it is closing */
+    struct appliance *a; /* NULL after service_close */
     uv_timer_t timer;
     bool asking, closed;
     struct scan scan;
@@ -57,7 +56,7 @@ static void on_lapsed(void *arg, enum err e, const struct core_reply *reply)
         return;
     }
     if (s->a == NULL || s->scan.cursor_size == 0 || (e != ERR_OK && e != ERR_REFUSED)) {
-        return; /* closing, or a later check asks again */
+        return; /* the service is closing, or a later check will retry */
     }
     if (e != ERR_OK || reply->number != 0) {
         s->scan.result = e == ERR_OK ? SERVICE_ACTIVATION : SERVICE_RECORD;
@@ -70,7 +69,7 @@ static void on_lapsed(void *arg, enum err e, const struct core_reply *reply)
     continue_scan(s);
 }
 
-/* Only a record with an annex can hold an activation. ERR_NOTFOUND: none is left. */
+/* Has the core check the next record that may hold an activation. ERR_NOTFOUND at the end. */
 static enum err ask_next(struct service *s)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -155,7 +154,7 @@ static enum err note_login_key(void *arg, struct bytes key, const Ringkeep__Memb
     return ERR_OK;
 }
 
-/* If a member is silent, `status` reports that as the cause instead. */
+/* Whether no leader is known although all members are up. `status` reports a down member itself. */
 static bool lacks_leader(const struct appliance *a)
 {
     struct cluster_member members[LIMIT_MEMBERS];
@@ -198,7 +197,7 @@ static enum service_fault unsealed_fault(struct service *s, const struct store_v
     return lacks_leader(a) ? SERVICE_LEADER : activation_fault(s);
 }
 
-/* Tells the other members when `cluster authorize` would not help. */
+/* Returns a sealed member's fault, or SERVICE_OK if `cluster authorize` is all that it needs. */
 static enum service_fault sealed_fault(const struct appliance *a, const struct store_view *view)
 {
     struct tamper_state tamper;

@@ -7,14 +7,14 @@
 #include "appliance/task/appliance.h"
 #include "proto/service.h"
 
-/* Sets a->service. The other functions also work without it. */
+/* Sets a->service. service_check and service_close also work if this was not called. */
 enum err service_open(struct appliance *a) MUST_USE;
 void service_close(struct appliance *a);
-/* Call it every second. Until the member serves, the check also repeats by itself. */
+/* Runs the check. Call every second; it also repeats by itself until the member serves. */
 enum service_fault service_check(const struct appliance *a);
-/* With SERVICE_ACTIVATION or SERVICE_RECORD: returns the keyring's label, and sets its role. */
+/* After SERVICE_ACTIVATION or SERVICE_RECORD, returns the affected keyring's label and role. */
 const char *service_lapsed(const struct appliance *a, unsigned *role);
-/* NULL if the certificate is valid now, or if there is no such file. */
+/* Describes why a certificate is not valid now. Returns NULL if it is valid or unreadable. */
 const char *service_certificate_problem(const struct appliance *a, const char *path);
 
 #endif

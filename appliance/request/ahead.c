@@ -13,12 +13,12 @@
 struct ahead_client {
     struct ahead_client *next;
     uint64_t share;
-    unsigned waiting; /* at least 1 */
+    unsigned waiting; /* never 0: the entry is freed with its last wait */
 };
 
 static struct ahead_client **find(struct ahead *a, uint64_t share)
 {
-    struct ahead_client **at = &a->bucket[share / 2 % AHEAD_BUCKETS]; /* all shares are odd */
+    struct ahead_client **at = &a->bucket[share / 2 % AHEAD_BUCKETS]; /* share ids are always odd */
     while (*at != NULL && (*at)->share != share) {
         at = &(*at)->next;
     }

@@ -13,7 +13,7 @@
 #define AHEAD_BUCKETS 256u
 
 struct ahead_client;
-/* Starts as {0}; owns nothing once all waits have ended. */
+/* Initialize with {0}. It needs no cleanup once all waits have ended. */
 struct ahead {
     struct ahead_client *bucket[AHEAD_BUCKETS];
     unsigned waiting;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A certificate of a retired CA is good for one thing: a hello, which returns a new certificate for
- * the same registered key. */
+/* Moves clients to a new CA. A certificate from a retired CA permits only a hello, which returns a
+ * new certificate for the same registered key. */
 #include "appliance/request/ca.h"
 
 #include "appliance/task/membership.h"
@@ -39,7 +39,7 @@ static enum err read_rows(const struct request *r, struct rows *x)
     return query_client(view, r->client->spki_hash, &x->client);
 }
 
-/* NULL: the request has ended. */
+/* Loads the cluster and client rows as the request's state. On error, fails it and returns NULL. */
 static struct rows *open_rows(struct request *r)
 {
     struct rows *x = request_state(r, sizeof *x, drop_rows);
@@ -220,7 +220,7 @@ void request_ca_installed(struct request *r, struct bytes certificate)
     m.has_ca_generation = 1;
     m.ca_generation = ca_of(x->cluster)->generation;
     if (certificate.size == 0 && ca_of(x->cluster)->phase == CA_OVERLAP) {
-        m.ca_generation--; /* the client withdraws its report */
+        m.ca_generation--; /* an empty certificate retracts the client's earlier confirmation */
         certificate = wire_bytes(x->client->cert);
     }
     m.spki_hash = wire_array(r->client->spki_hash, X509_SPKI_HASH);

@@ -11,10 +11,10 @@ struct Ringkeep__Lineage;
 
 /* After the handshake: notes which CA issued the client's certificate. */
 enum err request_ca_admit(struct client *c, const struct store_view *view) MUST_USE;
-/* Renews the client's registered certificate. Borrows from both rows. */
+/* Builds the core request that renews a client's certificate. It points into both rows. */
 struct core_request request_ca_renewal(const struct Ringkeep__ClusterRow *cluster,
                                        const struct Ringkeep__ClientRow *client);
-/* Calls `answer` with what a hello's reply says about the CA, or NULL; or fails the request. */
+/* Receives a hello reply's CA and trust data from request_ca_hello. Either may be NULL. */
 typedef void (*request_ca_cb)(struct request *r,
                               struct Ringkeep__CaNews *news,
                               struct Ringkeep__Lineage *trust);

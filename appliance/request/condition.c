@@ -58,7 +58,7 @@ struct bytes op_condition_replaced(const struct request *r, struct Ringkeep__Obj
     if (!exists && condition.handle == 0) {
         return bytes_of(NULL, 0);
     }
-    /* Every record fits a ring entry twice. Another object may not, and needs no predecessor. */
+    /* Both versions must fit one core request. Records do; other objects need no old blob. */
     const bool fits = m->template_.len + m->envelope.len <= LIMIT_IMPORT_MATERIAL;
     return exists && fits && (*row)->handle == condition.handle ? wire_bytes((*row)->blob)
                                                                 : bytes_of("?", 1);
@@ -87,7 +87,7 @@ static enum err check_replaced(struct request *r)
     TRY(op_view(r, r->session.keyring_id, &view));
     TRY(query_keyring(view, r->session.keyring_id, &keyring));
     if (condition.handle >= keyring->next_handle) {
-        return ERR_CONFLICT; /* a future object, which no core could check */
+        return ERR_CONFLICT; /* the handle is not assigned yet, so the core cannot check it */
     }
     const enum err e = query_object(view, r->session.keyring_id, op->object[0].object_id, &row);
     if (e == ERR_NOTFOUND || (e == ERR_OK && row->handle != condition.handle)) {

@@ -5,7 +5,7 @@
 
 #include "appliance/request/create.h"
 
-#define COMMAND_WITH_CONDITIONS 6u /* the command version that brought them, and ChaCha20 */
+#define COMMAND_WITH_CONDITIONS 6u /* first cluster version with conditions and ChaCha20 */
 
 struct Ringkeep__ObjectCondition;
 struct Ringkeep__ObjectRow;
@@ -16,8 +16,8 @@ enum err op_condition_check(const struct request *r, const struct Ringkeep__Writ
 /* Returns the request's condition, built in *out for its command, or NULL if it has none. */
 struct Ringkeep__ObjectCondition *op_condition_of(const struct request *r,
                                                   struct Ringkeep__ObjectCondition *out);
-/* For a parsed import, the core's section `replaced`. It borrows from *row, which the caller frees.
- */
+/* Returns the blob that an import replaces, for the audit log: empty if there is none, and one byte
+ * if it is unknown. The result points into *row, which the caller frees. */
 struct bytes op_condition_replaced(const struct request *r, struct Ringkeep__ObjectRow **row);
 /* Calls op_create_propose. If the request replaces an object, the core must first agree that the
  * object may be destroyed. */

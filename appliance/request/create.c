@@ -45,7 +45,7 @@ enum err op_create_able(struct request *r, unsigned needs)
     return (needs & ~all) == 0 ? ERR_OK : ERR_ABILITY;
 }
 
-/* Derived from the attributes, whichever operation created the object. */
+/* Returns the post-quantum algorithms that a core needs to use a key with these attributes. */
 static unsigned needs_of(struct bytes attributes)
 {
     uint64_t type = 0;
@@ -90,7 +90,7 @@ enum err op_create_take(struct create_op *op, const struct core_reply *core)
     const struct bytes tags = core->section[SEARCH_TAGS_SECTION];
     for (unsigned i = 0; i < op->count; i++) {
         struct create_object *o = &op->object[i];
-        /* A pair comes public first; here and in the answer the private key is first. */
+        /* The core returns a pair's public key first, but the client expects the private key. */
         const unsigned at = op->count - 1 - i;
         TRY(buf_append(&o->blob, core->section[at], LIMIT_BLOB));
         TRY(buf_append(&o->attributes, core->section[op->count + at], LIMIT_BLOB));
@@ -110,7 +110,7 @@ bool op_create_tagged(const struct request *r, const struct create_object *o)
     return o->has_tags && cluster_version(r->a->cluster) >= COMMAND_WITH_TAGS;
 }
 
-/* -- answers ------------------------------------------------------------------------- */
+/* -- replies -- */
 
 static void answer(struct request *r, bool carried)
 {
@@ -154,7 +154,7 @@ void op_create_carried(struct request *r, enum err e, const struct core_reply *c
     answer(r, true);
 }
 
-/* -- what is stored -------------------------------------------------------------------- */
+/* -- replying from the stored objects -- */
 
 static void ask_attributes(struct request *r);
 
@@ -173,7 +173,7 @@ static void on_attributes(struct request *r, enum err e, const struct core_reply
     ask_attributes(r);
 }
 
-/* Objects of an earlier try: their blob is not the one that this request made. */
+/* Fetches the attributes of stored blobs that differ from this request's, and then replies. */
 static void ask_attributes(struct request *r)
 {
     struct create_op *op = r->state;
@@ -191,8 +191,8 @@ static void ask_attributes(struct request *r)
     request_core(r, &q, on_attributes);
 }
 
-/* Compares with what the store has; an object destroyed since stays without
- * attributes. */
+/* Updates `o` from the store, discarding its attributes if the stored blob differs. If the object
+ * has since been destroyed, `o` is left without a blob or attributes. */
 static enum err load(const struct request *r,
                      const struct store_view *view,
                      struct create_object *o)
@@ -233,8 +233,8 @@ static void on_visible(struct request *r, enum err e, uint64_t index)
         e = load(r, view, &op->object[i]);
     }
     if (e != ERR_OK) {
-        /* It is done, but this member cannot show it yet: the same request id finds
-         * the outcome. */
+        /* The write has committed, but this member cannot read it yet. A retry with the same
+         * request id finds its outcome. */
         request_fail(r, e == ERR_LAGGING ? ERR_UNKNOWN_OUTCOME : e);
         return;
     }
@@ -243,9 +243,9 @@ static void on_visible(struct request *r, enum err e, uint64_t index)
     ask_attributes(r);
 }
 
-/* What was stored is what this request made: the answer needs no look into the store, whose
- * commit may come later (docs/internals/replication.md 4 and 18; a read that names the index waits
- * for it). */
+/* Replies at once if this attempt created the objects, and otherwise returns false. It need not
+ * wait for the store's commit, because the client's next read waits for the reply's log index
+ * (docs/internals/replication.md 4 and 18). */
 static bool answer_fresh(struct request *r, const struct outcome *outcome)
 {
     struct create_op *op = r->state;
@@ -321,7 +321,7 @@ bool op_create_find(const struct request *r,
     const Ringkeep__OutcomeRow *row = message;
     if (!bytes_equal(wire_bytes(row->client), bytes_of(origin->client, 32)) ||
         !bytes_equal(wire_bytes(row->request_hash), bytes_of(origin->request_hash, 32))) {
-        return false; /* apply refuses it: same id, another request */
+        return false; /* a different request reused the id, which the applier will refuse */
     }
     *out = (struct outcome){ .error = err_from_wire(row->error),
                              .index = row->index,

@@ -10,7 +10,7 @@
 
 struct create_object {
     uint8_t object_id[ID_SIZE];
-    struct buf blob; /* made by the core for this request; empty: none */
+    struct buf blob; /* the sealed object from the core; may be empty */
     struct buf attributes;
     uint64_t handle, generation;
     bool is_private;
@@ -20,14 +20,14 @@ struct create_object {
 struct create_op { /* the request's state */
     unsigned count;
     struct create_object object[LIMIT_OBJECTS_PER_COMMAND];
-    unsigned section; /* of the core's reply: first attributes */
+    unsigned section;
     struct command_origin origin;
-    bool creates;    /* not a change */
-    bool revokes;    /* see ObjectsCreate */
-    unsigned needs;  /* of each member's core, by what was made (proto/key/pqc.h) */
-    struct buf sent; /* of an encapsulation, for the other side */
-    unsigned next;   /* object whose attributes are asked for */
-    struct {         /* related.c */
+    bool creates;    /* creates objects, as opposed to changing one */
+    bool revokes;    /* replaces a credential, which no restore may bring back */
+    unsigned needs;  /* algorithms that every member's core must support (proto/key/pqc.h) */
+    struct buf sent; /* an encapsulation's ciphertext, returned to the client */
+    unsigned next;   /* index of the object whose attributes are being fetched */
+    struct {         /* state of the search for a conflicting key (related.c) */
         struct tags_query tags;
         unsigned attribute, steps;
         uint64_t after;
@@ -42,23 +42,23 @@ enum err op_create_origin(struct request *r,
                           const struct bytes *chunks,
                           unsigned count,
                           struct command_origin *out) MUST_USE;
-/* Returns true after replying with an outcome that this member's store remembers. */
+/* If the store has an outcome for this request id, replies from that outcome and returns true. */
 bool op_create_remembered(struct request *r);
-/* The outcome that this member's store remembers of a write, if any. */
+/* Looks up the stored outcome of an earlier attempt at the same write. False if there is none. */
 bool op_create_find(const struct request *r,
                     const struct command_origin *origin,
                     struct outcome *out);
-/* May a key of this type be made? All members must be able to use it: ERR_ABILITY. */
+/* Returns ERR_ABILITY unless every member supports the algorithms in `needs`. */
 enum err op_create_able(struct request *r, unsigned needs) MUST_USE;
-/* Takes blobs and attributes out of a core reply: count blobs, then attributes. */
+/* Copies the objects from a core reply, which has op->count blobs followed by their attributes. */
 enum err op_create_take(struct create_op *op, const struct core_reply *core) MUST_USE;
-/* Whether the object's tags may go into a command: all members must know the field. */
+/* Whether the object has search tags and the cluster version allows them in a command. */
 bool op_create_tagged(const struct request *r, const struct create_object *o);
-/* ObjectsCreate of op->object[]. */
+/* Proposes an ObjectsCreate command for the request's objects. */
 void op_create_propose(struct request *r);
-/* Outcome of a proposal of these objects. */
+/* Handles the outcome of a command that created or changed the request's objects, and replies. */
 void op_create_outcome(struct request *r, enum err e, const struct outcome *outcome);
-/* The core has made session objects: nothing is stored, the blobs go to the client. */
+/* Handles a core reply with session objects, whose blobs go to the client and are not stored. */
 void op_create_carried(struct request *r, enum err e, const struct core_reply *core);
 
 #endif

@@ -16,7 +16,7 @@ static void on_deactivated(struct request *r, enum err e, const struct core_repl
     request_reply(r, &reply);
 }
 
-/* A member that lags would report success for an activation that it has not seen. */
+/* Runs after a read barrier, or a lagging member could miss the activation yet succeed. */
 static void on_current(struct request *r, enum err e, uint64_t index)
 {
     const Ringkeep__Deactivate *m = r->message;

@@ -26,7 +26,7 @@ static const ProtobufCMessageDescriptor *const descriptors[] = {
 #undef FRAME
 };
 
-/* -- fields that many messages have, by name ------------------------------------------ */
+/* -- reading common message fields by name -- */
 
 static const void *field(const struct request *r, const char *name, ProtobufCType type)
 {
@@ -66,7 +66,7 @@ bool dispatch_bytes(const struct request *r, const char *name, struct bytes *out
     return at != NULL;
 }
 
-/* Where a key wraps another, that one is the wrapping one. */
+/* For WRAP, the key in use is the wrapping key, not the wrapped one. */
 bool dispatch_key(const struct request *r, struct bytes *object_id)
 {
     const void *at = field(r, r->type == FRAME_WRAP ? "wrapping" : "key", PROTOBUF_C_TYPE_MESSAGE);
@@ -81,7 +81,7 @@ bool dispatch_key(const struct request *r, struct bytes *object_id)
     return true;
 }
 
-/* Absent where it is optional: no bit says so of a message. */
+/* Returns the request's `write` submessage, or NULL if it has none. */
 static const Ringkeep__Write *write_of(const struct request *r)
 {
     const void *at = field(r, "write", PROTOBUF_C_TYPE_MESSAGE);
@@ -97,8 +97,8 @@ bool dispatch_writes(const struct request *r)
     return write_of(r) != NULL;
 }
 
-/* What the client has seen and this request must see. A change of an object says so by
- * the base of its write. */
+/* Returns the log index that the client has seen, which the request's view must include. Requests
+ * that change an object give it as their write's base_index, and others as min_index. */
 static uint64_t least_index(const struct request *r)
 {
     uint64_t index = 0;
@@ -119,7 +119,7 @@ static enum err check_session(struct request *r)
     uint64_t id = 0;
     const bool named = field_u64(r, "session", &id);
     const bool is_open = r->row->roles == ROLES_ANYONE;
-    if (is_open && !(named && r->type == FRAME_RANDOM)) { /* which may come through a channel */
+    if (is_open && !(named && r->type == FRAME_RANDOM)) { /* RANDOM may use a secure channel */
         return ERR_OK;
     }
     const struct session *s = named ? sessions_find(&r->client->sessions, id) : NULL;
@@ -179,7 +179,7 @@ enum err dispatch_uses(const struct request *r,
     return ERR_OK;
 }
 
-/* The keyring that the request is about: its session's, or the one it names. */
+/* Checks that the client is assigned the session's keyring, or the one that the request names. */
 static enum err check_keyring(const struct request *r, const struct store_view *view)
 {
     uint8_t id[ID_SIZE];
@@ -219,11 +219,11 @@ static enum err check_view(struct request *r, const struct store_view *view)
 {
     TRY(client_check(r->client, view));
     TRY(server_know(r->client->conn));
-    /* A session may be closed whatever has become of its keyring. */
+    /* A client may close its session even if the keyring was deleted or unassigned. */
     return r->type == FRAME_CLOSE ? ERR_OK : check_keyring(r, view);
 }
 
-/* The handler runs inside the view that the checks were made in. */
+/* Runs the access checks and the handler in the same view, so both see the same state. */
 static void run_in(struct request *r, struct store_view *view)
 {
     const enum err e = check_view(r, view);
@@ -243,7 +243,7 @@ static void run_in(struct request *r, struct store_view *view)
     r->row->handler(r);
 }
 
-/* What is visible now is in the view. */
+/* Opens a view. *shown is the visible log index, read first so that the view surely includes it. */
 static enum err open_view(const struct appliance *a, uint64_t *shown, struct store_view **out)
 {
     struct replica_status before;
@@ -252,13 +252,13 @@ static enum err open_view(const struct appliance *a, uint64_t *shown, struct sto
     return store_view_open(a->store, out);
 }
 
-/* A view opened now is fresh enough, though its own index may be lower: an index can be that of
- * a barrier, which changes nothing in the store (docs/internals/replication.md 6). */
+/* Runs the request in a new view after a wait. The view's index may be below the awaited one,
+ * because a barrier entry changes nothing in the store (docs/internals/replication.md 6). */
 static void on_fresh(struct request *r, enum err e, uint64_t index)
 {
     STORE_VIEW_SCOPED *view = NULL;
     (void)index;
-    if (e == ERR_OK) { /* a stopping member replies after its listener has closed */
+    if (e == ERR_OK) { /* during shutdown, a wait can outlive the listener */
         e = r->a->clients == NULL ? ERR_CANCELLED : open_view(r->a, &r->shown, &view);
     }
     if (e != ERR_OK) {
@@ -268,7 +268,7 @@ static void on_fresh(struct request *r, enum err e, uint64_t index)
     run_in(r, view);
 }
 
-/* Wants to see all that anybody was told before it. */
+/* Whether the request must see every write that was acknowledged before it arrived. */
 static bool is_linearizable(const struct request *r)
 {
     const Ringkeep__Find *find = r->message;
@@ -277,7 +277,7 @@ static bool is_linearizable(const struct request *r)
 
 void dispatch_confirm(struct request *r)
 {
-    r->confirmed = true; /* whatever view it sees next */
+    r->confirmed = true; /* holds for every view opened after the wait */
     request_see(r, cluster_read_index, least_index(r), on_fresh);
 }
 
@@ -286,13 +286,13 @@ void dispatch_again(struct request *r)
     on_fresh(r, ERR_OK, 0);
 }
 
-/* What a client asks of a second member where the first is silent (client/link/call.h). */
+/* Request types that clients also send to a second member if one is slow (client/link/call.h). */
 static const uint64_t asked_twice = UINT64_C(1) << FRAME_SIGN | UINT64_C(1) << FRAME_VERIFY |
                                     UINT64_C(1) << FRAME_ENCRYPT | UINT64_C(1) << FRAME_DECRYPT |
                                     UINT64_C(1) << FRAME_PART;
 
-/* All else, a search too, is asked of one member alone: a client that has seen more than this one
- * has is to hear so soon, and goes on to the next. */
+/* Returns how long a request may wait for this member to catch up. A request that is not hedged
+ * must fail quickly, so that its client can try another member. */
 static unsigned lag_ms(const struct request *r)
 {
     return (asked_twice >> r->type & 1) != 0 ? UINT_MAX : LIMIT_HEDGE_LAST_MS;
@@ -308,7 +308,7 @@ static void on_caught_up(struct request *r, enum err e, uint64_t index)
     on_fresh(r, e, index);
 }
 
-/* The client has seen more than this member has. */
+/* Waits until this member has caught up with the log index that the client has seen. */
 static void wait_for(struct request *r, uint64_t min_index)
 {
     const enum err e = ahead_begin(r->client->ahead, r->client->share);
@@ -350,7 +350,7 @@ void dispatch_frames_end(struct server_conn *conn)
     }
 }
 
-/* One that was unknown may have been registered meanwhile. */
+/* Rechecks a client that was refused earlier, because it may have been registered since. */
 static enum err check_standing(const struct appliance *a, struct client *c)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -372,12 +372,12 @@ static enum err check(struct request *r, const struct frame *frame)
     }
     TRY(appliance_state_check(r->a, r->row->state));
     const uint64_t came_ms =
-        r->task.deadline_ms - r->row->deadline_ms; /* spares a look at the clock */
+        r->task.deadline_ms - r->row->deadline_ms; /* avoids reading the clock again */
     if (r->row->roles != ROLES_ANYONE &&
         poison_paused(&r->a->poison, r->client->spki_hash, came_ms)) {
         return ERR_QUARANTINED;
     }
-    /* A hello only tells: a newer client's may tell more. */
+    /* A hello may have unknown fields, so that newer clients can connect. */
     TRY((r->type == FRAME_HELLO ? message_hear : message_unpack)(
         descriptors[r->type], frame->payload, &r->arena, &message));
     r->message = message;

@@ -11,7 +11,7 @@ struct request;
 
 struct op_row {
     void (*handler)(struct request *r);
-    uint32_t roles; /* ROLES_ANYONE: no session is asked for */
+    uint32_t roles; /* permitted roles; ROLES_ANYONE requires no session */
     enum core_state state;
     const char *audit;
     unsigned deadline_ms;
@@ -19,11 +19,11 @@ struct op_row {
 };
 
 #define DISPATCH_TYPES 64u
-/* A field of the request's message by its name; false: it has none, or could not be read. */
+/* Gets the named bytes field of the request's message. False if it is absent or not yet parsed. */
 bool dispatch_bytes(const struct request *r, const char *name, struct bytes *out);
-/* The stored key that it uses. */
+/* Gets the id of the stored key that the request uses. Returns false if it uses none. */
 bool dispatch_key(const struct request *r, struct bytes *object_id);
-/* Does it write to the store? */
+/* Whether the request writes to the store. */
 bool dispatch_writes(const struct request *r);
 /* Checks the frame against its row, then runs the row's handler. Replies now or later. */
 void dispatch_request(struct appliance *a,
@@ -35,9 +35,9 @@ void dispatch_request(struct appliance *a,
 void dispatch_frames_end(struct server_conn *conn);
 /* Repeats the checks and the handler in a current view. */
 void dispatch_again(struct request *r);
-/* The same, in a view that contains every write acknowledged before this call. */
+/* Like dispatch_again, in a view that contains every write acknowledged before this call. */
 void dispatch_confirm(struct request *r);
-/* query_uses for the session's keyring. */
+/* Reads the usage settings of the session's keyring (query_uses), cached per shared view. */
 enum err dispatch_uses(const struct request *r,
                        const struct store_view *view,
                        struct query_uses *out) MUST_USE;

@@ -30,23 +30,22 @@
 #include "appliance/task/wire.h"
 
 #define COMPARE_MS                                                                                 \
-    (1000u * LIMIT_LOGIN_AGE_S + 10000u) /* the core begins none later, and scrypt                 \
-                                          */
+    (1000u * LIMIT_LOGIN_AGE_S + 10000u) /* the core's limit, plus time for scrypt */
 
 struct login_op {
     struct logins_turn turn;
-    struct request *earlier; /* the login before it in its round: it was right, and waits */
-    bool change;             /* of the password, not a login */
-    bool context;            /* the login of the session once more, for one use of one key */
+    struct request *earlier; /* the round's previous login: correct, and awaiting its reply */
+    bool change;             /* a password change, not a login */
+    bool context;            /* a context-specific login, for one use of one key */
     uint8_t attempt_id[ID_SIZE];
-    uint64_t start_ms; /* boot clock, when the reservation was asked for */
-    uint64_t round_ms; /* and when the first comparison under it began */
+    uint64_t start_ms; /* boot clock time when the reservation was requested */
+    uint64_t round_ms; /* boot clock time of the round's first comparison */
     uint64_t reserved_index;
-    enum err result;   /* of the comparison, what the client will hear */
-    bool right;        /* the core said that the password is right */
-    bool active;       /* the KRCO of the changed record has chosen its password */
-    bool again;        /* the keyring got another key: logins of before are over */
-    bool not_compared; /* the core refused before it looked at the password */
+    enum err result;   /* the result to report to the client */
+    bool right;        /* the core accepted the password */
+    bool active;       /* after this change, the KRCO has set its own password */
+    bool again;        /* the keyring's key was replaced, ending earlier logins */
+    bool not_compared; /* the attempt failed before the password was compared */
     struct command_origin resolve;
     struct command_origin put;
     struct buf ticket, login_reply;
@@ -67,7 +66,7 @@ static void make_origin(const struct request *r, struct command_origin *out)
     request_origin(r, op->attempt_id, op->reserved_index, out);
 }
 
-/* -- the end ------------------------------------------------------------------------- */
+/* -- replies -- */
 
 static void answer(struct request *r, enum err e)
 {
@@ -93,7 +92,7 @@ static void answer(struct request *r, enum err e)
     request_reply(r, &reply);
 }
 
-/* The whole round: `e` is of who was last, `earlier` of those that were right before. */
+/* Replies to every login of the round: `e` to the last one, and `earlier` to those before it. */
 static void finish_round(struct request *r, enum err e, enum err earlier)
 {
     const uint64_t index = r->index;
@@ -118,7 +117,7 @@ static void resolve(struct request *r);
 static void on_resolved(struct request *r, enum err e, const struct outcome *outcome)
 {
     const struct login_op *op = r->state;
-    if (request_again(r, e, outcome, resolve)) { /* the same request id: counted once */
+    if (request_again(r, e, outcome, resolve)) { /* a resend keeps its id, so it counts once */
         return;
     }
     if (outcome != NULL) {
@@ -128,7 +127,7 @@ static void on_resolved(struct request *r, enum err e, const struct outcome *out
         finish_round(r, op->result, ERR_OK);
         return;
     }
-    /* Not committed, or the reservation had expired: no ticket leaves. */
+    /* The resolution did not commit, or the reservation expired, so withhold all tickets. */
     e = outcome != NULL ? ERR_TIMEOUT : ERR_NO_QUORUM;
     finish_round(r, op->result != ERR_OK ? op->result : e, e);
 }
@@ -146,7 +145,7 @@ static void resolve(struct request *r)
     request_propose(r, &op->resolve, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, on_resolved);
 }
 
-/* -- a wrong one behind right ones ----------------------------------------------------------- */
+/* -- a wrong password that follows correct ones in a round -- */
 
 static void count_wrong(struct request *r);
 
@@ -157,14 +156,14 @@ static void on_counted(struct request *r, enum err e, const struct outcome *outc
         return;
     }
     if (e != ERR_OK) {
-        finish_round(r, op->result, ERR_NO_QUORUM); /* the reservation stands, and will count */
+        finish_round(r, op->result, ERR_NO_QUORUM); /* the reservation will expire as a failure */
         return;
     }
     make_origin(r, &op->resolve);
     resolve(r);
 }
 
-/* An attempt that nobody reserved counts where it was wrong (keyring/apply/logins.c). */
+/* Counts the wrong password by resolving an unreserved attempt id (keyring/apply/logins.c). */
 static void count_wrong(struct request *r)
 {
     const struct login_op *op = r->state;
@@ -188,7 +187,7 @@ static void begin_resolve(struct request *r, enum err result)
     }
 }
 
-/* -- a changed record -------------------------------------------------------------------- */
+/* -- committing a password change -- */
 
 static void put_record(struct request *r);
 
@@ -197,8 +196,8 @@ static void on_put(struct request *r, enum err e, const struct outcome *outcome)
     if (request_again(r, e, outcome, put_record)) {
         return;
     }
-    /* ERR_REFUSED: somebody changed the record meanwhile, or made an object in a keyring that
-     * was to get another key; the client asks again. */
+    /* ERR_REFUSED means that the record changed concurrently, or that an object was created in a
+     * keyring about to be rekeyed. ERR_BUSY makes the client retry. */
     begin_resolve(r, e == ERR_REFUSED ? ERR_BUSY : e);
 }
 
@@ -229,7 +228,7 @@ static enum err keep_answer(struct login_op *op, const struct core_reply *core)
 
 static void compare_next(struct request *r);
 
-/* False: the round ends here. */
+/* Passes the unspent reservation to the next waiting login. Returns false if the round must end. */
 static bool hand_on(struct request *r)
 {
     struct login_op *op = r->state;
@@ -268,7 +267,7 @@ static void on_compared(struct request *r, enum err e, const struct core_reply *
     }
 }
 
-/* The record is read behind the reservation: no older password is compared. */
+/* Reads the record after the reservation is visible, so an outdated password is never compared. */
 static enum err compare(struct request *r, const struct store_view *view)
 {
     const Ringkeep__Login *m = r->message;
@@ -280,11 +279,11 @@ static enum err compare(struct request *r, const struct store_view *view)
     TRY(query_keyring(view, op->turn.keyring_id, &keyring));
     if (op->change) {
         q.number |= m->end_sessions ? KEYMGR_END_SESSIONS : 0;
-        /* Only where apply knows its key: an object that comes meanwhile stops the record. */
+        /* Rekey only with a kk_id, which lets the applier catch a concurrently created object. */
         q.number |= keyring->has_kk_id && keyring->object_count == 0 ? KEYMGR_EMPTY : 0;
     }
-    /* Whoever waited long for his turn has little time left, and an answer of the core
-     * that comes too late would count a right password as wrong. */
+    /* Renew the deadline, which queuing may have used up. Timing out on the core would count a
+     * correct password as wrong. */
     task_extend(&r->task, COMPARE_MS);
     put_u64(start, op->start_ms);
     memcpy(q.request_id, m->request_id.data, ID_SIZE);
@@ -314,7 +313,7 @@ static void compare_under(struct request *r, enum err e)
         e = compare(r, view);
     }
     if (e != ERR_OK) {
-        op->not_compared = true; /* the core was not asked */
+        op->not_compared = true; /* the request never reached the core */
         begin_resolve(r, e);
     }
 }
@@ -360,7 +359,7 @@ static void on_reserved(struct request *r, enum err e, const struct outcome *out
         return;
     }
     if (outcome == NULL && (e == ERR_UNKNOWN_OUTCOME || e == ERR_TIMEOUT)) {
-        /* It may stand: taken back, so that nobody's right password counts as wrong. */
+        /* The reservation may have committed. Cancel it, or it would count as a failure. */
         op->not_compared = true;
         begin_resolve(r, ERR_NO_QUORUM);
         return;
@@ -391,8 +390,8 @@ static void on_turn(void *arg, enum err e)
     reserve_again(r);
 }
 
-/* A first password opens nothing: refused before any reservation. In dual identity the
- * KRCO may not be there at all: the core says which. */
+/* Refuses, before reserving, a KRCO login while the initial password is unchanged. A dual-identity
+ * keyring may not have a KRCO yet, so that case is left to the core. */
 static enum err check_role(const struct request *r, const struct login_op *op)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;

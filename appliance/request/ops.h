@@ -6,7 +6,7 @@
 
 #include "appliance/request/request.h"
 
-/* appliance/request/session.c */
+/* appliance/request/session.c and renew.c */
 void op_hello(struct request *r);
 void op_slots(struct request *r);
 void op_challenge(struct request *r);
@@ -19,7 +19,7 @@ void op_renew(struct request *r);
 void op_login(struct request *r);
 void op_password(struct request *r);
 void op_context(struct request *r);
-/* appliance/request/roles.c */
+/* appliance/request/roles.c and deactivate.c */
 void op_role_set(struct request *r);
 void op_role_remove(struct request *r);
 void op_deactivate(struct request *r);
@@ -32,7 +32,7 @@ void op_find(struct request *r);
 void op_operate(struct request *r);
 void op_wrap(struct request *r);
 void op_reveal(struct request *r);
-/* appliance/object/part.c */
+/* appliance/object/module_call.c and appliance/object/part.c */
 void op_module_call(struct request *r);
 void op_part(struct request *r);
 void op_digest(struct request *r);
@@ -50,7 +50,7 @@ void op_transfer(struct request *r);
 /* appliance/object/authorize.c */
 void op_key_authorize(struct request *r);
 void op_key_release(struct request *r);
-/* appliance/object/uses.c */
+/* appliance/object/uses.c and authorize.c */
 void op_uses(struct request *r);
 void op_audit_note(struct request *r);
 void op_guards(struct request *r);
@@ -65,8 +65,8 @@ void op_set_attributes(struct request *r);
 void op_destroy(struct request *r);
 void op_key_assign(struct request *r);
 
-/* Opens a new view for the later part of a handler, notes its index for the reply
- * and checks client and assignment once more. *out is closed by the caller. */
+/* Opens a new view for a later step of a handler, records its index for the reply, and rechecks the
+ * client's registration and keyring assignment. The caller closes *out. */
 enum err op_view(struct request *r,
                  const uint8_t keyring_id[ID_SIZE],
                  struct store_view **out) MUST_USE;

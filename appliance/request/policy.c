@@ -25,9 +25,9 @@ struct policy_op {
     uint64_t objects;
     uint8_t word[POLICY_CONFIRM_CODE];
     size_t word_size;
-    uint64_t number; /* of the core's answer */
-    uint64_t index;  /* of the command */
-    bool binds;      /* becomes strict: every member must know */
+    uint64_t number; /* flags from the core's reply */
+    uint64_t index;  /* log index of the committed change */
+    bool binds;      /* if set, wait until all members have the change */
 };
 
 static void drop_policy(void *state)
@@ -39,7 +39,7 @@ static void drop_policy(void *state)
 
 /* -- list ---------------------------------------------------------------------------- */
 
-/* Which mechanisms there are hangs on them as on policies. */
+/* Returns the optional algorithms that all members support, which limit the mechanism list. */
 static unsigned abilities_now(const struct request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -115,7 +115,7 @@ static void finish(struct request *r)
     }
 }
 
-/* The core may have seen a newer record meanwhile: as good. */
+/* Waits for the workers to refresh. Errors are ignored: the core may have a newer record. */
 static void on_record_seen(struct request *r, enum err e, const struct core_reply *core)
 {
     if (e == ERR_OK) {
@@ -133,7 +133,7 @@ static void on_put_visible(struct request *r, enum err e, uint64_t index)
     }
     r->index = index;
     if (op->record.sealed.size == 0) {
-        finish(r); /* a retry of what had been done */
+        finish(r); /* a retry of a change that was already committed */
         return;
     }
     const struct core_request q = { .command = CORE_RECORD_SEEN,

@@ -69,7 +69,7 @@ void request_record_edit(struct request *r,
 {
     struct core_request filled = *q;
     struct outcome known;
-    uint8_t what[12]; /* sections may hold envelopes, which differ between retries */
+    uint8_t what[12]; /* identifies the request; omits envelopes, which differ between retries */
     put_u32(what, q->command);
     put_u64(what + 4, q->number);
     const struct bytes chunk = bytes_of(what, sizeof what);

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An edit (appliance/state/record_edit.h) of the record of a client session's keyring. Loop
+/* Edits the record of a client session's keyring (see appliance/state/record_edit.h). Loop
  * thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_RECORD_EDIT_H
 #define RINGKEEP_APPLIANCE_REQUEST_RECORD_EDIT_H
 
 #include "appliance/request/request.h"
 
-/* A tail call, from the handler's first run. Fills in q's section 0 and handle. write is the
- * request's Ringkeep__Write *. cb receives the core's reply, which is empty if the request repeats
- * one that was committed. */
+/* Has the core edit the record with q, whose section 0 and handle this fills in, and commits the
+ * result. `write` is the request's Ringkeep__Write. cb receives the core's reply, which is empty
+ * for a retry of a committed edit. A tail call that requires an open r->view. */
 void request_record_edit(struct request *r,
                          const void *write,
                          const struct core_request *q,

@@ -35,7 +35,7 @@ static void on_put(struct request *r, enum err e, const struct outcome *outcome)
     request_reply(r, &reply);
 }
 
-/* What the members list, too: client list says when it ends. */
+/* Stores the new certificate in the client's row, so that `client list` shows its expiry. */
 static enum err propose(struct request *r)
 {
     const struct renewal *n = r->state;

@@ -29,7 +29,7 @@ static uint64_t now_ms(const struct request *r)
     return clock_mono_ms(r->a->clock);
 }
 
-/* -- answers ------------------------------------------------------------------------ */
+/* -- replies -- */
 
 static void note_death(struct request *r)
 {
@@ -39,7 +39,7 @@ static void note_death(struct request *r)
     poison_note(&a->poison, r->client->spki_hash, number, now_ms(r));
 }
 
-/* Parts of a longer operation are not: its end is. */
+/* Request types that count as a key use. A multi-part operation counts once, at its final part. */
 static const uint64_t uses_keys = UINT64_C(1) << FRAME_SIGN | UINT64_C(1) << FRAME_VERIFY |
                                   UINT64_C(1) << FRAME_ENCRYPT | UINT64_C(1) << FRAME_DECRYPT |
                                   UINT64_C(1) << FRAME_WRAP | UINT64_C(1) << FRAME_UNWRAP |
@@ -106,7 +106,7 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
     }
 }
 
-/* A client of minor version 1 takes these for a broken answer, and the member for a broken one. */
+/* Maps newer error codes to older ones. An old client treats an unknown code as a faulty member. */
 static enum err known_to(const struct client *c, enum err e)
 {
     if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_PED_PENDING && e <= ERR_PED_SCOPE) {
@@ -190,10 +190,10 @@ void *request_state(struct request *r, size_t size, void (*drop)(void *state))
     return r->state;
 }
 
-/* -- waits --------------------------------------------------------------------------- */
+/* -- asynchronous calls -- */
 
-/* The core no longer knows the handle (restarted, ticket void): the session is over,
- * and the client opens another with its ticket. */
+/* Ends the session if the core has lost its handle, for example after a restart. The client then
+ * opens a new session with its ticket. */
 static void note_lost_handle(struct request *r, enum err e)
 {
     if ((e == ERR_LOGIN_REQUIRED || e == ERR_TICKET_EXPIRED || e == ERR_STC_CHANNEL) &&
@@ -202,8 +202,8 @@ static void note_lost_handle(struct request *r, enum err e)
     }
 }
 
-/* Once the core has the signatures, the client sends the request again, as it does when it is
- * directed to another member. */
+/* Once the core has the approvers' signatures, reports ERR_APPROVAL_ELSEWHERE, which makes the
+ * client resend its request. */
 static void on_approval(void *arg, enum err e, const char *text)
 {
     struct request *r = arg;
@@ -238,7 +238,7 @@ void request_core(struct request *r, const struct core_request *q, request_core_
     struct core_request own = *q;
     own.share = r->client->share;
     if (q->command == CORE_CHALLENGE) {
-        own.number = own.share; /* the core keeps each client its share of these, too */
+        own.number = own.share; /* the core limits outstanding challenges per client */
     }
     if (stc_command_of(r->sealed) == q->command) {
         own.sealed = r->sealed;
@@ -248,7 +248,7 @@ void request_core(struct request *r, const struct core_request *q, request_core_
     task_core(&r->task, &own, on_core);
 }
 
-/* Done, but not settled: the client asks again, and waits again. */
+/* Reports a committed but unsettled command as unknown, so that the client retries and waits. */
 static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
 {
     struct request *r = arg;
@@ -323,7 +323,7 @@ void request_later(struct request *r, unsigned delay_ms, request_cb cb)
     }
 }
 
-/* -- tries that are counted -------------------------------------------------------------- */
+/* -- counted authentication attempts -- */
 
 bool request_again(struct request *r, enum err e, const struct outcome *outcome, request_cb cb)
 {

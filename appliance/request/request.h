@@ -2,9 +2,8 @@
 /* A client request in progress, and the functions that its handler uses. A request is answered
  * exactly once, by request_reply or request_fail, which end it.
  *
- * request_core, _propose, _rollback_sync, _barrier, _see, _visible and _later are tail calls, as in
- * task.h: each calls its callback exactly once, and the handler must touch nothing afterwards. Loop
- * thread. */
+ * The functions that take a callback are tail calls, as in task.h: the request may have ended by
+ * the time they return, so the handler must touch nothing afterwards. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 #define RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 
@@ -13,56 +12,56 @@
 #include "proto/frame.h"
 
 #define REQUEST_RETRY_MS 150u
-#define REQUEST_RESOLVE_MS 10000u /* from the comparison on: a resolve should not be lost */
+#define REQUEST_RESOLVE_MS 10000u /* time allowed to commit a password check's result */
 
 struct request;
 struct op_row;
 
 typedef void (*request_core_cb)(struct request *r, enum err e, const struct core_reply *reply);
-/* e is the outcome's error where there is an outcome; NULL: unknown or none. */
+/* `e` is the outcome's error. `outcome` is NULL if the command's result is not known. */
 typedef void (*request_outcome_cb)(struct request *r, enum err e, const struct outcome *outcome);
 typedef void (*request_index_cb)(struct request *r, enum err e, uint64_t index);
 typedef void (*request_cb)(struct request *r);
 
 struct request {
     struct task task;
-    struct appliance *a;   /* the task's */
+    struct appliance *a;   /* same as task.a */
     struct client *client; /* lives as long as the request */
     const struct op_row *row;
-    uint64_t number;  /* of the frame */
-    uint64_t came_ns; /* state/counts.h */
+    uint64_t number;  /* the frame's request number */
+    uint64_t came_ns; /* arrival time, for latency metrics */
     unsigned type;
     struct message_arena *arena;
-    const void *message;           /* unpacked, of the row's type */
-    struct session session;        /* copy; id 0: the request names none */
-    const struct store_view *view; /* only while the handler runs first */
-    uint64_t shown;                /* the view has everything up to there */
-    bool confirmed;                /* the view holds all that was acknowledged before the request */
+    const void *message;           /* the unpacked protobuf message */
+    struct session session;        /* a copy; its id is 0 if there is no session */
+    const struct store_view *view; /* valid only until the handler returns */
+    uint64_t shown;                /* log index that the view is known to include */
+    bool confirmed;                /* the view has all writes acknowledged before arrival */
     bool record_shown;             /* to the core, by this request (object/transfer.c) */
-    uint64_t index;                /* of the view the answer's data came from */
-    void *state;                   /* the handler's, ends with state_drop */
+    uint64_t index;                /* log index to report in the reply */
+    void *state;                   /* the handler's state; freed after state_drop */
     void (*state_drop)(void *state);
     request_core_cb core_cb;
     request_outcome_cb outcome_cb;
     request_index_cb index_cb;
     request_cb later_cb;
     char *advice;             /* replaces the usual text of a failure; owned */
-    struct record_edit *edit; /* record_edit.h; owned */
+    struct record_edit *edit; /* the record edit in progress; owned */
     uint64_t denial;          /* policy_denial() behind an ERR_POLICY, or 0 */
-    struct bytes sealed;      /* by the client, for one of this request's core calls */
+    struct bytes sealed;      /* the core call that the client sealed for its secure channel */
     struct buf sealed_reply;
-    uint64_t awaited;  /* strict.c */
-    bool counts_uses;  /* policy 63 of that keyring */
-    bool in_partition; /* and it has been given its turn */
+    uint64_t awaited;  /* log index that strict_everywhere waits for */
+    bool counts_uses;  /* the keyring has policy 63 (count_uses) */
+    bool in_partition; /* already charged to its partition's rate limit */
     uint32_t strict;   /* policy 52 of the session's keyring when the checks were made */
-    uint8_t recovery_epoch[ID_SIZE]; /* as the reply names it */
+    uint8_t recovery_epoch[ID_SIZE]; /* storage for the reply's field */
 };
 
 /* `reply` is an unpacked Ringkeep__Reply *. This fills in its error, index, recovery epoch and
  * map_epoch. */
 void request_reply(struct request *r, void *reply) FREES_FIRST;
 void request_fail(struct request *r, enum err e) FREES_FIRST;
-/* A request_core_cb: the core's first section is the reply's data. */
+/* A request_core_cb that replies with the first section of the core's reply as the data. */
 void request_reply_data(struct request *r, enum err e, const struct core_reply *core) FREES_FIRST;
 
 void request_core(struct request *r, const struct core_request *q, request_core_cb cb);
@@ -71,13 +70,13 @@ void request_propose(struct request *r,
                      unsigned field,
                      const void *op_message,
                      request_outcome_cb cb);
-/* For a remembered outcome of a command that withdraws access: calls cb once it is settled. */
+/* Passes the stored outcome of a command that withdraws access to cb, once settled (settle.h). */
 void request_settle_remembered(struct request *r,
                                const struct outcome *outcome,
                                request_outcome_cb cb);
 /* Obtains an index that a majority confirms after this call. */
 void request_barrier(struct request *r, unsigned most_ms, request_index_cb cb);
-/* The same through `confirm`, then waits until that index and `least` are visible. */
+/* Obtains a confirmed index from `confirm`, then waits until it and `min_index` are visible. */
 void request_see(struct request *r, task_confirm *confirm, uint64_t least, request_index_cb cb);
 void request_visible(struct request *r, uint64_t index, request_index_cb cb);
 void request_visible_within(struct request *r,
@@ -91,13 +90,13 @@ void request_later(struct request *r, unsigned delay_ms, request_cb cb);
 bool request_again(struct request *r, enum err e, const struct outcome *outcome, request_cb cb);
 /* True if the core refused before comparing, or never got the request, so no attempt is counted. */
 bool request_not_compared(const struct request *r, enum err e, const struct core_reply *core);
-/* A new request id for what follows from the attempt. */
+/* Builds the origin, with a new request id, of a command that follows a reserved attempt. */
 void request_origin(const struct request *r,
                     const uint8_t attempt_id[ID_SIZE],
                     uint64_t reserved_index,
                     struct command_origin *out);
 
-/* Zeroed state for the handler; NULL: the request has been failed. */
+/* Allocates zeroed state for the handler. If out of memory, fails the request and returns NULL. */
 void *request_state(struct request *r, size_t size, void (*drop)(void *state));
 
 #endif

@@ -19,9 +19,9 @@
 #define RETRY_MS 150u
 
 struct roles_op {
-    unsigned command; /* of the core */
+    unsigned command; /* the core operation */
     unsigned role;
-    const char *label; /* InitToken; of the message */
+    const char *label; /* InitToken's new label; points into the message */
     bool active;
     struct new_record record;
     struct command_origin origin;
@@ -33,7 +33,7 @@ static void drop_roles(void *state)
     new_record_drop(&op->record);
 }
 
-/* -- the new record ------------------------------------------------------------------- */
+/* -- committing the new record -- */
 
 static void propose(struct request *r);
 
@@ -53,11 +53,11 @@ static void on_put(struct request *r, enum err e, const struct outcome *outcome)
     const bool lost = outcome == NULL && (e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER ||
                                           e == ERR_NO_QUORUM || e == ERR_TIMEOUT);
     if (lost && !task_expired(&r->task)) {
-        request_later(r, RETRY_MS, propose); /* the same request id: once */
+        request_later(r, RETRY_MS, propose); /* the request id is unchanged, so it applies once */
         return;
     }
     if (e != ERR_OK || outcome == NULL) {
-        /* ERR_REFUSED: somebody changed the record meanwhile; the client asks again. */
+        /* ERR_REFUSED means that the record changed concurrently. ERR_BUSY causes a retry. */
         request_fail(r, e == ERR_REFUSED ? ERR_BUSY : e);
         return;
     }
@@ -187,7 +187,7 @@ void op_init_token(struct request *r)
     }
 }
 
-/* Which keys may wrap what insists on a trusted one: a list of ids in the record. */
+/* Adds a key to, or removes it from, the trusted wrapping keys listed in the keyring's record. */
 void op_trust(struct request *r)
 {
     const Ringkeep__Trust *m = r->message;
@@ -202,7 +202,7 @@ void op_trust(struct request *r)
     }
 }
 
-/* -- the list ------------------------------------------------------------------------------ */
+/* -- listing roles -- */
 
 struct list {
     Ringkeep__RoleRow row[ROLE_COUNT], *pointer[ROLE_COUNT];

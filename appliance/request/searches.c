@@ -9,7 +9,7 @@
 struct searches {
     const struct clock *clock;
     struct fair_queue *fair_queue;
-    uv_idle_t idle; /* active while searches wait: then the loop does not sleep */
+    uv_idle_t idle; /* active while searches wait, so that the loop does not sleep */
     uint64_t until_ns;
 };
 
@@ -29,7 +29,7 @@ static void on_idle(uv_idle_t *idle)
         struct search *one = (struct search *)next;
         const uint64_t began = now;
         fair_queue_take(s->fair_queue, next);
-        struct fair_queue_call turn = *next; /* the search may end, and its memory with it */
+        struct fair_queue_call turn = *next; /* copied, because `go` may free the search */
         one->go(one->arg);
         now = now_ns(s);
         fair_queue_end(s->fair_queue, &turn,

@@ -19,10 +19,10 @@ struct search {
 
 struct searches;
 enum err searches_open(uv_loop_t *loop, const struct clock *clock, struct searches **out) MUST_USE;
-/* No search waits. Frees itself once the loop has run. NULL is fine. */
+/* Frees the scheduler on the next loop iteration. No search may be waiting. Accepts NULL. */
 void searches_close(struct searches *s);
 
-/* go is called once, from the loop, when it is this client's turn. ERR_BUSY. */
+/* Queues a search. The loop calls `go` once, on the client's turn. ERR_BUSY if too many wait. */
 enum err searches_wait(struct searches *s,
                        struct search *one,
                        uint64_t share,

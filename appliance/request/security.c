@@ -13,7 +13,7 @@
 
 #include <command.pb-c.h>
 
-#define KEYS_TEXT (2u * (2u * ID_SIZE + 1u)) /* a pair has two */
+#define KEYS_TEXT (2u * (2u * ID_SIZE + 1u)) /* two hexadecimal ids, for a key pair */
 
 static bool may_say(struct client *c, uint64_t now_ms)
 {
@@ -30,7 +30,7 @@ static bool may_say(struct client *c, uint64_t now_ms)
     return true;
 }
 
-/* Of its session, or the one that the request names; "": none, or it is gone. */
+/* Gets the label of the session's keyring, or of the one that the request names; "" if none. */
 static void find_keyring(const struct request *r, char out[LIMIT_LABEL + 1])
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -101,8 +101,8 @@ void security_log_frame(
     }
 }
 
-/* A key that nobody stores is its maker's own business. Where nobody knows what came of it, it
- * may have been done. */
+/* Whether the request may have changed stored keys. Session keys are not logged. An unknown outcome
+ * is, because the command may have committed. */
 static bool changes_keys(const struct request *r, enum err e)
 {
     return (e == ERR_OK || e == ERR_UNKNOWN_OUTCOME) && strcmp(r->row->audit, "key") == 0 &&

@@ -18,8 +18,8 @@
 
 #include "appliance/task/wire.h"
 
-#define MINOR_OF_FAILOVER 5u /* the client takes its ticket to a member with the activation */
-#define FRESH_MS 1000u       /* how long a first hello waits for the leader's word */
+#define MINOR_OF_FAILOVER 5u /* from this version on, clients fail over on ERR_PED_INACTIVE */
+#define FRESH_MS 1000u       /* how long a first hello waits for its barrier */
 
 /* -- hello ----------------------------------------------------------------------- */
 
@@ -40,7 +40,7 @@ static void fill_map(const struct cluster_member *members,
     }
 }
 
-/* The group that this client prefers; NULL: none, or it was deleted. The caller's. */
+/* Returns the client's affinity group, which the caller frees, or NULL if it has none. */
 static Ringkeep__AffinityRow *find_affinity(struct request *r, const struct store_view *view)
 {
     ROW_SCOPED Ringkeep__ClientRow *client = NULL;
@@ -51,7 +51,7 @@ static Ringkeep__AffinityRow *find_affinity(struct request *r, const struct stor
     return query_affinity(view, client->affinity, &group) == ERR_OK ? group : NULL;
 }
 
-/* Group by group every client learns its own only: all would not fit a frame. */
+/* Marks the client's own affinity group in the map. Listing all groups would not fit a frame. */
 static Ringkeep__AffinityRow *fill_affinity(struct request *r, Ringkeep__Map *map)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -80,7 +80,7 @@ static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Li
     Ringkeep__Map map = RINGKEEP__MAP__INIT;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     uint8_t id[ID_SIZE], member[ID_SIZE];
-    map.epoch = cluster_map_epoch(r->a->cluster); /* first: never of newer members than these */
+    map.epoch = cluster_map_epoch(r->a->cluster); /* read first, so never newer than the list */
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     fill_map(members, count, rows, pointers);
     map.epoch += r->a->ca_stage;
@@ -107,7 +107,7 @@ static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Li
 
 static void on_fresh(struct request *r, enum err e, uint64_t index)
 {
-    r->index = e == ERR_OK ? index : r->index; /* no quorum: what this member has */
+    r->index = e == ERR_OK ? index : r->index; /* without a quorum, use the local state */
     request_ca_hello(r, answer_hello);
 }
 
@@ -140,7 +140,7 @@ void op_hello(struct request *r)
 
 struct slots {
     struct request *r;
-    struct bytes after; /* of the keyring's id; empty: from the first */
+    struct bytes after; /* resume after this keyring id; empty for the first page */
     unsigned count;
     bool more;
     Ringkeep__SlotRow row[SLOT_ROWS];
@@ -167,7 +167,7 @@ static enum err take_slot(void *arg, struct bytes key, const Ringkeep__Assignmen
     if (query_keyring(s->r->view, s->id[i], &keyring) != ERR_OK) {
         return ERR_OK;
     }
-    (void)strncpy(s->label[i], keyring->label, LIMIT_LABEL); /* zeroed: ends */
+    (void)strncpy(s->label[i], keyring->label, LIMIT_LABEL); /* the last byte is already NUL */
     ringkeep__slot_row__init(&s->row[i]);
     s->row[i].slot = assignment->slot;
     s->row[i].keyring_id = wire_array(s->id[i], ID_SIZE);
@@ -204,7 +204,7 @@ void op_slots(struct request *r)
 
 /* -- challenge ------------------------------------------------------------------------ */
 
-/* After a restore a client knows none of the members: the recovery key has signed who they are. */
+/* Adds the successor list, signed by the recovery key, so that clients trust a restored cluster. */
 static void put_successors(const struct request *r,
                            Ringkeep__ClusterRow **row,
                            Ringkeep__Reply *reply)
@@ -227,7 +227,7 @@ static void on_challenge(struct request *r, enum err e, const struct core_reply 
     const Ringkeep__Challenge *m = r->message;
     const struct bytes offer = core->section[CORE_OUT(CHALLENGE, offer)];
     if (!m->has_probe && suite_offer_level(offer) == SUITE_REQUIRED) {
-        request_fail(r, ERR_SUITE); /* before the client seals a password in suite 1 */
+        request_fail(r, ERR_SUITE); /* stop an old client from sealing a password in suite 1 */
         return;
     }
     reply.has_suite_offer = m->has_probe && offer.size > 0;
@@ -239,7 +239,7 @@ static void on_challenge(struct request *r, enum err e, const struct core_reply 
     reply.has_identities = 1;
     reply.identities = wire_data(core->section[CORE_OUT(CHALLENGE, identities)]);
     reply.has_data = core->section[CORE_OUT(CHALLENGE, signature)].size >
-                     0; /* the core's signature of the list */
+                     0; /* the core's signature of the identities */
     reply.data = wire_data(core->section[CORE_OUT(CHALLENGE, signature)]);
     put_successors(r, &row, &reply);
     request_reply(r, &reply);
@@ -282,7 +282,7 @@ void op_challenge(struct request *r)
 struct open_op {
     bool barrier_done;
     uint8_t keyring_id[ID_SIZE];
-    uint64_t version; /* of the record that the core was shown */
+    uint64_t version; /* version of the record sent to the core */
 };
 
 static void open_again(struct request *r);
@@ -297,7 +297,7 @@ static void on_seen(struct request *r, enum err e, uint64_t index)
     open_again(r);
 }
 
-/* The first session of its keyring here: no worker has older policies of it. */
+/* For a keyring's first session, marks the record as synced: no worker can have older policies. */
 static void note_shown(struct request *r)
 {
     const struct open_op *op = r->state;
@@ -341,7 +341,7 @@ static void on_opened(struct request *r, enum err e, const struct core_reply *co
     }
     note_shown(r);
     if (core->section[CORE_OUT(OPEN, accept)].size > 0) {
-        r->client->sessions.rows[r->client->sessions.count - 1].stc = true; /* the one just added */
+        r->client->sessions.rows[r->client->sessions.count - 1].stc = true; /* the new session */
         reply.has_stc = 1;
         reply.stc = wire_data(core->section[CORE_OUT(OPEN, accept)]);
     }
@@ -350,7 +350,7 @@ static void on_opened(struct request *r, enum err e, const struct core_reply *co
     request_reply(r, &reply);
 }
 
-/* In the record of this view; the request may be here for the second time. */
+/* Has the core open the session with the record from `view`. May rerun after a barrier. */
 static void open_in(struct request *r, const struct store_view *view)
 {
     const Ringkeep__Open *open = r->message;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Delays a request on a strict keyring until this member's view and core are known to be
- * current, and a request on a partition until its turn. */
+/* Delays a request on a strict keyring until this member's view and core are known to be current,
+ * and a request on a partition until its rate limit allows it. */
 #include "appliance/request/strict.h"
 
 #include <string.h>
@@ -17,9 +17,9 @@
 
 #define RETRY_MS 20u
 #define POLL_MS 100u
-#define REPLY_MS 500u /* kept of the client's time for the answer */
+#define REPLY_MS 500u /* part of the deadline reserved for sending the reply */
 
-/* -- the core ------------------------------------------------------------------------ */
+/* -- keeping the core's record current -- */
 
 void strict_note_seen(struct request *r, const struct core_reply *core)
 {
@@ -29,7 +29,7 @@ void strict_note_seen(struct request *r, const struct core_reply *core)
     }
 }
 
-/* Refused: the core has seen a newer record than the view of then; the next one shows it. */
+/* Retries the request. If the core refused the record as outdated, a new view has a newer one. */
 static void on_record_seen(struct request *r, enum err e, const struct core_reply *core)
 {
     if (e != ERR_OK && task_expired(&r->task)) {
@@ -69,17 +69,17 @@ static bool core_passes(struct request *r, const struct store_view *view)
     return step == STRICT_SYNC_PASSES;
 }
 
-/* -- the gate ------------------------------------------------------------------------ */
+/* -- admitting requests -- */
 
-/* A keyring that is not strict: a member that is cut off hears of no destroyed key, so how old
- * its state may be is bounded all the same (docs/internals/replication.md 14). */
+/* Limits how stale this member's state may be even for a keyring that is not strict, because an
+ * isolated member does not learn of destroyed keys (docs/internals/replication.md 14). */
 static bool is_fresh_enough(const struct request *r, const struct query_uses *uses)
 {
     return uses->max_stale_h == LIMIT_STALE_FOR_EVER ||
            cluster_stale_s(r->a->cluster) <= (uint64_t)uses->max_stale_h * 3600u;
 }
 
-/* Key operations in a partition take turns. Destroying a key never waits. */
+/* Rate-limits a partition's key operations, except destroy. False if delayed or failed. */
 static bool rate_passes(struct request *r, const struct query_uses *uses)
 {
     unsigned wait_ms = 0;
@@ -158,7 +158,7 @@ static void look(struct request *r)
     }
 }
 
-/* The first look not at once: the list of members is mostly that of this index by then. */
+/* The first poll is delayed, so that the member list has usually caught up with `index`. */
 void strict_everywhere(struct request *r, uint64_t index, request_index_cb cb)
 {
     r->index_cb = cb;

@@ -9,13 +9,13 @@
 
 #include "appliance/request/request.h"
 
-/* True: the request may go on in this view. False: it has been answered or goes on by
- * itself later; the caller touches it no more. */
+/* Returns true if the request may proceed in this view. Otherwise it has failed or will be
+ * dispatched again, and the caller must not touch it. */
 bool strict_passes(struct request *r, const struct store_view *view) MUST_USE;
-/* The core has answered RECORD_SEEN for the session's keyring. */
+/* Notes the record version in the core's RECORD_SEEN reply for the session's keyring. */
 void strict_note_seen(struct request *r, const struct core_reply *core);
-/* The command at `index` made the session's keyring strict: calls cb with ERR_OK once
- * every member has it in its store, ERR_NOT_EVERYWHERE when the time is up. */
+/* Waits until every member has applied the command at `index`, which made the keyring strict. Calls
+ * cb with ERR_OK, or with ERR_NOT_EVERYWHERE on timeout. */
 void strict_everywhere(struct request *r, uint64_t index, request_index_cb cb);
 
 #endif

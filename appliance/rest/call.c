@@ -25,7 +25,7 @@ struct rest_call {
     struct frames in;
 };
 
-/* The socket's buffer takes a whole request of LIMIT_FRAME_ADMIN at once. */
+/* One send is enough, because the socket's buffer holds a request of LIMIT_FRAME_ADMIN bytes. */
 static enum err connect_and_send(struct rest_call *c,
                                  const struct admin_who *who,
                                  struct bytes frame)
@@ -82,9 +82,9 @@ int rest_call_fd(const struct rest_call *c)
     return c->fd;
 }
 
-/* -- the answer --------------------------------------------------------------------------- */
+/* -- the response -- */
 
-/* ERR_NOTFOUND: more is to come. */
+/* Reads available input. Returns ERR_NOTFOUND while the reply frame is incomplete. */
 static enum err read_some(struct rest_call *c, struct frame *f)
 {
     uint8_t *at = NULL;

@@ -16,7 +16,7 @@
 
 #include <admin.pb-c.h>
 
-#define ARGUMENTS 80u /* keyring batch has 64 and some */
+#define ARGUMENTS 80u /* enough for `keyring batch`: 64 keyrings plus options */
 #define ENVELOPES 72u
 
 struct form {
@@ -24,7 +24,7 @@ struct form {
     Ringkeep__AdminRequest request;
     Ringkeep__AdminArgument argument[ARGUMENTS], *arguments[ARGUMENTS];
     Ringkeep__AdminEnvelope envelope[ENVELOPES], *envelopes[ENVELOPES];
-    struct buf *bytes; /* decoded values, which are shorter than their digits */
+    struct buf *bytes; /* decoded values, which never exceed the input's size */
     size_t size;
     char *wrong;
 };
@@ -111,7 +111,7 @@ static enum err add_hex(struct form *f, const char *name, const char *text)
     return take_hex(f, name, text, &a->data);
 }
 
-/* {"33": 10, "37": 0} */
+/* Encodes an object that maps policy numbers to values, such as {"33": 10, "37": 0}. */
 static enum err add_policies(struct form *f, const char *name, const json_t *value)
 {
     struct policy_changes changes = { .count = 0 };
@@ -138,7 +138,7 @@ static enum err add_policies(struct form *f, const char *name, const json_t *val
 
 static enum err add_keyrings(struct form *f, const char *name, const json_t *value)
 {
-    bool more = true; /* or one that is wrong */
+    bool more = true; /* stays true if the list is empty or has an invalid entry */
     for (size_t i = 0; i < json_array_size(value); i++) {
         const json_t *one = json_array_get(value, i);
         const char *label = json_string_value(json_object_get(one, "label"));
@@ -152,7 +152,7 @@ static enum err add_keyrings(struct form *f, const char *name, const json_t *val
     return !more ? ERR_OK : wrong(f, "'%.64s' must be a list of objects with label and id", name);
 }
 
-/* Handlers read numbers as text, which earlier releases also demanded of the request. */
+/* Adds a number as text, which handlers expect. Strings are accepted too, for older callers. */
 static enum err add_number(struct form *f, const char *name, const json_t *value)
 {
     char digits[24];
@@ -249,7 +249,7 @@ static enum err add_logins(struct form *f, const json_t *logins)
     return ERR_OK;
 }
 
-/* -- all of it ---------------------------------------------------------------------------- */
+/* -- the complete request -- */
 
 /* Reports an unknown parameter and lists those that the command takes. */
 static enum err unknown(struct form *f, const char *name)
@@ -299,7 +299,7 @@ static enum err take_object(struct form *f, json_t *object)
     return ERR_OK;
 }
 
-/* "name=value" with a zero behind each. */
+/* Adds the query's parameters. `text` is a sequence of NUL-terminated "name=value" strings. */
 static enum err take_query(struct form *f, struct buf *text)
 {
     struct answer_name n;

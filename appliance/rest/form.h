@@ -8,8 +8,8 @@
 
 #define FORM_WRONG 512u
 
-/* Appends the frame of the request to `out`. text: as of rest_ask. ERR_USAGE and such with a
- * sentence in wrong. */
+/* Appends the admin request frame to `out`. `text` is the body or query, as for rest_call_start. If
+ * the input is invalid, `problem` describes why. */
 enum err form_frame(const struct answer_command *v,
                     struct buf *text,
                     struct buf *out,

@@ -7,14 +7,14 @@
 
 /* -- quota.c: per-account rate and concurrency limits ------------------------------------- */
 struct quota {
-    char account[LIMIT_ACCOUNT + 1]; /* "": nobody's */
-    uint64_t last_ms;                /* of its last request */
-    double left;                     /* requests that it may send at once */
-    unsigned calls;                  /* under way */
+    char account[LIMIT_ACCOUNT + 1]; /* empty in an unused entry */
+    uint64_t last_ms;                /* time of the account's last request */
+    double left;                     /* tokens left in the rate limiter's bucket */
+    unsigned calls;                  /* calls in progress */
 };
 struct quotas {
     struct quota quota[LIMIT_ACCOUNTS];
-    unsigned calls; /* of all */
+    unsigned calls; /* calls in progress for all accounts */
 };
 /* Counts one request. ERR_BUSY: the rate limit is exceeded. */
 enum err quota_take(struct quotas *s, const char *account, uint64_t now_ms) MUST_USE;
@@ -25,7 +25,7 @@ void quota_end(struct quotas *s, struct quota *of);
 struct rest {
     struct appliance *a;
     struct quotas quotas;
-    uint64_t log_s; /* the second of which refusals were logged last, and how many */
+    uint64_t log_s; /* the second to which log_lines applies */
     unsigned log_lines;
 };
 

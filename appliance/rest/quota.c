@@ -6,8 +6,8 @@
 #include "appliance/limits.h"
 #include "appliance/rest/internal.h"
 
-/* Its own, or that of the account which has been silent for longest. NULL: all have calls under
- * way. */
+/* Returns the account's entry, reusing the longest idle one if it has none. Returns NULL if every
+ * entry has calls in progress. */
 static struct quota *find(struct quotas *s, const char *account, uint64_t now_ms)
 {
     struct quota *free_one = NULL;

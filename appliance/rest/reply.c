@@ -9,7 +9,7 @@
 
 #define JSON "application/json"
 
-/* Where the class of an error does not say it. */
+/* HTTP statuses of specific errors. Other errors get their status from their class. */
 static const struct {
     enum err error;
     unsigned status;
@@ -43,7 +43,7 @@ unsigned reply_status(enum err e)
             return rows[i].status;
         }
     }
-    return err_class_of(e) == ERR_CLASS_RETRY ? 503 : 409; /* the state does not allow it */
+    return err_class_of(e) == ERR_CLASS_RETRY ? 503 : 409; /* Service Unavailable, or Conflict */
 }
 
 void reply_json(unsigned status, json_t *object, struct rest_answer *out)
@@ -57,7 +57,7 @@ void reply_json(unsigned status, json_t *object, struct rest_answer *out)
         out->status = 500;
     }
     if (text != NULL) {
-        bytes_wipe(text, strlen(text)); /* may be a token */
+        bytes_wipe(text, strlen(text)); /* the text may contain an access token */
         free(text);
     }
 }

@@ -15,7 +15,7 @@
 
 #define BEARER "Bearer "
 
-/* Tokens and tickets pass through JSON. */
+/* Wipes jansson's memory before freeing it, because JSON values hold access tokens and tickets. */
 static void wiping_free(void *p)
 {
     if (p != NULL) {
@@ -41,7 +41,7 @@ void rest_close(struct rest *r)
     free(r);
 }
 
-/* -- who asks -------------------------------------------------------------------------------- */
+/* -- authentication -- */
 
 static void address_text(const uint8_t address[16], char out[INET6_ADDRSTRLEN])
 {
@@ -59,7 +59,7 @@ void rest_stranger(const uint8_t address[16], struct admin_who *who)
     memcpy(who->address, address, sizeof who->address);
 }
 
-/* A console session, else a token, else the certificate. */
+/* Identifies the account by console session, bearer token or client certificate, in that order. */
 static enum err find_account(struct rest *r, const struct rest_head *h, struct admin_who *who)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -129,7 +129,7 @@ bool rest_who(struct rest *r,
     return true;
 }
 
-/* -- what for ---------------------------------------------------------------------------------- */
+/* -- routing -- */
 
 static bool refuse(unsigned status, enum err e, const char *text, struct rest_answer *out)
 {
@@ -166,7 +166,7 @@ bool rest_meet(struct rest *r,
         return refuse(400, ERR_USAGE, "a POST takes its arguments in the body, not in the URL",
                       out);
     }
-    /* A page of another site can make a browser send other types without asking. */
+    /* Prevents CSRF: another site can make a browser send other types without a preflight. */
     if (h->posts && !h->json) {
         return refuse(415, ERR_UNSUPPORTED,
                       "the body must be JSON, with the header 'Content-Type: application/json'",

@@ -17,34 +17,34 @@
 struct rest;
 struct console_route;
 enum err rest_open(struct appliance *a, struct rest **out) MUST_USE;
-void rest_close(struct rest *r); /* NULL is fine */
+void rest_close(struct rest *r); /* accepts NULL */
 
 /* The head of an HTTP request. The caller owns the strings. */
 struct rest_head {
-    bool gets, posts; /* its method; neither: another one */
-    bool json;        /* the body says that it is JSON */
-    bool query;       /* its URL has parameters */
+    bool gets, posts; /* the method; both are false for other methods */
+    bool json;        /* the content type is JSON */
+    bool query;       /* the URL has query parameters */
     const char *path;
-    const char *authorization; /* "": none */
-    const uint8_t *spki; /* SHA-256 of the public key that its certificate proved; NULL: none */
-    const struct admin_who *session; /* of the web console; NULL: none */
-    uint8_t address[16];             /* as struct core_origin has it */
+    const char *authorization; /* the Authorization header, or "" */
+    const uint8_t *spki; /* SHA-256 of the client certificate's public key, or NULL */
+    const struct admin_who *session; /* the console session's identity, or NULL */
+    uint8_t address[16];             /* the peer's address, as in struct core_origin */
 };
 struct rest_answer {
-    unsigned status; /* of HTTP */
+    unsigned status; /* HTTP status code */
     const char *type;
-    struct buf text;     /* the caller's */
-    const char *headers; /* static lines, or NULL */
+    struct buf text;     /* the body; the caller frees it */
+    const char *headers; /* extra header lines (not owned), or NULL */
 };
 #define REST_ALLOW_GET "allow: GET, HEAD\r\n"
-/* A request between its head and its end. */
+/* The state of an HTTP request, kept from its head until its response. */
 struct rest_visit {
     struct admin_who who;
     struct answer_command command;
-    const struct console_route *route; /* instead of the command */
+    const struct console_route *route; /* set instead of `command` for the console */
 };
 
-/* A caller without an account yet. */
+/* Initializes `who` as an unauthenticated caller from this address. */
 void rest_stranger(const uint8_t address[16], struct admin_who *who);
 /* Writes a failed authentication to the security log, at a limited rate. */
 void rest_log_refusal(struct rest *r, const char *from, enum err e);
@@ -53,7 +53,7 @@ bool rest_who(struct rest *r,
               const struct rest_head *h,
               struct admin_who *who,
               struct rest_answer *out);
-/* Looks at a request before its body is read. True: it may go on; false: *out is the answer. */
+/* Routes and authenticates a request before its body is read. On false, *out is the response. */
 bool rest_meet(struct rest *r,
                const struct rest_head *h,
                struct rest_visit *v,
@@ -66,22 +66,23 @@ struct rest_call *rest_ask(struct rest *r,
                            const struct rest_visit *v,
                            struct buf *text,
                            struct rest_answer *out);
-int rest_call_fd(const struct rest_call *c); /* stays the call's */
-/* Call when the descriptor is readable or closed. True: *out is the response. */
+int rest_call_fd(const struct rest_call *c); /* the call keeps ownership */
+/* Call when the descriptor is readable or closed. Returns true once *out holds the response. */
 bool rest_call_hear(struct rest_call *c, struct rest_answer *out);
-/* The same without conversion. ERR_NOTFOUND: more is to come; any other error is in *out. */
+/* Like rest_call_read, but yields the unpacked reply, or ERR_NOTFOUND while it is incomplete. For
+ * any other error, *out is the response. */
 struct Ringkeep__AdminReply;
 struct message_arena;
 enum err rest_call_reply(struct rest_call *c,
                          struct message_arena **arena,
                          const struct Ringkeep__AdminReply **reply,
                          struct rest_answer *out) MUST_USE;
-void rest_call_close(struct rest_call *c); /* what was asked goes on; NULL is fine */
+void rest_call_close(struct rest_call *c); /* does not cancel the command; accepts NULL */
 
-/* Takes object over. */
+/* Builds a JSON response, taking ownership of `object`. */
 void reply_json(unsigned status, json_t *object, struct rest_answer *out);
-unsigned reply_status(enum err e); /* of HTTP */
-/* An error as HTTP and JSON have it. */
+unsigned reply_status(enum err e); /* the HTTP status for an error */
+/* Builds the error response for `e`, with its HTTP status and a JSON body. */
 void rest_refuse(enum err e, const char *text, struct rest_answer *out);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rollover task's calls to the core and the cluster, which keep it alive while they run. */
+/* The rollover task's calls to the core and the cluster. Each holds a reference to the task. */
 #include <stdlib.h>
 
 #include "appliance/rollover/internal.h"
@@ -24,7 +24,7 @@ enum err rollover_send(
 
 void rollover_soon(struct rollover *s, uint64_t delay_ms)
 {
-    /* Never 0: libuv would run the timer again without polling for I/O. */
+    /* Add 1 ms, because with a delay of 0 libuv would rerun the timer without polling for I/O. */
     if (delay_ms < uv_timer_get_due_in(&s->timer)) {
         uv_timer_set_repeat(&s->timer, delay_ms + 1);
         (void)uv_timer_again(&s->timer);

@@ -6,14 +6,14 @@
 #include "appliance/rollover/rollover.h"
 #include "appliance/task/task.h"
 
-/* After this long, every worker has fetched what the key manager holds. */
+/* The time within which every worker has fetched the key manager's current keys. */
 #define ROLLOVER_WORKERS_MS (LIMIT_KEY_CHECK_MS + 100u)
-#define ROLLOVER_PAUSE_MS 2000u                    /* after a failure */
-#define ROLLOVER_ROWS ((size_t)2 * LIMIT_KEYRINGS) /* live and soft-deleted */
+#define ROLLOVER_PAUSE_MS 2000u                    /* delay after a failure */
+#define ROLLOVER_ROWS ((size_t)2 * LIMIT_KEYRINGS) /* live and soft-deleted keyrings */
 
 struct rollover_phases {
     bool asking, proposing, lacks_key, has_next;
-    uint32_t generation, phase; /* as last told to the core */
+    uint32_t generation, phase; /* the values last sent to the core */
     uint64_t ask_ms, propose_ms, fetch_ms, start_ms, held_ms;
     unsigned donor;
     uint8_t next[ID_SIZE], confirmation[ROLLOVER_CONFIRMATION];
@@ -29,33 +29,33 @@ struct rollover_queue {
 struct rollover_pass {
     struct rollover *s;
     uint8_t keyring_id[ID_SIZE], cursor[ID_SIZE], first[ID_SIZE];
-    uint64_t handle;     /* the core's; 0 while it is being opened */
-    uint64_t expires_ms; /* it rests until then; a finished one keeps the next away */
+    uint64_t handle;     /* core session handle; 0 until it is open */
+    uint64_t expires_ms; /* paused until then; a finished pass blocks a new one */
     unsigned running;
     bool used, owns_handle, public_only, wrapped, done;
-    bool failed;  /* a batch did, so the pass is repeated */
-    bool damaged; /* an object did not open */
+    bool failed;  /* a batch failed, so the pass must be repeated */
+    bool damaged; /* the core could not open an object */
 };
 
 struct rollover {
     struct appliance *a;
     struct task task;
     uv_timer_t timer;
-    unsigned held; /* by the timer and by each call */
+    unsigned held; /* references: the timer and each pending call */
     bool closing, leads;
-    /* Only during a round: */
+    /* Valid only during a round. */
     const struct store_view *view;
     const struct Ringkeep__ClusterRow *cluster;
-    /* The store's SMK as of `index`, and the next one once all workers can open under it. */
+    /* `current` is the store's SMK id at `index`; `usable` is the next, once workers have it. */
     uint64_t index, serves_ms, changed_ms;
     uint8_t current[ID_SIZE], usable[ID_SIZE];
-    uint8_t saved[2][ID_SIZE]; /* what held.c last wrote */
+    uint8_t saved[2][ID_SIZE]; /* the SMK ids last written to raft/smk-ids */
     bool rolled;               /* the cluster has replaced an SMK */
     struct rollover_phases phases;
     struct rollover_queue census, records;
-    struct rollover_pass *pass; /* ROLLOVER_ROWS of them; owned */
-    size_t turn;                /* where the search for the next one begins */
-    size_t passes;              /* none is used from here on */
+    struct rollover_pass *pass; /* owned array of ROLLOVER_ROWS entries */
+    size_t turn;                /* where the search for a ready pass begins */
+    size_t passes;              /* entries from this index on are unused */
     unsigned window;            /* batches that may be under way, beyond the first */
     unsigned batches, since_mark, requests, opening;
     bool clients_busy;
@@ -81,7 +81,7 @@ enum err rollover_send(
     struct rollover *s, unsigned field, const void *m, replica_outcome_cb cb, void *arg) MUST_USE;
 bool rollover_resumes(struct rollover *s) MUST_USE;
 void rollover_soon(struct rollover *s, uint64_t delay_ms);
-/* Keeps a failure for `status`. Returns the call's error, or else the outcome's. */
+/* Records an unexpected failure for `status`. Returns the call's error, or else the outcome's. */
 enum err rollover_note(struct rollover *s, enum err e, const struct outcome *outcome);
 
 void rollover_phases_round(struct rollover *s);

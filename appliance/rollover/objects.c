@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reseals objects in pipelined batches: all of a keyring that has a login at this member, and at
- * the leader the public ones of every other keyring. Several members may have a login, so each
- * begins its pass at a random object id, and gives way when it meets another's work. */
+/* Reseals objects in pipelined batches. A member reseals all objects of keyrings with a local
+ * login, and the leader also the public objects of the others. Several members may have a login, so
+ * each starts at a random object id, and pauses when it runs into another's work. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,12 +15,12 @@
 #include "appliance/task/wire.h"
 
 #define SCAN 2048u          /* objects that one batch examines */
-#define MARK_OBJECTS 16384u /* between two looks at the slowest member */
-#define REST 14u            /* see rest_after */
+#define MARK_OBJECTS 16384u /* objects between checks that all members keep up */
+#define REST 14u            /* ratio of pause to work while clients are busy */
 
 /* -- passes ----------------------------------------------------------------------------------- */
 
-/* NULL: the keyring has one that covers this. */
+/* Adds a pass over the keyring. Returns NULL if another pass covers it or the table is full. */
 static struct rollover_pass *add_pass(struct rollover *s,
                                       const uint8_t *keyring_id,
                                       bool public_only)
@@ -57,7 +57,7 @@ static void on_opened(void *arg, enum err e, const struct core_reply *reply)
     p->s->opening--;
     p->owns_handle = e == ERR_OK;
     p->handle = e == ERR_OK ? reply->number : 0;
-    /* Neither a bad ticket nor a KRSO's may keep the next login from resealing. */
+    /* A failed open, or a KRSO's public-only session, must not block the next login's pass. */
     p->used = e == ERR_OK;
     if (e == ERR_OK && reply->section[CORE_OUT(OPEN, role)].size == 1) {
         p->public_only = reply->section[CORE_OUT(OPEN, role)].data[0] == ROLE_KRSO;
@@ -115,8 +115,8 @@ struct batch {
     uint8_t blobs[LIMIT_ROLLOVER_BATCH];
 };
 
-/* While clients are busy, resealing takes about one part in REST of the time. Every member may be
- * resealing, and each applies the batches of all. */
+/* Returns the pause after a batch, so that resealing takes about 1/REST of the time while clients
+ * are busy. It scales with the member count, because each member applies the batches of all. */
 static uint64_t rest_after(const struct rollover *s, uint64_t batch_ms)
 {
     struct cluster_member members[LIMIT_MEMBERS];
@@ -125,7 +125,7 @@ static uint64_t rest_after(const struct rollover *s, uint64_t batch_ms)
                : 0;
 }
 
-/* A pass outlasts a passing failure, since its login may not come again. */
+/* Ends a batch. The pass survives a transient failure, because its login may not come again. */
 static void end_batch(struct batch *b, enum err e)
 {
     struct rollover_pass *p = b->pass;
@@ -142,8 +142,8 @@ static void end_batch(struct batch *b, enum err e)
     free(b);
 }
 
-/* Applications' writes queue behind the batches of all members, whose dirty pages also take memory.
- * A batch's duration shows the length of that queue. */
+/* Adjusts the number of concurrent batches by their latency. Applications' writes queue behind the
+ * batches of all members, so a slow batch means that applications are waiting too. */
 static void adapt_window(struct rollover *s, uint64_t batch_ms)
 {
     if (batch_ms > LIMIT_ROLLOVER_SLOW_MS) {
@@ -262,7 +262,7 @@ static void begin_batch(struct rollover_pass *p, const Ringkeep__KeyringRow *k)
 
 /* -- the round -------------------------------------------------------------------------------- */
 
-/* The log keeps few of these large commands, so a member that fell behind would need a transfer. */
+/* Waits for slow members: the log keeps few batches, so lagging would force a state transfer. */
 static bool members_keep_up(struct rollover *s)
 {
     struct cluster_member members[LIMIT_MEMBERS];

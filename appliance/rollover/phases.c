@@ -11,10 +11,10 @@
 
 #include "appliance/task/wire.h"
 
-#define ASK_MS 250u /* while the core is expected to change */
+#define ASK_MS 250u /* polling interval while the core's state is expected to change */
 #define ASK_IDLE_MS 2000u
-#define VISIBLE_MS 200u /* for a committed command to show in the store */
-#define RESTART_S 3600u /* the schedule leaves an aborted rollover alone this long */
+#define VISIBLE_MS 200u /* time for a committed command to become visible */
+#define RESTART_S 3600u /* delay before the schedule retries an aborted rollover */
 
 /* -- the core --------------------------------------------------------------------------------- */
 
@@ -77,7 +77,7 @@ static bool is_origin(const Ringkeep__RolloverRow *r, const uint8_t *member_id)
     return r->begin != NULL && blob_id_order(r->begin->member_id.data, member_id) == 0;
 }
 
-/* Asks the members that should have it, in turn. */
+/* Requests the missing SMK from a member that should have it, trying another one each time. */
 static void fetch(struct rollover *s, const Ringkeep__RolloverRow *r)
 {
     struct cluster_member members[LIMIT_MEMBERS];
@@ -162,7 +162,7 @@ static void distribute(struct rollover *s, const Ringkeep__RolloverRow *r)
     uint8_t self[ID_SIZE];
     cluster_member_id(s->a->cluster, self);
     if (p->lacks_key && is_origin(r, self) && r->confirmations.len == 0) {
-        end(s, true); /* the core restarted before it had stored the key, so nobody has it */
+        end(s, true); /* abort: the core restarted before it stored the new SMK, so it is lost */
     }
     if (!p->has_next || rollover_now(s) < p->held_ms + ROLLOVER_WORKERS_MS) {
         return;
@@ -217,7 +217,7 @@ static void start_if_due(struct rollover *s, const Ringkeep__RolloverRow *r)
                                     .mechanism = ROLLOVER_SCHEDULED,
                                     .section = { [CORE_IN(ROLLOVER_START, cluster_record)] =
                                                      wire_bytes(s->cluster->cluster_record) } };
-    s->phases.start_ms = rollover_now(s) + LIMIT_ADMIN_MS; /* each attempt is audited */
+    s->phases.start_ms = rollover_now(s) + LIMIT_ADMIN_MS; /* back off, as attempts are audited */
     step_began(s, rollover_ask(s, &q, on_drafted, s));
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How far resealing has come, for the status commands and the metrics. */
+/* Computes the progress of resealing, for the status commands and the metrics. */
 #include "appliance/rollover/internal.h"
 #include "base/crypt/x509.h"
 
@@ -62,7 +62,7 @@ struct rollover_progress rollover_recent(const struct appliance *a)
     return a->rollover != NULL ? a->rollover->progress : (struct rollover_progress){ 0 };
 }
 
-/* The first SMK is as old as the cluster's CA, whose certificate dates only its end. */
+/* The first SMK has no switch time, so its age is that of the first CA, derived from its expiry. */
 uint64_t rollover_smk_age_s(const struct appliance *a, const Ringkeep__ClusterRow *c)
 {
     const uint64_t now = clock_wall_s(a->clock), switched_s = rollover_of(c)->switched_s;

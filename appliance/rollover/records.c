@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The leader's part for each keyring: the census of its objects, then the resealing of its record.
- * Whatever fails is found again by the next survey. */
+/* The leader's rollover work for each keyring: counting its objects by SMK (the census), and then
+ * resealing its record. The next survey of the keyrings queues any failed step again. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rollover task's rounds, and whether this member may serve meanwhile. */
+/* Runs the rollover task's rounds, and decides whether this member may serve during a rollover. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,8 +15,8 @@
 #define ACTIVE_MS 100u
 #define SURVEY_MS 500u
 #define SURVEY_IDLE_MS 5000u
-#define ERROR_MS 10000u  /* a failure is reported this long */
-#define BUSY_PER_S 1000u /* client requests from which resealing holds back */
+#define ERROR_MS 10000u  /* how long `status` reports a failure */
+#define BUSY_PER_S 1000u /* client request rate above which resealing is throttled */
 
 static void note_cluster(struct rollover *s, const Ringkeep__ClusterRow *c)
 {
@@ -52,7 +52,7 @@ bool rollover_serves(const struct appliance *a, const struct store_view *view)
     if (store_view_index(view) != s->index) {
         ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
         if (query_cluster(view, &c) != ERR_OK) {
-            return true; /* the request fails by itself */
+            return true; /* let the request report the store's error */
         }
         s->index = store_view_index(view);
         note_cluster(s, c);
@@ -78,7 +78,8 @@ static enum err survey_keyring(void *arg, struct bytes key, const Ringkeep__Keyr
     return ERR_OK;
 }
 
-/* A census refuses objects under the previous SMK, so it waits until workers have the new one. */
+/* Scans all keyrings to update the progress and queue work. After its census a keyring refuses
+ * objects under the previous SMK, so no census is queued until the workers have the new one. */
 static void survey(struct rollover *s)
 {
     const uint64_t now = rollover_now(s), elapsed_ms = now - s->surveyed_ms + 1;
@@ -160,7 +161,7 @@ enum err rollover_open(struct appliance *a)
     s->held = 1;
     s->timer.data = s;
     task_begin(&s->task, a, LIMIT_REQUEST_MS, s);
-    (void)uv_timer_init(a->loop, &s->timer); /* neither fails for a new timer */
+    (void)uv_timer_init(a->loop, &s->timer); /* init and start cannot fail for a new timer */
     (void)uv_timer_start(&s->timer, on_timer, IDLE_MS, 0);
     a->rollover = s;
     return ERR_OK;

@@ -7,33 +7,33 @@
 #include "appliance/task/appliance.h"
 #include "keyring/store/rollover.h"
 
-/* Sets a->rollover. The other functions also work without it. */
+/* Sets a->rollover. The other functions also work if this was not called. */
 enum err rollover_open(struct appliance *a) MUST_USE;
 void rollover_close(struct appliance *a);
 /* Takes the next step without waiting for the timer. */
 void rollover_wake(const struct appliance *a);
-/* The request that brings a core to this state. It borrows from the row. */
+/* Builds the ROLLOVER_SEEN request that tells a core the row's phase. It points into the row. */
 struct core_request rollover_seen_request(const struct Ringkeep__ClusterRow *c);
 /* False while the core lacks the SMK of this view: the client must go to another member. */
 bool rollover_serves(const struct appliance *a, const struct store_view *view);
-/* A client opens a session with this CORE_OPEN. If the keyring has objects to reseal, the member
- * opens one of its own, since the client's may last only milliseconds. */
+/* Call when a client opens a session with the request `open`. If the keyring has objects to reseal,
+ * the member opens its own session too, since the client's may last only milliseconds. */
 void rollover_login(const struct appliance *a,
                     const struct store_view *view,
                     const struct Ringkeep__KeyringRow *k,
                     const struct core_request *open);
 /* Saves which SMKs the unsealed core holds, if that has changed. */
 void rollover_save_held(const struct appliance *a);
-/* Whether a stopped member's core has this row's SMK. ERR_WRONG_KEY; ERR_NOTFOUND: unknown. */
+/* Returns ERR_WRONG_KEY if a stopped member's core lacks the row's SMK, ERR_NOTFOUND if unknown. */
 enum err rollover_check_held(const struct settings *s,
                              const struct Ringkeep__ClusterRow *c) MUST_USE;
 
 struct rollover_progress {
     unsigned keyrings;
-    unsigned records_left; /* still under the previous SMK */
+    unsigned records_left; /* keyring records still under the previous SMK */
     unsigned waiting;      /* keyrings with anything left to count or reseal */
     uint64_t objects, objects_left, public_left;
-    uint64_t seconds_left; /* at the recent rate; 0: nothing is moving */
+    uint64_t seconds_left; /* estimate from the recent rate; 0 without progress */
     enum err error;        /* why this member's part has paused */
 };
 bool rollover_keyring_waits(const struct Ringkeep__ClusterRow *c,
@@ -42,7 +42,7 @@ enum err rollover_progress(const struct appliance *a,
                            const struct store_view *view,
                            const struct Ringkeep__ClusterRow *c,
                            struct rollover_progress *out) MUST_USE;
-/* The same as of the last few seconds, at no cost. */
+/* Returns the cached progress, which may be a few seconds old, without reading the store. */
 struct rollover_progress rollover_recent(const struct appliance *a);
 uint64_t rollover_smk_age_s(const struct appliance *a, const struct Ringkeep__ClusterRow *c);
 

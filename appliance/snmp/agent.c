@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* RINGKEEP-MIB at snmpd, by net-snmp's library for agents. The objects:
+/* Serves RINGKEEP-MIB as an AgentX subagent of snmpd, using net-snmp's agent library.
  *
- *   ROOT.0.1, .2        traps: an alert was raised, has passed
+ *   ROOT.0.1, .2        traps: alert raised, alert cleared
  *   ROOT.1.1.N.0        each VALUE of metric.def by its number
- *   ROOT.1.2            members by name: 2 alive, 3 applied index
- *   ROOT.1.3            alerts by name: 2 severity, 3 text, 4 raised */
+ *   ROOT.1.2            members by name, with columns 2 alive, 3 applied index
+ *   ROOT.1.3            alerts by name, with columns 2 severity, 3 text, 4 raised */
 #include <net-snmp/net-snmp-config.h>
 
 #include <net-snmp/net-snmp-includes.h>
@@ -15,17 +15,17 @@
 
 #include "appliance/snmp/snmp.h"
 
-/* Below what net-snmp leaves for such use: the project has no number of its own from IANA. */
+/* Uses net-snmp's experimental subtree, because Ringkeep has no IANA enterprise number. */
 #define ROOT 1, 3, 6, 1, 4, 1, 8072, 9999, 9999, 1792
 #define ROOT_SIZE 10u
 #define TURN_S 1u
 
 static netsnmp_table_data_set *members, *alerts;
-static netsnmp_table_row **alert_rows; /* as snmp_alerts has them */
+static netsnmp_table_row **alert_rows; /* in the order of snmp_alerts */
 
 /* -- values ------------------------------------------------------------------------------- */
 
-/* What is not known is no instance, which a walk passes over. */
+/* Serves one value. An unknown value is reported as noSuchInstance, which a walk skips. */
 static int on_value(netsnmp_mib_handler *handler,
                     netsnmp_handler_registration *registration,
                     netsnmp_agent_request_info *info,
@@ -40,7 +40,7 @@ static int on_value(netsnmp_mib_handler *handler,
         const long value = (long)v->value;
         return snmp_set_var_typed_value(request->requestvb, ASN_INTEGER, &value, sizeof value);
     }
-    const double most = 18446744073709549568.0; /* below 2^64; "never yet" is more */
+    const double most = 18446744073709549568.0; /* the largest double below 2^64 */
     const uint64_t whole = v->value >= most ? UINT64_MAX : v->value <= 0 ? 0 : (uint64_t)v->value;
     const struct counter64 value = { whole >> 32, whole & UINT32_MAX };
     return snmp_set_var_typed_value(request->requestvb, ASN_COUNTER64, &value, sizeof value);
@@ -82,7 +82,7 @@ static netsnmp_table_row *add_row(netsnmp_table_data_set *t, const char *name)
     return row;
 }
 
-/* TruthValue of SNMPv2-TC */
+/* Sets a column to an SNMPv2-TC TruthValue: 1 for true, 2 for false. */
 static void put_truth(netsnmp_table_row *row, unsigned column, bool is_so)
 {
     const long value = is_so ? 1 : 2;
@@ -164,13 +164,13 @@ void snmp_agent_report(const struct snmp_alert *a)
 
 static void on_alarm(unsigned number, void *arg)
 {
-    (void)number, (void)arg; /* it ends a wait */
+    (void)number, (void)arg; /* the alarm only makes agent_check_and_process return */
 }
 
 enum err snmp_agent_open(const char *socket)
 {
     struct snmp_numbers *n = snmp_numbers();
-    (void)setenv("MIBS", "", 1); /* none is read: all names are numbers here */
+    (void)setenv("MIBS", "", 1); /* load no MIB files, since all OIDs here are numeric */
     snmp_enable_stderrlog();
     (void)netsnmp_ds_set_boolean(NETSNMP_DS_APPLICATION_ID, NETSNMP_DS_AGENT_ROLE, 1);
     (void)netsnmp_ds_set_boolean(NETSNMP_DS_LIBRARY_ID, NETSNMP_DS_LIB_DONT_READ_CONFIGS, 1);

@@ -13,8 +13,8 @@ struct rule {
     enum test test;
     double bound;
     uint64_t lasts_ms;
-    uint64_t since_ms; /* that it is so; 0: it is not */
-    /* Of one that RISES: what was there at the last minutes, the oldest at `next`. */
+    uint64_t since_ms; /* when the condition became true; 0 while it is false */
+    /* For RISES: a ring of one sample per minute. Once it is full, the oldest is at `next`. */
     double minute[MINUTES];
     unsigned next, minutes;
     uint64_t minute_ms;
@@ -48,7 +48,7 @@ const struct snmp_alert *snmp_alerts(unsigned *count)
     return alerts;
 }
 
-/* A restarted daemon counts from 0 again. */
+/* Returns a counter's increase over ten minutes. A lower value means that it restarted from 0. */
 static double risen(struct rule *r, double value, uint64_t now_ms)
 {
     const unsigned oldest = r->minutes < MINUTES ? 0 : r->next;
@@ -70,7 +70,7 @@ static bool holds(struct rule *r, double value, uint64_t now_ms)
     return r->test == ABOVE ? value > r->bound : value < r->bound;
 }
 
-/* Of what is not known nothing is news. */
+/* An alert keeps its state while its metric is unknown. */
 void snmp_alerts_check(const struct snmp_numbers *n,
                        uint64_t now_ms,
                        void (*turned)(const struct snmp_alert *a))

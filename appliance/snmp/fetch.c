@@ -19,7 +19,7 @@ static size_t on_data(char *data, size_t size, size_t count, void *arg)
                                                                                   : 0;
 }
 
-/* The header with what the file holds; NULL: it cannot be read. */
+/* Builds the Authorization header from the token file. Returns NULL if the file is unreadable. */
 static struct curl_slist *token_header(const char *path)
 {
     char line[sizeof TOKEN_HEADER + 512] = TOKEN_HEADER;
@@ -68,7 +68,7 @@ enum err snmp_fetch(const struct snmp_source *s, struct buf *out, char *text, si
     buf_clear(out);
     set_options(curl, s, out);
     (void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, header);
-    char detail[CURL_ERROR_SIZE] = ""; /* names the file or the address */
+    char detail[CURL_ERROR_SIZE] = ""; /* libcurl's message, which names the file or address */
     long os_error = 0;
     (void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, detail);
     const CURLcode code = curl_easy_perform(curl);

@@ -50,8 +50,8 @@ static struct snmp_member *member_of(struct snmp_numbers *n, const char *name, s
     return m;
 }
 
-/* name{member="m1"} 7: true where the line begins so. A name is shown as the text form writes it.
- */
+/* Parses a line such as `name{member="m1"} 7` if it starts with `metric`. The member's name keeps
+ * its Prometheus escapes. */
 static bool read_member(struct snmp_numbers *n,
                         const char *line,
                         const char *metric,

@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
-/* -- what was read: numbers.c ------------------------------------------------------------- */
+/* -- scraped values: numbers.c -- */
 
 enum snmp_kind { SNMP_GAUGE, SNMP_COUNTER, SNMP_BALANCE };
 struct snmp_value {
@@ -25,19 +25,19 @@ struct snmp_member {
     double alive, applied;
 };
 struct snmp_numbers {
-    bool up; /* the member answered */
+    bool up; /* the last scrape succeeded */
     struct snmp_value *values;
     unsigned count;
     struct snmp_member member[LIMIT_MEMBERS];
     unsigned members;
 };
-/* The one of the process. */
+/* Returns the process's single table of values. */
 struct snmp_numbers *snmp_numbers(void);
 /* Parses the text of /metrics. Values that it lacks become unknown. */
 void snmp_numbers_read(struct snmp_numbers *n, const char *text);
-/* The member does not answer. */
+/* Marks the member as down and all values as unknown. */
 void snmp_numbers_forget(struct snmp_numbers *n);
-/* False: not known. "up" is known always. */
+/* Gets a metric by name, or returns false if its value is unknown. "up" is always known. */
 bool snmp_numbers_find(const struct snmp_numbers *n, const char *name, double *out);
 
 /* -- alerts: alerts.c ------------------------------------------------------------------------ */
@@ -47,7 +47,7 @@ struct snmp_alert {
     bool raised;
 };
 const struct snmp_alert *snmp_alerts(unsigned *count); /* count may be NULL */
-/* Evaluates all alerts, and calls `turned` for each one that was raised or cleared. */
+/* Evaluates all alerts, and calls on_change for each one that was raised or cleared. */
 void snmp_alerts_check(const struct snmp_numbers *n,
                        uint64_t now_ms,
                        void (*turned)(const struct snmp_alert *a));
@@ -55,9 +55,9 @@ void snmp_alerts_check(const struct snmp_numbers *n,
 /* -- input and output: fetch.c, agent.c --------------------------------------------------- */
 
 struct snmp_source {
-    const char *url, *ca, *certificate, *key, *token; /* NULL: none; token: its file */
+    const char *url, *ca, *certificate, *key, *token; /* all but url are optional file paths */
 };
-/* ERR_UNREACHABLE with a message: no response, or a status other than 200. */
+/* Fetches /metrics as a NUL-terminated string. On failure, `text` describes the cause. */
 enum err snmp_fetch(const struct snmp_source *s,
                     struct buf *out,
                     char *text,
@@ -65,7 +65,7 @@ enum err snmp_fetch(const struct snmp_source *s,
 
 /* socket is snmpd's AgentX socket; NULL selects Debian's default. */
 enum err snmp_agent_open(const char *socket) MUST_USE;
-/* Call after the values have changed. */
+/* Rebuilds the member table. Call after each scrape. */
 void snmp_agent_renew(void);
 void snmp_agent_report(const struct snmp_alert *a);
 /* Serves snmpd for at most a second, reconnecting if needed. */

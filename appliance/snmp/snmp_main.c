@@ -58,7 +58,7 @@ static bool parse(int argc, char **argv, struct options *o)
     return (o->source.certificate == NULL) == (o->source.key == NULL);
 }
 
-/* 0: no number of seconds that may be. */
+/* Parses the scrape interval. Returns 0 if it is invalid or out of range. */
 static unsigned seconds(const char *text)
 {
     return (unsigned)decimal_or(text, EVERY_MOST_S, 0);
@@ -70,7 +70,7 @@ static void on_alert(const struct snmp_alert *a)
     snmp_agent_report(a);
 }
 
-/* first: whatever it is, it is news. */
+/* Scrapes the member and updates the agent. Logs its reachability at first and on changes. */
 static void look(const struct snmp_source *source, struct buf *page, bool first)
 {
     struct snmp_numbers *n = snmp_numbers();

@@ -25,7 +25,7 @@ static enum err put_line(struct buf *out, struct bytes line)
     return buf_append(out, bytes_of_text("\n"), LIMIT_SSH_USERS_FILE);
 }
 
-/* Digits alone, below `limit`. */
+/* Parses a number that consists only of decimal digits and is below `limit`. */
 static bool take_number(const char *text, unsigned limit, unsigned *out)
 {
     const size_t size = strlen(text);
@@ -86,7 +86,7 @@ static enum err take_line(struct ssh_users *p, char *line)
                                                    : ERR_DATA_INVALID;
 }
 
-/* The next line without its end, copied. False: it is too long, has no end or a zero in it. */
+/* Copies the next line without its newline. False if it is too long, unterminated or has a NUL. */
 static bool next_line(struct bytes *text, char out[LINE])
 {
     const uint8_t *end = memchr(text->data, '\n', text->size);
@@ -123,7 +123,7 @@ enum err ssh_users_read(struct bytes text, struct ssh_users *p, unsigned *line)
 
 /* -- passwd(5) --------------------------------------------------------------------------- */
 
-/* A line of ours has a uid of ours in its third field, and our comment. */
+/* Whether ringkeep-people wrote this passwd line: it has an account uid and the marker comment. */
 static bool is_ours(const uint8_t *line, size_t size)
 {
     const uint8_t *at = memchr(line, ':', size), *end = line + size;
@@ -138,7 +138,7 @@ static bool is_ours(const uint8_t *line, size_t size)
            memmem(line, size, comment, sizeof comment - 1) != NULL;
 }
 
-/* The first line, without its end; *rest is what comes behind it. */
+/* Returns the first line without its newline, and sets *rest to the remaining text. */
 static struct bytes first_line(struct bytes text, struct bytes *rest)
 {
     const uint8_t *end = memchr(text.data, '\n', text.size);

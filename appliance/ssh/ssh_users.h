@@ -19,18 +19,18 @@
 #define SSH_USERS_USERS "/var/lib/extrausers" /* the directory of libnss-extrausers */
 #define SSH_USERS_COMMENT "Ringkeep account"  /* marks the users that ringkeep-people created */
 
-/* -- reading: ringkeep-people ------------------------------------------------------------- */
+/* -- parsing, for ringkeep-people -- */
 struct ssh_users_row {
     char name[LIMIT_ACCOUNT + 1];
     unsigned number;
-    struct buf keys; /* lines as sshd wants them */
+    struct buf keys; /* lines in authorized_keys format */
 };
 struct ssh_users {
     struct ssh_users_row row[LIMIT_ACCOUNTS];
     size_t count;
 };
 void ssh_users_drop(struct ssh_users *p);
-/* ERR_DATA_INVALID: *line is the number of the invalid line, and p is left empty. */
+/* Parses the list. On ERR_DATA_INVALID, *line is the number of the invalid line and p is empty. */
 enum err ssh_users_read(struct bytes text, struct ssh_users *p, unsigned *line) MUST_USE;
 
 /* Regenerates the passwd file of libnss-extrausers: keeps other users' lines, then adds each

@@ -32,7 +32,7 @@ static int fail(const char *what, const char *which)
     return 1;
 }
 
-/* A plain file of the daemon's, or none: no link, no pipe that waits. */
+/* Reads a file if it exists. Refuses links and FIFOs, which a compromised daemon could plant. */
 static int read_file(const char *path, struct buf *out)
 {
     struct stat st;
@@ -55,7 +55,7 @@ static int write_file(const char *directory, const char *name, struct bytes cont
     return file_save(path, content, 0644, FILE_UNNAMED) == ERR_OK ? 0 : fail("cannot write", name);
 }
 
-/* -- names that the machine has ------------------------------------------------------------- */
+/* -- conflicts with existing users -- */
 
 static bool is_other(const struct passwd *user)
 {
@@ -65,7 +65,7 @@ static bool is_other(const struct passwd *user)
             strcmp(user->pw_gecos, SSH_USERS_COMMENT) != 0);
 }
 
-/* By whatever means: files, LDAP. One of ours from before is none. */
+/* Whether the name or uid belongs to a user that we did not create, in any source such as LDAP. */
 static bool taken(const void *arg, const char *name, unsigned uid)
 {
     (void)arg;
@@ -86,7 +86,7 @@ static bool taken(const void *arg, const char *name, unsigned uid)
     return false;
 }
 
-/* -- both places ------------------------------------------------------------------------------ */
+/* -- writing the passwd and key files -- */
 
 static int write_users(const struct ssh_users_how *how)
 {
@@ -116,7 +116,7 @@ static bool is_known(const char *name)
     return false;
 }
 
-/* Those who are gone first. */
+/* Removes the key files of deleted accounts, and then writes those of the current accounts. */
 static int write_keys(void)
 {
     DIR *list = opendir(KEYS);

@@ -63,7 +63,7 @@ void ssh_users_notes_check(struct ssh_users_notes *n, const struct appliance *a)
     }
     const struct bytes whole = buf_bytes(&text);
     digest_sha256(&whole, 1, digest);
-    /* Where nobody ever had an account, nobody needs the file. */
+    /* Do not create the file until there is an account. */
     const bool nobody = text.size == strlen(SSH_USERS_HEAD) && access(n->path, F_OK) != 0;
     if (nobody || memcmp(digest, n->digest, sizeof digest) == 0) {
         return;
@@ -71,7 +71,7 @@ void ssh_users_notes_check(struct ssh_users_notes *n, const struct appliance *a)
     if (file_save(n->path, whole, 0600, FILE_SOLE_WRITER | FILE_NO_SYNC) != ERR_OK) {
         log_warn("accounts: cannot write %s: %s; changes will not reach SSH", n->path,
                  strerror(errno));
-        n->index = 0; /* once more */
+        n->index = 0; /* makes the next check retry */
         return;
     }
     memcpy(n->digest, digest, sizeof digest);

@@ -9,11 +9,11 @@
 #define SSH_USERS_SOCKET "people.sock"
 
 struct ssh_users_notes {
-    char path[SETTINGS_PATH]; /* empty: nobody reads them */
-    uint64_t index;           /* of the state that was looked at last */
+    char path[SETTINGS_PATH]; /* empty if no list is to be written */
+    uint64_t index;           /* log index of the store at the last check */
     uint8_t digest[DIGEST_SIZE];
 };
-/* Writes the file where accounts have changed. Costs nothing while the state stands still. */
+/* Rewrites the file if the accounts have changed. Returns at once if the store has not advanced. */
 void ssh_users_notes_check(struct ssh_users_notes *n, const struct appliance *a);
 
 /* Whether root, through ringkeep-people, gave this uid and gid to the account. The uid alone proves

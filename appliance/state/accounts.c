@@ -12,7 +12,7 @@
 #include "appliance/task/wire.h"
 
 struct wanted {
-    enum account_proof kind; /* 0: by the number */
+    enum account_proof kind; /* 0 to search by account number */
     struct bytes id;
     uint64_t now_s;
     unsigned number;
@@ -37,7 +37,7 @@ static enum err look(void *arg, struct bytes name, const Ringkeep__AccountRow *r
     }
     memcpy(w->account, name.data, name.size);
     w->account[name.size] = '\0';
-    return ERR_NOTFOUND; /* enough */
+    return ERR_NOTFOUND; /* stops the scan */
 }
 
 static enum err find(const struct store_view *view, struct wanted *w)
@@ -84,7 +84,7 @@ enum err accounts_holder(const struct store_view *view,
     const struct bytes chunks[] = { bytes_of_text("ringkeep/1/holder"), wire_bytes(row->instance),
                                     bytes_of_text(account) };
     digest_sha256(chunks, sizeof chunks / sizeof chunks[0], holder);
-    holder[0] |= 0x80u; /* never zero, and never the first letter of a name */
+    holder[0] |= 0x80u; /* so that a hash can never equal a zero-padded name */
     return ERR_OK;
 }
 

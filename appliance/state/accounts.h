@@ -6,14 +6,14 @@
 #include "keyring/store/store.h"
 #include "proto/account.h"
 
-/* An SSH key, a certificate's SPKI hash, or the SHA-256 of a token's text. ERR_NOTFOUND, also for a
- * token whose time is over at now_s (Unix). */
+/* Finds the account with a credential id: that of an SSH key, or the SHA-256 of a certificate's
+ * SPKI, a token or an OpenID identity. ERR_NOTFOUND if it is unknown or expired at now_s (Unix). */
 enum err accounts_by_key(const struct store_view *view,
                          enum account_proof kind,
                          const uint8_t id[ACCOUNT_KEY_ID],
                          uint64_t now_s,
                          char account[LIMIT_ACCOUNT + 1]) MUST_USE;
-/* The user of this machine (ACCOUNT_UID_FIRST). ERR_NOTFOUND. */
+/* Finds the account of a local uid (ACCOUNT_UID_FIRST + its number), or returns ERR_NOTFOUND. */
 enum err accounts_by_uid(const struct store_view *view,
                          unsigned uid,
                          char account[LIMIT_ACCOUNT + 1]) MUST_USE;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes a guarded operation one step towards its approval. */
+/* Opens, checks or presents the approval request of a guarded operation. */
 #include "appliance/state/approval_obtain.h"
 
 #include <limits.h>
@@ -21,11 +21,11 @@ struct obtain {
     approval_obtain_cb cb;
     uint64_t draft;
     struct bytes client;
-    /* The request that the core offers, in case there is none: */
+    /* The core's draft of a request, used if no valid one is stored. */
     uint8_t subject[DIGEST_SIZE], stamp[APPROVAL_STAMP];
     struct buf text, rule;
     Ringkeep__ApprovalRow *row; /* the stored request, or NULL */
-    const char *earlier;        /* why it is replaced */
+    const char *earlier;        /* why an earlier request was replaced, or "" */
     bool opened;
 };
 
@@ -45,7 +45,7 @@ static void on_current(void *arg, enum err e, uint64_t index);
 static void on_opened(void *arg, enum err e, const struct outcome *outcome)
 {
     struct obtain *o = arg;
-    if (outcome != NULL && (e == ERR_OK || e == ERR_EXISTS)) { /* another member may be first */
+    if (outcome != NULL && (e == ERR_OK || e == ERR_EXISTS)) { /* a peer may have opened it */
         task_visible(&o->task, outcome->index, UINT_MAX, on_current);
     } else if (outcome != NULL && e == ERR_FULL) {
         finish(
@@ -144,7 +144,7 @@ static void present(struct obtain *o)
 
 /* -- the decision -- */
 
-/* A client repeats its call after the signatures are presented, and must find its way back. */
+/* Whether a client used this approval so recently that its retry may still be on the way. */
 static bool awaits_retry(const struct obtain *o)
 {
     return o->client.size > 0 &&

@@ -17,8 +17,8 @@ struct tally {
     unsigned approvals;
     char id[APPROVAL_ID_TEXT];
     char approved_by[TALLY_NAMES], rejected_by[TALLY_NAMES];
-    char member[LIMIT_NAME + 1]; /* that executes it; empty if it was removed */
-    bool here;                   /* that is this member */
+    char member[LIMIT_NAME + 1]; /* the member that must run the operation; empty if removed */
+    bool here;                   /* `member` is this member */
 };
 enum err tally_read(const struct appliance *a,
                     const struct Ringkeep__ApprovalRow *row,

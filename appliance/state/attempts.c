@@ -15,7 +15,7 @@ static unsigned least(unsigned a, unsigned b)
     return a < b ? a : b;
 }
 
-/* Adds what the cluster counted. */
+/* Merges the role's replicated failure counter into *status, keeping the stricter values. */
 static enum err add_counter(const struct store_view *view,
                             const Ringkeep__KeyringRow *keyring,
                             uint64_t now_s,
@@ -67,7 +67,7 @@ enum err roles_info(const struct store_view *view,
     return ERR_OK;
 }
 
-/* -- roles that take no try ----------------------------------------------------------- */
+/* -- describing locked-out roles -- */
 
 /* Describes who can reset the role. With single identity nobody can. */
 static const char *way_out(const Ringkeep__KeyringRow *keyring, unsigned role)
@@ -106,7 +106,7 @@ bool roles_hindrance(const struct store_view *view,
     out[0] = '\0';
     for (unsigned role = ROLE_KRSO; role <= ROLE_CU; role++) {
         struct roles_fact fact = { .role = role };
-        const bool twin = row->one_counter && role == ROLE_KRSO; /* KRCO's says it */
+        const bool twin = row->one_counter && role == ROLE_KRSO; /* reported as the KRCO */
         if (!twin && add_counter(view, row, now_s, &fact) == ERR_OK) {
             put_hindrance(row, &fact, out);
         }

@@ -12,11 +12,11 @@ struct roles_fact {
     bool must_change;
     bool locked;         /* refuses logins until the role is reset */
     bool resettable;     /* another role can reset it */
-    bool tried;          /* a wrong password since the last right one, at whichever member */
-    unsigned tries_left; /* before the lock, or before pauses begin */
-    uint64_t wait_s;     /* until the next attempt is accepted */
+    bool tried;          /* a login failed, on any member, since the last success */
+    unsigned tries_left; /* attempts until the lockout or its delays begin */
+    uint64_t wait_s;     /* seconds until the next attempt is accepted */
 };
-/* keyring: Ringkeep__KeyringRow. rows: section 0 of KEYRING_ROLES. now_s: Unix. */
+/* Gets the status of each role of a Ringkeep__KeyringRow. `rows` is the KEYRING_ROLES reply. */
 enum err roles_info(const struct store_view *view,
                     const void *keyring,
                     struct bytes rows,

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BUCKETS 262144u /* of rows: a full catalogue has three in each */
+#define BUCKETS 262144u /* about three rows per bucket when the cache is full */
 #define KEYRING_BUCKETS 256u
 
 struct ring; /* one keyring's rows */
@@ -18,9 +18,9 @@ struct row {
     uint8_t object_id[ID_SIZE];
     uint64_t stamp;
     struct ring *ring;
-    struct row *chain;             /* bucket */
-    struct row *newer, *older;     /* by use */
-    struct row *sibling, *brother; /* next and previous of the keyring */
+    struct row *chain;             /* next in the hash bucket */
+    struct row *newer, *older;     /* the LRU list */
+    struct row *sibling, *brother; /* the list of the keyring's rows */
     size_t size;
     uint8_t attributes[];
 };
@@ -73,7 +73,7 @@ static struct ring **ring_find(struct catalogue *c, const uint8_t keyring_id[ID_
     return at;
 }
 
-/* By both halves: a client's ids may begin alike. */
+/* Hashes both halves of the id, because a client's ids may share a prefix. */
 static struct row **bucket_of(struct catalogue *c, const uint8_t object_id[ID_SIZE])
 {
     return &c->bucket[(get_u64(object_id) ^ get_u64(object_id + 8)) % BUCKETS];
@@ -118,7 +118,7 @@ static void drop_ring(struct catalogue *c, struct ring **at)
     free(ring);
 }
 
-/* -- public --------------------------------------------------------------------------- */
+/* -- public interface -- */
 
 enum err catalogue_open(size_t limit, struct catalogue **out)
 {

@@ -16,9 +16,9 @@
 
 struct catalogue;
 enum err catalogue_open(size_t limit, struct catalogue **out) MUST_USE;
-void catalogue_close(struct catalogue *c); /* wipes; NULL is fine */
+void catalogue_close(struct catalogue *c); /* wipes all rows; accepts NULL */
 
-/* Replaces an older row. ERR_TOO_LARGE for one row above the bound, ERR_NOMEM. */
+/* Caches an object's attributes, replacing any old row. ERR_TOO_LARGE if they exceed the limit. */
 enum err catalogue_put(struct catalogue *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const uint8_t object_id[ID_SIZE],

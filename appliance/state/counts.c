@@ -35,7 +35,7 @@ void counts_close(struct counts *c)
     }
 }
 
-/* There is one writer, so this need not be one step. */
+/* There is only one writer, so an atomic read-modify-write is unnecessary. */
 static void add(counts_number *n, uint64_t more)
 {
     atomic_store_explicit(n, counts_read(n) + more, memory_order_relaxed);
@@ -50,7 +50,7 @@ static unsigned bucket_of(uint64_t ns)
     return i;
 }
 
-/* Ids are random: their first bytes say where to look. */
+/* Counts a keyring's request. Ids are random, so their first bytes serve as the hash. */
 static void add_keyring(struct counts *c, const uint8_t id[ID_SIZE], bool done)
 {
     for (uint64_t i = get_u64(id);; i++) {

@@ -15,7 +15,7 @@ void load_sample(struct counts *c, uint64_t now_s)
         const unsigned kind = i / COUNTS_STRICT, strict = i % COUNTS_STRICT;
         const uint64_t answered = counts_answered(c, kind, strict);
         now.operations += answered;
-        /* A follower is briefly behind after each write; the client retries that unnoticed. */
+        /* Lag is not counted as an error: it is normal after a write, and clients retry. */
         now.errors += answered - counts_read(&c->request[kind][strict][ERR_OK]) -
                       counts_read(&c->request[kind][strict][ERR_LAGGING]) -
                       counts_read(&c->request[kind][strict][ERR_TICKET_LATE]);

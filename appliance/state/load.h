@@ -14,20 +14,20 @@ struct load_step {
     uint64_t operations, errors, time_ns;
 };
 struct load {
-    struct load_step step[LIMIT_LOAD_STEPS]; /* by number, as a ring */
-    struct load_step total;                  /* at the last sample */
+    struct load_step step[LIMIT_LOAD_STEPS]; /* a ring, indexed by step number */
+    struct load_step total;                  /* cumulative counts at the last sample */
 };
-/* Of several members, oldest step first. */
+/* The summed load of several members, oldest step first. */
 struct load_sum {
-    uint64_t first; /* its number */
+    uint64_t first; /* step number of step[0] */
     struct load_step step[LIMIT_LOAD_STEPS];
     unsigned members[LIMIT_LOAD_STEPS];
 };
 
 void load_sample(struct counts *c, uint64_t now_s);
-/* Appends each step as four u64. ERR_NOTFOUND: c is NULL. */
+/* Appends each step as four u64 values. Returns ERR_NOTFOUND if c is NULL. */
 enum err load_encode(const struct counts *c, struct buf *out) MUST_USE;
-/* ERR_MALFORMED. */
+/* Adds one member's encoded history to the sum. Returns ERR_MALFORMED if its size is wrong. */
 enum err load_add(struct load_sum *sum, struct bytes encoded) MUST_USE;
 
 #endif

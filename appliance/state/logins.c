@@ -11,15 +11,15 @@
 struct logins_client {
     struct logins_client *next;
     uint8_t spki_hash[X509_SPKI_HASH];
-    unsigned turns; /* in the list; with the last it goes */
-    unsigned seen;  /* of them, in the walk under way */
-    uint64_t had;   /* order of the last turn that it had */
+    unsigned turns; /* this client's queued logins; it is freed at 0 */
+    unsigned seen;  /* how many of them `choose` has passed so far */
+    uint64_t had;   /* sequence number of this client's latest turn */
 };
 
 struct logins {
     struct logins_turn *first, **end;
     struct logins_client *clients;
-    unsigned waiting, rounds; /* rounds: roles that somebody holds */
+    unsigned waiting, rounds; /* `rounds` counts the roles with a login in progress */
     uint64_t turns;
 };
 
@@ -76,7 +76,7 @@ static void leave_client(struct logins *l, struct logins_client *c)
     free(c);
 }
 
-/* -- the list --------------------------------------------------------------------------- */
+/* -- the queue -- */
 
 static bool same(const struct logins_turn *a, const struct logins_turn *b)
 {
@@ -109,7 +109,7 @@ static void take_out(struct logins *l, struct logins_turn *t)
     leave_client(l, t->who);
 }
 
-/* May have the next free turn, or where `of` is given the reservation that it holds. */
+/* Whether t may take over the reservation of `holder` or, if that is NULL, start a new round. */
 static bool may_have(const struct logins *l,
                      const struct logins_turn *t,
                      const struct logins_turn *of)
@@ -117,12 +117,12 @@ static bool may_have(const struct logins *l,
     return !t->holding && (of != NULL ? t->joins && same(t, of) : !held(l, t));
 }
 
-/* Each client's first turn comes before anybody's second, and so on; of equals, who has had
- * none for longest. */
+/* Picks the next login fairly: every client's first comes before any client's second. Ties go to
+ * the client that was served longest ago. */
 static struct logins_turn *choose(struct logins *l, const struct logins_turn *of)
 {
     struct logins_turn *best = NULL;
-    unsigned least = 0; /* before the best one */
+    unsigned least = 0; /* position of `best` among its client's logins */
     for (struct logins_client *c = l->clients; c != NULL; c = c->next) {
         c->seen = 0;
     }
@@ -145,7 +145,7 @@ static void hold(struct logins *l, struct logins_turn *t)
     l->waiting--;
 }
 
-/* The callbacks may change the list. */
+/* Starts rounds up to the limit. Rescans the queue each time, because callbacks may change it. */
 static void give_turns(struct logins *l)
 {
     struct logins_turn *t = NULL;
@@ -156,10 +156,10 @@ static void give_turns(struct logins *l)
     }
 }
 
-/* -- turns ------------------------------------------------------------------------------- */
+/* -- entering and leaving -- */
 
-/* The queue is full: the last one of the client that has the most in it goes, unless that is
- * who comes. */
+/* Makes space in a full queue by evicting the newest login of the client with the most. Returns
+ * false if that client has at most one more than `who`. */
 static bool make_space(struct logins *l, const struct logins_client *who)
 {
     struct logins_turn *last = NULL;

@@ -12,32 +12,32 @@
 
 struct logins;
 struct logins_client;
-/* ERR_OK: it is your turn, logins_leave ends it. ERR_TIMEOUT: it never came. ERR_BUSY: the
- * queue is full, and your client has the most in it. */
+/* Called with ERR_OK when the login's turn begins; logins_leave ends it. Otherwise `e` is
+ * ERR_TIMEOUT, or ERR_BUSY if a full queue evicted the login because its client had the most. */
 typedef void (*logins_turn_cb)(void *arg, enum err e);
-struct logins_turn { /* caller's, until its turn ends */
+struct logins_turn { /* owned by the caller, and must live until its turn ends */
     uint8_t keyring_id[ID_SIZE];
     unsigned role;
     uint8_t client[X509_SPKI_HASH];
-    bool joins;           /* may take over a reservation */
+    bool joins;           /* may take over another login's reservation */
     uint64_t deadline_ms; /* monotonic */
     logins_turn_cb cb;
     void *arg;
-    struct logins_turn *next;  /* ours */
-    struct logins_client *who; /* ours */
-    bool holding;              /* ours */
+    struct logins_turn *next;  /* this and the following fields are private to logins.c */
+    struct logins_client *who;
+    bool holding;
 };
 
 enum err logins_open(struct logins **out) MUST_USE;
-void logins_close(struct logins *l); /* NULL is fine */
-/* cb at once when nobody holds this role. ERR_BUSY: the queue is full. */
+void logins_close(struct logins *l); /* accepts NULL */
+/* Queues a login, calling t->cb at once if it need not wait. ERR_BUSY if the queue is full. */
 enum err logins_enter(struct logins *l, struct logins_turn *t) MUST_USE;
 /* Returns the login that takes over t's reservation, or NULL if none waits. It then has its turn
  * too, and its cb is not called. */
 struct logins_turn *logins_next(struct logins *l, const struct logins_turn *t);
-/* Ends the turn; with the last of its role the next one's cb runs from here. */
+/* Ends a login's turn. This may run the callbacks of waiting logins before it returns. */
 void logins_leave(struct logins *l, struct logins_turn *t);
-/* Ends waiting turns whose deadline has passed. */
+/* Fails the waiting logins whose deadline has passed. */
 void logins_sweep(struct logins *l, uint64_t now_ms);
 unsigned logins_waiting(const struct logins *l);
 

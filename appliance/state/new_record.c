@@ -24,7 +24,7 @@ enum err new_record_take(struct new_record *n, const struct core_reply *core, un
     return buf_append(&n->sealed, sealed, LIMIT_RECORD);
 }
 
-/* Both messages have these fields, and only protobuf-c's types differ. */
+/* A macro, because KeyringPut and KeyringReset have the same fields but different C types. */
 #define FILL(n, out)                                                                               \
     do {                                                                                           \
         (out)->keyring_id = wire_array((n)->header.owner_id, ID_SIZE);                             \
@@ -45,7 +45,7 @@ void new_record_reset(const struct new_record *n, struct Ringkeep__KeyringReset 
     FILL(n, out);
 }
 
-/* A value that is not the one at first is said in any case: an old cluster refuses it. */
+/* Non-default values are always sent, so that an old cluster refuses instead of ignoring them. */
 #define POLICIES(number, version, out)                                                             \
     do {                                                                                           \
         (out)->has_max_fail = 1;                                                                   \

@@ -12,15 +12,15 @@ struct Ringkeep__KeyringPut;
 struct Ringkeep__KeyringReset;
 
 struct new_record {
-    struct buf sealed; /* empty: none was taken */
+    struct buf sealed; /* empty until new_record_take succeeds */
     struct blob_record_header header;
     uint8_t kk_id[ID_SIZE];
 };
 void new_record_drop(struct new_record *n);
 
-/* From sections `at` and `at` + 1 of the core's answer. ERR_PROTOCOL: they are no record. */
+/* Copies the record and key id from reply sections `at` and `at` + 1. ERR_PROTOCOL if invalid. */
 enum err new_record_take(struct new_record *n, const struct core_reply *core, unsigned at) MUST_USE;
-/* Fills the fields that follow from it; they borrow from n. */
+/* These fill in a command's record fields, which then point into n. */
 void new_record_put(const struct new_record *n, struct Ringkeep__KeyringPut *out);
 void new_record_reset(const struct new_record *n, struct Ringkeep__KeyringReset *out);
 /* Fill in the keyring policies that members enforce themselves. `number` is the core's (CORE_DELAYS

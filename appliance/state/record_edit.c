@@ -11,7 +11,7 @@
 
 #include "appliance/task/wire.h"
 
-#define RECORD_SECTION 0u /* of request and reply */
+#define RECORD_SECTION 0u /* the record's position in both the request and the reply */
 
 static enum err read_record(const struct appliance *a, const uint8_t *keyring_id, struct buf *out)
 {

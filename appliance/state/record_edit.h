@@ -13,21 +13,21 @@
 
 struct record_edit {
     bool of_keyring;
-    struct command_origin origin; /* of a client's request */
+    struct command_origin origin; /* set only for a client's request */
     struct new_record record;
     struct buf encoded;
-    struct core_reply reply; /* the core's; points into encoded */
-    void (*done)(void);      /* the caller's callback, cast */
+    struct core_reply reply; /* the core's reply; points into `encoded` */
+    void (*done)(void);      /* the caller's callback, cast to a generic type */
 };
-/* Puts the stored record into q, which then borrows from *out. keyring_id NULL: the cluster record.
- * ERR_RELEASE: not every member can read an annex. The caller frees *out in any case. */
+/* Puts the keyring's record, or the cluster record if keyring_id is NULL, into q, which borrows it
+ * from *out. ERR_RELEASE if the cluster version is too old. The caller always frees *out. */
 enum err record_edit_begin(const struct appliance *a,
                            const uint8_t *keyring_id,
                            struct core_request *q,
                            struct record_edit **out) MUST_USE;
 /* Copies the core's reply. record.sealed is then empty if there is nothing to commit. */
 enum err record_edit_take(struct record_edit *x, const struct core_reply *core) MUST_USE;
-/* The request that shows the committed record to the core. */
+/* Builds the request that tells the core about the committed record. */
 struct core_request record_edit_seen(const struct record_edit *x);
 void record_edit_free(struct record_edit **x);
 

@@ -11,7 +11,7 @@
 #define BUCKETS 1024u
 
 struct node {
-    struct session_keyring keyring; /* first: sessions_user_handle */
+    struct session_keyring keyring; /* must be first, for sessions_user_handle's cast */
     uint64_t *users;                /* core handles of users' sessions, oldest first; owned */
     unsigned user_count, user_capacity;
     struct node *next;
@@ -161,7 +161,7 @@ static void close_handle(struct sessions *s, uint64_t share, uint64_t handle)
     const struct core_request request = { .command = CORE_CLOSE, .handle = handle, .share = share };
     const enum err e = core_call(s->core, &request, LIMIT_CALL_MS, on_closed, NULL);
     if (e != ERR_OK) {
-        /* The core drops its oldest idle handle at its bound: nothing leaks for good. */
+        /* The handle does not leak: at its limit, the core evicts the oldest idle handle. */
         log_debug("cannot close a core handle, leaving it to expire: %s", err_name(e));
     }
 }

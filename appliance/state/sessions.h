@@ -16,7 +16,7 @@ struct session {
     uint8_t keyring_id[ID_SIZE];
     bool login;    /* opened with a ticket */
     bool stc;      /* it has a Secure Trusted Channel */
-    unsigned role; /* of the ticket, as the core says; else ROLE_PUBLIC */
+    unsigned role; /* the ticket's role according to the core, or ROLE_PUBLIC */
 };
 /* Private objects are visible only to roles that can open them: the keyring's users, not its
  * KRSO. */
@@ -24,11 +24,11 @@ static inline bool session_sees_private(const struct session *s)
 {
     return (ROLES_USERS & UINT32_C(1) << s->role) != 0;
 }
-/* Of one connection; starts as {0}, but for the share. */
+/* One connection's sessions. Initialize with zeros, and then set `share`. */
 struct session_table {
     struct session *rows; /* owned */
     unsigned count, capacity;
-    uint64_t share; /* of the core, that the client's closing of handles takes */
+    uint64_t share; /* the client's scheduling id, for closing its core handles */
 };
 
 struct sessions;
@@ -36,21 +36,21 @@ enum err sessions_open(const struct core *core,
                        const struct random_source *random,
                        struct catalogue *catalogue,
                        struct sessions **out) MUST_USE;
-void sessions_close(struct sessions *s); /* tables are ended before; NULL is fine */
+void sessions_close(struct sessions *s); /* end all tables' sessions first; accepts NULL */
 
-/* Takes over the core's handle: on failure (ERR_FULL, ERR_NOMEM) it is closed.
- * *id is never 0. */
+/* Adds a session and sets *id, which is never 0. Takes ownership of the core's handle, and closes
+ * it on failure (ERR_FULL, ERR_NOMEM). */
 enum err sessions_add(struct sessions *s,
                       struct session_table *table,
                       const uint8_t keyring_id[ID_SIZE],
                       uint64_t handle,
                       unsigned role,
                       uint64_t *id) MUST_USE;
-/* NULL: no such session on this connection. Valid until the table changes. */
+/* Returns the connection's session with this id, or NULL. It is valid until the table changes. */
 const struct session *sessions_find(const struct session_table *table, uint64_t id);
 void sessions_end(struct sessions *s, struct session_table *table, uint64_t id);
 void sessions_end_all(struct sessions *s, struct session_table *table);
-/* CLOSE of a core handle, not waited for. */
+/* Closes a core handle without waiting for the reply. */
 void sessions_close_handle(struct sessions *s, uint64_t handle);
 unsigned sessions_count(const struct sessions *s);
 
@@ -61,12 +61,12 @@ struct session_keyring {
     unsigned sessions, logins;
     uint64_t seen, seen_tag;
     struct strict_sync strict_sync;
-    uint64_t reseal_ms; /* when the resealer is to look at it next */
+    uint64_t reseal_ms; /* when the resealer should next check this keyring */
 };
 typedef void (*sessions_keyring_cb)(void *arg, struct session_keyring *k);
-/* NULL: no session of it. */
+/* Returns the keyring's entry, or NULL if it has no session on this member. */
 struct session_keyring *sessions_keyring(struct sessions *s, const uint8_t keyring_id[ID_SIZE]);
-/* The core handle of its newest session that can open private objects; 0: there is none. */
+/* Returns the core handle of the keyring's newest session that can open private objects, or 0. */
 uint64_t sessions_user_handle(const struct session_keyring *k);
 void sessions_each_keyring(struct sessions *s, sessions_keyring_cb cb, void *arg);
 

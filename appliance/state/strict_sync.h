@@ -12,8 +12,8 @@
 #include "base/mutant.h"
 
 struct strict_sync {
-    uint64_t version; /* of the record that the core has said it has seen */
-    uint64_t ms;      /* when it said so; 0: no worker can have an older one */
+    uint64_t version; /* the newest record version that the core has confirmed */
+    uint64_t ms;      /* time of that confirmation; 0 if no worker can have an older copy */
 };
 enum strict_sync_step { STRICT_SYNC_PASSES, STRICT_SYNC_REPORT, STRICT_SYNC_WAIT };
 
@@ -23,7 +23,7 @@ static inline void strict_sync_note(struct strict_sync *s, uint64_t version, uin
         *s = (struct strict_sync){ version, now_ms };
     }
 }
-/* version: of the view. *wait_ms is set with STRICT_SYNC_WAIT. */
+/* Returns the next step for a view with record `version`. STRICT_SYNC_WAIT also sets *wait_ms. */
 static inline enum strict_sync_step strict_sync_check(const struct strict_sync *s,
                                                       uint64_t version,
                                                       uint64_t now_ms,

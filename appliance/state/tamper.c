@@ -15,8 +15,8 @@ static uint64_t own_mark(const struct appliance *a, const struct store_view *vie
     return query_member(view, id, &row) == ERR_OK ? row->tamper_s : 0;
 }
 
-/* A disk image from before the event has not cleared it, so it cannot lift the mark unless the CO
- * unseals it. Nor can it replace the mark by an event of its own. */
+/* The mark is lifted only if the core cleared that same event, or the CO unsealed it. A disk image
+ * from before the event thus cannot remove the mark, or replace it with a new event. */
 uint64_t tamper_state_wanted(const struct appliance *a, const struct tamper_state *t)
 {
     const struct cluster_core *core = core_port_cluster(a->port);

@@ -10,17 +10,17 @@
 struct store_view;
 
 struct tamper_state {
-    const char *name, *next; /* next: the remedy; NULL if the name is "none" */
-    struct control event;    /* time_s is 0 if there is none; its text only from a file */
-    uint64_t mark_s;         /* in this member's replicated row */
+    const char *name, *next; /* the state and its remedy, which is NULL for "none" */
+    struct control event;    /* time_s is 0 if none; only the launcher's files give text */
+    uint64_t mark_s;         /* tamper time in this member's replicated row, or 0 */
 };
-/* view may be NULL. */
+/* Determines the tamper state. If `view` is NULL, the replicated mark is taken as 0. */
 void tamper_state_read(const struct appliance *a,
                        const struct store_view *view,
                        struct tamper_state *out);
-/* The same with a view of its own. */
+/* Like tamper_state_read, but opens its own view. */
 void tamper_state_now(const struct appliance *a, struct tamper_state *out);
-/* The mark that the row should have. */
+/* Returns the tamper time that this member's replicated row should have, or 0 for no mark. */
 uint64_t tamper_state_wanted(const struct appliance *a, const struct tamper_state *t);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A set-associative table of key usage counts. A key's WAYS candidate slots depend on its id and a
- * per-process number, so nobody can choose ids that evict other users' keys. */
+ * random per-process number, so that clients cannot predict which slots an id maps to. */
 #include "appliance/state/uses.h"
 #include "appliance/limits.h"
 
@@ -9,11 +9,11 @@
 #include <string.h>
 
 #define WAYS 8u
-#define CHUNK 4096u /* places that are looked at under the lock */
+#define CHUNK 4096u /* slots scanned each time the lock is taken */
 
 struct uses {
     pthread_mutex_t lock;
-    uint64_t factor; /* odd */
+    uint64_t factor; /* random odd multiplier of the hash */
     struct use row[LIMIT_USES];
 };
 
@@ -39,7 +39,7 @@ void uses_close(struct uses *u)
     }
 }
 
-/* Its place, or the one whose key was used longest ago. */
+/* Returns the key's slot. If it has none, clears and returns the least recently used of its set. */
 static struct use *find(struct uses *u, const uint8_t object_id[ID_SIZE])
 {
     const uint64_t mixed = (get_u64(object_id) ^ get_u64(object_id + 8)) * u->factor;

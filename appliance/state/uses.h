@@ -12,17 +12,17 @@
 struct uses;
 struct use {
     uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
-    uint64_t count, last_s; /* count 0: a free slot */
+    uint64_t count, last_s; /* count is 0 in a free slot */
 };
 
 enum err uses_open(const struct random_source *random, struct uses **out) MUST_USE;
-void uses_close(struct uses *u); /* NULL is fine */
+void uses_close(struct uses *u); /* accepts NULL */
 void uses_add(struct uses *u,
               const uint8_t keyring_id[ID_SIZE],
               const uint8_t object_id[ID_SIZE],
               uint64_t now_s);
-/* Copies at most `most` rows of one keyring (NULL: of all), starting at slot *from. Sets *from to
- * the slot to continue at, or 0 at the end. */
+/* Copies up to `capacity` rows of one keyring, or of all if keyring_id is NULL, starting at slot
+ * *from. Returns their number, and sets *from to the next slot, or to 0 at the end. */
 unsigned uses_copy(
     struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned most, unsigned *from);
 

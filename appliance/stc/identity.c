@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists, registers and revokes a keyring's STC identities. What the KRSO asks for is sealed to the
- * core, so the daemon only adds the record and commits the new one. Loop thread. */
+/* Lists, registers and revokes a keyring's secure trusted channel identities. The KRSO's request is
+ * sealed to the core, so the daemon only supplies and commits the record. Loop thread. */
 #include "appliance/request/ops.h"
 #include "appliance/request/record_edit.h"
 

@@ -43,7 +43,7 @@ struct appliance {
     const struct random_source *random;
     const struct settings *settings;
     const struct core *core;
-    struct core_rings *rings; /* NULL in tests: then no counters */
+    struct core_rings *rings; /* for statistics; NULL in tests */
     struct core_port *port;
     struct store *store;
     struct cluster *cluster;
@@ -55,10 +55,10 @@ struct appliance {
     struct admin_listener *admins;
     struct periodic *periodic;  /* NULL in most tests */
     struct audit_export *audit; /* owned by the periodic tasks; NULL in most tests */
-    struct audit_heads *heads;  /* likewise */
-    struct resealer *resealer;  /* the same */
-    struct rollover *rollover;  /* the same */
-    struct service *service;    /* the same */
+    struct audit_heads *heads;  /* owned by the periodic tasks */
+    struct resealer *resealer;  /* owned by the periodic tasks */
+    struct rollover *rollover;  /* owned by the periodic tasks */
+    struct service *service;    /* owned by the periodic tasks */
     /* The ca_stage that the TLS files reflect. It is added to the map epoch, so that connected
      * clients repeat their hello. */
     uint64_t ca_stage;
@@ -66,15 +66,15 @@ struct appliance {
     void (*wake_resealer)(struct resealer *s,
                           const struct store_view *v,
                           const uint8_t *keyring_id);
-    struct counts *counts; /* NULL: monitoring is off */
+    struct counts *counts; /* NULL if monitoring is off */
     struct rates rates;
     struct uses *uses;                 /* NULL in most tests */
-    struct web *web;                   /* the same */
+    struct web *web;                   /* NULL in most tests */
     struct backups *backups;           /* NULL in most tests */
-    struct console_sessions *browsers; /* NULL: the web console is off */
-    /* cluster_find_at; NULL where the members are a test's. */
+    struct console_sessions *browsers; /* NULL if the web console is off */
+    /* cluster_find_at and cluster_fetch_keys. Both are NULL in tests with simulated members. */
     enum err (*find_at)(struct cluster *c, uint64_t raft_id, const char *peer_address);
-    void (*fetch_keys)(struct cluster *c, uint64_t raft_id); /* cluster_fetch_keys, likewise */
+    void (*fetch_keys)(struct cluster *c, uint64_t raft_id);
     /* A restore of the whole cluster is unfinished, so this member serves nobody. */
     bool restoring;
     char reload_error[512]; /* why the last reload of the configuration failed; "" if it did not */
@@ -83,12 +83,12 @@ struct appliance {
     uint8_t run[APPLIANCE_RUN]; /* identifies this process; prefixes its login attempt ids */
 };
 
-/* State of this member by its core and its store (enum core_state). */
+/* Returns this member's state: the core's, but lower if the core is down or during a restore. */
 enum core_state appliance_state(const struct appliance *a);
-/* ERR_OK where the state is at least `least`, else the error that says what is
- * missing. */
+/* Returns ERR_OK if this member has reached the `required` state, or else an error that says why
+ * not, such as ERR_SEALED. */
 enum err appliance_state_check(const struct appliance *a, enum core_state least) MUST_USE;
-/* Calls cb once after delay_ms of loop time. ERR_NOMEM. */
+/* Calls cb once after delay_ms of loop time, unless this returns ERR_NOMEM. */
 enum err appliance_later(struct appliance *a,
                          unsigned delay_ms,
                          void (*cb)(void *arg),

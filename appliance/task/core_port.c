@@ -18,7 +18,7 @@ struct waiter {
 
 struct core_port {
     const struct core *core; /* borrowed */
-    struct core gate;        /* the same, but for the hold */
+    struct core gate;        /* wraps `core` and enforces core_port_hold */
     bool holds;
     struct cluster_core cluster;
     struct core_status status;
@@ -85,7 +85,7 @@ static bool is_authorized(void *impl)
     return core_port_answering(p) && p->status.state == CORE_AUTHORIZED;
 }
 
-/* Its use of the SMK, and an answer in time: a core that hangs is no core. */
+/* Whether the core is unsealed and answers STATUS promptly. */
 static bool is_healthy(void *impl)
 {
     const struct core_port *p = impl;

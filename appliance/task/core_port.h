@@ -11,7 +11,7 @@ struct core_port;
 typedef void (*core_port_cb)(void *arg);
 
 enum err core_port_open(const struct core *core, struct core_port **out) MUST_USE;
-void core_port_close(struct core_port *p); /* no call may be under way; NULL is fine */
+void core_port_close(struct core_port *p); /* no call may be in progress; accepts NULL */
 const struct cluster_core *core_port_cluster(struct core_port *p);
 /* The core interface for the whole daemon. It honors core_port_hold. */
 const struct core *core_port_core(const struct core_port *p);
@@ -21,27 +21,27 @@ const struct core *core_port_core(const struct core_port *p);
  * reaching it. A CO login with KEYMGR_RENEW ends the hold. */
 void core_port_hold(struct core_port *p, bool holds);
 bool core_port_holds(const struct core_port *p);
-/* Sets the core's audit classes, as last read by the export, for reporting to the other members. */
+/* These store the core's audit status, as read by the export, for reporting to other members. */
 void core_port_set_audit_classes(struct core_port *p, uint32_t classes);
-void core_port_set_audit_blocks(struct core_port *p, uint32_t blocks); /* likewise */
-/* The last enum service_fault, likewise. */
+void core_port_set_audit_blocks(struct core_port *p, uint32_t blocks);
+/* Stores the latest enum service_fault, for reporting to other members. */
 void core_port_set_service(struct core_port *p, uint32_t fault);
 uint32_t core_port_service(const struct core_port *p);
-/* Rereads which process keeps restarting, likewise for the other members. */
+/* Rereads from the launcher which process keeps restarting, for reporting to other members. */
 void core_port_read_restarting(struct core_port *p);
 
-/* As last heard; all zero before the first answer. */
+/* Returns the core's last reported status, which is all zeros before its first reply. */
 const struct core_status *core_port_status(const struct core_port *p);
-/* False until the first answer and after CORE_PORT_MISSES questions without one. */
+/* False before the first STATUS reply, and after CORE_PORT_MISSES consecutive failures. */
 bool core_port_answering(const struct core_port *p);
-/* The last question found no answer in LIMIT_REQUEST_MS: the core hangs. */
+/* Whether the last STATUS request timed out, after LIMIT_REQUEST_MS. */
 bool core_port_hangs(const struct core_port *p);
 #define CORE_PORT_MISSES 5u
 /* Sends STATUS and calls done (may be NULL) once, whatever the result. One request runs at a time;
  * up to CORE_PORT_WAITERS further callers wait for the next reply. */
 #define CORE_PORT_WAITERS 64u
 void core_port_refresh(struct core_port *p, core_port_cb done, void *arg);
-/* Called after the state changed. */
+/* Registers a callback for when the core changes state, or starts or stops responding. */
 void core_port_on_change(struct core_port *p, core_port_cb cb, void *arg);
 
 #endif

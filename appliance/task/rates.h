@@ -15,7 +15,7 @@ struct rates {
         uint64_t next_ns; /* when the next operation may start */
     } row[LIMIT_KEYRINGS];
 };
-/* Reserves a turn, which begins after *wait_ms. per_s 0: no limit. ERR_BUSY: too many wait. */
+/* Schedules an operation to start after *wait_ms. per_s 0 is unlimited. ERR_BUSY if backlogged. */
 enum err rates_take(
     struct rates *t, uint64_t order, uint32_t per_s, uint64_t now_ms, unsigned *wait_ms) MUST_USE;
 uint64_t rates_count(const struct rates *t, uint64_t order);

@@ -53,8 +53,8 @@ static bool has_ipv6(void)
     return fd >= 0 && close(fd) == 0;
 }
 
-/* The address of a name may change while the member runs, and may not exist yet when it starts.
- * So a member that has a name listens on all interfaces. */
+/* Derives the bind address. A member with a DNS name other than localhost listens on all
+ * interfaces, because the name's address may change, or may not exist yet at startup. */
 static void default_bind(const char *address, char out[LIMIT_ADDRESS])
 {
     char host[LIMIT_ADDRESS];
@@ -68,7 +68,7 @@ static void default_bind(const char *address, char out[LIMIT_ADDRESS])
     (void)snprintf(out, LIMIT_ADDRESS, "%s:%u", local ? "127.0.0.1" : any, port);
 }
 
-/* What the parser cannot see: needed keys, addresses, words. */
+/* Checks required keys, addresses, the log level and Raft timing. Sets default bind addresses. */
 static enum err check(struct settings *s, char *error, size_t size)
 {
     struct {
@@ -130,7 +130,7 @@ bool settings_is_local(const char *address)
     return inet_pton(AF_INET, host, binary) == 1 ? binary[0] == 127 : strcmp(host, "::1") == 0;
 }
 
-/* "": it does not listen. */
+/* Whether a listen address is valid: an IP address with a port, or empty for no listener. */
 static bool is_place(const char *address)
 {
     char host[LIMIT_ADDRESS];
@@ -195,7 +195,7 @@ enum err settings_names(const struct settings *s,
     return ERR_OK;
 }
 
-/* Who is not on this machine has to prove who he is. */
+/* Checks [rest] and [monitoring]. Monitoring beyond loopback must require authentication. */
 static enum err check_web(const struct settings *s, char *error, size_t size)
 {
     struct settings_names names;
@@ -239,7 +239,7 @@ static void choose_socket(const char *path, struct settings *s)
     }
 }
 
-/* The file's keys and where in `s` their values are; returns how many. */
+/* name_keys lists the file's keys with their destinations in `s`, and returns their number. */
 #define KEYS_MOST 64u
 static size_t name_keys(struct settings *s, struct config_key out[KEYS_MOST])
 {

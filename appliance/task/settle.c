@@ -5,10 +5,10 @@
 
 #include "cluster/log/use_lease.h"
 
-/* -- from whom ----------------------------------------------------------------------- */
+/* -- which keyrings are affected -- */
 
-/* In the newest view. absent: what a keyring that is not there counts as. True also where
- * the store cannot be read, and as long as it may not know that a keyring is strict. */
+/* Whether the command affects a keyring with strict=lease; `absent` is the answer for a missing
+ * keyring. To be safe, also true if the store is unreadable or may be out of date. */
 static bool concerns_leases(const struct task *t, bool absent)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -19,12 +19,12 @@ static bool concerns_leases(const struct task *t, bool absent)
 void settle_note(struct task *t, unsigned field, const void *op_message)
 {
     t->taking = revocation_note(field, op_message);
-    t->leased = t->taking.takes != TAKES_NOTHING && concerns_leases(t, false);
+    t->leased = t->taking.scope != REVOKES_NOTHING && concerns_leases(t, false);
 }
 
-/* -- the wait -------------------------------------------------------------------------- */
+/* -- waiting for leases -- */
 
-/* libuv's time is that of its loop's turn, and a timer may come early: the clock decides. */
+/* Waits until t->until_ms. Rechecks the clock each time, because libuv's timers can fire early. */
 static void look(void *arg)
 {
     struct task *t = arg;
@@ -36,8 +36,8 @@ static void look(void *arg)
     }
 }
 
-/* The cluster may have too many who wait to ask the members for us: then it is the time
- * alone after which no lease of before is left. */
+/* If the cluster has too many waiters to track the members' confirmations (ERR_BUSY), falls back to
+ * waiting until all earlier leases have expired. */
 static void on_members(void *arg, enum err e, uint64_t index)
 {
     (void)index;
@@ -56,7 +56,7 @@ void settle_leased(struct task *t, uint64_t index)
     }
 }
 
-/* A member that lags does not know, and waits. */
+/* Rechecks for leases in a view with the command. A lagging member cannot tell, so it waits. */
 static void on_visible(void *arg, enum err e, uint64_t index)
 {
     struct task *t = arg;
@@ -71,7 +71,7 @@ static void on_visible(void *arg, enum err e, uint64_t index)
 void settle(struct task *t, uint64_t index)
 {
     t->index = index;
-    if (t->taking.takes == TAKES_NOTHING) {
+    if (t->taking.scope == REVOKES_NOTHING) {
         task_settled(t, ERR_OK);
     } else if (t->leased || cluster_wait_visible(t->a->cluster, index, LIMIT_USE_LEASE_MS,
                                                  on_visible, t) != ERR_OK) {

@@ -11,11 +11,11 @@
 
 /* Before the proposal: notes what the command would withdraw, and from whom. */
 void settle_note(struct task *t, unsigned field, const void *op_message);
-/* The command that was noted is done, at index. */
+/* Call once the noted command has committed at `index`. Waits for leases if any are affected. */
 void settle(struct task *t, uint64_t index);
-/* The same for a command at a keyring that is known to have leases; nothing was noted. */
+/* Waits until no member can serve, under a lease, a state before `index`. Needs no settle_note. */
 void settle_leased(struct task *t, uint64_t index);
-/* How both end, once. e is not ERR_OK only where this member stops or has no memory. */
+/* Called once when settling ends. `e` is an error only on shutdown or lack of memory. */
 void task_settled(struct task *t, enum err e);
 
 #endif

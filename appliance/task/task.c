@@ -34,7 +34,7 @@ static unsigned within(const struct task *t, unsigned most_ms)
     return left_ms < most_ms ? left_ms : most_ms;
 }
 
-/* -- the core ------------------------------------------------------------------------- */
+/* -- calling the core -- */
 
 enum err task_ask(const struct task *t, const struct core_request *q, core_reply_cb cb, void *arg)
 {
@@ -53,7 +53,7 @@ void task_core(struct task *t, const struct core_request *q, core_reply_cb cb)
     }
 }
 
-/* -- the log -------------------------------------------------------------------------- */
+/* -- proposing commands -- */
 
 enum err task_send(const struct task *t,
                    const struct command_origin *origin,
@@ -86,7 +86,7 @@ static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
     }
     t->outcome = *outcome;
     if (outcome->error != ERR_OK) {
-        task_settled(t, ERR_OK); /* it took nothing */
+        task_settled(t, ERR_OK); /* a refused command withdraws nothing */
         return;
     }
     settle(t, outcome->index);
@@ -120,7 +120,7 @@ void task_settle_remembered(struct task *t,
     settle_leased(t, outcome->index);
 }
 
-/* -- what the store shows --------------------------------------------------------------- */
+/* -- waiting for log indexes -- */
 
 static void on_visible(void *arg, enum err e, uint64_t index)
 {

@@ -16,18 +16,18 @@ struct task {
     struct appliance *a;
     void *owner;               /* the `arg` of all callbacks of tail calls */
     uint64_t deadline_ms;      /* monotonic */
-    struct core_origin origin; /* for what the core records; zero: the member's own doing */
-    bool asked;                /* by the last task_core: false where the core never got it */
-    /* task.c and settle.c, of the one wait that is under way: */
-    bool leased; /* a keyring with leases was concerned before the proposal */
+    struct core_origin origin; /* for the audit log; zero for the member's own work */
+    bool asked;                /* the last task_core request was sent to the core */
+    /* State of the current wait, private to task.c and settle.c. */
+    bool leased; /* before the proposal, the command affected a keyring with leases */
     unsigned most_ms;
-    uint64_t index, until_ms; /* until_ms: on the boot clock */
+    uint64_t index, until_ms; /* until_ms is on the boot clock */
     union {
         replica_index_cb index;
         replica_outcome_cb outcome;
     } cb;
-    struct taking taking;   /* by what is proposed */
-    struct outcome outcome; /* until it is settled */
+    struct revocation_target taking;   /* the access that the proposed command withdraws */
+    struct outcome outcome; /* held until the command is settled */
 };
 
 void task_begin(struct task *t, struct appliance *a, unsigned ms, void *owner);
@@ -36,7 +36,7 @@ void task_extend(struct task *t, unsigned ms);
 unsigned task_remaining_ms(const struct task *t); /* at least 1 */
 bool task_expired(const struct task *t);
 
-/* These calls may run concurrently. On ERR_OK, cb is called once with arg; otherwise never. */
+/* task_ask and task_send calls may overlap. On ERR_OK, cb is called once; otherwise never. */
 enum err task_ask(const struct task *t,
                   const struct core_request *q,
                   core_reply_cb cb,
@@ -50,8 +50,8 @@ enum err task_send(const struct task *t,
                    replica_outcome_cb cb,
                    void *arg) MUST_USE;
 
-/* Tail calls: cb exactly once, possibly at once with an error; the caller touches nothing
- * after them. */
+/* The functions below are tail calls. Each calls cb exactly once, possibly before it returns, so
+ * the caller must not touch the task afterwards. */
 void task_core(struct task *t, const struct core_request *q, core_reply_cb cb);
 /* Calls task_send, then cb once the outcome is known and settled (settle.h). If there is an
  * outcome, e is its error; a different e means that the command was applied but not settled. */
@@ -60,21 +60,21 @@ void task_propose(struct task *t,
                   unsigned field,
                   const void *op_message,
                   replica_outcome_cb cb);
-/* The same for an outcome that the store remembers; leased: of a keyring that has leases. */
+/* Settles an earlier attempt's stored outcome, then calls cb. Waits only if `leased` is set. */
 void task_settle_remembered(struct task *t,
                             const struct outcome *outcome,
                             bool leased,
                             replica_outcome_cb cb);
-/* Waits until the index is visible on this member, or fails with ERR_LAGGING after most_ms. */
+/* Waits until the index is visible on this member, or fails with ERR_LAGGING after timeout_ms. */
 void task_visible(struct task *t, uint64_t index, unsigned most_ms, replica_index_cb cb);
-/* An index that a majority confirms after this call, within most_ms. */
+/* Obtains, within timeout_ms, a log index that a majority confirms after this call. */
 typedef enum err task_confirm(struct cluster *c,
                               unsigned timeout_ms,
                               replica_index_cb cb,
                               void *arg);
 void task_index(struct task *t, task_confirm *confirm, unsigned most_ms, replica_index_cb cb);
-/* Like task_index, then waits until that index and `least` are visible on this member. An error
- * with index 0 means that no majority confirmed one. most_ms applies to each of the two waits. */
+/* Like task_index, then waits until that index and min_index are visible on this member. An error
+ * with index 0 means that no majority confirmed one. timeout_ms applies to each wait. */
 void task_see(
     struct task *t, task_confirm *confirm, uint64_t least, unsigned most_ms, replica_index_cb cb);
 

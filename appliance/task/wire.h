@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* protobuf-c's byte fields as struct bytes and back, and ids with their length
- * checked. Inline helpers of the handlers. */
+/* Converts between protobuf-c's bytes fields and struct bytes. */
 #ifndef RINGKEEP_APPLIANCE_TASK_WIRE_H
 #define RINGKEEP_APPLIANCE_TASK_WIRE_H
 
@@ -13,7 +12,7 @@ static inline struct bytes wire_bytes(ProtobufCBinaryData d)
 {
     return bytes_of(d.data, d.len);
 }
-/* Borrowed; the message only reads it. */
+/* Points to b without copying. Casting away const is safe, because packing only reads it. */
 static inline ProtobufCBinaryData wire_data(struct bytes b)
 {
     ProtobufCBinaryData d = { b.size, (uint8_t *)(uintptr_t)b.data };
@@ -27,7 +26,7 @@ static inline char *wire_text(const char *text)
 {
     return (char *)(uintptr_t)text;
 }
-/* Exactly `size` bytes. */
+/* Copies a field that must have exactly `size` bytes, or returns ERR_MALFORMED. */
 static inline enum err wire_copy(ProtobufCBinaryData d, uint8_t *out, size_t size)
 {
     if (d.len != size) {

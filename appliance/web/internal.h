@@ -23,62 +23,65 @@ struct web_text {
     unsigned holders;
     struct buf data;
 };
-struct web_text *web_text_new(void); /* empty, with one holder; NULL: no memory */
+struct web_text *web_text_new(void); /* empty, with one reference; NULL if out of memory */
 struct web_text *web_text_hold(struct web_text *t);
-void web_text_release(struct web_text *t); /* NULL is fine */
+void web_text_release(struct web_text *t); /* accepts NULL */
 
 struct web_request {
     bool reads; /* GET or HEAD */
     const char *path;
-    const char *authorization; /* "": none */
+    const char *authorization; /* the header's value, or "" */
     bool known;                /* the caller is authenticated for reading */
 };
 struct web_answer {
     unsigned status;
     const char *type;
-    struct web_text *text; /* the caller's */
+    struct web_text *text; /* the caller must release it */
 };
 
 struct web_endpoint {
     struct web *w;
     enum web_site site;
-    struct http_server *server; /* NULL: not open */
-    struct tls_context *tls;    /* NULL: plain HTTP, or it could not be loaded */
-    struct timespec loaded;     /* the time of the certificate's file */
+    struct http_server *server; /* NULL until the endpoint is open */
+    struct tls_context *tls;    /* NULL for plain HTTP, or if loading failed */
+    struct timespec loaded;     /* modification time of the loaded certificate */
     bool complained;
 };
 
 struct web {
     struct appliance *a;
     struct monitoring *monitoring;
-    struct rest *rest;       /* NULL: [rest] and [console] are off */
-    struct console *console; /* likewise */
+    struct rest *rest;       /* NULL if [rest] and [console] are both off */
+    struct console *console; /* NULL if `rest` is NULL */
     pthread_t thread;
     uv_async_t stop, renew;
-    /* The thread's. */
+    /* Only the HTTP thread uses the remaining fields. */
     uv_loop_t loop;
     uv_timer_t tick;
     struct web_endpoint endpoint[WEB_SITES];
     LIST_HEAD(, web_wait) waits;
     struct monitoring_snapshot snapshot;
-    struct web_text *metrics; /* of the last answer */
+    struct web_text *metrics; /* the cached body of /metrics */
     uint64_t metrics_ms;
 };
 
 /* Whether the path is a monitoring page, and whether it needs no authentication. */
 bool web_has(const char *path);
 bool web_is_open(const char *path);
-/* ERR_NOMEM: there is no answer. */
+/* Builds the response for a monitoring page, including HTTP errors. If the function itself fails,
+ * *out is not valid. */
 enum err web_answer(struct web *w, const struct web_request *q, struct web_answer *out) MUST_USE;
-/* Reads the token from its file. ERR_CONFIG: the file is empty or readable by others. */
+/* Reads the monitoring bearer token from its file. Returns ERR_CONFIG if the file is empty or
+ * readable by others. */
 enum err web_token(const struct settings *s, struct secret *out) MUST_USE;
 
 /* -- listener.c --------------------------------------------------------------------------- */
-/* Whether the CA of the permitted clients can be loaded. */
+/* Returns false if the endpoint requires client certificates and their CA file is invalid. */
 bool web_listener_knows(const struct settings *s, enum web_site site);
-/* Opens the endpoint if that is possible by now. `reload` reads its files again. */
+/* Tries to open the endpoint if it is configured but not yet open, and refreshes its certificate.
+ * `reload` forces a reload of the TLS files and drains the connections. */
 void web_maintain(struct web_endpoint *p, bool reload);
-/* Serves on this socket (struct net_options), with TLS if p->tls is set. */
+/* Starts serving HTTP on the listening socket `fd`, with TLS if p->tls is set. */
 enum err web_serve(struct web_endpoint *p, int fd) MUST_USE;
 
 /* -- request.c: the callbacks of struct http_options, whose arg is the endpoint ------------- */

@@ -14,7 +14,7 @@ static const char *const names[] = {
     [WEB_MONITORING] = "watch", [WEB_REST] = "rest", [WEB_CONSOLE] = "console"
 };
 
-/* Of every response: what a browser may do with it, which is little. */
+/* Browser security headers, sent with every response. */
 static const char rules[] =
     "cache-control: no-store\r\n"
     "content-security-policy: default-src 'none'; script-src 'self'; style-src 'self'; "
@@ -56,7 +56,8 @@ static bool is_news(struct web_endpoint *p)
     return first;
 }
 
-/* For REST an account names the client's key, whoever has signed its certificate. */
+/* Loads the endpoint's TLS context. REST accepts client certificates from any issuer, because an
+ * account identifies its client by public key. */
 static enum err load(struct web_endpoint *p, const char *cert, const char *key)
 {
     const struct settings *s = p->w->a->settings;
@@ -84,8 +85,9 @@ static enum err load(struct web_endpoint *p, const char *cert, const char *key)
     return e;
 }
 
-/* The member's certificate is read again when it changes. The site's own is read only on reload,
- * because its key may not have been replaced yet. */
+/* Reloads the TLS context if necessary. The member's certificate is reloaded when its file changes.
+ * A certificate from [rest] is reloaded only on request, because its key may not have been replaced
+ * yet. */
 static enum err refresh(struct web_endpoint *p, bool reload)
 {
     const struct settings *s = p->w->a->settings;
@@ -102,7 +104,7 @@ static enum err refresh(struct web_endpoint *p, bool reload)
     }
     reload = reload || memcmp(&st.st_mtim, &p->loaded, sizeof p->loaded) != 0;
     p->loaded = st.st_mtim;
-    if (reload) { /* appliance/periodic/ca_files.h */
+    if (reload) { /* prefer the previous CA's certificate; see appliance/periodic/ca_files.h */
         char previous[sizeof cert];
         settings_tls_path(s, "server-previous.crt", previous, sizeof previous);
         return load(p, stat(previous, &st) == 0 ? previous : cert, key);

@@ -56,7 +56,7 @@ static enum err say(struct web_answer *out, unsigned status, const char *text)
     return ERR_OK;
 }
 
-/* -- who may read --------------------------------------------------------------------------- */
+/* -- authentication -- */
 
 enum err web_token(const struct settings *s, struct secret *out)
 {
@@ -80,7 +80,8 @@ enum err web_token(const struct settings *s, struct secret *out)
                                                     : secret_copy(out, buf_bytes(&text));
 }
 
-/* The file is read each time, so that another token needs no restart. */
+/* Checks the bearer token, if one is configured. The file is read each time, so that changing the
+ * token needs no restart. */
 static bool may_read(const struct settings *s, const char *authorization)
 {
     SECRET_SCOPED token = { 0 };
@@ -143,7 +144,8 @@ static enum err answer_metrics(struct web *w, struct web_answer *out)
     return ERR_OK;
 }
 
-/* open: no token is asked for, since load balancers and supervisors have none. */
+/* The monitoring pages. An `open` page needs no token, because load balancers and supervisors do
+ * not send one. */
 static const struct {
     const char *path;
     bool open;

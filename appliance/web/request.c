@@ -23,7 +23,7 @@ struct web_wait {
     uint64_t end_ms;
 };
 
-/* Takes the answer's text. */
+/* Sends a REST response and frees its body. */
 static void send_rest(struct http_request *r, struct rest_answer *a)
 {
     const char *headers = a->status == 401 ? CHALLENGE : a->headers;
@@ -78,7 +78,7 @@ static void on_reply(uv_poll_t *poll, int status, int events)
         send_rest(wait->request, &a);
         end_wait(wait);
     } else if (status < 0) {
-        (void)uv_poll_start(poll, UV_READABLE, on_reply); /* read on, up to the error */
+        (void)uv_poll_start(poll, UV_READABLE, on_reply); /* keep reading until a read fails */
     }
 }
 
@@ -125,8 +125,8 @@ static const char *header(const struct http_request *r, const char *name)
     return value == NULL ? "" : value;
 }
 
-/* Scripts join a base URL that ends in a slash to a path that begins with one. No route is as long
- * as a truncated path. */
+/* Collapses repeated slashes, which scripts produce when they join a base URL and a path.
+ * Truncation is safe, because no route is as long as the buffer. */
 static void merge_slashes(const char *path, char out[PATH])
 {
     size_t used = 0;
@@ -157,7 +157,8 @@ static void send_page(struct web *w, struct http_request *r, const char *path, b
     web_text_release(a.text);
 }
 
-/* Checked for each request, because a connection can outlast its certificate. */
+/* Returns true if the peer's certificate is currently valid. This is checked for each request,
+ * because a connection can outlast its certificate. */
 static bool has_certificate(const struct web *w, const struct http_request *r)
 {
     return http_tls(r) != NULL && tls_peer_is_current(http_tls(r), clock_wall_s(w->a->clock));
@@ -176,7 +177,8 @@ void web_on_monitoring(void *arg, struct http_request *r)
     }
 }
 
-/* Replies to everything but an account's command, so that nobody else's body is stored. */
+/* Handles the headers of a REST or console request. Requests that are refused or need no body are
+ * answered here, so that their bodies are never buffered. */
 void web_on_rest_head(void *arg, struct http_request *r)
 {
     struct web *w = ((struct web_endpoint *)arg)->w;
@@ -208,7 +210,7 @@ void web_on_rest_head(void *arg, struct http_request *r)
     }
 }
 
-/* "name=value" with a NUL behind each. */
+/* Decodes a query string into a sequence of NUL-terminated "name=value" strings. */
 static enum err take_query(const char *query, struct buf *out)
 {
     char one[LIMIT_HTTP_HEAD];

@@ -48,7 +48,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* Signals are for the loop thread. */
+/* Starts the HTTP thread with all signals blocked, because the loop thread handles them. */
 static int start(struct web *w)
 {
     sigset_t all, before;
@@ -88,7 +88,7 @@ static enum err check_readable(const char *key, const char *path, char *text, si
     return ERR_OK;
 }
 
-/* Loads the site's certificate and key the way the listener will. */
+/* Checks the certificate and key of [rest] by loading them as the listener will. */
 static enum err check_certificate(const struct settings *s, char *text, size_t text_size)
 {
     const struct tls_options o = { .server = true,
@@ -159,7 +159,7 @@ enum err web_open(struct appliance *a, struct web **out, char *text, size_t text
         w->endpoint[i] = (struct web_endpoint){ .w = w, .site = (enum web_site)i };
     }
     (void)uv_timer_init(&w->loop, &w->tick);
-    (void)uv_async_init(&w->loop, &w->stop, on_stop); /* the loop has its descriptor already */
+    (void)uv_async_init(&w->loop, &w->stop, on_stop); /* cannot fail: the loop's eventfd exists */
     (void)uv_async_init(&w->loop, &w->renew, on_renew);
     enum err e = monitoring_open(a, &w->monitoring);
     e = e == ERR_OK && rest ? rest_open(a, &w->rest) : e;

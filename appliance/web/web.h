@@ -9,15 +9,15 @@
 #include "appliance/task/appliance.h"
 
 struct web;
-/* Returns ERR_OK with *out NULL if no address is configured. ERR_CONFIG with a message: the token
- * file is empty or readable by others. Transient failures, such as a port in use, are retried. Loop
- * thread. */
+/* Starts the HTTP thread; call on the loop thread. Returns ERR_OK with *out NULL if no address is
+ * configured, and ERR_CONFIG with a message if a setting or one of its files is invalid. Transient
+ * failures, such as a port in use, are retried. */
 enum err web_open(struct appliance *a, struct web **out, char *text, size_t text_size) MUST_USE;
 /* Validates settings that are not yet in effect. Returns ERR_CONFIG as web_open would. */
 enum err web_check(const struct settings *s, char *text, size_t text_size) MUST_USE;
 /* Reloads the TLS files. Connections close after their response. Accepts NULL. */
 void web_renew(struct web *w);
-/* Ends the thread first. NULL is fine. Loop thread. */
+/* Stops the HTTP thread and frees `w`, which may be NULL. Call on the loop thread. */
 void web_close(struct web *w);
 
 #endif

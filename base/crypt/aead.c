@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* AES-256-GCM with a context that outlives the message. */
+/* AES-256-GCM with an OpenSSL context that is reused from one message to the next. */
 #include "base/crypt/aead.h"
 
 #include <limits.h>
@@ -10,7 +10,7 @@
 #include "base/crypt/ossl.h"
 
 struct aead {
-    struct secret memory; /* this struct */
+    struct secret memory; /* the secret allocation that holds this struct */
     EVP_CIPHER_CTX *ctx;
     bool keyed;
     uint8_t key[CRYPT_KEY];

@@ -10,15 +10,15 @@
 
 struct aead;
 enum err aead_open(struct aead **out) MUST_USE;
-void aead_close(struct aead *a); /* wipes; NULL is fine */
+void aead_close(struct aead *a); /* wipes the key; accepts NULL */
 enum err aead_key(struct aead *a, const uint8_t key[CRYPT_KEY]) MUST_USE;
-/* The tag follows the `size` bytes of text. */
+/* Encrypts `size` bytes of text in place and appends the tag, for which text must have space. */
 enum err aead_seal(struct aead *a,
                    const uint8_t nonce[AEAD_NONCE],
                    struct bytes aad,
                    uint8_t *text,
                    size_t size) MUST_USE;
-/* On ERR_BAD_TAG the text is wiped. */
+/* Decrypts in place and verifies the tag that follows the text. ERR_BAD_TAG wipes the text. */
 enum err aead_unseal(struct aead *a,
                      const uint8_t nonce[AEAD_NONCE],
                      struct bytes aad,

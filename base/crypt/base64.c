@@ -6,7 +6,7 @@
 #include <string.h>
 
 static int16_t standard[256], url[256]; /* each character's value, or -1 */
-static char pairs[4096][2];             /* the characters for 12 bits */
+static char pairs[4096][2];             /* the two characters for each 12-bit value */
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 static void fill_tables(void)
@@ -62,7 +62,7 @@ char *base64url_from(struct bytes b, char *out)
     return out;
 }
 
-/* Returns the 24 bits, with higher ones set if a character is invalid. */
+/* Decodes four characters. The result has bits above the low 24 set if a character is invalid. */
 static inline uint32_t decode_group(const int16_t *table, const uint8_t in[4], uint8_t out[3])
 {
     const uint32_t bits = (uint32_t)table[in[0]] << 18 | (uint32_t)table[in[1]] << 12 |
@@ -73,7 +73,7 @@ static inline uint32_t decode_group(const int16_t *table, const uint8_t in[4], u
     return bits;
 }
 
-/* The text has no padding. */
+/* Decodes unpadded text and appends the result to out. */
 static enum err decode(const int16_t *table, struct bytes text, struct buf *out, size_t limit)
 {
     const size_t groups = text.size / 4, rest = text.size % 4;

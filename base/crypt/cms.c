@@ -50,9 +50,9 @@ enum err cms_key_load(struct bytes file,
     return ERR_ALGORITHM;
 }
 
-/* OpenSSL takes recipients only as certificates. This one carries a bare public key and its key
- * identifier (RFC 5280, 4.2.1.2), which is all that reaches the file. A throwaway key signs it,
- * because OpenSSL reads extensions only from a complete certificate. */
+/* Wraps a public key in a certificate, because OpenSSL accepts recipients only in that form. Only
+ * the key identifier (RFC 5280, 4.2.1.2) is written to the file. A throwaway key signs the
+ * certificate, because OpenSSL reads extensions only from a complete one. */
 static X509 *certificate_around(EVP_PKEY *key)
 {
     uint8_t id[EVP_MAX_MD_SIZE];

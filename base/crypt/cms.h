@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Encryption of files to a public key: CMS AuthEnvelopedData (RFC 5083) with AES-256-GCM, and
- * RSA-OAEP or ECDH for the content key. `openssl cms -decrypt -inform DER` opens them. For the
- * command line only. One thread. */
+ * RSA-OAEP or ECDH for the content key. `openssl cms -decrypt -inform DER` decrypts such files. For
+ * the CLI only; not thread-safe. */
 #ifndef RINGKEEP_BASE_CRYPT_CMS_H
 #define RINGKEEP_BASE_CRYPT_CMS_H
 
@@ -9,9 +9,9 @@
 
 #include "base/crypt/x509_keyfile.h"
 
-/* Loads a private key, or a certificate or public key to encrypt to. ERR_DATA_INVALID: the file
- * contains none; ERR_ALGORITHM: it is neither EC nor RSA of at least 2048 bits;
- * ERR_PIN_INCORRECT. */
+/* Loads a private key, or a certificate or public key to encrypt to. Returns ERR_DATA_INVALID if
+ * the file contains no such key, ERR_ALGORITHM if the key is neither EC nor RSA of at least 2048
+ * bits, and ERR_PIN_INCORRECT for a wrong password. */
 enum err cms_key_load(struct bytes file,
                       bool is_private,
                       keyfile_password_cb ask,
@@ -19,7 +19,7 @@ enum err cms_key_load(struct bytes file,
                       struct keyfile_objects *out) MUST_USE;
 void cms_key_drop(struct keyfile_objects *key);
 
-/* Encrypts as a stream, in constant memory. ERR_IO, ERR_CRYPTO. */
+/* Encrypts a stream to a file in constant memory. Calls can fail with ERR_IO or ERR_CRYPTO. */
 struct cms_writer;
 enum err cms_writer_open(const struct keyfile_objects *to,
                          FILE *file,
@@ -27,9 +27,9 @@ enum err cms_writer_open(const struct keyfile_objects *to,
 enum err cms_writer_put(struct cms_writer *w, struct bytes plain) MUST_USE;
 /* Writes the authentication tag, without which the file cannot be decrypted. */
 enum err cms_writer_finish(struct cms_writer *w) MUST_USE;
-void cms_writer_close(struct cms_writer *w); /* NULL is fine */
+void cms_writer_close(struct cms_writer *w); /* accepts NULL */
 
-/* Whether a file that starts with these bytes is such a CMS message. */
+/* Whether a file that starts with these bytes is a CMS AuthEnvelopedData message. */
 bool cms_is_encrypted(struct bytes start);
 /* Passes the plaintext to cb only after all of it is authenticated. Drops `message` early, which
  * halves the memory needed. ERR_BAD_TAG: the key is wrong or the message is damaged. */

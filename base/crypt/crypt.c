@@ -20,7 +20,7 @@
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
 
-#define HKDF_INFO_MAX 1024u /* OpenSSL's own bound */
+#define HKDF_INFO_MAX 1024u /* OpenSSL's limit */
 #define HKDF_OUT_MAX 8160u  /* RFC 5869: 255 blocks */
 #define LABEL_PREFIX "ringkeep/1/"
 #define SCRYPT_R 8u
@@ -56,7 +56,7 @@ static enum err from_ossl(int rc)
     return rc == 1 ? ERR_OK : ERR_CRYPTO;
 }
 
-/* OpenSSL takes parameters it only reads as void *, and NULL as "not given". */
+/* Casts away const for OpenSSL. Never returns NULL, which OpenSSL treats as a missing input. */
 static void *readable(struct bytes b)
 {
     static const uint8_t nothing[1] = { 0 };
@@ -221,7 +221,7 @@ enum err crypt_hmac_sha256(struct bytes key, struct bytes data, uint8_t out[32])
     return got == 32 ? ERR_OK : ERR_CRYPTO;
 }
 
-/* K1 of C2SP XAES-256-GCM: the CMAC subkey. */
+/* Computes K1 of XAES-256-GCM (C2SP), which is the first CMAC subkey. */
 static enum err make_k1(struct xaes *x)
 {
     static const uint8_t zeros[16];
@@ -416,7 +416,7 @@ enum err x25519_shared(const uint8_t priv[32], const uint8_t pub[32], uint8_t ou
     PKEY_CTX_SCOPED *ctx = EVP_PKEY_CTX_new_from_pkey(ossl.library, own, NULL);
     TRY(from_ossl(ctx == NULL ? 0 : EVP_PKEY_derive_init(ctx)));
     TRY(from_ossl(EVP_PKEY_derive_set_peer(ctx, peer)));
-    /* OpenSSL fails where the point has small order: the all-zero result. */
+    /* OpenSSL fails for a point of small order, which would give an all-zero secret. */
     if (EVP_PKEY_derive(ctx, out, &size) != 1 || bytes_all_zero(bytes_of(out, 32))) {
         bytes_wipe(out, 32);
         return ERR_REFUSED;
@@ -462,7 +462,7 @@ enum err crypt_scrypt(
     struct bytes password, struct bytes salt, unsigned log_n, uint8_t *out, size_t n)
 {
     if (log_n < 1 || log_n > SCRYPT_LOG_N_MAX) {
-        return ERR_UNSUPPORTED; /* may come from a stored record: no assert */
+        return ERR_UNSUPPORTED; /* not asserted, since log_n may come from disk */
     }
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();

@@ -43,7 +43,7 @@ enum err crypt_hmac_sha256(struct bytes key, struct bytes data, uint8_t out[32])
  * derives the subkeys. */
 struct xaes;
 enum err xaes_open(const uint8_t key[CRYPT_KEY], struct xaes **out) MUST_USE;
-void xaes_close(struct xaes *x); /* wipes; NULL is fine */
+void xaes_close(struct xaes *x); /* wipes the key; accepts NULL */
 /* The subkey Kx and the 12-byte GCM IV, nonce[12:24], that xaes_derive computes for a nonce. They
  * encrypt or decrypt the sections of one sealed object with gcm_seal and gcm_unseal. The sections
  * differ in the last byte of the IV. */
@@ -68,7 +68,7 @@ enum err xaes_unseal(struct xaes *x,
                      struct bytes sealed,
                      const uint8_t tag[CRYPT_TAG],
                      uint8_t *out) MUST_USE;
-/* The same for a single-use key: creates a context and wipes it afterward. */
+/* Like xaes_seal and xaes_unseal, with a temporary context for a key that is used once. */
 enum err xaes_seal_once(const uint8_t key[CRYPT_KEY],
                         const uint8_t nonce[CRYPT_NONCE],
                         struct bytes aad,
@@ -96,10 +96,10 @@ enum err gcm_unseal(const uint8_t key[CRYPT_KEY],
                     const uint8_t tag[CRYPT_TAG],
                     uint8_t *out) MUST_USE;
 
-/* X25519 (RFC 7748). An all-zero result is ERR_REFUSED. */
+/* X25519 (RFC 7748). x25519_shared returns ERR_REFUSED if the shared secret is all zero. */
 enum err x25519_public(const uint8_t priv[32], uint8_t pub[32]) MUST_USE;
 enum err x25519_shared(const uint8_t priv[32], const uint8_t pub[32], uint8_t out[32]) MUST_USE;
-/* Ed25519 (RFC 8032); priv is the 32-byte seed. verify: ERR_BAD_TAG. */
+/* Ed25519 (RFC 8032); priv is the 32-byte seed. An invalid signature gives ERR_BAD_TAG. */
 enum err ed25519_public(const uint8_t priv[32], uint8_t pub[32]) MUST_USE;
 enum err ed25519_sign(const uint8_t priv[32], struct bytes message, uint8_t sig[64]) MUST_USE;
 enum err ed25519_verify(const uint8_t pub[32],
@@ -116,7 +116,7 @@ enum err crypt_random(void *out, size_t size) MUST_USE;
 /* Generates a nonce for sealing: crypt_random, with the first 8 bytes XORed with CLOCK_REALTIME in
  * ns (docs/internals/formats.md, "Notation"). size is 23 or 24. */
 enum err crypt_nonce(uint8_t *out, size_t size) MUST_USE;
-/* Only the mixing step of crypt_nonce, for the known-answer test. */
+/* XORs the time into a nonce, as crypt_nonce does. Exported for the known-answer test. */
 void crypt_nonce_mix(uint8_t *nonce, uint64_t realtime_ns);
 
 #endif

@@ -73,7 +73,7 @@ void digest_drop(struct digest *d)
     EVP_MD_CTX_free((EVP_MD_CTX *)d);
 }
 
-/* -- by name -------------------------------------------------------------------------------- */
+/* -- hash functions selected by kind -- */
 
 static const struct {
     const char *name;
@@ -97,7 +97,7 @@ struct digest_run *digest_run_begin(enum digest_kind kind)
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     EVP_MD *md = EVP_MD_fetch(crypt_ossl_library(), kinds[kind].name, NULL);
     EVP_MD_CTX *ctx = begin(md);
-    EVP_MD_free(md); /* the run holds it */
+    EVP_MD_free(md); /* ctx holds its own reference */
     return (struct digest_run *)ctx;
 }
 
@@ -117,7 +117,7 @@ void digest_run_drop(struct digest_run *d)
     EVP_MD_CTX_free((EVP_MD_CTX *)d);
 }
 
-/* -- the sum -------------------------------------------------------------------------------- */
+/* -- the incremental digest of the replicated state -- */
 
 static void hash_row(const char *table,
                      struct bytes key,

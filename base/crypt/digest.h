@@ -18,7 +18,7 @@ void digest_add(struct digest *d, struct bytes chunk);
 void digest_end(struct digest *d, uint8_t out[DIGEST_SIZE]);
 void digest_drop(struct digest *d);
 
-/* SHA-1, SHA-2 (FIPS 180-4) and SHA-3 (FIPS 202) by name. */
+/* Incremental SHA-1, SHA-2 (FIPS 180-4) and SHA-3 (FIPS 202), selected by enum digest_kind. */
 #define DIGEST_KIND_SIZE 64u /* largest output, in bytes */
 
 enum digest_kind {

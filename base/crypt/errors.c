@@ -35,7 +35,7 @@ static void put_back(void **mark)
     if (queue == NULL) {
         return;
     }
-    for (size_t i = 0; i < ERR_NUM_ERRORS; i++) { /* clearing keeps these for later errors */
+    for (size_t i = 0; i < ERR_NUM_ERRORS; i++) { /* free the buffers that ERR_clear_error keeps */
         if ((queue->err_data_flags[i] & ERR_TXT_MALLOCED) != 0) {
             OPENSSL_free(queue->err_data[i]);
         }

@@ -17,7 +17,7 @@
 static pthread_mutex_t forking = PTHREAD_MUTEX_INITIALIZER;
 static atomic_bool watched, closed;
 static atomic_uint inside;
-static _Thread_local unsigned depth; /* counted entries of this thread */
+static _Thread_local unsigned depth; /* nesting depth of crypt_gate_enter */
 
 void crypt_gate_watch(void)
 {
@@ -72,7 +72,7 @@ void crypt_gate_open(void)
     (void)pthread_mutex_unlock(&forking);
 }
 
-/* A parent thread may have been counted briefly while it found the gate closed. */
+/* Resets the count, which may include a parent thread that was backing off from the gate. */
 void crypt_gate_open_in_child(void)
 {
     inside = own_count();

@@ -4,10 +4,10 @@
 #ifndef RINGKEEP_BASE_CRYPT_GATE_H
 #define RINGKEEP_BASE_CRYPT_GATE_H
 
-/* Starts counting threads. Only the client library needs this. */
+/* Enables the gate, which otherwise does nothing. Only the client library needs it. */
 void crypt_gate_watch(void);
 
-/* Bracket OpenSSL calls, and may be nested. crypt_ossl_mark and crypt_ossl_unmark call them. */
+/* Call these around OpenSSL calls; they may nest. crypt_ossl_mark and crypt_ossl_unmark do so. */
 void crypt_gate_enter(void);
 void crypt_gate_leave(void);
 

@@ -35,7 +35,7 @@ bool hybrid_available(void)
     return ctx != NULL;
 }
 
-/* Loads a seed or a public key. OpenSSL only reads it. */
+/* Imports an ML-KEM seed or public key, distinguished by size. OpenSSL only reads the bytes. */
 static enum err load(struct bytes key, EVP_PKEY **out)
 {
     const bool is_seed = key.size == HYBRID_SEED;
@@ -66,7 +66,7 @@ enum err hybrid_kem_public(const uint8_t seed[HYBRID_SEED], uint8_t out[LIMIT_KE
     return expand(seed, &key, out);
 }
 
-/* The randomness comes from crypt_random, like that of every other key. */
+/* ML-KEM encapsulation. Its randomness comes from crypt_random, like that of every other key. */
 static enum err encapsulate(const uint8_t *pub, uint8_t *ciphertext, uint8_t secret[32])
 {
     SECRETS_SCOPED coins = { 0 };
@@ -100,7 +100,7 @@ static enum err decapsulate(const uint8_t *seed,
     return done && size == 32 ? ERR_OK : ERR_CRYPTO;
 }
 
-/* -- the combination -- */
+/* -- combining the two shared secrets -- */
 
 static enum err combine(const struct secrets *s,
                         const uint8_t *share,

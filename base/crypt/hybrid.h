@@ -9,14 +9,14 @@
 
 #define HYBRID_SEED 64u /* an ML-KEM private key; never derive it from an X25519 key */
 
-/* Both borrow their keys. Without the ML-KEM key they select suite 1. */
+/* These two structs point to the caller's keys. A NULL ML-KEM key or seed selects suite 1. */
 struct hybrid_public {
     const uint8_t *x25519, *kem;
 };
 struct hybrid_private {
     const uint8_t *x25519, *seed;
 };
-/* What the agreed key is for. */
+/* The HKDF label and context that bind the agreed key to its purpose. */
 struct hybrid_use {
     const char *label;
     struct bytes context;
@@ -32,22 +32,22 @@ static inline size_t hybrid_share_size(bool hybrid)
 /* Whether this OpenSSL has ML-KEM. Without it, suite 2 fails with ERR_SUITE. */
 bool hybrid_available(void);
 enum err hybrid_kem_public(const uint8_t seed[HYBRID_SEED], uint8_t out[LIMIT_KEM_PUBLIC]) MUST_USE;
-/* ERR_REFUSED: an invalid public key. */
+/* Derives a key and the share to send. Returns ERR_REFUSED if the recipient's key is invalid. */
 enum err hybrid_send(struct hybrid_public to,
                      const uint8_t ephemeral[32],
                      const struct hybrid_use *use,
                      uint8_t *share,
                      uint8_t key[CRYPT_KEY]) MUST_USE;
-/* An altered share gives another key, or ERR_REFUSED. */
+/* Derives the sender's key from its share. An altered share gives another key or ERR_REFUSED. */
 enum err hybrid_receive(struct hybrid_private own,
                         const uint8_t *share,
                         const struct hybrid_use *use,
                         uint8_t key[CRYPT_KEY]) MUST_USE;
 
-/* A suite 2 message of variable size starts with a lead: a mark and the ML-KEM ciphertext. */
+/* A variable-size message of suite 2 has a prefix: a marker, then the ML-KEM ciphertext. */
 #define HYBRID_MARK (LIMIT_KEM_LEAD - LIMIT_KEM_CIPHERTEXT)
 void hybrid_mark(uint8_t out[HYBRID_MARK]);
-/* LIMIT_KEM_LEAD, or 0 for a message of suite 1. */
+/* Returns the size of the message's prefix: LIMIT_KEM_LEAD for suite 2, or 0 for suite 1. */
 size_t hybrid_lead(struct bytes message);
 
 #endif

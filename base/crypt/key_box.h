@@ -7,7 +7,7 @@
 
 #include "base/crypt/hybrid.h"
 
-/* The overhead: the sender's share and the tag. */
+/* Returns the bytes that sealing adds: the sender's key share and the tag. */
 static inline size_t key_box_around(bool hybrid)
 {
     return hybrid_share_size(hybrid) + CRYPT_TAG;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Encrypts to an RSA public key that is given as two numbers. */
+/* Encrypts to an RSA public key that is given as modulus and exponent. */
 #include "base/crypt/oaep.h"
 
 #include <openssl/core_names.h>

@@ -5,8 +5,8 @@
 
 #include "base/bytes.h"
 
-/* Uses SHA-1, the one OAEP hash that tokens commonly support; OAEP needs no collision resistance.
- * *size: the capacity of out, then the size written. ERR_CRYPTO, also below 2048 bits. */
+/* Uses SHA-1, which tokens commonly support; OAEP needs no collision resistance. *size gives the
+ * capacity of out and receives the length. Keys below 2048 bits fail with ERR_CRYPTO. */
 enum err oaep_encrypt(struct bytes modulus,
                       struct bytes exponent,
                       struct bytes plain,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Calls OpenSSL's ciphers through the provider interface, provider-cipher(7). EVP calls the same
- * functions, but looks up parameters by name around each, which takes longer than a short
- * message. */
+ * functions, but its parameter lookups by name take longer than encrypting a short message. */
 #include "base/crypt/oneshot.h"
 
 #include <assert.h>
@@ -14,7 +13,7 @@
 
 struct calls {
     OSSL_FUNC_cipher_newctx_fn *open;
-    OSSL_FUNC_cipher_freectx_fn *close; /* wipes */
+    OSSL_FUNC_cipher_freectx_fn *close; /* also wipes the key schedule */
     OSSL_FUNC_cipher_encrypt_init_fn *encrypt;
     OSSL_FUNC_cipher_decrypt_init_fn *decrypt;
     OSSL_FUNC_cipher_update_fn *update;
@@ -90,7 +89,7 @@ static enum err run_in(
     const struct calls *c = &ciphers[o->cipher];
     uint8_t rest[16];
     size_t n = 0;
-    /* OpenSSL would take a missing key or IV as one that comes later. */
+    /* Reject an empty key or IV here, because OpenSSL would assume that a later call sets it. */
     if (o->key.size == 0 || o->iv.size == 0 ||
         (seal ? c->encrypt : c->decrypt)(ctx, o->key.data, o->key.size, o->iv.data, o->iv.size,
                                          NULL) != 1) {
@@ -132,7 +131,7 @@ enum err oneshot_seal(
     return run(o, true, in, out, tag, tag_size);
 }
 
-/* OpenSSL only reads this tag. */
+/* Casting away const is safe, because OpenSSL only reads the tag when it decrypts. */
 enum err oneshot_unseal(const struct oneshot *o, struct bytes in, uint8_t *out, struct bytes tag)
 {
     return run(o, false, in, out, (void *)(uintptr_t)tag.data, tag.size);

@@ -23,13 +23,13 @@ struct oneshot {
  * ERR_UNSUPPORTED: the cipher has no such key or IV size. */
 enum err oneshot_seal(
     const struct oneshot *o, struct bytes in, uint8_t *out, uint8_t *tag, size_t tag_size) MUST_USE;
-/* The same, and ERR_BAD_TAG. */
+/* Decrypts under the same rules as oneshot_seal. Returns ERR_BAD_TAG if authentication fails. */
 enum err oneshot_unseal(const struct oneshot *o,
                         struct bytes in,
                         uint8_t *out,
                         struct bytes tag) MUST_USE;
 
-/* For crypt_init. The provider must stay loaded. */
+/* Looks up the provider's cipher functions, for crypt_init. The provider must stay loaded. */
 struct ossl_provider_st;
 enum err oneshot_init(const struct ossl_provider_st *provider) MUST_USE;
 

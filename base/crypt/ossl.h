@@ -8,7 +8,7 @@
 struct ossl_lib_ctx_st;
 struct evp_md_st;
 
-/* Valid after crypt_init. Never freed. */
+/* Return the library context and its SHA-256. Both are valid after crypt_init and never freed. */
 struct ossl_lib_ctx_st *crypt_ossl_library(void);
 const struct evp_md_st *crypt_ossl_sha256(void);
 

@@ -13,10 +13,10 @@
 #include "base/crypt/x509_keyparts.h"
 
 #define LEAST_SECURITY_BITS 112
-#define SECURITY_LEVEL 2 /* OpenSSL's name for the same strength */
+#define SECURITY_LEVEL 2 /* the OpenSSL level that requires 112 bits */
 #define CHAIN_DEPTH 8
 
-static char no_password[] = ""; /* or OpenSSL would prompt for an encrypted PEM block */
+static char no_password[] = ""; /* keeps OpenSSL from prompting for encrypted PEM */
 
 static BIO *reader(struct bytes text)
 {
@@ -174,7 +174,7 @@ static void read_trusted(struct bytes pem, X509_STORE *out)
 {
     BIO_SCOPED *bio = reader(pem);
     for (X509 *one = next_certificate(bio); one != NULL; one = next_certificate(bio)) {
-        (void)X509_STORE_add_cert(out, one); /* a failure only trusts less */
+        (void)X509_STORE_add_cert(out, one); /* a failure leaves it untrusted */
         X509_free(one);
     }
 }

@@ -55,8 +55,8 @@ enum err crypt_stir(struct ossl_lib_ctx_st *library, enum crypt_use use)
     return ERR_OK;
 }
 
-/* A nonce only has to be unique, so both sources and the time are XORed. That costs half as much as
- * an additional input. */
+/* XORs OpenSSL's randomness, the kernel's and the time. This is enough for a nonce, which only has
+ * to be unique, and costs half as much as passing additional input to the generator. */
 static enum err generate_nonce(uint8_t *out, size_t size)
 {
     uint8_t kernel[CRYPT_NONCE];

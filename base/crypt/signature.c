@@ -27,7 +27,7 @@ static size_t put_integer(const uint8_t *digits, size_t size, uint8_t *out)
     return 2 + sign + size;
 }
 
-/* Written directly, since the gateway does it for every signature and OpenSSL would allocate. */
+/* Encodes without OpenSSL, which would allocate memory for each of the gateway's signatures. */
 size_t ecdsa_to_der(struct bytes raw, uint8_t out[ECDSA_DER_MAX])
 {
     const size_t half = raw.size / 2;
@@ -62,7 +62,7 @@ bool ecdsa_from_der(struct bytes der, size_t half, uint8_t *out)
 #define LEAST 256u
 #define MOST 1024u
 #define EXPONENT 8u
-#define PADDING 8u /* bytes of 0xff at least */
+#define PADDING 8u /* minimum number of 0xff bytes */
 
 struct numbers {
     BN_CTX *ctx;
@@ -97,7 +97,7 @@ static enum err power(struct bytes n, struct bytes e, struct bytes s, uint8_t *o
     return done ? ERR_OK : ERR_NOMEM;
 }
 
-/* 00 01 ff.. 00 data, RFC 8017 9.2: moves the data to the front. */
+/* Checks the padding 00 01 ff.. 00 (RFC 8017, 9.2) and moves the data to the block's start. */
 static enum err take_padding_off(uint8_t *block, size_t *size)
 {
     size_t at = 2;

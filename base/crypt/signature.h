@@ -12,7 +12,7 @@
 
 /* Returns the number of bytes written, or 0 if raw is malformed. */
 size_t ecdsa_to_der(struct bytes raw, uint8_t out[ECDSA_DER_MAX]);
-/* half is the size of r. Returns false if der is malformed. */
+/* Converts DER to r || s, each of `half` bytes. Returns false if der is malformed. */
 bool ecdsa_from_der(struct bytes der, size_t half, uint8_t *out);
 
 /* The RSA public operation (RFC 8017, 5.2.2 and 8.2.2). out must hold modulus.size bytes, and *size

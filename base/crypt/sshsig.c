@@ -16,7 +16,7 @@
 
 #define MAGIC "SSHSIG"
 #define SIGNED_MOST 256u
-#define FIDO_TRAILER 5u /* flags, counter */
+#define FIDO_TRAILER 5u /* u8 flags and u32 counter after a FIDO signature */
 #define FIDO_USER_PRESENT 1u
 #define EC_MOST 66u
 #define RSA_LEAST 256u
@@ -24,7 +24,7 @@
 
 /* -- the wire encoding of RFC 4251 -- */
 
-/* A positive mpint, without its leading zero. */
+/* Reads a positive mpint and strips its leading zero byte. */
 static struct bytes take_number(struct byte_reader *r)
 {
     const struct bytes b = read_be_string(r);
@@ -49,7 +49,7 @@ static enum err put_string(struct buf *out, struct bytes b)
 
 enum family { FAMILY_ED25519, FAMILY_ECDSA, FAMILY_RSA };
 static const struct algorithm {
-    const char *key, *signature; /* signature NULL: named like the key */
+    const char *key, *signature; /* type names; signature is NULL if they are equal */
     const char *curve, *hash;
     enum family family;
     bool fido;
@@ -67,8 +67,8 @@ static const struct algorithm {
 struct parsed {
     const struct algorithm *algorithm;
     struct bytes key, name_space, hash;
-    struct bytes public, exponent;     /* the point or modulus */
-    struct bytes application, trailer; /* of a FIDO key */
+    struct bytes public, exponent;     /* `public` is the curve point or RSA modulus */
+    struct bytes application, trailer; /* set only for FIDO keys */
     struct bytes value;
 };
 
@@ -103,7 +103,7 @@ static enum err parse(struct bytes signature, struct parsed *p)
         return ERR_KEY_TYPE;
     }
     if (p->algorithm->family == FAMILY_ECDSA) {
-        (void)read_be_string(&key); /* the curve, which the type has named */
+        (void)read_be_string(&key); /* skip the curve name, which the key type implies */
     }
     if (p->algorithm->family == FAMILY_RSA) {
         p->exponent = take_number(&key);
@@ -192,7 +192,7 @@ static bool verify(const struct parsed *p, struct bytes data)
     return p->algorithm->family == FAMILY_RSA ? verify_rsa(p, data) : verify_ecdsa(p, data);
 }
 
-/* -- what is signed -- */
+/* -- the signed data -- */
 
 static enum err signed_data(const struct parsed *p, struct bytes message, struct buf *out)
 {

@@ -6,16 +6,16 @@
 
 #include "base/crypt/digest.h"
 
-/* A signature contains its public key. On success, signer is that key's SHA-256 fingerprint, which
- * the caller must compare with the keys that it trusts. ERR_MALFORMED. ERR_KEY_TYPE: an unsupported
- * key, such as a certificate. ERR_KEY_AUTH: a FIDO key that was not touched.
- * ERR_SIGNATURE_INVALID: also for another namespace. */
+/* Verifies a signature with the public key that it contains. signer receives that key's SHA-256
+ * fingerprint, which the caller must compare with the keys it trusts. Fails with ERR_MALFORMED,
+ * ERR_KEY_TYPE (an unsupported key, such as a certificate), ERR_KEY_AUTH (a FIDO key was not
+ * touched) or ERR_SIGNATURE_INVALID (a wrong signature or namespace). */
 enum err sshsig_verify(struct bytes signature,
                        const char *name_space,
                        struct bytes message,
                        uint8_t signer[DIGEST_SIZE]) MUST_USE;
-/* Decodes ssh-keygen's output, with or without its first and last line. ERR_MALFORMED,
- * ERR_TOO_LARGE. */
+/* Decodes ssh-keygen's base64 output, with or without its BEGIN and END lines. Fails with
+ * ERR_MALFORMED or ERR_TOO_LARGE. */
 enum err sshsig_decode(const char *text, struct buf *out, size_t limit) MUST_USE;
 
 #endif

@@ -36,8 +36,8 @@
 
 struct tls_context {
     SSL_CTX *ssl_ctx; /* owned */
-    bool dated;       /* connections may be resumed */
-    bool resumes;     /* a server that gives tickets */
+    bool dated;
+    bool resumes;     /* set for a server with resumption enabled */
     uint64_t keyed_ms;
 };
 
@@ -45,8 +45,8 @@ struct tls_conn {
     SSL *ssl;             /* owned, owns both BIOs */
     struct tls_pipe from; /* input from the network */
     struct tls_pipe to;   /* output for the network */
-    SSL_SESSION *session; /* owned: the newest ticket */
-    bool dated;           /* may be resumed, so we check the dates ourselves */
+    SSL_SESSION *session; /* owned; the newest session ticket received */
+    bool dated;           /* if set, check_dates rechecks the peer's certificate */
     bool checked;         /* the handshake is done, and so are our own checks */
     bool broken;
     char reason[160];
@@ -58,8 +58,8 @@ static int no_password(char *out, int size, int writing, void *arg)
     return -1;
 }
 
-/* Pinned trust: CertificateVerify proves that the peer holds the key, and the owner decides whose
- * key it is. */
+/* Accepts any certificate. CertificateVerify still proves that the peer holds the key, and the
+ * connection's owner compares that key with its pins. */
 static int accept_any(X509_STORE_CTX *store, void *arg)
 {
     (void)arg;
@@ -67,9 +67,9 @@ static int accept_any(X509_STORE_CTX *store, void *arg)
     return 1;
 }
 
-/* CA trust: OpenSSL lets a certificate without purposes serve any; here the
- * purpose must be written in it. A start date in the future is accepted: our CA never postdates,
- * so it only shows that the issuer's clock or ours was wrong. Expiry is enforced. */
+/* Requires the leaf to name its purpose (TLS client or server), since OpenSSL accepts one that
+ * names none. A start date in the future is accepted: our CA never postdates, so it only shows that
+ * the issuer's clock or ours was wrong. Expiry is enforced. */
 static int check_purpose(int good, X509_STORE_CTX *store)
 {
     if (good != 1 && X509_STORE_CTX_get_error(store) == X509_V_ERR_CERT_NOT_YET_VALID) {
@@ -109,7 +109,7 @@ static bool set_protocol(SSL_CTX *ctx, bool classical)
            SSL_CTX_set_num_tickets(ctx, 0) == 1 && SSL_CTX_set_max_early_data(ctx, 0) == 1;
 }
 
-/* A client's new ticket; the connection keeps it for its owner. */
+/* Stores a session ticket that the client received, until tls_conn_session collects it. */
 static int on_session(SSL *ssl, SSL_SESSION *session)
 {
     struct tls_conn *c = SSL_get_app_data(ssl);
@@ -246,7 +246,7 @@ static enum err connect_bios(struct tls_conn *c)
 /* Rotates the server's ticket key every hour, which invalidates older tickets. */
 static void renew_key(struct tls_context *context)
 {
-    uint8_t key[80]; /* a name, a key for AES, one for HMAC */
+    uint8_t key[80]; /* key name, HMAC key and AES key */
     const uint64_t now = clock_mono_ms(clock_system());
     if (!context->resumes || now - context->keyed_ms < (uint64_t)LIMIT_RESUME_S * 1000u) {
         return;
@@ -406,7 +406,7 @@ enum err tls_feed(struct tls_conn *c, struct bytes cipher)
     return ERR_OK;
 }
 
-/* For a resumed session: the chain may have expired since it was verified. */
+/* Rejects an expired peer certificate, which OpenSSL does not verify again on resumption. */
 static enum err check_dates(struct tls_conn *c)
 {
     X509 *cert = SSL_get0_peer_certificate(c->ssl);
@@ -471,7 +471,7 @@ enum err tls_write(struct tls_conn *c, struct bytes data)
     if (data.size == 0) {
         return ERR_OK;
     }
-    /* The pipe takes all or fails: there is no partial write to finish. */
+    /* The output pipe accepts all of the data or fails, so a write is never partial. */
     if (SSL_write_ex(c->ssl, data.data, data.size, &n) != 1 || n != data.size) {
         return breaks(c, "write");
     }

@@ -29,7 +29,7 @@ enum tls_trust {
     TLS_TRUST_PINNED,   /* peer needs a certificate; the caller checks its key hash */
     TLS_TRUST_CA,       /* peer's chain must end at ca_path and match its purpose */
     TLS_TRUST_NONE,     /* peer needs no certificate (server side of the join listener) */
-    TLS_TRUST_ANONYMOUS /* a server that does not even ask for one */
+    TLS_TRUST_ANONYMOUS /* the server requests no client certificate */
 };
 
 struct tls_options {
@@ -49,7 +49,7 @@ void tls_context_close(struct tls_context *c);
 enum err tls_conn_open(struct tls_context *context, struct tls_conn **out) MUST_USE;
 /* Replaces *c with a new connection of the same context. On failure *c is unchanged. */
 enum err tls_conn_restart(struct tls_conn **c) MUST_USE;
-void tls_conn_close(struct tls_conn *c); /* NULL is fine; never writes to a socket */
+void tls_conn_close(struct tls_conn *c); /* accepts NULL; never writes to a socket */
 
 /* Client only, before the handshake: offers a session for resumption. The caller still owns s. A
  * server that does not know the session performs a full handshake. */
@@ -57,7 +57,7 @@ void tls_conn_resume(struct tls_conn *c, const struct tls_session *s);
 /* Takes the newest session that the server issued, or returns NULL. The caller owns it. Sessions
  * arrive after the handshake, during reads. */
 struct tls_session *tls_conn_session(struct tls_conn *c);
-void tls_session_drop(struct tls_session *s); /* NULL is fine */
+void tls_session_drop(struct tls_session *s); /* accepts NULL */
 bool tls_conn_resumed(struct tls_conn *c);
 
 /* Supplies ciphertext received from the network. */
@@ -79,19 +79,19 @@ void tls_trim(struct tls_conn *c);
 /* Queues close_notify. */
 void tls_shutdown(struct tls_conn *c);
 
-/* Call after the handshake. ERR_IDENTITY if the peer presented no certificate. */
+/* Hashes the peer's public key after the handshake. ERR_IDENTITY if it sent no certificate. */
 enum err tls_peer_spki_hash(struct tls_conn *c, uint8_t out[X509_SPKI_HASH]) MUST_USE;
 /* Whether the peer presented a certificate that has not expired. */
 bool tls_peer_is_current(struct tls_conn *c, uint64_t now_s);
-/* Appends the peer's own certificate in DER. ERR_IDENTITY: there is none. */
+/* Appends the peer's leaf certificate in DER. Returns ERR_IDENTITY if the peer sent none. */
 enum err tls_peer_certificate(struct tls_conn *c, struct buf *der) MUST_USE;
-/* Appends the peer's certificates in DER, its own first. Only TLS_TRUST_CA has verified them.
- * Server only. ERR_IDENTITY: there is none. */
+/* Server only. Appends the peer's certificates in DER, leaf first, or returns ERR_IDENTITY if it
+ * sent none. They are unverified unless the trust mode is TLS_TRUST_CA. */
 enum err tls_peer_chain(struct tls_conn *c, struct buf *der) MUST_USE;
 /* Returns the IANA number of the key exchange group, or 0 if none is negotiated yet. */
 unsigned tls_group(struct tls_conn *c);
 const char *tls_group_name(unsigned number); /* "unknown" for 0 and others that we never offer */
-/* Why the last call failed, for logs: static or owned by c. */
+/* Returns the reason for the last failure, for logs. The string is static or owned by c. */
 const char *tls_reason(struct tls_conn *c);
 
 #endif

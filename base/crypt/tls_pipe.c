@@ -29,7 +29,7 @@ void tls_pipe_consume(struct tls_pipe *p, size_t size)
 
 enum err tls_pipe_append(struct tls_pipe *p, struct bytes more)
 {
-    if (p->consumed > p->data.size / 2) { /* never moves more than was consumed */
+    if (p->consumed > p->data.size / 2) { /* compact rarely, to amortize the copying */
         buf_consume(&p->data, p->consumed);
         p->consumed = 0;
     }

@@ -6,16 +6,16 @@
 
 #include "base/bytes.h"
 
-/* {0} is empty. */
+/* A zero-initialized struct is an empty pipe. */
 struct tls_pipe {
     struct buf data;
     size_t consumed;
 };
 
-/* A BIO that reads and writes p, which must outlive it. NULL: out of memory. */
+/* Creates a BIO that reads and writes p, which must outlive it. Returns NULL if out of memory. */
 struct bio_st *tls_pipe_bio(struct tls_pipe *p);
 enum err tls_pipe_append(struct tls_pipe *p, struct bytes more) MUST_USE;
-/* Valid until the next append. */
+/* Returns the queued bytes, which stay valid until the next append. */
 struct bytes tls_pipe_bytes(const struct tls_pipe *p);
 void tls_pipe_consume(struct tls_pipe *p, size_t size);
 /* Frees the memory if the pipe is empty. */

@@ -40,7 +40,7 @@ static enum err from_ossl(int rc)
     return rc == 1 ? ERR_OK : ERR_CRYPTO;
 }
 
-/* Never asks a terminal: an encrypted key is an error. */
+/* Makes an encrypted key fail to load, where OpenSSL would prompt on the terminal. */
 static int no_password(char *out, int size, int writing, void *arg)
 {
     (void)out, (void)size, (void)writing, (void)arg;
@@ -109,7 +109,7 @@ static enum err make_key(const char *path, EVP_PKEY **out)
     return ERR_OK;
 }
 
-/* All of der, nothing after it. */
+/* Parses one DER certificate and rejects trailing bytes. */
 static enum err parse_cert(struct bytes der, X509 **out)
 {
     const uint8_t *at = der.data;

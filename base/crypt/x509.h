@@ -21,10 +21,10 @@ enum err x509_key_spki(const char *key_path,
 /* Write and read one certificate: PEM in the file, DER in memory. */
 enum err x509_cert_write(const char *path, struct bytes der) MUST_USE;
 enum err x509_cert_read(const char *path, struct buf *der) MUST_USE;
-enum err x509_cert_pem(struct bytes der, struct buf *pem) MUST_USE; /* appends */
+enum err x509_cert_pem(struct bytes der, struct buf *pem) MUST_USE; /* appends to pem */
 /* Seconds until notAfter (negative once past), from wall time now_s. */
 enum err x509_cert_remaining_s(struct bytes der, uint64_t now_s, int64_t *out) MUST_USE;
-/* The same for long lists of stored certificates. It skips the slow decoding of the public key. */
+/* A faster x509_cert_remaining_s for long lists of certificates. It does not decode the key. */
 enum err x509_cert_peek_remaining_s(struct bytes der, uint64_t now_s, int64_t *out) MUST_USE;
 /* Seconds since notBefore (negative if that is in the future). */
 enum err x509_cert_since_s(struct bytes der, uint64_t now_s, int64_t *out) MUST_USE;

@@ -125,8 +125,8 @@ static const char *what_else(struct bytes file)
 
 #define SINCE "it requires OpenSSL 3.5 (Debian 13)"
 
-/* Looks for a post-quantum OID under NIST's arc 2.16.840.1.101.3.4: a signature from ML-DSA on, or
- * ML-KEM. */
+/* Whether the first OID under NIST's arc 2.16.840.1.101.3.4 is post-quantum: a signature algorithm
+ * numbered 17 (ML-DSA-44) or higher, or ML-KEM. */
 static bool names_young(struct bytes der)
 {
     static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
@@ -237,7 +237,7 @@ static enum err take_info(OSSL_STORE_INFO *info, struct keyfile *f)
         case OSSL_STORE_INFO_CERT:
             e = keyparts_certificate(OSSL_STORE_INFO_get0_CERT(info), item);
             break;
-        default: return ERR_OK; /* parameters, revocation lists */
+        default: return ERR_OK; /* ignore parameters and revocation lists */
     }
     f->count++; /* even if partly filled, so that it is freed */
     return e;
@@ -260,7 +260,7 @@ static enum err take_all(const struct reader *r, struct keyfile *f)
     return e;
 }
 
-/* Judges by the last error that OpenSSL queued. */
+/* Whether OpenSSL's error queue reports an unavailable algorithm. Consumes the errors it reads. */
 static bool wants_old_cipher(void)
 {
     for (unsigned long code = ERR_get_error(); code != 0; code = ERR_get_error()) {
@@ -319,7 +319,7 @@ static enum err read_by_openssl(struct bytes file, struct asking *a, struct keyf
 
 /* -- reading a file -------------------------------------------------------------------- */
 
-/* DER begins with a SEQUENCE. Anything else is text, and is normalized first. */
+/* Normalizes PEM into `text` and points *file at it. DER (a leading SEQUENCE) is left alone. */
 static enum err clean_pem(struct bytes *file, struct buf *text)
 {
     const char *why = "";

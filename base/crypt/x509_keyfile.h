@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 
-#define KEYFILE_ITEMS 32u /* per file */
+#define KEYFILE_ITEMS 32u /* maximum keys and certificates in one file */
 #define KEYFILE_ID 20u
 #define KEYFILE_NAME 65u
 
@@ -15,9 +15,8 @@ enum keyfile_kind { KEYFILE_PRIVATE, KEYFILE_PUBLIC, KEYFILE_CERTIFICATE };
 
 /* Numbers are big-endian, without leading zeros. */
 struct keyfile_public {
-    struct buf modulus, exponent; /* RSA */
-    struct buf params, point; /* otherwise: the DER OID of the curve or post-quantum algorithm, and
-                                 the point or public key */
+    struct buf modulus, exponent; /* RSA keys only */
+    struct buf params, point; /* other keys: the curve's or algorithm's DER OID, and the key */
 };
 struct keyfile_item {
     enum keyfile_kind kind;
@@ -26,8 +25,8 @@ struct keyfile_item {
     /* RSA: n, e (8 bytes), d, p, q, dp, dq, qi, each as long as n or half as long. Curves: the
      * private value and the point. ML-KEM, ML-DSA, SLH-DSA: the seed or key, and the public key. */
     struct secret material;
-    struct buf der, subject, issuer, serial; /* of a certificate */
-    char name[KEYFILE_NAME];                 /* its CN, or "" */
+    struct buf der, subject, issuer, serial; /* set only for certificates */
+    char name[KEYFILE_NAME];                 /* the certificate's CN, or "" */
 };
 struct keyfile {
     struct keyfile_item item[KEYFILE_ITEMS];
@@ -44,14 +43,14 @@ typedef enum err (*keyfile_password_cb)(void *arg, uint8_t *out, size_t capacity
 /* If the process has not used OpenSSL yet, all of OpenSSL's memory is locked (if permitted),
  * excluded from core dumps and wiped. Otherwise only its secure heap is protected. */
 void x509_keyfile_guard(void);
-/* ERR_DATA_INVALID: the file contains nothing usable; ERR_PIN_INCORRECT; ERR_TOO_LARGE. f->why has
- * the details. An error from the callback is returned unchanged. */
+/* Reads all keys and certificates in a file. Fails with ERR_DATA_INVALID (nothing usable),
+ * ERR_PIN_INCORRECT or ERR_TOO_LARGE, which f->why explains, or with the callback's error. */
 enum err x509_keyfile_read(struct bytes file,
                            keyfile_password_cb ask,
                            void *arg,
                            struct keyfile *f) MUST_USE;
-/* For base/crypt only: the file's first private key, or else its first certificate and first
- * public key, as OpenSSL's objects. Either may be NULL; the caller frees both. Errors as above. */
+/* Internal to base/crypt. Loads the first private key if is_private, else the first certificate and
+ * public key. Either may be NULL; the caller frees both. Fails like x509_keyfile_read. */
 struct evp_pkey_st;
 struct x509_st;
 struct keyfile_objects {
@@ -65,7 +64,7 @@ enum err x509_keyfile_objects(struct bytes file,
                               struct keyfile_objects *out) MUST_USE;
 /* Builds an ML-KEM, ML-DSA or SLH-DSA key from its seed. name is OpenSSL's, such as ML-DSA-65. */
 enum err x509_keyfile_seed(const char *name, struct bytes seed, struct keyfile *f) MUST_USE;
-/* Encodes the key as PEM ("BEGIN PUBLIC KEY"). ERR_CURVE, ERR_CRYPTO. */
+/* Encodes the key as PEM ("BEGIN PUBLIC KEY"). Fails with ERR_CURVE or ERR_CRYPTO. */
 enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *out) MUST_USE;
 
 #endif

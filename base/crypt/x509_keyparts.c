@@ -35,7 +35,7 @@ static void free_params(OSSL_PARAM **p)
 #define BUILDER_SCOPED __attribute__((cleanup(free_builder))) OSSL_PARAM_BLD
 #define PARAMS_SCOPED __attribute__((cleanup(free_params))) OSSL_PARAM
 
-/* params is built for this kind of key. */
+/* Creates a key of OpenSSL's type `kind` from the parameters collected in `parts`. */
 static enum err build(const char *kind, OSSL_PARAM_BLD *parts, int selection, EVP_PKEY **out)
 {
     PARAMS_SCOPED *params = OSSL_PARAM_BLD_to_param(parts);
@@ -45,7 +45,7 @@ static enum err build(const char *kind, OSSL_PARAM_BLD *parts, int selection, EV
     return good ? ERR_OK : ERR_CRYPTO;
 }
 
-/* -- keys that are one string of bytes ------------------------------------------------------ */
+/* -- Edwards and Montgomery keys, which are raw byte strings -- */
 
 static const struct {
     const char *name;
@@ -153,7 +153,7 @@ enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_ite
     return key == NULL ? ERR_ALGORITHM : keyparts_key(key, true, out);
 }
 
-/* Recognizes these algorithms by their OIDs under NIST's arc, even if OpenSSL lacks them. */
+/* Whether params is a post-quantum OID under NIST's arc, even one that this OpenSSL lacks. */
 static bool is_plain(struct bytes params)
 {
     static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
@@ -178,9 +178,9 @@ static enum err write_plain(const struct keyfile_public *key, BIO *bio)
     return good ? ERR_OK : ERR_CRYPTO;
 }
 
-/* -- numbers ---------------------------------------------------------------------------------- */
+/* -- RSA and EC keys -- */
 
-/* Padded to `size` bytes. */
+/* Writes the named key component in big-endian order, zero-padded to `size` bytes. */
 static enum err take_number(EVP_PKEY *key, const char *name, uint8_t *out, size_t size)
 {
     BN_SCOPED *n = NULL;
@@ -236,7 +236,7 @@ static enum err take_ec(EVP_PKEY *key, bool private, struct keyfile_item *out)
     TRY(put_oid(OBJ_sn2nid(group), &out->pub.params));
     const size_t size = ((size_t)EVP_PKEY_get_bits(key) + 7) / 8;
     TRY(buf_reserve(&out->pub.point, 1 + 2 * size, PART_MAX, &at));
-    at[0] = 4; /* whatever form the file has it in */
+    at[0] = 4; /* always an uncompressed point, even if the file's is compressed */
     TRY(take_number(key, OSSL_PKEY_PARAM_EC_PUB_X, at + 1, size));
     TRY(take_number(key, OSSL_PKEY_PARAM_EC_PUB_Y, at + 1 + size, size));
     out->pub.point.size = 1 + 2 * size;
@@ -248,8 +248,7 @@ static enum err take_ec(EVP_PKEY *key, bool private, struct keyfile_item *out)
     return take_number(key, OSSL_PKEY_PARAM_PRIV_KEY, out->material.data, size);
 }
 
-/* -- any key ------------------------------------------------------------------------------------
- */
+/* -- keys of any type -- */
 
 static enum err take_parts(EVP_PKEY *key, bool private, struct keyfile_item *out)
 {
@@ -268,7 +267,7 @@ static enum err take_parts(EVP_PKEY *key, bool private, struct keyfile_item *out
     return is_young(name) ? take_young(key, private, name, out) : ERR_KEY_TYPE;
 }
 
-/* RSA: of the PKCS#1 structure; else of the point. */
+/* Sets the key's id to the SHA-1 of its public point, or of its PKCS#1 encoding for RSA. */
 static enum err make_id(EVP_PKEY *key, struct keyfile_item *out)
 {
     unsigned char *der = NULL;
@@ -294,8 +293,7 @@ enum err keyparts_key(EVP_PKEY *key, bool private, struct keyfile_item *out)
     return make_id(key, out);
 }
 
-/* -- certificates ---------------------------------------------------------------------------------
- */
+/* -- certificates -- */
 
 static enum err put_der(int size, unsigned char *der, struct buf *out)
 {
@@ -401,10 +399,9 @@ enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *o
     return buf_append(out, bytes_of(text, (size_t)size), PART_MAX);
 }
 
-/* -- OpenSSH's own form
- * --------------------------------------------------------------------------------- */
-/* "openssh-key-v1\0", then strings (u32 size, bytes; big-endian): cipher, kdf, its options;
- * u32 1; the public key; the private part: two equal u32, the type's name, its parts. */
+/* -- OpenSSH private keys -- */
+/* Reads an SSH string (big-endian u32 size, then bytes). A key file has "openssh-key-v1\0", cipher,
+ * KDF, KDF options, u32 1, public key and private part (two equal u32, type, fields). */
 
 static bool next_strings(struct bytes *rest, struct bytes *out, size_t count)
 {
@@ -416,7 +413,7 @@ static bool next_strings(struct bytes *rest, struct bytes *out, size_t count)
     return !r.bad;
 }
 
-/* n, e, d, 1/q mod p, p, q. */
+/* Builds an RSA key from OpenSSH's fields: n, e, d, 1/q mod p, p and q. */
 static enum err build_ssh_rsa(struct bytes rest, EVP_PKEY **out)
 {
     struct bytes part[6];
@@ -446,7 +443,7 @@ static enum err build_ssh_rsa(struct bytes rest, EVP_PKEY **out)
                : ERR_CRYPTO;
 }
 
-/* The curve's name, the point, the private number. */
+/* Builds an ECDSA key from OpenSSH's fields: curve name, public point and private scalar. */
 static enum err build_ssh_ecdsa(struct bytes rest, EVP_PKEY **out)
 {
     static const struct {
@@ -474,7 +471,7 @@ static enum err build_ssh_ecdsa(struct bytes rest, EVP_PKEY **out)
     return ERR_CURVE;
 }
 
-/* The public key; the seed and the public key again. */
+/* Builds an Ed25519 key from OpenSSH's two fields: the public key, and seed || public key. */
 static enum err build_ssh_ed25519(struct bytes rest, EVP_PKEY **out)
 {
     struct bytes part[2];

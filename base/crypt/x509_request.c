@@ -73,7 +73,7 @@ enum err x509_request_subject(const char *text, struct buf *out)
     return size > 0 ? append(out, bytes_of(der, (size_t)size)) : ERR_DATA_INVALID;
 }
 
-/* These names are ASCII, and a comma suggests a list that would become one wrong name. */
+/* Accepts only printable ASCII without commas, so that a list is not taken for a single name. */
 static bool is_plain(const char *text, int type)
 {
     for (const char *p = text; *p != '\0'; p++) {
@@ -106,7 +106,7 @@ enum err x509_request_alt_name(const char *text, struct buf *out)
     return size > 0 ? append(out, bytes_of(der, (size_t)size)) : ERR_DATA_INVALID;
 }
 
-/* The attribute extensionRequest with one extension, subjectAltName, from the inside out. */
+/* Builds an extensionRequest attribute that holds subjectAltName, innermost value first. */
 static enum err request_extension(struct bytes alt_names, struct buf *out)
 {
     static const uint8_t alt_name[] = { 6, 3, 0x55, 0x1d, 0x11 };

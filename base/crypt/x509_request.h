@@ -5,18 +5,18 @@
 
 #include "base/bytes.h"
 
-/* Encodes "/O=Example/CN=host", or "CN=host,O=Example" in the reverse order of RFC 4514. A
- * backslash escapes the next character. ERR_DATA_INVALID. */
+/* Encodes a subject given as "/O=Example/CN=host", or as "CN=host,O=Example" in RFC 4514's reverse
+ * order. A backslash escapes the next character. Bad syntax gives ERR_DATA_INVALID. */
 enum err x509_request_subject(const char *text, struct buf *out) MUST_USE;
-/* Appends a name that starts with DNS:, IP:, email: or URI:, or a bare host name or address.
- * ERR_DATA_INVALID. */
+/* Appends a subject alternative name in DER. text starts with DNS:, IP:, email: or URI:, or is a
+ * bare host name or address. Anything else gives ERR_DATA_INVALID. */
 enum err x509_request_alt_name(const char *text, struct buf *out) MUST_USE;
-/* out receives the bytes to sign. */
+/* Builds the CertificationRequestInfo, which the caller must sign. */
 enum err x509_request_body(struct bytes subject,
                            struct bytes public_pem,
                            struct bytes alt_names,
                            struct buf *out) MUST_USE;
-/* algorithm is the signature's DER AlgorithmIdentifier. */
+/* Encodes the signed request as PEM. algorithm is the signature's DER AlgorithmIdentifier. */
 enum err x509_request_end(struct bytes body,
                           struct bytes algorithm,
                           struct bytes signature,

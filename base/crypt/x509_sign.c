@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Replaces a certificate's signature with one that was computed elsewhere. OpenSSL can parse and
- * encode certificates even for algorithms that it lacks. Its getters return const pointers, but
- * these point into the certificate itself. */
+ * encode certificates even for algorithms that it lacks. The signature fields are changed through
+ * the getters' const pointers, which point into the certificate itself. */
 #include "base/crypt/x509_sign.h"
 
 #include <openssl/pem.h>
@@ -87,7 +87,7 @@ enum err x509_sign_end(struct bytes draft, struct bytes signature, struct buf *p
         return ERR_NOMEM;
     }
     to->flags = (to->flags & ~(ASN1_STRING_FLAG_BITS_LEFT | 7L)) |
-                ASN1_STRING_FLAG_BITS_LEFT; /* whole bytes */
+                ASN1_STRING_FLAG_BITS_LEFT; /* no unused bits in the last byte */
     if (PEM_write_bio_X509(bio, cert) != 1) {
         return ERR_CRYPTO;
     }

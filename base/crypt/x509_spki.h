@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The public key of a certificate, as it is encoded there (x509.c). Any thread. */
+/* Extracts a certificate's encoded public key. Defined in x509.c; thread-safe. */
 #ifndef RINGKEEP_BASE_CRYPT_X509_SPKI_H
 #define RINGKEEP_BASE_CRYPT_X509_SPKI_H
 

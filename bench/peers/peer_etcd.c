@@ -37,7 +37,7 @@ struct endpoint {
     int fd;
     nghttp2_session *session;
     unsigned in_flight;
-    uint8_t out[CHUNK]; /* what nghttp2 gave and the socket did not take */
+    uint8_t out[CHUNK]; /* nghttp2's output that has not been sent yet */
     size_t out_size;
 };
 struct etcd {
@@ -131,7 +131,7 @@ static void connect_to(struct etcd *e,
     }
 }
 
-/* Fills the buffer first: many frames leave in one write. */
+/* Sends pending frames. Fills the buffer first, so that many frames share one write. */
 static void send_some(struct endpoint *at)
 {
     for (;;) {
@@ -191,7 +191,7 @@ static void make_body(struct etcd *e, struct put *p)
     *at++ = 0x0a;
     *at++ = KEY_SIZE;
     memset(at, 'k', KEY_SIZE);
-    const uint64_t scattered = e->sequence++ * 0x9e3779b97f4a7c15u; /* as random ids are */
+    const uint64_t scattered = e->sequence++ * 0x9e3779b97f4a7c15u; /* mimics random object ids */
     memcpy(at, &scattered, sizeof(scattered));
     at += KEY_SIZE;
     *at++ = 0x12;

@@ -215,7 +215,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* -- all ---------------------------------------------------------------------------------- */
+/* -- setup and results -- */
 
 static CK_SLOT_ID find_token(CK_FUNCTION_LIST *f)
 {
@@ -250,7 +250,7 @@ static void start(struct peer *p, const char *module, const char *pin, CK_SESSIO
     need(p->f->C_Login(*session, CKU_USER, (CK_UTF8CHAR *)copy, strlen(copy)), "C_Login");
 }
 
-/* The threads' figures as one: rates add up. */
+/* Merges the threads' measurements into `all`, and verifies their sampled results. */
 static void sum_up(struct thread *t, struct bench_figure *all)
 {
     unsigned sampled = 0;

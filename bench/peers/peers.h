@@ -6,11 +6,11 @@
 
 #include "bench/bench.h"
 
-/* SoftHSM in this process: token objects, two threads with a session each. work: as
- * in bench_work.c. The token 'bench' with this PIN exists. */
+/* Runs a workload of bench_work.c on in-process SoftHSM, with token objects and two threads. The
+ * token 'bench' must exist with this PIN. */
 void peer_softhsm(const char *module, const char *pin, const char *work, double seconds);
-/* Puts of `size` bytes, `depth` in flight, gRPC over one clear HTTP/2 connection to
- * each endpoint (127.0.0.1:PORT). */
+/* Keeps `depth` etcd puts of `size` bytes in flight, using gRPC over one unencrypted HTTP/2
+ * connection to each port on 127.0.0.1. */
 void peer_etcd(const char *const *ports,
                unsigned count,
                const struct bench_pids *pids,

@@ -4,7 +4,7 @@
 
 #include "client/base/limits.h"
 
-#define ONE 100u /* token */
+#define ONE 100u
 
 static void add(uint32_t *bucket, uint64_t tokens, uint32_t most)
 {

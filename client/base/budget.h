@@ -8,13 +8,13 @@
 #include <stdint.h>
 
 struct client_budget {
-    uint32_t hedges, retries; /* in hundredths */
+    uint32_t hedges, retries; /* balances, in hundredths of a token */
     uint64_t filled_ms;
 };
 
-void client_budget_init(struct client_budget *b, uint64_t now_ms); /* full */
+void client_budget_init(struct client_budget *b, uint64_t now_ms); /* fills both buckets */
 void client_budget_request(struct client_budget *b);               /* credits a first attempt */
-/* Take a token. False: the budget is exhausted. */
+/* Each of these takes a token from its bucket, or returns false if there is none. */
 bool client_budget_hedge(struct client_budget *b);
 bool client_budget_retry(struct client_budget *b, uint64_t now_ms);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The id is random because it must be known before the key exists: a keyring's policies may forbid
- * changing it afterwards. */
+/* Generates the default CKA_ID. It is random because it must be known before the key exists: a
+ * keyring's policies may forbid changing it afterwards. */
 #include "client/base/key_id.h"
 
 #include "base/limits.h"

@@ -7,7 +7,8 @@
 
 #include "base/bytes.h"
 
-/* Borrowed. protobuf-c has no const, and packing does not write. */
+/* Wraps the data without copying it. Dropping const is safe, because packing a message only reads
+ * it. */
 static inline ProtobufCBinaryData client_pb_of(const void *data, size_t size)
 {
     ProtobufCBinaryData out = { size, (uint8_t *)(uintptr_t)data };

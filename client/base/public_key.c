@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From PKCS#11's attributes to the components that key files have. */
+/* Converts PKCS#11 attributes into the public key components of a key file. */
 #include "client/base/public_key.h"
 
 #include "base/limits.h"
@@ -15,13 +15,13 @@ static enum err copy_attribute(struct bytes list, uint32_t type, struct buf *out
                                                       : ERR_OK;
 }
 
-/* The OID in DER, as a file has it. */
+/* For a post-quantum key, copies the DER-encoded OID of its parameter set and its public value. */
 static enum err name_set(struct bytes list, struct keyfile_public *key)
 {
     uint64_t type = 0, set = 0;
     if (template_get_u64(list, CKA_KEY_TYPE, &type) != ERR_OK ||
         template_get_u64(list, CKA_PARAMETER_SET, &set) != ERR_OK) {
-        return ERR_OK; /* of another type */
+        return ERR_OK; /* not a post-quantum key */
     }
     const struct pqc_row *row = pqc_find(type, set);
     const uint8_t head[] = { 6, PQC_OID };
@@ -31,7 +31,7 @@ static enum err name_set(struct bytes list, struct keyfile_public *key)
     return copy_attribute(list, CKA_VALUE, &key->point);
 }
 
-/* Without the OCTET STRING around it, if there is one. */
+/* Removes the DER OCTET STRING header from an EC point, if it has one. */
 static void unwrap_point(struct keyfile_public *key)
 {
     const struct curve_row *curve = curve_of_params(buf_bytes(&key->params));
@@ -51,7 +51,8 @@ enum err client_public_key(struct bytes list, struct keyfile_public *key)
     return ERR_OK;
 }
 
-/* A curve has several names, and its point identifies a key without them. */
+/* Curve parameters are not compared, because a curve has several encodings and the point alone
+ * identifies the key. */
 bool client_public_key_equal(const struct keyfile_public *a, const struct keyfile_public *b)
 {
     if (a->modulus.size > 0) {

@@ -5,7 +5,8 @@
 
 #include "base/crypt/x509_keyfile.h"
 
-/* Parts that the object lacks stay empty. The caller drops *key, even on failure. */
+/* Fills in *key from an attribute list. Components that the object lacks stay empty. The caller
+ * drops *key, even on failure. */
 enum err client_public_key(struct bytes list, struct keyfile_public *key) MUST_USE;
 /* Whether both are the same key. Returns false if either is empty. */
 bool client_public_key_equal(const struct keyfile_public *a, const struct keyfile_public *b);

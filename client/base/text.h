@@ -10,16 +10,16 @@
 #include "base/err.h"
 
 void client_text_set(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* From a member: control characters become '?'. */
+/* Sets a text that came from a member, replacing control characters with '?'. */
 void client_text_set_foreign(const char *text);
 /* Returns whether the text replaces the general text of `e`. Otherwise it only adds the next step,
  * or what happened at the last member that was tried. */
 bool client_text_states_cause(enum err e);
 void client_text_clear(void);
-/* "" if there is none. Valid until this thread's next call. */
+/* Returns the text, or "" if there is none. It is valid until this thread's next call. */
 const char *client_text_get(void);
 const char *client_text_errno(int number);
-/* Is RINGKEEP_DEBUG set? Not under AT_SECURE. */
+/* Returns true if RINGKEEP_DEBUG enables debug output. The variable is ignored under AT_SECURE. */
 bool client_debugs(void);
 /* Writes one line to stderr if RINGKEEP_DEBUG is set. */
 void client_debug(const char *format, ...) __attribute__((format(printf, 1, 2)));

@@ -54,7 +54,7 @@ static void ring(struct client_wakeup *b)
 void client_wakeup_mark(struct client_wakeup *b, struct client_wakeups *all)
 {
     if (atomic_exchange_explicit(&b->sleeps, 0, memory_order_relaxed) == 0) {
-        return; /* it is awake, or marked */
+        return; /* already awake or queued */
     }
     if (all->count == CLIENT_WAKEUPS) {
         ring(b);

@@ -20,7 +20,7 @@ struct client_wakeup {
 struct client_wakeup_set {
     struct client_wakeup *idle;
 };
-/* With the lock. NULL: no memory. */
+/* Takes an idle wakeup or allocates one; returns NULL if out of memory. Call with the lock held. */
 struct client_wakeup *client_wakeup_take(struct client_wakeup_set *b);
 void client_wakeup_give(struct client_wakeup_set *b, struct client_wakeup *wakeup);
 void client_wakeup_set_drop(struct client_wakeup_set *b);

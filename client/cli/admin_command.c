@@ -16,7 +16,7 @@ struct sealed {
     size_t count;
     struct cli_password password[CLI_LOGINS];
     struct cli_password fresh;   /* the new password; at most one per command */
-    uint8_t ts[ENVELOPE_TS];     /* one for all: sets stand by right of the login */
+    uint8_t ts[ENVELOPE_TS];     /* shared by all envelopes; ties new passwords to the login */
     bool delegation[CLI_LOGINS]; /* a delegation token instead of a password */
     uint8_t challenge[CLI_LOGINS][ID_SIZE];
     uint8_t envelope[CLI_LOGINS][LIMIT_PIN_ENVELOPE];
@@ -43,7 +43,8 @@ static enum err collect_one(struct cli *s, const struct cli_ask *ask, struct sea
         x->password[i] = *ask->domain;
         return ERR_OK;
     }
-    /* A joiner types the domain secret of the cluster: it is not new. */
+    /* Role 0 is the domain secret. A joining member enters the existing one, so it is not confirmed
+     * as a new password. */
     const bool is_new = login->set && login->role != 0;
     TRY(password_get(s, login->purpose, password_name(login), is_new, &x->password[i]));
     return login->change ? password_get(s, "new", password_name(login), true, &x->fresh) : ERR_OK;
@@ -112,7 +113,7 @@ struct line {
 
 static char *borrow(const char *text)
 {
-    return (char *)(uintptr_t)text; /* packing does not write */
+    return (char *)(uintptr_t)text; /* protobuf-c only reads it */
 }
 
 static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct line *l)

@@ -14,7 +14,7 @@
 #include "client/cli/internal.h"
 
 #define CHUNK 16384u
-#define END_MS 2000u /* what COMMAND may take to end once its input has */
+#define END_MS 2000u /* time for COMMAND to exit after its input is closed */
 
 static enum err make_pair(struct cli *s, int out[2])
 {
@@ -50,7 +50,7 @@ void admin_relay_close(struct admin_relay *r)
     *r = (struct admin_relay){ -1, 0 };
 }
 
-/* -- the other end ------------------------------------------------------------------ */
+/* -- ringkeep relay -- */
 
 /* Copies one chunk. Returns false when either side has closed. */
 static bool pass(int from, int to)

@@ -24,17 +24,16 @@
 #include "proto/client_files.h"
 #include "proto/stream.h"
 
-#define ANSWER_MS 90000u /* scrypt of three roles and a join take their time */
+#define ANSWER_MS 90000u /* long enough for three scrypt runs and a join */
 #define CHUNK 16384u
 
-/* An account has a socket of its own beside root's. */
 bool admin_socket_is_account(void)
 {
     return getuid() >= ACCOUNT_UID_FIRST && getuid() < ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS;
 }
 
-/* Of the one member of a machine: where a service has it, and where a member in
- * /var/lib/ringkeep makes it by itself. */
+/* Returns the path of --socket, or else the default: the system service's socket, unless only the
+ * one in /var/lib/ringkeep exists. Accounts use a different socket than root. */
 const char *admin_socket_path(const struct cli *s)
 {
     static const char *const places[2][2] = {
@@ -54,8 +53,8 @@ void cli_reply_drop(struct cli_reply *r)
     r->reply = NULL;
 }
 
-/* The first frame of an account's connection has number 0 and no answer: from where she came, as
- * sshd says it. For the member's log alone. */
+/* Tells the member the SSH client's address and key, as sshd reported them. These frames begin an
+ * account's connection, have request number 0 and get no reply. */
 static enum err say_origin(struct cli *s, int fd);
 
 enum err admin_socket_reach(struct cli *s, int *out)
@@ -110,7 +109,7 @@ static enum err send_all(struct cli *s, int fd, struct bytes data)
     return ERR_OK;
 }
 
-/* One argument a frame, which is what members of release 4db5461 expect. */
+/* Sends one "origin" frame. Older members expect exactly one argument per frame. */
 static enum err say_fact(struct cli *s, int fd, char *name, char *text)
 {
     static char command[] = "origin";
@@ -131,7 +130,7 @@ static enum err say_origin(struct cli *s, int fd)
     static char address_name[] = "address", key_name[] = "key";
     char from[INET6_ADDRSTRLEN] = "", key[LIMIT_ACCOUNT_KEY + 1];
     const char *connection =
-        secure_getenv("SSH_CONNECTION"); /* client, its port, server, its port */
+        secure_getenv("SSH_CONNECTION"); /* begins with the client's address */
     (void)snprintf(from, sizeof(from), "%.*s",
                    connection == NULL ? 0 : (int)strcspn(connection, " "),
                    connection == NULL ? "" : connection);
@@ -218,7 +217,8 @@ enum err admin_socket_hold(struct cli *s, struct admin_relay *out)
     return s->options.via != NULL ? admin_relay_open(s, out) : admin_socket_reach(s, &out->fd);
 }
 
-/* Of --via: a command with a password asks several times, and ssh takes its time to begin. */
+/* The cached --via connection. A command with a password sends several requests, and starting ssh
+ * for each would be slow. */
 static struct admin_relay kept = { -1, 0 };
 
 void admin_socket_end(void)
@@ -234,7 +234,7 @@ static enum err open_listener(struct cli *s, struct admin_relay *listener)
         return admin_socket_hold(s, listener);
     }
     struct pollfd ended = { kept.fd, POLLIN, 0 };
-    if (kept.fd >= 0 && poll(&ended, 1, 0) > 0) { /* a full member closes idle connections */
+    if (kept.fd >= 0 && poll(&ended, 1, 0) > 0) { /* a busy member closes idle connections */
         admin_socket_end();
     }
     if (kept.fd < 0) {

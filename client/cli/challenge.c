@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fetches the core's challenges and seals passwords into envelopes (docs/internals/formats.md 3).
- * Passwords of core and cluster roles are sealed to AK, which this administrator has pinned. Those
- * of keyring roles are sealed to LK, which the pinned core has signed. */
+ * Passwords of core and cluster roles are sealed to the core's key AK, which this administrator has
+ * pinned. Passwords of keyring roles are sealed to the cluster's login key LK, which a pinned core
+ * has signed. */
 #include <string.h>
 
 #include "admin.pb-c.h"
@@ -87,7 +88,7 @@ static void fill_context(const struct cli_challenge *c,
                          const uint8_t *keyring_id,
                          struct envelope_context *out)
 {
-    const uint8_t *kr = c->core.core_id; /* domain secret, HSM SO, auditor */
+    const uint8_t *kr = c->core.core_id; /* scope of the domain secret, HSM SO and Auditor */
     if (login->role == 3 || login->role == 4) {
         kr = c->cluster_id;
     } else if (login->role >= 5) {
@@ -112,8 +113,9 @@ bool challenge_delegation(const struct command_login *login,
     return true;
 }
 
-/* A core outside any cluster may be about to join or restore one of suite 2, so it gets suite 2 if
- * it offers it. `cluster suite` never sends recovery shares (role 0) in suite 1. */
+/* Decides whether the envelope uses the hybrid suite 2, and refuses a downgrade. A core outside any
+ * cluster gets suite 2 if it offers it, because it may be about to join or restore such a cluster.
+ * `cluster suite` never sends recovery shares (role 0) in suite 1. */
 static enum err choose_suite(struct cli *s,
                              const struct cli_challenge *c,
                              unsigned role,
@@ -173,7 +175,7 @@ enum err challenge_seal(struct cli *s,
                  : login->change
                      ? envelope_pin_fill(ENVELOPE_CHANGE, secret, next, ts, &pin)
                      : envelope_pin_fill(
-                           login->role >= ROLE_KRSO /* of a keyring */ ? (unsigned)ENVELOPE_ENTER
+                           login->role >= ROLE_KRSO ? (unsigned)ENVELOPE_ENTER
                                                                        : (unsigned)ENVELOPE_LOGIN,
                            secret, none, ts, &pin);
     if (e == ERR_OK) {

@@ -21,17 +21,17 @@ struct cli;
 typedef enum err (*cli_command_cb)(struct cli *s);
 
 struct cli_command {
-    const char *name;      /* one or two words */
-    const char *logins;    /* "purpose:role:act" .. of admin.def, or "" */
-    const char *help;      /* empty: hidden from users */
-    const char *arguments; /* "<keyring> [label]" */
+    const char *name;      /* words separated by spaces */
+    const char *logins;    /* a list of "purpose:role:act" as in admin.def, or "" */
+    const char *help;      /* empty if the command is hidden from users */
+    const char *arguments; /* for example "<keyring> [label]" */
     const char *example;
-    const char *options; /* its own, as local.def lists them */
+    const char *options; /* the command's own options, as local.def lists them */
     enum answer_effect effect;
-    cli_command_cb run; /* NULL: sent to the daemon unchanged */
+    cli_command_cb run; /* NULL if the command goes to the daemon unchanged */
     const char *alias;  /* the former name of a renamed command, else NULL */
 };
-/* Row n of both tables, local commands first. NULL past the end. */
+/* Returns command n, counting local.def before admin.def, or NULL past the end. */
 const struct cli_command *command_at(size_t n);
 /* The longest command that the words start with, or NULL. *used is its number of words. */
 const struct cli_command *command_find(const char *const *words, size_t count, size_t *used);
@@ -41,27 +41,28 @@ const struct cli_command *command_admin(const char *name);
 struct command_login {
     char purpose[CLI_PURPOSE];
     unsigned role;
-    bool set, change; /* else login */
+    bool set, change; /* both false for a plain login */
 };
-/* Logins of a row; ERR_MALFORMED would be a mistake in admin.def. */
+/* Parses the command's `logins` column. ERR_MALFORMED means a mistake in the command table. */
 enum err command_logins(const struct cli_command *v,
                         struct command_login out[CLI_LOGINS],
                         size_t *count) MUST_USE;
-/* Its positional arguments, in order. */
+/* A positional argument of a command. command_arguments lists them in order. */
 struct command_argument {
     char name[LIMIT_NAME];
-    bool optional, repeats; /* "[client ..]" */
+    bool optional, repeats; /* "[client ..]" is both */
 };
 enum err command_arguments(const struct cli_command *v,
                            struct command_argument out[CLI_ARGUMENTS],
                            size_t *count) MUST_USE;
 
 /* -- options (options.c) ---------------------------------------------------------- */
-/* Where a password comes from: "so" for --so-pin-file; "" for --pin-file. */
+/* A file or descriptor with a password. `purpose` is "so" for --so-pin-file, and "" for
+ * --pin-file. */
 struct cli_source {
     char purpose[CLI_PURPOSE];
-    const char *file; /* or */
-    int fd;           /* -1 */
+    const char *file; /* NULL if `fd` is used */
+    int fd;           /* -1 if `file` is used */
 };
 struct cli_options {
 #define OPTION(name, field, scope, help) const char *field;
@@ -83,23 +84,23 @@ struct cli {
     FILE *out, *err;
     bool rows_open;      /* output_json_rows has begun a JSON object, which output_json ends */
     bool problem;        /* the command ran but found a problem: CLI_PROBLEM */
-    bool seals, sealed;  /* print the request instead of sending it; it was printed */
-    unsigned challenges; /* used of --challenges */
+    bool seals, sealed;  /* `seal` will print, or has printed, the request */
+    unsigned challenges; /* number of challenges used from --challenges */
     bool quiet;          /* suppresses error messages of an implicit request */
-    const struct cli_reply *rights; /* of whoami, where `shell` has it already */
+    const struct cli_reply *rights; /* the reply to whoami, if `shell` has fetched it */
     bool confined;                  /* an account's login shell (client/cli/shell.c) */
-    const char *line;               /* that it shall run; NULL: sshd's, or lines */
-    int code;                       /* of the last line of `shell` */
-    char reach[CLI_REACH];          /* what --member makes of its host, for --via */
+    const char *line;               /* the line of `ringkeep-shell -c LINE`, or NULL */
+    int code;                       /* exit code of the last line that `shell` ran */
+    char reach[CLI_REACH];          /* the --via command built from --member */
 };
 #define CLI_PROBLEM 8
-/* ERR_USAGE, with a sentence on s->err. */
+/* Parses the command line into *s. Prints the reason and returns ERR_USAGE if it is invalid. */
 enum err options_parse(struct cli *s, int argc, char **argv) MUST_USE;
 /* Suggests the commands that these words may mean. Returns ERR_USAGE. */
 enum err options_unknown(struct cli *s, const char *const *words, size_t count) MUST_USE;
 /* Accepts name, user@name or ssh://user@name:port, without characters special to a shell or ssh. */
 bool options_is_host(const char *text);
-/* Checks the number of the command's arguments. ERR_USAGE. */
+/* Reports ERR_USAGE if the command has too few or too many arguments. */
 enum err options_count(struct cli *s) MUST_USE;
 /* -- which options a command takes (option_scope.c) ---------------------------------- */
 struct option_row {
@@ -112,26 +113,28 @@ struct option_row {
 const struct option_row *option_at(size_t n);
 /* Whether the command declares this option as its own. */
 bool option_is_own(const struct cli_command *v, const char *name);
-/* Refuses each option that s->command would ignore (ERR_USAGE), or only warns if it just reads. */
+/* Reports ERR_USAGE for an option that s->command would ignore. A read-only command only gets a
+ * warning. */
 enum err options_check(struct cli *s) MUST_USE;
 
 const struct cli_source *options_source(const struct cli_options *o, const char *purpose);
 
 /* -- running (run.c) ------------------------------------------------------------------ */
-/* The whole command; returns its exit code. */
+/* Parses and runs a command line, and returns its exit code. */
 int cli_main(int argc, char **argv, FILE *out, FILE *err);
-/* The same, starting from the state already in s. */
+/* Like cli_main, but starts from the state already in *s. */
 int cli_run(struct cli *s, int argc, char **argv);
-/* As the login shell `ringkeep-shell` of an account. */
+/* Runs `ringkeep-shell`, the confined login shell of an account, and returns its exit code. */
 int cli_login_shell(int argc, char **argv, FILE *out, FILE *err);
-/* One sentence on stderr, and remembered for --json. Returns e. */
+/* Prints an error message and saves it for --json, unless s->quiet is set. Returns e, or ERR_FULL
+ * for an I/O error on a full disk. */
 enum err cli_error(struct cli *s, enum err e, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Whether the web console has passed this on standard input (proto/client_files.h). */
 bool cli_stdin_is(const char *what);
-/* "" or what cli_error said last. */
+/* Returns the last message of cli_error, or "". */
 const char *cli_last_error(void);
-/* docs/reference/configuration.md; every enum err has one. */
+/* Maps an error to its exit code (docs/reference/cli.md). */
 int cli_exit_code(enum err e);
 
 /* -- commands with a handler in the CLI --------------------------------------------------- */
@@ -153,7 +156,7 @@ enum err cli_client_init(struct cli *s);
 enum err cli_client_doctor(struct cli *s);
 enum err cli_client_register(struct cli *s);
 enum err cli_keyring_create(struct cli *s);
-enum err cli_keyring_many(struct cli *s); /* of create, with --count */
+enum err cli_keyring_many(struct cli *s); /* `keyring create --count` */
 enum err cli_keyring_adopt(struct cli *s);
 enum err cli_partition_resize(struct cli *s);
 enum err cli_archive_backup(struct cli *s);

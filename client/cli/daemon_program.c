@@ -49,7 +49,7 @@ enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH])
                      name, own);
 }
 
-/* Does not return where one is there and starts. */
+/* Replaces this process with the Ringkeep program argv[0]. Returns only on failure. */
 static enum err become(struct cli *s, char *const argv[])
 {
     char path[PATH_MAX];
@@ -61,10 +61,10 @@ static enum err become(struct cli *s, char *const argv[])
 
 static char *word(const char *text)
 {
-    return (char *)(uintptr_t)text; /* execv does not write */
+    return (char *)(uintptr_t)text; /* execv only reads it */
 }
 
-/* A client's configuration has sections that a member's has not. */
+/* Tells a client's configuration from a member's by its [client] and [cluster] sections. */
 static bool is_client_config(const struct cli *s, const char *path)
 {
     BUF_SCOPED text = { 0 };
@@ -113,7 +113,8 @@ enum err cli_check(struct cli *s)
 
 enum err cli_cluster_recover(struct cli *s)
 {
-    /* Without the confirmation code it only reports, which is the dry run. */
+    /* Without the confirmation code, ringkeepd only reports the state, which serves as the dry
+     * run. */
     const bool confirms = s->argument_count > 1 && !s->options.dry_run;
     char *const argv[] = { word("ringkeepd"),
                            word("--config"),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Exit codes of docs/reference/configuration.md, one for every error. */
+/* Maps every error to one of the exit codes in docs/reference/cli.md. */
 #include "client/cli/cli.h"
 
 enum code {

@@ -38,7 +38,7 @@ enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf
     const char *why = "";
     TRY(cli_file_read(s, path, limit, out));
     enum err e = text_clean(out, limit, &why);
-    if (e == ERR_OK && memchr(out->data, 0, out->size) != NULL) { /* the rest would be ignored */
+    if (e == ERR_OK && memchr(out->data, 0, out->size) != NULL) { /* a NUL would hide the rest */
         why = "contains a zero byte: save it as plain text in UTF-8";
         e = ERR_DATA_INVALID;
     }
@@ -48,11 +48,12 @@ enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf
 
 _Static_assert(CLI_PATH == PATH_MAX, "internal.h");
 
-/* -- where a file is replaced --------------------------------------------------------------- */
+/* -- resolving an output path -- */
 
-#define LINKS_MOST 40u /* as the kernel follows */
+#define LINKS_MOST 40u /* the kernel's limit */
 
-/* A device has one name for all: it can be opened by that. */
+/* Returns true if `at` is the file behind standard output. Character devices are excluded, because
+ * they can safely be reopened by name. */
 static bool is_output(const struct cli *s, const struct stat *at)
 {
     struct stat out;
@@ -60,7 +61,8 @@ static bool is_output(const struct cli *s, const struct stat *at)
            out.st_ino == at->st_ino;
 }
 
-/* /dev/stderr, /dev/fd/N and what leads there: this process's descriptor N, or -1. */
+/* Returns N if the path resolves to this process's descriptor N, as /dev/stderr and /dev/fd/N do,
+ * and otherwise -1. */
 static int descriptor_of(const char *path)
 {
     char own[CLI_PATH], directory[CLI_PATH], at[CLI_PATH], next[CLI_PATH];
@@ -89,7 +91,8 @@ static int descriptor_of(const char *path)
     return -1;
 }
 
-/* A descriptor by itself: a file that it adds to keeps what it has. */
+/* Opens a target that is written directly. An open descriptor is duplicated instead of reopened,
+ * which preserves its offset and append mode. */
 static int open_into(struct cli *s, const char *path, const struct stat *at)
 {
     const int named = descriptor_of(path);
@@ -99,7 +102,7 @@ static int open_into(struct cli *s, const char *path, const struct stat *at)
     }
     (void)fflush(s->out);
     const int fd = fcntl(fileno(s->out), F_DUPFD_CLOEXEC, 0);
-    s->out = s->err; /* "ok" is no part of a signature */
+    s->out = s->err; /* messages must not mix with the data */
     return fd;
 }
 
@@ -117,7 +120,7 @@ enum err cli_file_target(struct cli *s, const char *path, char target[CLI_PATH],
         return ERR_OK;
     }
     if (stat(path, &at) != 0 &&
-        errno == ENOENT) { /* what the link leads to is made, as by the shell's > */
+        errno == ENOENT) { /* create a dangling link's target, as a shell's > does */
         FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     }
     if (stat(path, &at) == 0 && S_ISREG(at.st_mode) && !is_output(s, &at) &&

@@ -11,7 +11,7 @@
 #define COMMAND_INDENT 28u
 #define LIST_INDENT 12u
 
-/* Two columns; a long term gets a line of its own. */
+/* Prints a term and its description in two columns. A long term gets a line of its own. */
 static void put_entry(struct cli *s, const char *term, size_t indent, const char *text)
 {
     (void)fprintf(s->out, "  %s", term);
@@ -96,7 +96,7 @@ static void show_group(struct cli *s, const char *group)
                   example, group);
 }
 
-/* Continues a long example as a shell would, before an option. */
+/* Prints an example. A long one is broken before an option, with a backslash as in a shell. */
 static void put_example(struct cli *s, const char *example)
 {
     size_t column = (size_t)fprintf(s->out, "\nExample:\n  ringkeep ") - strlen("\nExample:\n");
@@ -161,7 +161,7 @@ enum err cli_help(struct cli *s)
     char group[LIMIT_NAME];
     size_t used = 0;
     const struct cli_command *v = s->command->run != cli_help
-                                      ? s->command /* COMMAND --help */
+                                      ? s->command /* invoked as COMMAND --help */
                                       : command_find(s->argument, s->argument_count, &used);
     const char *word = s->argument_count == 1 ? s->argument[0] : "";
     if (v != NULL) {

@@ -23,7 +23,8 @@ bool help_next_item(const char **list, char out[LIMIT_NAME]);
 /* Iterates over the commands that users can type and that start with this word, or over all of them
  * if it is NULL. *n starts at 0. Returns NULL at the end. */
 const struct cli_command *help_next_command(const char *group, size_t *n);
-/* The group of commands that the first one or two words name. Returns how many do, or 0. */
+/* Finds the command group that the first one or two words name. Returns the number of words in its
+ * name, or 0 if there is none. */
 size_t help_group(const char *const *words, size_t count, char out[LIMIT_NAME]);
 /* The command's arguments as users see them. */
 const char *help_arguments(const struct cli_command *v);
@@ -31,17 +32,17 @@ const char *help_arguments(const struct cli_command *v);
 #define HELP_OPTIONS 32u
 #define HELP_USAGE 64u
 struct help_option {
-    char name[HELP_USAGE];  /* "out" */
-    char usage[HELP_USAGE]; /* "--out FILE" */
+    char name[HELP_USAGE];  /* for example "out" */
+    char usage[HELP_USAGE]; /* for example "--out FILE" */
     char text[256];
     bool specific; /* the text is this command's, not that of options.def */
     bool password;
 };
-/* The command's own options, then its passwords. Returns their number. */
+/* Lists the command's own options, then its password options. Returns their number. */
 size_t help_options(const struct cli_command *v, struct help_option out[HELP_OPTIONS]);
 /* An option as options.def describes it. */
 void help_option_of(const struct option_row *row, struct help_option *out);
-/* How passwords are given; a paragraph. */
+/* The help paragraph that explains how to supply passwords. */
 extern const char help_passwords[];
 
 /* -- on the screen (help.c) ------------------------------------------------------------------ */
@@ -55,7 +56,8 @@ bool help_is_page(const char *word);
  * for `name`. The start of a name counts as one edit. */
 #define SUGGEST_FAR 100u
 unsigned suggest_distance(const char *typed, const char *name);
-/* The command or group, of those that `may` allows, that the words probably mean. */
+/* Finds the command or group that mistyped words probably mean, among those that `may` allows.
+ * Returns false if none is close. */
 bool suggest_command(
     const char *const *words, size_t count, line_may_cb may, const void *arg, char out[LIMIT_NAME]);
 

@@ -58,7 +58,7 @@ bool help_next_item(const char **list, char out[LIMIT_NAME])
 
 /* -- commands -------------------------------------------------------------------------------- */
 
-/* Whether `group` is the command's name or its first word. */
+/* Returns true if `group` is the command's name or its leading words. */
 static bool is_in_group(const struct cli_command *v, const char *group)
 {
     const size_t size = strlen(group);
@@ -93,7 +93,8 @@ const char *help_arguments(const struct cli_command *v)
 
 /* -- options --------------------------------------------------------------------------------- */
 
-/* `help` is "VALUE  text", or only the text for a flag. */
+/* Fills in *out from `help`, which is "VALUE", two spaces and the text, or only the text for a
+ * flag. */
 static void describe(const char *name, const char *help, struct help_option *out)
 {
     const char *gap = strstr(help, "  ");
@@ -130,7 +131,8 @@ struct listing {
     size_t count;
 };
 
-/* Adds the option with the command's own text or else with `help`; if both are lacking, nothing. */
+/* Adds the option with the command's own text from help.def, or else with `help`. Skips it if both
+ * are missing. */
 static void add(struct listing *l, const char *name, const char *help)
 {
     const struct meaning *m = find_meaning(l->command, name);
@@ -156,7 +158,7 @@ static void add_passwords(struct listing *l)
         (void)snprintf(name, sizeof(name), "%.16s-pin-file", login[i].purpose);
         (void)snprintf(help, sizeof(help), "FILE  %s%s",
                        login[i].set && login[i].role != 0 ? "New " : "", password_name(&login[i]));
-        /* `module load` fills that envelope itself. */
+        /* `module load` fills its role 0 envelope itself, so that has no option. */
         add(l, name, login[i].role == 0 && l->command->run == cli_module_load ? NULL : help);
         fresh = login[i].change ? "FILE  New password" : fresh;
     }

@@ -29,27 +29,30 @@ enum err password_get(struct cli *s,
                       const char *what,
                       bool is_new,
                       struct cli_password *out) MUST_USE;
-/* The rules for a file: regular, nobody but its owner may read it, and the owner
- * is the caller or root. One trailing newline is dropped. */
+/* Reads a password from a private regular file that the caller or root owns. One trailing newline
+ * is dropped. */
 enum err password_read_file(struct cli *s, const char *path, struct cli_password *out) MUST_USE;
-/* Opens a file under the same rules. The caller closes *fd unless it is -1, also after an error. */
+/* Opens a file with the checks of password_read_file. The caller closes *fd unless it is -1, also
+ * after an error. */
 enum err password_open_file(struct cli *s, const char *path, int *fd) MUST_USE;
 /* Generates 128 random bits as eight words, followed by a zero that out->size does not count. */
 enum err password_generate(struct cli *s, const char *what, struct cli_password *out) MUST_USE;
 /* Whether an option or the secrets file supplies this password, so that no prompt is needed. */
 enum err password_is_given(struct cli *s, const char *purpose, bool *given) MUST_USE;
-/* At the end of a command: after a wrong password, names a likely mistake in its file. */
+/* Call when a command ends. After a wrong password, it points out a likely mistake in the
+ * password's file. */
 void password_hint(struct cli *s, enum err e);
-/* For a secret that is used byte for byte: warns of anything in its file that nobody would type. */
+/* Warns about probably unintended bytes, such as a byte-order mark, in a secret that is used
+ * without normalization. */
 void password_warn_exact(struct cli *s, const char *path, const struct cli_password *p);
-/* "HSM SO password", .. of a login of admin.def. */
+/* Returns the display name of a login's password, such as "HSM SO password". */
 const char *password_name(const struct command_login *login);
 
 /* -- the admin socket (admin_socket.c) ---------------------------------------------------- */
 struct cli_reply {
     struct message_arena *arena;
     struct Ringkeep__AdminReply *reply;
-    bool sent; /* the member has the whole request */
+    bool sent; /* the complete request was sent */
 };
 void cli_reply_drop(struct cli_reply *r);
 #define REPLY_SCOPED __attribute__((cleanup(cli_reply_drop))) struct cli_reply
@@ -60,7 +63,7 @@ static inline bool cli_reply_unsure(const struct cli_reply *r, enum err e)
     return r->sent && (r->reply == NULL || !err_is_refusal(e) || e == ERR_PROTOCOL);
 }
 const char *admin_socket_path(const struct cli *s);
-/* The socket itself, whatever --via says. */
+/* Connects to the local admin socket, ignoring --via. */
 enum err admin_socket_reach(struct cli *s, int *out) MUST_USE;
 /* Connects, sends the request and closes. Returns the reply's error, and prints the member's
  * message to stderr. r must be {0} or an earlier reply, which is freed. */
@@ -71,18 +74,19 @@ enum err admin_socket_ask(struct cli *s,
 enum err admin_socket_evaluate(struct cli *s,
                                const struct Ringkeep__AdminRequest *request,
                                const struct cli_reply *r) MUST_USE;
-/* Is this process's user an account of the member on this machine? */
+/* Returns true if this process runs as the Unix user of a Ringkeep account. */
 bool admin_socket_is_account(void);
 /* Ends the --via command, which is otherwise kept for the next request. */
 void admin_socket_end(void);
-/* The same over a persistent connection. Close it with admin_relay_close. */
+/* admin_socket_hold opens a connection for several requests, and admin_socket_ask_at sends one over
+ * it. Close it with admin_relay_close. */
 struct admin_relay;
 enum err admin_socket_hold(struct cli *s, struct admin_relay *out) MUST_USE;
 enum err admin_socket_ask_at(struct cli *s,
                              int fd,
                              const struct Ringkeep__AdminRequest *request,
                              struct cli_reply *r) MUST_USE;
-/* NULL: no such field. */
+/* Returns the reply's field of this name, or NULL. */
 const struct Ringkeep__AdminField *admin_socket_field(const struct cli_reply *r, const char *name);
 /* Reports that the reply lacks this field. Returns ERR_PROTOCOL. */
 enum err admin_socket_lacks(struct cli *s, const char *name) MUST_USE;
@@ -91,9 +95,9 @@ enum err admin_socket_bytes(
     struct cli *s, const struct cli_reply *r, const char *name, uint8_t *out, size_t size) MUST_USE;
 
 /* -- an account's permissions (rights.c) -------------------------------------------------- */
-/* Asks whoami. */
+/* Sends `whoami`, whose reply lists the commands that the account may run. */
 enum err rights_fetch(struct cli *s, struct cli_reply *out) MUST_USE;
-/* Whether that reply lists the command. */
+/* Returns true if the reply from rights_fetch lists the command. */
 bool rights_have(const struct cli_reply *rights, const char *command);
 /* Call before prompting for a password. Reports ERR_ROLE with the member's message if the account
  * may not run the command. Skips the check for root on the local socket, and for commands without a
@@ -103,36 +107,36 @@ enum err rights_check(struct cli *s) MUST_USE;
 /* -- remote access (admin_relay.c) -------------------------------------------------------- */
 struct admin_relay {
     int fd;
-    pid_t command; /* 0: fd is the socket itself */
+    pid_t command; /* the --via process, or 0 for a direct connection */
 };
 /* Starts the command of --via. */
 enum err admin_relay_open(struct cli *s, struct admin_relay *out) MUST_USE;
-/* Closes, and waits for the command: 2 s, then it is killed. */
+/* Closes the connection, and kills the --via command unless it exits within two seconds. */
 void admin_relay_close(struct admin_relay *r);
 
 /* -- cores (known_cores.c) ----------------------------------------------------------- */
-/* One line a member: its socket or the command of --via, core id, ID and AK in hex. */
+/* A core's id, its public identity key, and the public key AK to which passwords are sealed. */
 struct known_core {
     uint8_t core_id[ID_SIZE], id_pub[32], ak_pub[32];
 };
 /* Checks the core against the one pinned for this socket, and reports ERR_IDENTITY on a mismatch.
  * An unknown core is pinned, with a notice. */
 enum err known_cores_check(struct cli *s, const struct known_core *core) MUST_USE;
-/* After init: what was known of this socket is replaced. */
+/* Pins the core for this socket, replacing any earlier pin, as is needed after `init`. */
 enum err known_cores_replace(struct cli *s, const struct known_core *core) MUST_USE;
 /* Reports whether suite 2 is pinned for this core. With `pin`, pins it for later commands. */
 enum err known_cores_suite(struct cli *s,
                            const struct known_core *core,
                            bool pin,
                            bool *pinned) MUST_USE;
-/* Finds by core id anywhere in the file. */
+/* Looks up a pinned core's identity key by core id, under any socket. */
 bool known_cores_has(const struct cli *s, const uint8_t core_id[ID_SIZE], uint8_t id_pub[32]);
 
 /* -- envelopes (challenge.c) ----------------------------------------------------------- */
 struct cli_challenge {
     struct known_core core;
     uint8_t challenge[ID_SIZE];
-    uint8_t cluster_id[ID_SIZE]; /* zero: no cluster yet */
+    uint8_t cluster_id[ID_SIZE]; /* all zero if the member has no cluster yet */
     struct buf login_key, identities, suite_offer;
     size_t envelope_size; /* set by challenge_seal */
 };
@@ -141,7 +145,8 @@ void cli_challenge_drop(struct cli_challenge *c);
 enum err challenge_get(struct cli *s, struct cli_challenge *out) MUST_USE;
 /* Reports that the member has no login key yet. Returns ERR_SEALED. */
 enum err challenge_too_early(struct cli *s) MUST_USE;
-/* LK, as the pinned core or another one known here has signed it. */
+/* Returns the cluster's login key, after verifying that the challenge's core or another pinned core
+ * has signed it. */
 enum err challenge_login_key(struct cli *s,
                              const struct cli_challenge *c,
                              uint8_t out[32]) MUST_USE;
@@ -165,9 +170,9 @@ enum err challenge_seal(struct cli *s,
 /* -- daemon commands (admin_command.c) ---------------------------------------------------- */
 #define CLI_EXTRAS 8u
 struct cli_extra {
-    const char *name; /* of an argument beside those of the line */
+    const char *name; /* a request argument in addition to the positional ones */
     struct bytes data;
-    const char *text; /* instead of data */
+    const char *text; /* sent instead of `data` unless NULL */
 };
 /* A password change whose role and passwords the command has already chosen. */
 struct cli_change {
@@ -175,24 +180,24 @@ struct cli_change {
     struct cli_password present, next;
 };
 struct cli_ask {
-    const struct cli_change *change; /* or NULL */
+    const struct cli_change *change; /* if NULL, the passwords are read or prompted for */
     const struct cli_command *command;
-    const char *const *argument; /* texts in the order of the help */
+    const char *const *argument; /* the positional arguments */
     size_t argument_count;
     struct cli_extra extra[CLI_EXTRAS];
     size_t extra_count;
     const uint8_t *keyring_id; /* for logins of a keyring role */
     unsigned set_role;         /* overrides the role whose password is set; 0: no override */
-    const struct cli_password *domain; /* where it is made, not asked for */
-    bool new_core;                     /* init: the core is not pinned before */
-    uint8_t *ts; /* NULL, or where the secret goes that opens what the core reveals */
+    const struct cli_password *domain; /* a generated domain secret, or NULL to ask */
+    bool new_core;                     /* skip the check of the pinned core, as for `init` */
+    uint8_t *ts; /* if not NULL, receives the secret that opens sealed fields of the reply */
 };
-/* Collects the passwords, seals each to the core, asks. */
+/* Collects the command's passwords, seals each to the core, and sends the request. */
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
-/* For a command without passwords. */
+/* Sends the request without any password. */
 enum err admin_command_send(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
-/* The id of the first argument's keyring, from the reply to the command `list` (command/domain.c).
- */
+/* Looks up the id of the keyring in the first argument, by sending the admin command named in
+ * `list`. */
 enum err cli_keyring_id(struct cli *s, const char *list, uint8_t id[ID_SIZE]) MUST_USE;
 /* Signs with --ssh-key. The result is armored text (command/approval_votes.c). */
 enum err cli_ssh_sign(struct cli *s,
@@ -205,10 +210,10 @@ enum err admin_command_run(struct cli *s) MUST_USE;
 /* -- for REST (seal.c) ------------------------------------------------------------------- */
 /* Prints a request as JSON. Returns ERR_CANCELLED to end the command. */
 enum err seal_print(struct cli *s, const struct Ringkeep__AdminRequest *request) MUST_USE;
-/* Of `manual` (manual_rest.c). */
+/* These print the REST reference and the OpenAPI document for `manual` (manual_rest.c). */
 enum err manual_rest(struct cli *s) MUST_USE;
 enum err manual_openapi(struct cli *s) MUST_USE;
-/* The next one of --challenges. */
+/* Reads the next unused challenge from the file of --challenges. */
 enum err seal_challenge(struct cli *s, struct cli_challenge *out) MUST_USE;
 
 /* -- after a join (join_progress.c) ------------------------------------------------------- */
@@ -218,20 +223,21 @@ enum err arrival_follow(struct cli *s, struct cli_reply *r) MUST_USE;
 
 /* -- output (output.c) -------------------------------------------------------------------- */
 enum err output_reply(struct cli *s, const struct cli_reply *r) MUST_USE;
-/* The answer of a dry run that the command line does itself: what the command would do. */
+/* Prints the result of a dry run. The formatted text describes what the command would do. */
 enum err output_preview(struct cli *s, const char *format, ...) MUST_USE
     __attribute__((format(printf, 2, 3)));
-/* With --json where nothing else was printed: {"ok":false,...}. */
+/* Prints the JSON object of a failed command: {"ok":false,...}. */
 void output_failure(struct cli *s, enum err e);
 struct json_t;
-/* Prints and drops it. */
+/* Prints the JSON object and releases it. */
 void output_json(struct cli *s, struct json_t *object);
 /* Prints the array's rows ahead of the answer, as its member "rows", and empties the array. The
  * next output_json, of a success or a failure, completes the object. */
 void output_json_rows(struct cli *s, struct json_t *rows);
 /* Whether standard output is a terminal. Lists keep their released layout where it is not. */
 bool output_is_terminal(const struct cli *s);
-/* A table: cells row by row, NULL for none; the first row is the head. */
+/* Prints an aligned table. `cells` is in row order, beginning with the header; NULL is an empty
+ * cell. */
 void output_table(struct cli *s, const char *const *cells, size_t columns, size_t rows);
 /* Prints a line; "run: ringkeep .." in it gains the option that reaches the same member. */
 void output_step(struct cli *s, const char *text);
@@ -239,7 +245,7 @@ void output_step(struct cli *s, const char *text);
  * text starts at `indent`, on a new line if the cursor is past it. (wrap.c) */
 #define OUTPUT_WIDTH 80u
 void output_wrapped(FILE *out, size_t column, size_t indent, const char *text);
-/* Control characters replaced; in place. */
+/* Replaces each control character with '?'. */
 void output_clean(char *text);
 
 /* -- the client library (client_use.c) ---------------------------------------------------- */
@@ -248,7 +254,7 @@ struct ringkeep_slot;
 enum err client_use_open(struct cli *s, struct ringkeep_client **out) MUST_USE;
 void client_use_close(struct ringkeep_client **c);
 #define CLIENT_SCOPED __attribute__((cleanup(client_use_close))) struct ringkeep_client
-/* By label or id in hex. */
+/* Finds one of the client's keyrings by label or hexadecimal id. */
 enum err client_use_keyring(struct cli *s,
                             struct ringkeep_client *c,
                             const char *name,
@@ -263,12 +269,13 @@ enum err client_use_login(struct cli *s,
 enum err client_use_ticket(struct ringkeep_client *c,
                            const uint8_t id[ID_SIZE],
                            unsigned role) MUST_USE;
-/* cli_error with the library's text. */
+/* Reports a failure of the client library through cli_error, with the library's explanation. */
 enum err client_use_fail(struct cli *s, enum err e, const char *what);
 
 /* -- key files (key/import.c) ----------------------------------------------------------------- */
 enum err key_file_read(struct cli *s, const char *path, struct secret *out) MUST_USE;
-/* A keyfile_password_cb; arg is the struct cli. */
+/* Obtains the password of an encrypted key file. It is a keyfile_password_cb whose arg is the
+ * struct cli. */
 enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *size) MUST_USE;
 
 /* -- files (file.c) ---------------------------------------------------------------------- */
@@ -279,7 +286,7 @@ enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf
  * and its directory are synced. */
 enum err cli_file_write(
     struct cli *s, const char *path, struct bytes content, unsigned mode, bool replace) MUST_USE;
-#define CLI_PATH 4096u /* PATH_MAX */
+#define CLI_PATH 4096u /* equals PATH_MAX */
 /* Finds the file to replace, following a symbolic link. For a device, a pipe, standard output or
  * /dev/fd/N, *into is a descriptor to write to, which the caller closes; otherwise it is -1. */
 enum err cli_file_target(struct cli *s,
@@ -288,6 +295,6 @@ enum err cli_file_target(struct cli *s,
                          int *into) MUST_USE;
 /* The absolute path of another Ringkeep program: beside this one, in libexec, or on PATH. */
 enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH]) MUST_USE;
-enum err cli_file_directory(struct cli *s, const char *path) MUST_USE; /* makes it, 0700 */
+enum err cli_file_directory(struct cli *s, const char *path) MUST_USE; /* creates it with mode 0700 */
 
 #endif

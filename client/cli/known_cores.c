@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Pins the cores that this administrator has used. Passwords are sealed to AK, so a member whose AK
- * has changed is refused. The file has one line per member: core id, ID, AK, and the socket path or
- * --via command. */
+/* Pins the cores that this administrator has used. Passwords are sealed to a core's key AK, so a
+ * member whose keys have changed is refused. The file has one line per member: core id, identity
+ * key, AK, and the socket path or --via command. */
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -54,8 +54,8 @@ static enum err file_path(struct cli *s, char out[PATH_MAX], bool make_directory
     return ERR_OK;
 }
 
-/* The socket's own name whatever the caller calls it; of --via the command. Of --challenges the
- * core's, since the file may be of any member. */
+/* Builds the name under which the core is pinned: the canonical socket path, or the --via command.
+ * With --challenges it uses the core's id, because that file may come from any member. */
 static void socket_name(const struct cli *s, const struct known_core *core, char out[PATH_MAX])
 {
     if (s->options.challenges != NULL) {
@@ -66,7 +66,7 @@ static void socket_name(const struct cli *s, const struct known_core *core, char
     }
     if (s->options.via != NULL) {
         (void)snprintf(out, PATH_MAX, "%s", s->options.via);
-        output_clean(out); /* the file has lines */
+        output_clean(out); /* a newline would split the entry */
         return;
     }
     const char *path = admin_socket_path(s);
@@ -92,7 +92,8 @@ static bool parse_line(const char *line, struct entry *out)
            hex_to(id, out->core.id_pub, 32) == ERR_OK && hex_to(ak, out->core.ak_pub, 32) == ERR_OK;
 }
 
-/* Calls with each line; a broken one is an error: it may be the one that counts. */
+/* Receives each entry, and returns false to stop. each_entry fails on a malformed line, because
+ * skipping it could ignore a pin. */
 typedef bool (*entry_cb)(void *arg, const struct entry *e, const char *line);
 
 static enum err each_entry(struct cli *s, const char *path, entry_cb cb, void *arg)
@@ -102,7 +103,7 @@ static enum err each_entry(struct cli *s, const char *path, entry_cb cb, void *a
     if (access(path, F_OK) != 0) {
         return ERR_OK;
     }
-    TRY(cli_file_text(s, path, FILE_LIMIT, &content)); /* users edit it with any editor */
+    TRY(cli_file_text(s, path, FILE_LIMIT, &content)); /* tolerates CRLF and byte-order marks */
     char *rest = (char *)content.data;
     unsigned number = 0;
     while (rest != NULL) {
@@ -124,7 +125,7 @@ static enum err each_entry(struct cli *s, const char *path, entry_cb cb, void *a
 }
 
 struct search {
-    const char *socket; /* or */
+    const char *socket; /* if NULL, search by core_id */
     const uint8_t *core_id;
     bool found;
     struct entry entry;
@@ -144,7 +145,7 @@ static bool match_entry(void *arg, const struct entry *e, const char *line)
 }
 
 struct rewrite {
-    const char *without; /* socket */
+    const char *without; /* the socket whose entry is left out */
     struct buf *out;
     enum err error;
 };
@@ -218,7 +219,7 @@ enum err known_cores_check(struct cli *s, const struct known_core *core)
     TRY(file_path(s, path, false));
     socket_name(s, core, socket);
     x.core_id = core->core_id;
-    x.socket = s->confined ? NULL : socket; /* an account's is not root's */
+    x.socket = s->confined ? NULL : socket; /* accounts use a different socket than root */
     TRY(each_entry(s, path, match_entry, &x));
     if (!x.found && s->confined && access(path, F_OK) == 0) {
         return cli_error(

@@ -7,7 +7,8 @@
 
 /* -- words ---------------------------------------------------------------------------- */
 
-/* Copies the word at `at` to *to, terminated. Returns NULL if a quote is not closed. */
+/* Copies the word at `at` to *to, without quotes and with a NUL. Returns the rest of the line, or
+ * NULL if a quote is not closed. */
 static const char *take_word(const char *at, char **to)
 {
     char quote = '\0';
@@ -73,7 +74,8 @@ static const char *name_at(size_t n, line_may_cb may, const void *arg)
     return v->help[0] != '\0' && may(arg, v->name) ? v->name : NULL;
 }
 
-/* Word `place` (0 or 1) of a command; for place 1, its first word must be `first`. */
+/* Copies a command's first word (position 0) or the rest of its name (position 1). The latter fails
+ * unless the first word is `first`. */
 static bool word_of(const char *command, unsigned place, const char *first, char out[LIMIT_NAME])
 {
     const size_t size = strcspn(command, " ");
@@ -88,7 +90,7 @@ static bool word_of(const char *command, unsigned place, const char *first, char
     return true;
 }
 
-/* Collects the distinct words at this place that start with `begin`. */
+/* Collects the distinct command words at this position that start with `prefix`. */
 static size_t gather(unsigned place,
                      const char *first,
                      const char *begin,
@@ -112,7 +114,7 @@ static size_t gather(unsigned place,
 
 #define CANDIDATES 64u
 
-/* An exact match wins over longer words. */
+/* Returns the candidate that equals `word`, or else the only candidate, or else NULL. */
 static const char *choose(const char *word, char (*found)[LIMIT_NAME], size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -131,7 +133,8 @@ static void list(char (*found)[LIMIT_NAME], size_t count, char *text, size_t tex
     }
 }
 
-/* If the second word begins the former name of a renamed command, stores the current one. */
+/* Looks for a command whose former name starts with `first` and `prefix`. Stores its current second
+ * word and returns 1, or returns 0. */
 static size_t find_renamed(
     const char *first, const char *begin, line_may_cb may, const void *arg, char out[LIMIT_NAME])
 {
@@ -145,7 +148,8 @@ static size_t find_renamed(
     return 0;
 }
 
-/* `console` is both a command and the first word of others. */
+/* Returns true if the word alone is an allowed command. `console` is both a command and the first
+ * word of others. */
 static bool is_command(const char *word, line_may_cb may, const void *arg)
 {
     for (size_t n = 0; command_at(n) != NULL; n++) {

@@ -12,8 +12,8 @@
 
 struct line_words {
     char text[LIMIT_SHELL_LINE + 1];
-    char command[2][LIMIT_NAME]; /* of line_expand */
-    char *word[LINE_WORDS + 1];  /* into text; NULL after the last */
+    char command[2][LIMIT_NAME]; /* storage for the words that line_expand expands */
+    char *word[LINE_WORDS + 1];  /* NULL-terminated; points into the fields above */
     size_t count;
 };
 /* Splits at spaces and tabs. Quotes group words, and a backslash escapes the next character.
@@ -26,7 +26,8 @@ typedef bool (*line_may_cb)(const void *arg, const char *command);
  * if several commands match or, ending in LINE_UNKNOWN, if none does. */
 enum err line_expand(
     struct line_words *w, line_may_cb may, const void *arg, char *text, size_t text_size) MUST_USE;
-/* Collects up to `most` distinct completions of the line's last word. */
+/* Collects up to `capacity` distinct completions of the line's last word, and returns their
+ * number. */
 size_t line_complete(const struct line_words *w,
                      bool new_word, /* the line ends in a space */
                      line_may_cb may,

@@ -4,7 +4,8 @@
 
 #include "client/cli/help.h"
 
-/* Sets `first` and `second` to the command's words and `place` to the number of words so far. */
+/* Bash code that sets $first, $second and $third to the command's words, and $place to the number
+ * of words typed so far. */
 static const char parse_words[] =
     "    COMPREPLY=()\n"
     "    if [[ $valued == *\" $prev \"* || $prev == --*pin-file ]]; then\n"
@@ -21,7 +22,7 @@ static const char parse_words[] =
     "        fi\n"
     "    done\n";
 
-/* The options of the command so far, after the common ones. */
+/* Writes the bash code that completes the common options and those of the typed command. */
 static void put_options(struct cli *s)
 {
     struct help_option option[HELP_OPTIONS];

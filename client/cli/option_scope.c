@@ -43,7 +43,8 @@ static bool is_given(const struct cli_options *o, const char *word, size_t size)
     return false;
 }
 
-/* What follows the option's name in the command's list, or NULL if it is not listed. */
+/* Finds the option in the command's option list. Returns a pointer just past its name, or NULL if
+ * it is not listed. */
 static const char *find_declared(const struct cli_command *v, const char *name)
 {
     for (const char *at = v->options; *at != '\0'; at += strspn(at, " ")) {

@@ -15,7 +15,7 @@ enum {
 #define LIST(name, field, scope, help) OPTION_##field,
 #include "client/cli/options.def"
     OPTION_END,
-    OPTION_SOURCE = 2000 /* + 2 * purpose, + 1 for -fd */
+    OPTION_SOURCE = 2000 /* plus twice the purpose's index, plus 1 for a -pin-fd option */
 };
 
 #define NAME_SIZE 40u
@@ -134,7 +134,8 @@ static enum err add_to(struct cli *s, const char *name, const char *list[CLI_LIS
     return ERR_OK;
 }
 
-/* The last value wins, as released scripts may expect. */
+/* Stores an option's value. A repeated option only causes a warning, because existing scripts may
+ * rely on the last value winning. */
 static enum err set_value(struct cli *s, const char *name, const char **field)
 {
     if (*field != NULL && strcmp(*field, optarg) != 0) {
@@ -174,7 +175,7 @@ static bool is_confined(int option)
     if (option < OPTION_SOURCE) {
         return !option_at((size_t)(option - OPTION_FIRST - 1))->remote;
     }
-    return (option - OPTION_SOURCE) % 2 == 0; /* passwords by descriptor */
+    return (option - OPTION_SOURCE) % 2 == 0; /* -pin-fd is allowed, -pin-file is not */
 }
 
 /* Suggests the closest options. `given` is the argument that getopt_long did not accept. */
@@ -238,7 +239,8 @@ static enum err take_options(struct cli *s, const struct table *t, int argc, cha
     }
 }
 
-/* Luna's `partition create` takes --version 0 or 1. */
+/* Rewrites --version to --partition-version in `partition` commands, because Luna's `partition
+ * create` takes --version 0 or 1. */
 static void accept_luna_version(int argc, char **argv)
 {
     static char option[] = "--partition-version";
@@ -348,7 +350,7 @@ enum err options_parse(struct cli *s, int argc, char **argv)
                                : cli_error(s, ERR_USAGE, "no command given: see 'ringkeep help'");
     }
     s->command = command_find(rest, words, &used);
-    if (s->command == NULL && s->options.help) { /* GROUP --help is help GROUP */
+    if (s->command == NULL && s->options.help) { /* treat GROUP --help as help GROUP */
         s->command = command_find((const char *const[]){ "help" }, 1, &used);
         used = 0;
     }
@@ -366,5 +368,5 @@ enum err options_parse(struct cli *s, int argc, char **argv)
         return ERR_OK;
     }
     TRY(options_count(s));
-    return s->command->run == cli_seal ? ERR_OK : options_check(s); /* seal checks its command's */
+    return s->command->run == cli_seal ? ERR_OK : options_check(s); /* `seal` checks them later */
 }

@@ -20,7 +20,7 @@
 
 #define CELL 160u
 #define COLUMNS 24u
-#define HEX_SHOWN 64u /* longer bytes are shown as their size */
+#define HEX_SHOWN 64u /* longer binary fields are shown only as a size */
 #define STEP "ringkeep "
 
 /* Fields in seconds since 1970 that are displayed as dates. */
@@ -171,7 +171,7 @@ static void show_fields(struct cli *s, const Ringkeep__AdminReply *reply)
         (void)snprintf(name, sizeof(name), "%s", f->name);
         output_clean(name);
         if (f->text != NULL && !f->has_number && !f->has_data) {
-            output_clean(f->text); /* may be long: a token */
+            output_clean(f->text); /* not copied to a cell, which would truncate a token */
             (void)fprintf(s->out, "%-*s  ", (int)width, name);
             output_step(s, f->text);
         } else {
@@ -191,7 +191,8 @@ static const Ringkeep__AdminField *field_of(const Ringkeep__AdminRow *row, const
     return NULL;
 }
 
-/* The names of the longest row: one that knows less lacks cells, and shifts none. */
+/* Returns the row with the most fields. It defines the columns, so that a field missing from
+ * another row does not shift that row's cells. */
 static const Ringkeep__AdminRow *head_of(const Ringkeep__AdminReply *reply)
 {
     const Ringkeep__AdminRow *head = reply->rows[0];
@@ -242,7 +243,7 @@ static void make_header(char cell[CELL], size_t column)
     }
 }
 
-/* Natural order, so that web-2 precedes web-10; later columns break ties. */
+/* Compares rows in natural order, so that web-2 precedes web-10. Later columns break ties. */
 static int compare_rows(const void *a, const void *b, void *columns)
 {
     const char *const *one = a, *const *two = b;

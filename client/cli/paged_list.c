@@ -8,7 +8,7 @@
 #include "admin.pb-c.h"
 #include "client/cli/internal.h"
 
-#define KEY 80u /* text of a row's key */
+#define KEY 80u /* buffer size for a row's key as text */
 
 struct pages {
     struct cli_reply *page;
@@ -41,7 +41,8 @@ static struct cli_reply *add_page(struct pages *p)
     return page;
 }
 
-/* The key of the last row, after which the next page begins. False: there is none. */
+/* Copies the key of the last row, after which the next page begins. Returns false if there is
+ * none. */
 static bool last_key(const Ringkeep__AdminReply *reply, const char *name, char out[KEY])
 {
     const Ringkeep__AdminRow *row = reply->n_rows == 0 ? NULL : reply->rows[reply->n_rows - 1];
@@ -95,7 +96,7 @@ static void gather_rows(const struct pages *p, Ringkeep__AdminReply *all)
     assert(all->n_rows == p->rows);
 }
 
-/* One reply with the fields of the first page and the rows of all. */
+/* Prints the pages as one reply, with the fields of the first page and the rows of all pages. */
 static enum err show_pages(struct cli *s, const struct pages *p)
 {
     Ringkeep__AdminReply all = *p->page[0].reply;

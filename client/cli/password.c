@@ -47,7 +47,7 @@ static void report_oddity(struct cli *s, const char *name, const char *oddity)
     }
 }
 
-/* Of this command's password files, the last one with an oddity. */
+/* The last password file of this command that looked like a mistake, for password_hint. */
 static struct {
     char name[256];
     const char *oddity;
@@ -76,7 +76,8 @@ void password_warn_exact(struct cli *s, const char *path, const struct cli_passw
 
 /* -- files and descriptors ---------------------------------------------------------- */
 
-/* Longer than any password: a file in UTF-16 has two bytes a character. */
+/* A password file's raw content. The buffer exceeds the longest password, because the file may be
+ * in UTF-16. */
 struct raw {
     uint8_t data[4 * LIMIT_PASSWORD];
     size_t size;
@@ -103,9 +104,9 @@ static enum err read_all(struct cli *s, int fd, const char *name, struct raw *ou
     return ERR_OK;
 }
 
-/* Keeps the bytes as given, except for one line ending. A core uses their normalized text, or the
- * exact bytes if an old password contains them (proto/password.h). Input that does not fit is sent
- * as its normalized text. */
+/* Reads a password, and keeps its bytes except for one final newline, because an old password may
+ * contain bytes that normalization removes (proto/password.h). UTF-16 and overlong input is
+ * normalized here. */
 static enum err read_fd(struct cli *s, int fd, const char *name, struct cli_password *out)
 {
     __attribute__((cleanup(raw_wipe))) struct raw raw = { .size = 0 };
@@ -214,7 +215,8 @@ static enum err ask_new(struct cli *s,
                : cli_error(s, ERR_USAGE, "the two passwords do not match; run the command again");
 }
 
-/* What is stored, or must be the same at every member, is the text alone. */
+/* Normalizes a new password or a domain secret, and refuses control and invisible characters. What
+ * is stored must not depend on a file's encoding or line endings. */
 static enum err take_text(struct cli *s, const char *what, struct cli_password *p)
 {
     PASSWORD_SCOPED given = *p;
@@ -282,7 +284,8 @@ enum err password_is_given(struct cli *s, const char *purpose, bool *given)
     return ERR_OK;
 }
 
-/* The password's own option comes first, then the secrets file, then the terminal. */
+/* Reads a password from its own option if that is given, else from the secrets file, else from the
+ * terminal. */
 static enum err obtain(
     struct cli *s, const char *purpose, const char *what, bool is_new, struct cli_password *out)
 {

@@ -12,7 +12,7 @@
 #define MIB 1048576.0
 
 static struct {
-    FILE *terminal; /* NULL: no line is visible */
+    FILE *terminal; /* NULL while no line is visible */
     int width;
 } visible;
 

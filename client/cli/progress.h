@@ -8,12 +8,13 @@
 
 struct progress {
     struct cli *s;
-    const char *what; /* "Uploading" */
-    const char *unit; /* "rows"; NULL: bytes, shown as MiB */
-    uint64_t total;   /* 0: unknown */
+    const char *what; /* the activity, such as "Uploading" */
+    const char *unit; /* such as "rows"; NULL for bytes, which are shown as MiB */
+    uint64_t total;   /* 0 if unknown */
     uint64_t drawn_ms;
 };
-/* Cheap enough to call for every chunk. Returns false if progress cannot be shown. */
+/* Redraws the line at a limited rate, so it may be called for every chunk. Returns false if
+ * progress cannot be shown. */
 bool progress_show(struct progress *p, uint64_t done);
 /* Erases the line, if there is one. */
 void progress_clear(void);

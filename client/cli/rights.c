@@ -27,7 +27,7 @@ bool rights_have(const struct cli_reply *rights, const char *command)
     return false;
 }
 
-/* Is there a password that no option brings? */
+/* Returns true if the command needs a password that no -pin-file or -pin-fd option supplies. */
 static bool asks_for_password(const struct cli *s, const struct cli_command *row)
 {
     struct command_login login[CLI_LOGINS];
@@ -43,9 +43,9 @@ static bool asks_for_password(const struct cli *s, const struct cli_command *row
     return asks;
 }
 
-/* Sends the command without passwords: the member says who may use it, and records who tried it on
- * what. The undeclared argument `probe` stops it there if the right was granted in the meantime.
- * Any other answer than ERR_ROLE is no refusal. */
+/* Sends the command without passwords, so that the member names the required role and records the
+ * attempt. The undeclared argument `probe` keeps the command from running if the right was granted
+ * in the meantime. Only ERR_ROLE counts as a refusal. */
 static enum err try_alone(struct cli *s, struct cli *aside, const struct cli_command *row)
 {
     static char probe[] = "probe";

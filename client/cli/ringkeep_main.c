@@ -9,12 +9,12 @@
 int main(int argc, char **argv)
 {
     const struct rlimit none = { 0, 0 };
-    (void)setrlimit(RLIMIT_CORE, &none); /* passwords pass through here */
-#ifndef RINGKEEP_ASAN                    /* its leak check traces the process */
+    (void)setrlimit(RLIMIT_CORE, &none); /* a core dump could contain passwords */
+#ifndef RINGKEEP_ASAN                    /* ASan's leak check needs ptrace */
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
 #endif
     const char *slash = strrchr(argv[0], '/'), *name = slash == NULL ? argv[0] : slash + 1;
-    name += *name == '-' ? 1 : 0; /* login(1) says so */
+    name += *name == '-' ? 1 : 0; /* a login shell's name starts with '-' */
     return strcmp(name, "ringkeep-shell") == 0 ? cli_login_shell(argc, argv, stdout, stderr)
                                                : cli_main(argc, argv, stdout, stderr);
 }

@@ -16,7 +16,7 @@ static char last_error[4096];
 enum err cli_error(struct cli *s, enum err e, const char *format, ...)
 {
     va_list arguments;
-    e = e == ERR_IO && syserr_is_full(errno) ? ERR_FULL : e; /* not an internal error */
+    e = e == ERR_IO && syserr_is_full(errno) ? ERR_FULL : e; /* a full disk is not an internal error */
     if (s->quiet) {
         return e;
     }
@@ -53,7 +53,7 @@ static enum err run_command(struct cli *s)
     TRY(ped_check_options(s));
     const cli_command_cb run = s->command->run == NULL ? admin_command_run : s->command->run;
     enum err e = run(s);
-    while (ped_repeats(s, &e)) { /* a command that seals its own envelopes starts again */
+    while (ped_repeats(s, &e)) { /* rerun once the key holders have answered */
         e = run(s);
     }
     ped_finish(s, e);

@@ -112,7 +112,7 @@ static enum err append_all(struct buf *text, const char *const *parts)
     return ERR_OK;
 }
 
-/* Every secret has the form of a domain secret: 128 random bits as words that can be typed. */
+/* Generates a secret, 128 random bits written as words, and appends it with its description. */
 static enum err append_secret(struct cli *s, struct buf *text, const struct secret_kind *kind)
 {
     PASSWORD_SCOPED p = { .size = 0 };

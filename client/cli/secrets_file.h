@@ -12,13 +12,15 @@ struct secret_kind {
     const char *use;         /* one line: what it is for */
     const char *replacement; /* one line: whether it can be changed or reset */
 };
-/* NULL if a secrets file cannot hold this purpose. */
+/* Returns the description of the secret for this purpose, or NULL if a secrets file cannot hold
+ * it. */
 const struct secret_kind *secret_kind_of(const char *purpose);
 
 /* Reads one secret from the file of --secrets. out->size is 0 if that option is not given or the
  * file has no such line. Errors are reported, and never quote the file's content. */
 enum err secrets_file_get(struct cli *s, const char *purpose, struct cli_password *out) MUST_USE;
-/* Generates a secret for each purpose into a new file of mode 0600. ERR_EXISTS: the path exists. */
+/* Generates a secret for each purpose into a new file of mode 0600. Returns ERR_EXISTS if the path
+ * exists. */
 enum err secrets_file_create(struct cli *s,
                              const char *path,
                              const char *cluster,

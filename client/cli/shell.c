@@ -18,9 +18,9 @@
 
 struct person {
     struct cli *s;
-    struct cli_reply rights; /* of whoami */
+    struct cli_reply rights; /* the latest reply to whoami */
     char prompt[PROMPT];
-    int code; /* of the last line */
+    int code; /* exit code of the last line */
     bool ends;
 };
 
@@ -79,7 +79,8 @@ static enum err try_command(struct person *p, const struct line_words *w)
     return e == ERR_OK ? ERR_ROLE : e;
 }
 
-/* Reports a failure that precedes the command as the command would, including with --json. */
+/* Ends a line that failed before its command ran. Prints the JSON failure if the line has --json,
+ * and returns the exit code. */
 static int end_line(const struct person *p, const struct line_words *w, enum err e)
 {
     for (size_t i = 0; i < w->count; i++) {
@@ -91,7 +92,7 @@ static int end_line(const struct person *p, const struct line_words *w, enum err
     return cli_exit_code(e);
 }
 
-/* Adds a suggestion if no command starts with the words. */
+/* Reports an unknown or ambiguous command, with a suggestion for an unknown one. */
 static enum err refuse_words(struct person *p, const struct line_words *w, const char *why)
 {
     char meant[LIMIT_NAME];
@@ -114,7 +115,7 @@ static int run_words(struct person *p, struct line_words *w)
         p->ends = true;
         return p->code;
     }
-    if (w->count == 2 && strcmp(w->word[1], "--help") == 0) { /* GROUP --help is help GROUP */
+    if (w->count == 2 && strcmp(w->word[1], "--help") == 0) { /* treat as help GROUP */
         w->word[1] = w->word[0];
         w->word[0] = help;
     }
@@ -150,7 +151,7 @@ static int run_line(struct person *p, const char *line)
     if (line_split(line, &w, &why) != ERR_OK) {
         return cli_exit_code(cli_error(p->s, ERR_USAGE, "%s", why));
     }
-    if (w.count > 0 && strcmp(w.word[0], "ringkeep") == 0) { /* as in any other shell */
+    if (w.count > 0 && strcmp(w.word[0], "ringkeep") == 0) { /* the prefix is optional */
         memmove(w.word, w.word + 1, w.count * sizeof(w.word[0]));
         w.count--;
     }
@@ -225,7 +226,8 @@ static unsigned char complete(EditLine *el, int key)
     return CC_REDISPLAY;
 }
 
-/* The history is never saved to a file, because a line may contain an invite token. */
+/* Runs the interactive loop. The history is never saved to a file, because a line may contain an
+ * invite token. */
 static void edit_lines(struct person *p)
 {
     HistEvent event;
@@ -303,8 +305,9 @@ enum err cli_shell(struct cli *s)
     return ERR_OK;
 }
 
-/* sshd and login(1) start it as `NAME -c LINE`, or as `-NAME` alone. The ForceCommand itself is not
- * the user's line. As AuthorizedKeysCommand it is `NAME --authorized-key TYPE BASE64`. */
+/* sshd and login(1) start this shell as `NAME -c LINE`, or as `-NAME` alone. LINE is ignored if it
+ * is only sshd's ForceCommand. As AuthorizedKeysCommand, it is started as `NAME --authorized-key
+ * TYPE BASE64`. */
 int cli_login_shell(int argc, char **argv, FILE *out, FILE *err)
 {
     struct cli s = { .out = out, .err = err, .confined = true };

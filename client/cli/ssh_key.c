@@ -21,7 +21,7 @@ enum err ssh_key_authorize(struct cli *s, const char *type, const char *base64)
     const int size = snprintf(line, sizeof(line), "%s %s", type, base64);
     if (size < 0 || size >= (int)sizeof(line) ||
         account_ssh_key_parse(line, &key, &why) != ERR_OK) {
-        return ERR_OK; /* no account can have it */
+        return ERR_OK; /* no account can have an invalid key */
     }
     argument.name = name;
     argument.text = key.text;
@@ -56,7 +56,7 @@ static void read_key(const char *path, char out[LIMIT_ACCOUNT_KEY + 1])
 
 bool ssh_key_of_session(char out[LIMIT_ACCOUNT_KEY + 1])
 {
-    static char key[LIMIT_ACCOUNT_KEY + 1]; /* kept: the file is in /tmp, which may be cleaned */
+    static char key[LIMIT_ACCOUNT_KEY + 1]; /* cached, because the file in /tmp may vanish */
     const char *path = secure_getenv("SSH_USER_AUTH");
     if (path != NULL && key[0] == '\0') {
         read_key(path, key);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The SSH key of an account's login: sshd's question whether a key is valid, and the key that it
- * accepted for this session (deploy/package/ringkeep-people.sshd.conf). */
+/* Validates an account's SSH key for sshd, and finds the key that authenticated the current session
+ * (deploy/package/ringkeep-people.sshd.conf). */
 #ifndef RINGKEEP_CLIENT_CLI_SSH_KEY_H
 #define RINGKEEP_CLIENT_CLI_SSH_KEY_H
 
@@ -10,8 +10,8 @@
  * member confirms that the account has this key now, and nothing otherwise. */
 enum err ssh_key_authorize(struct cli *s, const char *type, const char *base64) MUST_USE;
 
-/* "TYPE BASE64" from sshd's ExposeAuthInfo; empty if that names no key. False: sshd is not
- * configured to provide it. */
+/* Copies the session's key as "TYPE BASE64", or "" if no key was used. Returns false if sshd's
+ * ExposeAuthInfo is off. */
 bool ssh_key_of_session(char out[LIMIT_ACCOUNT_KEY + 1]);
 
 #endif

@@ -13,7 +13,7 @@ struct staged_file {
     const char *path;
     char target[CLI_PATH];
 };
-/* path NULL or "-": standard output. A new file has mode 0600. */
+/* Opens the output, which is standard output if path is NULL or "-". A new file has mode 0600. */
 enum err staged_open(struct cli *s, const char *path, struct staged_file *f) MUST_USE;
 enum err staged_write(struct cli *s, const struct staged_file *f, struct bytes data) MUST_USE;
 enum err staged_commit(struct cli *s, struct staged_file *f) MUST_USE;

@@ -12,7 +12,8 @@ static unsigned least(unsigned a, unsigned b)
     return a < b ? a : b;
 }
 
-/* Insertions, deletions, substitutions and swaps of neighbors count as one edit each. */
+/* Returns the edit distance. Insertions, deletions, substitutions and swaps of neighbors count as
+ * one edit each. */
 static unsigned count_edits(const char *a, size_t a_size, const char *b, size_t b_size)
 {
     unsigned edits[WORD][WORD] = { { 0 } };
@@ -47,8 +48,9 @@ unsigned suggest_distance(const char *typed, const char *name)
     return edits <= (size > 4 ? 2u : 1u) ? edits : SUGGEST_FAR;
 }
 
-/* Also accepts the words in reverse order, as in "list keys". A matching first word alone ranks
- * last, and *name_size then covers only the group. */
+/* Returns the distance between the typed words and a command's name, also trying the reverse order,
+ * as in "list keys". A similar first word alone ranks last, and *name_size then covers only the
+ * group. */
 static unsigned command_distance(const char *const *words,
                                  size_t count,
                                  const char *name,

@@ -30,7 +30,7 @@ enum err ha_guards_read(struct ha_group *g, struct client_guards *out)
     return e;
 }
 
-/* A use needs the approval of the member that serves it, and a change that of every member. */
+/* Using a key needs approval at the serving member; changing it, at every reachable member. */
 enum err ha_grant_begin(struct ha_group *g,
                         struct client_grant *grant,
                         const struct client_intent *intent)

@@ -30,7 +30,7 @@ static const struct {
     { CKA_SENSITIVE, TRUE_WINS },
     { CKA_WRAP_WITH_TRUSTED, TRUE_WINS },
     { CKA_RINGKEEP_ASSIGNED, TRUE_WINS },
-    { CKA_RINGKEEP_MODULE, TRUE_WINS }, /* any name counts as true */
+    { CKA_RINGKEEP_MODULE, TRUE_WINS }, /* any module name counts as true */
     { CKA_LABEL, LATER_WINS },
     { CKA_ID, LATER_WINS },
     { CKA_SUBJECT, LATER_WINS },
@@ -65,7 +65,7 @@ uint64_t ha_attributes_digest(struct bytes attributes)
     return get_u64(hash);
 }
 
-/* The copy whose value of an attribute wins. In a tie, `best` does. */
+/* Returns the copy whose value wins under this merge rule. `best` wins a tie. */
 static struct bytes winner_of(const struct ha_copies *x, size_t rule, struct bytes best)
 {
     const uint32_t type = merge_rules[rule].type;

@@ -7,7 +7,7 @@
 
 #define CHECKPOINT "checkpoint"
 
-/* The tag also covers the order of the members, on which the bit masks depend. */
+/* Computes the checkpoint's HMAC. It covers the member order, on which the bit masks depend. */
 static enum err checkpoint_tag(const struct ha_group *g,
                                struct bytes body,
                                uint8_t out[DIGEST_SIZE])
@@ -51,7 +51,7 @@ enum err ha_checkpoint_save(struct ha_group *g, const struct ha_baseline *b)
     TRY(ha_baseline_encode(b, &value));
     TRY(checkpoint_tag(g, buf_bytes(&value), tag));
     TRY(buf_append(&value, bytes_of(tag, sizeof tag), RINGKEEP_RECORD_MAX));
-    /* If a member has no majority, the previous checkpoint stays valid. */
+    /* Read all before writing any, so a cluster without quorum leaves the old checkpoint valid. */
     HA_EACH (g, m) {
         r[ha_index(m)] = (struct ringkeep_record){ HA_MARKERS, CHECKPOINT, 0 };
         TRY(ha_record_read(m, &r[ha_index(m)], RINGKEEP_LINEARIZABLE, NULL));

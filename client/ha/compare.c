@@ -8,7 +8,7 @@ struct comparison {
     unsigned present;
     enum ha_depth depth;
     struct ha_baseline *baseline;
-    unsigned reading; /* this member's bit */
+    unsigned reading; /* bit of the member being read */
     bool listed, saw_destruction;
     enum err error;
 };
@@ -76,7 +76,7 @@ static enum err read_member(struct comparison *c, const struct ha_member *m)
         TRY(client_history_read(&h, position));
     }
     ha_baseline_merge(c->baseline);
-    /* Without the login, it has shown only its public objects. */
+    /* A member that lost the login has returned only its public objects. */
     return ringkeep_logged_in(m->client, m->id) ? c->error : ERR_LOGIN_REQUIRED;
 }
 
@@ -94,7 +94,7 @@ static bool needs_look_up(const struct comparison *c, const struct ha_difference
     if ((r->flags & HA_LOOK_UP) != 0) {
         return true;
     }
-    if ((r->flags & HA_CARRIED) != 0) { /* its tombstone may be pruned, or a marker may decide it */
+    if ((r->flags & HA_CARRIED) != 0) { /* tombstones or markers may have changed since */
         return c->depth == HA_LINEARIZABLE ? (r->flags & (HA_DESTROYED | HA_CONFLICT)) != 0
                                            : (r->flags & HA_DESTROYED) != 0 && c->saw_destruction;
     }
@@ -102,7 +102,7 @@ static bool needs_look_up(const struct comparison *c, const struct ha_difference
            (r->seen != c->present || (r->at[HA_OBJECT] != 0 && r->at[HA_OBJECT] != c->present));
 }
 
-/* ERR_TOO_OLD: the members must be listed, or that is cheaper. */
+/* Reads changes since the baseline. ERR_TOO_OLD means that a full listing is needed or cheaper. */
 static enum err read_changes(struct comparison *c)
 {
     struct ha_baseline *b = c->baseline;
@@ -116,7 +116,7 @@ static enum err read_changes(struct comparison *c)
     bool exact = !b->partial;
     for (size_t i = 0; i < ha_row_count(b); i++) {
         look_ups += needs_look_up(c, &ha_rows(b)[i]) ? 1 : 0;
-        exact = exact && ha_rows(b)[i].at[HA_FORGED] == 0; /* no look-up finds a forgery */
+        exact = exact && ha_rows(b)[i].at[HA_FORGED] == 0; /* only listing finds forgeries */
     }
     return look_ups <= LIMIT_HA_LOOK_UPS && (exact || c->depth < HA_EXACT) ? ERR_OK : ERR_TOO_OLD;
 }
@@ -127,7 +127,7 @@ static enum err compare_members(struct comparison *c)
     size_t kept = 0;
     enum err e = read_changes(c);
     if (e == ERR_TOO_OLD) {
-        /* A single member has nothing to be compared with, and keeps its known faults. */
+        /* Start over with a full listing. A lone member keeps its known differences. */
         b->rows.size = is_alone(c) ? b->rows.size : 0;
         b->partial = false;
         c->listed = true;
@@ -202,7 +202,7 @@ enum err ha_compare(struct ha_group *g,
     if (e == ERR_OK && present == g->all && g->count > 1 && g->role == RINGKEEP_ROLE_KRCO &&
         out->reads >= LIMIT_HA_CHECKPOINT_READS) {
         out->reads = 0;
-        (void)!ha_checkpoint_save(g, out); /* a failure only costs later comparisons time */
+        (void)!ha_checkpoint_save(g, out); /* a failure only slows later comparisons */
     }
     (void)client_call_patience(before);
     TRY(e);
@@ -228,6 +228,6 @@ void ha_difference_refresh(struct ha_group *g, const uint8_t id[ID_SIZE])
 {
     HA_BASELINE_SCOPED baseline = { 0 };
     if (ha_difference_of(g, id).behind != 0) {
-        (void)!ha_compare(g, ha_reachable(g), HA_ROUTINE, &baseline); /* or the next check does */
+        (void)!ha_compare(g, ha_reachable(g), HA_ROUTINE, &baseline); /* the next check retries */
     }
 }

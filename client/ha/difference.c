@@ -12,7 +12,7 @@
 #define HEAD_SIZE (2 + RINGKEEP_HA_MEMBERS * POSITION_SIZE)
 #define ROW_SIZE ((size_t)28)
 
-/* The stored numbers of the kinds that a carried row must distinguish. */
+/* Maps the kind byte of a checkpoint row to enum stored_kind. */
 static const uint8_t kinds[] = { STORED_DATA, STORED_RECORD, STORED_KEY_STATE };
 
 void ha_baseline_drop(struct ha_baseline *b)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a comparison of a group's members has found (docs/internals/ha-groups.md). */
+/* The differences found by comparing an HA group's members (docs/internals/ha-groups.md). */
 #ifndef RINGKEEP_CLIENT_HA_DIFFERENCE_H
 #define RINGKEEP_CLIENT_HA_DIFFERENCE_H
 
@@ -9,32 +9,32 @@
 
 enum ha_kind { HA_OBJECT, HA_TOMBSTONE, HA_FORGED, HA_LOCAL /* never synchronized */ };
 enum ha_flag {
-    /* These three are stored. */
+    /* The first three flags are stored in checkpoints. */
     HA_DESTROYED = 1 << 0,
-    HA_DIFFERS = 1 << 1,  /* in attributes, or in a record's value */
-    HA_CONFLICT = 1 << 2, /* the copies cannot be merged, and the first one serves */
+    HA_DIFFERS = 1 << 1,  /* the attributes or the record's value differ */
+    HA_CONFLICT = 1 << 2, /* the copies cannot be merged, so the preferred member's is used */
     HA_STORED_FLAGS = (1 << 3) - 1,
     HA_CARRIED = 1 << 3, /* unchanged since the previous comparison */
     HA_LOOK_UP = 1 << 4,
-    HA_HANDLED = 1 << 5 /* synchronized as part of a named key */
+    HA_HANDLED = 1 << 5 /* already handled by this synchronization */
 };
 struct ha_difference {
     uint8_t id[ID_SIZE];
-    uint64_t digest;       /* of the attributes */
+    uint64_t digest;       /* digest of the attributes */
     uint16_t at[HA_LOCAL]; /* the members that hold each ha_kind */
-    uint16_t seen;         /* those that reported the object or its destruction */
-    uint16_t behind;       /* those that lack it, or have an outdated copy */
-    uint16_t avoid;        /* those that must not use their copy */
+    uint16_t seen;         /* members that reported the object or its destruction */
+    uint16_t behind;       /* members that lack it or have an outdated copy */
+    uint16_t avoid;        /* members that must not use their copy */
     uint8_t kind, flags;   /* enum stored_kind, enum ha_flag */
 };
 
-/* At these positions, the members agreed on everything except the rows. */
+/* A comparison's result: at these log positions, the members differed only in `rows`. */
 struct ha_baseline {
     unsigned members;
     struct client_position position[RINGKEEP_HA_MEMBERS];
-    bool partial;    /* a member of 0.4.0 has destroyed objects without naming them */
-    size_t reads;    /* of objects since the last checkpoint */
-    struct buf rows; /* of struct ha_difference, sorted by id */
+    bool partial;    /* a 0.4.0 member reported destructions without object ids */
+    size_t reads;    /* objects read since the last checkpoint */
+    struct buf rows; /* array of struct ha_difference, sorted by id */
 };
 static inline struct ha_difference *ha_rows(const struct ha_baseline *b)
 {
@@ -50,9 +50,9 @@ enum err ha_baseline_add(struct ha_baseline *b, const struct ha_difference *row)
 /* Sorts the rows, and combines those of one object. */
 void ha_baseline_merge(struct ha_baseline *b);
 struct ha_difference *ha_baseline_find(const struct ha_baseline *b, const uint8_t id[ID_SIZE]);
-/* ERR_TOO_LARGE if it does not fit a record. */
+/* Encodes the baseline for a checkpoint. Returns ERR_TOO_LARGE if it does not fit a record. */
 enum err ha_baseline_encode(const struct ha_baseline *b, struct buf *out) MUST_USE;
-/* Replaces the positions and rows. ERR_BAD_CONTENT. */
+/* Replaces the positions and rows with a checkpoint's. Returns ERR_BAD_CONTENT if malformed. */
 enum err ha_baseline_decode(struct bytes value, struct ha_baseline *out) MUST_USE;
 
 #endif

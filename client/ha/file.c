@@ -28,7 +28,7 @@ bool ha_label_is_valid(const char *label)
     return size > 0 && size <= LIMIT_LABEL && label[size] == '\0';
 }
 
-/* The read_ functions return what is wrong, or NULL. */
+/* The read_ functions return an error message, or NULL on success. */
 static const char *read_flag(const char *value, bool *out)
 {
     *out = strcmp(value, "yes") == 0;

@@ -16,8 +16,8 @@ struct ha_keyring {
     bool standby;
 };
 struct ha_definition {
-    char label[LIMIT_LABEL + 1]; /* "": this number is free */
-    struct secret secret;        /* authenticates tombstones */
+    char label[LIMIT_LABEL + 1]; /* empty if this group number is unused */
+    struct secret secret;        /* authenticates tombstones and checkpoints */
     bool manual, keep_password;
     unsigned count;
     struct ha_keyring member[RINGKEEP_HA_MEMBERS];

@@ -52,15 +52,15 @@ static int derive(const struct ha_member *m,
                : ringkeep_encapsulate(m->client, m->id, &with, v->out, v->out_size, v->cb, v->arg);
 }
 
-/* v->number counts the members that have already destroyed the object. v->out points to a bool
- * that becomes true once a member has the tombstone or needs none. */
+/* Destroys an object at one member. v->number counts the members that have already done so. v->out
+ * points to a bool that becomes true once a member has the tombstone or needs none. */
 static enum err destroy(struct ha_group *g, const struct ha_member *m, const struct virtual_call *v)
 {
     const struct record_store store = { m->client, m->id };
     struct ha_destruction d = { .group = g, .at = m, .object_id = v->key->object_id };
     bool *recorded = v->out;
     enum err e = ha_destruction_begin(&d);
-    TRY(e == ERR_FULL ? ERR_OK : e); /* a full member must be able to shrink */
+    TRY(e == ERR_FULL ? ERR_OK : e); /* a full keyring must still allow destruction */
     HA_EACH_OF (g, e == ERR_FULL && v->number == 0 ? ~m->bit : 0, other) {
         if (ha_ping(other, LIMIT_CONNECT_MS) != ERR_OK ||
             !ringkeep_logged_in(other->client, other->id)) {
@@ -232,7 +232,7 @@ static enum ha_choice choice_for(const struct virtual_call *call)
     if (call->record != NULL) {
         return HA_IN_ORDER;
     }
-    /* A stricter member cannot clone a new object to a more permissive one. */
+    /* Policies rank members only for key use: a stricter one cannot clone to a looser one. */
     const bool uses_key = call->op <= VIRTUAL_REVEAL ||
                           (call->op >= VIRTUAL_KEY_RELEASE && call->op <= VIRTUAL_CONTEXT_LOGIN) ||
                           (call->key != NULL && !call->token);
@@ -254,7 +254,7 @@ static bool is_gone(struct ha_group *g, const struct ha_member *m, const struct 
     return gone;
 }
 
-/* Tries each member once. *again: one that timed out, or any at all, may yet answer. */
+/* Tries each member once. Sets *again if a timeout or transient error justifies another round. */
 static enum err one_round(struct ha_group *g,
                           const struct virtual_call *call,
                           uint64_t ms,

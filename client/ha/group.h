@@ -17,15 +17,15 @@ struct ha_member {
     char name[LIMIT_LABEL + 8]; /* LABEL@CLUSTER */
     unsigned bit;
     bool standby;
-    _Atomic int error;         /* 0: reachable */
-    _Atomic unsigned ahead_of; /* the members that its markers name */
+    _Atomic int error;         /* last failure, or 0 if reachable */
+    _Atomic unsigned ahead_of; /* members that its markers list as having missed a write */
     _Atomic unsigned busy;
     _Atomic bool logging_in;
     _Atomic uint64_t uses;
-    _Atomic uint64_t rejected_at; /* 1 + the version of its record when it rejected the password */
-    _Atomic unsigned permissive;  /* how many policies on key use are at their looser value */
+    _Atomic uint64_t rejected_at; /* 1 + keyring record version at the last wrong password */
+    _Atomic unsigned permissive;  /* number of key-use policies at their looser value */
     _Atomic bool knows_rules;
-    struct client_guards guards; /* under the root client's lock */
+    struct client_guards guards; /* approval rules; protected by the root client's lock */
 };
 
 struct ha_guard_entry {
@@ -43,10 +43,10 @@ struct ha_group {
     _Atomic uint64_t check_at_ms, sync_at_ms;
     /* From the last comparison: */
     _Atomic unsigned stale, avoided; /* the members in any row's `behind` and `avoid` */
-    _Atomic unsigned verified;       /* those that may serve despite a marker */
-    _Atomic size_t lasting;          /* differences that the comparison before it saw too */
-    _Atomic size_t unrepaired;       /* those that the last automatic synchronization left */
-    _Atomic unsigned unguarded;      /* the members that lack another's approval rule for keys */
+    _Atomic unsigned verified;       /* members that may serve despite a marker */
+    _Atomic size_t lasting;          /* differences that the previous comparison also saw */
+    _Atomic size_t unrepaired;       /* differences left by the last automatic synchronization */
+    _Atomic unsigned unguarded;      /* members that lack another member's key approval rule */
     _Atomic bool rules_changed;
     /* Under the root client's lock: */
     struct ha_baseline baseline;
@@ -55,7 +55,7 @@ struct ha_group {
     struct secret password;
     struct ha_handle *handles;
     size_t handle_count, handle_capacity;
-    struct client_catalogue *real, *translated; /* the last full list */
+    struct client_catalogue *real, *translated; /* cached listing, with real and virtual handles */
 };
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): m is declared here */
 #define HA_EACH(g, m) for (struct ha_member *m = (g)->member; m < (g)->member + (g)->count; m++)
@@ -86,12 +86,12 @@ static inline bool ha_is_user(const struct ha_group *g)
 }
 
 /* -- open.c -- */
-/* NULL unless this is a group's id. */
+/* Returns the group with this virtual keyring id, or NULL. */
 struct ha_group *ha_find(struct ringkeep_client *c, const uint8_t *id);
 typedef enum err (*ha_open_cb)(const char *config, unsigned cluster, struct ringkeep_client **out);
-/* Sets c->groups if the client has any. */
+/* Reads the group file and opens its groups. Sets c->groups if there are any. */
 enum err ha_open(struct ringkeep_client *c, ha_open_cb open_cluster) MUST_USE;
-/* Close the group also after an error. */
+/* Opens a client for each member. The caller must call ha_group_close even after an error. */
 enum err ha_group_open(struct ringkeep_client *c,
                        const struct ha_definition *d,
                        ha_open_cb open_cluster,
@@ -103,7 +103,7 @@ void ha_group_close(struct ha_group *g, void (*end)(struct ringkeep_client *c));
 bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e);
 /* Adds the member's name and a remark to the thread's error text. Returns e. */
 enum err ha_blame(const struct ha_member *m, enum err e, const char *remark);
-/* Does both, unless e is ERR_OK. */
+/* Applies ha_failed and ha_blame to an error, and returns e. */
 enum err ha_result(struct ha_group *g, struct ha_member *m, enum err e) MUST_USE;
 /* Keeps the thread's error text across a cleanup. */
 struct ha_text {
@@ -112,22 +112,22 @@ struct ha_text {
 };
 struct ha_text ha_text_save(void);
 void ha_text_restore(const struct ha_text *t);
-/* Both return ERR_REFUSED for a strict keyring. */
+/* Both read the member's policies within `ms`, and return ERR_REFUSED for a strict keyring. */
 enum err ha_policies(const struct ha_member *m,
                      uint64_t ms,
                      struct ringkeep_policies *out) MUST_USE;
 enum err ha_ping(const struct ha_member *m, uint64_t ms) MUST_USE;
 enum err ha_fetch(const struct ha_member *m, const uint8_t *id, struct buf *attributes) MUST_USE;
-/* An absent record has revision 0 and an empty value. value may be NULL. */
+/* Reads a member's record. An absent one has revision 0 and an empty value. value may be NULL. */
 enum err ha_record_read(const struct ha_member *m,
                         struct ringkeep_record *r,
                         unsigned flags,
                         struct buf *value) MUST_USE;
 unsigned ha_reachable(struct ha_group *g);
 unsigned ha_marked(struct ha_group *g);
-/* The members that a comparison found behind, or whose markers it could not refute. */
+/* Returns the members that a comparison found behind, or that are marked and not yet verified. */
 unsigned ha_behind(struct ha_group *g);
-/* Each choice adds criteria to the previous one. The file's order breaks ties. */
+/* How ha_choose ranks members. Each value adds criteria to the previous; file order breaks ties. */
 enum ha_choice { HA_IN_ORDER, HA_CURRENT, HA_STRICTEST, HA_BALANCED };
 /* The best member outside `skip`, or NULL. */
 struct ha_member *ha_choose(struct ha_group *g, unsigned skip, enum ha_choice choice);
@@ -136,7 +136,7 @@ struct ha_member *ha_choose(struct ha_group *g, unsigned skip, enum ha_choice ch
 #define HA_TOMBSTONES (stored_row(STORED_HA_TOMBSTONE)->space)
 #define HA_MARKERS (stored_row(STORED_HA_MARKER)->space)
 bool ha_is_record(const struct ringkeep_object *o);
-/* id receives the object that a tombstone is for, and otherwise the object's own id. */
+/* Classifies an object. `id` receives a tombstone's target, or else the object's own id. */
 enum ha_kind ha_kind_of(const struct ha_group *g,
                         const struct ringkeep_object *o,
                         uint8_t id[ID_SIZE]);
@@ -149,12 +149,12 @@ enum err ha_tombstone_delete(const struct ha_group *g,
 enum err ha_tombstone_find(const struct ha_group *g,
                            const struct ha_member *at,
                            const uint8_t *object_id) MUST_USE;
-/* ERR_REFUSED if the tombstone is that of a key with another fingerprint. */
+/* Returns ERR_REFUSED if the member's tombstone for this id has another key's fingerprint. */
 enum err ha_tombstone_check(const struct ha_group *g,
                             const struct ha_member *at,
                             const uint8_t *object_id,
                             struct bytes attributes) MUST_USE;
-/* Adds a row for each genuine tombstone. */
+/* Adds a row for each of the member's tombstones that has a valid HMAC. */
 enum err ha_tombstones_list(const struct ha_group *g,
                             const struct ha_member *at,
                             struct ha_baseline *out) MUST_USE;
@@ -164,11 +164,11 @@ struct ha_destruction {
     const struct ha_member *at;
     const uint8_t *object_id;
     bool exempt;  /* this kind needs no tombstone */
-    bool created; /* by this destruction */
+    bool created; /* this destruction wrote the tombstone */
 };
 enum err ha_destruction_begin(struct ha_destruction *d) MUST_USE;
-/* Withdraws the tombstone if `outcome` is a refusal. After a success, stores it if necessary, and
- * returns the result of that. */
+/* Removes the new tombstone if the destruction was refused. After a success, writes the tombstone
+ * if it is still missing, and returns the result of that write. */
 enum err ha_destruction_end(struct ha_destruction *d, enum err outcome) MUST_USE;
 /* Records at one member that others have missed a change. */
 enum err ha_markers_put(struct ha_group *g, struct ha_member *at, unsigned behind) MUST_USE;
@@ -191,7 +191,7 @@ struct ha_copies {
     unsigned preferred; /* index of the first holder without a marker */
 };
 uint64_t ha_attributes_digest(struct bytes attributes);
-/* Collects the changes that one copy needs. *weaker: they include a restriction. */
+/* Collects the attribute changes that copy `index` needs. Sets *weaker if one is a restriction. */
 enum err ha_attributes_missed(const struct ha_copies *x,
                               unsigned index,
                               struct buf *changes,
@@ -206,7 +206,7 @@ enum err ha_copies_read(struct ha_group *g,
                         struct ha_copies *out) MUST_USE;
 /* Asks the members for the object and its tombstone. */
 enum err ha_verdict_look_up(struct ha_group *g, unsigned present, struct ha_difference *r) MUST_USE;
-/* Sets `behind`, `avoid` and the flags. */
+/* Compares the copies of one object, and sets r->behind, r->avoid and r->flags. */
 enum err ha_verdict(struct ha_group *g, unsigned present, struct ha_difference *r) MUST_USE;
 
 /* -- checkpoint.c -- */
@@ -215,27 +215,27 @@ enum err ha_checkpoint_save(struct ha_group *g, const struct ha_baseline *b) MUS
 
 /* -- compare.c -- */
 enum ha_depth {
-    HA_PROBE, /* compares only if a member has returned */
+    HA_PROBE, /* compares only if a member has become reachable again */
     HA_ROUTINE,
-    HA_EXACT, /* lists the members if their history leaves any doubt */
+    HA_EXACT, /* lists all objects if the change history is inconclusive */
     HA_LINEARIZABLE
 };
-/* Replaces *out and the group's baseline. */
+/* Compares the `present` members, and stores the result in *out and as the group's baseline. */
 enum err ha_compare(struct ha_group *g,
                     unsigned present,
                     enum ha_depth depth,
                     struct ha_baseline *out) MUST_USE;
-/* All zero if the members agree on this object. No I/O. */
+/* Returns the object's row from the last comparison, or zeros if the members agreed. No I/O. */
 struct ha_difference ha_difference_of(struct ha_group *g, const uint8_t id[ID_SIZE]);
-/* Call it after a write, which may have ended a difference. */
+/* Compares again if the members differed on this object. Call it after writing the object. */
 void ha_difference_refresh(struct ha_group *g, const uint8_t id[ID_SIZE]);
 
 /* -- settings.c -- */
 enum err ha_settings_read(struct ha_group *g,
                           struct ha_member *m,
                           const struct ringkeep_policies *p) MUST_USE;
-/* Stores a member's approval rules in those that lack them, and reads them there if it is absent.
- */
+/* Records each member's approval rules at the members that lack them, so that the rules are still
+ * known while that member is unreachable. */
 void ha_settings_share(struct ha_group *g, unsigned reachable);
 /* The members that guard this key less strictly than another. Call it only if g->unguarded. */
 unsigned ha_settings_weaker(struct ha_group *g, const uint8_t id[ID_SIZE]);
@@ -249,12 +249,12 @@ enum err ha_grant_begin(struct ha_group *g,
                         const struct client_intent *intent) MUST_USE;
 
 /* -- password.c -- */
-/* Succeeds if any member accepts it. The others' `error` tells why they did not. */
+/* Logs in at the members, and succeeds if any accepts. Each member's `error` gets its result. */
 enum err ha_password_present(struct ha_group *g,
                              unsigned role,
                              struct bytes password,
                              uint64_t ms) MUST_USE;
-/* Keeps it for ha_password_relogin. An empty one is not kept. */
+/* Stores the password for ha_password_relogin. An empty password erases the stored one. */
 enum err ha_password_keep(struct ha_group *g, struct bytes password) MUST_USE;
 enum err ha_password_relogin(struct ha_group *g, struct ha_member *m, uint64_t ms) MUST_USE;
 
@@ -276,7 +276,7 @@ enum err ha_lacks_masking_key(struct ha_group *g,
 /* -- recovery.c -- */
 /* Runs the health check and automatic recovery when they are due. */
 void ha_maintain(struct ha_group *g);
-/* Runs them now. While a thread calls this regularly, no other call waits for them. */
+/* Runs the check and recovery now. Regular calls keep that work out of application calls. */
 void ha_supervise(struct ha_group *g);
 
 /* -- objects.c -- */
@@ -290,15 +290,15 @@ struct ha_objects {
 bool ha_objects_keep(void *objects, const struct ringkeep_object *o);
 void ha_objects_drop(struct ha_objects *x);
 #define HA_OBJECTS_SCOPED __attribute__((cleanup(ha_objects_drop))) struct ha_objects
-/* A session object's virtual blob holds one blob per member. */
+/* Appends one member's blob to a session object's virtual blob, which holds one per member. */
 enum err ha_blob_add(struct buf *all, unsigned bit, struct bytes blob) MUST_USE;
-/* The key as one member knows it. False: it has no copy. A NULL key leaves *out unchanged. */
+/* Translates a key for one member, or returns false if it has no copy. A NULL key is a no-op. */
 bool ha_key_at(const struct ringkeep_key *key, unsigned bit, struct ringkeep_key *out);
 enum err ha_handle_of(struct ha_group *g, const uint8_t id[ID_SIZE], uint64_t *out) MUST_USE;
 bool ha_handle_find(struct ha_group *g, uint64_t handle, uint8_t id[ID_SIZE]);
 
 /* -- search.c -- */
-/* The member among `sources` whose copy a search shows, or 0. */
+/* Returns the bit of the member in `sources` whose copy a search shows, or 0 to hide the object. */
 unsigned ha_search_source(struct ha_group *g,
                           const uint8_t id[ID_SIZE],
                           unsigned server,
@@ -309,12 +309,12 @@ enum err ha_search(struct ha_group *g, const struct virtual_call *call) MUST_USE
 enum err ha_forward(struct ha_group *g,
                     const struct ha_member *m,
                     const struct virtual_call *call) MUST_USE;
-/* The same, but it gives up after ms of silence. */
+/* Like ha_forward, but gives up if the member is unresponsive for `ms`. */
 enum err ha_attempt(struct ha_group *g,
                     struct ha_member *m,
                     const struct virtual_call *call,
                     uint64_t ms) MUST_USE;
-/* The members that must not use this key, which may be NULL. */
+/* Returns the members that must not use this key. `key` may be NULL. */
 unsigned ha_avoid(struct ha_group *g, const struct ringkeep_key *key);
 bool ha_is_slow(const struct virtual_call *call);
 /* Whether another member may succeed where a healthy one returned e. */
@@ -326,7 +326,7 @@ enum err ha_serve(struct ha_group *g,
 
 /* -- write.c -- */
 enum err ha_check_writer(const struct ha_group *g) MUST_USE;
-/* Starts at `first`, or at the best member if that is NULL. */
+/* Performs a write at `first` (the best member if NULL), then replicates it to the others. */
 enum err ha_write(struct ha_group *g,
                   const struct virtual_call *call,
                   struct ha_member *first) MUST_USE;

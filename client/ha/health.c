@@ -53,7 +53,7 @@ enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_dep
         if (one != ERR_OK) {
             m->error = (int)one;
         } else if (m->error != 0) {
-            m->error = ERR_LAGGING; /* until it has been compared */
+            m->error = ERR_LAGGING; /* stays out of service until compared */
             returned |= m->bit;
         }
     }

@@ -11,7 +11,7 @@
 #define HEX_ID ((size_t)2 * ID_SIZE)
 #define MARKER_TRIES 16u
 
-/* "" if out of memory, which no record accepts as its name. */
+/* Builds a tombstone's name from the id and its HMAC. Returns "", an invalid name, on failure. */
 static const char *tombstone_name(const struct ha_group *g,
                                   const uint8_t *id,
                                   char out[2 * HEX_ID + 1])
@@ -181,7 +181,7 @@ enum err ha_destruction_end(struct ha_destruction *d, enum err outcome)
     if (outcome == ERR_OK) {
         return d->exempt || d->created ? ERR_OK : ha_tombstone_put(d->group, d->at, d->object_id);
     }
-    /* If this fails, the tombstone has no effect while the object exists. */
+    /* Remove the tombstone after a refusal. A leftover one is harmless while the object exists. */
     const struct ha_text text = ha_text_save();
     if (d->created && outcome != ERR_UNKNOWN_OUTCOME && err_class_of(outcome) != ERR_CLASS_RETRY &&
         ha_fetch(d->at, d->object_id, &attributes) == ERR_OK) {
@@ -191,8 +191,8 @@ enum err ha_destruction_end(struct ha_destruction *d, enum err outcome)
     return ERR_OK;
 }
 
-/* A new revision keeps a synchronization that is already running from deleting the marker. It does
- * not matter who writes it. */
+/* Gives the marker a new revision, so that a running synchronization cannot delete it. A concurrent
+ * writer's revision serves equally well. */
 static enum err renew_marker(const struct ha_member *at, const struct ha_member *of)
 {
     char name[HEX_ID + 1];
@@ -233,7 +233,7 @@ static bool on_marker(void *arg, const struct ringkeep_record *record)
 enum err ha_markers_read(struct ha_group *g, struct ha_member *at, struct ha_markers *out)
 {
     *out = (struct ha_markers){ .group = g };
-    /* Without a majority it cannot catch up, and no call should wait for the attempt. */
+    /* Require a quorum from a marked member, so that no call waits for a repair that must fail. */
     const unsigned flags = (ha_marked(g) & at->bit) != 0 ? RINGKEEP_LINEARIZABLE : 0;
     const unsigned before = at->ahead_of;
     TRY((enum err)ringkeep_record_list(at->client, at->id, HA_MARKERS, flags, on_marker, out));

@@ -9,7 +9,7 @@
 
 bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
 {
-    /* These concern one request, although another member of the cluster may be asked. */
+    /* These results concern only one request, and do not mean that the member is down. */
     static const enum err healthy[] = {
         ERR_OK,           ERR_KEY_AUTH_ELSEWHERE, ERR_APPROVAL_ELSEWHERE,
         ERR_BLOB_FOREIGN, ERR_ALGORITHM,          ERR_FULL
@@ -138,7 +138,7 @@ struct ha_member *ha_choose(struct ha_group *g, unsigned skip, enum ha_choice ch
     struct ha_member *best = NULL;
     unsigned min = UINT_MAX;
     const unsigned marked = ha_marked(g) & ~g->verified;
-    skip |= marked == g->all ? 0 : marked; /* after a split, each side is behind the other */
+    skip |= marked == g->all ? 0 : marked; /* all are marked after a split, so skip none */
     HA_EACH (g, m) {
         const unsigned cost = cost_of(g, m, choice);
         if ((skip & m->bit) == 0 && cost < min && m->error != (int)ERR_REFUSED) {

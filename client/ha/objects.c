@@ -5,8 +5,8 @@
 #include "client/ha/group.h"
 #include "client/base/limits.h"
 
-#define HANDLE_RANGE 0x3ffffff0u /* PKCS#11 shows token objects below 2^30 */
-#define BLOB_MAGIC 0x41480000u   /* plus the member's bit */
+#define HANDLE_RANGE 0x3ffffff0u /* the PKCS#11 module keeps token object handles below 2^30 */
+#define BLOB_MAGIC 0x41480000u   /* "HA"; ORed with the member's bit */
 #define BLOB_HEAD 8u
 
 bool ha_objects_keep(void *objects, const struct ringkeep_object *o)
@@ -68,7 +68,7 @@ bool ha_key_at(const struct ringkeep_key *key, unsigned bit, struct ringkeep_key
 }
 
 struct ha_handle {
-    uint32_t handle; /* 0: free */
+    uint32_t handle; /* 0 marks a free entry */
     uint8_t id[ID_SIZE];
 };
 
@@ -101,7 +101,7 @@ static enum err make_room(struct ha_group *g)
     return ERR_OK;
 }
 
-/* Derived from the id, so processes agree unless two objects collide. */
+/* The handle is derived from the object id, so all processes agree unless two objects collide. */
 enum err ha_handle_of(struct ha_group *g, const uint8_t id[ID_SIZE], uint64_t *out)
 {
     uint32_t handle = get_u32(id + ID_SIZE - 4);

@@ -9,7 +9,7 @@
 #include "client/route.h"
 
 struct groups {
-    struct virtual_slots base; /* first */
+    struct virtual_slots base; /* must be first: c->groups is cast to this struct */
     struct ha_file file;
     struct ringkeep_slot slot[LIMIT_HA_GROUPS];
     struct ha_group group[LIMIT_HA_GROUPS];
@@ -104,7 +104,7 @@ static enum err on_queue(
     return g == NULL ? ERR_NOTFOUND : ha_queue_open(g, depth, epoll, out);
 }
 
-/* A real slot destroys even if it cannot store the tombstone. */
+/* Destroys an object through a member's real slot, even if its tombstone cannot be stored. */
 static enum err destroy_in_member(const struct ha_group *g,
                                   const struct ha_member *m,
                                   struct client_request *r,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Presents a password to a group's members. They may have different ones, so it leaves each member
- * enough attempts for the right password. */
+/* Logs in at a group's members. Their passwords may differ, so failed attempts are limited to keep
+ * a wrong password from locking the role. */
 #include <stdatomic.h>
 
 #include "client/ha/group.h"
@@ -8,7 +8,7 @@
 
 #define ROLES_MAX 8u
 
-/* What a member shows before a login; zero if it shows nothing. */
+/* A role's login attempts at one member, read before logging in. Zero if unavailable. */
 struct attempts {
     unsigned failed, left;
     uint64_t record; /* version of the keyring's record, which each password change raises */
@@ -40,7 +40,7 @@ static enum err read_attempts(const struct ha_member *m,
     return e == ERR_TIMEOUT || e == ERR_UNREACHABLE ? e : ERR_OK;
 }
 
-/* For a password that another member has accepted. */
+/* Whether this member can afford to try a password that another member has accepted. */
 static bool has_spare_attempt(const struct attempts *a)
 {
     return a->failed == 0 || (a->failed < LIMIT_HA_FAILED_LOGINS && a->left > 1);
@@ -95,7 +95,7 @@ enum err ha_password_present(struct ha_group *g, unsigned role, struct bytes pas
             rejecter = e == ERR_PIN_INCORRECT ? a : rejecter;
         }
     }
-    HA_EACH (g, m) { /* without a login, they still serve public objects */
+    HA_EACH (g, m) { /* after a failed login, members still serve public objects */
         m->error = !accepted && m->error == (int)ERR_PIN_INCORRECT ? 0 : m->error;
     }
     return accepted ? ERR_OK : rejecter != NULL ? ERR_PIN_INCORRECT : e;

@@ -28,7 +28,7 @@ struct entry {
 struct ha_queue {
     struct ha_group *group;
     struct ha_member *member;
-    struct ringkeep_queue *real; /* or NULL */
+    struct ringkeep_queue *real; /* the queue at `member`, or NULL */
     unsigned depth, pending, finished;
     int epoll;
     bool watched, closing;
@@ -173,7 +173,7 @@ unsigned ha_queue_poll(struct ha_queue *q, unsigned timeout_ms)
     if (q->real == NULL) {
         return q->finished;
     }
-    /* Time in which the application did not poll is not the member's silence. */
+    /* Cap the elapsed time, so that an application that polls rarely causes no failover. */
     const uint64_t now = client_now_ms(), passed = now - q->polled_ms;
     q->polled_ms = now;
     if (ringkeep_queue_pending(q->real) > 0) {

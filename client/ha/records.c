@@ -11,7 +11,7 @@
 struct access {
     struct ha_group *group;
     struct virtual_call call;
-    struct ringkeep_record record; /* as the primary knows it */
+    struct ringkeep_record record; /* with the primary member's own revision */
     enum stored_kind kind;
     uint8_t id[ID_SIZE];
     struct ha_member *primary;
@@ -72,7 +72,8 @@ static bool is_primary_current(const struct access *a)
            ha_choose(a->group, 0, HA_IN_ORDER) == a->primary;
 }
 
-/* A KMIP state can be merged later, and a revocation must not wait for an absent cluster. */
+/* Picks the first reachable member. All must be reachable, except for a KMIP state: that can be
+ * merged later, and a revocation must not wait for an absent cluster. */
 static enum err choose_primary(struct access *a)
 {
     struct ha_group *g = a->group;
@@ -89,7 +90,7 @@ static enum err choose_primary(struct access *a)
     return ERR_OK;
 }
 
-/* ERR_CONFLICT if the caller has read another member's record. */
+/* Brings the primary up to date. ERR_CONFLICT if the caller's revision is another member's. */
 static enum err update_primary(struct access *a)
 {
     struct ha_group *g = a->group;
@@ -179,7 +180,7 @@ static bool loses_key(struct bytes own, struct bytes incoming)
            (memcmp(a.instance, b.instance, ID_SIZE) != 0 || a.latest > b.latest);
 }
 
-/* The target is read first, so concurrent writers leave it with the primary's last value. */
+/* Copies the primary's record to m. Reading m first makes concurrent writers converge. */
 static enum err copy_once(const struct access *a, const struct ha_member *m)
 {
     BUF_SCOPED own = { 0 };
@@ -221,8 +222,8 @@ static enum err put(struct access *a)
     return e == ERR_OK && text.text[0] == '\0' ? ERR_OK : ERR_UNKNOWN_OUTCOME;
 }
 
-/* Every member has a version before any record names it. After an error, the next rotation
- * continues with the same objects. */
+/* Generates a version and clones it to every member, before any record refers to it. After an
+ * error, the next rotation continues with the same objects. */
 static enum err generate(struct access *a)
 {
     const struct ringkeep_keygen_params *params = a->call.with;
@@ -239,7 +240,7 @@ static enum err generate(struct access *a)
     return e;
 }
 
-/* If another member guards the object more strictly, that one must agree first. */
+/* Destroys the object, starting at the primary unless another member guards it more strictly. */
 static enum err destroy(struct access *a)
 {
     struct virtual_call call = { .op = VIRTUAL_DESTROY, .key = a->call.key, .token = true };

@@ -4,8 +4,8 @@
 
 #include "client/ha/group.h"
 
-/* The reachable members, and one of the others in turn, so that a call waits for only one silent
- * cluster. */
+/* Returns the members to check: all reachable ones, plus one unreachable member in rotation, so
+ * that a call waits for at most one unresponsive cluster. */
 static unsigned due_members(struct ha_group *g)
 {
     const unsigned up = ha_reachable(g);
@@ -16,7 +16,7 @@ static unsigned due_members(struct ha_group *g)
     return up | bit;
 }
 
-/* A difference that one comparison sees may be a write in progress, so only lasting ones count. */
+/* Whether to synchronize. A difference counts once seen twice, as it may be a write in progress. */
 static bool needs_repair(struct ha_group *g)
 {
     const unsigned reachable = ha_reachable(g);

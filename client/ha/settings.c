@@ -58,7 +58,7 @@ static bool lacks_key_rule(const struct client_guards *own, const struct client_
     return false;
 }
 
-/* Swaps *rules with the member's. */
+/* Swaps *rules with the member's approval rules, and recomputes g->unguarded if they changed. */
 static void set_rules(struct ha_group *g, struct ha_member *m, struct buf *rules)
 {
     unsigned unguarded = 0;
@@ -75,7 +75,7 @@ static void set_rules(struct ha_group *g, struct ha_member *m, struct buf *rules
         }
         g->unguarded = unguarded;
     }
-    g->guard_epoch++; /* a key may also have been relabeled */
+    g->guard_epoch++; /* always invalidate the cache: a key may have been relabeled */
     client_unlock(g->root);
 }
 
@@ -135,7 +135,7 @@ void ha_settings_share(struct ha_group *g, unsigned reachable)
     }
 }
 
-/* More votes are stricter, and then fewer approvers. */
+/* Ranks a key's approval rule. More required approvals rank higher, then fewer approvers. */
 static unsigned strictness(const struct ha_member *m, const uint8_t *id, struct bytes attributes)
 {
     struct client_guard guard;
@@ -187,13 +187,13 @@ unsigned ha_settings_weaker(struct ha_group *g, const uint8_t id[ID_SIZE])
     return entry.weaker;
 }
 
-/* -- naming the differences -- */
+/* -- reporting the differences -- */
 
 struct settings {
     const char *name;
     struct ringkeep_policies policies;
     struct client_guards guards;
-    uint64_t roles; /* bits of those that can log in */
+    uint64_t roles; /* bit mask of the roles that can log in */
 };
 static void settings_drop(struct settings *s)
 {

@@ -8,7 +8,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* The first current holder, or else the first holder. */
+/* Returns the bit of the member to copy from: the first up-to-date holder, or else the first. */
 static unsigned source_of(const struct ha_sync *s, const struct ha_difference *r)
 {
     const unsigned holders = r->at[HA_OBJECT] & s->present;
@@ -18,7 +18,7 @@ static unsigned source_of(const struct ha_sync *s, const struct ha_difference *r
 
 /* -- copies that a member has -- */
 
-/* The name of a record can be used again, so this judges the very revision that it changes. */
+/* Replaces or deletes m's outdated record. It compares again first, since a name can be reused. */
 static enum err update_record(struct ha_sync *s, const struct ha_member *m, struct ha_difference r)
 {
     BUF_SCOPED attributes = { 0 };
@@ -76,7 +76,7 @@ static enum err apply_tombstone(struct ha_sync *s,
     const enum err put = (r->at[HA_TOMBSTONE] & m->bit) != 0 || r->kind == STORED_KEY_STATE
                              ? ERR_OK
                              : ha_tombstone_put(s->group, m, r->id);
-    return put == ERR_FULL ? ERR_OK : put; /* another member has it */
+    return put == ERR_FULL ? ERR_OK : put; /* another member has the tombstone */
 }
 
 static enum err reconcile(struct ha_sync *s,
@@ -155,7 +155,7 @@ static enum err update_copies(struct ha_sync *s, struct ha_member *m)
 
 /* -- copies that a member lacks -- */
 
-/* Halves a refused batch until the refused object is alone. */
+/* Clones a batch to m. A refused batch is halved until the refused object is isolated. */
 static enum err clone_batch(struct ha_sync *s,
                             const struct ha_member *source,
                             struct ha_member *m,
@@ -199,7 +199,7 @@ static enum err fill_from(struct ha_sync *s,
     return clone_batch(s, source, m, count);
 }
 
-/* Records come last, because they may describe the objects. */
+/* Clones what m lacks. Records follow the objects, because they may refer to them. */
 static enum err fill_member(struct ha_sync *s, struct ha_member *m)
 {
     HA_EACH_OF (s->group, s->present, source) {
@@ -209,7 +209,7 @@ static enum err fill_member(struct ha_sync *s, struct ha_member *m)
     return ERR_OK;
 }
 
-/* -- the run -- */
+/* -- the synchronization steps -- */
 
 static enum err read_markers(struct ha_sync *s, struct ha_member *m)
 {
@@ -240,7 +240,7 @@ static enum err each_present(struct ha_sync *s,
     return ERR_OK;
 }
 
-/* Handles what was destroyed while its copy was on the way, and spreads new conflict copies. */
+/* Applies destructions that raced with the cloning, and replicates new conflict copies. */
 static enum err second_pass(struct ha_sync *s)
 {
     HA_BASELINE_SCOPED first = s->found;

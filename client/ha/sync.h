@@ -9,7 +9,7 @@ struct ha_sync {
     struct ha_group *group;
     struct ringkeep_ha_sync *report;
     unsigned present;
-    unsigned unsafe; /* members that kept an object or a permission which the group has lost */
+    unsigned unsafe; /* members where a destruction or attribute change failed */
     unsigned full;   /* members that had no space for an object */
     struct ha_baseline found;
     struct ha_baseline prunable; /* the tombstones from before the comparison */
@@ -17,14 +17,13 @@ struct ha_sync {
     struct ringkeep_key batch[LIMIT_HA_BATCH];
 };
 
-/* -- refusal.c. These report that m refused something. Only an outage is returned as an error. --
- */
+/* refusal.c: both report that m refused an item, and return an error only for an outage. */
 enum err ha_refuse_object(struct ha_sync *s,
                           struct ha_member *m,
                           const struct ha_member *holder,
                           const uint8_t *id,
                           enum err e) MUST_USE;
-/* For a named key, or with a NULL name for the masking key. */
+/* Reports a refused named key, or the masking key if `name` is NULL. */
 enum err ha_refuse_key(struct ha_sync *s,
                        struct ha_member *m,
                        const char *name,
@@ -34,7 +33,7 @@ enum err ha_refuse_key(struct ha_sync *s,
 /* Merges the named keys that differ, and marks the rows of their parts as HA_HANDLED. */
 enum err ha_sync_keys(struct ha_sync *s) MUST_USE;
 enum err ha_sync_masking_key(struct ha_sync *s, struct ha_member *m) MUST_USE;
-/* ERR_PROHIBITED if the object is part of a key that is protected even where it was destroyed. */
+/* Returns ERR_PROHIBITED if the object's key forbids deletion here and where it was destroyed. */
 enum err ha_sync_check_deletion(struct ha_sync *s,
                                 const struct ha_member *holder,
                                 const struct ha_difference *r) MUST_USE;

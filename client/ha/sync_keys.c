@@ -6,7 +6,7 @@
 #include "client/named/copy.h"
 #include "client/ringkeep_blobs.h"
 
-/* The name and version to which an object or a key's record claims to belong. */
+/* Reads the key name and version from an object's label or a key record's name. */
 static enum err read_name(const struct ha_member *holder,
                           const uint8_t *id,
                           char out[STORED_NAME_MAX + 1],
@@ -103,7 +103,7 @@ static enum err copy_key(struct key_copy *x, const struct ha_member *source)
         if (r != NULL && named_is_selected(item) && item->version <= k.latest) {
             r->flags |= HA_HANDLED;
         }
-        /* A guard is no obstacle if the target already has the key. */
+        /* A guard prevents cloning, which does not matter if the target already has the key. */
         if ((item->tag & NAMED_GUARDED) != 0 &&
             (r == NULL || (r->at[HA_OBJECT] & x->target->bit) != 0)) {
             item->tag &= ~(uint64_t)NAMED_GUARDED;
@@ -167,7 +167,7 @@ enum err ha_sync_keys(struct ha_sync *s)
 
 /* -- the masking key -- */
 
-/* A keyring whose policies allow no masking key has none. */
+/* Reads the masking key status. A refusal, such as by policy, counts as having no masking key. */
 static enum err read_masking(struct ha_group *g,
                              struct ha_member *m,
                              struct ringkeep_masking_status *out)

@@ -6,8 +6,8 @@
 #include "proto/stored/kmip_state.h"
 #include "proto/stored/merge.h"
 
-/* Writes go from the first member to the last. Reading backward, one in progress never makes the
- * first member seem behind. */
+/* Removes and returns the last member of *set. Writes go from first to last, so reading backward
+ * keeps a write in progress from making the first member look outdated. */
 static struct ha_member *take_last(struct ha_group *g, unsigned *set)
 {
     struct ha_member *m = &g->member[31 - __builtin_clz(*set)];
@@ -73,8 +73,8 @@ enum err ha_verdict_look_up(struct ha_group *g, unsigned present, struct ha_diff
     return ERR_OK;
 }
 
-/* A tombstone precedes the destruction, so it counts only where the object is gone. A record beside
- * its tombstone may also have been written again. */
+/* A tombstone is written before the destruction, so it counts only where the object is gone. A
+ * record that exists next to its tombstone may have been recreated, so it is kept. */
 static bool is_destroyed(const struct ha_difference *r)
 {
     return (r->at[HA_TOMBSTONE] & ~r->at[HA_OBJECT]) != 0 && r->kind != STORED_KEY_STATE &&
@@ -127,7 +127,7 @@ static unsigned holders_of(struct ha_group *g, const struct ha_copies *x, struct
     return equal;
 }
 
-/* Only KMIP states have an order. For other records, markers are the only evidence. */
+/* Marks outdated copies of a record. KMIP states are ordered; otherwise the markers decide. */
 static void judge_record(struct ha_group *g, const struct ha_copies *x, struct ha_difference *r)
 {
     const unsigned unmarked = x->holders & ~ha_marked(g);
@@ -141,7 +141,7 @@ static void judge_record(struct ha_group *g, const struct ha_copies *x, struct h
     set_outdated(r, others, ordered ? HA_DIFFERS : HA_CONFLICT);
 }
 
-/* A name can be used again, so a key's record has no tombstone: it ends with its versions. */
+/* A key is deleted if all its versions are. Its record has no tombstone, as names can be reused. */
 static enum err is_deleted_key(struct ha_group *g,
                                unsigned present,
                                const struct key_state *k,
@@ -182,13 +182,13 @@ static enum err judge_settings(struct ha_group *g,
         }
     }
     if ((usable & ~(unsigned)r->avoid) ==
-        0) { /* each lacks something; this one decrypts all versions */
+        0) { /* all are outdated, so use the member with the newest version */
         r->avoid &= (uint16_t) ~(1u << newest);
     }
     return ERR_OK;
 }
 
-/* With HA_DESTROYED, `avoid` has the members whose record belongs to a deleted key. */
+/* Compares the records of a named key. With HA_DESTROYED, `avoid` marks those of a deleted key. */
 static enum err judge_key(struct ha_group *g,
                           unsigned present,
                           const struct ha_copies *x,

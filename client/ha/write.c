@@ -10,10 +10,10 @@ struct write {
     struct ha_group *group;
     struct virtual_call call;
     struct ha_member *first;
-    struct ha_objects made;                     /* by the first member */
-    struct buf blob[LIMIT_OBJECTS_PER_COMMAND]; /* virtual */
+    struct ha_objects made;                     /* objects that the first member returned */
+    struct buf blob[LIMIT_OBJECTS_PER_COMMAND]; /* virtual blobs of session objects */
     unsigned done;
-    bool buried; /* a member has the tombstone */
+    bool buried; /* some member has stored the tombstone */
 };
 
 static void write_drop(struct write *w)
@@ -61,7 +61,7 @@ static enum err repeat_at(struct write *w, const struct ha_member *m)
     return finish_at(w, m, &copies);
 }
 
-/* Returns the last refusal by a healthy member, and its text. Outages are not errors. */
+/* Repeats the write at the other members. Returns the last refusal; outages are not errors. */
 static enum err replicate(struct write *w, char text[LIMIT_ERROR_TEXT])
 {
     struct ha_group *g = w->group;
@@ -132,7 +132,7 @@ static enum err replicate_stored(struct write *w)
     return e == ERR_OK ? ERR_UNKNOWN_OUTCOME : e;
 }
 
-/* A session object stays usable at the members that have it. Only the KRCO can clone. */
+/* Clones a session object if the role is KRCO. It stays usable at whichever members have it. */
 static enum err replicate_session(struct write *w)
 {
     char text[LIMIT_ERROR_TEXT];

@@ -26,7 +26,7 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* Each attempt is audited, so the pauses grow. */
+/* The pauses grow, because every attempt adds an audit record. */
 bool client_approval_wait(uint64_t *waited_s)
 {
     const char *wanted = secure_getenv("RINGKEEP_APPROVAL_WAIT");

@@ -36,9 +36,9 @@ enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *i
     return ERR_UNSUPPORTED;
 }
 
-/* -- what an error means ---------------------------------------------------------- */
+/* -- error classes -- */
 
-/* The member serves other requests, so it is not avoided, and no retry budget is spent. */
+/* Whether a healthy member cannot serve just this request. That failover costs no retry budget. */
 static bool is_elsewhere(enum err e)
 {
     return err_failover_of(e) == FAILOVER_OTHER || err_failover_of(e) == FAILOVER_OTHER_AGAIN;
@@ -54,7 +54,7 @@ bool client_call_may_pass(enum err e)
     return e != ERR_OK && err_failover_of(e) != FAILOVER_STOP;
 }
 
-/* A failure to reach says less than any member's answer. */
+/* Whether the member was not reached. Such an error is less informative than any reply. */
 static bool is_transport(enum err e)
 {
     return e == ERR_UNREACHABLE || e == ERR_TIMEOUT || e == ERR_TLS;
@@ -65,7 +65,7 @@ void client_call_evaluate_member(struct ringkeep_client *c, unsigned member, enu
     if (e == ERR_TIMEOUT || e == ERR_PROTOCOL || e == ERR_IDENTITY) {
         client_pool_failed(c, member);
     } else if (is_transport(e)) {
-        return; /* client/link/mux.c told it */
+        return; /* client/link/mux.c has already updated the pool */
     } else if (client_call_may_pass(e) && !is_elsewhere(e)) {
         client_pool_hold(c, member);
     } else {
@@ -73,7 +73,7 @@ void client_call_evaluate_member(struct ringkeep_client *c, unsigned member, enu
     }
 }
 
-/* -- notes of replies --------------------------------------------------------------- */
+/* -- state carried by replies -- */
 
 void client_call_note(struct ringkeep_client *c, unsigned member, const Ringkeep__Reply *reply)
 {
@@ -141,7 +141,7 @@ static enum err attempt(struct client_call *call)
     return e;
 }
 
-/* -- the walk ----------------------------------------------------------------------------- */
+/* -- failover between members -- */
 
 void client_call_probe_members(struct ringkeep_client *c)
 {
@@ -154,7 +154,7 @@ void client_call_probe_members(struct ringkeep_client *c)
     }
 }
 
-/* A try after a failed one is paid for. False: not now. */
+/* Charges the retry budget for an attempt after a failure. Returns false if it is exhausted. */
 static bool may_try(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
@@ -165,7 +165,7 @@ static bool may_try(struct client_call *call)
     return client_budget_retry(&c->budget, c->now_ms);
 }
 
-/* False: all had their turn. */
+/* Starts an attempt at the best untried member. Returns false if all have been tried. */
 static bool begin_next(struct client_call *call)
 {
     uint64_t tried = call->tried | call->avoid;
@@ -191,7 +191,7 @@ static bool is_lasting(enum err e)
     return e == ERR_PED_INACTIVE || e == ERR_BLOB_FOREIGN;
 }
 
-/* Another round after a pause. False: that is of no use, or there is no time for it. */
+/* Schedules another round after a backoff. Returns false if it cannot help or no time is left. */
 static bool pause_call(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
@@ -222,14 +222,14 @@ static bool goes_on_after_cut(struct client_call *call, enum err e)
     return true;
 }
 
-/* Behind a load balancer, another member means another connection to the same address. */
+/* Behind a load balancer, retires the connection to reach another member. True to retry at once. */
 static bool redials(struct client_call *call, enum err e)
 {
     struct client_conn *conn = call->first.conn;
     if (conn == NULL || !client_call_may_pass(e) || call->redials == LIMIT_BALANCER_DIALS) {
         return false;
     }
-    /* Sessions and key authorizations end with the connection, so it outlasts brief errors. */
+    /* Keep the connection through brief errors: sessions and key authorizations end with it. */
     const bool keeps = is_transport(e) || e == ERR_BUSY || e == ERR_KEY_AUTH_ELSEWHERE ||
                        e == ERR_BLOB_FOREIGN || err_failover_of(e) == FAILOVER_OTHER_AGAIN ||
                        (is_transient(e) && call->failed == 0);
@@ -238,7 +238,7 @@ static bool redials(struct client_call *call, enum err e)
     }
     conn->retired = call->client->mux.odd = true;
     call->redials++;
-    return conn->replaced || !is_transient(e); /* a transient error has further rounds */
+    return conn->replaced || !is_transient(e); /* transient errors wait for the next round */
 }
 
 static void keep_error(struct client_call *call, enum err e)
@@ -253,7 +253,7 @@ static void keep_error(struct client_call *call, enum err e)
     }
 }
 
-/* True: the error is final. */
+/* Ends the attempt and records its result. Returns true if that result ends the call. */
 static bool end_attempt(struct client_call *call, enum err e)
 {
     const unsigned member = call->first.member;
@@ -297,7 +297,7 @@ static enum err give_up(struct client_call *call)
     return call->kept;
 }
 
-/* ERR_OK: the next member is chosen. CLIENT_WAITS: all had their turn. Others: the end. */
+/* Returns ERR_OK once a member is chosen, CLIENT_WAITS between rounds, or the final error. */
 static enum err choose_member(struct client_call *call)
 {
     const struct ringkeep_client *c = call->client;
@@ -308,7 +308,7 @@ static enum err choose_member(struct client_call *call)
         }
         call->may_pass = call->may_pass || !may;
         if (is_transport(call->kept)) {
-            client_pool_recall(call->client); /* all may have moved while this process was idle */
+            client_pool_recall(call->client); /* addresses may have changed while idle */
         }
         if (!pause_call(call)) {
             return give_up(call);
@@ -326,7 +326,7 @@ enum err client_call_step(struct client_call *call)
         if (e == CLIENT_WAITS) {
             return e;
         }
-        if (end_attempt(call, e)) { /* a full disk now does not say what came of the first try */
+        if (end_attempt(call, e)) { /* despite ERR_FULL, an earlier attempt may have succeeded */
             return e == ERR_FULL && call->outcome_unknown ? ERR_UNKNOWN_OUTCOME : e;
         }
     }
@@ -378,7 +378,7 @@ void client_call_cancel(struct client_call *call)
     }
 }
 
-/* -- a thread that waits ---------------------------------------------------------------------- */
+/* -- blocking calls -- */
 
 static enum err drive(struct client_call *call, enum err (*step)(struct client_call *call))
 {

@@ -20,26 +20,26 @@ typedef enum err (*client_attempt_cb)(struct client_call *call, void *arg);
 /* A request and its result. The pointers refer to fields of `message` that each attempt fills
  * in. */
 struct client_request {
-    const uint8_t *keyring_id; /* under whose session; NULL: none */
+    const uint8_t *keyring_id; /* keyring whose session is used, or NULL */
     const void *message;
-    unsigned type;               /* 0: only opens the session for later requests */
+    unsigned type;               /* frame type; 0 only opens the session */
     bool repeatable;             /* may be hedged: any member gives the same result */
-    bool changes;                /* like a write: if the reply is lost, the outcome is unknown */
-    client_attempt_cb attempt;   /* replaces the above: a blocking action at each member */
-    struct message_arena *arena; /* of the reply; the caller drops it */
+    bool changes;                /* changes state, so a lost reply leaves the outcome unknown */
+    client_attempt_cb attempt;   /* optional blocking action run instead of sending `message` */
+    struct message_arena *arena; /* holds the reply; the caller drops it */
     struct Ringkeep__Reply *reply;
-    uint64_t serial;               /* login of the last attempt; 0: public */
-    struct Ringkeep__Write *write; /* of a write, else NULL; kept over retries */
+    uint64_t serial;               /* login serial of the last attempt; 0 without a login */
+    struct Ringkeep__Write *write; /* write header, kept across retries; NULL for reads */
 
     uint64_t *session;
-    protobuf_c_boolean *has_min_index; /* NULL: the message has none */
+    protobuf_c_boolean *has_min_index; /* NULL if the message has no min_index */
     uint64_t *min_index;
     client_attempt_cb prepare; /* blocking step before each attempt, at the same member */
-    void *arg;                 /* of attempt and prepare */
-    uint64_t request_ms;       /* longest wait for one answer; 0: up to the deadline of the call */
-    uint64_t whole_ms;         /* minimum timeout of the call; 0: the default */
-    uint64_t most_ms;          /* maximum timeout; 0: the default */
-    uint64_t never;            /* members that are not asked */
+    void *arg;                 /* passed to attempt and prepare */
+    uint64_t request_ms;       /* timeout for one reply; 0 waits until the call's deadline */
+    uint64_t whole_ms;         /* raises the call's timeout to at least this */
+    uint64_t most_ms;          /* replaces the call's timeout unless 0 */
+    uint64_t never;            /* bit mask of members that must not be tried */
     unsigned sent;             /* how many times it was sent */
     bool rebased;              /* got a new base index after a recovery epoch change */
 };
@@ -54,19 +54,19 @@ struct client_request {
 /* One attempt at one member. All zero until begun. */
 struct client_try {
     bool begun;
-    bool connected; /* its connection was ready */
-    bool fresh;     /* it opened the session */
-    bool again;     /* the member refused that; one retry */
+    bool connected; /* the connection has become ready */
+    bool fresh;     /* this attempt opened the session */
+    bool again;     /* already retried once after a lost session */
     bool asked;     /* the request itself was sent */
-    bool over;      /* with this error: */
+    bool over;      /* finished, with the result in `error` */
     enum err error;
     unsigned member;
-    struct client_conn *conn; /* NULL: none yet */
-    uint64_t by_ms;           /* deadline of the current wait; 0: not set */
+    struct client_conn *conn; /* NULL until a connection is chosen */
+    uint64_t by_ms;           /* deadline of the current wait, or 0 */
     uint64_t asked_us;
-    struct client_slot slot; /* last sent: the request or a prerequisite */
+    struct client_slot slot; /* last request sent, possibly a session open or close */
     struct client_session session;
-    struct client_channel *channel; /* through which the slot was sent, or NULL */
+    struct client_channel *channel; /* STC channel that carried the request, or NULL */
     struct stc_expected expected;
 };
 
@@ -76,41 +76,41 @@ struct client_call {
     struct ringkeep_client *client;
     struct client_request *request;
     uint64_t deadline_ms;
-    uint64_t op;          /* number of its first request; each has its own */
-    uint64_t wake_ms;     /* idle until then, unless notified */
+    uint64_t op;          /* number of the first request, for debug output */
+    uint64_t wake_ms;     /* time of the next step, unless notified earlier */
     bool packed;          /* sent together with other calls */
     bool owing;           /* an abandoned attempt may still be executed */
     bool lost;            /* the last request was sent and brought no reply */
     bool outcome_unknown; /* a write may have been carried out */
 
     struct client_try first;
-    uint64_t second_at_ms;    /* when to hedge; UINT64_MAX: never */
+    uint64_t second_at_ms;    /* when to hedge; UINT64_MAX disables hedging */
     struct client_try second; /* the hedged attempt */
-    uint64_t second_ms;       /* its time before the next one starts */
-    uint64_t beside;          /* members that received a hedged attempt */
-    unsigned rounds;          /* rounds of hedging through all of them */
+    uint64_t second_ms;       /* timeout of one hedged attempt */
+    uint64_t beside;          /* members to skip in this round of hedging */
+    unsigned rounds;          /* completed rounds of hedging */
 
     uint64_t tried;    /* members tried in this round */
     uint64_t avoid;    /* members skipped while others are left */
     bool may_pass;     /* an error of this round was transient */
     enum err kept;     /* the most informative error */
-    char *kept_text;   /* its text, with KEPT_TEXT bytes of space; may be NULL */
-    bool kept_cause;   /* that text states the cause, not only advice */
+    char *kept_text;   /* optional buffer of KEPT_TEXT bytes for that error's text */
+    bool kept_cause;   /* kept_text states the cause, not only advice */
     uint64_t again_ms; /* when the next round starts */
     unsigned pause_ms, failed;
-    unsigned redials;        /* in this round, for another member at the same address */
+    unsigned redials;        /* reconnections through a load balancer in this round */
     uint64_t inactive_login; /* serial of a login that a member refused as not activated */
-    bool history_cut;        /* already continued once after a recovery epoch change */
+    bool history_cut;        /* already restarted once after a recovery epoch change */
 };
 
-/* -- for a thread -------------------------------------------------------------------- */
-/* Blocks until the call has ended. */
+/* -- blocking calls, without the client's lock -- */
+/* Runs a request with retries and failover, and blocks until it has ended. */
 enum err client_call_run(struct ringkeep_client *c, struct client_request *r) MUST_USE;
-/* The same for a caller that needs only the error. */
+/* Like client_call_run, but drops the reply and returns only the error. */
 enum err client_call_report(struct ringkeep_client *c, struct client_request *r) MUST_USE;
-/* One more request at the attempt's member. */
+/* Sends another request to the current attempt's member, from an attempt or prepare callback. */
 enum err client_call_ask(struct client_call *call, struct client_request *r) MUST_USE;
-/* The same for a message that needs no session. *out is set where a reply came. */
+/* Like client_call_ask, for a message that needs no session. Sets *out if a reply arrived. */
 enum err client_call_exchange(struct client_call *call,
                               unsigned type,
                               const void *message,
@@ -118,21 +118,21 @@ enum err client_call_exchange(struct client_call *call,
                               struct Ringkeep__Reply **out) MUST_USE;
 /* Closes the connection because the attempt's member violated the protocol. */
 void client_call_break(struct client_call *call);
-/* A call at another member than the attempt's, for client_call_exchange; ends with
- * client_call_leave. ERR_NOTFOUND: no other. */
+/* Connects *out to a member other than the current attempt's, for client_call_exchange. End it with
+ * client_call_leave. Returns ERR_NOTFOUND if no other member can be reached. */
 enum err client_call_other(struct client_call *call,
                            uint64_t *tried,
                            struct client_call *out) MUST_USE;
 void client_call_leave(struct client_call *other);
-/* The highest index seen. */
+/* Returns the highest log index that this client has seen. */
 uint64_t client_call_index(struct ringkeep_client *c);
 
 /* -- with the client's lock ---------------------------------------------------------------- */
-/* The call's waiter has a sleeper; its tries are zero, and are so again at its end. */
+/* Starts a call. Its waiter needs a sleeper, and both attempts must be zero, as after any call. */
 void client_call_begin(struct client_call *call,
                        struct ringkeep_client *c,
                        struct client_request *r);
-/* CLIENT_WAITS, or how the call ended. */
+/* Advances the call. Returns CLIENT_WAITS while it is pending, and then its result. */
 enum err client_call_step(struct client_call *call) MUST_USE;
 /* One step for a caller that drives many calls. Also resets the timer and consumes notifications.
  */

@@ -16,7 +16,7 @@ struct row {
     uint8_t object_id[ID_SIZE];
     uint64_t handle;
     bool is_private;
-    size_t at, size; /* of the attributes */
+    size_t at, size; /* range in the page's attribute buffer */
 };
 
 struct client_page {
@@ -57,7 +57,7 @@ enum err client_catalogue_object(const Ringkeep__ObjectInfo *from, struct ringke
     return ERR_OK;
 }
 
-/* -- life ---------------------------------------------------------------------------------- */
+/* -- reference counting -- */
 
 struct client_catalogue *client_catalogue_make(void)
 {
@@ -220,7 +220,7 @@ static int by_handle(const void *a, const void *b)
     return order != 0 ? order : (x->order > y->order) - (x->order < y->order);
 }
 
-/* Of each object its latest. */
+/* Sorts the changes by handle, and keeps only the latest change of each object. */
 static void settle_changes(struct client_changes *c)
 {
     size_t kept = 0;
@@ -255,7 +255,7 @@ static enum err add_row(const struct client_page *p, size_t row, struct client_c
     return client_catalogue_add(out, &o);
 }
 
-/* The page's rows and the changes [from, to), both by handle; a change takes its row's place. */
+/* Merges a page with the changes [from, to) into `out`. A change replaces its handle's row. */
 static enum err merge_page(const struct client_page *p,
                            const struct client_changes *c,
                            size_t from,
@@ -311,7 +311,7 @@ void client_catalogue_each(const struct client_catalogue *k, ringkeep_object_cb 
 }
 
 struct place {
-    const struct client_catalogue *k; /* NULL: empty */
+    const struct client_catalogue *k; /* NULL counts as empty */
     size_t page, row;
 };
 
@@ -334,7 +334,7 @@ static void step(struct place *p)
     }
 }
 
-/* Both begin the same page: nothing changed in it. */
+/* If both cursors are at the start of one shared page, skips it, since nothing in it changed. */
 static bool skip_page(struct place *a, struct place *b)
 {
     if (at_end(a) || at_end(b) || a->row != 0 || b->row != 0 ||

@@ -12,30 +12,30 @@
 struct client_page;
 struct client_catalogue {
     _Atomic unsigned references;
-    uint64_t serial;  /* of the login it was seen with; 0 public */
-    uint64_t index;   /* "unchanged since" */
-    uint64_t record;  /* version of the keyring's record; 0: not said */
-    uint64_t changed; /* of ringkeep_check_up: the last index that changed the keyring */
-    uint8_t recovery_epoch[ID_SIZE]; /* that the index belongs to */
+    uint64_t serial;  /* serial of the login that listed it; 0 without a login */
+    uint64_t index;   /* log index at which the snapshot is current */
+    uint64_t record;  /* version of the keyring's record; 0 if not reported */
+    uint64_t changed; /* for filtered searches, the index of the keyring's last change */
+    uint8_t recovery_epoch[ID_SIZE]; /* the epoch to which `index` belongs */
     struct client_page **pages;
     size_t page_count, page_capacity;
-    size_t count;  /* objects */
-    uint64_t size; /* of their attributes */
-    uint64_t last; /* handle */
+    size_t count;  /* number of objects */
+    uint64_t size; /* total bytes of attributes */
+    uint64_t last; /* highest handle */
     bool open;     /* the last page is still being filled */
 };
 
-/* One reference. NULL: no memory. */
+/* Returns an empty catalogue with one reference, or NULL if out of memory. */
 struct client_catalogue *client_catalogue_make(void);
-/* Ends one reference. NULL is fine. */
+/* Releases one reference. Accepts NULL. */
 void client_catalogue_drop(struct client_catalogue *k);
 struct client_catalogue *client_catalogue_share(struct client_catalogue *k);
 
-/* While it is built. Handles ascend: ERR_PROTOCOL else; ERR_TOO_LARGE past
- * LIMIT_OBJECTS_PER_KEYRING and LIMIT_CLIENT_CATALOGUE. */
+/* Appends an object to a catalogue under construction. Returns ERR_PROTOCOL unless handles ascend,
+ * and ERR_TOO_LARGE beyond LIMIT_OBJECTS_PER_KEYRING or LIMIT_CLIENT_CATALOGUE. */
 enum err client_catalogue_add(struct client_catalogue *k, const struct ringkeep_object *o) MUST_USE;
 
-/* An object of a reply, borrowed from it. ERR_PROTOCOL. */
+/* Converts an object in a reply, borrowing its memory. Returns ERR_PROTOCOL if it is malformed. */
 struct Ringkeep__ObjectInfo;
 enum err client_catalogue_object(const struct Ringkeep__ObjectInfo *from,
                                  struct ringkeep_object *out) MUST_USE;
@@ -55,7 +55,7 @@ enum err client_catalogue_apply(const struct client_catalogue *before,
                                 struct client_changes *c,
                                 struct client_catalogue *out) MUST_USE;
 
-/* By ascending handle, until cb says false. */
+/* Calls cb for each object in handle order, until cb returns false. */
 void client_catalogue_each(const struct client_catalogue *k, ringkeep_object_cb cb, void *arg);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A connection to a member. Sockets are non-blocking and waited for with poll, so
- * that every wait has an end; TLS works in memory between socket and frames. */
+/* A connection to a member. Sockets are non-blocking and polled, so that every wait has a deadline.
+ * TLS runs on memory buffers between the socket and the frames. */
 #include "client/link/conn.h"
 
 #include <assert.h>
@@ -26,7 +26,7 @@
 _Static_assert(EAGAIN == EWOULDBLOCK, "one name is enough");
 
 #define READ_CHUNK 16384u
-#define PULLS 8u /* reads of a socket in one turn */
+#define PULLS 8u /* socket reads per client_conn_pull */
 #define WIRE_MOST ((size_t)LIMIT_REQUESTS_PER_CONNECTION * 2 * LIMIT_FRAME_CLIENT)
 
 uint64_t client_now_ms(void)
@@ -75,9 +75,9 @@ static void set_options(int fd)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
 }
 
-/* A request on its way to a member that lost its network would else wait for its own
- * deadline: nobody is there to end the connection. Not before it stands: a lost SYN is
- * sent again only after a second. */
+/* Sets TCP_USER_TIMEOUT, so that a request to a member that lost its network fails before its own
+ * deadline. It is set only after connecting, because a lost SYN is retransmitted only after a
+ * second. */
 static void bound_silence(int fd)
 {
     const unsigned silence_ms = LIMIT_SILENCE_MS;
@@ -89,7 +89,7 @@ static bool has_next(const struct client_conn *c)
     return c->phase != CLIENT_CONN_OPEN && c->dial_next < c->host.count;
 }
 
-/* epoll is told: a forked child may still have the socket, and epoll would go on. */
+/* Deregisters from epoll explicitly, since close does not while a forked child has the socket. */
 static void forget_socket(struct client_conn *c)
 {
     if (c->watched != 0) {
@@ -107,7 +107,7 @@ static void close_socket(struct client_conn *c)
     c->fd = -1;
 }
 
-/* Begins with the next of the host's addresses that takes a beginning. */
+/* Starts to connect to the host's next address, skipping addresses that fail immediately. */
 static enum err dial_next(struct client_conn *c)
 {
     while (has_next(c)) {
@@ -141,7 +141,7 @@ enum err client_conn_begin(struct tls_context *tls,
     }
     c->fd = -1;
     c->request =
-        random_u64(random_system()) >> 1; /* a member's log has the numbers of all its clients */
+        random_u64(random_system()) >> 1; /* keeps clients distinct in a member's log */
     c->in = (struct frames){ .limit = LIMIT_FRAME_CLIENT, .idle = (size_t)4 * READ_CHUNK };
     (void)snprintf(c->address, sizeof(c->address), "%s", address);
     (void)snprintf(c->why, sizeof(c->why), "%s: no such host", c->address);
@@ -225,7 +225,7 @@ enum err client_conn_send(struct client_conn *c)
 }
 
 static _Thread_local struct {
-    const struct client_conn *by; /* NULL: nothing was read ahead */
+    const struct client_conn *by; /* source of the data, or NULL if nothing was read ahead */
     ssize_t size;
     int error;
     uint8_t chunk[4 * READ_CHUNK];
@@ -240,7 +240,7 @@ void client_conn_receive(const struct client_conn *c)
     }
 }
 
-/* *more: the socket may have more. */
+/* Feeds TLS with one socket read or the read-ahead data. Sets *more if the buffer was full. */
 static enum err pull_once(struct client_conn *c, bool *more)
 {
     if (came.by != c) {
@@ -267,7 +267,7 @@ enum err client_conn_pull(struct client_conn *c)
 
 /* -- frames ------------------------------------------------------------------- */
 
-/* Decrypts one record. ERR_NOTFOUND: there is none. */
+/* Decrypts one TLS record. Returns ERR_NOTFOUND if none is complete. */
 static enum err read_record(struct client_conn *c)
 {
     size_t got = 0;
@@ -295,7 +295,7 @@ enum err client_conn_frame(struct client_conn *c, struct frame *out)
     return ended(c, e == ERR_OK ? ERR_OK : ERR_PROTOCOL);
 }
 
-/* -- one request at a time, by a thread that waits ------------------------------- */
+/* -- blocking exchange of one request -- */
 
 static enum err await_frame(struct client_conn *c, uint64_t deadline_ms, struct frame *out)
 {
@@ -355,7 +355,7 @@ enum err client_conn_exchange(struct client_conn *c,
 
 /* -- connecting, step by step ---------------------------------------------------- */
 
-/* Gives up the present address of the host for the next one. `e` where there is none. */
+/* Abandons the host's current address and dials the next. Returns `e` if none is left. */
 static enum err try_next(struct client_conn *c, enum err e)
 {
     if (!has_next(c)) {
@@ -388,7 +388,7 @@ static enum err shake(struct client_conn *c)
     bool done = false;
     const enum err pulled = client_conn_pull(c);
     const enum err e = tls_handshake(c->tls, &done);
-    const enum err pushed = push_some(c); /* an alert says why, too */
+    const enum err pushed = push_some(c); /* on failure, this sends the TLS alert */
     if (e != ERR_OK) {
         (void)snprintf(c->why, sizeof(c->why), "%s: TLS: %s", c->address, tls_reason(c->tls));
         return e;
@@ -454,7 +454,7 @@ enum err client_conn_open(struct tls_context *tls,
     return ERR_OK;
 }
 
-/* -- ends --------------------------------------------------------------------- */
+/* -- closing -- */
 
 bool client_conn_delivered(const struct client_conn *c)
 {
@@ -469,7 +469,7 @@ bool client_conn_ended(struct client_conn *c)
     return poll(&p, 1, 0) > 0;
 }
 
-/* Another thread may be at the socket: its number stays taken until client_conn_close. */
+/* The descriptor stays open until client_conn_close, because another thread may be using it. */
 void client_conn_cut(struct client_conn *c)
 {
     c->broken = true;
@@ -510,7 +510,7 @@ void client_conn_close(struct client_conn *c, bool polite)
 
 void client_conn_abandon(struct client_conn *c)
 {
-    c->watched = 0; /* the parent's epoll goes on */
+    c->watched = 0; /* do not modify the epoll set, which the parent shares */
     close_socket(c);
     free_conn(c);
 }

@@ -21,31 +21,31 @@ struct ringkeep_client;
 /* A session that the member holds for this connection. */
 struct client_session {
     uint8_t keyring_id[ID_SIZE];
-    uint64_t number;                /* 0: it is being opened */
-    uint64_t serial;                /* of the login it was opened with; 0 public */
-    uint64_t used;                  /* the connection's last request when it was last wanted */
-    struct client_channel *channel; /* of STC; only the connection's table holds a reference */
+    uint64_t number;                /* 0 while the session is being opened */
+    uint64_t serial;                /* serial of its login; 0 without a login */
+    uint64_t used;                  /* request number at its last use, for LRU eviction */
+    struct client_channel *channel; /* STC channel; only the connection's table owns it */
 };
 
-/* An answer that nobody waits for: the thread that reads hands it to `take` (NULL: drops it).
- * An error ends the connection. */
+/* A pending reply that no call waits for. The reading thread passes it to `take`, or drops it if
+ * that is NULL. An error from `take` closes the connection. */
 struct client_late {
     enum err (*take)(struct ringkeep_client *c,
                      struct client_conn *conn,
                      const struct client_session *about,
                      const struct Ringkeep__Reply *reply);
     struct client_session about;
-    uint64_t number; /* of the request */
+    uint64_t number; /* request number */
 };
 
 /* One request on a shared connection (client/link/mux.h). The caller owns and zeroes it. */
 struct client_slot {
-    struct client_conn *conn; /* NULL: not on its way */
+    struct client_conn *conn; /* NULL until the request is sent */
     uint64_t number;
     unsigned type;
-    uint64_t session; /* that it is asked under; 0: none */
-    bool done;        /* what follows is set */
-    enum err error;   /* of the connection; ERR_OK: a reply came */
+    uint64_t session; /* session that the request uses, or 0 */
+    bool done;        /* finished; the fields below are valid */
+    enum err error;   /* connection error, or ERR_OK if a reply arrived */
     struct message_arena *arena;
     struct Ringkeep__Reply *reply;
     struct client_waiter *waiter; /* notified on completion; may be NULL */
@@ -55,11 +55,11 @@ enum client_conn_phase { CLIENT_CONN_DIALING, CLIENT_CONN_SHAKING, CLIENT_CONN_O
 
 struct client_conn {
     int fd, epoll;
-    uint32_t watched; /* epoll events; 0: not registered */
+    uint32_t watched; /* registered epoll events, or 0 */
     enum client_conn_phase phase;
     struct client_host host;
     unsigned dial_next; /* index of the next address to try */
-    uint64_t dialed_ms; /* when the present address was dialled */
+    uint64_t dialed_ms; /* when the current address was dialed */
     char address[LIMIT_ADDRESS];
     char why[256]; /* description of the failure */
     struct tls_conn *tls;
@@ -67,29 +67,29 @@ struct client_conn {
     struct buf out;   /* frames not yet encrypted */
     struct buf wire;  /* TLS output not yet sent */
     uint64_t request; /* last request number; starts at random and increases */
-    bool broken;      /* close it, do not use it again */
+    bool broken;      /* failed; must be closed and not reused */
     struct client_session *sessions;
     size_t session_count, session_capacity;
-    /* client/link/mux.c */
-    bool sending; /* a thread is at `wire` and the socket, without the lock */
+    /* The remaining fields belong to client/link/mux.c. */
+    bool sending; /* a thread is writing `wire` to the socket without the lock */
     bool retired; /* takes no more calls */
     unsigned member;
-    unsigned users;                                             /* calls that have it */
-    struct client_slot *waiting[LIMIT_REQUESTS_PER_CONNECTION]; /* indexed by request number */
-    uint64_t in_flight;                                         /* bit set of the used entries */
+    unsigned users;                                             /* calls using the connection */
+    struct client_slot *waiting[LIMIT_REQUESTS_PER_CONNECTION]; /* by request number modulo size */
+    uint64_t in_flight;                                         /* used entries of `waiting` */
     struct client_late late[LIMIT_REQUESTS_PER_CONNECTION];
     unsigned late_count;
-    struct client_slot greeting; /* its hello */
+    struct client_slot greeting; /* the hello request */
     uint64_t ready_by_ms;        /* deadline for the hello's reply */
-    uint64_t heard_ms;           /* an answer came, or nothing was awaited */
+    uint64_t heard_ms;           /* time of the last reply, or of the first request after idling */
     bool unread;                 /* has unprocessed frames */
-    enum err pulled;             /* the error that follows those frames */
+    enum err pulled;             /* socket error to report after those frames */
     bool ready;                  /* hello answered and identity verified */
-    uint32_t minor;              /* the version of requests that the member takes */
+    uint32_t minor;              /* the member's minor protocol version */
     enum err error;              /* why it is broken */
     uint64_t trust;              /* client_trust.swaps when it was dialed */
-    uint8_t member_id[ID_SIZE];  /* from its hello */
-    uint64_t pinged_ms; /* when it was found silent; 0: it is not (client/link/silence.h) */
+    uint8_t member_id[ID_SIZE];  /* from the hello reply */
+    uint64_t pinged_ms; /* time of the unanswered ping, or 0 (client/link/silence.h) */
     bool replaced;      /* closed in favor of a newer connection, so the address is not down */
     struct client_conn *next_all;
 };
@@ -103,33 +103,32 @@ enum err client_conn_begin(struct tls_context *tls,
                            const struct client_host *host,
                            struct client_conn **out) MUST_USE; /* tls_conn_resume may follow */
 enum err client_conn_advance(struct client_conn *c) MUST_USE;
-/* ready_by_ms has passed: dials the next address of the host. ERR_TIMEOUT: there is none. */
+/* Dials the host's next address once ready_by_ms has passed. ERR_TIMEOUT if none is left. */
 enum err client_conn_expire(struct client_conn *c) MUST_USE;
 /* Registers the events that the connection now waits for. The epoll data is the connection. */
 enum err client_conn_watch(struct client_conn *c, int epoll) MUST_USE;
 
 /* -- many requests at once, without waiting; an error breaks the connection ------------ */
-/* What `out` holds goes to `wire` as one TLS write. */
+/* Encrypts the frames in `out` with one TLS write, and appends the result to `wire`. */
 enum err client_conn_seal(struct client_conn *c) MUST_USE;
-/* As much of `wire` as the socket takes now. Without the client's lock. */
+/* Sends as much of `wire` as the socket accepts now. Call it without the client's lock. */
 enum err client_conn_send(struct client_conn *c) MUST_USE;
-/* Without the lock, by the thread that will call client_conn_pull: the first part of it. NULL:
- * nothing after all. */
+/* Reads ahead without the lock, into a thread-local buffer that this thread's next client_conn_pull
+ * consumes. A NULL connection clears that buffer. */
 void client_conn_receive(const struct client_conn *c);
-/* Reads what the socket has now. ERR_UNREACHABLE: it has ended; what came before is there still. */
+/* Reads available input. ERR_UNREACHABLE means closed; frames read before remain available. */
 enum err client_conn_pull(struct client_conn *c) MUST_USE;
-/* The next whole frame of what was read, valid until the next call on c;
- * ERR_NOTFOUND: none. */
+/* Returns the next complete frame, valid until the next call on c, or ERR_NOTFOUND. */
 enum err client_conn_frame(struct client_conn *c, struct frame *out) MUST_USE;
 
 /* -- one request at a time, waiting ------------------------------------------------------ */
-/* ERR_UNREACHABLE, ERR_TIMEOUT, ERR_TLS: the text of the thread says more. */
+/* Connects, blocking. The thread's error text explains ERR_UNREACHABLE, ERR_TIMEOUT and ERR_TLS. */
 enum err client_conn_open(struct tls_context *tls,
                           const char *address,
                           uint64_t deadline_ms,
                           struct client_conn **out) MUST_USE;
-/* Sends a message and waits for its reply. ERR_OK: a well-formed reply of the
- * right number, whatever its error field says. On failure the connection is broken. */
+/* Sends a message and waits for its reply. ERR_OK means that a well-formed, matching reply arrived,
+ * even if it carries an error. An I/O or protocol failure breaks the connection. */
 enum err client_conn_exchange(struct client_conn *c,
                               unsigned type,
                               const void *message,
@@ -139,16 +138,16 @@ enum err client_conn_exchange(struct client_conn *c,
 
 bool client_conn_delivered(const struct client_conn *c); /* TCP has acknowledged all requests */
 bool client_conn_ended(struct client_conn *c); /* closed by the member, even if not yet read */
-void client_conn_cut(struct client_conn *c);   /* closes the socket but keeps the error */
-/* polite: shuts TLS down cleanly if that does not block. Accepts NULL. */
+void client_conn_cut(struct client_conn *c);   /* shuts the socket down without freeing */
+/* Closes and frees c, which may be NULL. `graceful` shuts TLS down if that does not block. */
 void client_conn_close(struct client_conn *c, bool polite);
-void client_conn_abandon(struct client_conn *c); /* after fork: closes without a byte */
+void client_conn_abandon(struct client_conn *c); /* after fork: closes and sends nothing */
 
 struct client_session *client_conn_session(struct client_conn *c,
                                            const uint8_t keyring_id[ID_SIZE]);
 /* The least recently used session that no pending request needs, or NULL. */
 struct client_session *client_conn_idle_session(struct client_conn *c);
-/* Adds or replaces. */
+/* Stores a session, replacing any other session for the same keyring. */
 enum err client_conn_keep_session(struct client_conn *c, const struct client_session *s) MUST_USE;
 void client_conn_forget_session(struct client_conn *c, const uint8_t keyring_id[ID_SIZE]);
 

@@ -40,13 +40,13 @@ enum err client_try_await(struct client_call *call, struct client_try *t)
     return CLIENT_WAITS;
 }
 
-/* One call asks, and the next where no answer came. */
+/* Requests the member map if the member reported a newer one, at most once per MAP_RETRY_MS. */
 static void check_at_map(struct ringkeep_client *c, struct client_conn *conn)
 {
     const struct client_member *m = &c->members[conn->member];
     if (m->map_reported > m->map_taken && c->now_ms >= c->map_ask_at_ms) {
         c->map_ask_at_ms = c->now_ms + MAP_AGAIN_MS;
-        (void)!client_hello_ask(c, conn); /* the try shows what is wrong, if it is */
+        (void)!client_hello_ask(c, conn); /* the attempt itself reports any connection failure */
     }
 }
 
@@ -56,7 +56,7 @@ static enum err broken(const struct client_conn *conn)
     return conn->error;
 }
 
-/* One that is not there in time goes on being made, and the next call finds it. */
+/* After a timeout the connection keeps opening in the background, for a later call to use. */
 enum err client_try_connect(struct client_call *call, struct client_try *t)
 {
     struct ringkeep_client *c = call->client;
@@ -81,7 +81,7 @@ enum err client_try_connect(struct client_call *call, struct client_try *t)
     return ERR_OK;
 }
 
-/* By its number the member's log, and its core's, name the request, too. */
+/* Logs the result with the request number, which the member's and the core's logs also show. */
 static enum err report(const struct client_call *call, const struct client_try *t, enum err e)
 {
     const struct ringkeep_client *c = call->client;
@@ -125,7 +125,7 @@ enum err client_try_ask(struct client_call *call,
     if (slot->reply->error != ERR_OK && slot->reply->text != NULL) {
         client_text_set_foreign(slot->reply->text);
     } else {
-        client_text_clear(); /* what happened at another member does not explain this reply */
+        client_text_clear(); /* discard any error text from another member */
     }
     return report(call, t, err_from_wire(slot->reply->error));
 }
@@ -142,12 +142,12 @@ void client_try_end(struct client_call *call, struct client_try *t)
 
 /* -- the request ---------------------------------------------------------------------------- */
 
-/* What may be made twice: a use whose answer depends on nothing but what is asked, and
- * a write, which its request id makes one. 0: nothing else. */
+/* Returns the minimum delay before hedging, or 0 for no hedging. Only repeatable requests and
+ * writes, which their request id deduplicates, may be sent twice. */
 static uint64_t least_silence(const struct client_request *r)
 {
     if (r->prepare != NULL || r->whole_ms > 0) {
-        return 0; /* it is made for one core, or takes long wherever it is asked */
+        return 0; /* the request is prepared for one core, or is slow at every member */
     }
     return r->write != NULL ? LIMIT_HEDGE_WRITE_MS : (r->repeatable ? LIMIT_HEDGE_MS : 0);
 }
@@ -174,8 +174,8 @@ static enum err prepare(struct client_call *call, struct client_request *r)
     return e;
 }
 
-/* What a try fills in, and how long it has: the first one as long as the request, the second
- * one less. */
+/* Fills in the message's session and indexes, and sets the attempt's deadline. The first attempt
+ * gets the full request timeout and schedules the hedge; a hedged attempt gets second_ms. */
 static void fill(struct client_call *call, struct client_try *t, struct client_request *r)
 {
     const struct ringkeep_client *c = call->client;
@@ -238,7 +238,7 @@ static bool is_final(const struct client_try *t)
     return is_answered(t) && t->over && !client_call_may_pass(t->error);
 }
 
-/* -- the second try --------------------------------------------------------------------------- */
+/* -- the hedged attempt -- */
 
 static bool may_hedge(struct ringkeep_client *c)
 {
@@ -247,7 +247,7 @@ static bool may_hedge(struct ringkeep_client *c)
     return may;
 }
 
-/* At the next best member; those that are down are asked, too, once the others were. */
+/* Starts a hedged attempt at the next best member. The first round skips members that are down. */
 static bool begin_second(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
@@ -276,7 +276,7 @@ static void drop_second(struct client_call *call)
     struct client_try *two = &call->second;
     if (two->asked && !two->slot.done) {
         call->owing = true;
-        call->second_ms *= 2; /* what is slow everywhere is not asked for again and again */
+        call->second_ms *= 2; /* back off, in case the request is slow at every member */
     }
     client_call_evaluate_member(call->client, two->member, two->error);
     client_try_end(call, two);
@@ -299,14 +299,15 @@ static void check_beside(struct client_call *call)
     }
 }
 
-/* The second try's answer counts where the first has none, or both ask for another try. */
+/* Unless the first attempt has a final reply, the hedge wins with a final reply, or with any reply
+ * once the first has ended. */
 static bool second_wins(const struct client_call *call)
 {
     const struct client_try *one = &call->first, *two = &call->second;
     return !is_final(one) && (is_final(two) || (one->over && is_answered(two)));
 }
 
-/* The call goes on there, and the first is ended. */
+/* Ends the first attempt, and makes the hedged attempt the first. */
 static void change_places(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
@@ -314,7 +315,7 @@ static void change_places(struct client_call *call)
     client_pool_took(c, one->member, c->now_us - one->asked_us);
     if (!one->over) {
         call->owing = true;
-        client_pool_failed(c, one->member); /* until it answers: client/link/mux.c hears it */
+        client_pool_failed(c, one->member); /* until client/link/mux.c sees its late reply */
     }
     client_try_end(call, one);
     *one = call->second;
@@ -327,7 +328,7 @@ static void drop_reply(struct client_request *r)
     r->reply = NULL;
 }
 
-/* What was not answered by now is nobody's any more. */
+/* Moves the winning attempt's reply into the request, and abandons the other attempt. */
 static enum err settle(struct client_call *call)
 {
     struct client_request *r = call->request;
@@ -343,7 +344,7 @@ static enum err settle(struct client_call *call)
         client_pool_took(call->client, one->member, call->client->now_us - one->asked_us);
     }
     call->lost = call->owing || !answered;
-    drop_reply(r); /* of an earlier try */
+    drop_reply(r); /* from an earlier attempt */
     r->serial = one->session.serial;
     r->arena = one->slot.arena;
     r->reply = one->slot.reply;
@@ -365,7 +366,7 @@ enum err client_hedge_step(struct client_call *call)
     if (!final) {
         check_beside(call);
     }
-    const bool late = one->over && !one->slot.done; /* the request's time is over */
+    const bool late = one->over && !one->slot.done; /* the request timed out */
     const bool over = one->over && (!two->begun || two->over);
     return final || late || over || is_final(two) ? settle(call) : CLIENT_WAITS;
 }

@@ -10,12 +10,12 @@
 #include "client/link/call.h"
 
 enum err client_try_connect(struct client_call *call, struct client_try *t) MUST_USE;
-/* Sends, once, and gives the reply's error. */
+/* Sends the message on the first call, and returns the reply's error once it arrives. */
 enum err client_try_ask(struct client_call *call,
                         struct client_try *t,
                         unsigned type,
                         const void *message) MUST_USE;
-/* ERR_TIMEOUT: the wait is over. The timeout is shorter while another member could serve. */
+/* Returns CLIENT_WAITS until ERR_TIMEOUT. The timeout is shorter if another member could serve. */
 enum err client_try_await(struct client_call *call, struct client_try *t) MUST_USE;
 void client_try_end(struct client_call *call, struct client_try *t);
 

@@ -93,9 +93,9 @@ static bool epoch_serves(const struct ringkeep_client *c)
     return false;
 }
 
-/* Indexes of different recovery epochs cannot be compared, so even a refused hello changes the
- * epoch. But epochs have no order either: an abandoned member must not draw the client away from a
- * cluster that serves its logins. */
+/* Adopts the reply's recovery epoch even if the hello was refused, because indexes of different
+ * epochs cannot be compared. Epochs are unordered, so the client keeps its epoch while that still
+ * serves its logins; otherwise an abandoned member could draw it away. */
 static enum err follow_epoch(struct ringkeep_client *c,
                              struct client_conn *conn,
                              const Ringkeep__Reply *reply)
@@ -125,11 +125,11 @@ enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn)
         (void)snprintf(conn->why, sizeof(conn->why), "%s: %s", conn->address, err_text(e));
         return e;
     }
-    c->members[conn->member].map_reported = 0; /* a restarted member counts from the start */
+    c->members[conn->member].map_reported = 0; /* map epochs restart when the member does */
     return take(c, conn, reply);
 }
 
-/* One that cannot answer now is asked again, or another. */
+/* Handles the reply to a map request. A refusal is ignored, because a later call asks again. */
 static enum err take_again(struct ringkeep_client *c,
                            struct client_conn *conn,
                            const struct client_session *about,

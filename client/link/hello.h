@@ -6,17 +6,17 @@
 
 #include "client/link/state.h"
 
-#define CLIENT_MINOR_OF_TRUST 5u /* the member knows Hello.trust and Hello.ping */
+#define CLIENT_MINOR_OF_TRUST 5u /* first minor version with Hello.trust and Hello.ping */
 
 struct Ringkeep__Hello;
 
-/* A hello that waits for no index and no barrier. */
+/* Initializes a hello that the member answers without waiting for an index or a read barrier. */
 void client_hello_init(struct Ringkeep__Hello *hello);
-/* Requests any reply, as a sign of life. */
+/* Sends a hello as a liveness probe, without waiting for the reply. */
 enum err client_hello_ping(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
 /* Queues the hello as the connection's first request, to be sent once it is open. */
 enum err client_hello_put(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
-/* Processes the reply. ERR_IDENTITY: it is another cluster, as conn->why explains. */
+/* Processes the hello reply. Returns ERR_IDENTITY and sets conn->why for a wrong cluster. */
 enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
 /* Sends another hello to get the newest map, without waiting for it. */
 enum err client_hello_ask(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The library starts no threads, so a lookup is bounded by the resolver's own timeout. */
+/* Resolves host names. The library starts no threads, so only resolver timeouts limit a lookup. */
 #include "client/link/host.h"
 
 #include <netdb.h>
@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* "host:port" or "[v6]:port" apart, in place. */
+/* Splits "host:port" or "[v6]:port" in place. */
 static bool split_address(char *address, const char **host, const char **port)
 {
     char *colon = strrchr(address, ':');
@@ -43,7 +43,7 @@ static bool look_up(const char *name, const char *port, int flags, struct client
     return true;
 }
 
-/* _res belongs to this thread. */
+/* Resolves with a short timeout. Changing _res is safe, because it is thread-local. */
 static void look_up_briefly(const char *name, const char *port, struct client_host *out)
 {
     if ((_res.options & RES_INIT) == 0 && res_init() != 0) {

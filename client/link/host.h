@@ -20,11 +20,11 @@ struct client_host {
 
 enum client_lookup {
     LOOKUP_CACHED, /* asks no name server */
-    LOOKUP_BRIEF,  /* asks each once, for LIMIT_LOOKUP_MS */
-    LOOKUP_FULL    /* as the system is configured */
+    LOOKUP_BRIEF,  /* asks each name server once, for up to LIMIT_LOOKUP_MS */
+    LOOKUP_FULL    /* uses the system's resolver settings */
 };
 
-/* A failure leaves *host as it was. */
+/* Resolves "host:port" into *host, which is unchanged on failure. */
 void client_host_resolve(const char *address, enum client_lookup how, struct client_host *host);
 
 #endif

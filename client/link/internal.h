@@ -6,9 +6,9 @@
 
 #include "client/ringkeep.h"
 
-/* Milliseconds for one whole call; LIMIT_CALL_MS at first. */
+/* Sets the timeout of a call, including its retries. The default is LIMIT_CALL_MS. */
 void ringkeep_set_call_ms(struct ringkeep_client *c, uint64_t ms);
-/* Role of the login that is held, 0 for none. */
+/* Returns the role that is logged in to the keyring, or 0. */
 unsigned ringkeep_login_role(struct ringkeep_client *c, const uint8_t keyring_id[16]);
 /* ringkeep_slots for a caller that already has a list: waits at most LIMIT_READ_BARRIER_MS per
  * cluster. */
@@ -16,11 +16,11 @@ int ringkeep_slots_again(struct ringkeep_client *c,
                          struct ringkeep_slot *out,
                          size_t capacity,
                          size_t *count);
-/* ringkeep_roles, plus the keyring's minimum and maximum password length (policies 25 and 26).
- * most_ms is the timeout; 0 means the default. */
+/* ringkeep_roles, plus the keyring's minimum and maximum password length (policies 25 and 26). A
+ * timeout_ms of 0 selects the default. */
 struct ringkeep_pin_bounds {
-    unsigned least, greatest; /* bytes */
-    uint64_t quota, free;     /* bytes of a partition; 0 for a keyring */
+    unsigned least, greatest; /* password length in bytes */
+    uint64_t quota, free;     /* a partition's storage in bytes; 0 for a keyring */
 };
 int ringkeep_roles_bounds(struct ringkeep_client *c,
                           const uint8_t keyring_id[16],
@@ -30,8 +30,8 @@ int ringkeep_roles_bounds(struct ringkeep_client *c,
                           struct ringkeep_pin_bounds *bounds,
                           uint64_t most_ms);
 
-/* ringkeep_policies within most_ms, 0: a whole call. abilities: what the cores of all members can
- * do (proto/key/pqc.h), may be NULL. */
+/* ringkeep_policies with a timeout (0 for the default). `abilities`, unless NULL, receives the
+ * algorithms that the cores of all members support (proto/key/pqc.h). */
 int ringkeep_policies_within(struct ringkeep_client *c,
                              const uint8_t keyring_id[16],
                              struct ringkeep_policies *out,
@@ -41,12 +41,12 @@ int ringkeep_policies_within(struct ringkeep_client *c,
 /* -- key usage counts, if the keyring enables them (policy 63) ---------------------------- */
 struct ringkeep_use_count {
     uint8_t object_id[16];
-    uint64_t count, last_s; /* by one member since it started; Unix time */
+    uint64_t count, last_s; /* uses since the member started; Unix time of the last */
 };
 typedef bool (*ringkeep_use_count_cb)(void *arg,
-                                      const struct ringkeep_use_count *use); /* false: no memory */
-/* One row for each member that used a key. ERR_POLICY: they do not count. silent: members that
- * gave no answer. */
+                                      const struct ringkeep_use_count *use); /* false if out of memory */
+/* Calls cb once for each key and member that used it. *silent counts the members that did not
+ * answer. Returns ERR_POLICY if the keyring does not count uses. */
 int ringkeep_uses(struct ringkeep_client *c,
                   const uint8_t keyring_id[16],
                   ringkeep_use_count_cb cb,
@@ -60,13 +60,13 @@ int ringkeep_check(struct ringkeep_client *c,
                    const uint8_t keyring_id[16],
                    struct client_catalogue **out);
 void ringkeep_check_end(struct client_catalogue *k);
-/* One of the three. */
+/* A search filter. Set exactly one of `attributes`, `object_id` and `handle`. */
 struct ringkeep_filter {
     const void *attributes; /* a template; only its class, label and id count */
     size_t attributes_size;
     const uint8_t *object_id;
     uint64_t handle;
-    bool linearizable; /* in addition to one of them */
+    bool linearizable; /* requests a linearizable read */
 };
 /* Calls cb for the objects that have the filter's attributes or object id. */
 int ringkeep_find_filtered(struct ringkeep_client *c,
@@ -74,8 +74,8 @@ int ringkeep_find_filtered(struct ringkeep_client *c,
                            const struct ringkeep_filter *filter,
                            ringkeep_object_cb cb,
                            void *arg);
-/* ringkeep_check for every object that passes the filter, and possibly a few others.
- * ERR_UNSUPPORTED: the index cannot answer this, and ringkeep_check has to. */
+/* Like ringkeep_check, but returns only the objects that match the filter, and possibly a few
+ * others. ERR_UNSUPPORTED means that the search index cannot answer; use ringkeep_check then. */
 int ringkeep_check_up(struct ringkeep_client *c,
                       const uint8_t keyring_id[16],
                       const struct ringkeep_filter *filter,
@@ -98,10 +98,10 @@ void ringkeep_compare(const struct client_catalogue *before,
 #define RINGKEEP_PARTS_MAX 328u
 struct ringkeep_parts {
     uint8_t state[RINGKEEP_PARTS_MAX];
-    size_t size; /* 0: nothing yet */
+    size_t size; /* 0 before the first part */
 };
-/* SHA-1 and SHA-2 with RSA (PKCS#1, PSS), ECDSA and HMAC, these digests alone, and CMAC. Of others
- * (SHA-3, EdDSA) all data go into one ringkeep_operate. */
+/* Whether the mechanism supports multi-part use: SHA-1 and SHA-2 alone or with RSA (PKCS#1, PSS),
+ * ECDSA or HMAC, and CMAC. Others (SHA-3, EdDSA) need all data in one ringkeep_operate. */
 bool ringkeep_continues(uint64_t mechanism);
 /* For SIGN and VERIFY: starts with this key, or continues if *state has a size. Accepts data of any
  * size, and never consumes the key's authorization. On failure *state is unchanged. Errors:
@@ -114,7 +114,7 @@ int ringkeep_part(struct ringkeep_client *c,
                   const void *data,
                   size_t size,
                   struct ringkeep_parts *state);
-/* ringkeep_operate after these parts; use->data (may be empty) are the last. */
+/* Finishes a multi-part operation. use->data is the last part, and may be empty. */
 int ringkeep_finish(struct ringkeep_client *c,
                     const uint8_t keyring_id[16],
                     const struct ringkeep_use *use,

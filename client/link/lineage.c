@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Nothing is pinned here: only a login does that, and `client trust`. */
+/* Checks the membership history against the pins, which only a login or `client trust` changes. */
 #include "client/link/lineage.h"
 
 #include "client.pb-c.h"
@@ -69,7 +69,7 @@ bool client_lineage_holds(const struct ringkeep_client *c,
 {
     struct history_walk w = { .new_key = true };
     struct envelope_chosen key;
-    /* The file decides, because the next process starts from it. */
+    /* Use the pins on disk, not those in memory, because the next process starts from them. */
     if (client_pins_load(c->config.state, &w.anchor) != ERR_OK) {
         return false;
     }

@@ -9,12 +9,12 @@
 #define CLIENT_TRUST_ADVICE                                                                        \
     "run ringkeep client trust with the trust_fingerprint of ringkeep ca rotate status"
 
-/* Requests Reply.trust from the attempt's member, without the lock. ERR_NOTFOUND: it is sealed, or
- * of an earlier release. */
+/* Requests Reply.trust from the attempt's member, without the lock. Returns ERR_NOTFOUND if the
+ * member is sealed or runs an earlier release. */
 enum err client_lineage_fetch(struct client_call *call,
                               struct message_arena **arena,
                               struct Ringkeep__Reply **out) MUST_USE;
-/* The caller has set w->anchor and w->new_key. */
+/* Follows the reply's membership history. The caller must set w->anchor and w->new_key first. */
 void client_lineage_follow(const struct ringkeep_client *c,
                            const struct Ringkeep__Reply *hello,
                            struct history_walk *w);
@@ -23,7 +23,7 @@ void client_lineage_follow(const struct ringkeep_client *c,
 bool client_lineage_holds(const struct ringkeep_client *c,
                           const struct Ringkeep__Reply *hello,
                           bool serving);
-/* Asks the attempt's member, without the lock, and sets *stranded if that does not hold. */
+/* Fetches the history, without the lock, and sets *stranded if client_lineage_holds is false. */
 enum err client_lineage_check(struct client_call *call, bool *stranded) MUST_USE;
 
 #endif

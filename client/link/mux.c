@@ -20,9 +20,9 @@
 #include "client/link/silence.h"
 
 #define TURN_EVENTS 64
-#define TURN_MS 100u  /* the reader looks around at least so often */
-#define LATE_MOST 16u /* a connection that owes more answers, and is silent, ends */
-#define LOOKED_MS 5u  /* so long an answer says that the connection is alive */
+#define TURN_MS 100u  /* longest epoll wait of the reading thread */
+#define LATE_MOST 16u /* a silent connection that owes this many is closed */
+#define LOOKED_MS 5u  /* a reply this recent shows that the connection is alive */
 #define PLACES LIMIT_REQUESTS_PER_CONNECTION
 
 _Static_assert(CLIENT_CONN_FULL < CLIENT_CONN_REQUESTS,
@@ -56,13 +56,13 @@ void client_mux_drop(struct ringkeep_client *c)
     c->mux.epoll = -1;
 }
 
-/* -- telling those who wait ---------------------------------------------------------------- */
+/* -- notifying waiters -- */
 
 static void wake_elsewhere(const struct client_sleeper *s)
 {
     const uint64_t one = 1;
     if (write(s->event, &one, sizeof(one)) < 0) {
-        client_debug("cannot wake a queue: %d", errno); /* it looks by itself soon */
+        client_debug("cannot wake a queue: %d", errno); /* the queue polls again soon anyway */
     }
 }
 
@@ -129,7 +129,7 @@ void client_mux_notify_changed(struct ringkeep_client *c)
     }
 }
 
-/* -- the end of a request -------------------------------------------------------------------- */
+/* -- completing requests -- */
 
 static void take_off(struct client_slot *slot, enum err e)
 {
@@ -144,7 +144,7 @@ static void finish(struct ringkeep_client *c, struct client_slot *slot, enum err
     report(c, slot->waiter);
 }
 
-/* A member is not to blame for the end of a connection that nobody used. */
+/* Whether a failure counts against the member. Losing an idle or replaced connection does not. */
 static bool is_blamed(const struct client_conn *conn, enum err e)
 {
     return !conn->replaced && (e != ERR_UNREACHABLE || !conn->ready || conn->in_flight > 0);
@@ -210,14 +210,14 @@ static enum err take_late(struct ringkeep_client *c,
         const struct client_late late = conn->late[i];
         if (late.number == f->request) {
             conn->late[i] = conn->late[--conn->late_count];
-            client_pool_worked(c, conn->member); /* late, but alive */
+            client_pool_worked(c, conn->member); /* even a late reply shows that it is alive */
             return hand_late(c, conn, &late, f);
         }
     }
-    return ERR_PROTOCOL; /* nobody asked for this */
+    return ERR_PROTOCOL; /* unsolicited reply */
 }
 
-/* The slot is looked at after the reply: until then its memory has come. */
+/* Delivers a reply to its slot. The reply is unpacked first, while the slot is being prefetched. */
 static enum err take_frame(struct ringkeep_client *c,
                            struct client_conn *conn,
                            const struct frame *f)
@@ -244,7 +244,7 @@ static enum err take_frame(struct ringkeep_client *c,
 
 static void keep_session(struct ringkeep_client *c, struct client_conn *conn);
 
-/* The answer to its hello: from now on it is for all. */
+/* Processes the hello reply once it has arrived, and makes the connection available to calls. */
 static enum err settle_greeting(struct ringkeep_client *c, struct client_conn *conn)
 {
     if (conn->ready || !conn->greeting.done) {
@@ -259,7 +259,7 @@ static enum err settle_greeting(struct ringkeep_client *c, struct client_conn *c
     return ERR_OK;
 }
 
-/* False: there is no other frame. */
+/* Processes the connection's next frame. Returns false if there is none, or on failure. */
 static bool take_next(struct ringkeep_client *c, struct client_conn *conn)
 {
     struct frame f;
@@ -273,15 +273,15 @@ static bool take_next(struct ringkeep_client *c, struct client_conn *conn)
     conn->unread = e == ERR_OK;
     e = e == ERR_NOTFOUND ? conn->pulled : e;
     if (e == ERR_IDENTITY) {
-        fail_all(c, conn, e); /* client/link/hello.c said why */
+        fail_all(c, conn, e); /* client/link/hello.c has set conn->why */
     } else if (e != ERR_OK) {
         end_conn(c, conn, e);
     }
     return conn->unread;
 }
 
-/* What was read goes to those who wait for it. A queue that nobody waits beside uses each answer
- * before the next one is unpacked: its memory is still in the cache. */
+/* Delivers received replies to their waiters. If a queue is the only waiter, it stops after each
+ * reply, so that the queue handles it while it is still in the CPU cache. */
 static void hand_out(struct ringkeep_client *c, const struct client_sleeper *s)
 {
     struct client_conn *conn = c->mux.all;
@@ -293,8 +293,8 @@ static void hand_out(struct ringkeep_client *c, const struct client_sleeper *s)
     c->mux.unread = conn != NULL;
 }
 
-/* The lock is let go while the socket takes the bytes. Who asks meanwhile need not send: that goes
- * with the next ones. */
+/* Writes queued frames, releasing the lock during the send. Frames that other threads queue
+ * meanwhile are sent by this thread too. */
 static void push(struct ringkeep_client *c, struct client_conn *conn)
 {
     enum err e = ERR_OK;
@@ -331,7 +331,7 @@ void client_mux_flush(struct ringkeep_client *c)
     }
 }
 
-/* Bytes or an end. */
+/* Whether the event signals input, a hangup or an error. */
 static bool brings(const struct epoll_event *e)
 {
     return (e->events & ~(uint32_t)EPOLLOUT) != 0;
@@ -347,7 +347,7 @@ static void serve(struct ringkeep_client *c, const struct epoll_event *event)
         } else if (conn->phase != CLIENT_CONN_OPEN) {
             (void)!client_conn_watch(conn, c->mux.epoll);
         } else {
-            push(c, conn); /* its hello */
+            push(c, conn); /* sends the queued hello */
         }
         return;
     }
@@ -370,8 +370,8 @@ static void expire(struct ringkeep_client *c, struct client_conn *conn)
     }
 }
 
-/* Those end that are not ready in time, and go that nobody has any more; closing says goodbye
- * without waiting. */
+/* Times out connections that are not ready by their deadline, and closes broken or retired ones
+ * that no call uses. It never blocks. */
 static void check_after(struct ringkeep_client *c)
 {
     struct client_conn **at = &c->mux.all;
@@ -393,7 +393,7 @@ static void check_after(struct ringkeep_client *c)
     }
 }
 
-/* One turn for all, by the thread that reads. */
+/* Runs one epoll wait on behalf of all threads, and handles its events. */
 static void read_turn(struct ringkeep_client *c, uint64_t until_ms)
 {
     struct epoll_event events[TURN_EVENTS];
@@ -414,13 +414,13 @@ static void read_turn(struct ringkeep_client *c, uint64_t until_ms)
 
 /* -- waiting ------------------------------------------------------------------------------ */
 
-/* While another thread reads. */
+/* Sleeps while another thread reads, until woken or until_ms. */
 static void sleep_for_reader(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
     struct client_wakeup *wakeup = client_wakeup_take(&c->mux.wakeup_set);
     if (wakeup == NULL) {
         client_unlock(c);
-        (void)sched_yield(); /* as woken without a reason */
+        (void)sched_yield(); /* behaves like a spurious wakeup */
         client_lock(c);
         return;
     }
@@ -441,8 +441,8 @@ static void sleep_for_reader(struct ringkeep_client *c, struct client_sleeper *s
     client_wakeup_give(&c->mux.wakeup_set, wakeup);
 }
 
-/* Threads that were woken together ask again one after the other, and one write serves them as well
- * as one each. So the last of them to wake up sends for all. True: there is such a thread. */
+/* Whether a thread that is about to wake can send the queued requests. Threads that are woken
+ * together make their next requests in quick succession, so the last can send all in one write. */
 static bool another_sends(const struct ringkeep_client *c)
 {
     const struct client_sleeper *s = c->mux.sleepers;
@@ -502,7 +502,7 @@ static bool is_looping(const struct ringkeep_client *c)
 void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
     const uint64_t send_by_ms =
-        c->now_ms + LIMIT_SEND_TOGETHER_MS; /* the other one may get no processor */
+        c->now_ms + LIMIT_SEND_TOGETHER_MS; /* in case the other thread is not scheduled */
     const bool loops = is_looping(c);
     do {
         const bool holds = c->now_ms < send_by_ms && send_by_ms < until_ms && another_sends(c);
@@ -517,7 +517,7 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
     } while (!s->woken && c->now_ms < until_ms);
     if (!c->mux.reading && c->mux.sleepers != NULL) {
         client_wakeup_mark(c->mux.sleepers->wakeup,
-                           &c->mux.wakeups); /* that one reads from now on */
+                           &c->mux.wakeups); /* it takes over reading */
     }
     pace.left_us = c->now_us;
     /* A looping thread sends the held requests with its next one. If it stops, their owners do. */
@@ -529,7 +529,7 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
 
 /* -- sending ------------------------------------------------------------------------------ */
 
-/* at: the place of who waits for the answer. */
+/* Queues a frame. Its request number encodes `at`, the slot's index in conn->waiting. */
 static enum err append(struct ringkeep_client *c,
                        struct client_conn *conn,
                        unsigned type,
@@ -606,7 +606,7 @@ enum err client_mux_report(struct ringkeep_client *c,
     return conn->broken ? ERR_UNREACHABLE : ERR_OK;
 }
 
-/* -- TLS sessions: the next connection to a member goes on with the last one's --------------- */
+/* -- TLS session resumption -- */
 
 static void keep_session(struct ringkeep_client *c, struct client_conn *conn)
 {
@@ -631,8 +631,8 @@ static void resume(struct ringkeep_client *c, struct client_conn *conn)
 
 /* -- connections -------------------------------------------------------------------------- */
 
-/* Begins one. The lock is let go meanwhile: a name may have to be looked up. CLIENT_WAITS:
- * another thread is at it. */
+/* Starts a connection, releasing the lock because the name lookup may block. Returns CLIENT_WAITS
+ * if another thread is already dialing this member. */
 static enum err dial(struct ringkeep_client *c, unsigned member, struct client_conn **out)
 {
     char address[LIMIT_ADDRESS];
@@ -647,7 +647,7 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     struct client_host host = c->members[member].host;
     const enum client_lookup how = client_pool_lookup(c, member);
     const uint64_t begun_ms = client_now_ms();
-    c->members[member].outstanding++; /* keeps the entry */
+    c->members[member].outstanding++; /* keeps the member's entry from being freed */
     client_unlock(c);
     client_host_resolve(address, how, &host);
     const uint64_t lookup_ms = client_now_ms() - begun_ms;
@@ -684,7 +684,7 @@ static bool has_space(const struct client_conn *conn)
     return conn->users + conn->late_count < CLIENT_CONN_REQUESTS;
 }
 
-/* Nobody has looked at a connection on which nothing is awaited. */
+/* Detects and ends an idle connection that the member closed while no thread was polling it. */
 static bool died_idle(struct ringkeep_client *c, struct client_conn *conn)
 {
     const bool looked =
@@ -697,8 +697,8 @@ static bool died_idle(struct ringkeep_client *c, struct client_conn *conn)
 }
 
 struct choice {
-    struct client_conn *best, *pending; /* ready; in the making */
-    unsigned count;                     /* of all */
+    struct client_conn *best, *pending; /* the best ready one; one still opening */
+    unsigned count;                     /* all usable connections to the member */
 };
 
 static struct choice choose(struct ringkeep_client *c, unsigned member, bool packed)

@@ -12,16 +12,15 @@
 
 struct ringkeep_client;
 
-#define CLIENT_CONNS 8u          /* shared connections a member, at most */
-#define CLIENT_CONN_FULL 16u     /* calls of threads on one before another is made */
-#define CLIENT_CONN_REQUESTS 48u /* and never more than these */
+#define CLIENT_CONNS 8u          /* maximum shared connections per member */
+#define CLIENT_CONN_FULL 16u     /* blocking calls on a connection before another is opened */
+#define CLIENT_CONN_REQUESTS 48u /* maximum calls on one connection */
 #define CLIENT_WAITS                                                                               \
-    ERR_COUNT /* no error: what is wanted is not there yet, look again when told                   \
-               */
+    ERR_COUNT /* not an error: still pending, so retry when notified */
 
 /* A waiting call. It is notified once, however many events arrive. */
 struct client_waiter {
-    struct client_sleeper *sleeper; /* who goes on with it */
+    struct client_sleeper *sleeper; /* the thread or queue that advances the call */
     bool reported;
     bool short_of; /* lacks a connection or session, so any change may help */
     struct client_waiter *next;
@@ -30,36 +29,36 @@ struct client_waiter {
 /* A thread that waits for one call, or a queue with many. */
 struct client_sleeper {
     bool woken;
-    bool short_of;                                  /* one of its calls is short_of */
+    bool short_of;                                  /* one of its calls is starved */
     struct client_waiter *reported, **reported_end; /* notified calls, oldest first */
-    bool one_by_one;                                /* it is a queue, woken for each answer */
-    struct client_wakeup *wakeup; /* while another thread reads for it: it sleeps there */
+    bool one_by_one;                                /* a queue, which is woken for each reply */
+    struct client_wakeup *wakeup; /* where it sleeps while another thread reads */
     int event;                    /* eventfd to signal while it waits elsewhere, or -1 */
     struct client_sleeper *next;
 };
 
 struct client_mux {
-    int epoll;                       /* looks for what the connections wait for */
+    int epoll;                       /* watches all connections */
     uint64_t resumed;                /* connections that resumed a TLS session */
     bool reading;                    /* a thread is reading, so nothing may be freed */
     bool unread;                     /* a connection has undelivered input */
     bool odd;                        /* a connection is opening or closing */
-    unsigned unsent;                 /* requests that were asked and not written */
-    unsigned holding;                /* waiting threads that write them at a deadline */
-    struct client_sleeper *sleepers; /* those who wait for the one that reads */
+    unsigned unsent;                 /* requests queued but not yet written */
+    unsigned holding;                /* threads that delay those requests to batch them */
+    struct client_sleeper *sleepers; /* threads waiting for the reading thread */
     struct client_wakeup_set wakeup_set;
-    struct client_wakeups wakeups; /* of those to wake once the lock is free */
-    struct client_conn *all;       /* including those still connecting */
-    bool dialing[64];              /* by member: a thread looks its host up */
+    struct client_wakeups wakeups; /* wakeups to send after the lock is released */
+    struct client_conn *all;       /* all connections, including those still opening */
+    bool dialing[64];              /* by member: a thread is resolving and dialing */
     struct client_resume {         /* by member: the newest TLS session with that address */
         char address[LIMIT_ADDRESS];
         struct tls_session *session;
-        uint64_t trust; /* a session restores the certificates that it began with */
+        uint64_t trust; /* client_trust.swaps; resuming would restore replaced certificates */
     } resume[64];
 };
 
 enum err client_mux_init(struct ringkeep_client *c) MUST_USE;
-void client_mux_drop(struct ringkeep_client *c); /* closes what is left */
+void client_mux_drop(struct ringkeep_client *c); /* closes all remaining connections */
 
 /* -- connections ------------------------------------------------------------------------ */
 /* Takes a connection with capacity for one more call. It may still be connecting: check `ready` and
@@ -82,14 +81,14 @@ void client_mux_notify_changed(
     struct ringkeep_client *c); /* wakes calls that lack a connection or session */
 
 /* -- requests --------------------------------------------------------------------------- */
-/* Leaves with the next client_mux_wait or client_mux_flush. ERR_UNREACHABLE: the connection is
- * broken. ERR_TOO_LARGE. */
+/* Queues a request, which the next client_mux_wait or client_mux_flush sends. Returns
+ * ERR_UNREACHABLE if the connection is broken, or ERR_TOO_LARGE. */
 enum err client_mux_send(struct ringkeep_client *c,
                          struct client_conn *conn,
                          unsigned type,
                          const void *message,
                          struct client_slot *slot) MUST_USE;
-/* The same for a request that nobody waits for. late handles the reply; NULL drops it. */
+/* Queues a request that no call waits for. `late` handles the reply; NULL discards it. */
 enum err client_mux_report(struct ringkeep_client *c,
                            struct client_conn *conn,
                            unsigned type,
@@ -100,12 +99,12 @@ void client_mux_forget(struct ringkeep_client *c,
                        struct client_slot *slot,
                        const struct client_late *late);
 void client_mux_flush(struct ringkeep_client *c);
-/* Sends, then reads once at least, until the sleeper is woken or until_ms; lets the lock go
- * meanwhile. */
+/* Sends queued requests, then waits for replies until the sleeper is woken or until_ms passes.
+ * Releases the lock meanwhile. */
 void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms);
-/* From here on it is woken by the eventfd, at once where something came already. */
+/* Directs the sleeper's wakeups to an eventfd, and signals it at once if one is pending. */
 void client_sleeper_leave(struct client_sleeper *s, int event);
-/* Acknowledges a notification. */
+/* Clears the waiter's notification, before its call is advanced. */
 void client_waiter_check(struct client_waiter *w);
 void client_waiter_short_of(struct client_waiter *w);
 

@@ -13,7 +13,7 @@
 #include "base/file.h"
 #include "base/syserr.h"
 
-/* The directory's owner could replace the file anyway. */
+/* Trusts this user, root and the directory's owner, who could replace the file anyway. */
 static bool is_trusted(const char *path, uid_t owner)
 {
     struct stat directory;

@@ -17,16 +17,16 @@
 #define ASIDE_FIRST_MS 200u
 #define ASIDE_LAST_MS 5000u
 #define HOLD_MS 250u
-#define STALL_TIMES 20u    /* optional lookups pause this many times as long as a slow one */
-#define MOVED_FAILURES 3u  /* at a serving member, before its name is resolved again */
-#define FAILED_ONCE_MS 50u /* connections of one member that break together count once */
-#define EVEN_US 1000u      /* latencies below it are alike */
-#define TOGETHER 32u       /* calls for one member before the next, since they share wakeups */
-#define SLOW_MOST 8u       /* a slow member gets at least so many times fewer requests */
-#define LATENCY_PART 8u    /* a new latency's part of the mean */
-#define FADE_MS 1000u      /* halves what is remembered of one that is not asked */
-#define SILENCE_DOUBLED 6u /* times, at most: longer than a request may take */
-#define HEDGE_TIMES 8u     /* the usual latency, before a second try */
+#define STALL_TIMES 20u    /* optional lookups pause for this multiple of a slow one */
+#define MOVED_FAILURES 3u  /* failures before a serving member is resolved again */
+#define FAILED_ONCE_MS 50u /* a member's failures within this time count once */
+#define EVEN_US 1000u      /* latencies below this count as equal */
+#define TOGETHER 32u       /* short calls that count as one, as they share wakeups */
+#define SLOW_MOST 8u       /* cap on a slow member's load multiplier */
+#define LATENCY_PART 8u    /* a new sample has 1/8 weight in the mean latency */
+#define FADE_MS 1000u      /* half-life of an unused member's latency */
+#define SILENCE_DOUBLED 6u /* maximum doublings of the failover timeout */
+#define HEDGE_TIMES 8u     /* hedge after this multiple of the mean latency */
 
 /* -- the table ------------------------------------------------------------------ */
 
@@ -40,8 +40,8 @@ static struct client_member *find_address(struct ringkeep_client *c, const char 
     return NULL;
 }
 
-/* A configured address may be another way to reach a member, and stands for it until it moves. It
- * then remains as a fallback. */
+/* Finds the configured entry that reaches this member, possibly by another address. It represents
+ * the member until the advertised address changes, and then remains as a fallback. */
 static struct client_member *find_seed(struct ringkeep_client *c, const Ringkeep__MapMember *row)
 {
     const struct bytes id = client_pb_bytes(row->member_id);
@@ -93,7 +93,7 @@ static bool drop_unlisted(struct client_member *m)
     return false;
 }
 
-/* Of an earlier run: as if the file named it, until a map comes. */
+/* Adds an address saved by an earlier run. It is used until a map arrives that omits it. */
 static void remember(void *arg, const char *address)
 {
     struct ringkeep_client *c = arg;
@@ -103,7 +103,7 @@ static void remember(void *arg, const char *address)
     }
 }
 
-/* What the map names and the file does not, where that has changed. */
+/* Saves only the addresses that are in the map but not in the configuration file. */
 void client_pool_save(struct ringkeep_client *c)
 {
     if (!c->members_changed) {
@@ -151,7 +151,7 @@ static bool row_ok(const Ringkeep__MapMember *row)
     return row->member_id.len == ID_SIZE && size > 0 && size < LIMIT_ADDRESS;
 }
 
-/* grouped: the client prefers some of the members, so that the others come after. */
+/* Updates the table from one map row. `grouped` means that the client has an affinity group. */
 static void take_row(struct ringkeep_client *c, const Ringkeep__MapMember *row, bool grouped)
 {
     struct client_member *m = find_seed(c, row);
@@ -175,7 +175,7 @@ static void take_row(struct ringkeep_client *c, const Ringkeep__MapMember *row, 
     }
 }
 
-/* A group without members is as none. */
+/* Whether the map gives this client an affinity group with at least one member. */
 static bool is_grouped(const Ringkeep__Map *map)
 {
     bool any = false;
@@ -219,7 +219,7 @@ uint64_t client_pool_take_map(struct ringkeep_client *c,
 
 /* -- choosing ------------------------------------------------------------------- */
 
-/* Microseconds that a request takes there; what is not measured any more fades. */
+/* Returns the mean latency in microseconds, halved for each FADE_MS without a new sample. */
 static uint64_t latency_of(const struct ringkeep_client *c, const struct client_member *m)
 {
     const uint64_t halvings = (c->now_ms - m->latency_at_ms) / FADE_MS;
@@ -231,7 +231,7 @@ static bool is_candidate(const struct client_member *m)
     return m->used && (m->seed || m->mapped || m->remembered);
 }
 
-/* The fastest member's latency, the measure for the others. */
+/* Returns the baseline for weighting members: the lowest latency, but at least EVEN_US. */
 static uint64_t even_latency(const struct ringkeep_client *c)
 {
     uint64_t best = UINT64_MAX;
@@ -244,9 +244,9 @@ static uint64_t even_latency(const struct ringkeep_client *c)
     return best == UINT64_MAX || best < EVEN_US ? EVEN_US : best;
 }
 
-/* Smaller is better: alive before set aside, in the map before a mere address of the
- * file, authorized before not, of the client's group before others, in service before
- * standby. */
+/* Returns a member's priority class; lower is better. In order of importance, it prefers members
+ * that are not backing off, are in the map, are authorized, are in the client's affinity group, and
+ * are not standbys. */
 static uint64_t class_of(const struct ringkeep_client *c, const struct client_member *m)
 {
     const uint64_t aside = m->failures > 0 || m->aside_until_ms > c->now_ms ? 1 : 0;
@@ -271,7 +271,7 @@ static void rate(struct ringkeep_client *c)
     c->rated_ms = c->now_ms;
 }
 
-/* By class, then little load before much; idle: as if nobody had any. */
+/* Returns the best member outside `tried`, by class and then by load. */
 static unsigned choose(struct ringkeep_client *c, uint64_t tried, bool idle)
 {
     unsigned best = CLIENT_NO_MEMBER;
@@ -322,7 +322,7 @@ unsigned client_pool_due(struct ringkeep_client *c)
     for (unsigned i = 0; i < c->member_end && c->down_count > 0; i++) {
         struct client_member *m = &c->members[i];
         if (is_candidate(m) && m->failures > 0 && m->aside_until_ms <= c->now_ms) {
-            m->aside_until_ms = c->now_ms + ASIDE_FIRST_MS; /* one thread sees to it */
+            m->aside_until_ms = c->now_ms + ASIDE_FIRST_MS; /* so only one thread probes it */
             return i;
         }
     }

@@ -11,7 +11,7 @@ struct Ringkeep__Map;
 
 #define CLIENT_NO_MEMBER CLIENT_MEMBERS
 
-/* Takes the members of the configuration file. Before any other thread. */
+/* Adds the configured and saved members. Call it before other threads use the client. */
 void client_pool_init(struct ringkeep_client *c);
 /* Adds the addresses that any process of this client has saved. */
 void client_pool_recall(struct ringkeep_client *c);
@@ -25,21 +25,21 @@ uint64_t client_pool_take_map(struct ringkeep_client *c,
 /* Saves the last map's members for the next start if they changed. Releases the lock meanwhile. */
 void client_pool_save(struct ringkeep_client *c);
 /* Chooses the least loaded live member of the client's affinity group that is not in *tried. Up to
- * 16 short calls count as one. If the whole group is down it chooses outside it; members that are
- * down come last. Counts the request and adds the member to *tried. CLIENT_NO_MEMBER: all were
- * tried. */
+ * 32 short calls count as one. If the entire group is down it chooses outside it; members that are
+ * down come last. Counts the request and adds the member to *tried. Returns CLIENT_NO_MEMBER if all
+ * were tried. */
 unsigned client_pool_choose(struct ringkeep_client *c, uint64_t *tried);
 void client_pool_release(struct ringkeep_client *c, unsigned member);
-/* All but the `count` best, whatever their load. */
+/* Returns a mask of all members except the `count` best, ranked without regard to load. */
 uint64_t client_pool_beyond(struct ringkeep_client *c, unsigned count);
-/* How long a call waits for this member while another could serve: longer where those seem
- * down, and each time that it failed, since all may be slow. UINT64_MAX: there is no other. */
+/* Returns how long to wait for this member before failing over, or UINT64_MAX if it is the only
+ * one. The time doubles for each failed attempt, as all may be slow, and if the others are down. */
 uint64_t client_pool_silence_ms(struct ringkeep_client *c, unsigned member, unsigned failed);
-/* Is there one that is not down? */
+/* Whether the best member outside `tried` is up. */
 bool client_pool_has_other(struct ringkeep_client *c, uint64_t tried);
 /* A member that is down and due for a probe, or CLIENT_NO_MEMBER. */
 unsigned client_pool_due(struct ringkeep_client *c);
-/* After a new map, once: the member that requests would go to if the first did not answer. */
+/* Returns the second-best member once after each new map, and otherwise CLIENT_NO_MEMBER. */
 unsigned client_pool_spare(struct ringkeep_client *c);
 
 /* Marks a member as down: unreachable, disconnected or silent. It is probed with exponential
@@ -47,11 +47,11 @@ unsigned client_pool_spare(struct ringkeep_client *c);
 void client_pool_failed(struct ringkeep_client *c, unsigned member);
 /* How to resolve the member's name for a new connection. Lookups block the calling thread. */
 enum client_lookup client_pool_lookup(struct ringkeep_client *c, unsigned member);
-/* Resolving took this long. If that is slow, optional lookups are suspended. */
+/* Records a name lookup's duration. A slow lookup suspends optional lookups for a while. */
 void client_pool_looked_up(struct ringkeep_client *c, uint64_t took_ms);
-void client_pool_hold(struct ringkeep_client *c, unsigned member); /* answered "not now" */
+void client_pool_hold(struct ringkeep_client *c, unsigned member); /* avoids it briefly */
 void client_pool_worked(struct ringkeep_client *c, unsigned member);
-void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us); /* one request */
+void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us);
 /* How long to wait for a reply before hedging at another member. */
 uint64_t client_pool_patience_ms(const struct ringkeep_client *c, unsigned member);
 

@@ -12,8 +12,8 @@
 #include "client/link/hedge.h"
 #include "client/stc/channel.h"
 
-#define REFRESH_AGAIN_MS 60000u /* after one that failed */
-/* On one connection; the others that a member holds are for what calls under way open. */
+#define REFRESH_AGAIN_MS 60000u /* delay before a failed ticket refresh is retried */
+/* Sessions cached per connection. The rest of the member's limit is for opens in flight. */
 #define SESSIONS_KEPT (LIMIT_SESSIONS_PER_CONNECTION - LIMIT_REQUESTS_PER_CONNECTION)
 
 /* -- tickets ---------------------------------------------------------------------- */
@@ -27,7 +27,7 @@ uint64_t client_session_serial(struct ringkeep_client *c, const uint8_t keyring_
     return serial;
 }
 
-/* The login that the session was opened with, if it still is the present one. */
+/* Returns the login that opened the session, or NULL if it is no longer current. */
 static struct client_login *login_of(struct ringkeep_client *c, const struct client_session *s)
 {
     struct client_keyring *k = client_keyring_find(c, s->keyring_id, false);
@@ -59,7 +59,7 @@ static enum err take_ticket(struct ringkeep_client *c,
     (void)conn;
     if (login == NULL || reply->error != ERR_OK || !reply->has_ticket ||
         buf_append(&ticket, client_pb_bytes(reply->ticket), CLIENT_TICKET) != ERR_OK) {
-        return ERR_OK; /* no harm while the old one lives */
+        return ERR_OK; /* harmless while the old ticket is valid */
     }
     const struct buf old = login->ticket;
     login->ticket = ticket;
@@ -69,7 +69,7 @@ static enum err take_ticket(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-/* One call asks for a fresh ticket when it is time, and another one where no answer comes. */
+/* Requests a fresh ticket in the background when one is due. */
 static enum err refresh(struct ringkeep_client *c,
                         struct client_conn *conn,
                         const struct client_session *s,
@@ -95,7 +95,7 @@ static Ringkeep__Close close_of(const struct client_session *s)
     return m;
 }
 
-/* It is kept for all calls, unless there is another or nobody wants it any more. */
+/* Caches a newly opened session, or closes it if it is a duplicate or its login has ended. */
 static enum err take_session(struct ringkeep_client *c,
                              struct client_conn *conn,
                              const struct client_session *about,
@@ -110,7 +110,7 @@ static enum err take_session(struct ringkeep_client *c,
     s.used = conn->request;
     const Ringkeep__Close m = close_of(&s);
     const struct client_keyring *k = client_keyring_find(c, s.keyring_id, false);
-    /* The handshake of an abandoned attempt cannot be completed. */
+    /* The STC handshake of an abandoned attempt cannot be completed. */
     const bool usable = !c->config.stc || s.serial == 0 || s.channel != NULL;
     const bool wanted = usable && (k == NULL ? 0 : k->login.serial) == s.serial &&
                         (have == NULL || have->number == 0);
@@ -154,12 +154,12 @@ static enum err open_session(struct client_call *call,
     t->fresh = true;
     const enum err e = client_try_ask(call, t, FRAME_OPEN, &m);
     if (e == CLIENT_WAITS) {
-        TRY(client_conn_keep_session(t->conn, &t->session)); /* others wait for this one */
+        TRY(client_conn_keep_session(t->conn, &t->session)); /* other calls wait for this entry */
     }
     return e;
 }
 
-/* Out of *old where there are as many as may stay. */
+/* If the cache is full, evicts the least recently used idle session into *old and returns true. */
 static bool take_oldest(struct client_conn *conn, struct client_session *old)
 {
     const struct client_session *s =
@@ -171,14 +171,14 @@ static bool take_oldest(struct client_conn *conn, struct client_session *old)
     return s != NULL;
 }
 
-/* A member holds so many sessions for a connection and refuses the next: the one least
- * recently used ends first. Its answer is waited for, so that those are never more. */
+/* Sends the next request needed to open a session. If the cache is full, it first closes the least
+ * recently used session and awaits the reply, so that the member's limit is never exceeded. */
 static enum err ask_member(struct client_call *call, struct client_try *t)
 {
     struct ringkeep_client *c = call->client;
     struct client_session old;
     const struct client_session *have = client_conn_session(t->conn, t->session.keyring_id);
-    if (have != NULL) { /* of an earlier login */
+    if (have != NULL) { /* left over from an earlier login */
         const Ringkeep__Close m = close_of(have);
         const bool open = have->number != 0;
         client_conn_forget_session(t->conn, t->session.keyring_id);
@@ -237,7 +237,7 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
             t->session.channel = NULL;
             return serial == 0 ? ERR_OK : refresh(c, t->conn, s, &k->login);
         }
-        if (s != NULL && s->serial == serial) { /* another call opens it */
+        if (s != NULL && s->serial == serial) { /* another call is opening the session */
             client_waiter_short_of(&call->waiter);
             return client_try_await(call, t);
         }
@@ -247,10 +247,10 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
     }
 }
 
-/* -- once more ------------------------------------------------------------------------- */
+/* -- retrying at the same member -- */
 
-/* A member says that a write's base is too old: its outcome, if it had one, is forgotten. Where
- * it was on its way only this once it had none, and goes on as another write. */
+/* Gives a write a new request id and base index after ERR_TOO_OLD. That is safe only if it was sent
+ * just once, because the member no longer knows whether an earlier attempt took effect. */
 static bool renew(struct client_call *call, struct client_request *r)
 {
     if (r->write == NULL || r->sent != 1 || call->outcome_unknown || call->lost) {

@@ -6,17 +6,17 @@
 
 #include "client/link/call.h"
 
-/* Finds or opens the session of the request's keyring on the try's connection, with the ticket
- * of the present login. CLIENT_WAITS until it is there. */
+/* Finds or opens a session for the request's keyring on the attempt's connection, with the current
+ * login's ticket. Returns CLIENT_WAITS until the session is open. */
 enum err client_session_enter(struct client_call *call, struct client_try *t) MUST_USE;
-/* Stops waiting. A session that this attempt was opening passes to the next one. */
+/* Abandons the attempt's pending request. A session that it was opening is kept for later calls. */
 void client_session_leave(struct ringkeep_client *c, struct client_try *t);
-/* After an answer: the member did not look at the request itself, and is asked once more. */
+/* Whether to resend to the same member, after a lost session or an outdated base index. */
 bool client_session_again(struct client_call *call, enum err *e);
-/* No member has the activation of the call's role: ends the login that it used. */
+/* Ends the login that the call used, once no member has that role activated. */
 void client_session_end_login(struct client_call *call);
 
-/* Of the present login, 0 for none. */
+/* Returns the serial of the keyring's current login, or 0. */
 uint64_t client_session_serial(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]);
 
 #endif

@@ -9,12 +9,12 @@
 #include "client/link/hello.h"
 #include "client/link/pool.h"
 
-#define MAX_CONNS (2 * CLIENT_CONNS) /* per member: all the usual ones may be silent */
+#define MAX_CONNS (2 * CLIENT_CONNS) /* per member; doubled so silent ones can be replaced */
 
 struct siblings {
     unsigned count;
-    uint64_t dialed_ms; /* of the newest */
-    bool overtaken;     /* one was opened, and answered, during the silence */
+    uint64_t dialed_ms; /* when the newest connection was dialed */
+    bool overtaken;     /* a connection opened during the silence got a reply */
 };
 
 static struct siblings siblings_of(const struct ringkeep_client *c, const struct client_conn *conn)
@@ -31,7 +31,7 @@ static struct siblings siblings_of(const struct ringkeep_client *c, const struct
     return s;
 }
 
-/* Also closes the other connections to that member that have been silent for as long. */
+/* Closes a silent connection, and the others to that member that have been silent as long. */
 static void give_up(struct ringkeep_client *c, const struct client_conn *conn, bool replaced)
 {
     for (struct client_conn *o = c->mux.all; o != NULL; o = o->next_all) {
@@ -45,7 +45,7 @@ static void give_up(struct ringkeep_client *c, const struct client_conn *conn, b
     }
 }
 
-/* True: another connection should be opened. */
+/* Pings or closes a silent connection. Returns true if another connection should be opened. */
 static bool check(struct ringkeep_client *c, struct client_conn *conn)
 {
     if (conn->ready && conn->pinged_ms == 0) {

@@ -44,7 +44,7 @@ void client_trust_drop(struct client_trust *t)
     tls_context_close(t->next);
 }
 
-/* Logins are bound to the client's key, so another key requires a restart. */
+/* Reloads changed certificates. A different client key is refused, as logins are bound to it. */
 static enum err reload(struct ringkeep_client *c)
 {
     const struct tls_options options = { .trust = TLS_TRUST_CA,
@@ -72,7 +72,7 @@ static enum err reload(struct ringkeep_client *c)
 struct tls_context *client_trust_context(struct ringkeep_client *c)
 {
     struct client_trust *t = &c->trust;
-    (void)reload(c); /* what was loaded before stays in use */
+    (void)reload(c); /* on failure, the previous context stays in use */
     bool swaps = t->next != NULL;
     for (unsigned i = 0; i < CLIENT_MEMBERS; i++) {
         swaps = swaps && !c->mux.dialing[i];
@@ -119,7 +119,7 @@ static enum err store_ca(const struct client_config *f, const Ringkeep__CaNews *
                : ERR_IDENTITY;
 }
 
-/* The lock on the key's file keeps other processes from writing at the same time. */
+/* Saves the new CA and client certificate. A lock on the key file excludes other processes. */
 static enum err store(const struct client_config *f, const Ringkeep__CaNews *news, struct buf *own)
 {
     const struct bytes ca = client_pb_bytes(news->ca), fresh = client_pb_bytes(news->certificate);
@@ -139,7 +139,7 @@ static enum err store(const struct client_config *f, const Ringkeep__CaNews *new
     return x509_cert_read(f->certificate, own);
 }
 
-/* Moves the logins to the new ticket key, as soon as the cores use it. */
+/* Schedules an early refresh of all tickets, for when the cores use the new ticket key. */
 static void refresh_soon(struct ringkeep_client *c)
 {
     const uint64_t at_ms = clock_boot_ms(clock_system()) + UINT64_C(1000) * LIMIT_CA_SPREAD_S;
@@ -148,8 +148,8 @@ static void refresh_soon(struct ringkeep_client *c)
     }
 }
 
-/* The cluster lists this client as waiting until it has the CA and can accept the next login key.
- */
+/* Tells the cluster whether this client has the new CA and can accept the next login key. Until
+ * then, the cluster lists the client as waiting. */
 static enum err report(struct ringkeep_client *c,
                        struct client_conn *conn,
                        const Ringkeep__Reply *hello,
@@ -184,7 +184,7 @@ enum err client_trust_follow(struct ringkeep_client *c,
         (void)snprintf(conn->why, sizeof conn->why,
                        "this client's certificate is from a retired CA; as the owner of its "
                        "directory, run: ringkeep client trust FINGERPRINT");
-        return e == ERR_OK ? ERR_UNREACHABLE : ERR_IDENTITY; /* the next connection will do */
+        return e == ERR_OK ? ERR_UNREACHABLE : ERR_IDENTITY; /* if renewed, reconnecting will work */
     }
     return e == ERR_OK ? report(c, conn, hello, buf_bytes(&own)) : ERR_OK;
 }

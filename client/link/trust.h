@@ -11,25 +11,25 @@ struct ringkeep_client;
 struct Ringkeep__Reply;
 
 struct client_trust {
-    struct tls_context *current; /* for new connections; NULL: still that of the start */
-    struct tls_context *next;    /* takes its place once no thread is dialing */
-    uint64_t swaps;              /* how often that happened */
-    uint64_t stamp;              /* of the files, when they were last loaded */
-    bool other_ca;               /* a member has shown one since the last hello */
+    struct tls_context *current; /* for new connections; NULL means the initial context */
+    struct tls_context *next;    /* replaces `current` once no thread is dialing */
+    uint64_t swaps;              /* number of such replacements */
+    uint64_t stamp;              /* change stamp of the files when last loaded */
+    bool other_ca;               /* a handshake met an unknown CA since the last hello */
     bool rotated;                /* the cluster has rotated its CA and login key */
-    bool overlap;                /* as last heard */
+    bool overlap;                /* both CAs were valid at the last hello */
 };
 
 /* Call before the files are first loaded. */
 void client_trust_init(struct ringkeep_client *c);
 void client_trust_drop(struct client_trust *t);
-/* Borrowed, and valid for as long as mux.dialing is set. */
+/* Returns the TLS context for a new connection. It stays valid while mux.dialing is set. */
 struct tls_context *client_trust_context(struct ringkeep_client *c);
-/* Notes why a handshake failed, and later adds the remedy to a failed call's text. The last member
- * that was tried may be the stolen one, which only refuses the connection. */
+/* Remember a handshake that failed on an unknown CA, and add advice to a failed call's text. The
+ * last error alone may not show it, as it may come from a member that only refused to connect. */
 void client_trust_note(struct client_trust *t, const char *why);
 void client_trust_advise(const struct client_trust *t);
-/* Takes the news of a hello's reply. An error ends the connection. */
+/* Applies the CA rotation data in a hello reply. An error closes the connection. */
 enum err client_trust_follow(struct ringkeep_client *c,
                              struct client_conn *conn,
                              const struct Ringkeep__Reply *hello) MUST_USE;

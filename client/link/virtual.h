@@ -32,7 +32,7 @@ enum virtual_op {
     VIRTUAL_RECORD_LIST,
     VIRTUAL_RECORD_PUT,
     VIRTUAL_RECORD_GENERATE,
-    VIRTUAL_RECORD_DESTROY, /* without a key: the record itself */
+    VIRTUAL_RECORD_DESTROY, /* without a key, deletes the record itself */
     VIRTUAL_GUARDS,
     VIRTUAL_GRANT,
     /* Created by one member, and cloned: */
@@ -52,16 +52,16 @@ enum virtual_op {
     VIRTUAL_LOGIN_ROLE
 };
 
-/* The arguments of any of these functions. */
+/* The arguments of a call on a virtual slot. Each operation uses only some fields. */
 struct virtual_call {
     enum virtual_op op;
-    const void *with;                       /* the function's struct, or its filter */
-    const struct ringkeep_key *key, *other; /* also if `with` contains them */
+    const void *with;                       /* the function's argument struct or filter */
+    const struct ringkeep_key *key, *other; /* set even if `with` also contains them */
     struct bytes data;                      /* input, template or password */
     uint64_t number;                        /* mechanism, role or capacity */
     enum ringkeep_operation operation;
     bool token, linearizable, with_records;
-    struct ringkeep_record *record; /* also the condition of a write */
+    struct ringkeep_record *record; /* the record to access, or a write's condition */
     const struct ringkeep_parts *parts;
     void *out, *second_out;
     size_t *out_size;
@@ -107,17 +107,17 @@ static inline bool client_is_virtual(const struct ringkeep_client *c, const uint
         return VIRTUAL_CALL(c, id, __VA_ARGS__);                                                   \
     }
 
-/* Shortens this thread's calls to group members, and ends them once every address has refused the
- * connection. 0 restores the default. Returns the previous value. (client/link/call.c) */
+/* Sets the timeout of this thread's calls to group members, which then also end once every address
+ * has refused to connect. 0 restores the default. Returns the old value (link/call.c). */
 uint64_t client_call_patience(uint64_t ms);
-/* ERR_UNSUPPORTED, with an explanation, for a virtual slot. */
+/* Returns ERR_UNSUPPORTED and sets the error text if `id` is a virtual slot. */
 enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *id) MUST_USE;
 /* ringkeep_check with a choice of consistency. (client/find.c) */
 int client_find_all(struct ringkeep_client *c,
                     const uint8_t *keyring_id,
                     bool linearizable,
                     struct client_catalogue **out);
-/* A client for one cluster of a configuration, without groups. (client/open.c) */
+/* Opens a client for one cluster of a configuration, without HA groups (client/open.c). */
 enum err client_open_cluster(const char *where,
                              unsigned index,
                              struct ringkeep_client **out) MUST_USE;

@@ -18,19 +18,19 @@
 struct change {
     struct record_store store;
     const char *name;
-    unsigned flags; /* of a rotation, or the fields of `settings` */
+    unsigned flags; /* rotation flags, or the mask of fields in `settings` */
     const struct ringkeep_named_params *params;
     const struct ringkeep_named_settings *settings;
-    uint8_t instance[ID_SIZE]; /* for a record that this call creates */
+    uint8_t instance[ID_SIZE]; /* instance id for a record that this call creates */
     bool committed;
-    uint64_t adopted_revision; /* of the record that this call gave to an ordinary key */
+    uint64_t adopted_revision; /* revision of the record created for an ordinary key */
     struct client_grant grant;
-    struct ringkeep_record guard; /* the condition of each destruction */
+    struct ringkeep_record guard; /* destructions require this record revision */
     size_t destroyed;
-    struct ringkeep_named_settings previous; /* before a trim */
+    struct ringkeep_named_settings previous; /* settings to restore if a trim is refused */
     uint64_t previous_configured;
 };
-/* k is blank, with no revision and no version, if the name is free. */
+/* One attempt at a change. If the name is unused, k has no revision and no version. */
 typedef enum err (*step_cb)(struct change *x, struct named_key *k);
 
 static uint64_t now_s(void)
@@ -113,7 +113,7 @@ static enum err check_settings(const struct ringkeep_named_settings *s, uint32_t
 
 /* -- destroying ------------------------------------------------------------------------------ */
 
-/* Gathers the versions up to `last`, and raises the refusals that can be foreseen. */
+/* Gathers the versions up to `last`, checks that they are destroyable, and obtains approval. */
 static enum err prepare_destruction(struct change *x, uint32_t last, struct inventory *v)
 {
     const enum err e = named_gather_versions(&x->store, x->name, 1, last, v);
@@ -121,8 +121,8 @@ static enum err prepare_destruction(struct change *x, uint32_t last, struct inve
     return named_destroy_prepare(&x->store, v, &x->grant);
 }
 
-/* A deletion can be withdrawn, so its writes are conditional. Those of a trim are not, or frequent
- * rotations would starve it. */
+/* A deletion can be withdrawn, so it destroys only while the record is unchanged. A trim destroys
+ * unconditionally, because frequent rotations would otherwise starve it. */
 static enum err destroy_item(void *arg, const struct inventory_item *item)
 {
     struct change *x = arg;
@@ -139,7 +139,7 @@ static enum err withdraw_deletion(struct change *x, struct named_key *k)
     return save(x, k);
 }
 
-/* Includes the version that an interrupted rotation may have left. */
+/* Destroys all versions, including one left by an interrupted rotation, and then the record. */
 static enum err purge(struct change *x, struct named_key *k)
 {
     INVENTORY_SCOPED v = { 0 };
@@ -158,7 +158,7 @@ static enum err delete_step(struct change *x, struct named_key *k)
     INVENTORY_SCOPED v = { 0 };
     const bool same = memcmp(x->instance, k->instance, ID_SIZE) == 0;
     if (x->committed && !same) {
-        return ERR_OK; /* another caller completed it */
+        return ERR_OK; /* another caller completed the deletion */
     }
     if (!named_is_usable(k)) {
         return k->shown.revision == 0 ? ERR_NOTFOUND : purge(x, k);
@@ -238,7 +238,7 @@ int ringkeep_named_create(struct ringkeep_client *c,
     return (int)run(&x, create_step, out);
 }
 
-/* After a refusal, an ordinary key stays an ordinary key. */
+/* Deletes the record that this call gave an ordinary key, so a refusal leaves the key as it was. */
 static enum err withdraw_adoption(struct change *x, struct named_key *k)
 {
     const struct ringkeep_record record = named_record(k);
@@ -371,7 +371,7 @@ static enum err withdraw_trim(struct change *x, struct named_key *k)
     return x->destroyed == 0 ? save(x, k) : ERR_OK;
 }
 
-/* Destroys the versions that the record has already given up, then notes that they are gone. */
+/* Destroys the versions below min_available_version, then records that they are gone. */
 static enum err finish_trim(struct change *x, struct named_key *k, const struct inventory *v)
 {
     const uint32_t keep = k->shown.settings.min_available_version;
@@ -379,7 +379,7 @@ static enum err finish_trim(struct change *x, struct named_key *k, const struct 
     buf_consume(&k->created, sizeof(uint64_t) * (keep - k->oldest));
     k->oldest = keep;
     const enum err e = save(x, k);
-    return e == ERR_CONFLICT ? ERR_OK : e; /* the next trim notes it */
+    return e == ERR_CONFLICT ? ERR_OK : e; /* the next trim updates the record */
 }
 
 static enum err configure_step(struct change *x, struct named_key *k)

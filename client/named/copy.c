@@ -17,7 +17,7 @@ static enum stored_action action_of(const struct named_copy *x, const struct inv
     return stored_row(item->kind)->action[x->operation];
 }
 
-/* -- what cannot leave -- */
+/* -- items that cannot be copied -- */
 
 static void report_guarded(struct named_copy *x, const struct inventory_item *item)
 {
@@ -93,7 +93,7 @@ enum err named_send_unguarded(struct named_copy *x,
 
 /* -- single items -- */
 
-/* An ordinary key keeps its id, so both keys survive, but the label no longer selects it. */
+/* Reports a label that another key in the target has. Both keys are kept, under their own ids. */
 static enum err check_label(const struct plan *p, const struct inventory_item *item)
 {
     char hex[2 * ID_SIZE + 1];
@@ -111,7 +111,7 @@ static enum err check_label(const struct plan *p, const struct inventory_item *i
     return ERR_OK;
 }
 
-/* A KMIP record means nothing without its object. */
+/* Whether this is a KMIP record whose object is not being copied. */
 static bool is_orphan(const struct plan *p, const struct inventory_item *item)
 {
     uint8_t id[ID_SIZE];
@@ -153,12 +153,12 @@ static enum err plan_item(const struct plan *p, struct inventory_item *item)
         x->added++;
         return check_label(p, item);
     } else if (x->operation != STORED_SYNCHRONIZE) {
-        item->tag |= PLAN_SEND; /* the cores still check the domain and the policies */
+        item->tag |= PLAN_SEND; /* send anyway, so the cores check domain and policies */
     }
     return ERR_OK;
 }
 
-/* A KMIP name is free once its object is destroyed. */
+/* Sets *out if the target's KMIP name record points to a destroyed object, and may be replaced. */
 static enum err is_free_name(const struct plan *p,
                              const struct inventory_item *item,
                              struct bytes own,
@@ -207,7 +207,7 @@ static enum err merge_item(const struct plan *p, struct inventory_item *item)
     for (unsigned i = 0; i < MERGE_ATTEMPTS && e == ERR_CONFLICT; i++) {
         e = item->kind == STORED_KEY_STATE ? plan_merge_key(p, item) : merge_record(p, item);
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e; /* it was deleted meanwhile */
+    return e == ERR_NOTFOUND ? ERR_OK : e; /* the record was deleted meanwhile */
 }
 
 /* -- all items -- */

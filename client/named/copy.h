@@ -8,25 +8,25 @@
 #include "proto/stored/merge.h"
 
 struct named_copy {
-    struct record_store from, to; /* real keyrings */
+    struct record_store from, to; /* real keyrings, not HA groups */
     enum stored_operation operation;
-    bool lists_target; /* one listing replaces the look-ups; for copying an entire keyring */
+    bool lists_target; /* list the target once instead of looking up each item */
     /* Optional callbacks. */
     void (*report)(void *arg, const char *text); /* a conflict, or something that was left out */
     bool (*excludes)(void *arg, const uint8_t id[ID_SIZE]);
     ringkeep_object_cb stored;
     void (*progress)(void *arg, size_t objects);
     void *arg;
-    /* Replaces cloning from `from`. The items are sorted by address. renames may be NULL. */
+    /* If set, stores items in place of cloning. They are sorted by address; renames may be NULL. */
     enum err (*carry)(struct named_copy *x,
                       struct inventory_item *const *items,
                       const struct key_rename *renames,
                       size_t count);
     void *source;
     /* Results, which accumulate. */
-    size_t objects;        /* that the target now has */
-    size_t added, changed; /* among those */
-    size_t problems; /* reports which mean that the target cannot do all that the source can */
+    size_t objects;        /* source objects that the target now has */
+    size_t added, changed; /* objects created and updated in the target */
+    size_t problems; /* reported conflicts and omissions that make the copy incomplete */
 };
 
 /* Deselects and reports the items that the operation leaves out, whatever the target. */
@@ -43,13 +43,13 @@ enum err named_send_unguarded(struct named_copy *x,
                               struct bytes ids,
                               named_send_cb send,
                               void *arg) MUST_USE;
-/* Copies the selected items. A conflict is a problem, not an error. */
+/* Copies the selected items. A conflict is reported and counted in x->problems, not returned. */
 enum err named_copy(struct named_copy *x, struct inventory *v) MUST_USE;
 
-/* -- sealed.c. If the member is too old to list a container, its objects are stored as they are. */
+/* -- sealed.c: a member too old to preview a container stores its objects unmerged -- */
 struct ringkeep_insertion;
 enum err named_copy_blob(struct named_copy *x, const struct ringkeep_insertion *blob) MUST_USE;
-/* `transfers` is an archive's list. Its masking key is not restored here. */
+/* Copies the objects in an archive's list of transfers. The masking key is not restored here. */
 enum err named_copy_archive(struct named_copy *x, struct bytes transfers) MUST_USE;
 
 #endif

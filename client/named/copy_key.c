@@ -7,7 +7,7 @@
 #include "client/named/plan.h"
 
 struct merge {
-    struct ringkeep_record record; /* the target's */
+    struct ringkeep_record record; /* the key's record in the target */
     struct key_state incoming, result;
     enum stored_operation operation;
     struct buf own, merged;
@@ -20,7 +20,7 @@ static void merge_drop(struct merge *m)
 }
 #define MERGE_SCOPED __attribute__((cleanup(merge_drop))) struct merge
 
-/* Reduces the incoming state to the versions that arrive. ERR_NOTFOUND: none does. */
+/* Narrows the incoming state to the versions being copied. ERR_NOTFOUND if there are none. */
 static enum err merge_begin(const struct plan *p,
                             const struct inventory_item *head,
                             struct merge *m)
@@ -41,7 +41,7 @@ static enum err merge_begin(const struct plan *p,
     if (last == 0 || !key_state_is_usable(k)) {
         return ERR_NOTFOUND;
     }
-    /* A version that is missing here must not be retired in the target. */
+    /* A version that this copy leaves out must not be retired in the target. */
     if (m->operation == STORED_SYNCHRONIZE) {
         first = available;
     } else if (first > available || last < k->latest) {
@@ -51,7 +51,7 @@ static enum err merge_begin(const struct plan *p,
     return ERR_OK;
 }
 
-/* ERR_NOTFOUND: the target is deleting the key, which a synchronization must not undo. */
+/* Merges with the target's state. ERR_NOTFOUND if synchronizing would undo a deletion there. */
 static enum err merge_compute(const struct plan *p, struct merge *m)
 {
     struct key_state own;
@@ -113,7 +113,7 @@ static enum err first_difference(const struct plan *p,
     return ERR_OK;
 }
 
-/* A version that KMIP has revoked stays revoked in the copy. */
+/* Gives the conflict copy a version's KMIP state, so that a revoked version stays revoked. */
 static enum err copy_kmip_state(const struct plan *p,
                                 const struct key_conflict *c,
                                 struct inventory_item *item)
@@ -132,7 +132,7 @@ static enum err copy_kmip_state(const struct plan *p,
     return record.revision != 0 ? ERR_OK : plan_write(p, &record, buf_bytes(&item->value));
 }
 
-/* ERR_EXISTS: the copy has diverged too. */
+/* Stores the key under its conflict name. ERR_EXISTS if that name holds a different key too. */
 static enum err store_copy(const struct plan *p,
                            struct inventory_item *head,
                            const struct key_conflict *c,

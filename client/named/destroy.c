@@ -138,7 +138,7 @@ enum err named_destroy_prepare(const struct record_store *s,
     return ids.size == 0 ? ERR_OK : client_grant_begin(grant, s->client, s->keyring_id, &intent);
 }
 
-/* An LCO may destroy only the keys that have authorization data. */
+/* Order of destruction. Keys without authorization data go first, as an LCO is refused those. */
 enum phase {
     PHASE_KEYS,
     PHASE_ASSIGNED_KEYS,

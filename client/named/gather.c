@@ -15,8 +15,8 @@ struct gathering {
     const struct record_store *store;
     struct inventory *v;
     struct client_guards guards;
-    struct buf attributes;            /* of the last object that was fetched by its id */
-    uint8_t part[KEY_PARTS][ID_SIZE]; /* of the current version */
+    struct buf attributes;            /* attributes of the last object fetched by id */
+    uint8_t part[KEY_PARTS][ID_SIZE]; /* object ids of the version being fetched */
     enum err error;
 };
 static void gathering_drop(struct gathering *g)
@@ -157,7 +157,7 @@ static bool on_linked(void *arg, const struct ringkeep_object *o)
            on_listed(arg, o);
 }
 
-/* Other keys with this CKA_ID are fetched too, because a certificate might be theirs. */
+/* Fetches certificates by the key's CKA_ID, and other keys with that id, which might own them. */
 static enum err fetch_certificates(struct gathering *g)
 {
     BUF_SCOPED list = { 0 };

@@ -11,7 +11,7 @@ enum named_mark {
     NAMED_IGNORED = 1 << 0, /* not selected, or left out */
     NAMED_CONTEXT =
         1 << 1, /* copied but not destroyed, like the record when one version is selected */
-    NAMED_GUARDED = 1 << 2, /* an approval rule or a module keeps it in its keyring */
+    NAMED_GUARDED = 1 << 2, /* an approval rule or module binding prevents copying */
     NAMED_UNDESTROYABLE = 1 << 3,
     NAMED_ASSIGNED = 1 << 4 /* it has authorization data */
 };
@@ -21,21 +21,21 @@ static inline bool named_is_selected(const struct inventory_item *item)
 }
 
 enum err named_gather_all(const struct record_store *s, struct inventory *v) MUST_USE;
-/* The same without the values of records, so only for inventory_find. */
+/* Like named_gather_all, but reads no record values, so it serves only inventory_find. */
 enum err named_gather_index(const struct record_store *s, struct inventory *v) MUST_USE;
-/* One version of a named key, or all with version 0. The key's record is the first item. The time
- * does not depend on the keyring's size. ERR_NOTFOUND: no such named key. ERR_KEY_VERSION. */
+/* Gathers one version of a named key, or all if version is 0, with its record as the first item. It
+ * does not list the keyring. ERR_NOTFOUND or ERR_KEY_VERSION if the key or version is missing. */
 enum err named_gather_key(const struct record_store *s,
                           const char *name,
                           uint32_t version,
                           struct inventory *v) MUST_USE;
-/* What exists of these versions, in any state of the key. */
+/* Gathers the existing objects of these versions, even while the key is created or deleted. */
 enum err named_gather_versions(const struct record_store *s,
                                const char *name,
                                uint32_t first,
                                uint32_t last,
                                struct inventory *v) MUST_USE;
-/* These objects and their KMIP records. An id that no search shows becomes a data object. */
+/* Gathers these objects and their KMIP records. An id that is not found is added as data. */
 enum err named_gather_objects(const struct record_store *s,
                               struct bytes ids,
                               struct inventory *v) MUST_USE;

@@ -19,7 +19,7 @@ static const struct type {
     const char *name;
     uint64_t key_type;
     unsigned size; /* bytes of a secret, bits of RSA, or the number of a curve or parameter set */
-    bool encrypts, signs; /* those that sign are pairs */
+    bool encrypts, signs; /* every signing type is a key pair */
 } types[] = {
     { "aes256-gcm96", CKK_AES, 32, true, false },
     { "aes192-gcm96", CKK_AES, 24, true, false },
@@ -62,7 +62,7 @@ static bool is_set(struct bytes list, uint32_t attribute)
     return template_get_bool(list, attribute, &value) == ERR_OK && value;
 }
 
-/* The HMAC key types of single hashes count as generic secrets. */
+/* Returns the key type, treating hash-specific HMAC key types as CKK_GENERIC_SECRET. */
 static uint64_t family_of(struct bytes list)
 {
     const uint64_t type = number_of(list, CKA_KEY_TYPE);
@@ -131,7 +131,7 @@ static enum err secret_template(uint64_t key_type, unsigned size, struct buf *ou
     return template_put_u64(out, CKA_VALUE_LEN, size);
 }
 
-/* The derived keys stay in the core, whatever policy 48 (readable_derived) allows. */
+/* Builds a base key's template. Derived keys are sensitive despite policy 48 (readable_derived). */
 static enum err base_template(const struct named_key *k, struct buf *out)
 {
     BUF_SCOPED derived = { 0 };
@@ -184,7 +184,7 @@ static enum err inherit(const struct record_store *s, const uint8_t *id, struct 
         CKA_END_DATE,
         CKA_RINGKEEP_ASSIGNED,
         CHANGE_TIMES_ATTRIBUTE,
-        CKA_RINGKEEP_GUARD, /* the core passes it on */
+        CKA_RINGKEEP_GUARD, /* the core applies the guard to the new version itself */
     };
     struct ringkeep_object o;
     TRY(record_find(s, id, 0, out, &o));
@@ -246,7 +246,7 @@ static enum err put_names(struct buf *list, const char *label, const uint8_t *id
     return template_put(list, CKA_ID, bytes_of(id, ID_SIZE));
 }
 
-/* Guards depend on these attributes. */
+/* Whether `found` has the wanted label and module, which determine the guards on a key. */
 static bool has_guards_of(struct bytes found, struct bytes wanted)
 {
     static const uint32_t compared[] = { CKA_LABEL, CKA_RINGKEEP_MODULE };
@@ -260,7 +260,7 @@ static bool has_guards_of(struct bytes found, struct bytes wanted)
     return true;
 }
 
-/* If a concurrent or interrupted rotation has generated the key, that key is the version. */
+/* Generates a key with this id, or accepts one from a concurrent or interrupted rotation. */
 static enum err generate(const struct record_store *s,
                          const struct named_key *k,
                          struct bytes own,

@@ -7,30 +7,30 @@
 #include "proto/stored/key_state.h"
 
 struct named_key {
-    struct ringkeep_named shown; /* first: callers hold a pointer to it */
+    struct ringkeep_named shown; /* the public part; first, because callers' pointers are cast */
     uint8_t keyring_id[ID_SIZE];
-    uint8_t instance[ID_SIZE]; /* random; the object ids of the versions follow from it */
-    uint8_t adopted[ID_SIZE], adopted_public[ID_SIZE]; /* an existing key as version 1, or zero */
+    uint8_t instance[ID_SIZE]; /* random; the versions' object ids are derived from it */
+    uint8_t adopted[ID_SIZE], adopted_public[ID_SIZE]; /* ids of an adopted version 1, or zero */
     uint32_t key_size;                                 /* bytes of a secret key */
     uint32_t oldest;                                   /* older versions are destroyed */
     uint64_t rotated_s;                                /* start of the rotation period */
     uint64_t configured;                               /* see struct key_state */
     bool pair, deleting;
     bool lacks_hmac;    /* the adopted key has no HMAC secret yet */
-    struct buf created; /* u64 for each version from `oldest` on */
+    struct buf created; /* u64 creation time of each version from `oldest` on */
 };
 void named_key_drop(struct named_key *k);
 #define NAMED_KEY_SCOPED __attribute__((cleanup(named_key_drop))) struct named_key
 
 /* -- state.c: no I/O -- */
-/* The result borrows from k. */
+/* Converts the key to its stored state. The result borrows from k. */
 struct key_state named_state(const struct named_key *k);
 enum err named_encode(const struct named_key *k, struct buf *out) MUST_USE;
-/* ERR_UNSUPPORTED for a newer format, ERR_BAD_CONTENT. */
+/* Decodes a key's record. ERR_UNSUPPORTED for a newer format; ERR_BAD_CONTENT if malformed. */
 enum err named_decode(struct bytes value, struct named_key *k) MUST_USE;
 /* Returns why the key cannot have these settings, or NULL. */
 const char *named_settings_problem(const struct ringkeep_named_settings *s, uint32_t latest);
-/* The objects of any version, even one that does not exist yet. */
+/* Computes the object ids of any version, even one that does not exist yet. */
 struct ringkeep_named_version named_version(const struct named_key *k, uint32_t version);
 enum err named_add_version(struct named_key *k, uint64_t created_s) MUST_USE;
 uint64_t named_rotate_at(const struct named_key *k);
@@ -44,7 +44,7 @@ enum err named_load(const struct record_store *s,
                     const char *name,
                     unsigned flags,
                     struct named_key *k) MUST_USE;
-/* Whether two attribute lists agree as those of a key pair do. */
+/* Whether a private key's and a public key's attributes are consistent with one key pair. */
 bool named_is_pair(struct bytes private_key, struct bytes public_key);
 /* ERR_BAD_CONTENT unless a version's public key agrees with its private key. Once an officer has
  * destroyed a public key, any user can store another under its id. */

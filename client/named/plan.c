@@ -27,7 +27,7 @@ void plan_report(struct named_copy *x, bool problem, const char *format, ...)
     }
 }
 
-/* Later reads of a client see at least what this one saw. */
+/* Starts with a linearizable read of the target, so that all later reads are at least as recent. */
 enum err plan_begin(struct plan *p)
 {
     BUF_SCOPED attributes = { 0 };
@@ -90,7 +90,7 @@ enum err plan_label_taken(const struct plan *p,
     if (p->target_is_empty || size == 0 || size > STORED_NAME_MAX) {
         return ERR_OK;
     }
-    for (size_t zero = 0; zero < 2 && !*out; zero++) { /* a label may include its final zero */
+    for (size_t zero = 0; zero < 2 && !*out; zero++) { /* also try with a terminating NUL */
         uint8_t id[ID_SIZE];
         memcpy(id, own, ID_SIZE);
         TRY(template_put(&list, CKA_LABEL, bytes_of(label, size + zero)));

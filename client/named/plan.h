@@ -17,7 +17,7 @@ enum plan_mark {
 struct plan {
     struct named_copy *x;
     struct inventory *v;
-    struct inventory target; /* with lists_target */
+    struct inventory target; /* the target's objects, if lists_target is set */
     bool target_is_empty;
 };
 static inline bool plan_includes(const struct inventory_item *item)
@@ -40,7 +40,7 @@ enum err plan_label_taken(const struct plan *p,
                           const char *label,
                           const uint8_t own[ID_SIZE],
                           bool *out) MUST_USE;
-/* A record that the target lacks has revision 0. */
+/* Reads a record from the target. A missing record gets revision 0 and is not an error. */
 enum err plan_read(const struct plan *p,
                    struct ringkeep_record *record,
                    struct buf *value) MUST_USE;
@@ -49,7 +49,7 @@ enum err plan_write(const struct plan *p,
                     struct bytes value) MUST_USE;
 /* Ensures that an incoming record's value has been read. */
 enum err plan_value(const struct plan *p, struct inventory_item *item) MUST_USE;
-/* Stores a list of pointers to items. With a conflict, they become parts of that copy. */
+/* Stores `items`, an array of pointers, in the target. With `conflict`, they are renamed for it. */
 enum err plan_carry(const struct plan *p,
                     struct buf *items,
                     const struct key_conflict *conflict) MUST_USE;
@@ -59,9 +59,9 @@ void plan_rename(const struct key_conflict *conflict,
                  struct key_rename *out);
 
 /* -- copy_key.c -- */
-/* Omits the parts of a named key that the target must not get, and stores a conflict copy. */
+/* Omits the versions that the target must not get. On a conflict, stores a renamed copy. */
 enum err plan_key(const struct plan *p, struct inventory_item *head) MUST_USE;
-/* ERR_CONFLICT: the target's record changed meanwhile. */
+/* Merges a named key's record into the target's. ERR_CONFLICT if that changed meanwhile. */
 enum err plan_merge_key(const struct plan *p, const struct inventory_item *head) MUST_USE;
 
 #endif

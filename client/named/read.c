@@ -37,7 +37,7 @@ static bool is_key(const struct ringkeep_object *o)
 
 struct labeled {
     struct named_key *k;
-    struct buf *attributes; /* of the secret or private key */
+    struct buf *attributes; /* attributes of the secret or private key */
     unsigned keys, public_keys;
     uint64_t public_handle;
     enum err error;
@@ -54,7 +54,7 @@ static bool take_key(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-/* A post-quantum private key shows no public numbers, so at least its origin must agree. */
+/* A post-quantum private key exposes no public value, so CKA_LOCAL is compared instead. */
 bool named_is_pair(struct bytes private_key, struct bytes public_key)
 {
     struct bytes own = { 0 }, other = { 0 };
@@ -95,7 +95,7 @@ static bool take_public(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-/* C programs often store a label with its terminating zero. */
+/* Calls cb for objects with the key's label, also with the NUL that C applications often store. */
 static enum err each_labeled(const struct record_store *s, ringkeep_object_cb cb, struct labeled *l)
 {
     BUF_SCOPED list = { 0 };
@@ -120,7 +120,7 @@ static enum err load_labeled(const struct record_store *s, struct named_key *k)
     TRY(l.keys == 0 ? ERR_NOTFOUND : named_add_version(k, 0));
     named_describe(k, buf_bytes(&attributes));
     TRY(k->pair ? each_labeled(s, take_public, &l) : ERR_OK);
-    struct bytes set; /* post-quantum keys can agree without being equal */
+    struct bytes set; /* several post-quantum matches may be different keys, so use none */
     if (l.public_keys > 1 &&
         template_get(buf_bytes(&attributes), CKA_PARAMETER_SET, &set) == ERR_OK) {
         memset(k->adopted_public, 0, ID_SIZE);
@@ -157,7 +157,7 @@ enum err named_load(const struct record_store *s,
         return e;
     }
     TRY(load_labeled(s, k));
-    e = load_record(s, name, 0, k); /* it may be version 1 of a key that was just created */
+    e = load_record(s, name, 0, k); /* the label may belong to a named key created just now */
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 

@@ -51,7 +51,7 @@ static enum err space_template(const char *space, struct buf *out)
 
 /* -- reading --------------------------------------------------------------------------------- */
 
-/* Without a user's login, private objects would seem not to exist. */
+/* Requires a user's login, because without one, private objects would appear not to exist. */
 static enum err check_login(const struct record_store *s)
 {
     const unsigned role = ringkeep_login_role(s->client, s->keyring_id);
@@ -126,7 +126,7 @@ int ringkeep_record_get(struct ringkeep_client *c,
                       .out = value);
     TRY(record_find(&s, id, flags, &attributes, &o));
     if (!o.is_private) {
-        return ERR_NOTFOUND; /* even a CU can create a public object; a write evicts it */
+        return ERR_NOTFOUND; /* not a record: even a CU can create a public object with this id */
     }
     TRY(value == NULL ? ERR_OK : record_read_value(&s, id, bytes_of(NULL, 0), (struct buf *)value));
     record->revision = o.handle;
@@ -246,7 +246,7 @@ enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
     m.object_id = g.condition.object_id;
     m.write = &g.write;
     const enum err e = client_call_report(g.client, &r);
-    return e == ERR_CONFLICT ? ERR_OK : e; /* another caller was first */
+    return e == ERR_CONFLICT ? ERR_OK : e; /* another caller evicted it first */
 }
 
 struct putting {
@@ -375,7 +375,7 @@ bool record_name_of(const struct ringkeep_object *o,
     }
     memcpy(out, value, size);
     out[size] = '\0';
-    return out[0] != '\0' && strlen(out) + 1 >= size; /* a label may include its final zero */
+    return out[0] != '\0' && strlen(out) + 1 >= size; /* allows a terminating NUL */
 }
 
 bool record_names_add(struct record_names *n, const char *name, uint64_t revision)

@@ -34,7 +34,7 @@ enum err record_destroy(const struct record_store *s,
                         const struct ringkeep_record *guard,
                         const uint8_t id[ID_SIZE]) MUST_USE;
 /* Destroys a public object that occupies the id of a record or a new version, unless a core
- * generated it. ERR_NOTFOUND: there is none. */
+ * generated it. Returns ERR_NOTFOUND if there is no such object. */
 enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE]) MUST_USE;
 
 /* Like ringkeep_list, but a virtual slot includes the records that its members share. */
@@ -46,17 +46,17 @@ enum err record_list_objects(const struct record_store *s,
 /* Collects names in order to report each once, with its highest revision. */
 struct record_names {
     const char *space;
-    struct buf rows; /* of struct ringkeep_record, each owning its name */
+    struct buf rows; /* array of struct ringkeep_record, each owning its name */
     enum err error;
 };
 void record_names_drop(struct record_names *n);
 #define RECORD_NAMES_SCOPED __attribute__((cleanup(record_names_drop))) struct record_names
-/* Copies an attribute into a name. False if it cannot be one. */
+/* Copies an attribute to a string. Returns false if it is missing or not a valid name. */
 bool record_name_of(const struct ringkeep_object *o,
                     uint32_t attribute,
                     char out[RINGKEEP_NAME_MAX + 1]);
 bool record_names_add(struct record_names *n, const char *name, uint64_t revision);
-/* Adds the records of n->space. */
+/* Adds the names of all records in n->space. */
 enum err record_names_read(const struct record_store *s,
                            unsigned flags,
                            struct record_names *n) MUST_USE;

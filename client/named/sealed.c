@@ -11,10 +11,10 @@ _Static_assert(LIMIT_ARCHIVE <= UINT32_MAX, "an offset fits half a tag");
 
 struct sealed {
     struct named_copy *x;
-    const struct ringkeep_insertion *blob; /* NULL: an archive */
+    const struct ringkeep_insertion *blob; /* NULL if the source is an archive */
     struct bytes transfers;
     struct inventory v;
-    uint64_t offset; /* of the current transfer */
+    uint64_t offset; /* offset of the current transfer */
     enum err error;
 };
 static void sealed_drop(struct sealed *s)
@@ -65,7 +65,7 @@ static enum err add_previewed(struct sealed *s, const struct ringkeep_object *o)
 {
     BUF_SCOPED attributes = { 0 };
     TRY(buf_append(&attributes, bytes_of(o->attributes, o->attributes_size), LIMIT_BLOB));
-    TRY(template_shorten(&attributes)); /* as a search shows the target's copy */
+    TRY(template_shorten(&attributes)); /* match the form that a search returns */
     TRY(inventory_add(&s->v, o->object_id, buf_bytes(&attributes)));
     struct inventory_item *item = &s->v.item[s->v.count - 1];
     const enum stored_action action = stored_row(item->kind)->action[s->x->operation];

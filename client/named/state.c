@@ -11,7 +11,7 @@ _Static_assert(RINGKEEP_NAMED_VERSIONS == KEY_VERSIONS_MAX &&
                    RINGKEEP_NAME_MAX == STORED_NAME_MAX && RINGKEEP_RECORD_MAX == STORED_VALUE_MAX,
                "the public limits are the stored ones");
 
-/* The bool behind each flag, starting with bit 0. */
+/* The offset in struct named_key of the bool for each stored flag, starting with bit 0. */
 static const size_t flag_at[] = {
     offsetof(struct named_key, shown.settings.deletion_allowed),
     offsetof(struct named_key, shown.derived),

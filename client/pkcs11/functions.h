@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The prototypes of functions.def and vendor.def; included by p11.h alone. */
+/* Declares the functions listed in functions.def and vendor.def. Only p11.h includes this. */
 #ifndef RINGKEEP_CLIENT_PKCS11_FUNCTIONS_H
 #define RINGKEEP_CLIENT_PKCS11_FUNCTIONS_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* General purpose functions (PKCS#11 2.40, 5.4), random numbers, and what is not offered. */
+/* General-purpose functions (PKCS#11 2.40, 5.4), random numbers and unsupported functions. */
 #include "client/pkcs11/p11.h"
 
 #include <string.h>
@@ -54,7 +54,7 @@ CK_RV p11_info(CK_INFO_PTR info, CK_BYTE major, CK_BYTE minor)
     return CKR_OK;
 }
 
-/* -- what is not offered ------------------------------------------------------ */
+/* -- unsupported functions -- */
 
 CK_RV p11_not_offered(CK_SESSION_HANDLE session)
 {
@@ -62,7 +62,7 @@ CK_RV p11_not_offered(CK_SESSION_HANDLE session)
     return CKR_FUNCTION_NOT_SUPPORTED;
 }
 
-/* Before 2.0 functions ran in parallel. */
+/* Parallel functions were removed in PKCS#11 2.0, and their stubs return a special code. */
 static CK_RV not_parallel(CK_SESSION_HANDLE session)
 {
     const CK_RV rv = p11_not_offered(session);

@@ -8,7 +8,7 @@
 static struct {
     CK_C_INITIALIZE_ARGS by;
     CK_VOID_PTR mutex;
-    _Atomic pid_t owner; /* 0: none is wanted */
+    _Atomic pid_t owner; /* process that created the mutex, or 0 */
 } guard;
 
 bool p11_guard_wanted(const CK_C_INITIALIZE_ARGS *a)
@@ -33,7 +33,7 @@ CK_RV p11_guard_start(const CK_C_INITIALIZE_ARGS *a)
     return CKR_OK;
 }
 
-/* Not in a forked child: who held it may not be there. */
+/* The mutex is not used in a forked child, where the thread that held it may not exist. */
 bool p11_guard_is_on(void)
 {
     return guard.owner != 0 && guard.owner == process_id();

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* CA_GetHAState: the members of a virtual slot. */
+/* Implements CA_GetHAState, which reports the status of each member of an HA group's slot. */
 #include "client/pkcs11/p11.h"
 
 #include <string.h>

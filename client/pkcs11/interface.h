@@ -40,7 +40,7 @@ CK_RV C_GetInterface(CK_UTF8CHAR_PTR wanted,
                      CK_FLAGS flags);
 #endif
 
-/* Flags of message functions: a complete message, or a part of one. */
+/* Types of the message-based functions. */
 typedef CK_RV p11_message_init(CK_SESSION_HANDLE, CK_MECHANISM_PTR, CK_OBJECT_HANDLE);
 typedef CK_RV p11_message_crypt(CK_SESSION_HANDLE,
                                 CK_VOID_PTR,
@@ -68,7 +68,7 @@ typedef CK_RV p11_message_verify(
 typedef CK_RV p11_message_begin(CK_SESSION_HANDLE, CK_VOID_PTR, CK_ULONG);
 typedef CK_RV p11_message_final(CK_SESSION_HANDLE);
 
-/* CK_FUNCTION_LIST_3_0: begins as the list of 2.40 does, version first. */
+/* CK_FUNCTION_LIST_3_0, which extends the 2.40 list. */
 struct p11_functions_three {
     CK_FUNCTION_LIST first;
     CK_RV (*C_GetInterfaceList)(CK_INTERFACE_PTR, CK_ULONG_PTR);
@@ -98,7 +98,7 @@ struct p11_functions_three {
     p11_message_final *C_MessageVerifyFinal;
 };
 
-/* CK_FUNCTION_LIST_3_2: begins as that of 3.0. */
+/* CK_FUNCTION_LIST_3_2, which extends the 3.0 list. */
 struct p11_functions_three_two {
     struct p11_functions_three three;
     CK_RV(*C_EncapsulateKey)

@@ -14,7 +14,7 @@
 #define LABEL 32u
 #define ROWS 8u
 
-/* 0: no user type of this module. */
+/* Returns the role for a PKCS#11 user type, or 0 if the type is unknown. */
 static unsigned role_of(CK_USER_TYPE user)
 {
     switch (user) {
@@ -44,7 +44,8 @@ static CK_FLAGS so_flags(const struct ringkeep_role *r)
                                              (r->tried ? CKF_SO_PIN_COUNT_LOW : 0));
 }
 
-/* What a right password ends, where the cluster does not say so in time. */
+/* Returns the token flags that report failed logins. A successful login clears them locally, in
+ * case the next status request times out. */
 static CK_FLAGS wrong_flags(CK_USER_TYPE user)
 {
     switch (user) {
@@ -54,7 +55,8 @@ static CK_FLAGS wrong_flags(CK_USER_TYPE user)
     }
 }
 
-/* With the lock, which it gives up: false where the cluster does not say. */
+/* Fetches the PIN status from the cluster, and returns false on failure. Call with the lock, which
+ * is released during the request. */
 static bool ask_pins(const struct p11_slot *slot, struct p11_pins *out)
 {
     struct ringkeep_role row[ROWS];
@@ -78,7 +80,7 @@ static bool ask_pins(const struct p11_slot *slot, struct p11_pins *out)
  * after a delay, for all of its slots. */
 struct p11_pins p11_slot_pins(struct p11_slot *slot)
 {
-    static const struct p11_pins usual = { .flags = CKF_USER_PIN_INITIALIZED, /* try it */
+    static const struct p11_pins usual = { .flags = CKF_USER_PIN_INITIALIZED, /* allow a login */
                                            .bounds = { .least = LIMIT_PASSWORD_MIN,
                                                        .greatest = LIMIT_PASSWORD } };
     static uint64_t away_until_ms[LIMIT_CLUSTERS];
@@ -130,8 +132,8 @@ static CK_RV login_allowed(const struct p11_session *s, CK_USER_TYPE user)
                                                                       : CKR_OK;
 }
 
-/* Of threads that log in at once one does, and the others find that it did: a second login
- * would end the first one's session keys. */
+/* Serializes logins to a slot. Of several concurrent threads only one may log in, because a second
+ * login would invalidate the first one's session keys. */
 static CK_RV login_begin(struct p11_session *s, CK_USER_TYPE user)
 {
     p11_lock();
@@ -174,7 +176,7 @@ static CK_RV login(struct p11_session *s, CK_USER_TYPE user, const void *pin, CK
     return e == (int)ERR_NOTFOUND ? CKR_USER_PIN_NOT_INITIALIZED : rv_from_err(e);
 }
 
-/* Luna's numbers for the same roles. */
+/* Maps Luna's vendor user types to Ringkeep's. */
 static CK_USER_TYPE own_type(CK_USER_TYPE user)
 {
     return user == CKU_CRYPTO_USER              ? CKU_RK_CU
@@ -207,7 +209,7 @@ CK_RV p11_Logout(CK_SESSION_HANDLE session)
 
 static const struct {
     const char *name;
-    CK_USER_TYPE user; /* as C_Login takes it */
+    CK_USER_TYPE user; /* user type for C_Login */
     CK_USER_TYPE given;
 } users[] = {
     { "krso", CKU_SO, CKU_SO },
@@ -216,13 +218,13 @@ static const struct {
     { "cu", CKU_RK_CU, CKU_USER },
 };
 
-/* The user that C_Login knows, or CKU_INVALID. */
+/* user_named returns this for an unknown name, or one that contradicts the user type. */
 #define CKU_INVALID CK_UNAVAILABLE_INFORMATION
 
 static CK_USER_TYPE user_named(CK_USER_TYPE type, const CK_UTF8CHAR *name, CK_ULONG size)
 {
     if (size == 0) {
-        return type; /* the type alone says who */
+        return type; /* without a name, the type selects the role */
     }
     for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
         if (strlen(users[i].name) == size && memcmp(users[i].name, name, size) == 0) {
@@ -254,13 +256,13 @@ CK_RV p11_LoginUser(CK_SESSION_HANDLE session,
 
 /* -- PINs ------------------------------------------------------------------------- */
 
-/* Of the role that is logged in; the user's in a public session. */
+/* Returns the logged-in role, or the KRCO in a public session. */
 static unsigned own_role(const struct p11_session *s)
 {
     return s->slot->logged_in ? role_of(s->slot->user) : RINGKEEP_ROLE_KRCO;
 }
 
-/* Judged before anything is asked of the cluster: it costs no try at the old one. */
+/* Validates a new PIN locally, so that an invalid one costs no attempt at the old PIN. */
 static CK_RV check_new_pin(struct bytes pin)
 {
     uint8_t text[LIMIT_PASSWORD];
@@ -324,7 +326,7 @@ static CK_RV init_pin(struct p11_session *s, struct bytes pin)
     }
     const int e = ringkeep_set_role(p11_client(), s->slot->info.keyring_id, RINGKEEP_ROLE_KRCO,
                                     pin.data, pin.size, 0);
-    /* Single identity, or no reset: HSM policy 15. */
+    /* The core refuses if the keyring has a single identity or HSM policy 15 forbids a reset. */
     return e == (int)ERR_REFUSED ? CKR_FUNCTION_FAILED : p11_session_rv(s, e);
 }
 
@@ -336,7 +338,7 @@ CK_RV p11_InitPIN(CK_SESSION_HANDLE session, CK_UTF8CHAR_PTR pin, CK_ULONG size)
 
 /* -- C_InitToken ---------------------------------------------------------------------- */
 
-/* On success the call counts: C_Finalize waits for it. */
+/* Finds a slot's keyring id. On success, C_Finalize waits until the caller calls p11_idle. */
 static CK_RV find_token(CK_SLOT_ID id, bool unused, uint8_t keyring_id[ID_SIZE])
 {
     p11_lock();
@@ -378,7 +380,7 @@ static CK_RV restart(const uint8_t keyring_id[ID_SIZE], struct bytes pin, const 
     (void)ringkeep_logout(c, keyring_id);
     switch (e) {
         case ERR_POLICY: return CKR_TOKEN_WRITE_PROTECTED; /* keyring policy 51 */
-        case ERR_EXISTS:                                   /* the label is another's */
+        case ERR_EXISTS:                                   /* the label is in use */
         case ERR_TOO_LARGE: return CKR_FUNCTION_FAILED;    /* LIMIT_RESET_OBJECTS */
         default: return rv_from_err(e);
     }
@@ -401,7 +403,7 @@ CK_RV p11_InitToken(CK_SLOT_ID id, CK_UTF8CHAR_PTR pin, CK_ULONG size, CK_UTF8CH
     trim(label, text);
     rv = restart(keyring_id, bytes_of(pin, size), text);
     p11_lock();
-    p11_forget_slots(); /* its label may be another */
+    p11_forget_slots(); /* the label may have changed */
     p11_idle();
     p11_unlock();
     return rv;

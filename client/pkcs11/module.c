@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The function lists of PKCS#11 2.40, 3.0, 3.1 and 3.2, and the symbols that the module
- * exports. What this module does not offer says so; there is no NULL entry. */
+/* The function lists of PKCS#11 2.40, 3.0, 3.1 and 3.2, and the module's exported symbols.
+ * Unsupported functions have stubs, so no entry is NULL. */
 #include "client/pkcs11/refusal.h"
 
 #include <string.h>
@@ -45,7 +45,7 @@ static CK_RV info_3_2(CK_INFO_PTR info)
     return p11_info(info, 3, 2);
 }
 
-/* None of these is offered: messages, validations, calls that are answered later. */
+/* Stubs for message-based functions, validation, asynchronous calls and authenticated wrapping. */
 #define NOT_OFFERED(name, ...)                                                                     \
     static CK_RV no_##name(CK_SESSION_HANDLE session, ##__VA_ARGS__)                               \
     {                                                                                              \
@@ -100,7 +100,7 @@ NOT_OFFERED(unwrap,
             CK_ULONG,
             CK_OBJECT_HANDLE_PTR)
 
-/* What 3.0 adds. */
+/* The list entries that PKCS#11 3.0 adds. */
 #define FUNCTIONS_3                                                                                \
     .C_GetInterfaceList = C_GetInterfaceList, .C_GetInterface = C_GetInterface,                    \
     .C_LoginUser = reported_LoginUser, .C_SessionCancel = reported_SessionCancel,                  \
@@ -116,7 +116,7 @@ NOT_OFFERED(unwrap,
     .C_VerifyMessage = no_message_verify, .C_VerifyMessageBegin = no_message_begin,                \
     .C_VerifyMessageNext = no_message_verify, .C_MessageVerifyFinal = no_message_final
 
-/* The 68 of every list; C_GetInfo tells the version of its own. */
+/* Every list starts with the 68 functions of 2.40. Its C_GetInfo reports the list's version. */
 #define BEGINNING(major, minor)                                                                    \
     .version = { major, minor }, .C_GetInfo = info_##major##_##minor,                              \
     .C_GetFunctionList = C_GetFunctionList
@@ -163,8 +163,8 @@ static struct p11_functions_three_two list_3_2 = {
     .C_UnwrapKeyAuthenticated = no_unwrap,
 };
 
-/* The first is the default. No flag: a forked child begins with C_Initialize, which
- * CKF_INTERFACE_FORK_SAFE does not mean. */
+/* The first interface is the default. None has CKF_INTERFACE_FORK_SAFE, because a forked child must
+ * call C_Initialize again. */
 static char name[] = "PKCS 11";
 static CK_INTERFACE interfaces[] = {
     { name, &list_3_2, 0 },
@@ -221,7 +221,7 @@ static bool is_wanted(const CK_INTERFACE *i,
                       const CK_VERSION *version,
                       CK_FLAGS flags)
 {
-    const CK_VERSION *own = i->pFunctionList; /* every list begins with it */
+    const CK_VERSION *own = i->pFunctionList; /* every list starts with its version */
     return (wanted == NULL || strcmp((const char *)wanted, i->pInterfaceName) == 0) &&
            (version == NULL || (version->major == own->major && version->minor == own->minor)) &&
            (flags & ~i->flags) == 0;

@@ -26,12 +26,12 @@ struct p11_object {
     CK_OBJECT_HANDLE handle;
     uint8_t object_id[ID_SIZE];
     bool is_private;
-    uint64_t seen;             /* the latest refresh that saw it */
-    bool gone;                 /* destroyed while a refresh was under way that may bring it back */
-    bool made_here;            /* and in no answer of the cluster yet */
-    CK_SESSION_HANDLE session; /* of a session object, else 0 */
-    struct buf attributes;     /* TLV */
-    struct buf blob;           /* session object */
+    uint64_t seen;             /* number of the latest refresh that returned it */
+    bool gone;                 /* destroyed; kept so that a running refresh cannot add it again */
+    bool made_here;            /* not yet seen in a full listing from the cluster */
+    CK_SESSION_HANDLE session; /* the owning session, or 0 for a token object */
+    struct buf attributes;     /* encoded as type, length, value (TLV) */
+    struct buf blob;           /* the sealed form of a session object */
     bool authorized;           /* per-key authorization is held, for a limited time */
     uint8_t authorization[ID_SIZE];
 };
@@ -39,38 +39,39 @@ struct p11_object {
 /* The PIN status of the user and the SO. */
 struct p11_pins {
     bool known;
-    CK_FLAGS flags; /* CKF_ of a token */
+    CK_FLAGS flags; /* PIN flags of CK_TOKEN_INFO */
     struct ringkeep_pin_bounds bounds;
 };
 
-/* What decides which mechanisms a keyring has. */
+/* The settings that determine which mechanisms a keyring offers. */
 struct p11_bounds {
-    uint64_t policies;  /* of the keyring, as bits */
-    uint32_t abilities; /* of the cores of all members (proto/key/pqc.h) */
+    uint64_t policies;  /* the keyring's policies, one bit each */
+    uint32_t abilities; /* algorithms that all members support (proto/key/pqc.h) */
 };
 
 struct p11_slot {
     struct ringkeep_slot info;
     bool logged_in, logging_in;
     uint64_t login;           /* counts logins */
-    struct p11_pins pins;     /* as last reported */
-    struct p11_bounds bounds; /* the same */
+    struct p11_pins pins;     /* cached from the cluster */
+    struct p11_bounds bounds; /* cached; valid if policies_known */
     bool policies_known;
     CK_USER_TYPE user;
-    struct p11_object *objects; /* ascending handles */
+    struct p11_object *objects; /* sorted by handle */
     size_t count, capacity;
-    /* The snapshot that the objects come from. NULL: all must be checked. */
+    /* The full listing that `objects` mirrors, or NULL if the table may be incomplete. */
     struct client_catalogue *shown;
-    uint64_t refreshes, refreshed; /* the latest that began, that ended */
+    uint64_t refreshes, refreshed; /* numbers of the last refresh started and applied */
     unsigned refreshing;
-    /* Without `shown` the table holds only what look-ups brought. The keyring's state at the latest
-     * one; an object last seen before `outdated` is read again when it is used. */
+    /* Without `snapshot`, the table holds only the results of lookups. These give the keyring's
+     * version at the latest lookup. An object last seen before refresh `outdated` is fetched again
+     * on use. */
     uint64_t changed_index, record_version, outdated;
-    bool some_gone, some_made; /* of the objects, that the end of a refresh looks at */
+    bool some_gone, some_made; /* some objects may have `gone` or `made_here` set */
     unsigned sessions, rw_sessions;
     bool reported; /* in the cluster's latest list */
     bool gone;     /* no longer assigned to this client: no token, no sessions */
-    bool changed;  /* came, went or was renamed since the last C_WaitForSlotEvent */
+    bool changed;  /* added, removed or renamed since the last C_WaitForSlotEvent */
 };
 
 enum p11_operation {
@@ -89,18 +90,18 @@ enum p11_operation {
  * `sealed`. */
 struct p11_work {
     enum p11_operation kind;
-    uint64_t number; /* the session's, counted by Init */
+    uint64_t number; /* orders the session's operations by their Init calls */
     CK_MECHANISM_TYPE mechanism;
-    struct buf parameter; /* wire layout */
+    struct buf parameter; /* the mechanism parameter in wire format */
     uint8_t object_id[ID_SIZE];
     CK_OBJECT_HANDLE key;
-    bool plain_cbc;  /* the key takes CKM_AES_CBC, too */
+    bool plain_cbc;  /* the key also allows CKM_AES_CBC */
     bool assigned;   /* the key has authorization data of its own */
     bool each;       /* CKA_ALWAYS_AUTHENTICATE */
-    bool authorized; /* authorization is for this operation */
+    bool authorized; /* `authorization` is valid */
     uint8_t authorization[ID_SIZE];
     struct buf blob;
-    size_t output;     /* size of the result where it is known before, else 0 */
+    size_t output;     /* result size if the key determines it, else 0 */
     bool parts;        /* Update was called */
     CK_ULONG ccm_size; /* the size of the plaintext that CK_CCM_PARAMS declared */
     struct ringkeep_parts *sealed;
@@ -111,17 +112,17 @@ struct p11_work {
     bool finished;
 };
 
-/* A digest, done here since no key has a part in it. What went in is kept up to
- * LIMIT_DIGEST_STATE, for C_GetOperationState; past that, or with a key's value in it, the
- * state cannot be saved. */
+/* A digest operation, normally computed in this process. Up to LIMIT_DIGEST_STATE bytes of input
+ * are kept for C_GetOperationState. The state cannot be saved after more input or after
+ * C_DigestKey. */
 struct p11_digest {
-    struct digest_run *run; /* NULL: no digest is active */
+    struct digest_run *run; /* NULL if no digest is active */
     enum digest_kind kind;
     CK_MECHANISM_TYPE mechanism;
     bool parts; /* Update or DigestKey was called */
     bool unsaveable;
     bool copied;                   /* its state was saved or restored */
-    struct ringkeep_parts *sealed; /* with a key whose value stays in the core */
+    struct ringkeep_parts *sealed; /* the core's state, after it has digested a key */
     struct buf seen;
 };
 
@@ -130,14 +131,14 @@ struct p11_session {
     struct p11_slot *slot;
     CK_FLAGS flags;
     bool busy;
-    uint64_t login; /* the slot's when the call under way began */
+    uint64_t login; /* the slot's login count when the current call began */
     bool finding;
     CK_OBJECT_HANDLE *found;
     size_t found_count, found_next;
     struct p11_work work[P11_OPERATIONS];
-    uint64_t begun; /* how many */
+    uint64_t begun; /* number of operations started */
     struct p11_digest digest;
-    struct p11_session *next; /* of the same bucket */
+    struct p11_session *next; /* next in the hash bucket */
 };
 
 /* The client; NULL before C_Initialize and in a forked child. */
@@ -148,7 +149,7 @@ bool p11_running(void);
 
 /* guard.c: the application's own mutex, if it forbids OS locking. */
 bool p11_guard_wanted(const CK_C_INITIALIZE_ARGS *a);
-CK_RV p11_guard_start(const CK_C_INITIALIZE_ARGS *a); /* p11_start, too */
+CK_RV p11_guard_start(const CK_C_INITIALIZE_ARGS *a); /* also calls p11_start */
 bool p11_guard_is_on(void);
 bool p11_guard_take(void);
 void p11_guard_give(bool taken);
@@ -165,8 +166,8 @@ bool p11_wait_for_end(unsigned seconds);
 /* With the lock: increment and decrement the count of calls that C_Finalize waits for. */
 void p11_busy(void);
 void p11_idle(void);
-/* With the lock: the slots, asked of the cluster where none are known yet.
- * CKR_CRYPTOKI_NOT_INITIALIZED: C_Finalize had the lock before. */
+/* With the lock, which it may release meanwhile: loads the slots unless they are cached. Returns
+ * CKR_CRYPTOKI_NOT_INITIALIZED once C_Finalize has begun. */
 CK_RV p11_refresh_slots(void);
 size_t p11_slot_count(void);
 struct p11_slot *p11_slot_at(size_t index);
@@ -182,12 +183,12 @@ CK_RV p11_session_close_all(CK_SLOT_ID id);
 /* With the lock: closes the sessions of a slot whose token is gone. Busy ones close when their call
  * ends. */
 void p11_sessions_end(struct p11_slot *slot);
-/* With the lock, when nothing else runs: all of them, no logout. */
+/* With the lock, when no call is running: frees all sessions without logging out. */
 void p11_sessions_drop(void);
-/* Takes the session for one call; NULL and *rv on failure. */
+/* Acquires the session for one call. On failure, returns NULL and sets *rv. */
 struct p11_session *p11_enter(CK_SESSION_HANDLE handle, CK_RV *rv);
 void p11_leave(struct p11_session *s);
-/* Acquires the session until the enclosing function ends, and returns from it on failure. */
+/* P11_ENTER holds the session until the calling function ends, and returns from it on failure. */
 static inline void p11_session_left(struct p11_session **s)
 {
     if (*s != NULL) {
@@ -213,7 +214,7 @@ CK_RV p11_session_rv(struct p11_session *s, int error);
 /* With the lock: makes the next call reload the slots. */
 void p11_forget_slots(void);
 
-/* Objects, with the lock. */
+/* These functions access a slot's object table, and require the lock. */
 struct p11_object *p11_object_find(struct p11_slot *slot, CK_OBJECT_HANDLE handle);
 CK_RV p11_object_store(struct p11_slot *slot,
                        const struct ringkeep_object *object,
@@ -221,19 +222,20 @@ CK_RV p11_object_store(struct p11_slot *slot,
                        CK_OBJECT_HANDLE *handle);
 void p11_object_drop(struct p11_slot *slot, CK_OBJECT_HANDLE handle);
 void p11_objects_clear(struct p11_slot *slot, bool private_only);
-void p11_objects_free(struct p11_slot *slot); /* all, profiles too */
+void p11_objects_free(struct p11_slot *slot); /* also frees the profile objects */
 void p11_objects_end_session(struct p11_slot *slot, CK_SESSION_HANDLE session);
 /* Without the lock: asks the cluster for the slot's objects. */
 CK_RV p11_objects_refresh(struct p11_session *s);
-/* Makes the table current for the objects that pass the filter. *found (for ringkeep_check_end) has
- * every token object that does; NULL: the whole table is current, and any of it may. */
+/* Refreshes the objects that match the filter. *found lists the matching token objects, and is
+ * released with ringkeep_check_end. If it is NULL, search the entire table, which is then
+ * current. */
 CK_RV p11_objects_check_up(struct p11_session *s,
                            const struct ringkeep_filter *filter,
                            struct client_catalogue **found);
 /* With the lock: the index of the first profile or session object in the table. */
 size_t p11_objects_first_local(const struct p11_slot *slot);
-/* Without the lock: copies the object's attributes (and blob, id). Refreshes once
- * where the handle is not known. */
+/* Without the lock: makes a deep copy of an object. Fetches the object from the cluster if its
+ * handle is unknown or its entry is outdated. */
 CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_object *copy);
 void p11_object_copy_drop(struct p11_object *copy);
 /* Callback that puts a new object into the struct p11_object `arg`, and not into the table. */
@@ -243,7 +245,8 @@ bool p11_on_copy(void *arg, const struct ringkeep_object *object);
 CK_RV p11_object_refill(struct p11_slot *slot,
                         CK_OBJECT_HANDLE handle,
                         const struct ringkeep_object *object);
-/* object/local.c: objects of this process. Profiles: with the lock; the others without. */
+/* object/local.c: process-local objects. Hold the lock for p11_profiles_add, but not to create,
+ * change or copy. */
 CK_RV p11_profiles_add(struct p11_slot *slot);
 bool p11_object_is_profile(const struct p11_object *o);
 bool p11_object_is_local(const struct p11_object *o);
@@ -262,9 +265,9 @@ CK_RV p11_local_copy(struct p11_session *s,
                      CK_ULONG count,
                      CK_OBJECT_HANDLE *out);
 struct p11_made;
-/* A public key that nothing seals: the token's. */
+/* Returns true for an unsealed public key, that is, one with CKA_PRIVATE false. */
 bool p11_object_is_open_key(const struct p11_object *o);
-/* Its copy for the session: imported, so that a core seals it for this login and uses it. */
+/* Copies an unsealed object by importing it as a private object, which a core seals. */
 CK_RV p11_local_seal(struct p11_session *s,
                      const struct p11_object *o,
                      const CK_ATTRIBUTE *list,
@@ -274,19 +277,19 @@ CK_RV p11_local_seal(struct p11_session *s,
  * login, or without one makes it an inline key (proto/key/inline_key.h). `copy` is from
  * p11_object_get, and is the only place that changes. */
 CK_RV p11_local_prepare(struct p11_session *s, struct p11_object *copy, bool needs_login);
-/* The object as libringkeep names it; borrows. */
+/* Returns libringkeep's reference to the object. It points into `o`. */
 struct ringkeep_key p11_key_of(const struct p11_object *o);
 
 void p11_work_reset(struct p11_work *w);
 void p11_digest_reset(struct p11_digest *d);
-/* C_SessionCancel and Init without a mechanism: true if there was an operation. */
+/* Cancels the operation, and returns true if it was active. */
 bool p11_work_cancel(struct p11_work *w);
-/* One Init, Update of one of the operations with a key, for the dual functions. */
+/* Implements the Init call of every operation that uses a key. */
 CK_RV p11_work_init(CK_SESSION_HANDLE session,
                     enum p11_operation kind,
                     const CK_MECHANISM *mechanism,
                     CK_OBJECT_HANDLE key);
-/* One request of the operation, within the session's call; the answer is in w->result. */
+/* Sends one request for the operation and stores its output in w->result. Hold the session. */
 CK_RV p11_work_send(struct p11_session *s, struct p11_work *w, struct bytes data);
 /* operation/block.c: whether the operation returns blocks as they arrive, how many bytes `size`
  * more input would produce (out must hold them), and whether nothing is left for Final. */
@@ -297,7 +300,7 @@ bool p11_blocks_deferred(const struct p11_work *w);
 size_t p11_blocks_ready(const struct p11_work *w, size_t size);
 bool p11_blocks_all_given(const struct p11_work *w);
 CK_RV p11_blocks_update(struct p11_session *s, struct p11_work *w, struct bytes data, CK_BYTE *out);
-/* All of it, longer than one request may be; the answer is in w->result. */
+/* Processes an entire message that is too long for one request. The output is in w->result. */
 CK_RV p11_blocks_whole(struct p11_session *s, struct p11_work *w, struct bytes data);
 CK_RV p11_work_end(CK_SESSION_HANDLE session,
                    enum p11_operation kind,
@@ -305,7 +308,7 @@ CK_RV p11_work_end(CK_SESSION_HANDLE session,
                    struct bytes data,
                    CK_BYTE_PTR out,
                    CK_ULONG_PTR out_size);
-/* CKR_FUNCTION_NOT_SUPPORTED, or what is wrong with the session. */
+/* Returns CKR_FUNCTION_NOT_SUPPORTED, or another error if the session is invalid. */
 CK_RV p11_not_offered(CK_SESSION_HANDLE session);
 CK_RV p11_info(CK_INFO_PTR info, CK_BYTE major, CK_BYTE minor);
 #define P11_VENDOR "Ringkeep"
@@ -314,21 +317,21 @@ void p11_pad(void *out, size_t size, const char *text);
 
 /* operation/mechanism.c: proto/table/mechanism.def, and the digests, which the module adds. */
 #define P11_MECHANISMS_MOST 192u
-/* With the lock: asked for where they are not known. */
+/* With the lock: returns the slot's policies and algorithms, fetching them unless cached. */
 struct p11_bounds p11_slot_bounds(struct p11_slot *slot);
 size_t p11_mechanism_list(struct p11_bounds bounds, CK_MECHANISM_TYPE out[P11_MECHANISMS_MOST]);
 bool p11_mechanism_info(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_MECHANISM_INFO *out);
-/* Whether Init takes it for one of these uses. */
+/* Returns true if the slot allows the mechanism for one of the CKF_ flags in `use`. */
 bool p11_mechanism_allowed(struct p11_slot *slot, CK_MECHANISM_TYPE type, CK_FLAGS use);
-/* The number that the core knows. */
+/* Resolves a mechanism alias to the number that the core uses. */
 CK_MECHANISM_TYPE p11_mechanism_own(CK_MECHANISM_TYPE type);
-/* False: the mechanism is one for keys of other types. */
+/* Returns false if the mechanism requires a different key type. */
 bool p11_mechanism_fits(CK_MECHANISM_TYPE type, CK_KEY_TYPE key_type);
-/* False: no digest. */
+/* Looks up a digest mechanism. Returns false for any other mechanism. */
 bool p11_mechanism_digest(CK_MECHANISM_TYPE type, enum digest_kind *out);
 
-/* object/object.c: takes the objects that a call made: the first is the secret or private
- * one. */
+/* object/object.c: collects the handles of the objects that a call created. For a key pair, the
+ * private key comes first. */
 struct p11_made {
     struct p11_session *session;
     bool token;
@@ -338,13 +341,13 @@ struct p11_made {
 };
 bool p11_on_made(void *arg, const struct ringkeep_object *object);
 CK_RV p11_made_result(const struct p11_made *m, int error, size_t wanted);
-/* Without the lock, within the session's call. */
+/* Destroys an object. The caller holds the session, but not the lock. */
 CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle);
 /* Checks a key generation: the mechanism has no parameter, and the template has the required
  * attributes. */
 CK_RV p11_generation_check(const CK_MECHANISM *mechanism, const CK_ATTRIBUTE *list, CK_ULONG count);
 CK_RV p11_write_allowed(const struct p11_session *s, bool token);
-/* C_CreateObject within the session's call. */
+/* Implements C_CreateObject for a caller that already holds the session. */
 CK_RV p11_create(struct p11_session *s,
                  const CK_ATTRIBUTE *attributes,
                  CK_ULONG count,
@@ -356,16 +359,16 @@ CK_RV p11_derive_data(struct p11_session *s,
                       const CK_ATTRIBUTE *list,
                       CK_ULONG count,
                       CK_OBJECT_HANDLE *out);
-/* The template's number, or CK_UNAVAILABLE_INFORMATION. */
+/* Returns a CK_ULONG attribute of a template, or CK_UNAVAILABLE_INFORMATION. */
 CK_ULONG p11_ulong_of(const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_ATTRIBUTE_TYPE type);
-/* The template's boolean, or `other`. */
+/* Returns a boolean attribute of a template, or `fallback` if it is absent or malformed. */
 bool p11_flag_of(const CK_ATTRIBUTE *attributes,
                  CK_ULONG count,
                  CK_ATTRIBUTE_TYPE type,
                  bool other);
 
-/* object/key.c: fetches a CKA_VALUE that the core reveals, as a one-attribute list, once per value.
- * False: the core does not reveal it. */
+/* object/key.c: caches a CKA_VALUE that the core reveals, as a one-attribute list. p11_value_reveal
+ * fetches it at most once, and returns false if it is not available. */
 struct p11_value {
     struct buf tlv;
     bool asked;
@@ -373,36 +376,36 @@ struct p11_value {
 #define P11_VALUE_SCOPED __attribute__((cleanup(p11_value_drop))) struct p11_value
 void p11_value_drop(struct p11_value *v);
 bool p11_value_reported(struct p11_session *s, const struct p11_object *o, struct p11_value *v);
-/* CKU_CONTEXT_SPECIFIC: for the operation of the session that waits for it. */
+/* Performs a CKU_CONTEXT_SPECIFIC login for the session's newest operation that needs one. */
 CK_RV p11_context_login(struct p11_session *s, const void *pin, CK_ULONG size);
 
-/* rv.c: the only place that knows CKR_ and enum err. */
+/* rv.c: maps an enum err to a CKR_ code, and records it as the reason for a refusal. */
 CK_RV rv_from_err(int error);
 
 /* object/attribute.c */
-/* CK_ATTRIBUTE array to TLV. CKR_TEMPLATE_INCONSISTENT, CKR_ATTRIBUTE_VALUE_INVALID,
- * CKR_ATTRIBUTE_TYPE_INVALID. Attributes for which `skip` says true stay out. */
+/* p11_attr_to_tlv encodes a CK_ATTRIBUTE array as TLV, omitting the types for which `skip` returns
+ * true. It refuses duplicate attributes and invalid types or values. */
 typedef bool (*p11_skip_cb)(CK_ATTRIBUTE_TYPE type);
 CK_RV p11_attr_to_tlv(const CK_ATTRIBUTE *attributes,
                       CK_ULONG count,
                       p11_skip_cb skip,
                       struct buf *out);
-/* Of a private or secret key: whatever the caller says of CKA_PRIVATE, it is true. */
+/* Like p11_attr_to_tlv, for a private or secret key: a given CKA_PRIVATE is forced to true. */
 CK_RV p11_attr_key_to_tlv(const CK_ATTRIBUTE *attributes,
                           CK_ULONG count,
                           p11_skip_cb skip,
                           struct buf *out);
-/* Fills one caller's attribute from TLV; sets ulValueLen as the standard says. */
+/* Fills one of the caller's attributes from TLV, and sets ulValueLen as the standard requires. */
 CK_RV p11_attr_fill(struct bytes tlv, bool is_key, CK_ATTRIBUTE *attribute);
-/* A boolean of an object; `other` where it has none. */
+/* Returns a boolean attribute of an object, or `fallback` if it is absent. */
 bool p11_attr_says(struct bytes tlv, CK_ATTRIBUTE_TYPE type, bool other);
-/* CKA_ALLOWED_MECHANISMS, where the key has some. */
+/* Returns true if CKA_ALLOWED_MECHANISMS is absent, is empty or lists the mechanism. */
 bool p11_attr_takes(struct bytes tlv, CK_MECHANISM_TYPE mechanism);
 bool p11_attr_match(struct bytes tlv, const CK_ATTRIBUTE *attribute);
 const CK_ATTRIBUTE *p11_attr_find(const CK_ATTRIBUTE *attributes,
                                   CK_ULONG count,
                                   CK_ATTRIBUTE_TYPE type);
-/* operation/parameter.c: the caller's mechanism parameter to the wire layout. */
+/* operation/parameter.c: encodes the caller's mechanism parameter in wire format. */
 CK_RV p11_param_encode(const CK_MECHANISM *mechanism, struct buf *out);
 /* Predicts the result size from the mechanism and encoded parameter; for a decryption, the maximum.
  * Not for RSA or EC signatures, whose size depends on the key. */
@@ -410,14 +413,14 @@ size_t p11_size_of_result(enum p11_operation kind,
                           CK_MECHANISM_TYPE mechanism,
                           struct bytes parameter,
                           size_t data_size);
-/* Predicts a wrapped key's size from both keys' attributes. 0: only the core can tell. */
+/* Predicts a wrapped key's size from both keys' attributes. Returns 0 if it cannot. */
 size_t p11_size_of_wrapped(CK_MECHANISM_TYPE mechanism, struct bytes by, struct bytes key);
-bool p11_size_halves(CK_MECHANISM_TYPE mechanism); /* of ECDSA: two numbers of one size */
+bool p11_size_halves(CK_MECHANISM_TYPE mechanism);
 /* object/material.c: key material of a C_CreateObject template, docs/internals/formats.md 2. */
 CK_RV p11_material_encode(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct buf *out);
 bool p11_material_attribute(CK_ATTRIBUTE_TYPE type);
 
-/* The functions of the list, by subject; signatures are the standard's. */
+/* Declares the PKCS#11 functions with the standard's signatures. */
 #include "client/base/limits.h"
 #include "client/pkcs11/functions.h"
 

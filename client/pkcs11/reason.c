@@ -14,7 +14,7 @@
 #include "proto/key/pkcs11_numbers.h"
 
 #define VALUE 200u
-#define SHOWN 40u /* bytes of a text */
+#define SHOWN 40u /* bytes printed of a text attribute */
 
 #define ATTRIBUTE(type, form, take, change, classes, flag, limit) { CKA_##type, "CKA_" #type },
 static const struct {
@@ -26,7 +26,7 @@ static const struct {
 };
 #undef ATTRIBUTE
 
-/* What keys of a class may be for: the first 1 << CKO_ bits of each usage. */
+/* The key classes that support each usage, as masks of 1 << CKO_. */
 #define P (1u << CKO_PUBLIC_KEY)
 #define S (1u << CKO_PRIVATE_KEY)
 #define K (1u << CKO_SECRET_KEY)
@@ -44,7 +44,7 @@ struct look {
     const struct p11_asked *asked;
     const CK_ATTRIBUTE *list;
     CK_ULONG count;
-    unsigned class_bit; /* 0: not known */
+    unsigned class_bit; /* 1 << CKO_, or 0 if the class is unknown */
     CK_RV rv;
 };
 
@@ -161,7 +161,7 @@ static void put_text(const CK_ATTRIBUTE *a, char out[VALUE])
     (void)snprintf(out + size, VALUE - size, a->ulValueLen > SHOWN ? "..'" : "'");
 }
 
-/* Of all that may hold a part of a key or somebody's data, the size alone. */
+/* Formats a value for the log. If it could hold key material or user data, prints only its size. */
 static void put_value(const CK_ATTRIBUTE *a, char out[VALUE])
 {
     const struct p11_rule *rule = p11_rule_find(a->type);

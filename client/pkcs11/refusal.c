@@ -27,7 +27,7 @@ static const struct {
 };
 #undef CODE
 
-/* -- what is always said ---------------------------------------------------------------- */
+/* -- messages printed even without RINGKEEP_DEBUG -- */
 
 static void escape(const char *text, char out[LINE])
 {

@@ -7,28 +7,28 @@
 
 #include "client/pkcs11/p11.h"
 
-/* What a call asked for; borrows. */
+/* The arguments of a call, for explaining its refusal. Points into the caller's memory. */
 struct p11_asked {
     const CK_MECHANISM *mechanism;
-    const CK_ATTRIBUTE *list, *second; /* second: of the private key */
+    const CK_ATTRIBUTE *list, *second; /* `second` is a key pair's private template */
     CK_ULONG count, second_count;
-    CK_OBJECT_CLASS class_of; /* 0: the template says it, or the object that is there */
-    bool change;              /* of an object that is there */
+    CK_OBJECT_CLASS class_of; /* 0 if the template or an existing object gives the class */
+    bool change;              /* the template modifies an existing object */
     bool fills;               /* the list's values are the caller's output buffers */
     struct bytes pin;         /* examined for likely mistakes, never shown */
 };
 
-/* One line on stderr, unless it was the last that was said. */
+/* Prints one line on stderr, unless it repeats the previous one. */
 void p11_complain(const char *text);
-/* At a function's beginning. */
+/* Clears this thread's recorded reason at the start of each PKCS#11 call. */
 void p11_reason_clear(void);
-/* By rv.c: the library's reason. */
+/* Records libringkeep's error code as the reason. Called by rv.c. */
 void p11_reason_set(int error);
-/* Notes the rule by which the module itself refuses, a static text. Returns rv. */
+/* Records why the module itself refuses a call, and returns rv. `rule` must be a static string. */
 CK_RV p11_refuse(CK_RV rv, const char *rule);
-/* Returns rv. */
+/* Logs a failed call and its reason if RINGKEEP_DEBUG is set. Returns rv. */
 CK_RV p11_reported(const char *function, CK_RV rv, const struct p11_asked *asked);
-/* reason.c: lines about each attribute of the list. */
+/* reason.c: logs each attribute of the call's templates, with any rule that it breaks. */
 void p11_why(const char *function, CK_RV rv, const struct p11_asked *asked);
 
 #endif

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sessions (PKCS#11 2.40, 5.6): all local, found by handle in a table of chains. */
+/* Sessions (PKCS#11 2.40, 5.6). They exist only in this process, in a hash table by handle. */
 #include "client/pkcs11/p11.h"
 
 #include <stdlib.h>
 
-#define BUCKETS 4096u /* a power of two; handles count up */
+#define BUCKETS 4096u /* a power of two; handles are sequential */
 
 static struct {
     struct p11_session *chains[BUCKETS];
@@ -17,7 +17,7 @@ static struct p11_session **chain_of(CK_SESSION_HANDLE handle)
     return &sessions.chains[handle & (BUCKETS - 1)];
 }
 
-/* The link that points at the session, or at NULL. */
+/* Returns the list link that points to the session, or to NULL if there is no such session. */
 static struct p11_session **find(CK_SESSION_HANDLE handle)
 {
     struct p11_session **link = chain_of(handle);
@@ -27,7 +27,7 @@ static struct p11_session **find(CK_SESSION_HANDLE handle)
     return link;
 }
 
-/* In a forked child a busy one stays: a thread of the parent was changing its buffers. */
+/* Frees a session. A forked child leaks a busy one, whose buffers a parent thread was changing. */
 static void drop_session(struct p11_session *s)
 {
     if (s->busy) {
@@ -77,8 +77,7 @@ CK_RV p11_session_open(struct p11_slot *slot, CK_FLAGS flags, CK_SESSION_HANDLE 
     return CKR_OK;
 }
 
-/* Unlinks and frees *link. The last session of a slot logs it out: the caller does
- * that, without the lock. */
+/* Unlinks and frees the session at *link. If it was the slot's last, the caller must log out. */
 static void end_session(struct p11_session **link)
 {
     struct p11_session *s = *link;
@@ -119,7 +118,7 @@ static void logout_if_idle(struct p11_slot *slot)
     p11_idle();
 }
 
-/* The link to the session once no other thread's call is in it, or until C_Finalize. */
+/* Like find, but waits until no other thread uses the session or C_Finalize begins. */
 static struct p11_session **find_idle(CK_SESSION_HANDLE handle, CK_RV *rv)
 {
     struct p11_session **link = find(handle);
@@ -146,7 +145,7 @@ CK_RV p11_session_close(CK_SESSION_HANDLE handle)
     return CKR_OK;
 }
 
-/* One of the slot, or NULL. */
+/* Returns a session of the slot, searching from *bucket onward, or NULL. */
 static const struct p11_session *any_of(const struct p11_slot *slot, size_t *bucket)
 {
     for (; *bucket < BUCKETS; (*bucket)++) {
@@ -169,7 +168,7 @@ CK_RV p11_session_close_all(CK_SLOT_ID id)
         return CKR_SLOT_ID_INVALID;
     }
     CK_RV rv = CKR_OK;
-    p11_busy(); /* the slot stays */
+    p11_busy(); /* keeps C_Finalize from freeing the slot */
     const struct p11_session *s = any_of(slot, &bucket);
     while (s != NULL && rv != CKR_CRYPTOKI_NOT_INITIALIZED) {
         struct p11_session **link = find_idle(s->handle, &rv);
@@ -211,7 +210,7 @@ void p11_leave(struct p11_session *s)
     p11_unlock();
 }
 
-/* -- the functions ------------------------------------------------------------------------- */
+/* -- PKCS#11 entry points -- */
 
 CK_RV p11_OpenSession(CK_SLOT_ID id,
                       CK_FLAGS flags,
@@ -292,7 +291,7 @@ static const struct {
     { CKF_VERIFY_RECOVER, P11_VERIFY_RECOVER },
 };
 
-/* What is not active needs no cancelling. */
+/* Cancelling an operation that is not active is not an error. */
 CK_RV p11_SessionCancel(CK_SESSION_HANDLE session, CK_FLAGS flags)
 {
     P11_ENTER(s, session);

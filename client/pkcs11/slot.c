@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Slots and tokens (PKCS#11 2.40, 5.5): a slot is a keyring that the client has. */
+/* Slots and tokens (PKCS#11 2.40, 5.5). Each slot is a keyring assigned to the client. */
 #include "client/base/limits.h"
 #include "client/pkcs11/p11.h"
 
@@ -21,7 +21,7 @@ CK_RV p11_GetSlotList(CK_BBOOL present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
     if (count == NULL) {
         return p11_running() ? CKR_ARGUMENTS_BAD : CKR_CRYPTOKI_NOT_INITIALIZED;
     }
-    if (list == NULL) { /* the standard's moment to look for new ones */
+    if (list == NULL) { /* the standard rescans the slots at a length query */
         p11_lock();
         p11_forget_slots();
         p11_unlock();
@@ -46,7 +46,7 @@ CK_RV p11_GetSlotList(CK_BBOOL present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
     return rv;
 }
 
-/* With the lock on success. */
+/* Finds a slot. On success, returns with the lock held. */
 static CK_RV begin_slot(CK_SLOT_ID id, const void *argument, struct p11_slot **out)
 {
     if (argument == NULL) {
@@ -156,10 +156,10 @@ CK_RV p11_GetMechanismInfo(CK_SLOT_ID id, CK_MECHANISM_TYPE type, CK_MECHANISM_I
     return rv;
 }
 
-/* -- slots that change ------------------------------------------------------------------ */
+/* -- slot events -- */
 
-/* Asks the cluster; a keyring that was assigned or taken away since, or whose label is
- * another, is an event. With the lock. */
+/* With the lock: reloads the slots, and reports one whose keyring was assigned, unassigned or
+ * renamed since it was last reported. */
 static CK_RV look(CK_SLOT_ID *slot)
 {
     bool changed = false;
@@ -174,7 +174,7 @@ static CK_RV look(CK_SLOT_ID *slot)
     return rv == CKR_OK && !changed ? CKR_NO_EVENT : rv;
 }
 
-/* Waiting is looking every few seconds: no thread of the module's own listens. */
+/* Polls the cluster every few seconds, because the module has no thread to receive events. */
 CK_RV p11_WaitForSlotEvent(CK_FLAGS flags, CK_SLOT_ID_PTR slot, CK_VOID_PTR reserved)
 {
     CK_SLOT_ID found = 0;
@@ -185,7 +185,7 @@ CK_RV p11_WaitForSlotEvent(CK_FLAGS flags, CK_SLOT_ID_PTR slot, CK_VOID_PTR rese
         return CKR_ARGUMENTS_BAD;
     }
     if ((flags & CKF_DONT_BLOCK) == 0 && p11_guard_is_on()) {
-        return CKR_FUNCTION_NOT_SUPPORTED; /* no other thread's call would get in */
+        return CKR_FUNCTION_NOT_SUPPORTED; /* its mutex would block all other calls */
     }
     p11_lock();
     p11_busy();

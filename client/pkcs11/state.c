@@ -19,8 +19,8 @@
 static struct {
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    pthread_cond_t ending; /* for those who wait for C_Finalize alone */
-    _Atomic pid_t owner;   /* process that initialised; 0: nobody */
+    pthread_cond_t ending; /* signaled only by C_Finalize */
+    _Atomic pid_t owner;   /* process that called C_Initialize, or 0 */
     _Atomic bool stopping; /* C_Finalize waits for the calls under way */
     unsigned calls;
     unsigned waiting;
@@ -28,7 +28,7 @@ static struct {
     struct p11_slot *slots[P11_SLOTS];
     size_t slot_count;
     bool slots_known;
-    bool exiting; /* OpenSSL may be gone already */
+    bool exiting; /* exit handlers may have cleaned up OpenSSL */
 } state = { .lock = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP,
             .changed = PTHREAD_COND_INITIALIZER,
             .ending = PTHREAD_COND_INITIALIZER };
@@ -122,7 +122,7 @@ static void drop_everything(void)
     drop_slots();
 }
 
-/* No thread is in the middle of a change while the process forks. */
+/* Resets the lock and counters. The state is consistent because the lock was held across fork. */
 static void after_fork_in_child(void)
 {
     static const pthread_mutex_t fresh = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP;
@@ -135,8 +135,7 @@ static void after_fork_in_child(void)
     state.stopping = false;
 }
 
-/* What a forked child inherited belongs to the parent: drop it without a byte on
- * the parent's sockets. */
+/* Discards the state that a forked child inherited, without writing to the parent's sockets. */
 static void forget_parent(void)
 {
     drop_everything();
@@ -243,7 +242,7 @@ struct p11_slot *p11_slot_find(CK_SLOT_ID id)
     return NULL;
 }
 
-/* Number and keyring never change and are read without the lock. */
+/* Updates a known slot. Its number and keyring id are read without the lock, so leave them. */
 static void renew(struct p11_slot *known, const struct ringkeep_slot *reported)
 {
     known->changed = known->changed || strcmp(known->info.label, reported->label) != 0;
@@ -256,7 +255,7 @@ static void renew(struct p11_slot *known, const struct ringkeep_slot *reported)
     known->reported = true;
 }
 
-/* The keyring was taken from this client, or is no more. */
+/* Removes the token of a keyring that was unassigned from this client or deleted. */
 static void take_token_out(struct p11_slot *slot)
 {
     slot->gone = true;
@@ -266,8 +265,8 @@ static void take_token_out(struct p11_slot *slot)
     p11_sessions_end(slot);
 }
 
-/* Known slots keep their state; a slot whose token went stays, so that numbers are as they
- * were. */
+/* Merges the cluster's list into the known slots, which keep their state. A slot whose keyring is
+ * gone remains as an empty slot, so that its id stays valid. */
 static CK_RV merge_slots(const struct ringkeep_slot *slots, size_t count)
 {
     const bool first = state.slot_count == 0;
@@ -333,7 +332,7 @@ CK_RV p11_refresh_slots(void)
         error == 0 ? merge_slots(slots, count < P11_SLOTS ? count : P11_SLOTS) : rv_from_err(error);
     free(slots);
     if (error != 0 && state.slot_count > 0) {
-        state.slots_known = true; /* and stays true: numbers never change */
+        state.slots_known = true; /* use the cached slots; their numbers never change */
         return CKR_OK;
     }
     return rv;

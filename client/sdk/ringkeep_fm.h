@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define RK_DATA_MAX 16384 /* input, output, and any other argument */
+#define RK_DATA_MAX 16384 /* maximum size of the input, the output and any argument */
 #define RK_STATE_MAX 1024
 #define RK_TEXT_MAX 200
 
@@ -32,21 +32,21 @@ __attribute__((export_name("rk_main"))) void rk_main(void);
 void rk_main(void);
 #endif
 
-/* A string literal as the two arguments of rk_refuse or rk_audit. */
+/* Expands a string literal to the two arguments of rk_refuse or rk_audit. */
 #define RK_TEXT(literal) "" literal, sizeof(literal) - 1
 
-/* Copies the caller's input. Negative if it does not fit. */
+/* Copies the caller's input and returns its length, or an error if it does not fit. */
 RK_IMPORT(input) int rk_input(void *buffer, size_t capacity);
-/* How many keys the caller named. Their handles start at 0; only key 0 may be a bound key. */
+/* Returns how many keys the caller named. Handles start at 0; only key 0 may be a bound key. */
 RK_IMPORT(key_count) int rk_key_count(void);
 /* The core's Unix time when the call arrived. Another member's clock may be behind it. */
 RK_IMPORT(time) uint64_t rk_time(void);
 
-/* These three set the result, which takes effect when rk_main returns. The last one counts, except
- * that a refusal is final. It also discards any new state. */
+/* These three set the result, which takes effect when rk_main returns. The last call wins, except
+ * that rk_refuse is final and discards any new state. */
 RK_IMPORT(output) void rk_output(const void *data, size_t size);
 RK_IMPORT(refuse) void rk_refuse(const char *reason, size_t size);
-/* The output is a signature, which the module never sees. This is faster than rk_sign. */
+/* Makes a signature the call's output. The module never sees it. This is faster than rk_sign. */
 RK_IMPORT(sign_result)
 void rk_sign_result(int key,
                     uint32_t mechanism,
@@ -55,9 +55,9 @@ void rk_sign_result(int key,
                     const void *data,
                     size_t size);
 
-/* The module has one state for each key 0, and one for calls without a key. It is empty at first.
- * The caller gets the result only after a majority has committed the new state. If another call
- * changed the state first, the result is discarded and rk_main runs again. */
+/* The module has a separate state for each key passed as key 0, and one for calls without a key. A
+ * state starts empty. The caller gets the result only after a majority has committed the new state.
+ * If another call changed it first, the result is discarded and rk_main runs again. */
 RK_IMPORT(state_get) int rk_state_get(void *buffer, size_t capacity);
 RK_IMPORT(state_set) void rk_state_set(const void *data, size_t size);
 
@@ -72,7 +72,7 @@ int rk_sign(int key,
             size_t size,
             void *out,
             size_t capacity);
-/* 0 if the signature is valid. */
+/* Returns 0 if the signature is valid. */
 RK_IMPORT(verify)
 int rk_verify(int key,
               uint32_t mechanism,
@@ -103,8 +103,8 @@ int rk_decrypt(int key,
 RK_IMPORT(digest)
 int rk_digest(uint32_t mechanism, const void *data, size_t size, void *out, size_t capacity);
 RK_IMPORT(random) int rk_random(void *buffer, size_t size);
-/* Writes to the audit log at once, whatever becomes of the call. Negative if the Auditor has not
- * selected the class `external`, or beyond 32 notes per second and client. */
+/* Writes to the audit log at once, even if the call later fails. Returns an error if the Auditor
+ * has not selected the class `external`, or beyond 32 notes per second and client. */
 RK_IMPORT(audit) int rk_audit(const char *text, size_t size);
 
 /* Reads a decimal number of up to 18 digits and the space after it, and advances *at. */

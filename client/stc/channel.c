@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Opens channels, seals requests by their plans, and accepts only replies that the core sealed. */
+/* Opens channels, seals requests (see plan.h), and accepts only replies that the core sealed. */
 #include "client/stc/channel.h"
 
 #include <assert.h>
@@ -20,7 +20,7 @@ _Static_assert(STC_SLOTS == LIMIT_REQUESTS_PER_CONNECTION,
                "a connection's slots are the channel's");
 
 struct client_channel {
-    struct secret memory; /* this struct */
+    struct secret memory; /* the allocation that holds this struct */
     unsigned references;
     uint32_t sequence;
     struct aead *requests, *replies;
@@ -97,7 +97,7 @@ enum err client_stc_accept(struct ringkeep_client *c, struct client_try *t)
 
 /* -- requests ------------------------------------------------------------------------------- */
 
-/* NULL: the attempt's login has ended. */
+/* Returns the login's table of known objects, or NULL if the attempt's login has ended. */
 static struct stc_known *known_of(struct ringkeep_client *c, const struct client_try *t)
 {
     struct client_keyring *k = client_keyring_find(c, t->session.keyring_id, false);
@@ -125,7 +125,7 @@ static enum err send_sealed(struct client_call *call,
     }
     struct client_channel *ch = s->channel;
     if (ch->sequence == UINT32_MAX) {
-        return distrust(call->client, t); /* the core has asked for new keys long ago */
+        return distrust(call->client, t); /* an honest core forces new keys much earlier */
     }
     assert(t->channel == NULL && message->descriptor->sizeof_message <= sizeof copy);
     t->channel = client_stc_share(ch);
@@ -158,7 +158,8 @@ static enum err send_request(struct client_call *call, struct client_try *t)
 
 /* -- replies -------------------------------------------------------------------------------- */
 
-/* Replaces the fields with the core's sections, or compares them where the daemon carried them. */
+/* Fills the reply's fields from the core's sealed sections. Fields that the daemon relayed in
+ * plaintext are verified against the core's hashes instead. */
 static enum err take_fields(const struct stc_expected *x,
                             const struct stc_sections *out,
                             Ringkeep__Reply *reply)
@@ -177,7 +178,7 @@ static enum err take_fields(const struct stc_expected *x,
             return ERR_BAD_TAG;
         }
     }
-    /* The core returns the blobs of a pair in the other order. */
+    /* Verify the blobs. The core returns those of a key pair in reverse order. */
     for (unsigned i = 0; i < reply->n_blobs && !x->unpacks; i++) {
         if (i >= x->ids || !stc_is_hash_of(out, x->ids - 1 - i, client_pb_bytes(reply->blobs[i]))) {
             return ERR_BAD_TAG;
@@ -186,7 +187,8 @@ static enum err take_fields(const struct stc_expected *x,
     return ERR_OK;
 }
 
-/* What the daemon does to listed attributes that it can read. The result fits the sealed form. */
+/* Shortens a listed object's attributes and sets CKA_TRUSTED, as the daemon does without STC. The
+ * result fits in the space of the sealed attributes. */
 static enum err edit_listed(Ringkeep__ObjectInfo *info, struct bytes attributes)
 {
     BUF_SCOPED list = { 0 };
@@ -218,7 +220,7 @@ static enum err take_object(const struct client_try *t,
     return ERR_OK;
 }
 
-/* client/transfer.c compares the blobs with the receipts. */
+/* Records inserted objects from the core's receipts. client/transfer.c verifies their blobs. */
 static enum err take_unpacked(const Ringkeep__Reply *reply, struct stc_known *known)
 {
     struct bytes list = client_pb_bytes(reply->data), item;
@@ -269,8 +271,8 @@ static enum err core_error(const struct stc_reply *inner, enum err outer)
     return inner->error;
 }
 
-/* A daemon may always fail a request. It may report success without the core only for a search, and
- * for a repeated write whose outcome it remembers. */
+/* Authenticates a reply. A daemon may always fail a request, but may report success without the
+ * core's seal only for a search, or for a retried write whose outcome it remembers. */
 static enum err take_reply(struct client_call *call, const struct client_try *t, enum err outer)
 {
     const struct client_request *r = call->request;
@@ -293,12 +295,12 @@ static enum err take_reply(struct client_call *call, const struct client_try *t,
     if (e == ERR_OK || e == ERR_NOMEM) {
         return e;
     }
-    call->owing = true; /* the core may have done it */
+    call->owing = true; /* the core may have executed the request */
     return distrust(call->client, t);
 }
 
-/* Nothing authenticates a list from before the login. An application must not find a private key
- * in it, because the daemon would then choose which key has that label. */
+/* Checks a listing from before the login, which is unauthenticated. It must contain no private or
+ * secret key, or the daemon could choose which key an application finds under a label. */
 static enum err take_public(struct client_call *call, const struct client_try *t)
 {
     for (size_t i = 0; i < t->slot.reply->n_objects; i++) {

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One open-addressing table with two kinds of rows: an object's generation, and a handle's object.
- */
+/* One open-addressing hash table maps both object ids to generations and handles to object ids. */
 #include "client/stc/known.h"
 
 #include <stdlib.h>
@@ -10,8 +9,8 @@
 
 struct stc_known_row {
     uint8_t id[ID_SIZE];
-    uint64_t handle;     /* 0: the row is found by its id */
-    uint64_t generation; /* 0: the row is free */
+    uint64_t handle;     /* 0 in a row that is keyed by id */
+    uint64_t generation; /* 0 in a free row */
 };
 
 void stc_known_drop(struct stc_known *k)
@@ -67,7 +66,8 @@ static struct stc_known_row *put(struct stc_known *k, const uint8_t *id, uint64_
     return row;
 }
 
-/* A daemon can invent handles but not objects, so only objects make the table start again. */
+/* Only objects count toward the limit that clears the table, because a daemon can invent
+ * handles. */
 enum err stc_known_add(struct stc_known *k,
                        const uint8_t id[ID_SIZE],
                        uint64_t handle,

@@ -59,7 +59,7 @@ void stc_mechanism(struct stc_plan *p, uint64_t *field)
 {
     p->request.mechanism = *field;
     if (*field != CKM_RSA_PKCS_KEY_PAIR_GEN && mechanism_needs(*field) == 0) {
-        *field = 2; /* no mechanism has this number */
+        *field = 2; /* a placeholder that no mechanism uses */
     }
 }
 

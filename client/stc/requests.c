@@ -12,7 +12,7 @@
 #include "proto/key/search.h"
 #include "proto/transfer.h"
 
-/* The kind of a new object, as core.def numbers it. */
+/* Plans the creation of a token object (kind 1 in core.def) or a session object (kind 2). */
 static void new_object(struct stc_plan *p, size_t section, ProtobufCBinaryData id, bool token)
 {
     p->request.number = token ? 1 : 2;
@@ -20,7 +20,8 @@ static void new_object(struct stc_plan *p, size_t section, ProtobufCBinaryData i
     stc_object(p, id);
 }
 
-/* The daemon commits the new record and kk_id, which begin at this section of the reply. */
+/* Plans a change to the keyring's record. The daemon supplies it in section `in`, and reads the new
+ * record and kk_id from sections `out` and `out + 1` in order to commit them. */
 static void edits_record(struct stc_plan *p, size_t in, size_t out)
 {
     stc_record(p, in);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Announces this member's name and addresses when its configuration differs from its row. The
- * rows of the store are what members dial and clients are told; raft's own note of an address is
- * not used (stream.c). The cluster's loop. */
+/* Announces this member's name and addresses when its configuration differs from its row. Members
+ * and clients use the addresses in the store's rows, never those in Raft's configuration
+ * (stream.c). Loop thread. */
 #include <stdio.h>
 #include <string.h>
 
@@ -15,7 +15,7 @@
 #define AGAIN_MS 1000u
 #define ASK_MS 3000u
 
-/* The configured name, unless another member has it; `status` reports that. */
+/* Returns the configured name, or the stored one if the configured name is already in use. */
 static const char *wanted_name(const struct cluster *c, const struct directory_row *own)
 {
     for (unsigned i = 0; i < c->directory.count; i++) {
@@ -66,8 +66,8 @@ static void on_reply(void *arg, enum err e, const void *reply)
     on_reported(arg, e, &outcome);
 }
 
-/* The leader looks for this member where it was, so nobody says here who leads: each member
- * that answers is asked in turn, and the one that leads takes it. */
+/* Sends the proposal to the next reachable peer, rotating until one turns out to be the leader.
+ * This member cannot know the leader, which still dials its old address. */
 static enum err ask_in_turn(struct cluster *c, const Ringkeep__MemberPut *put)
 {
     struct command_origin origin = { 0 };
@@ -146,7 +146,7 @@ void moving_tick(struct cluster *c, uint64_t now_ms)
     }
 }
 
-/* -- where others are --------------------------------------------------------------------- */
+/* -- overriding other members' addresses -- */
 
 void moving_correct(struct cluster *c, struct directory *rows)
 {
@@ -162,10 +162,10 @@ void moving_correct(struct cluster *c, struct directory *rows)
     }
 }
 
-/* As the store has it: the directory may be corrected already. */
+/* Reads a member's peer address from the store, since c->directory may hold an override. */
 static enum err stored_address(struct cluster *c, uint64_t raft_id, char out[LIMIT_ADDRESS])
 {
-    static _Thread_local struct directory rows; /* 18 KiB, not kept */
+    static _Thread_local struct directory rows; /* 18 KiB of scratch space */
     TRY(directory_load(c->o.store, c->self.member_id, &rows));
     const struct directory_row *row = directory_by_raft_id(&rows, raft_id);
     if (row == NULL) {

@@ -15,7 +15,7 @@
 
 #define RENEW_CHECK_MS 500u
 
-/* What voters say of one index. */
+/* The distinct digests that voters report for one index, and how many report each. */
 struct tally {
     unsigned voters, count;
     struct opinion {
@@ -24,9 +24,9 @@ struct tally {
     } opinion[LIMIT_MEMBERS];
 };
 
-/* -- one index ------------------------------------------------------------------------ */
+/* -- comparing digests at one index -- */
 
-/* A member whose state is being replaced says nothing of it. */
+/* Returns the peer's digest at this index, or NULL if it is unknown or the peer is damaged. */
 static const uint8_t *digest_of(const struct peer *p, uint64_t index)
 {
     if (p == NULL || !p->heard || p->damaged) {
@@ -81,8 +81,8 @@ static const uint8_t *majority_of(const struct tally *t)
 }
 
 struct verdict {
-    uint64_t own_at, divergence_at;  /* an index; 0: none */
-    uint64_t peer_at[LIMIT_MEMBERS]; /* of c->peers */
+    uint64_t own_at, divergence_at;  /* index where we differ, or no majority agrees; else 0 */
+    uint64_t peer_at[LIMIT_MEMBERS]; /* index at which each of c->peers differs, or 0 */
 };
 
 static void evaluate(struct cluster *c, const struct store_mark *own, struct verdict *v)
@@ -105,9 +105,9 @@ static void evaluate(struct cluster *c, const struct store_mark *own, struct ver
     }
 }
 
-/* -- what follows ----------------------------------------------------------------------- */
+/* -- acting on the comparison -- */
 
-/* Do the others serve without this member? */
+/* Whether at least half of the voters are live, undamaged peers that have reached `applied`. */
 static bool others_suffice(struct cluster *c, uint64_t applied)
 {
     struct replica_server server[LIMIT_MEMBERS];
@@ -176,7 +176,7 @@ static void say_divergence(struct cluster *c, uint64_t index)
         return;
     }
     if (k->divergence_since_ms == 0) {
-        k->divergence_since_ms = now_ms; /* the others may not have spoken yet */
+        k->divergence_since_ms = now_ms; /* more reports may still form a majority */
     }
     if (!k->divergence && now_ms - k->divergence_since_ms >= LIMIT_DIVERGENCE_MS) {
         k->divergence = true;
@@ -210,7 +210,7 @@ static void compare_all(struct cluster *c)
     }
 }
 
-/* -- what is told and heard ----------------------------------------------------------------- */
+/* -- collecting digests -- */
 
 static bool is_held(const struct cluster *c)
 {
@@ -221,7 +221,7 @@ void compare_own(struct cluster *c, const struct store_view *v)
 {
     struct compare *k = &c->health->compare;
     if (is_held(c)) {
-        k->own_count = 0; /* nothing of it counts, nor when it is replaced */
+        k->own_count = 0; /* these digests must not count, even after the repair */
         memset(k->recent, 0, sizeof k->recent);
         return;
     }
@@ -242,7 +242,7 @@ void compare_heard(struct cluster *c)
     }
 }
 
-/* -- coming back --------------------------------------------------------------------------- */
+/* -- repairing a damaged state -- */
 
 static const struct peer *find_source(struct cluster *c)
 {

@@ -13,12 +13,12 @@
 struct compare {
     struct store_mark own[LIMIT_MARKS], recent[COMPARE_RECENT];
     unsigned own_count, recent_at;
-    uint64_t divergence_since_ms, next_ms; /* 0: none */
-    bool divergence;                       /* writes are refused */
-    unsigned turn;                         /* next source for replacing our damaged state */
+    uint64_t divergence_since_ms, next_ms; /* divergence_since_ms is 0 while states agree */
+    bool divergence;                       /* no majority agrees, so writes are refused */
+    unsigned turn;                         /* next peer to try as the source of a repair */
 };
 void compare_own(struct cluster *c, const struct store_view *v); /* before our status is sent */
-void compare_heard(struct cluster *c);                           /* a peer's digest changed */
+void compare_heard(struct cluster *c);                           /* after a peer's status arrives */
 void compare_tick(struct cluster *c, uint64_t now_ms);
 /* Exits the process because this member's state is damaged. Returns false instead if the other
  * members cannot continue without it. Only members that have applied the command at `applied`
@@ -30,8 +30,8 @@ bool compare_give_up(struct cluster *c, uint64_t applied, const char *why);
 struct scrubbing {
     bool busy; /* the applier thread owns `now` and `ended` */
     bool ended;
-    uint64_t next_ms, evaluate_ms; /* evaluate_ms: when damage is reassessed */
-    struct scrub now, last;        /* last: the last completed pass */
+    uint64_t next_ms, evaluate_ms; /* when to read the next chunk, and to reassess damage */
+    struct scrub now, last;        /* the current pass, and the last completed one */
 };
 void scrubbing_tick(struct cluster *c, uint64_t now_ms);
 void scrubbing_status(const struct cluster *c, struct scrub *now, struct scrub *last);
@@ -40,14 +40,14 @@ void scrubbing_status(const struct cluster *c, struct scrub *now, struct scrub *
 
 struct leadership {
     bool busy;                /* a leadership transfer is in progress */
-    bool leaving;             /* for an orderly stop */
+    bool leaving;             /* an orderly stop is waiting for the transfer */
     bool stopping;            /* an orderly stop has begun, even on a follower */
-    uint64_t next_ms, fit_ms; /* fit_ms: when our core was last healthy */
+    uint64_t next_ms, fit_ms; /* time of the next check; when the core was last healthy */
     enum cluster_space space;
 };
 bool leadership_core_is_healthy(const struct cluster *c);
 bool leadership_clock_fits(void *cluster, uint64_t wall_s); /* replica_options.clock_fits */
-/* ERR_NOT_LEADER, ERR_BUSY; ERR_NOTFOUND: no other voter answers. */
+/* Transfers leadership. Fails with ERR_NOT_LEADER, ERR_BUSY, or ERR_NOTFOUND without a target. */
 enum err leadership_hand_over(struct cluster *c, const char *why);
 void leadership_tick(struct cluster *c, uint64_t now_ms);
 void leadership_leave(void *cluster);
@@ -76,7 +76,7 @@ bool retire_under_way(const struct cluster *c);
 
 struct status {
     uint64_t next_ms;
-    uint32_t service; /* as last sent */
+    uint32_t service; /* the service state in the last status sent */
     bool was_ok;
     uint64_t map_epoch;
     uint8_t map_digest[DIGEST_SIZE];
@@ -92,7 +92,7 @@ void status_read_store(const struct cluster *c, struct cluster_member *m);
 /* -- the key exchange of links: links.c ------------------------------------------------------ */
 
 void links_fill_status(struct cluster *c,
-                       void *status); /* Ringkeep__PeerStatus; until the next call */
+                       void *status); /* fills a PeerStatus from static storage */
 void links_heard(struct peer *p, const void *status);
 void links_fill_member(struct cluster *c, struct cluster_member *m);
 
@@ -126,15 +126,15 @@ void abilities_tick(struct cluster *c, uint64_t now_ms);
 
 struct moving {
     bool busy, warned, warned_of_name;
-    unsigned turn; /* whom to ask next */
+    unsigned turn; /* next peer to receive the announcement */
     uint64_t next_ms;
     struct {
-        uint64_t raft_id; /* 0: free */
+        uint64_t raft_id; /* 0 marks a free slot */
         char was[LIMIT_ADDRESS], is[LIMIT_ADDRESS];
-    } found[LIMIT_MEMBERS]; /* moving_find */
+    } found[LIMIT_MEMBERS];
 };
-void moving_tick(struct cluster *c, uint64_t now_ms); /* of this member */
-/* Implements cluster_find_at on the loop. The address is already validated. */
+void moving_tick(struct cluster *c, uint64_t now_ms); /* announces our own addresses */
+/* Implements cluster_override_address on the loop. The address is already validated. */
 enum err moving_find(struct cluster *c, uint64_t raft_id, const char *peer_address) MUST_USE;
 /* Follows the address in a peer's latest hello, from the next tick on. */
 void moving_heard(struct cluster *c, const struct peer *p);

@@ -16,7 +16,7 @@ bool leadership_core_is_healthy(const struct cluster *c)
 {
     const struct cluster_core *core = c->o.core;
     if (store_is_damaged(c->o.store)) {
-        return false; /* clients are served from the state */
+        return false; /* a core cannot serve clients without a valid store */
     }
     if (core->service != NULL && core->service(core->impl) == SERVICE_SMK) {
         return false;
@@ -24,7 +24,7 @@ bool leadership_core_is_healthy(const struct cluster *c)
     return core->healthy != NULL ? core->healthy(core->impl) : core->authorized(core->impl);
 }
 
-/* A target must be alive and have disk space. One whose core has the SMK is preferred. */
+/* Whether a peer is alive and undamaged, has disk space, and has the given `authorized` state. */
 static bool is_fit(struct cluster *c, uint64_t raft_id, bool authorized)
 {
     const struct peer *p = peer_find(c, raft_id);
@@ -32,7 +32,7 @@ static bool is_fit(struct cluster *c, uint64_t raft_id, bool authorized)
            p->space == CLUSTER_SPACE_ENOUGH;
 }
 
-/* In the order in which they are taken: those with the longest logs first. */
+/* Appends the eligible voters to `ids`, longest log first, and returns the new count. */
 static unsigned find_targets(struct cluster *c, bool authorized, uint64_t *ids, unsigned count)
 {
     struct replica_server server[LIMIT_MEMBERS];
@@ -107,8 +107,8 @@ static bool has_link(const struct peer *from, uint64_t raft_id)
     return false;
 }
 
-/* A member that was down when this one joined refuses its key, and can learn it only from the log.
- * It therefore needs a leader that it knows. */
+/* Hands over to a voter that has a link to p, if p keeps refusing our hellos. A member that was
+ * down when we joined learns our key only from the log, so it needs a leader that it knows. */
 static void hand_over_if_unknown(struct cluster *c, struct peer *p)
 {
     uint64_t ids[LIMIT_MEMBERS];
@@ -131,9 +131,9 @@ enum err leadership_hand_over(struct cluster *c, const char *why)
     return hand_over(c, true, why);
 }
 
-/* -- the watchdogs: full disks, a core that is away --------------------------------------- */
+/* -- monitoring disk space, the clock and the core -- */
 
-/* The log's disk or the store's, which has less. */
+/* Reports the free bytes and directory of the log's disk or the store's, whichever has fewer. */
 static enum err find_room(const struct cluster *c, uint64_t *left, const char **dir)
 {
     const char *const dirs[] = { c->raft_dir, store_dir(c->o.store) };
@@ -150,7 +150,7 @@ static enum err find_room(const struct cluster *c, uint64_t *left, const char **
     return ERR_OK;
 }
 
-/* Going out of a state takes an eighth more than going in. */
+/* Classifies free space. To avoid flapping, recovering requires an extra eighth of the floor. */
 static enum cluster_space evaluate_space(const struct cluster *c, uint64_t left)
 {
     const uint64_t floor = c->o.disk_floor != 0 ? c->o.disk_floor : LIMIT_DISK_FLOOR;
@@ -180,13 +180,13 @@ static void leadership_space(struct cluster *c)
     }
     log_warn("the disk of %s %s", dir, texts[space]);
     c->health->leadership.space = space;
-    c->health->status.next_ms = 0; /* tell it at once */
+    c->health->status.next_ms = 0; /* send the new status at once */
     replica_take_entries(c->replica, space != CLUSTER_SPACE_SHORT);
 }
 
-/* Ahead of a majority's clocks, as they said and as time went on since
- * (docs/internals/replication.md 15): a stamp would bind all members until their clocks have come
- * there. */
+/* Returns false if wall_s is too far ahead of a majority's clocks, estimated from their last status
+ * (docs/internals/replication.md 15). The replicated timestamp never decreases by itself, so a
+ * future one would affect all members until their clocks caught up. */
 bool leadership_clock_fits(void *cluster, uint64_t wall_s)
 {
     struct cluster *c = cluster;
@@ -206,8 +206,7 @@ bool leadership_clock_fits(void *cluster, uint64_t wall_s)
     return behind * 2 <= voters;
 }
 
-/* Why this leader should not lead; NULL: it should. A removed one has no say about
- * the members any more. */
+/* Returns the reason why this leader should transfer leadership, or NULL if there is none. */
 static const char *unhealthy_to_lead(const struct cluster *c,
                                      const struct replica_status *s,
                                      uint64_t now_ms)
@@ -268,7 +267,7 @@ void leadership_leave(void *cluster)
     }
 }
 
-/* A member that has just restarted is about to ask for the SMK, and no other can give it. */
+/* Whether a linked peer is sealed, as after a restart, and only this member can give it the SMK. */
 static bool is_last_donor(const struct cluster *c)
 {
     bool sealed = false;
@@ -282,7 +281,7 @@ static bool is_last_donor(const struct cluster *c)
     return sealed && leadership_core_is_healthy(c);
 }
 
-/* The next leader may need this member's vote: not before it leads. */
+/* A stopping leader stays until it knows its successor, which may need its vote to be elected. */
 bool leadership_has_left(const struct cluster *c)
 {
     struct replica_status s;

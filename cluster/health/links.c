@@ -4,7 +4,7 @@
 #include "cluster/health/internal.h"
 #include "peer.pb-c.h"
 
-/* 0: no link. */
+/* Returns the TLS key exchange group of our link to this member, or 0 if the link is down. */
 static unsigned own_group(struct cluster *c, uint64_t raft_id)
 {
     return peer_is_up(c, raft_id) ? link_group(peer_find(c, raft_id)->link) : 0;
@@ -56,7 +56,7 @@ void links_fill_member(struct cluster *c, struct cluster_member *m)
         if (m->self) {
             m->groups[i] = own_group(c, other);
         } else if (other == c->self.raft_id) {
-            m->groups[i] = own_group(c, m->raft_id); /* a member of an older release says none */
+            m->groups[i] = own_group(c, m->raft_id); /* older releases report no groups */
         } else {
             m->groups[i] = heard_group(p, other);
         }

@@ -13,15 +13,15 @@
 
 #define STEP_MS 200u
 #define RETRY_MS 1000u
-#define CAUGHT_UP 1000u /* entries behind the leader */
+#define CAUGHT_UP 1000u /* maximum lag, in entries, of a standby that is promoted */
 
-/* A member that is being removed or has become non-voting is not counted, although it still votes.
- * Another is promoted before it leaves, since the only voter of two could not transfer
- * leadership. */
+/* The Raft configuration and the wanted number of voters. `voters` excludes members that still vote
+ * but are being removed or made non-voting. Their successors are thus promoted first, without which
+ * a sole voter could not transfer leadership. */
 struct plan {
-    bool leaving; /* this member */
+    bool leaving; /* this member is being removed */
     struct replica_server server[LIMIT_MEMBERS];
-    unsigned count, voting; /* in raft */
+    unsigned count, voting; /* servers and voters in Raft's configuration */
     unsigned voters, wanted;
     uint64_t last_index;
 };
@@ -40,7 +40,7 @@ static void on_changed(void *arg, enum err e, uint64_t index)
     cluster_release(c);
 }
 
-/* -- what there is to do ------------------------------------------------------------- */
+/* -- planning changes -- */
 
 static const struct replica_server *server_of(const struct plan *p, uint64_t raft_id)
 {
@@ -58,7 +58,7 @@ static bool is_non_voting(const struct cluster *c, uint64_t raft_id)
     return row != NULL && row->non_voting;
 }
 
-/* The voters that rule 24 wants of these members. */
+/* Returns how many members should vote (docs/internals/replication.md 24). */
 static unsigned count_wanted(const struct cluster *c, bool leaving)
 {
     unsigned members = 0;
@@ -106,12 +106,12 @@ static const struct replica_server *standby_of(struct cluster *c, const struct p
             ready++;
         }
     }
-    /* From one voter to three leads over two, which stop when either dies: not
-     * begun before both are there. */
+    /* Promote only when enough standbys are ready. Going from one voter to three passes through two
+     * voters, which tolerate no failure. */
     return p->voters + ready >= p->wanted ? first : NULL;
 }
 
-/* Whom to make a standby: one that is away before one that answers; never us. */
+/* Chooses another voter to demote to standby, preferring one that is unreachable. */
 static const struct replica_server *surplus_of(struct cluster *c, const struct plan *p)
 {
     const struct replica_server *best = NULL;
@@ -141,11 +141,11 @@ static const struct replica_server *voting_reader(const struct cluster *c, const
     return NULL;
 }
 
-/* -- one change ------------------------------------------------------------------------ */
+/* -- making one change -- */
 
-/* raft takes no second server at one address. A lost member's, whose row is gone, has to go
- * first (false). Where a member has moved away from there, the new one is noted under its id,
- * too: only the rows say where members are (stream.c). */
+/* Chooses a new server's Raft address, which libraft requires to be unique. Returns false while a
+ * removed member's server still holds it. If a member that has moved holds it, prefixes the Raft
+ * id, which is harmless because only the rows' addresses are dialed (stream.c). */
 static bool choose_address(const struct cluster *c,
                            const struct plan *p,
                            const struct directory_row *row,
@@ -222,7 +222,7 @@ static enum err change_one(struct cluster *c, const struct plan *p)
     return e == ERR_NOTFOUND ? balance(c, p) : e;
 }
 
-/* Rows older than our own term's beginning could miss a member: wait for them. */
+/* Whether the store has all commits from before this term. Older rows could lack a member. */
 static bool rows_are_current(struct membership *m, const struct replica_status *s)
 {
     if (m->term != s->term) {

@@ -12,7 +12,7 @@
 
 #define RETIRE_MS 10000u
 
-/* -- the one that goes ---------------------------------------------------------------- */
+/* -- the member being removed -- */
 
 static void answer(struct cluster *c, enum err e, const char *text)
 {
@@ -99,7 +99,7 @@ void retire_tick(struct cluster *c, uint64_t now_ms)
     } else if (s.role != REPLICA_LEADER) {
         erase(c);
     } else {
-        (void)leadership_hand_over(c, "this member is removed"); /* again until one is level */
+        (void)leadership_hand_over(c, "this member is removed"); /* retried at each tick */
     }
 }
 
@@ -110,7 +110,7 @@ void retire_stop(struct cluster *c)
     }
 }
 
-/* -- the one that asks --------------------------------------------------------------------- */
+/* -- the member that requests the removal -- */
 
 struct asked {
     cluster_done_cb cb;

@@ -29,7 +29,7 @@ static bool is_damaged(const struct scrub *g)
     return g->differs || g->damaged > 0 || g->error == ERR_CORRUPT;
 }
 
-/* Of the walk that ended, and each second again until the others suffice. */
+/* Exits if the last pass found damage. Retried each second until the others can continue alone. */
 static void evaluate(struct cluster *c, bool first)
 {
     const struct scrub *g = &c->health->scrubbing.last;
@@ -50,9 +50,8 @@ static void evaluate(struct cluster *c, bool first)
     }
 }
 
-/* A command came to a damaged row before the walk did. Where the others have applied it, this state
- * is to blame. Else it may be the command, and every member that gave up its state would be lost.
- */
+/* Handles a command that hit a damaged row. The state is discarded only if the others have applied
+ * that command. Otherwise the command may be at fault, and all would discard theirs. */
 static void evaluate_stuck(struct cluster *c)
 {
     char why[CLUSTER_TEXT];
@@ -85,7 +84,7 @@ static void on_read(void *arg)
 void scrubbing_tick(struct cluster *c, uint64_t now_ms)
 {
     struct scrubbing *s = &c->health->scrubbing;
-    const bool soon = c->health->compare.divergence_since_ms != 0; /* whose fault? */
+    const bool soon = c->health->compare.divergence_since_ms != 0; /* diverged: do not pause */
     if (now_ms >= s->evaluate_ms) {
         evaluate(c, false);
         evaluate_stuck(c);

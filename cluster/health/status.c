@@ -38,11 +38,11 @@ static uint32_t own_restarting(const struct cluster *c)
     return c->o.core->restarting == NULL ? 0 : c->o.core->restarting(c->o.core->impl);
 }
 
-/* -- ours ----------------------------------------------------------------------------- */
+/* -- sending our status -- */
 
 #define MARKS (LIMIT_MARKS + 1u)
 
-/* The digests at indexes that the others pass, too, and the present one. */
+/* Storage for the digest marks of an outgoing PeerStatus. */
 struct said {
     Ringkeep__DigestMark mark[LIMIT_MARKS], *marks[LIMIT_MARKS];
 };
@@ -105,7 +105,7 @@ static void send_status(struct cluster *c)
     peer_send_all(c, FRAME_PEER_STATUS, &m);
 }
 
-/* -- theirs ----------------------------------------------------------------------------- */
+/* -- receiving a peer's status -- */
 
 static void hear_mark(struct peer *p, uint64_t index, ProtobufCBinaryData digest)
 {
@@ -159,7 +159,7 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     status_check_map(c);
 }
 
-/* -- the table --------------------------------------------------------------------------- */
+/* -- the member table -- */
 
 static enum replica_vote vote_of(const struct replica_server *servers,
                                  unsigned count,
@@ -208,7 +208,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->stale_s = UINT64_MAX;
     m->restarting = p != NULL ? p->restarting : 0;
     if (p == NULL || !p->heard) {
-        if (p != NULL && p->heard_ms != 0) { /* its link has closed since */
+        if (p != NULL && p->heard_ms != 0) { /* it reported earlier, but has disconnected */
             m->heard_ms_ago = cluster_now_ms(c) - p->heard_ms;
         }
         return;
@@ -244,7 +244,7 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
     for (; n < c->directory.count && n < capacity; n++) {
         const struct directory_row *row = &c->directory.row[n];
         struct cluster_member *m = &out[n];
-        memset(m, 0, sizeof *m); /* with its padding: digest_map */
+        memset(m, 0, sizeof *m); /* digest_map also hashes the padding */
         m->raft_id = row->raft_id;
         memcpy(m->member_id, row->member_id, ID_SIZE);
         (void)snprintf(m->name, sizeof m->name, "%s", row->name);
@@ -268,9 +268,9 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
     return n;
 }
 
-/* -- the map --------------------------------------------------------------------------------- */
+/* -- the member map for clients -- */
 
-/* Index of the last change of an affinity group or a client's preference: 0 before any. */
+/* Returns the index of the last change to an affinity group or a client's preference, or 0. */
 static uint64_t affinity_index(struct cluster *c)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -302,7 +302,7 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->rollback_until = 0;
         m->knows = 0;
         memset(m->groups, 0, sizeof m->groups);
-        m->damaged = m->differs = false; /* it is not authorized then, or dead */
+        m->damaged = m->differs = false; /* `authorized` and `alive` already reflect damage */
         memset(m->digest, 0, sizeof m->digest);
         chunks[i] = bytes_of(m, sizeof *m);
     }
@@ -322,8 +322,8 @@ void status_check_map(struct cluster *c)
         return;
     }
     memcpy(s->map_digest, digest, sizeof digest);
-    /* By the wall clock, so that the epochs of two members (and of one before and
-     * after a restart) are about the same number for the same change. */
+    /* The epoch follows the wall clock, so that the same change gets about the same number on
+     * different members and across restarts. */
     const uint64_t now = clock_wall_s(c->o.clock);
     s->map_epoch = now > s->map_epoch ? now : s->map_epoch + 1;
     if (c->o.on_change != NULL) {

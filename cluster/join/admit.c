@@ -10,7 +10,7 @@
 #include "command.pb-c.h"
 #include "peer.pb-c.h"
 
-/* -- may it have it? ----------------------------------------------------------------------- */
+/* -- admission checks -- */
 
 static bool read_claim(const Ringkeep__MemberRowJoin *m, struct directory_row *out)
 {
@@ -142,7 +142,7 @@ enum err admit_check(struct cluster *c,
     }
     *text = "the contacted member's state is damaged: use another";
     if (store_is_damaged(c->o.store)) {
-        return ERR_DAMAGED; /* who is a member stands in it */
+        return ERR_DAMAGED; /* the stored member rows cannot be trusted */
     }
     *text = "the contacted member is not authorized: use another";
     if (!c->o.core->authorized(c->o.core->impl)) {
@@ -151,8 +151,7 @@ enum err admit_check(struct cluster *c,
     return a->join ? check_join(c, l, b, a, text) : check_peer_unseal(a, text);
 }
 
-/* -- a new member -------------------------------------------------------------------------------
- */
+/* registering a new member */
 
 static void describe(const struct directory_row *row, Ringkeep__MemberRowJoin *m)
 {

@@ -7,10 +7,10 @@
 #include "cluster/join/internal.h"
 
 struct applicant {
-    bool join;                      /* false: an existing member */
+    bool join;                      /* false if an existing member asks to be unsealed */
     struct directory_row member;    /* for a join: as the joiner claims */
     uint32_t knows;                 /* for a join: its highest command version */
-    uint8_t request[CLONE_REQUEST]; /* from its core */
+    uint8_t request[CLONE_REQUEST]; /* the clone request from the applicant's core */
 };
 
 /* Checks a CloneBegin received on this link and completes `a`. On refusal, `text` gives the

@@ -15,8 +15,8 @@ enum joiner_step { JOINER_M1, JOINER_M2, JOINER_M3, JOINER_M4, JOINER_ENDED };
 
 struct joiner {
     struct joiner_options o;
-    enum joiner_step step; /* what is waited for */
-    bool asking;           /* the core has a question of ours */
+    enum joiner_step step; /* the message that is awaited */
+    bool asking;           /* a core request is pending */
     bool closed, spent;
     uint64_t run;
 };
@@ -43,8 +43,8 @@ static void fail_core(struct joiner *t, enum err e)
     fail(t, e, text);
 }
 
-/* At the head of an answer of the core. False: the owner has let go meanwhile, or the core
- * refused. */
+/* Call first in each core callback. Returns false if the core refused, or if the owner has closed
+ * the joiner, which is then freed. */
 static bool core_agrees(struct joiner *t, enum err e)
 {
     t->asking = false;
@@ -67,7 +67,7 @@ static enum err ask(struct joiner *t, unsigned command, struct bytes section, cl
     return e;
 }
 
-/* CloneM2 and CloneM4 have the same fields. */
+/* Sends our core's M2 or M4 message to the donor. */
 static enum err send_clone(struct joiner *t, unsigned type, struct bytes message)
 {
     Ringkeep__CloneM2 m2 = RINGKEEP__CLONE_M2__INIT;

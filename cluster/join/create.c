@@ -37,7 +37,7 @@ static void on_raised_visible(void *arg, enum err e, uint64_t index)
     finish(arg, ERR_OK, "cluster created");
 }
 
-/* Where it was not raised, health/raise.c does it soon. */
+/* A failed raise does not fail the creation, because health/raise.c retries it soon. */
 static void on_raised(void *arg, enum err e, const struct outcome *outcome)
 {
     struct create *k = arg;
@@ -47,8 +47,8 @@ static void on_raised(void *arg, enum err e, const struct outcome *outcome)
     }
 }
 
-/* The first member alone need not wait until others know as much as it does: its administrator
- * may use at once all that this release has. */
+/* Raises the cluster version as soon as ClusterInit is visible. There are no other members to wait
+ * for, so the administrator can use all features of this release at once. */
 static void on_visible(void *arg, enum err e, uint64_t index)
 {
     struct create *k = arg;

@@ -20,16 +20,16 @@
 #include "keyring/store/query.h"
 #include "peer.pb-c.h"
 
-#define MESSAGE_MAX (256u + LIMIT_KEM_CIPHERTEXT) /* M2 and M4 */
+#define MESSAGE_MAX (256u + LIMIT_KEM_CIPHERTEXT) /* largest M2 or M4 message */
 
 enum donor_step { DONOR_IDLE, DONOR_BEGUN, DONOR_M1_SENT, DONOR_M3_SENT };
 
 struct donor {
     struct cluster *c;
-    struct link *link; /* NULL: gone */
+    struct link *link; /* NULL once the connection has closed */
     bool busy, donating;
     enum donor_step step;
-    struct applicant who; /* J */
+    struct applicant who; /* the joiner or sealed member */
     unsigned type;
     uint64_t frame, run, begun_ms;
     uint8_t message[MESSAGE_MAX];
@@ -64,8 +64,8 @@ static void rest(struct donor *d)
     }
 }
 
-/* Ends the run with an error; d may be gone afterwards. PeerReply and JoinWelcome
- * have error and text in the same fields. */
+/* Ends the handshake with an error, and may free d. The reply suits every step, because PeerReply
+ * and JoinWelcome have the error and text in the same fields. */
 static void refuse(struct donor *d, enum err e, const char *text)
 {
     char hex[CLUSTER_HEX];
@@ -103,7 +103,7 @@ static void answer_message(struct donor *d, struct bytes message)
     sent(d, link_send(d->link, d->type | FRAME_REPLY, d->frame, &r));
 }
 
-/* After something was asked for: its answer is waited for, or there will be none. */
+/* Marks the donor busy if an asynchronous step has started (e is ERR_OK), and otherwise refuses. */
 static void await(struct donor *d, enum err e, const char *text)
 {
     d->busy = e == ERR_OK;
@@ -112,7 +112,7 @@ static void await(struct donor *d, enum err e, const char *text)
     }
 }
 
-/* At the head of each callback: false where the link is gone and so is d. */
+/* Call first in a callback. If the link has closed, frees d and returns false. */
 static bool resume(struct donor *d)
 {
     d->busy = false;
@@ -123,7 +123,7 @@ static bool resume(struct donor *d)
     return true;
 }
 
-/* The same for an answer of the core; also false where that refused. */
+/* Like resume, for a core callback. Also refuses and returns false if the core failed. */
 static bool core_agrees(struct donor *d, enum err e)
 {
     if (!resume(d)) {
@@ -238,7 +238,7 @@ static void on_barrier(void *arg, enum err e, uint64_t index)
           "no quorum: the donor releases the SMK only when a majority of the voters responds");
 }
 
-/* -- begin ---------------------------------------------------------------------------------- */
+/* -- starting a handshake -- */
 
 static void on_begin(struct donor *d, const struct frame *f)
 {
@@ -367,7 +367,7 @@ static void on_listed(void *arg, enum err e, const struct outcome *outcome)
     if (e != ERR_OK) {
         d->busy = false;
         refuse(d, e,
-               e == ERR_RELEASE ? admit_too_old /* it did so just now */
+               e == ERR_RELEASE ? admit_too_old /* the cluster version was just raised */
                                 : "the membership list changed concurrently, or there is no "
                                   "quorum: create a new invite and join again");
         return;
@@ -384,7 +384,7 @@ static void put_membership(struct donor *d, struct bytes membership)
           "cannot propose the new membership list: create a new invite and join again");
 }
 
-/* From here on J has the SMK: the link's end changes nothing. */
+/* The requester now has the SMK, so a joiner is registered even if the link has closed. */
 static void on_done(void *arg, enum err e, uint64_t number, const struct bytes *sections)
 {
     struct donor *d = arg;

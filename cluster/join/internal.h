@@ -9,7 +9,7 @@
 
 /* -- starting Raft: start.c -- */
 
-/* ERR_EXISTS: a log or local state exists. Only an empty directory can become a member. */
+/* Returns ERR_EXISTS if a log or local state exists, since a new member must start empty. */
 enum err start_is_fresh(struct cluster *c) MUST_USE;
 /* Calls replica_open and replica_start, and bootstraps Raft if `first`. If `save`, stores the local
  * state and `seeds` between the two calls. */
@@ -41,13 +41,13 @@ struct joiner_options {
     enum err (*send)(void *arg, unsigned type, const void *message);
     /* The core has the SMK and M4 was sent. The owner handles the answer to M4. */
     void (*given)(void *arg);
-    /* Called instead of `given`. spent: M3 was already requested from the donor. */
+    /* Called instead of `succeeded`. `spent` means that the donor may have used up the invite. */
     void (*failed)(void *arg, enum err e, const char *text, bool spent);
     void *arg;
 };
 enum err joiner_open(const struct joiner_options *o, struct joiner **out) MUST_USE;
 enum err joiner_begin(struct joiner *t, const void *clone_begin) MUST_USE;
-/* reply: Ringkeep__PeerReply where e is ERR_OK. */
+/* Processes the donor's answer. If e is ERR_OK, `reply` is a Ringkeep__PeerReply. */
 void joiner_reply(struct joiner *t, enum err e, const void *reply);
 void joiner_close(struct joiner *t); /* no more callbacks; NULL is fine */
 
@@ -71,7 +71,7 @@ struct peer_unseal {
     bool busy, refused;
     struct joiner *joiner;
     uint64_t next_ms, donor_raft_id;
-    unsigned turn; /* whom to ask next */
+    unsigned turn; /* next peer to try as the donor */
 };
 void peer_unseal_tick(struct cluster *c, uint64_t now_ms);
 void peer_unseal_later(struct cluster *c); /* delays the first attempt */
@@ -85,7 +85,7 @@ struct recovery {
     uint64_t next_ms;
     uint8_t from[ID_SIZE]; /* the recovery epoch in the store */
 };
-void recover_start(struct cluster *c); /* once the local state is loaded */
+void recover_start(struct cluster *c); /* call after loading the local state */
 void recover_tick(struct cluster *c, uint64_t now_ms);
 /* Reads the recovery epoch from the replicated state, not from this member's local state. */
 enum err recover_recovery_epoch(struct store *store, uint8_t out[ID_SIZE]) MUST_USE;
@@ -96,7 +96,7 @@ bool renew_is_due(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE]);
 enum err renew_done(const char *raft_dir) MUST_USE;
 
 struct join_state {
-    struct join *join; /* NULL: none under way */
+    struct join *join; /* our own join in progress, or NULL */
     bool donating;     /* we are the donor of a join in progress */
     struct peer_unseal peer_unseal;
     struct recovery recovery;

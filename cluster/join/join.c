@@ -34,11 +34,11 @@ struct join {
     struct link *link;
     struct joiner *joiner;
     uint64_t deadline_ms, next_frame;
-    enum err error; /* of the last address */
+    enum err error; /* why the last address failed */
     char text[CLUSTER_TEXT];
 };
 
-/* -- end --------------------------------------------------------------------------- */
+/* -- finishing or retrying -- */
 
 static void drop(struct join *j)
 {
@@ -99,7 +99,7 @@ static void on_failed(void *arg, enum err e, const char *text, bool spent)
         next_address(j, e, text);
         return;
     }
-    /* The donor's core says no more than that to anybody: mostly it is the secret. */
+    /* The donor's core never reveals why it refused. The usual cause is a wrong domain secret. */
     (void)snprintf(
         all, sizeof all, "%s%s", text,
         e == ERR_REFUSED
@@ -110,7 +110,7 @@ static void on_failed(void *arg, enum err e, const char *text, bool spent)
     finish(j, e, all);
 }
 
-/* -- the welcome --------------------------------------------------------------------- */
+/* -- the welcome message -- */
 
 static enum err read_welcome(struct join *j, const Ringkeep__JoinWelcome *w, struct local_state *f)
 {
@@ -126,7 +126,7 @@ static enum err read_welcome(struct join *j, const Ringkeep__JoinWelcome *w, str
     return ERR_OK;
 }
 
-/* Only whole welcomes are saved: what directory_load reads later must be good. */
+/* Validates the welcome before start_replica saves it, since directory_load relies on it. */
 static void on_welcome(struct join *j, const struct frame *f)
 {
     MESSAGE_SCOPED *arena = NULL;
@@ -253,7 +253,7 @@ static void dial(struct join *j)
 {
     struct link_options o;
     cluster_link_options(j->c, j->c->tls_join_client, &handlers, j, &o);
-    o.frame_limit = LIMIT_FRAME_CLIENT; /* M3 and the welcome */
+    o.frame_limit = LIMIT_FRAME_CLIENT; /* large enough for M3 and the welcome */
     j->step = JOIN_HANDSHAKE;
     j->next_frame = 0;
     const enum err e = link_connect(&o, j->addresses[j->at], &j->link);
@@ -262,9 +262,9 @@ static void dial(struct join *j)
     }
 }
 
-/* -- steps by the clock --------------------------------------------------------------------- */
+/* -- timer-driven steps -- */
 
-/* It is a member; whoever asked is told, and the state goes on coming. */
+/* Reports that the member has joined, but its state did not arrive in time. Catch-up continues. */
 static void finish_late(struct join *j)
 {
     struct cluster_transfer t;

@@ -19,7 +19,7 @@
 #define FIRST_MS 500u
 #define AGAIN_MS 5000u
 #define REPLY_MS 10000u
-/* Its place in a statement of a login key (docs/internals/formats.md 3). */
+/* Offset of the version in a signed login key statement (docs/internals/formats.md 3). */
 #define LOGIN_KEY_VERSION 32u
 
 static bool is_authorized(const struct cluster *c)
@@ -56,7 +56,7 @@ static void on_failed(void *arg, enum err e, const char *text, bool spent)
         log_info("this member is still sealed and will retry; to unseal it now, run ringkeep "
                  "cluster authorize");
     }
-    in->refused = true; /* said once */
+    in->refused = true; /* log only the first of consecutive failures */
     end(c, PAUSE_MS);
 }
 
@@ -108,12 +108,12 @@ static void on_request(void *arg, enum err e, uint64_t number, const struct byte
     if (c->stopped) {
         c->join->peer_unseal.busy = false;
     } else if (e != ERR_OK || begin(c, sections[0]) != ERR_OK) {
-        end(c, PAUSE_MS); /* a core without a cluster of its own, or the donor just went */
+        end(c, PAUSE_MS); /* the core has no cluster, or the donor has disconnected */
     }
     cluster_release(c);
 }
 
-/* The statements of login keys, which all members replicate, say whose keys are the newest. */
+/* Our login key version, and the highest among reachable unsealed peers, from the member rows. */
 struct newest {
     struct cluster *c;
     uint64_t own, version, raft_id;
@@ -138,7 +138,7 @@ static enum err check_at_key(void *arg, struct bytes key, const Ringkeep__Member
     return ERR_OK;
 }
 
-/* A removal for cause drew new keys in one core. */
+/* Chooses as donor a peer with newer ticket and login keys, which a removal for cause generates. */
 static bool find_newer(struct cluster *c)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -166,7 +166,7 @@ static bool choose_donor(struct cluster *c)
     return false;
 }
 
-/* The history lets the core accept a donor that has joined since it was last up to date. */
+/* Starts unsealing in the core. The membership history lets it trust a donor that joined later. */
 static enum err ask_request(struct cluster *c)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -201,7 +201,7 @@ static void try_peer_unseal(struct cluster *c, uint64_t now_ms)
     }
 }
 
-/* What the core's state is must be known first. */
+/* The delay gives the core time to report whether it is sealed. */
 void peer_unseal_later(struct cluster *c)
 {
     c->join->peer_unseal.next_ms = jittered(c, FIRST_MS);

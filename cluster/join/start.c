@@ -22,7 +22,7 @@ enum err start_is_fresh(struct cluster *c)
     return e == ERR_NOTFOUND && !c->has_facts ? ERR_OK : ERR_EXISTS;
 }
 
-/* -- what the replica tells -------------------------------------------------------------- */
+/* -- replica events -- */
 
 static void report_role(const struct cluster *c, enum replica_role role)
 {

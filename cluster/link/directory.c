@@ -44,7 +44,7 @@ static enum err add_row(void *arg, struct bytes key, const Ringkeep__MemberRow *
         return ERR_FULL;
     }
     if (!directory_read(m, &d->row[d->count])) {
-        memset(&d->row[d->count], 0, sizeof d->row[0]); /* the next may take its place */
+        memset(&d->row[d->count], 0, sizeof d->row[0]); /* the next row reuses this slot */
         return ERR_CORRUPT;
     }
     d->count++;
@@ -98,7 +98,7 @@ enum err directory_load(struct store *store, const uint8_t self_id[ID_SIZE], str
     const bool others = out->count > (out->complete ? 1u : 0u);
     if (damaged ? others : out->complete) {
         const enum err e = add_cluster(view, out);
-        return damaged ? ERR_OK : e; /* one of the others is enough to fetch a sound state from */
+        return damaged ? ERR_OK : e; /* one peer is enough to fetch a new state from */
     }
     memset(out, 0, sizeof *out);
     return load_seeds(view, out);

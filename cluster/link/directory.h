@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The table of members, loaded from the store. A joiner whose own row has not arrived yet uses the
- * rows from its welcome message. A plain value; loop thread. */
+ * rows from its welcome message. The table holds no pointers and may be copied. Loop thread. */
 #ifndef RINGKEEP_CLUSTER_LINK_DIRECTORY_H
 #define RINGKEEP_CLUSTER_LINK_DIRECTORY_H
 
@@ -14,7 +14,7 @@ struct directory_row {
     uint8_t data_uuid[ID_SIZE];
     bool has_uuid, non_voting;
     uint64_t raft_id;
-    uint32_t abilities; /* of its core (proto/key/pqc.h) */
+    uint32_t abilities; /* algorithms that its core supports (proto/key/pqc.h) */
     char name[LIMIT_NAME + 1];
     char client_address[LIMIT_ADDRESS], peer_address[LIMIT_ADDRESS], join_address[LIMIT_ADDRESS];
 };
@@ -22,7 +22,7 @@ struct directory_row {
 struct directory {
     struct directory_row row[LIMIT_MEMBERS];
     unsigned count;
-    bool complete;    /* from the store, with our own row; the fields below are valid */
+    bool complete;    /* the store has our own row, so the fields below are valid */
     uint32_t version; /* cluster version: newer commands are not proposed */
     uint64_t membership_version;
     bool pair; /* in a two-member cluster, both vote */
@@ -35,10 +35,10 @@ struct directory {
      (to)->peer_address = (from)->peer_address, (to)->join_address = (from)->join_address,         \
      (to)->spki_hash = (from)->spki_hash, (to)->data_uuid = (from)->data_uuid)
 
-/* Copies a MemberRow into a zeroed row. False: a field has the wrong size. */
+/* Copies a MemberRow into a zeroed row. Returns false if a field has the wrong size. */
 bool directory_read(const void *member_row, struct directory_row *out) MUST_USE;
-/* Zeroes `out` first, including padding, because directory_equal compares bytes. From a damaged
- * state, loads the rows that are readable. */
+/* Loads the table of members; from a damaged state, only the readable rows. Zeroes `out` first,
+ * including padding, because directory_equal compares bytes. */
 enum err directory_load(struct store *store,
                         const uint8_t self_id[ID_SIZE],
                         struct directory *out) MUST_USE;

@@ -4,7 +4,7 @@
 
 #include "cluster/link/internal.h"
 
-/* A new cluster starts at version 1, so the members' own versions count too. */
+/* A new cluster starts at version 1, so it also suffices that every member reports support. */
 bool dns_names_usable(struct cluster *c)
 {
     bool all = true;

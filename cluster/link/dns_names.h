@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whether members may use DNS names for each other. Releases before 0.3.0 dial IP addresses only.
- */
+/* Decides whether members may use DNS names. Releases before 0.3.0 dial IP addresses only. */
 #ifndef RINGKEEP_CLUSTER_LINK_DNS_NAMES_H
 #define RINGKEEP_CLUSTER_LINK_DNS_NAMES_H
 
 #include "base/address.h"
 #include "base/limits.h"
 
-#define DNS_NAMES_SINCE 5u /* the command version of the first release that resolves them */
+#define DNS_NAMES_SINCE 5u /* the first command version that resolves DNS names */
 #define DNS_NAMES_UNUSABLE                                                                         \
     "members older than 0.3.0 cannot connect to a DNS name: use IP addresses for [member] peer "   \
     "and admin until the cluster version is 5"
@@ -27,7 +26,7 @@ static inline bool dns_names_in(const char *peer_address, const char *join_addre
     return dns_names_has(peer_address) || dns_names_has(join_address);
 }
 
-/* Whether every member is known to resolve names. The cluster's loop. */
+/* Whether every member is known to resolve DNS names. Call on the cluster's loop. */
 bool dns_names_usable(struct cluster *c);
 
 #endif

@@ -151,7 +151,7 @@ static enum err take_reply(struct greeting *g, const struct frame *f, char *why)
     return g->heard ? ERR_OK : says(why, ERR_PROTOCOL, "no hello before the reply");
 }
 
-/* *done: that was the last one. */
+/* Handles one frame from the accepting side. Sets *done on the reply, which ends the exchange. */
 static enum err take_frame(struct greeting *g, const struct frame *f, bool *done, char *why)
 {
     (void)says(why, ERR_OK, "malformed message");

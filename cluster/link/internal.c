@@ -11,7 +11,7 @@
 #include "command.pb-c.h"
 #include "peer.pb-c.h"
 
-/* -- its life and time ---------------------------------------------------------------- */
+/* -- reference counts and timers -- */
 
 void cluster_hold(struct cluster *c)
 {
@@ -54,9 +54,10 @@ void cluster_timer_close(uv_timer_t *timer)
     uv_close((uv_handle_t *)timer, on_timer_closed);
 }
 
-/* -- who it is, and who the others are --------------------------------------------------- */
+/* -- this member's identity and the table of members -- */
 
-/* The SMK came back into another core than this member had: it goes on under that one's id. */
+/* Adopts the member id in the store, which changes when an SMK backup is restored into a different
+ * core. Returns whether the id changed. */
 static bool has_another_core(struct cluster *c)
 {
     struct local_state now;
@@ -72,7 +73,7 @@ static bool has_another_core(struct cluster *c)
 
 void cluster_refresh(struct cluster *c)
 {
-    static _Thread_local struct directory fresh; /* 18 KiB, not kept */
+    static _Thread_local struct directory fresh; /* 18 KiB of scratch space, kept off the stack */
     if (!c->stale || !c->has_facts || c->stopped) {
         return;
     }
@@ -130,7 +131,7 @@ const char *cluster_hex(const uint8_t id[ID_SIZE], char out[CLUSTER_HEX])
     return hex_from(bytes_of(id, ID_SIZE), out);
 }
 
-/* -- its connections ------------------------------------------------------------------------ */
+/* -- connections -- */
 
 void cluster_link_options(struct cluster *c,
                           struct tls_context *tls,

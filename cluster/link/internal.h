@@ -21,7 +21,7 @@
 #define CLUSTER_TICK_MS 100u
 #define CLUSTER_PATH 512u
 #define CLUSTER_TEXT 256u
-#define CLUSTER_ALIVE_MS 3000u /* since the last status of a member */
+#define CLUSTER_ALIVE_MS 3000u /* a member counts as alive this long after its last status */
 
 /* -- hello: greet.c ----------------------------------------------------------------- */
 
@@ -31,8 +31,8 @@ struct greeting {
     struct cluster *c;
     struct directory_row expected;
     bool raft_stream;
-    bool heard;     /* the other side's hello */
-    uint32_t knows; /* the highest command version of its binary */
+    bool heard;     /* the peer's hello has arrived */
+    uint32_t knows; /* the highest command version that the peer supports */
 };
 void greet_begin(struct greeting *g, struct link *l);
 /* Returns true when the link is up. Like greet_begin, closes the link on any error. */
@@ -65,22 +65,22 @@ void rollback_sync_hello(struct cluster *c, const struct directory_row *from, co
 void rollback_sync_status(struct cluster *c, struct peer *from, const void *status);
 enum replica_rollback rollback_sync_rollback(struct cluster *c, uint64_t raft_id, uint64_t *until);
 
-/* The file has two slots. The newer intact one is used. */
+/* The rollback detection file has two slots of this size. The newer intact one is used. */
 #define ROLLBACK_SYNC_SLOT 4096u
 struct rollback_sync {
     char path[CLUSTER_PATH + 16];
-    uint64_t sequence; /* of the newest slot */
+    uint64_t sequence; /* sequence number of the newest slot */
     uv_mutex_t mutex;  /* guards the file and `written` */
-    uint64_t written;  /* the highest sequence of this process that is on disk */
+    uint64_t written;  /* the highest sequence number that this process has written */
     bool has_mutex, writing;
     size_t waiting; /* bytes in `next` not yet being written */
     uint8_t next[ROLLBACK_ENCODED], kept[ROLLBACK_ENCODED];
-    size_t kept_size; /* as loaded */
+    size_t kept_size; /* bytes loaded into `kept` at startup */
 };
 /* Returns the data that an earlier process saved for c->self in c->raft_dir, or empty if there is
  * none. The result is borrowed. */
 struct bytes rollback_sync_load(struct cluster *c);
-/* replica_options.keep_past. */
+/* Implements replica_options.keep_rollback: saves the rollback detection data. */
 void rollback_sync_keep(void *cluster, struct bytes rollback, bool now);
 void rollback_sync_tick(struct cluster *c);
 
@@ -89,19 +89,19 @@ void rollback_sync_tick(struct cluster *c);
 struct call;
 struct peer_group {
     uint64_t raft_id;
-    unsigned group; /* of TLS */
+    unsigned group; /* TLS key exchange group */
 };
 struct peer {
     struct cluster *c;
     struct directory_row row;
     struct greeting greeting;
-    struct link *link; /* our outgoing link; NULL: none */
+    struct link *link; /* our outgoing link, or NULL */
     bool up, gone;
     bool unresolved; /* the last dial failed to resolve the name; already logged */
     uint64_t retry_at_ms;
     unsigned backoff_ms;
     unsigned unanswered_hellos;
-    char hello_address[LIMIT_ADDRESS]; /* as it is configured, which its row may not show yet */
+    char hello_address[LIMIT_ADDRESS]; /* from its hello; may be newer than its row */
     struct call *first, **end;
     unsigned calls;
     uint64_t next_request;
@@ -111,23 +111,24 @@ struct peer {
     uint64_t heard_ms, applied_index, last_index;
     uint8_t digest[DIGEST_SIZE];
     bool damaged;                             /* its state is being replaced */
-    struct store_mark marks[LIMIT_MARKS + 1]; /* and its present index */
+    struct store_mark marks[LIMIT_MARKS + 1]; /* digests, including the current one */
     unsigned mark_count;
     uint64_t policies;
     uint32_t audit_classes, audit_blocks, restarting, service;
     struct peer_group links[LIMIT_MEMBERS]; /* its links to the other members */
     unsigned link_count;
     enum cluster_space space;
-    enum replica_rollback rollback; /* self-reported */
+    enum replica_rollback rollback; /* its quarantine status, as it reports it */
     uint64_t rollback_until;
-    uint64_t wall_s;   /* its clock when it was heard */
+    uint64_t wall_s;   /* its wall clock in that status */
     unsigned incoming; /* its connections to our listener */
 };
 
 /* reply: a Ringkeep__PeerReply, or NULL unless e is ERR_OK. ERR_UNKNOWN_OUTCOME: the request was
  * sent but no reply arrived. */
 typedef void (*peer_reply_cb)(void *arg, enum err e, const void *reply);
-/* ERR_UNREACHABLE, ERR_BUSY: the request was not sent, and cb is not called. */
+/* Sends a request to a member. On an error, such as ERR_UNREACHABLE or ERR_BUSY, the request was
+ * not sent and cb is not called. */
 enum err peer_call(struct cluster *c,
                    uint64_t raft_id,
                    unsigned type,
@@ -136,13 +137,13 @@ enum err peer_call(struct cluster *c,
                    peer_reply_cb cb,
                    void *arg) MUST_USE;
 bool peer_is_up(struct cluster *c, uint64_t raft_id);
-bool peer_is_alive(const struct peer *p); /* heard recently; false for NULL */
+bool peer_is_alive(const struct peer *p); /* sent a status recently; false for NULL */
 /* The highest command version that a member (possibly this one) supports; 0 if it is
  * unreachable. */
 uint32_t peer_knows(struct cluster *c, uint64_t raft_id);
 struct peer *peer_find(struct cluster *c, uint64_t raft_id);
 void peer_send_all(struct cluster *c, unsigned type, const void *message); /* no reply wanted */
-void peer_sync(struct cluster *c); /* the directory changed */
+void peer_sync(struct cluster *c); /* call after the directory has changed */
 void peer_tick(struct cluster *c, uint64_t now_ms);
 void peer_stop(struct cluster *c);
 
@@ -173,7 +174,7 @@ struct guest {
     bool known; /* peer listener: its key, and later its hello, identify a member */
     bool greeted;
     unsigned holds, served;
-    struct donor *donor; /* its clone handshake (join/) */
+    struct donor *donor; /* our side of its clone handshake (join/) */
 };
 void guest_hold(struct guest *g);
 void guest_release(struct guest *g);
@@ -184,7 +185,7 @@ enum cluster_phase { CLUSTER_IDLE, CLUSTER_CREATING, CLUSTER_JOINING, CLUSTER_ME
 
 /* Callbacks into the higher modules. cluster.c sets them. */
 struct cluster_events {
-    void (*on_rows)(struct cluster *c, struct directory *rows); /* reloaded, to be adopted */
+    void (*on_rows)(struct cluster *c, struct directory *rows); /* members were reloaded */
     void (*on_linked)(struct cluster *c);                       /* a link to a member came up */
     uv_timer_cb on_tick; /* every CLUSTER_TICK_MS; the timer's data is the cluster */
     void (*on_unused)(struct cluster *c); /* last reference gone: free it */
@@ -193,7 +194,7 @@ struct cluster_events {
 struct cluster {
     struct cluster_options o; /* strings point into the fields below */
     const struct cluster_events *events;
-    _Atomic uint64_t keys_from; /* cluster_fetch_keys, from any thread; 0: nobody */
+    _Atomic uint64_t keys_from; /* Raft id given to cluster_fetch_keys, or 0; any thread */
     char name[LIMIT_NAME + 1];
     char client_address[LIMIT_ADDRESS], peer_address[LIMIT_ADDRESS], join_address[LIMIT_ADDRESS];
     char peer_bind[LIMIT_ADDRESS], join_bind[LIMIT_ADDRESS];
@@ -204,7 +205,7 @@ struct cluster {
     enum cluster_phase phase;
     bool has_facts, started, stopped, stale;
     bool erased; /* its core erased the cluster's secrets; peers ignore it */
-    uint64_t visible_index, listed_index; /* of the store; lower bound for `directory` */
+    uint64_t visible_index, listed_index; /* the store's index: now, and when `directory` was read */
     struct directory directory;
     struct peer *peers[LIMIT_MEMBERS];
     unsigned peer_count;
@@ -219,19 +220,19 @@ struct cluster {
     struct transfer_state *transfer;
     struct join_state *join;
     struct listeners *listeners;
-    struct outside *outside; /* callers on a loop of their own; NULL: none */
+    struct outside *outside; /* serves callers on another loop; may be NULL */
 };
 
 void cluster_hold(struct cluster *c);
 void cluster_release(struct cluster *c);
 uint64_t cluster_now_ms(const struct cluster *c);
 void cluster_tick_now(struct cluster *c); /* then resumes the normal interval */
-/* A timer that holds the cluster until it is closed. */
+/* Initializes a timer, which holds a reference to the cluster until it is closed. */
 void cluster_timer_open(struct cluster *c, uv_timer_t *timer);
 void cluster_timer_close(uv_timer_t *timer);
 /* Reloads the members if the store has advanced. */
 void cluster_refresh(struct cluster *c);
-void cluster_raft_status(const struct cluster *c, struct replica_status *out); /* zero: none yet */
+void cluster_raft_status(const struct cluster *c, struct replica_status *out);
 /* Fills a MemberRow of this member; strings are borrowed. */
 void cluster_describe(const struct cluster *c, const uint8_t member_id[ID_SIZE], void *member_row);
 void cluster_link_options(struct cluster *c,

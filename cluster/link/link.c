@@ -32,8 +32,8 @@ struct link {
     uv_idle_t turn; /* active while frames wait for the next loop iteration */
     uv_connect_t dial;
     uv_write_t write;
-    /* Dialling a name. */
-    struct lookup *lookup; /* NULL: the address was numeric, or the link was accepted */
+    /* State for connecting to a DNS name. */
+    struct lookup *lookup; /* NULL if the address was numeric or the link was accepted */
     uv_poll_t resolved;
     unsigned next_address;
     bool switching; /* tcp is being closed, to be opened for the next address */
@@ -41,7 +41,7 @@ struct link {
     bool pinned;
     uint8_t expected_key[X509_SPKI_HASH];
     struct tls_conn *tls;
-    const struct link_handlers *handlers; /* NULL: nobody was told of this link */
+    const struct link_handlers *handlers; /* NULL if the link was never returned to a caller */
     void *arg;
     size_t send_limit;
     struct frames in;
@@ -54,7 +54,7 @@ struct link {
     uint8_t chunk[CHUNK];
 };
 
-/* -- end of life ---------------------------------------------------------------- */
+/* -- closing -- */
 
 static void on_handle_closed(uv_handle_t *handle)
 {
@@ -100,7 +100,7 @@ void link_close(struct link *l, enum err e, const char *why)
     uv_close((uv_handle_t *)&l->turn, on_handle_closed);
 }
 
-/* -- the next address of a name ------------------------------------------------- */
+/* -- trying the next address of a DNS name -- */
 
 static void dial_next(struct link *l);
 
@@ -126,11 +126,12 @@ static bool has_next_address(const struct link *l)
     return !l->ready && link_is_open(l) && r != NULL && l->next_address < r->count;
 }
 
-/* The connection failed. Before the handshake is done, the next address is tried. */
+/* Handles a connection failure: tries the next address, if there is one and the handshake has not
+ * finished, and otherwise closes the link. */
 static void fail(struct link *l, enum err e, const char *why)
 {
     if (l->switching) {
-        return; /* a request that closing the socket cancelled */
+        return; /* closing the previous socket cancelled this libuv request */
     }
     if (!has_next_address(l)) {
         link_close(l, e, why);
@@ -176,7 +177,7 @@ bool link_is_open(const struct link *l)
     return l != NULL && !l->closing && !l->ending;
 }
 
-/* -- out ------------------------------------------------------------------------ */
+/* -- sending -- */
 
 static void flush(struct link *l);
 
@@ -197,7 +198,7 @@ static void on_written(uv_write_t *write, int status)
     }
 }
 
-/* False: the link is closed. */
+/* Encrypts and wipes the buffered plaintext. Returns false if the link is closing. */
 static bool seal(struct link *l)
 {
     const enum err e = l->gathered.size > 0 ? tls_write(l->tls, buf_bytes(&l->gathered)) : ERR_OK;
@@ -299,14 +300,14 @@ void link_end(struct link *l, enum err e, const char *why)
     link_set_deadline(l, END_MS);
     l->ending = true;
     (void)uv_read_stop((uv_stream_t *)&l->tcp);
-    (void)seal(l); /* broken TLS still has its alert to send */
+    (void)seal(l); /* even after a TLS failure, the alert must be sent */
     tls_shutdown(l->tls);
     flush(l);
 }
 
-/* -- in ------------------------------------------------------------------------- */
+/* -- receiving -- */
 
-/* All that are whole; what follows the frame after which the link is raw is data. */
+/* Delivers all complete frames. If a handler switches to raw mode, the rest goes to on_data. */
 static enum err take_frames(struct link *l)
 {
     struct frame f;
@@ -356,7 +357,7 @@ static enum err take_cipher(struct link *l, struct bytes chunk)
             fail(l, ERR_TLS, "another server has this address");
             return ERR_OK;
         }
-        flush(l); /* the answer, or the alert that says why not */
+        flush(l); /* sends the handshake reply, or the alert on failure */
         TRY(e);
         if (!done || l->closing || l->switching) {
             return ERR_OK;
@@ -410,7 +411,7 @@ void link_resume(struct link *l)
     }
 }
 
-/* -- beginning ------------------------------------------------------------------- */
+/* -- accepting and connecting -- */
 
 static void set_options(struct link *l)
 {
@@ -450,7 +451,7 @@ static enum err make(const struct link_options *o, struct link **out)
     return ERR_OK;
 }
 
-/* The caller gets an error instead of the link. */
+/* Closes a link that was never returned to the caller, without calling on_closed. Returns e. */
 static enum err give_up(struct link *l, enum err e)
 {
     l->handlers = NULL;

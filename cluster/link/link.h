@@ -19,10 +19,10 @@
 
 struct link;
 struct link_handlers {
-    void (*on_ready)(void *arg, struct link *l); /* TLS is up, nothing was read */
+    void (*on_ready)(void *arg, struct link *l); /* TLS is up; precedes any frame */
     void (*on_frame)(void *arg, struct link *l, const struct frame *f);
-    void (*on_data)(void *arg, struct link *l, struct bytes data); /* raw only */
-    void (*on_drain)(void *arg, struct link *l);                   /* raw only: all was sent */
+    void (*on_data)(void *arg, struct link *l, struct bytes data); /* raw mode only */
+    void (*on_drain)(void *arg, struct link *l);                   /* raw mode: send queue is empty */
     void (*on_closed)(void *arg, struct link *l, enum err e, const char *why);
 };
 
@@ -31,31 +31,31 @@ struct link_options {
     struct tls_context *tls; /* borrowed for the call */
     const struct link_handlers *handlers;
     void *arg;
-    size_t frame_limit; /* of incoming frames; see link_set_limit */
-    size_t send_limit;  /* of bytes queued for sending */
-    /* Key hash of the server, or NULL: an address of a name that shows another key is skipped.
-     * The last address is not checked here, so the owner must still check the key. */
+    size_t frame_limit; /* maximum size of an incoming frame; see link_set_limit */
+    size_t send_limit;  /* maximum bytes queued for sending */
+    /* The server's key hash, or NULL. If a DNS name has several addresses, those with another key
+     * are skipped. The last address is not checked, so the owner must still check the key. */
     const uint8_t *expected_key;
 };
 
-/* From a listener's connection callback. */
+/* Accepts a pending connection. Call from the listener's connection callback. */
 enum err link_accept(const struct link_options *o,
                      uv_stream_t *listener,
                      struct link **out) MUST_USE;
-/* host:port. A name is resolved now, off the loop, and its addresses are tried in turn. Each has
- * LIMIT_CONNECT_MS for connection and handshake. */
+/* Connects to "host:port". A DNS name is resolved off the loop, and its addresses are tried in
+ * turn. Each address gets LIMIT_CONNECT_MS for the connection and the handshake. */
 enum err link_connect(const struct link_options *o,
                       const char *address,
                       struct link **out) MUST_USE;
-/* In on_closed: the link ended because its name could not be resolved. */
+/* Whether the link closed because its DNS name could not be resolved. Call from on_closed. */
 bool link_is_unresolved(const struct link *l);
-/* "a.b.c.d:port" or "[v6]:port". ERR_CONFIG. */
+/* Parses "a.b.c.d:port" or "[v6]:port". Returns ERR_CONFIG for anything else. */
 enum err link_parse_address(const char *address, struct sockaddr_storage *out) MUST_USE;
 
 /* Transfers the link to a new owner. */
 void link_hand_over(struct link *l, const struct link_handlers *handlers, void *arg);
 void link_set_limit(struct link *l, size_t frame_limit);
-/* Closes with ERR_TIMEOUT after ms; 0: no deadline. */
+/* Closes the link with ERR_TIMEOUT after `ms`. Zero cancels the deadline. */
 void link_set_deadline(struct link *l, unsigned ms);
 /* Switches to raw mode: everything after the current frame goes to on_data. */
 void link_set_raw(struct link *l);
@@ -70,10 +70,10 @@ void link_resume(struct link *l);
 
 /* Closes once the queued data has been sent, or after one second. */
 void link_end(struct link *l, enum err e, const char *why);
-void link_close(struct link *l, enum err e, const char *why); /* at once; NULL is fine */
+void link_close(struct link *l, enum err e, const char *why); /* immediately; accepts NULL */
 bool link_is_open(const struct link *l);
 enum err link_peer_hash(struct link *l, uint8_t out[X509_SPKI_HASH]) MUST_USE;
-unsigned link_group(struct link *l);            /* of its key exchange: tls_group() */
-const char *link_address(const struct link *l); /* of the other side, for logs */
+unsigned link_group(struct link *l);            /* TLS key exchange group */
+const char *link_address(const struct link *l); /* the remote address, for logs */
 
 #endif

@@ -60,12 +60,13 @@ enum err local_state_each_member(struct store *store,
     TRY(store_cursor_open(view, STORE_MEMBERS, none, none, &c));
     while (store_cursor_next(c, &key, &value) == ERR_OK) {
         const enum err e = see_row(key, value, cb, arg);
-        (void)e; /* it is left out */
+        (void)e; /* an unreadable row is skipped */
     }
     return ERR_OK;
 }
 
-/* Its row has another id where the SMK came back into another core (SmkRestored). */
+/* Takes the member id from the row with our Raft id. It differs from the saved id if the SMK was
+ * restored into another core (SmkRestored). */
 static enum err find_own_row(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
 {
     struct local_state *f = arg;

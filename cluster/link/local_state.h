@@ -9,8 +9,8 @@
 
 struct local_state {
     uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE];
-    uint8_t member_id[ID_SIZE]; /* as in its row, if it has one */
-    uint8_t data_uuid[ID_SIZE]; /* of this data directory */
+    uint8_t member_id[ID_SIZE]; /* taken from this member's row, if that exists */
+    uint8_t data_uuid[ID_SIZE]; /* identifies this data directory */
     uint64_t raft_id;           /* random, never reused */
 };
 
@@ -22,11 +22,11 @@ enum err local_state_each_member(struct store *store,
                                  void *arg) MUST_USE;
 /* ERR_NOTFOUND: this member belongs to no cluster. */
 enum err local_state_load(struct store *store, struct local_state *out) MUST_USE;
-/* seeds: a packed JoinWelcome, or empty for the first member. Durable on return. */
+/* Saves the identifiers durably. `seeds` is a packed JoinWelcome, or empty for the first member. */
 enum err local_state_save(struct store *store,
                           const struct local_state *local_state,
                           struct bytes seeds) MUST_USE;
-/* The saved JoinWelcome; ERR_NOTFOUND. */
+/* Returns the saved JoinWelcome, or ERR_NOTFOUND. */
 enum err local_state_seeds(const struct store_view *view, struct bytes *out) MUST_USE;
 
 #endif

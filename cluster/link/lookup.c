@@ -17,7 +17,7 @@
 #include "cluster/limits.h"
 
 struct lookup {
-    atomic_uint references; /* the owner and the thread */
+    atomic_uint references; /* one for the owner, one for the thread */
     atomic_bool done;
     int fd;
     char host[LIMIT_ADDRESS], port[8];
@@ -56,7 +56,7 @@ static void *resolve(void *arg)
     return NULL;
 }
 
-/* The thread blocks all signals: they are for the main loop. */
+/* Starts the resolver thread with all signals blocked, so that the main loop receives them. */
 static enum err start_thread(struct lookup *l)
 {
     pthread_t thread;

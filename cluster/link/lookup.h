@@ -13,17 +13,17 @@
 struct lookup_result {
     struct sockaddr_storage address[LIMIT_HOST_ADDRESSES]; /* in the resolver's order */
     unsigned count;
-    const char *error; /* static text, where count is 0 */
+    const char *error; /* static text; meaningful only if count is 0 */
 };
 
 struct lookup;
 /* ERR_CONFIG: not a valid address. ERR_BUSY: LIMIT_LOOKUPS are running. */
 enum err lookup_start(const char *address, struct lookup **out) MUST_USE;
-/* Becomes readable when the result is there. The lookup owns it. */
+/* Returns a descriptor that becomes readable when the result is ready. The lookup owns it. */
 int lookup_fd(const struct lookup *l);
 /* NULL until the lookup has finished. */
 const struct lookup_result *lookup_result(const struct lookup *l);
-/* Never waits: a lookup that is still running frees itself. NULL is fine. */
+/* Releases the lookup without waiting; a running lookup frees itself later. Accepts NULL. */
 void lookup_close(struct lookup *l);
 
 #endif

@@ -31,7 +31,7 @@ static void calls_clear(struct peer *p)
     p->calls = 0;
 }
 
-/* The list is taken off first: a callback may call again. */
+/* Fails all pending calls. The list is detached first, because a callback may start a new call. */
 static void fail_calls(struct peer *p, enum err e)
 {
     struct call *at = p->first;
@@ -55,7 +55,7 @@ static struct call *take_call(struct peer *p, struct call **at)
     return call;
 }
 
-/* Replies mostly come in the order of the requests: the first one fits. */
+/* Removes and returns the call with this request number, which is usually first in the list. */
 static struct call *find_call(struct peer *p, uint64_t request)
 {
     for (struct call **at = &p->first; *at != NULL; at = &(*at)->next) {
@@ -93,7 +93,7 @@ static void on_reply(struct peer *p, const struct frame *f)
     void *message = NULL;
     struct call *call = find_call(p, f->request);
     if (call == NULL) {
-        return; /* answered after its time */
+        return; /* the call has already timed out */
     }
     const enum err e =
         message_hear(&ringkeep__peer_reply__descriptor, f->payload, &arena, &message);
@@ -215,7 +215,7 @@ static void drop_peer(struct peer *p)
     cluster_release(c);
 }
 
-/* Refusals are for the security log; a member that is away is not. */
+/* Logs identity and protocol errors as security events, and a lost link as information. */
 static void report_closed(struct peer *p, enum err e, const char *why)
 {
     char hex[CLUSTER_HEX];
@@ -226,7 +226,7 @@ static void report_closed(struct peer *p, enum err e, const char *why)
     }
 }
 
-/* A process that dies takes its connections with it: the kernel says so at once. */
+/* Tells Raft that the peer may have died, since the kernel closes a dead process's connections. */
 static void report_replica(const struct peer *p, enum err e)
 {
     if (p->up && e == ERR_UNREACHABLE && p->c->replica != NULL) {
@@ -312,7 +312,7 @@ static void add(struct cluster *c, const struct directory_row *row)
     p->c = c;
     p->row = *row;
     p->backoff_ms = BACKOFF_FIRST_MS;
-    /* A joiner's row may not have arrived at the others yet: not knock too soon. */
+    /* A joiner delays its first dial, because its row may not have reached the others yet. */
     p->retry_at_ms = c->phase == CLUSTER_JOINING ? cluster_now_ms(c) + JOINER_MS : 0;
     calls_clear(p);
     c->peers[c->peer_count++] = p;

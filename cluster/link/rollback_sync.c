@@ -8,7 +8,7 @@
 #include "cluster/link/internal.h"
 #include "peer.pb-c.h"
 
-/* -- ours ----------------------------------------------------------------------------- */
+/* -- sending -- */
 
 static void put(uint64_t raft_id, const struct rollback_claim *from, Ringkeep__PeerRollback *to)
 {
@@ -32,7 +32,7 @@ static Ringkeep__PeerRollback *put_self(struct cluster *c)
     }
     replica_claim(c->replica, &claim);
     if (claim.run == 0) {
-        return NULL; /* raft does not run yet */
+        return NULL; /* Raft has not started yet */
     }
     put(c->self.raft_id, &claim, &self);
     return &self;
@@ -75,7 +75,7 @@ void rollback_sync_fill_status(struct cluster *c, void *status)
     s->has_until_index = 1;
 }
 
-/* -- theirs ----------------------------------------------------------------------------- */
+/* -- receiving -- */
 
 static void get(const Ringkeep__PeerRollback *from, struct rollback_claim *to)
 {
@@ -86,7 +86,8 @@ static void get(const Ringkeep__PeerRollback *from, struct rollback_claim *to)
                                    .cut = { from->cut_term, from->cut_index } };
 }
 
-/* It may come from an older release, without a past. */
+/* Processes a member's claim about its own log. `rollback` is NULL if it sent none, as older
+ * releases do. */
 static void hear(struct cluster *c,
                  const struct directory_row *row,
                  const Ringkeep__PeerRollback *rollback)

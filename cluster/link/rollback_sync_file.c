@@ -70,7 +70,7 @@ static bool is_ours(const struct cluster *c, const uint8_t slot[ROLLBACK_SYNC_SL
            get_u64(slot + 56) <= ROLLBACK_ENCODED;
 }
 
-/* -- read --------------------------------------------------------------------------------- */
+/* -- reading -- */
 
 static void take_newer(struct cluster *c, const uint8_t slot[ROLLBACK_SYNC_SLOT])
 {
@@ -102,9 +102,10 @@ struct bytes rollback_sync_load(struct cluster *c)
     return bytes_of(k->kept, k->kept_size);
 }
 
-/* -- written -------------------------------------------------------------------------------- */
+/* -- writing -- */
 
-/* Both slots are there from the beginning: a full disk does not matter later. */
+/* Writes and syncs one slot. Both are allocated at creation, so that a full disk cannot fail later
+ * writes. */
 static enum err write_slot(const char *path,
                            uint64_t sequence,
                            const uint8_t slot[ROLLBACK_SYNC_SLOT])
@@ -123,7 +124,7 @@ static enum err write_slot(const char *path,
     return !good ? syserr("write %s", path) : fresh ? file_sync_name(path) : ERR_OK;
 }
 
-/* The applier may come to its job after the loop has written newer ones: the slot is theirs. */
+/* Writes the slot unless a newer one is on disk: the loop may overtake the applier's queued job. */
 static enum err write_locked(struct cluster *c,
                              uint64_t sequence,
                              const uint8_t slot[ROLLBACK_SYNC_SLOT])
@@ -174,7 +175,7 @@ void rollback_sync_tick(struct cluster *c)
     fill(c, j->sequence, bytes_of(k->next, k->waiting), j->slot);
     if (executor_post(c->o.applier, on_work, on_done, j) != ERR_OK) {
         free(j);
-        return; /* the next tick */
+        return; /* the next tick retries */
     }
     cluster_hold(c);
     k->sequence++;

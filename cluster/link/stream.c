@@ -25,10 +25,10 @@ struct stream {
     struct directory_row row;
     struct greeting greeting;
     struct link *link;
-    uv_pipe_t pipe; /* our end */
-    bool outward;   /* raft writes, the link sends */
+    uv_pipe_t pipe; /* our end of the socketpair */
+    bool outward;   /* data flows from Raft to the link */
     bool has_pipe, pipe_closing, up, reading;
-    size_t queued; /* bytes on their way into the pipe */
+    size_t queued; /* bytes queued for writing to the pipe */
     replica_connected_cb connected;
     void *connected_arg;
     uint8_t chunk[CHUNK];
@@ -41,7 +41,7 @@ struct push {
     uint8_t data[];
 };
 
-/* -- end of life -------------------------------------------------------------------- */
+/* -- closing -- */
 
 static void drop_if_ended(struct stream *s)
 {
@@ -188,7 +188,7 @@ static void on_data(void *arg, struct link *l, struct bytes data)
     }
 }
 
-/* -- making one ------------------------------------------------------------------------ */
+/* -- opening -- */
 
 static struct stream *make(struct streams *owner, const struct directory_row *row, bool outward)
 {
@@ -205,7 +205,7 @@ static struct stream *make(struct streams *owner, const struct directory_row *ro
     return s;
 }
 
-/* Ours becomes s->pipe; raft's comes back, or -1. */
+/* Creates the socketpair and opens our end as s->pipe. Returns Raft's end, or -1. */
 static int open_pair(struct stream *s)
 {
     int fd[2];
@@ -229,7 +229,7 @@ static int open_pair(struct stream *s)
         (void)close(fd[1]);
         return -1;
     }
-    read_pipe(s); /* inward too: that is how raft's end is noticed */
+    read_pipe(s); /* incoming streams read too, to notice when Raft closes its end */
     return fd[1];
 }
 
@@ -271,7 +271,7 @@ void stream_accept(struct streams *owner, struct link *l, const struct directory
 {
     struct stream *s = make(owner, from, false);
     if (s == NULL) {
-        /* Whoever had the link has let go of it: nobody hears of its end. */
+        /* The previous owner has released the link, so on_closed must not be called. */
         link_hand_over(l, NULL, NULL);
         link_close(l, ERR_NOMEM, "out of memory");
         return;
@@ -292,7 +292,7 @@ void stream_accept(struct streams *owner, struct link *l, const struct directory
     owner->accepted(owner->accepted_arg, from->raft_id, from->peer_address, fd);
 }
 
-/* -- raft's face ------------------------------------------------------------------------- */
+/* -- the replica_transport interface -- */
 
 static enum err start_listening(void *impl, replica_accepted_cb cb, void *arg)
 {
@@ -308,7 +308,7 @@ static enum err start_connecting(
     struct streams *owner = impl;
     struct cluster *c = owner->c;
     struct link_options o;
-    (void)address; /* the row's is the truth: keys are pinned to it */
+    (void)address; /* dial the address in the member's row, which also pins its key */
     if (c->stopped) {
         return ERR_CANCELLED;
     }

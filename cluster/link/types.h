@@ -33,9 +33,9 @@ struct cluster_core {
     void *impl;
     uint64_t (*policies)(
         void *impl);             /* summary of the core's policies, for comparison; may be NULL */
-    bool (*healthy)(void *impl); /* authorized and responsive; NULL: same as authorized */
-    uint32_t (*abilities)(void *impl);     /* proto/key/pqc.h; UINT32_MAX: unknown; may be NULL */
-    uint32_t (*audit_classes)(void *impl); /* what it records; 0: unknown; may be NULL */
+    bool (*healthy)(void *impl); /* authorized and responsive; if NULL, `authorized` is used */
+    uint32_t (*abilities)(void *impl);     /* proto/key/pqc.h; UINT32_MAX if unknown; may be NULL */
+    uint32_t (*audit_classes)(void *impl); /* audited event classes; 0 if unknown; may be NULL */
     uint32_t (*restarting)(void *impl);    /* base/launcher_report.h; may be NULL */
     uint32_t (*audit_blocks)(void *impl);  /* enum audit_blocks; may be NULL */
     uint32_t (*service)(void *impl);       /* enum service_fault; may be NULL */
@@ -43,29 +43,29 @@ struct cluster_core {
 
 struct cluster_options {
     struct uv_loop_s *loop;
-    struct uv_loop_s *callers; /* the loop that opens, calls and gets callbacks; NULL: `loop` */
+    struct uv_loop_s *callers; /* the loop that calls the API and gets callbacks; default `loop` */
     const struct clock *clock;
     const struct random_source *random;
     const struct cluster_core *core;
     struct store *store;
-    const struct executor *applier; /* its completions come to `loop` */
-    const char *raft_dir, *tls_dir; /* tls/member.key, tls/member.crt */
+    const struct executor *applier; /* its completion callbacks run on `loop` */
+    const char *raft_dir, *tls_dir; /* tls_dir holds member.key and member.crt */
     const char *name;
-    const char *client_address, *peer_address, *join_address; /* host:port, as others connect */
-    const char *peer_bind, *join_bind; /* host:port to listen at; NULL: the addresses above */
+    const char *client_address, *peer_address, *join_address; /* advertised host:port */
+    const char *peer_bind, *join_bind; /* host:port to listen at; default: the addresses above */
     unsigned election_ms, heartbeat_ms;
     unsigned snapshot_threshold, snapshot_trailing; /* entries; 0: LIMIT_SNAPSHOT_* */
-    uint64_t disk_floor;                            /* bytes that stay free; 0: LIMIT_DISK_FLOOR */
+    uint64_t disk_floor;                            /* minimum free bytes; 0: LIMIT_DISK_FLOOR */
     uint64_t transfer_rate; /* bytes per second per transfer; 0: LIMIT_TRANSFER_RATE */
     uint64_t lease_entries; /* log entries kept per transfer; 0: LIMIT_LEASE_ENTRIES */
     size_t log_bytes;       /* size limit of the Raft log; 0: LIMIT_LOG_BYTES */
-    unsigned lease_s;       /* a transfer's lease; 0: LIMIT_LEASE_S */
-    void (*fatal)(void *arg, const char *reason); /* on any thread */
+    unsigned lease_s;       /* duration of a transfer lease; 0: LIMIT_LEASE_S */
+    void (*fatal)(void *arg, const char *reason); /* may be called on any thread */
     /* Like `fatal`, for failures that a restart would not fix. */
     void (*stay_down)(void *arg, const char *reason);
     void (*on_change)(void *arg);     /* role, members, map or authorization changed */
     void (*on_authorized)(void *arg); /* our core got the SMK by joining or from a peer */
-    void (*on_applied)(void *arg, uint64_t index); /* that index is visible here */
+    void (*on_applied)(void *arg, uint64_t index); /* `index` became visible in our store */
     /* Answers another member's cluster_query at once, on the callers' loop. May be NULL. */
     enum err (*on_query)(void *arg, struct bytes query, struct buf *answer);
     void *arg;
@@ -103,27 +103,27 @@ struct cluster_member {
     bool from_welcome; /* the row dates from this member's join: it is joining, or was removed */
     uint64_t listed_index; /* the list includes all members as of this index */
     uint8_t digest[32];
-    uint64_t policies;      /* of its core; 0: not known */
-    uint32_t audit_classes; /* what its core records; 0: unknown */
+    uint64_t policies;      /* summary of its core's policies; 0 if unknown */
+    uint32_t audit_classes; /* event classes that its core audits; 0 if unknown */
     uint32_t audit_blocks;  /* enum audit_blocks */
     uint32_t service;       /* enum service_fault */
     uint32_t restarting;    /* as last reported: base/launcher_report.h */
-    uint64_t stale_s;       /* self-reported; UINT64_MAX: unknown */
+    uint64_t stale_s;       /* age of its last quorum contact; UINT64_MAX if unknown */
     enum cluster_space space;
     /* The member's disk was rolled back, so it does not vote until it has stored this index or,
      * once caught up, until the next election (docs/internals/replication.md 12). */
     enum replica_rollback rollback;
     uint64_t rollback_until;
     bool damaged, differs;          /* its state is being replaced; differs from the majority's */
-    unsigned groups[LIMIT_MEMBERS]; /* TLS, of its links to the members in this order; 0: none */
-    uint32_t knows;                 /* its highest command version; 0: unreachable */
-    uint32_t abilities;             /* of its core, as the log has them (proto/key/pqc.h) */
+    unsigned groups[LIMIT_MEMBERS]; /* TLS group of its link to each listed member, or 0 */
+    uint32_t knows;                 /* its highest command version; 0 if unreachable */
+    uint32_t abilities;             /* its core's algorithms, from its row (proto/key/pqc.h) */
 };
 
 /* The state transfers in which this member takes part. */
 struct cluster_transfer {
     bool fetching;
-    uint64_t received, size; /* bytes; size 0: not known yet */
+    uint64_t received, size; /* bytes; size is 0 until the offer arrives */
     unsigned serving;        /* members fetching from this one */
     char text[328];          /* why the last fetch failed; empty if it did not */
 };

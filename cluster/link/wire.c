@@ -153,7 +153,7 @@ enum err wire_listen(const char *address, int *fd)
     const int yes = 1, no = 0;
     int made = -1;
     TRY(make_socket(address, &at, &made));
-    if (at.ss_family == AF_INET6) { /* [::] takes IPv4 too, as at libuv's listeners */
+    if (at.ss_family == AF_INET6) { /* let [::] accept IPv4 too, like libuv's listeners */
         (void)setsockopt(made, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
     }
     (void)setsockopt(made, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
@@ -168,7 +168,7 @@ enum err wire_listen(const char *address, int *fd)
 
 /* -- TLS ---------------------------------------------------------------------------------- */
 
-/* A part of it, or a wait. */
+/* Sends as much as the socket accepts, or waits until it is writable. */
 static enum err send_some(struct wire *w, struct bytes pending)
 {
     const ssize_t n = send(w->fd, pending.data, pending.size, MSG_NOSIGNAL);
@@ -191,7 +191,7 @@ static enum err flush(struct wire *w)
     }
 }
 
-/* What the network has, at least a byte. */
+/* Waits for at least one byte from the socket, and feeds what arrived to TLS. */
 static enum err take_more(struct wire *w)
 {
     for (;;) {
@@ -207,8 +207,8 @@ static enum err take_more(struct wire *w)
     }
 }
 
-/* One deadline for all of it: a byte now and then is no progress of who has not shown a
- * key yet. */
+/* Performs the TLS handshake under a single deadline, so that an unauthenticated peer cannot hold
+ * the connection by trickling bytes. */
 static enum err shake_hands(struct wire *w, uint8_t peer[X509_SPKI_HASH])
 {
     const uint64_t end_ms = clock_mono_ms(clock_system()) + LIMIT_HANDSHAKE_MS;
@@ -291,7 +291,7 @@ enum err wire_send(struct wire *w, struct bytes data)
     return ERR_OK;
 }
 
-/* What is there, up to size; else waits for more of the network's. */
+/* Reads up to `size` bytes of plaintext. If there are none, reads the socket and leaves *got 0. */
 static enum err receive_some(struct wire *w, uint8_t *out, size_t size, size_t *got)
 {
     bool closed = false;
@@ -316,7 +316,7 @@ enum err wire_receive(struct wire *w, void *out, size_t size)
 
 /* -- frames --------------------------------------------------------------------------------- */
 
-/* No byte more than the frame has: what follows it is wire_receive's. */
+/* Never reads past the frame, because the following bytes belong to wire_receive. */
 enum err wire_receive_frame(struct wire *w, struct frame *out)
 {
     size_t missing = 0;

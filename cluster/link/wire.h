@@ -16,15 +16,15 @@
 struct wire;
 /* Returns the same host with the next port number, or ERR_CONFIG. */
 enum err wire_next_port(const char *address, char out[LIMIT_ADDRESS]) MUST_USE;
-/* The addresses of host:port. On failure out->error names the cause. */
+/* Resolves "host:port". On failure, out->error names the cause. */
 enum err wire_resolve(const char *address,
                       const _Atomic bool *stop,
                       struct lookup_result *out) MUST_USE;
-/* The caller closes *fd. */
+/* Opens a TCP connection within LIMIT_CONNECT_MS. The caller closes *fd. */
 enum err wire_connect(const struct sockaddr_storage *at,
                       const _Atomic bool *stop,
                       int *fd) MUST_USE;
-/* Listens; ERR_IO. */
+/* Opens a non-blocking listening socket at a numeric address. */
 enum err wire_listen(const char *address, int *fd) MUST_USE;
 /* Performs the TLS handshake on a connected socket within LIMIT_HANDSHAKE_MS, and stores the peer's
  * key hash in `peer`. Takes ownership of the socket even on failure. */
@@ -33,9 +33,9 @@ enum err wire_open(int fd,
                    const _Atomic bool *stop,
                    uint8_t peer[X509_SPKI_HASH],
                    struct wire **out) MUST_USE;
-void wire_close(struct wire *w);                                        /* NULL is fine */
-enum err wire_send(struct wire *w, struct bytes data) MUST_USE;         /* all of it */
-enum err wire_receive(struct wire *w, void *out, size_t size) MUST_USE; /* exactly */
+void wire_close(struct wire *w);                                        /* accepts NULL */
+enum err wire_send(struct wire *w, struct bytes data) MUST_USE;         /* sends all bytes */
+enum err wire_receive(struct wire *w, void *out, size_t size) MUST_USE; /* exactly `size` bytes */
 /* Lets the next receive wait up to `ms` for its first byte. */
 void wire_be_patient(struct wire *w, unsigned ms);
 /* Receives one frame of at most LIMIT_FRAME_UNAUTHENTICATED bytes, valid until the next one. */

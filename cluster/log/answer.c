@@ -55,7 +55,7 @@ static void on_index(void *arg, enum err e, uint64_t index)
     finish(arg, &r);
 }
 
-/* The replica alone: who asks looks for the leader itself, and again. */
+/* Passes the request to the local replica. It is not forwarded; the sender finds the leader. */
 static enum err begin(struct cluster *c, struct asked *a, const struct frame *f)
 {
     MESSAGE_SCOPED *arena = NULL;
@@ -96,7 +96,7 @@ void answer_log(struct guest *g, const struct frame *f)
     guest_hold(g);
 }
 
-/* The term of now, which is on disk (libraft writes it first). */
+/* Replies with the current term, which libraft has already made durable. */
 void answer_term(struct guest *g, const struct frame *f)
 {
     Ringkeep__PeerReply r = RINGKEEP__PEER_REPLY__INIT;

@@ -19,8 +19,8 @@ static void path_of(const struct cluster *c, const char *name, char out[CLUSTER_
     (void)snprintf(out, CLUSTER_PATH + 16, "%s/%s", c->tls_dir, name);
 }
 
-/* The file is a date in text: an operator may read it. One that is lost or broken makes
- * the state older, never younger: it is not synced. */
+/* Saves the time of the last confirmation as text. The file is not synced, because losing it can
+ * only make the state look older. */
 static void keep(struct cluster *c)
 {
     char path[CLUSTER_PATH + 16], text[32];

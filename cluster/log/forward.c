@@ -17,19 +17,19 @@
 struct proposal {
     struct cluster *c;
     LIST_ENTRY(proposal) listed;
-    struct buf command; /* empty: a barrier */
-    bool barrier, safe; /* safe: carries a request id */
-    bool read;          /* a barrier that need not be in the log */
-    bool sent;          /* somebody has it now */
-    bool doubtful;      /* somebody had it and did not say what became of it */
-    bool ended;         /* the caller was told; kept for the one who has it */
+    struct buf command; /* empty for a barrier */
+    bool barrier, safe; /* a command is safe to retry if it has a request id */
+    bool read;          /* a read index: a barrier without a log entry */
+    bool sent;          /* an attempt is in flight */
+    bool doubtful;      /* an earlier attempt had an unknown outcome */
+    bool ended;         /* the caller was notified; freed when the attempt returns */
     uint64_t deadline_ms;
     replica_outcome_cb outcome_cb;
     replica_index_cb index_cb;
     void *arg;
 };
 
-/* -- the end of one ------------------------------------------------------------------- */
+/* -- completion -- */
 
 static void unlist(struct proposal *p)
 {
@@ -49,7 +49,7 @@ static void drop(struct proposal *p)
     cluster_release(c);
 }
 
-/* Where one may have logged it, another's refusal is no answer: only an outcome is. */
+/* Notifies the caller. Once an attempt may have been logged, any error is ERR_UNKNOWN_OUTCOME. */
 static void report(struct proposal *p, enum err e, const struct outcome *outcome, uint64_t index)
 {
     assert(!p->ended);
@@ -73,7 +73,7 @@ static bool was_not_logged(enum err e)
     return e == ERR_NOT_LEADER || e == ERR_UNREACHABLE || e == ERR_CANCELLED || e == ERR_NO_QUORUM;
 }
 
-/* Whoever had it has answered, or nobody will. */
+/* Handles an attempt's result: reports it, or leaves the proposal for the timer to retry. */
 static void came_back(struct proposal *p, enum err e, const struct outcome *outcome, uint64_t index)
 {
     p->sent = false;
@@ -117,8 +117,8 @@ static void read_outcome(const Ringkeep__PeerReply *r, struct outcome *out)
     }
 }
 
-/* A reply with an index is an outcome (maybe a refusal), one without says why there
- * is none. */
+/* Handles the leader's reply. A reply with an index carries the outcome, which may be a refusal. A
+ * reply without one carries the error that prevented an outcome. */
 static void on_far_reply(void *arg, enum err e, const void *reply)
 {
     struct proposal *p = arg;
@@ -163,7 +163,7 @@ static enum err try_there(struct proposal *p, uint64_t leader, uint64_t now_ms)
                : peer_call(p->c, leader, FRAME_PEER_PROPOSE, &propose, left, on_far_reply, p);
 }
 
-/* ERR_OK: it is under way. Errors of was_not_logged: later. */
+/* Makes one attempt, locally or at the leader. Callers retry errors that satisfy was_not_logged. */
 static enum err try_once(struct proposal *p)
 {
     struct cluster *c = p->c;
@@ -182,7 +182,7 @@ static enum err try_once(struct proposal *p)
     return e;
 }
 
-/* What the caller is told when the time is up. */
+/* Returns the error for a proposal that is abandoned before it has a result. */
 static enum err verdict(const struct proposal *p)
 {
     return !p->barrier && p->sent ? ERR_UNKNOWN_OUTCOME : ERR_NO_QUORUM;
@@ -194,7 +194,7 @@ static void step(struct proposal *p, uint64_t now_ms)
         report(p, verdict(p), NULL, 0);
         return;
     }
-    if (p->c->erased) { /* nobody listens to this member any more: elsewhere, at once */
+    if (p->c->erased) { /* peers ignore an erased member, so let the client fail over now */
         const enum err e = verdict(p);
         report(p, e == ERR_UNKNOWN_OUTCOME ? e : ERR_SEALED, NULL, 0);
         return;
@@ -208,8 +208,8 @@ static void step(struct proposal *p, uint64_t now_ms)
     }
 }
 
-/* A callback may start others (put first) or end the cluster; `next` stays listed,
- * since a callback ends only its own. */
+/* Retries or expires each proposal. A callback may add proposals at the head or stop the cluster,
+ * but cannot otherwise end another proposal, so `next` stays valid. */
 static void step_all(struct cluster *c)
 {
     const uint64_t now_ms = cluster_now_ms(c);
@@ -226,7 +226,7 @@ static void on_timer(uv_timer_t *timer)
     step_all(timer->data);
 }
 
-/* -- beginning -------------------------------------------------------------------------- */
+/* -- starting a proposal -- */
 
 static enum err begin(struct cluster *c, struct proposal *p, unsigned timeout_ms)
 {
@@ -268,8 +268,8 @@ static enum err make(struct cluster *c, struct bytes command, void *arg, struct 
     return ERR_OK;
 }
 
-/* Has it a request id? The packer writes fields in the order of their numbers:
- * version (1) and stamp (2), both varints, then the request id (3). */
+/* Whether a packed command has a request id. The packer writes fields in numerical order: version
+ * (1) and stamp (2), both varints, then the request id (3). */
 static bool has_request_id(struct bytes command)
 {
     size_t at = 0;
@@ -342,7 +342,7 @@ enum err forward_command(struct cluster *c,
     return forward_propose(c, buf_bytes(&command), timeout_ms, cb, arg);
 }
 
-/* -- its own life ---------------------------------------------------------------------------- */
+/* -- startup and shutdown -- */
 
 void forward_init(struct cluster *c)
 {
@@ -356,7 +356,7 @@ void forward_kick(struct cluster *c)
     }
 }
 
-/* None can be added any more, and each callback ends only its own. */
+/* Fails all proposals. Iteration is safe: callbacks can no longer add or remove any. */
 void forward_stop(struct cluster *c)
 {
     struct proposal *p = LIST_FIRST(&c->log->forward.all);

@@ -52,7 +52,7 @@ struct visible {
 };
 void visible_init(struct cluster *c);
 void visible_stop(struct cluster *c);
-/* cluster_wait_visible. */
+/* Implements cluster_wait_visible on the loop. */
 enum err visible_wait(struct cluster *c,
                       uint64_t index,
                       unsigned timeout_ms,
@@ -75,26 +75,26 @@ enum err reads_index(struct cluster *c,
                      void *arg) MUST_USE;
 void reads_tick(struct cluster *c, uint64_t now_ms);
 void reads_stop(struct cluster *c);
-/* replica_options.ask_term. */
+/* Implements replica_options.ask_term: asks a voter for its current term. */
 void reads_ask_term(void *arg, uint64_t raft_id, uint64_t round);
 
 /* -- requests from peers: answer.c -- */
 
 /* Handles a member's PEER_PROPOSE, PEER_BARRIER, PEER_READ_INDEX or PEER_SHOW. */
 void answer_log(struct guest *g, const struct frame *f);
-/* A leader's PEER_TERM. */
+/* Answers a leader's PEER_TERM request with this member's term. */
 void answer_term(struct guest *g, const struct frame *f);
 
 /* -- staleness of our state: contact.c -- */
 
 struct contact {
-    bool asking, heard;                  /* heard: since this start */
+    bool asking, heard;                  /* heard: confirmed at least once since startup */
     uint64_t next_ms, asked_ms, boot_ms; /* boot_ms: when the last confirmed request was made */
-    uint64_t wall_s;                     /* the same as a date, persisted; 0: never */
+    uint64_t wall_s;                     /* wall time of the last confirmation, or 0; persisted */
 };
 void contact_open(struct cluster *c);
 void contact_tick(struct cluster *c, uint64_t now_ms);
-/* Seconds; UINT64_MAX: never confirmed. */
+/* Seconds since a majority last confirmed our state, or UINT64_MAX if none ever has. */
 uint64_t contact_stale_s(const struct contact *t, const struct clock *clock);
 
 /* -- leases for strict keyrings: use_lease.c ----------------------------------------------- */
@@ -103,16 +103,16 @@ struct settling;
 struct leasing {
     struct use_lease lease;
     bool asking;
-    uint64_t asked_ms, index; /* of the pending request */
+    uint64_t asked_ms, index; /* start time and read index of the pending renewal */
     uint64_t renewals;
-    struct settling *first; /* commands that are waited for */
+    struct settling *first; /* commands that are not settled yet */
     unsigned settling;
 };
 bool leasing_covers(struct cluster *c, unsigned strict, uint64_t shown);
-void leasing_renew(struct cluster *c); /* unless that is under way */
+void leasing_renew(struct cluster *c); /* does nothing if a renewal is pending */
 enum err leasing_settle(struct cluster *c, uint64_t index, replica_index_cb cb, void *arg) MUST_USE;
 void leasing_stop(struct cluster *c);
-/* Notes members that leave the set which settling commands wait for. */
+/* Records when a member that may hold a lease leaves or becomes non-voting. */
 void leasing_sync(struct cluster *c, const struct directory *before, const struct directory *now);
 
 struct log_state {

@@ -7,7 +7,7 @@
 #include "cluster/log/internal.h"
 #include "peer.pb-c.h"
 
-#define BATCHES 8u /* under way at once; more gather for the next */
+#define BATCHES 8u /* maximum in flight; further callers wait for the next batch */
 #define BATCH_MS LIMIT_REQUEST_MS
 
 struct reads_batch {
@@ -38,7 +38,7 @@ static void list(struct reads_batch *b)
 static void end(struct reads_batch *b, enum err e, uint64_t index)
 {
     struct cluster *c = b->c;
-    struct waiters readers; /* the batch is gone when they are told */
+    struct waiters readers; /* moved out, because the batch is freed before the callbacks */
     LIST_REMOVE(b, listed);
     c->log->reads.count--;
     waiters_move(&b->readers, &readers);
@@ -82,7 +82,7 @@ enum err reads_index(struct cluster *c, unsigned timeout_ms, replica_index_cb cb
     return ERR_OK;
 }
 
-/* -- the voters ------------------------------------------------------------------------- */
+/* -- term checks -- */
 
 struct asked {
     struct cluster *c;
@@ -106,7 +106,7 @@ void reads_ask_term(void *arg, uint64_t raft_id, uint64_t round)
     const Ringkeep__PeerTerm m = RINGKEEP__PEER_TERM__INIT;
     struct asked *a = malloc(sizeof *a);
     if (a == NULL) {
-        return; /* as if the question were lost */
+        return; /* the replica tolerates a lost query */
     }
     *a = (struct asked){ c, raft_id, round };
     cluster_hold(c);
@@ -116,7 +116,7 @@ void reads_ask_term(void *arg, uint64_t raft_id, uint64_t round)
     }
 }
 
-/* -- its own life ---------------------------------------------------------------------------- */
+/* -- startup and shutdown -- */
 
 void reads_init_cluster(struct cluster *c)
 {
@@ -133,7 +133,7 @@ void reads_tick(struct cluster *c, uint64_t now_ms)
     }
 }
 
-/* After c->stopped is set. Those of a batch hear of it from forward_stop. */
+/* Cancels callers that are not in a batch yet; forward_stop cancels the rest. Needs c->stopped. */
 void reads_stop(struct cluster *c)
 {
     waiters_finish(&c->log->reads.asking, ERR_CANCELLED, 0);

@@ -31,7 +31,7 @@ static void on_asked(struct cluster *c, enum err e)
     struct leasing *l = &c->log->leasing;
     l->asking = false;
     if (e == ERR_OK) {
-        c->stale = true; /* who was removed before that index has no row in it: is_non_voting */
+        c->stale = true; /* reload, so that is_non_voting sees a removal before this index */
         cluster_refresh(c);
         const uint64_t from_ms = mutant(stamp_at_receipt) ? boot_ms(c) : l->asked_ms;
         use_lease_grant(&l->lease, from_ms, l->index);
@@ -40,8 +40,8 @@ static void on_asked(struct cluster *c, enum err e)
     cluster_release(c);
 }
 
-/* This view may be the first in which this member is non-voting, and index waiters are notified
- * before on_applied. */
+/* Reloads the members before granting the lease. This view may be the first in which this member is
+ * non-voting, and index waiters are notified before on_applied. */
 static void on_lease_visible(void *arg, enum err e, uint64_t index)
 {
     struct cluster *c = arg;
@@ -74,7 +74,7 @@ void leasing_renew(struct cluster *c)
         return;
     }
     l->asking = true;
-    l->asked_ms = boot_ms(c); /* before the question */
+    l->asked_ms = boot_ms(c); /* read before sending, so that delays shorten the lease */
     cluster_hold(c);
     const enum err e = reads_index(c, LIMIT_USE_LEASE_MS, on_lease_index, c);
     if (e != ERR_OK) {
@@ -94,7 +94,7 @@ bool leasing_covers(struct cluster *c, unsigned strict, uint64_t shown)
     return use_lease_covers(&c->log->leasing.lease, boot_ms(c), shown) || mutant_leads();
 }
 
-/* -- who went --------------------------------------------------------------------------- */
+/* -- members that leave -- */
 
 static bool may_lease(const struct directory *d, uint64_t raft_id)
 {
@@ -113,16 +113,16 @@ void leasing_sync(struct cluster *c, const struct directory *before, const struc
     }
 }
 
-/* -- settled ------------------------------------------------------------------------------ */
+/* -- settling commands -- */
 
 struct settling {
     struct cluster *c;
     struct settling *next;
-    replica_index_cb cb; /* NULL: told */
+    replica_index_cb cb; /* NULL once the caller has been notified */
     void *arg;
     uint64_t index, until_ms;
     unsigned asked, holds;
-    bool all; /* nobody that was to be asked could not be */
+    bool all; /* every possible lease holder has confirmed, or still can */
     uv_timer_t timer;
 };
 
@@ -156,7 +156,7 @@ static void settled(struct settling *s, enum err e)
     }
 }
 
-/* libuv's time is that of its loop's turn: the clock decides. */
+/* Ends the wait for leases. Rechecks the boot clock, because a libuv timer may fire early. */
 static void on_settling_timer(uv_timer_t *timer)
 {
     struct settling *s = timer->data;
@@ -201,7 +201,7 @@ static void ask_members(struct settling *s)
     }
 }
 
-/* The members are those of a view that has the command. */
+/* Once the command is visible here, reloads the members and asks them to confirm it too. */
 static void on_own(void *arg, enum err e, uint64_t index)
 {
     struct settling *s = arg;
@@ -235,7 +235,7 @@ enum err leasing_settle(struct cluster *c, uint64_t index, replica_index_cb cb, 
     *s = (struct settling){
         .c = c, .cb = cb, .arg = arg, .index = index, .until_ms = boot_ms(c) + wait_ms
     };
-    s->holds = 2; /* the timer's, the wait's */
+    s->holds = 2; /* one for the timer, one for visible_wait */
     s->next = l->first;
     l->first = s;
     s->timer.data = s;
@@ -249,7 +249,7 @@ enum err leasing_settle(struct cluster *c, uint64_t index, replica_index_cb cb, 
     return ERR_OK;
 }
 
-/* After c->stopped is set. */
+/* Cancels all waits for settlement. Call after c->stopped is set. */
 void leasing_stop(struct cluster *c)
 {
     for (struct settling *s = c->log->leasing.first; s != NULL; s = s->next) {

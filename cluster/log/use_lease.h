@@ -23,8 +23,8 @@ struct use_lease {
     uint64_t left_ms;  /* when a member, which may still hold a lease, last left */
 };
 
-/* asked_ms: read before the request was sent. An answer to a request older than that of the current
- * lease has no effect. */
+/* Grants a lease from asked_ms, which must be read before the request is sent. The reply to an
+ * older request than that of the current lease has no effect. */
 static inline void use_lease_grant(struct use_lease *l, uint64_t asked_ms, uint64_t index)
 {
     if (asked_ms + LIMIT_USE_LEASE_MS > l->until_ms) {
@@ -34,9 +34,9 @@ static inline void use_lease_grant(struct use_lease *l, uint64_t asked_ms, uint6
 }
 static inline bool use_lease_holds(const struct use_lease *l, uint64_t now_ms)
 {
-    return now_ms + 1 < l->until_ms; /* both are rounded down */
+    return now_ms + 1 < l->until_ms; /* 1 ms of margin, since both times are rounded down */
 }
-/* For a use in a view that has everything up to `shown`. */
+/* Whether the lease permits a key use in a store view at view_index. */
 static inline bool use_lease_covers(const struct use_lease *l, uint64_t now_ms, uint64_t shown)
 {
     return use_lease_holds(l, now_ms) && l->index <= shown;

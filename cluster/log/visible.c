@@ -8,13 +8,13 @@
 
 struct later {
     struct cluster *c;
-    struct later *next;       /* to be told after it */
-    LIST_ENTRY(later) listed; /* of those that wait */
-    replica_index_cb cb;      /* NULL: told already, at the stop */
+    struct later *next;       /* in the queue of deferred callbacks */
+    LIST_ENTRY(later) listed; /* in the list of waits inside the replica */
+    replica_index_cb cb;      /* NULL once visible_stop has notified the caller */
     void *arg;
     enum err error;
     uint64_t index;
-    bool inside; /* of visible_wait still */
+    bool inside; /* visible_wait has not returned yet */
 };
 
 static void end(struct later *l)
@@ -89,7 +89,7 @@ void visible_init(struct cluster *c)
     cluster_timer_open(c, &v->timer);
 }
 
-/* The replica may still call for those that wait: it finds nobody. */
+/* Cancels all waits. They stay allocated, because the replica may still call on_visible. */
 void visible_stop(struct cluster *c)
 {
     struct visible *v = &c->log->visible;

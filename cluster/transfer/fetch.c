@@ -18,7 +18,7 @@
 #include "cluster/transfer/internal.h"
 #include "peer.pb-c.h"
 
-#define ATTEMPTS 20u /* connections that brought nothing new, in a row */
+#define ATTEMPTS 20u /* maximum consecutive connections without progress */
 #define PAUSE_MS 500u
 #define SAY_MS 2000u
 
@@ -26,7 +26,7 @@ struct fetch {
     struct cluster *c;
     struct executor_thread *thread;
     bool busy;
-    unsigned turn; /* whom to ask next, after failures */
+    unsigned turn; /* failed fetches; selects the next source */
     _Atomic bool stop;
     _Atomic uint64_t received, size;
 
@@ -34,9 +34,9 @@ struct fetch {
     struct directory_row source;
     char address[LIMIT_ADDRESS];
     uint64_t state_index;
-    struct buf hello; /* packed */
+    struct buf hello; /* our packed PeerHello */
 
-    /* The thread's. */
+    /* Owned by the thread while the job runs. */
     struct wire *wire;
     int fd;
     struct digest *sha;
@@ -46,7 +46,7 @@ struct fetch {
     enum err error;
     char text[CLUSTER_TEXT];
 
-    char last_text[CLUSTER_TEXT + LIMIT_NAME + 8u]; /* the loop's: how the last one failed */
+    char last_text[CLUSTER_TEXT + LIMIT_NAME + 8u]; /* why the last fetch failed; loop only */
 };
 
 static enum err says(struct fetch *f, enum err e, const char *text)
@@ -178,7 +178,7 @@ static enum err take_end(struct fetch *f)
         return says(f, ERR_CORRUPT, "the received file does not match the offer");
     }
     const enum err reported = wire_send(f->wire, bytes_of(&taken, 1));
-    (void)reported; /* else the source keeps its copy for a while in vain */
+    (void)reported; /* on failure, the source merely keeps its copy a little longer */
     return ERR_OK;
 }
 
@@ -222,7 +222,7 @@ static enum err use_wire(struct fetch *f)
     return e;
 }
 
-/* Opens f->wire, if the source is at this address. */
+/* Connects f->wire to this address, and verifies that the peer has the source's key. */
 static enum err open_wire(struct fetch *f, const struct sockaddr_storage *at)
 {
     uint8_t hash[X509_SPKI_HASH];
@@ -256,7 +256,7 @@ static enum err fetch_once(struct fetch *f)
     return e;
 }
 
-/* -- the thread: all of it ----------------------------------------------------------------- */
+/* -- the thread: retries and verification -- */
 
 static bool may_go_on(enum err e)
 {
@@ -281,7 +281,7 @@ static enum err fetch_all(struct fetch *f)
             return e;
         }
         left = atomic_load(&f->received) > before ? ATTEMPTS : left;
-        /* Nothing of it has come yet: another source may do better. */
+        /* No data has arrived yet, so give up and let another source be tried. */
         if (f->staged == NULL && e != ERR_BUSY) {
             return e;
         }
@@ -331,7 +331,7 @@ static void on_done(void *arg)
     replica_fetched(c->replica, f->error, staged);
 }
 
-/* The one that offered the snapshot; after a failure another member that answers. */
+/* Picks the member that offered the snapshot or, after every other failure, another linked one. */
 static const struct directory_row *choose(const struct fetch *f, uint64_t source)
 {
     struct cluster *c = f->c;
@@ -355,7 +355,7 @@ static enum err prepare(struct fetch *f, uint64_t source, const struct replica_m
         return ERR_NOTFOUND;
     }
     if (memcmp(m->cluster_id, c->self.cluster_id, ID_SIZE) != 0) {
-        return ERR_INCARNATION; /* the hello says of which one the source is */
+        return ERR_INCARNATION; /* the source checks the recovery epoch in our hello */
     }
     f->source = *row;
     f->state_index = m->state_index;
@@ -365,7 +365,8 @@ static enum err prepare(struct fetch *f, uint64_t source, const struct replica_m
     return message_pack(&f->hello, &hello, LIMIT_FRAME_UNAUTHENTICATED);
 }
 
-/* Nothing could be begun: the replica hears of it from the loop all the same. */
+/* The job of a fetch that could not start, so that the replica still gets the error
+ * asynchronously. */
 static void run_nothing(void *arg)
 {
     struct fetch *f = arg;
@@ -409,7 +410,7 @@ void fetch_begin(struct cluster *c, uint64_t source_raft_id, const struct replic
              f->source.name);
 }
 
-/* A source that was removed is no source. */
+/* Cancels the fetch if its source is no longer a member. */
 void fetch_sync(struct cluster *c)
 {
     struct fetch *f = c->transfer->fetch;

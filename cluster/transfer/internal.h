@@ -15,29 +15,30 @@ enum transfer_kind { TRANSFER_DATA = 0, TRANSFER_END = 1, TRANSFER_GIVEN_UP = 2 
 
 /* -- retaining the log for a target: lease.c -- */
 
-/* A source's lease for its target: renewed until the target's log is near ours. */
+/* Callbacks of a transfer lease, which the source renews until the target has nearly caught up. */
 struct lease_callbacks {
-    void (*granted)(void *arg, enum err e, uint64_t index); /* once */
-    void (*spent)(void *arg); /* before lease_served: the log reached its limit */
+    void (*granted)(void *arg, enum err e, uint64_t index); /* called once */
+    void (*spent)(void *arg); /* the log reached its limit; never called after lease_served */
     void *arg;
 };
 struct lease {
     struct cluster *c;
     struct lease_callbacks on;
     uint8_t member_id[ID_SIZE];
-    uint64_t raft_id; /* 0: free */
+    uint64_t raft_id; /* the target; 0 if this slot is free */
     uint64_t since_ms, renew_ms, asked_ms;
     uint64_t from_index, until_index; /* the range of the log that is retained */
-    uint64_t served_ms;               /* when the target had everything; 0: not yet */
-    uint64_t until_ms;                /* latest release time; 0: not served yet */
+    uint64_t served_ms;               /* when the transfer completed, or 0 */
+    uint64_t until_ms;                /* latest release time; 0 before lease_served */
     bool asking, first;
 };
-/* After ERR_OK, `granted` is called from the loop, or at once if too many proposals are waiting. */
+/* Requests a lease for the target. After ERR_OK, `granted` is called from the loop, or at once if
+ * too many proposals are waiting. */
 enum err lease_take(struct cluster *c,
                     const struct directory_row *target,
                     const struct lease_callbacks *callbacks,
                     struct lease **out) MUST_USE;
-/* Reports the end of the transfer. whole: the target received everything. */
+/* Reports the end of the transfer. `complete` means that the target received everything. */
 void lease_served(struct lease *l, bool whole);
 void lease_tick(struct cluster *c, uint64_t now_ms);
 
@@ -45,7 +46,7 @@ void lease_tick(struct cluster *c, uint64_t now_ms);
 
 struct fetch;
 enum err fetch_open(struct cluster *c) MUST_USE;
-/* replica_options.on_fetch. */
+/* Implements replica_options.on_fetch: starts fetching the state. */
 void fetch_begin(struct cluster *c, uint64_t source_raft_id, const struct replica_manifest *m);
 void fetch_sync(struct cluster *c);
 void fetch_stop(struct cluster *c);
@@ -53,18 +54,18 @@ void fetch_status(const struct cluster *c, struct cluster_transfer *out);
 
 /* -- the source's listener and the module's state: transfer.c -- */
 
-struct serve; /* serve.h */
+struct serve; /* defined in serve.h */
 struct transfer_state {
-    uv_poll_t poll; /* the listener */
-    int listener;   /* -1: none */
-    int waiting;    /* accepted socket waiting for a free serve; -1: none */
+    uv_poll_t poll; /* watches the listening socket */
+    int listener;   /* listening socket, or -1 */
+    int waiting;    /* accepted socket waiting for a free `serve` slot, or -1 */
     struct serve *serve[LIMIT_TRANSFERS];
     struct lease lease[LIMIT_TRANSFER_LEASES];
     struct fetch *fetch;
 };
-enum err transfer_open(struct cluster *c) MUST_USE; /* listens */
+enum err transfer_open(struct cluster *c) MUST_USE; /* starts listening */
 void transfer_tick(struct cluster *c, uint64_t now_ms);
-void transfer_sync(struct cluster *c); /* the directory changed */
+void transfer_sync(struct cluster *c); /* call after the directory has changed */
 void transfer_stop(struct cluster *c); /* waits for the threads */
 void transfer_status(const struct cluster *c, struct cluster_transfer *out);
 

@@ -25,7 +25,7 @@ static void drop(struct lease *l)
     l->first = false;
 }
 
-/* -- asking ------------------------------------------------------------------------- */
+/* -- requesting -- */
 
 static enum err propose(
     struct lease *l, unsigned seconds, uint64_t entries, replica_outcome_cb cb, void *arg)
@@ -46,15 +46,15 @@ static void report_spent(const struct lease *l)
     }
 }
 
-/* No majority has answered, or so many proposals are waiting that the lease was not even proposed.
- * A diverged state is not transferred, because its copy would count as a second vote for it. */
+/* Whether the transfer may start without a lease: no majority answered, or the proposal queue is
+ * full. A diverged state must wait, because its copy would count as a second vote for it. */
 static bool may_go_without(const struct lease *l, enum err e)
 {
     return (e == ERR_NO_QUORUM || e == ERR_UNKNOWN_OUTCOME || e == ERR_BUSY) &&
            !l->c->health->compare.divergence;
 }
 
-/* The target may fetch a state at `index` or later. */
+/* Lets the transfer start, with a state at `index` or later. */
 static void grant(struct lease *l, uint64_t index)
 {
     l->first = false;
@@ -62,8 +62,8 @@ static void grant(struct lease *l, uint64_t index)
     l->on.granted(l->on.arg, ERR_OK, index);
 }
 
-/* The majority may need this very target, which takes no entry before it has the state. A log that
- * commits nothing is not cut, and the ticks go on asking for the lease. */
+/* Starts the transfer without a lease, since the majority may need this target, which accepts no
+ * entries until it has the state. A stalled log is not compacted, and tick keeps requesting. */
 static void go_without(struct lease *l)
 {
     struct replica_status s;
@@ -119,7 +119,7 @@ static enum err ask(struct lease *l)
     return e;
 }
 
-/* The target's own, or a free one. */
+/* Returns the target's existing lease, or else a free slot, or NULL. */
 static struct lease *find(struct transfer_state *t, uint64_t raft_id)
 {
     struct lease *unused = NULL;
@@ -162,12 +162,12 @@ enum err lease_take(struct cluster *c,
     return ERR_OK;
 }
 
-/* -- giving back ---------------------------------------------------------------------- */
+/* -- releasing -- */
 
 static void on_given_back(void *arg, enum err e, const struct outcome *o)
 {
     struct cluster *c = arg;
-    (void)e; /* it expires by itself */
+    (void)e; /* if the release fails, the lease expires anyway */
     (void)o;
     cluster_release(c);
 }
@@ -181,7 +181,7 @@ static void give_back(struct lease *l)
     drop(l);
 }
 
-/* By what the target says of its log each second. */
+/* Whether the target has reported, since the transfer, a last index close to ours. */
 static bool has_caught_up(const struct lease *l)
 {
     struct replica_status s;
@@ -193,7 +193,7 @@ static bool has_caught_up(const struct lease *l)
            p->last_index + near >= s.last_index;
 }
 
-/* It went away after it had everything: nobody would say when it has caught up. */
+/* Whether the target has been silent for a full lease period after the transfer. */
 static bool is_abandoned(const struct lease *l, uint64_t now_ms)
 {
     const struct peer *p = peer_find(l->c, l->raft_id);
@@ -202,7 +202,7 @@ static bool is_abandoned(const struct lease *l, uint64_t now_ms)
     return l->served_ms != 0 && now_ms >= last_ms + (uint64_t)lease_s(l->c) * 1000;
 }
 
-/* Then the answer is that it is over: not found out only when it expires. */
+/* Whether the log has passed the leased range. Renewing now gets the refusal without delay. */
 static bool is_used_up(const struct lease *l, uint64_t now_ms)
 {
     struct replica_status s;
@@ -210,8 +210,8 @@ static bool is_used_up(const struct lease *l, uint64_t now_ms)
     return s.commit_index > l->until_index && now_ms >= l->asked_ms + RETRY_MS;
 }
 
-/* The log has a bound in bytes, too: past it every member cuts it whatever is leased
- * (raft-glue/snapshots.c), and the target would lack what came after its state. */
+/* Whether entries that the target needs were compacted. Members ignore leases once the log exceeds
+ * its byte limit (raft-glue/snapshots.c). */
 static bool is_cut(const struct lease *l)
 {
     struct replica_status s;
@@ -233,7 +233,7 @@ static void tick(struct lease *l, uint64_t now_ms)
         give_back(l);
         report_spent(l);
     } else if (now_ms >= l->renew_ms || is_used_up(l, now_ms)) {
-        (void)ask(l); /* again in a while */
+        (void)ask(l); /* a failure is retried after RETRY_MS */
     }
 }
 
@@ -247,7 +247,7 @@ void lease_tick(struct cluster *c, uint64_t now_ms)
 void lease_served(struct lease *l, bool whole)
 {
     const uint64_t now_ms = cluster_now_ms(l->c);
-    l->on.spent = NULL; /* whom it would tell serves others from now on */
+    l->on.spent = NULL; /* the connection slot may now be reused for another target */
     l->served_ms = whole ? now_ms : 0;
     l->until_ms = now_ms + (whole ? CATCH_UP_MS : (uint64_t)LIMIT_TRANSFER_KEEP_S * 1000);
 }

@@ -47,7 +47,7 @@ static void on_granted(void *arg, enum err e, uint64_t index)
     }
 }
 
-/* The log has grown as far as it may for this transfer: it is given up, and writes go on. */
+/* Aborts the transfer because the retained log reached its limit, so that writes can continue. */
 static void on_spent(void *arg)
 {
     struct serve *s = arg;
@@ -68,7 +68,7 @@ static void on_spent(void *arg)
     atomic_store(&s->stop, true);
 }
 
-/* A target that comes back before its old connection is known to be dead. */
+/* Stops earlier connections of a target that has reconnected. Returns whether there were any. */
 static bool end_older(struct serve *s)
 {
     bool found = false;
@@ -82,7 +82,7 @@ static bool end_older(struct serve *s)
     return found;
 }
 
-/* A copy that waits for this target in another serve. */
+/* Takes over a state copy that an idle slot kept for this target, so that the target can resume. */
 static void take_kept_copy(struct serve *s)
 {
     for (unsigned i = 0; i < LIMIT_TRANSFERS; i++) {

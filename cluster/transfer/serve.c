@@ -18,7 +18,7 @@
 #define STOP_SLICE_MS 100
 #define ANSWER_NAP_MS 2
 
-/* -- leave --------------------------------------------------------------------------------- */
+/* -- permission -- */
 
 enum err serve_says(struct serve *s, enum err e, const char *text)
 {
@@ -36,8 +36,8 @@ static bool is_known(const struct serve *s)
     return false;
 }
 
-/* The loop's answer, once in a connection's life: looked for now and then. It always
- * comes while the loop runs. */
+/* Asks the loop for permission, once per connection, and polls for the decision. A running loop
+ * always decides. */
 static enum err ask_loop(struct serve *s)
 {
     const struct timespec nap = { 0, ANSWER_NAP_MS * 1000000L };
@@ -95,7 +95,7 @@ static enum err make_copy(struct serve *s)
     }
     e = hash_file(s, s->copy.path);
     if (e != ERR_OK) {
-        store_copy_drop(&s->copy); /* with half a digest it would be streamed in vain */
+        store_copy_drop(&s->copy); /* the target would reject a copy with a wrong digest */
         return serve_says(s, e, "the source could not read its copy");
     }
     s->has_copy = true;
@@ -128,14 +128,14 @@ static uint64_t rate_of(const struct serve *s)
     return rate != 0 ? rate : (uint64_t)LIMIT_TRANSFER_RATE;
 }
 
-/* Ten a second or more, so that a low rate is no silence. */
+/* Sizes chunks to at most 0.1 s of data, so that a low rate does not make the target time out. */
 static size_t chunk_size(const struct serve *s)
 {
     const uint64_t size = rate_of(s) / 10 + 1;
     return size < LIMIT_TRANSFER_CHUNK ? (size_t)size : LIMIT_TRANSFER_CHUNK;
 }
 
-/* Not ahead of the rate; wakes up for the stop. */
+/* Sleeps until `sent` bytes are within the configured rate, or until the transfer is stopped. */
 static void keep_rate(const struct serve *s, uint64_t since_ms, uint64_t sent)
 {
     const uint64_t due_ms = since_ms + sent * 1000 / rate_of(s);

@@ -2,8 +2,8 @@
 /* One connection from a target, on the source. The loop accepts it (transfer.c) and authorizes it
  * (permission.c), and a dedicated thread does the rest (serve.c).
  *
- * A serve belongs to the loop while it is idle and to its thread while it is busy. `stop`, `shown`,
- * `spent`, `sent`, `size` and `answered` are shared. */
+ * The struct belongs to the loop while it is idle and to its thread while it is busy. `stop`,
+ * `authenticated`, `spent`, `sent`, `size` and `answered` are shared. */
 #ifndef RINGKEEP_CLUSTER_TRANSFER_SERVE_H
 #define RINGKEEP_CLUSTER_TRANSFER_SERVE_H
 
@@ -18,7 +18,7 @@ struct serve {
     struct executor_thread *thread;
     bool busy;
     _Atomic bool stop;
-    _Atomic bool shown; /* presented a member's key; until then a new connection may evict it */
+    _Atomic bool shown; /* has a member's key; until then it can be evicted */
     _Atomic uint64_t sent, size;
 
     /* Set by the loop before the job. */
@@ -34,8 +34,8 @@ struct serve {
     struct message_arena *arena;
     struct directory_row target;
     struct lease *lease;
-    bool asked;           /* loop only: a decision is pending, so the serve is not idle */
-    uint64_t state_index; /* the loop's copy */
+    bool asked;           /* a decision is pending, so the slot is not idle; loop only */
+    uint64_t state_index; /* the minimum index that the target needs; loop only */
     _Atomic bool answered;
     enum err error;
     char text[CLUSTER_TEXT];
@@ -51,7 +51,7 @@ struct serve {
 };
 
 void serve_run(void *serve);                                        /* the thread's job */
-void serve_drop_copy(struct serve *s);                              /* if there is one */
+void serve_drop_copy(struct serve *s);
 enum err serve_says(struct serve *s, enum err e, const char *text); /* stores text, returns e */
 
 /* Decides whether the target may fetch the state, and retains the log for it. Later sets `error`

@@ -34,7 +34,7 @@ static void on_done(void *arg)
     struct serve *s = arg;
     struct cluster *c = s->c;
     const bool given_up = atomic_load(&s->spent);
-    message_drop(&s->arena); /* after transfer_permission_decide, which comes before this */
+    message_drop(&s->arena); /* safe now: transfer_permission_decide runs before on_done */
     s->open = NULL;
     s->busy = false;
     s->kept_until_ms = cluster_now_ms(c) + (uint64_t)LIMIT_TRANSFER_KEEP_S * 1000;
@@ -85,8 +85,8 @@ static struct serve *idle_serve(struct cluster *c)
     return best;
 }
 
-/* Ends the connection that has been there longest without a member's key: who is silent or
- * slow keeps no member out. */
+/* Evicts the oldest unauthenticated connection, so that silent or slow peers cannot lock members
+ * out. Returns false if there is none. */
 static bool end_stranger(struct cluster *c)
 {
     struct serve *oldest = NULL;
@@ -111,10 +111,10 @@ static void take(struct cluster *c, int fd)
         return;
     }
     if (s == NULL && c->phase == CLUSTER_MEMBER && t->waiting < 0 && end_stranger(c)) {
-        t->waiting = fd; /* its place is free in a moment */
+        t->waiting = fd; /* takes the evicted connection's slot once it is free */
         return;
     }
-    (void)close(fd); /* as many as may be: it comes again */
+    (void)close(fd); /* no slot is available; the target retries */
 }
 
 static void take_waiting(struct cluster *c)
@@ -142,7 +142,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
     }
 }
 
-/* -- its life -------------------------------------------------------------------------------- */
+/* -- startup, timers and shutdown -- */
 
 static enum err open_serve(struct cluster *c, struct serve **out)
 {
@@ -188,7 +188,7 @@ void transfer_tick(struct cluster *c, uint64_t now_ms)
     }
 }
 
-/* A member that was removed gets nothing more. */
+/* Stops transfers to and from members that were removed. */
 void transfer_sync(struct cluster *c)
 {
     for (unsigned i = 0; i < LIMIT_TRANSFERS && c->transfer->serve[i] != NULL; i++) {

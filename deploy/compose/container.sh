@@ -11,8 +11,7 @@ conf=$data/ringkeepd.conf
 refuse() { echo "error: $*" >&2; exit 2; }
 
 if [ "${1:-}" = healthy ]; then
-    # The admin socket is for root and the daemon's user, and this root may not
-    # pass over modes.
+    # Use the admin socket as the daemon's user, because root in this container cannot override file permissions.
     exec setpriv --reuid=ringkeep --regid=ringkeep --clear-groups \
         sh -c 'ringkeep status --verbose | grep -q "^state  *authorized$"'
 fi
@@ -29,7 +28,7 @@ peer = 0.0.0.0:1793
 admin = 0.0.0.0:1795
 [paths]
 socket = ctl/admin.sock"
-# A volume belongs to one member. Its addresses may change: the member tells the others.
+# A volume belongs to one member. Its addresses may change, and the member then announces them to its peers.
 if [ -s "$conf" ]; then
     held=$(sed -n '/^name = /{s///p;q}' "$conf")
     [ "$held" = "$1" ] || refuse "this volume holds the member '$held', not '$1'; give each member its own volume"

@@ -21,15 +21,15 @@ done
 
 down=
 cut=
-restore() { # the cluster stays whole, whatever the end is
+restore() { # reconnects and restarts members, however the demo ends
     [ -z "$cut" ] || connect "$cut" 2>/dev/null || true
     [ -z "$down" ] || docker start "$(container "$down")" >/dev/null || true
     demo_end
 }
 trap restore EXIT
 connect() { docker network connect --ip "$(address "$1")" --alias "$1" "$(network)" "$(container "$1")"; }
-# leads_beside MEMBER: one of the others is leader; sets new. After an election, or the
-# return of a member with a higher term, there is none for a moment.
+# find_leader_except MEMBER: sets `new` to a leader other than MEMBER. Fails while there is none, as during an election
+# or after a member returns with a higher term.
 leads_beside() {
     local m
     for m in $(members); do
@@ -37,9 +37,9 @@ leads_beside() {
     done
     return 1
 }
-# Seen alive and authorized by the leader, with its content (while nothing is written) or
-# what it had at `then` (while something is). Entries without content count in one
-# member's index and not yet in another's, so indexes alone do not do.
+# Succeeds if the leader sees the member alive, authorized and caught up: with the leader's digest, or at least at the
+# applied index `then`. Digests differ during writes, and indexes alone are not enough because members may differ in
+# whether they have counted empty entries.
 is_back() { # is_back MEMBER
     local from
     from=$(leader) || return 1

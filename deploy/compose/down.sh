@@ -8,7 +8,7 @@ need_compose
 [ -z "${1:-}" ] || [ "$1" = --volumes ] || fail "usage: down.sh [--volumes]"
 [ ! -d "$DIR/second" ] || DIR=$DIR/second "$0" "$@"
 if [ -z "$(containers)" ]; then say "no container of $DIR is there"; else say "stopping $(containers | wc -l) containers"; fi
-# Any values do: down goes by the project's name.
+# Any network will do here, because `compose down` selects by project name.
 RINGKEEP_NET=${RINGKEEP_NET:-10.89.0} compose down ${1:+"$1"}
 if [ -n "${1:-}" ]; then
     docker rmi --no-prune "$RINGKEEP_IMAGE" >/dev/null 2>&1 || true

@@ -4,10 +4,10 @@
 no_engine() { printf 'error: %s\n' "$*" >&2; exit 3; }
 
 need_engine() {
-    local said
+    local output
     command -v docker >/dev/null || no_engine "no container engine: there is no docker command (apt-get install docker.io docker-compose)"
-    said=$(timeout 15 docker version --format '{{.Server.Version}}' 2>&1) ||
-        no_engine "no container engine answers: ${said##*$'\n'}; start it (systemctl start docker) and see that you may use it (docker version)"
+    output=$(timeout 15 docker version --format '{{.Server.Version}}' 2>&1) ||
+        no_engine "no container engine answers: ${output##*$'\n'}; start it (systemctl start docker) and see that you may use it (docker version)"
 }
 
 as_root() {

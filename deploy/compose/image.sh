@@ -37,7 +37,7 @@ fi
 file=$context/Dockerfile
 [ "$context" != "$repo" ] || file=$repo/deploy/Dockerfile
 
-# The builder of either generation says a step a line.
+# Shows one line per build step, for both the legacy builder and BuildKit.
 show() { grep --line-buffered -E '^Step [0-9]+/|^#[0-9]+ \[' | sed -u -E 's/^#[0-9]+ //; s/^(.{100}).*/  \1/; s/^(Step|\[)/  \1/'; true; }
 if ! docker build --network=host --build-arg "BASE=$base" --iidfile "$ids/id" ${proxy:+--build-arg "http_proxy=$proxy"} -f "$file" -t "$name" "$context" 2>&1 | tee "$log" | show; then
     tail -n 25 "$log" >&2

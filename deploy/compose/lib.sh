@@ -10,11 +10,11 @@ DIR=${DIR:-run-compose}
 . "$repo/deploy/compose/engine.sh"
 [ ! -e "$DIR/m1/ringkeepd.conf" ] || fail "$DIR holds a cluster of make up; give another DIR"
 PROJECT=ringkeep-$(printf '%s' "$DIR" | sha256sum | cut -c1-8)
-# The image has a name of this cluster's, so that another checkout's build moves none.
+# Each cluster has its own image tag, so that a build in another checkout cannot replace its image.
 export RINGKEEP_PROJECT=$PROJECT RINGKEEP_NET="" RINGKEEP_IMAGE=ringkeep:${PROJECT#ringkeep-}
 RINGKEEP_FILE=$(sha256sum <"$repo/deploy/compose.yaml" | cut -c1-16)
 export RINGKEEP_FILE
-export COMPOSE_PROFILES=fourth # or down leaves m4
+export COMPOSE_PROFILES=fourth # so that `compose down` also removes m4
 # shellcheck source=/dev/null
 [ ! -e "$DIR/compose.env" ] || . "$DIR/compose.env"
 
@@ -29,10 +29,10 @@ need_compose() {
     fi
 }
 
-compose() { # its output only where it fails
-    local said
-    said=$(timeout $((180 * ${WAIT_FACTOR:-1})) "${compose_command[@]}" -p "$PROJECT" -f "$repo/deploy/compose.yaml" "$@" 2>&1 </dev/null) || {
-        printf '%s\n' "$said" | tail -n 15 >&2
+compose() { # runs Docker Compose, and shows its output only on failure
+    local output
+    output=$(timeout $((180 * ${WAIT_FACTOR:-1})) "${compose_command[@]}" -p "$PROJECT" -f "$repo/deploy/compose.yaml" "$@" 2>&1 </dev/null) || {
+        printf '%s\n' "$output" | tail -n 15 >&2
         fail "${compose_command[*]} $1"
     }
 }
@@ -43,13 +43,13 @@ running() { [ "$(docker inspect -f '{{.State.Running}}' "$(container "$1")" 2>/d
 volumes() { docker volume ls -q --filter "label=com.docker.compose.project=$PROJECT"; }
 containers() { docker ps -aq --filter "label=com.docker.compose.project=$PROJECT"; }
 
-# -- in place of lib.sh's: passwords are sealed before they pass the engine --
+# These override ../lib.sh. The host's CLI seals passwords before they pass through the container engine.
 admin_options() { ADMIN_OPTIONS=(--via "docker exec -i -u ringkeep $(container "$1") ringkeep relay"); }
 last_errors() {
     local m
     for m in $(members); do docker logs --tail 1000 "$(container "$m")" 2>&1 | grep ' error ' | tail -n 2 | sed "s/^/$m: /"; done
 }
-# The engine restarts a container whose launcher died, but not one that `docker kill` ended.
+# Prints logged deaths and container restarts. A restart means that the launcher died; `docker kill` causes none.
 deaths() {
     local m
     for m in $(members); do

@@ -11,7 +11,7 @@ MEMBERS=${MEMBERS:-3}
 [[ ${CLUSTERS:=1} =~ ^[12]$ ]] || fail "CLUSTERS must be 1 or 2, not '$CLUSTERS'"
 need_compose
 
-# Secrets and data belong together.
+# Refuse volumes without their passwords, and passwords without their volumes.
 left=$(volumes | tr '\n' ' ')
 if [ -n "$left" ] && [ ! -e "$DIR/secrets/po.pin" ]; then
     fail "the volumes ${left}hold an earlier cluster of $DIR, whose passwords are no longer in $DIR/secrets: put them back, or 'make compose-clean' removes the cluster for good"
@@ -21,7 +21,7 @@ fi
 
 keep_size
 make_secrets "$MEMBERS"
-choose_net() { # the first /24 in 10.89.0.0/16, from a place of our own on, that nothing here uses
+choose_net() { # prints an unused /24 in 10.89.0.0/16, searching from an offset derived from the project name
     { docker network ls -q | xargs -r docker network inspect -f '{{range .IPAM.Config}}{{println .Subnet}}{{end}}'; cat /proc/net/route; } |
         python3 "$repo/deploy/compose/free_net.py" "$PROJECT"
 }
@@ -50,7 +50,7 @@ if stale; then
 fi
 say "starting ${names[*]} at $(address m1) and on"
 compose up -d --no-build --no-recreate "${names[@]}"
-# Of a remote engine, or of one in a virtual machine, the members' network is not here.
+# The members' network is unreachable if the engine is remote or runs in a virtual machine.
 listens() { timeout 2 bash -c "</dev/tcp/$(address m1)/1795"; }
 ( wait_for 20 "m1 to listen" listens ) 2>/dev/null ||
     no_engine "the members run, but their network $RINGKEEP_NET.0/24 cannot be reached from here (a remote engine, or one in a virtual machine?): run this where the engine runs; see $(where_logs)"

@@ -36,7 +36,7 @@ def arguments(text):
 
 
 def read():
-    """Groups of metrics with their headings, and the alerts."""
+    """Parses metric.def into groups of metrics with their headings, and a list of alerts."""
     groups, alerts = [], []
     for line in TABLE.read_text().splitlines():
         if heading := re.fullmatch(r"/\* (.*) \*/", line):
@@ -80,7 +80,7 @@ def rules(alerts):
 GOOD_MINUTES = 20
 
 
-def course(alert):
+def test_series(alert):
     """A test series with one value per minute: first exactly at the threshold, then beyond it."""
     bound, minutes = int(alert["bound"]), 200 + int(alert["seconds"]) // 60
     if alert["test"] == "RISES":
@@ -94,7 +94,7 @@ def rules_test(alerts):
     for a in alerts:
         begins, lasts = GOOD_MINUTES + 1, -(-int(a["seconds"]) // 60)
         labels = 'job="ringkeep",instance="m1:9410"'
-        yield f"  - interval: 1m\n    input_series:\n      - series: '{a['metric']}{{{labels}}}'\n        values: {course(a)}\n"
+        yield f"  - interval: 1m\n    input_series:\n      - series: '{a['metric']}{{{labels}}}'\n        values: {test_series(a)}\n"
         yield f"    alert_rule_test:\n      - {{ eval_time: {GOOD_MINUTES}m, alertname: {a['name']}, exp_alerts: [] }}\n"
         if lasts > 0:
             yield f"      - {{ eval_time: {begins + lasts - 1}m, alertname: {a['name']}, exp_alerts: [] }}\n"
@@ -124,19 +124,19 @@ def unit(name):
     return next((u for end, u in (("_seconds", "s"), ("_bytes", "bytes"), ("_seconds_total", "s")) if name.endswith(end)), "short")
 
 
-def panel(number, place, title, unit_name, query, legend, text=""):
+def panel(number, position, title, unit_name, query, legend, text=""):
     return {"id": number, "type": "timeseries", "title": title, "description": text, "datasource": SOURCE,
-            "gridPos": {"h": HEIGHT, "w": WIDTH, "x": place % 3 * WIDTH, "y": place // 3 * HEIGHT},
+            "gridPos": {"h": HEIGHT, "w": WIDTH, "x": position % 3 * WIDTH, "y": position // 3 * HEIGHT},
             "fieldConfig": {"defaults": {"unit": unit_name}, "overrides": []},
             "targets": [{"refId": "A", "datasource": SOURCE, "expr": query, "legendFormat": legend}]}
 
 
-def metric_panel(number, place, m):
+def metric_panel(number, position, m):
     legend = " ".join(["{{instance}}", *(f"{{{{{label}}}}}" for label in m["labels"])])
     query = f"{m['name']}{{{CHOSEN}}}"
     if m["kind"] == "COUNTER":
         query = f"rate({query}[$__rate_interval])"
-    return panel(number, place, m["name"], unit(m["name"]), query, legend, m["help"])
+    return panel(number, position, m["name"], unit(m["name"]), query, legend, m["help"])
 
 
 def dashboard(groups):
@@ -222,7 +222,7 @@ ringkeepMIBObjects    OBJECT IDENTIFIER ::= {{ ringkeepMIB 1 }}
 ringkeepConformance   OBJECT IDENTIFIER ::= {{ ringkeepMIB 2 }}
 ringkeepValues        OBJECT IDENTIFIER ::= {{ ringkeepMIBObjects 1 }}
 """
-TABLES = [  # name, its number, index, columns: name, type, description
+TABLES = [  # each is (name, number, description, columns), and each column is (name, type, description)
     ("Member", 2, "The cluster's members, as seen by this member.", [
         ("Name", "RingkeepText (SIZE (1..64))", "Name of the member."),
         ("Alive", "RingkeepBoolean", "Whether this member hears from the named member."),
@@ -240,9 +240,9 @@ def camel(name):
     return "ringkeep" + "".join(word.capitalize() for word in (first, *rest))
 
 
-def object_type(name, syntax, access, text, place, more=""):
+def object_type(name, syntax, access, text, oid, more=""):
     return (f"\n{name} OBJECT-TYPE\n    SYNTAX {syntax}\n    MAX-ACCESS {access}\n    STATUS current\n"
-            f"    DESCRIPTION \"{text}\"\n{more}    ::= {{ {place} }}\n")
+            f"    DESCRIPTION \"{text}\"\n{more}    ::= {{ {oid} }}\n")
 
 
 def mib_table(word, number, text, columns):

@@ -22,15 +22,15 @@ normalize() {
     source=${source#/}
 }
 
-rewrite() { # rewrite PAGE LINK: in the installed copy of the page
+rewrite() { # rewrite PAGE LINK: adjusts one link in the installed copy of the page
     local page=$1 link=$2 label path anchor source text new installed=${1#docs/}
     label=${link%%']('*} path=${link#*']('}
     label=${label#'['} path=${path%')'}
     anchor=${path#"${path%%#*}"} path=${path%%#*}
-    [[ -n $path && $path != *:* ]] || return 0 # within the page, or a URL
+    [[ -n $path && $path != *:* ]] || return 0 # keep same-page anchors and URLs
     normalize "$page/../$path"
     if [[ $page == docs/* && $source == docs/* && $path != *../docs/* ]]; then
-        return 0 # both ends move together
+        return 0 # a link within docs/ stays valid
     elif [[ $source == docs/* || $source == CHANGELOG.md || $source == NOTICE ]]; then
         path=$(realpath -ms --relative-to="/top/$(dirname "$installed")" "/top/${source#docs/}")
         new="[$label]($path$anchor)"

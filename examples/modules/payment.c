@@ -33,7 +33,7 @@ static bool is_recent(const uint8_t hash[HASH])
 static bool charge(uint64_t cents, const uint8_t hash[HASH])
 {
     const uint64_t today = rk_time() / 86400;
-    if (today > ledger.day) { /* never back: another member's clock may be behind */
+    if (today > ledger.day) { /* only advance, since another member's clock may be behind */
         ledger.day = today;
         ledger.spent = 0;
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads are numbered. A read that began before a waiter arrived cannot tell it that a name does not
- * exist, nor serve it after an invalidation: the waiter then gets the next read. */
+/* Reads are numbered. If a read began before a waiter arrived, and then found nothing or was
+ * invalidated, its result may be stale, so that waiter gets the next read instead. */
 #include "gateway/api/cache.h"
 
 #include <stdlib.h>
@@ -17,7 +17,7 @@ struct cache_entry {
     bool invalid;     /* `value` must not be used */
     struct cache_waiter *waiters;
     struct {
-        uint64_t serial, begun_ms; /* serial 0: no read is running */
+        uint64_t serial, begun_ms; /* serial is 0 while no read is running */
         bool outdated;
         enum err error;
         struct cached *value;

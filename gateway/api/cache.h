@@ -12,9 +12,9 @@ struct cached {
     unsigned references;
     void (*drop)(struct cached *value);
 };
-void cached_release(struct cached *value); /* NULL is fine */
+void cached_release(struct cached *value); /* accepts NULL */
 
-/* Runs on a pool's thread. It sets `drop`, and *out may be set even on failure. */
+/* Loads a value on a pool thread, and sets its `drop`. *out may be set even on failure. */
 typedef enum err (*cache_load_cb)(struct gateway_mount *m, const char *name, struct cached **out);
 
 struct cache_waiter {
@@ -22,7 +22,7 @@ struct cache_waiter {
     void (*done)(struct cache_waiter *w, enum err e, struct cached *value);
     uint64_t share;
     struct cache_waiter *next;
-    uint64_t serial; /* of the last read that had begun when it arrived */
+    uint64_t serial; /* number of the last read started before this waiter arrived */
 };
 
 #define CACHE_BUCKETS 1024u
@@ -36,7 +36,7 @@ struct cache {
 };
 
 void cache_get(struct cache *c, const char *name, struct cache_waiter *w);
-/* Later calls of cache_get read again. NULL: every name. */
+/* Makes later calls of cache_get reload this name, or all names if it is NULL. */
 void cache_invalidate(struct cache *c, const char *name);
 /* Frees entries that have not been used for a while. Call it periodically. */
 void cache_sweep(struct cache *c);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Vault's response envelope and errors, and the end of a call. */
+/* Writes responses and errors in Vault's format, and finishes calls. */
 #include "gateway/api/call.h"
 
 #include <stdarg.h>

@@ -25,7 +25,7 @@ struct api_mount {
 
 struct api {
     struct gateway *gateway;
-    struct gateway_mount *store; /* of tokens, policies and roles */
+    struct gateway_mount *store; /* stores tokens, policies and roles */
     struct http_server *server;
     struct tls_context *tls;
     struct cache tokens;
@@ -33,7 +33,7 @@ struct api {
     size_t charged[LIMIT_GATEWAY_CONNECTIONS]; /* bytes of running requests, by share */
     size_t charged_total;
     uv_timer_t sweep;
-    uint8_t request_id[ID_SIZE]; /* random at first, then counted up */
+    uint8_t request_id[ID_SIZE]; /* starts random, and is incremented per request */
 };
 
 enum route_flag {
@@ -42,8 +42,8 @@ enum route_flag {
     ROUTE_CREATES = 4,   /* the capability `create` suffices too */
     ROUTE_ON_LOOP = 8,   /* the handler does not block, and calls call_finish itself */
     ROUTE_BULK = 16,     /* the body may be large */
-    ROUTE_CHANGES = 32,  /* outdates the cached key, or else the cached tokens */
-    ROUTE_PROBE = 64     /* answered in every state, and not logged */
+    ROUTE_CHANGES = 32,  /* invalidates the cached key, or cached tokens outside a mount */
+    ROUTE_PROBE = 64     /* a health probe: always answered, never logged */
 };
 
 struct call;
@@ -52,32 +52,32 @@ struct route {
     const char *operation;
     /* Writes call->out, or fails. Unless it has called call_fail, the error selects the status. */
     enum err (*handler)(struct call *c);
-    unsigned capability; /* which also stands for the method */
+    unsigned capability; /* the required ACL capability; also selects the HTTP method */
     unsigned flags;
-    unsigned variant; /* the handler's */
+    unsigned variant; /* a parameter for the handler */
 };
 
 struct call {
-    struct cache_waiter waiter; /* first */
+    struct cache_waiter waiter; /* must be the first member */
     struct api *api;
     struct http_request *request;
     const struct route *route;
-    struct gateway_mount *mount; /* NULL below sys and auth */
-    struct api_mount *served;    /* likewise */
+    struct gateway_mount *mount; /* NULL for sys/ and auth/ paths */
+    struct api_mount *served;    /* the mount's cache and scheduler */
     char argument[CALL_ARGUMENTS][RINGKEEP_NAME_MAX + 1];
     char id[37], subject[ACCESSOR_TEXT], subject_name[TOKEN_NAME];
     const char *token_text;
     uint8_t token_hash[DIGEST_SIZE];
     struct token *token;
-    unsigned capabilities; /* of the token at this path */
+    unsigned capabilities; /* the token's ACL capabilities at this path */
     size_t charged;
-    struct fields fields;    /* the body below a mount */
-    json_t *body;            /* the body elsewhere */
-    struct buf certificates; /* the peer's, for a login */
+    struct fields fields;    /* the parsed body for a mount's routes */
+    json_t *body;            /* the parsed body for sys/ and auth/ routes */
+    struct buf certificates; /* the client's TLS chain, for a login */
     struct batch *batch;
     size_t items;
-    bool repeated;   /* once, because the cached key was gone */
-    unsigned status; /* 0: undecided, and 204 on success */
+    bool repeated;   /* already retried because the cached key was gone */
+    unsigned status; /* HTTP status; 0 becomes 204 */
     char headers[64];
     struct writer out;
 };
@@ -98,7 +98,7 @@ enum err call_check_fields(struct call *c) MUST_USE;
 /* The caller writes the value of `data` between these two. */
 void call_begin_data(struct call *c);
 void call_end_data(struct call *c);
-/* These release their value. */
+/* These reply with `data` or `auth`, and release that JSON value. */
 enum err call_data(struct call *c, json_t *data);
 enum err call_auth(struct call *c, json_t *auth, const char *warning); /* warning may be NULL */
 /* Answers a LIST with the sorted names, honoring `after` and `limit`. */
@@ -106,9 +106,9 @@ enum err call_list(struct call *c, const json_t *names);
 /* A ringkeep_record_cb that appends the name to a JSON array. */
 bool call_collect_name(void *names, const struct ringkeep_record *record);
 
-/* Counts memory against the token's share until the call ends. Loop only. ERR_BUSY. */
+/* Charges memory to the token's share until the call ends, or returns ERR_BUSY. Loop only. */
 enum err call_charge(struct call *c, size_t size) MUST_USE;
-/* Logs, replies and frees. Loop only. */
+/* Logs the call, sends its response and frees it. Loop only. */
 void call_finish(struct call *c);
 
 enum err sys_health(struct call *c);

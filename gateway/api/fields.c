@@ -92,7 +92,7 @@ static const uint8_t *skip_plain(const uint8_t *at, const uint8_t *end)
     return at;
 }
 
-/* Starts after the opening quote. */
+/* Scans and validates a string whose opening quote has been consumed. */
 static bool take_string(struct scanner *s)
 {
     const uint8_t *start = s->at - 1;
@@ -109,7 +109,7 @@ static bool take_string(struct scanner *s)
     return plain || decoded != NULL;
 }
 
-/* The contents of a scanned string, which *holder may own. Its data is NULL without memory. */
+/* Returns a scanned string's contents, which *holder may own. The data is NULL if out of memory. */
 static struct bytes unquote(struct bytes quoted, json_t **holder)
 {
     if (memchr(quoted.data, '\\', quoted.size) == NULL) {
@@ -134,7 +134,7 @@ static bool keep(struct fields *out, struct bytes quoted, struct bytes value)
 
 static bool take_value(struct scanner *s, unsigned depth, struct bytes *out);
 
-/* These two start after the opening bracket. `out` may be NULL. */
+/* take_object and take_array start after the opening bracket. `out` may be NULL. */
 static bool take_object(struct scanner *s, unsigned depth, struct fields *out)
 {
     if (take_mark(s, '}')) {
@@ -317,7 +317,7 @@ unsigned fields_choice(struct fields *f, enum field which, const char *const *ch
     return 0;
 }
 
-/* Like Go's decoder, it accepts the line breaks that base64(1) writes. */
+/* Decodes base64. Like Go's decoder, it accepts the line breaks that base64(1) writes. */
 static enum err decode_base64(struct bytes text, bool url, struct buf *out)
 {
     enum err (*decode)(const char *, size_t, struct buf *, size_t) = url ? base64url_to : base64_to;

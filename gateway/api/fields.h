@@ -19,10 +19,10 @@ enum field {
 
 struct fields {
     struct bytes value[FIELD_COUNT]; /* JSON text; empty if absent or null */
-    const char *subject, *problem;   /* static, as in "plaintext" "is not valid base64" */
+    const char *subject, *problem;   /* static error text: a field's name and its defect */
 };
 
-/* Accepts an object, null, or nothing. */
+/* Parses a JSON object. `null` and empty input count as an empty object. */
 bool fields_parse(struct bytes text, struct fields *out);
 /* Counts the elements of a parsed value. 0 if it is not an array. */
 size_t fields_count(struct bytes array);
@@ -34,7 +34,7 @@ bool fields_has(const struct fields *f, enum field which);
 bool fields_flag(struct fields *f, enum field which);
 uint32_t fields_number(struct fields *f, enum field which, uint32_t otherwise);
 uint64_t fields_duration(struct fields *f, enum field which);
-/* Any short scalar as text; "" if unset. Returns out. */
+/* Copies a short scalar field to `out` as text, or "" if it is unset. Returns `out`. */
 const char *fields_word(struct fields *f, enum field which, char out[FIELD_WORD]);
 /* Returns the index among `choices`, which end with NULL. An unset field gives 0. */
 unsigned fields_choice(struct fields *f, enum field which, const char *const *choices);

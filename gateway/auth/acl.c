@@ -159,7 +159,8 @@ static bool matches(const char *pattern, const char *path, bool lists)
     return *pattern == '*' || *path == '\0' || (lists && strcmp(path, "/") == 0);
 }
 
-/* Vault's order: a later first wildcard, no final `*`, fewer `+`, then the longer pattern. */
+/* Ranks a pattern as Vault does: a later first wildcard wins, then no final `*`, then fewer `+`,
+ * then greater length. */
 static uint64_t rank(const char *pattern)
 {
     const size_t size = strlen(pattern), literal = strcspn(pattern, "+*");

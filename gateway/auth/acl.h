@@ -18,7 +18,7 @@ enum acl_capability {
 };
 
 struct acl {
-    struct buf rules; /* each a byte of capabilities, a pattern and a NUL */
+    struct buf rules; /* per rule: a capability byte, a pattern and a NUL */
 };
 
 /* Adds a policy's rules. On failure *why is a static sentence, and acl must be dropped. */
@@ -26,7 +26,7 @@ enum err acl_add(struct acl *acl, const char *policy, const char **why) MUST_USE
 /* The capabilities of the most specific matching pattern. A list's path ends in a slash, which the
  * request and the pattern may omit. */
 unsigned acl_capabilities(const struct acl *acl, const char *path, bool lists);
-/* `*` stands for any text. */
+/* Matches text against a pattern in which `*` stands for any sequence of characters. */
 bool glob_matches(const char *pattern, struct bytes text);
 
 #endif

@@ -99,7 +99,8 @@ enum err approle_secret_destroy(struct call *c)
     return store_delete(c->api->store, SPACE_SECRET_ID, c->subject);
 }
 
-/* The use is counted by a conditional write before the token exists. */
+/* Spends a use of the secret id with a conditional write before issuing the token, so that
+ * concurrent logins cannot exceed the limit. */
 static enum err log_in_once(struct call *c)
 {
     struct gateway_mount *m = c->api->store;

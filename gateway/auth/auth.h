@@ -11,7 +11,7 @@
 
 /* -- settings.c: typed fields of a document --------------------------------------------- */
 
-enum err set_value(json_t *object, const char *name, json_t *value) MUST_USE; /* takes value */
+enum err set_value(json_t *object, const char *name, json_t *value) MUST_USE; /* consumes `value` */
 enum err set_number(json_t *object, const char *name, uint64_t number) MUST_USE;
 
 enum setting_kind {
@@ -48,9 +48,10 @@ enum err store_read(struct gateway_mount *m,
 enum err store_write(struct gateway_mount *m, struct ringkeep_record *r, json_t *value) MUST_USE;
 enum err store_delete(struct gateway_mount *m,
                       const char *space,
-                      const char *name) MUST_USE; /* if any */
+                      const char *name) MUST_USE; /* idempotent */
 enum err store_names(struct gateway_mount *m, const char *space, json_t *names) MUST_USE;
-/* Repeats a step of reading and writing while it loses the race. */
+/* Runs a read-modify-write step, and retries it on ERR_CONFLICT up to LIMIT_GATEWAY_ATTEMPTS
+ * times. */
 enum err store_retry(struct call *c, enum err (*step)(struct call *c)) MUST_USE;
 
 /* A token or a secret id. Only its hash is stored, under the accessor: the hash's first half. */
@@ -63,8 +64,8 @@ bool credential_has_form(const char *text);
 void credential_hash(const char *text, uint8_t hash[DIGEST_SIZE], char accessor[ACCESSOR_TEXT]);
 bool credential_matches(const json_t *record, const char *text);
 bool credential_has_expired(const json_t *record);
-uint64_t credential_share(const char *owner); /* never 0 */
-/* Generates a credential and stores its record. ERR_FULL: the record's `owner` has too many. */
+uint64_t credential_share(const char *owner); /* the owner's fair-scheduling id; never 0 */
+/* Generates and stores a credential. Returns ERR_FULL if the record's `owner` has too many. */
 enum err credential_issue(struct gateway_mount *m,
                           const char *space,
                           json_t *record,
@@ -75,7 +76,7 @@ enum credential_naming { BY_SELF, BY_SECRET, BY_ACCESSOR };
 enum err credential_select(struct call *c, const char *field, enum credential_naming by) MUST_USE;
 /* Deletes the credentials that can no longer be used. */
 enum err auth_tidy(struct gateway_mount *m) MUST_USE;
-/* Deletes every token and secret id, and counts them. ERR_BUSY: new ones keep appearing. */
+/* Deletes and counts every token and secret id. Returns ERR_BUSY if new ones keep appearing. */
 enum err auth_revoke_all(struct gateway_mount *m, size_t *count) MUST_USE;
 
 /* -- documents.c: policies, roles and issuers ------------------------------------------- */
@@ -93,7 +94,7 @@ enum document_kind {
 #define CONFIG_NAME "config"
 const char *document_space(unsigned kind);
 const char *document_label(unsigned kind);
-/* A linearizable read. */
+/* Reads a document linearizably. */
 enum err document_get(struct gateway_mount *m,
                       unsigned kind,
                       const char *name,
@@ -106,24 +107,25 @@ enum err policies_check(struct call *c, const json_t *policies) MUST_USE;
 
 /* -- token.c ---------------------------------------------------------------------------- */
 
-/* What a request needs to know about its token. */
+/* A cached token with its parsed policies. */
 struct token {
-    struct cached cached; /* first */
+    struct cached cached; /* must be the first member */
     uint8_t hash[DIGEST_SIZE];
     char accessor[ACCESSOR_TEXT], name[TOKEN_NAME];
-    uint64_t expires_s; /* with the first of its ancestors; 0: never */
+    uint64_t expires_s; /* earliest expiry of the token and its ancestors, or 0 for never */
     uint64_t share;
     bool root;
     struct acl acl;
 };
 enum err token_load(struct gateway_mount *m, const char *accessor, struct cached **out) MUST_USE;
-/* ERR_NOTFOUND: the token or an ancestor has expired or is revoked. */
+/* Gets the earliest expiry of a token and its ancestors. ERR_NOTFOUND if one is expired or
+ * revoked. */
 enum err token_expiry(struct gateway_mount *m,
                       const json_t *record,
                       unsigned flags,
                       uint64_t *out_s) MUST_USE;
 enum err token_issue_root(struct gateway_mount *m, uint64_t ttl_s, struct credential *out) MUST_USE;
-/* Answers a successful login. `who` is what the method knows about the caller. */
+/* Issues a token for a successful login. `who` is the identity that the method established. */
 enum err token_grant(struct call *c, const char *role_name, const json_t *role, const char *who);
 enum err token_create(struct call *c);
 enum err token_lookup(struct call *c);
@@ -135,7 +137,7 @@ enum err token_tidy(struct call *c);
 /* -- approle.c, cert.c and jwt_login.c. The checks validate a document before it is stored. */
 
 enum err approle_check(struct call *c, json_t *role);
-/* ERR_NOTFOUND: the secret id has expired, or its role was deleted. */
+/* Loads a secret id's role. Returns ERR_NOTFOUND if the id has expired or the role was deleted. */
 enum err approle_role_of(struct gateway_mount *m, const json_t *secret, json_t **role) MUST_USE;
 enum err approle_role_id(struct call *c);
 enum err approle_secret_create(struct call *c);

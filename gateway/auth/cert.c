@@ -39,7 +39,7 @@ static void on_name(void *arg, enum public_name kind, struct bytes name)
     }
 }
 
-/* ERR_NOTFOUND: the role does not accept the peer. */
+/* Logs in with this role. Returns ERR_NOTFOUND if the role does not accept the certificate. */
 static enum err try_role(struct call *c, const char *name)
 {
     json_auto_t *role = NULL;

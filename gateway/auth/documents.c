@@ -48,7 +48,7 @@ static const struct setting jwt[] = {
     { "bound_subject", SETTING_TEXT, NULL },
     { "bound_claims", SETTING_MAP, NULL },
     { "bound_claims_type", SETTING_CHOICE, "|string|glob|" },
-    { "allowed_redirect_uris", SETTING_LIST, NULL }, /* hvac requires it; unused by this type */
+    { "allowed_redirect_uris", SETTING_LIST, NULL }, /* ignored, but hvac requires it */
     { 0 },
 };
 static const struct setting kubernetes[] = {
@@ -135,7 +135,7 @@ enum err document_read(struct call *c)
         }
         TRY(set_value(document, s->other, json_incref(value)));
     }
-    (void)json_object_del(document, "role_id"); /* it has its own path, and thus its own policy */
+    (void)json_object_del(document, "role_id"); /* readable only at role-id, under its own ACL */
     (void)json_object_del(document, "instance");
     return call_data(c, json_incref(document));
 }

@@ -56,7 +56,7 @@ enum err kubernetes_check_role(struct call *c, json_t *role)
                            "bound_service_account_namespaces");
 }
 
-/* A name that starts with a slash is a path through nested objects. */
+/* Looks up a claim. A name that starts with a slash is a path through nested objects. */
 static const json_t *claim_at(const json_t *claims, const char *name)
 {
     if (name[0] != '/') {
@@ -69,7 +69,7 @@ static const json_t *claim_at(const json_t *claims, const char *name)
     return claims;
 }
 
-/* If either is a list, one of its elements must match. */
+/* Compares a claim with a role's required value. If either is a list, any element may match. */
 static bool claim_matches(const json_t *wanted, const json_t *given, bool glob)
 {
     const json_t *list = json_is_array(wanted) ? wanted : given;
@@ -113,8 +113,7 @@ static const char *jwt_mismatch(const json_t *role, const json_t *claims)
 static const char *kubernetes_mismatch(const json_t *role, const json_t *claims)
 {
     const char *audience = text_of(role, "audience"), *subject = text_of(claims, "sub");
-    /* By default, as in a TokenReview, it is the API server's audience, which is its issuer name.
-     */
+    /* As in a TokenReview, the default audience is the API server's, which equals the issuer. */
     if (!jwt_has_audience(claims, audience[0] != '\0' ? audience : text_of(claims, "iss"))) {
         return "aud";
     }

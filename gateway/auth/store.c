@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* JSON documents in the library's records, and the credentials among them. */
+/* Stores JSON documents, including tokens and secret ids, in libringkeep's records. */
 #include "base/clock.h"
 #include "base/crypt/crypt.h"
 #include "gateway/auth/auth.h"
@@ -9,8 +9,8 @@
 #define SECRET_SIZE 32u
 #define OWNER_SLOTS 16384u
 
-/* Stored credentials by owner: what the last tidying counted, and what this process issued since.
- */
+/* The number of credentials per owner hash: the count at the last auth_tidy, plus those that this
+ * process has issued since. */
 static atomic_uint issued[OWNER_SLOTS];
 
 enum err store_read(struct gateway_mount *m,
@@ -166,8 +166,7 @@ static enum err revoke_space(struct gateway_mount *m, const char *space, size_t 
     return ERR_OK;
 }
 
-/* A credential can issue others until it is deleted, so only an empty round proves that none is
- * left. */
+/* A credential can issue others until it is deleted, so repeat until a round finds none. */
 enum err auth_revoke_all(struct gateway_mount *m, size_t *count)
 {
     for (unsigned round = 0; round < LIMIT_GATEWAY_ATTEMPTS; round++) {

@@ -10,7 +10,7 @@ static uint64_t now_s(void)
     return clock_wall_s(clock_system());
 }
 
-/* 0 stands for no limit. */
+/* Returns the lower of two limits, where 0 means no limit. */
 static uint64_t least(uint64_t a, uint64_t b)
 {
     return a == 0 || (b != 0 && b < a) ? b : a;
@@ -42,7 +42,7 @@ static enum err read_valid(struct gateway_mount *m,
     return token_expiry(m, *out, flags, expires_s);
 }
 
-/* Needs a majority only to deny that a token exists, so valid tokens work without one. */
+/* Reads a valid token. Only a miss is confirmed by a majority, so valid tokens work without one. */
 static enum err find_valid(struct gateway_mount *m,
                            const char *accessor,
                            json_t **out,
@@ -68,7 +68,7 @@ static enum err add_policy(struct gateway_mount *m, const char *name, struct acl
     if (e == ERR_OK) {
         return acl_add(acl, text_of(policy, "policy"), &why);
     }
-    /* ERR_BAD_CONTENT: a public object has the name. It must not disable every token. */
+    /* ERR_BAD_CONTENT means that a public object has the name, which must not disable tokens. */
     return e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e;
 }
 
@@ -96,7 +96,7 @@ enum err token_load(struct gateway_mount *m, const char *accessor, struct cached
 
 /* -- issuing ---------------------------------------------------------------------------- */
 
-/* Returns the new lease through *lease_s, which holds the requested one. */
+/* Sets the token's expiry. *lease_s holds the requested lease, and receives the granted one. */
 static enum err extend(json_t *record, uint64_t *lease_s)
 {
     const uint64_t now = now_s(), period = number_of(record, "period");
@@ -262,7 +262,7 @@ enum err token_create(struct call *c)
     if (c->route->variant == 0 && !flag_of(record, "no_parent")) {
         TRY(link_to_parent(c, record, parent));
     }
-    if (!privileged) { /* more tokens must not mean more shares */
+    if (!privileged) { /* child tokens use the parent's quota and scheduling share */
         TRY(set_value(record, "owner", json_string(text_of(parent, "owner"))));
     }
     return issue_and_answer(

@@ -25,7 +25,7 @@ struct access_log {
     bool broken;
     struct writer pending;
     uint64_t second;
-    char time[TIME_TEXT]; /* of that second */
+    char time[TIME_TEXT]; /* `second` as text */
     struct counter counters[LIMIT_GATEWAY_COUNTERS];
     size_t counter_count;
 };
@@ -94,7 +94,7 @@ void access_log_add(struct access_log *l, const struct access_entry *entry)
     const uint64_t now = clock_wall_s(clock_system());
     count(l, entry);
     if (l->broken && entry->failed && entry->items == 0) {
-        return; /* only requests that were already running add to the backlog */
+        return; /* refused requests must not grow the unwritten backlog */
     }
     if (now != l->second) {
         l->second = now;

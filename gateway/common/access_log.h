@@ -20,7 +20,7 @@ struct access_entry {
 };
 
 struct access_log;
-/* An empty path is standard output. Logs why it fails. */
+/* Opens the log, or standard output if the path is empty. Logs the cause of a failure. */
 enum err access_log_open(const char *path, struct access_log **out) MUST_USE;
 void access_log_reopen(struct access_log *l);
 void access_log_add(struct access_log *l, const struct access_entry *entry);

@@ -110,7 +110,7 @@ static bool has_mount(const struct gateway_config *c, const char *name)
     return false;
 }
 
-/* Appends the mount to the checked ones. Returns its problem, or NULL. */
+/* Validates a mount and appends it to c->mounts. Returns an error message, or NULL. */
 static const char *add_mount(struct gateway_config *c, struct gateway_mount_config *m)
 {
     if (m->name[0] == '\0' || m->keyring[0] == '\0' || m->pin_file[0] == '\0') {

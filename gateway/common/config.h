@@ -35,7 +35,7 @@ struct gateway_config {
     char monitoring[LIMIT_ADDRESS];
     struct {
         char listen[LIMIT_ADDRESS], certificate[GATEWAY_PATH], key[GATEWAY_PATH];
-        char auth_mount[GATEWAY_NAME]; /* whose keyring stores tokens, policies and roles */
+        char auth_mount[GATEWAY_NAME]; /* the mount that stores tokens, policies and roles */
     } transit;
     struct gateway_kms_config kms;
     struct gateway_kmip_config kmip;
@@ -43,10 +43,10 @@ struct gateway_config {
     size_t mount_count;
 };
 
-/* Letters, digits and `_`, with `.` and `-` between them: the name of a mount, key or role. */
+/* Validates a mount, key or role name: letters, digits and `_`, with `.` and `-` only inside. */
 bool gateway_is_name(const char *name);
 
-/* `out` must be zeroed. Logs why it fails. */
+/* Reads the file into `out`, which must be zeroed. Logs the cause of a failure. */
 enum err gateway_config_read(const char *path, struct gateway_config *out) MUST_USE;
 
 #endif

@@ -105,7 +105,7 @@ static enum err log_in(struct gateway_mount *m)
     return e;
 }
 
-/* Like any request, this renews the ticket when that is due. */
+/* Reads the keyring's policies. Like any request, this also renews the ticket when due. */
 static enum err read_policies(struct gateway_mount *m)
 {
     struct ringkeep_policies policies;
@@ -115,7 +115,8 @@ static enum err read_policies(struct gateway_mount *m)
     return ringkeep_logged_in(m->client, m->keyring_id) ? ERR_OK : ERR_LOGIN_REQUIRED;
 }
 
-/* Checks an HA group in this thread, because the event loop must not wait for a silent cluster. */
+/* Checks an HA group on this thread, so that an unresponsive cluster cannot block the event
+ * loop. */
 static void supervise_group(struct gateway_mount *m, struct ha_group *g)
 {
     SECRET_SCOPED password = { 0 };
@@ -149,7 +150,8 @@ static enum err connect_mount(struct gateway_mount *m)
         e = read_policies(m);
     }
     if (e == ERR_OK && !m->opened) {
-        /* One member per poll, so that requests that arrive together share a multi-buffer batch. */
+        /* Each poll sends to one member, so that simultaneous requests share a multi-buffer
+         * batch. */
         TRY((enum err)ringkeep_queue_open(m->client, m->keyring_id, LIMIT_GATEWAY_DEPTH, 1,
                                           &m->queue));
         m->opened = true;

@@ -16,12 +16,12 @@ struct gateway_mount {
     atomic_bool opened;             /* keyring_id and queue are set, and never change again */
     uint8_t keyring_id[ID_SIZE];
     struct ringkeep_queue *queue; /* belongs to the transit scheduler */
-    atomic_bool healthy;          /* at the last check */
+    atomic_bool healthy;          /* the last check succeeded */
     atomic_bool fips, signs_sha1; /* the keyring's policies */
-    /* For the checking thread only. */
-    struct secret rejected; /* not tried again, so that the gateway cannot lock the role */
+    /* Only the thread in gateway_mount_check uses these fields. */
+    struct secret rejected; /* a wrong password, never retried so that the role cannot lock */
     enum err last_error;
-    unsigned degraded; /* the members of its HA group that cannot serve everything */
+    unsigned degraded; /* mask of HA group members that are unreachable or behind */
 };
 
 /* Reads the client's configuration and checks the password file. Logs why it fails. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The loop decides which job runs where, so the threads share nothing but their own slot. */
+/* The event loop assigns jobs to threads, so each thread touches only its own struct worker. */
 #include "gateway/common/pool.h"
 
 #include <stdlib.h>
@@ -17,9 +17,9 @@ struct job {
 };
 
 struct worker {
-    struct message finished; /* first */
+    struct message finished; /* must be the first member */
     struct gateway_pool *pool;
-    struct job *job; /* NULL: idle */
+    struct job *job; /* NULL while idle */
     uv_sem_t start;
     uv_thread_t thread;
 };
@@ -36,7 +36,7 @@ static void run_worker(void *arg)
     struct worker *w = arg;
     for (;;) {
         uv_sem_wait(&w->start);
-        client_text_clear(); /* another caller's failure must not explain this one's */
+        client_text_clear(); /* do not leak the previous job's error text */
         w->job->work(w->job->arg);
         mailbox_put(&w->pool->mailbox, &w->finished);
     }
@@ -120,7 +120,7 @@ enum err gateway_pool_post(
     for (; *end != NULL; end = &(*end)->next) {
         own += (*end)->share == share ? 1u : 0u;
     }
-    if (p->pending + own >= LIMIT_GATEWAY_JOBS) { /* a share gets half of what others leave */
+    if (p->pending + own >= LIMIT_GATEWAY_JOBS) { /* a share gets half of the unused capacity */
         return ERR_BUSY;
     }
     struct job *job = malloc(sizeof(*job));

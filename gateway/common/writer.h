@@ -23,14 +23,14 @@ static inline void writer_text(struct writer *w, const char *raw)
 }
 void writer_number(struct writer *w, uint64_t number);
 void writer_format(struct writer *w, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* A quoted JSON string. If the text is not UTF-8, its bytes are taken as Latin-1. */
+/* Appends a quoted JSON string. If the text is not UTF-8, its bytes are taken as Latin-1. */
 void writer_string(struct writer *w, const char *text);
 void writer_base64(struct writer *w, struct bytes data, bool url); /* without quotes */
 void writer_hex(struct writer *w, struct bytes data);
-void writer_json(struct writer *w, json_t *value); /* releases it; NULL is a failure */
+void writer_json(struct writer *w, json_t *value); /* releases `value`; NULL sets `failed` */
 
 #define TIME_TEXT 32u
-/* RFC 3339, in UTC. Returns out. */
+/* Formats a time as RFC 3339 in UTC, and returns `out`. */
 char *time_text(uint64_t unix_s, char out[TIME_TEXT]);
 
 #endif

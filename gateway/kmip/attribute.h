@@ -6,7 +6,7 @@
 #include "gateway/kmip/call.h"
 
 #define KMIP_AT_CREATION 1u /* a template may set it */
-#define KMIP_CHANGEABLE 3u  /* and so may later operations */
+#define KMIP_CHANGEABLE 3u  /* a template or a later operation may set it */
 #define KMIP_MULTIPLE 4u
 #define KMIP_BY_NAME 8u /* returned only if requested, because PyKMIP cannot parse it */
 
@@ -74,15 +74,15 @@ enum err kmip_attribute_add(struct kmip_call *c,
                             struct ttlv_writer *list,
                             struct kmip_attribute *a) MUST_USE;
 
-/* These read and replace the first instance. */
+/* These get or replace the first instance of an attribute. */
 struct ttlv kmip_value(const struct ttlv_writer *list, enum kmip_kind kind);
 uint64_t kmip_number(const struct ttlv_writer *list, enum kmip_kind kind);
 void kmip_set(struct ttlv_writer *list, enum kmip_kind kind, struct bytes value);
 void kmip_set_number(struct ttlv_writer *list, enum kmip_kind kind, uint64_t number);
-/* Whether the date is set and has come. */
+/* Returns true if the date attribute is set and is not in the future. */
 bool kmip_passed(const struct ttlv_writer *list, enum kmip_kind kind, uint64_t now_s);
 
-/* False: the text is empty, too long or contains a NUL. */
+/* Copies text to a C string. Returns false if it is empty, too long or contains a NUL. */
 bool kmip_text(struct bytes text, char out[RINGKEEP_NAME_MAX + 1]);
 /* Copies the attribute's text if it is a Name that only one object may have. */
 bool kmip_unique_name(const struct kmip_attribute *a, char out[RINGKEEP_NAME_MAX + 1]);

@@ -20,7 +20,7 @@ enum { QUERY_OPERATIONS = 1, QUERY_OBJECTS, QUERY_SERVER };
 static kmip_operation query, discover;
 
 static const struct operation {
-    unsigned number, since; /* the minor version */
+    unsigned number, since; /* available since KMIP 1.`since` */
     const char *name;
     kmip_operation *run;
     uint32_t fields[7];
@@ -231,7 +231,7 @@ static bool answer_item(struct kmip_call *c,
     if (e == ERR_OK) {
         ttlv_put(w, TAG_RESPONSE_PAYLOAD, TTLV_STRUCTURE, buf_bytes(&c->out.buf));
     } else {
-        c->placeholder[0] = '\0'; /* or a later item would act on an earlier item's object */
+        c->placeholder[0] = '\0'; /* later items must not use an earlier item's object */
         ttlv_put_number(w, TAG_RESULT_REASON, c->current->reason);
         ttlv_put_text(w, TAG_RESULT_MESSAGE, c->text);
     }
@@ -240,7 +240,7 @@ static bool answer_item(struct kmip_call *c,
     return e == ERR_OK;
 }
 
-/* NULL: there is none. */
+/* Returns why the request message is malformed, or NULL if it is valid. */
 static const char *defect_of(struct ttlv header, struct bytes items)
 {
     size_t count = 0;

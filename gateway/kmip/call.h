@@ -26,7 +26,7 @@ enum kmip_reason {
     KMIP_GENERAL_FAILURE = 256
 };
 
-/* Of one batch item, for the access log. */
+/* The result of one batch item, for the access log. */
 struct kmip_outcome {
     const char *operation;
     char uid[KMIP_UID];
@@ -44,15 +44,15 @@ struct kmip_call {
     const char *why;
 
     unsigned minor;
-    char placeholder[KMIP_UID]; /* the object of an item that names none */
+    char placeholder[KMIP_UID]; /* ID Placeholder, for items without an identifier */
     struct ttlv in;             /* the current item's payload */
-    struct ttlv_writer out;     /* the contents of its response's payload */
+    struct ttlv_writer out;     /* the current item's response payload */
     char text[400];
     struct kmip_outcome outcomes[LIMIT_KMIP_BATCH], *current;
     size_t count;
 };
 
-/* Writes a response to any request. False: the request was not valid TTLV. */
+/* Always writes a response. Returns false if the request was not valid TTLV. */
 bool kmip_respond(struct kmip_call *c, struct bytes request, struct ttlv_writer *out);
 
 /* KMIP_FAIL(c, reason, format, ...) describes the current item's failure and yields an error. */

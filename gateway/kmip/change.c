@@ -3,7 +3,7 @@
 #include "gateway/kmip/object.h"
 #include "gateway/limits.h"
 
-#define REASON_MAX 4096u /* fits beside the largest attribute list */
+#define REASON_MAX 4096u /* bytes; fits in a record with the largest attribute list */
 
 enum { KEY_COMPROMISE = 2, CA_COMPROMISE };
 
@@ -50,7 +50,7 @@ static enum err revoke_object(struct kmip_call *c, struct ttlv_writer *list)
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the Revocation Reason is missing or too long");
     }
     if (kmip_number(list, ATTR_STATE) == KMIP_COMPROMISED) {
-        return ERR_OK; /* the first report stands */
+        return ERR_OK; /* keep the first compromise report */
     }
     if (code == KEY_COMPROMISE || code == CA_COMPROMISE) {
         kmip_set_number(list, ATTR_COMPROMISE, c->now_s);
@@ -72,7 +72,7 @@ static enum err add(struct kmip_call *c, struct ttlv_writer *list)
     return ERR_OK;
 }
 
-/* A date that has passed is final, so no state can be reversed. */
+/* Finds an attribute that may be changed. A past date may not, since that could reverse a state. */
 static enum err find_changeable(struct kmip_call *c,
                                 const struct ttlv_writer *list,
                                 const struct kmip_attribute *a,

@@ -6,7 +6,7 @@
 
 #define BLOCK 16u
 #define NONCE 12u
-#define GROWTH 1024u /* of a result over its input: RSA with 8,192 bits */
+#define GROWTH 1024u /* the most that a result exceeds its input, with RSA-8192 */
 
 enum { MODE_CBC = 1, MODE_ECB, MODE_CTR = 6, MODE_GCM = 9 };
 enum { PAD_NONE = 1, PAD_OAEP, PAD_PKCS5, PAD_PKCS1 = 8 };
@@ -19,7 +19,7 @@ struct cipher {
     struct bytes iv, tag;
     uint8_t new_iv[BLOCK];
     bool makes_iv;
-    size_t tag_size; /* 0: not GCM */
+    size_t tag_size; /* 0 unless the mode is GCM */
     uint64_t mechanism;
     struct ringkeep_data parameter;
     struct buf input, output;
@@ -191,7 +191,7 @@ static enum err run(struct kmip_call *c, bool encrypts)
                                                    .tag = ttlv_find(c->in, TAG_AEAD_TAG).value };
     uint8_t *out = NULL;
     TRY(kmip_target(c, 0, &x.key));
-    if (kmip_number(&x.key.list, ATTR_STATE) == KMIP_PRE_ACTIVE) { /* this member may be behind */
+    if (kmip_number(&x.key.list, ATTR_STATE) == KMIP_PRE_ACTIVE) { /* the read may be stale */
         TRY(kmip_target(c, RINGKEEP_LINEARIZABLE, &x.key));
     }
     TRY(check_use(c, &x.key, encrypts));

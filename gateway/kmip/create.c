@@ -11,7 +11,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* A pair's common template comes second, and does not override. */
+/* Adds a template's attributes. A pair's common template is applied last, and does not override. */
 static enum err take_template(struct kmip_call *c, uint32_t tag, struct kmip_object *o)
 {
     struct ttlv given = ttlv_find(c->in, tag);
@@ -39,9 +39,9 @@ static enum err claim_names(struct kmip_call *c, const struct kmip_object *o)
     return ERR_OK;
 }
 
-/* The label shows the key to PKCS#11 and transit, so it is set once the key is sure to stay. Both
- * halves of a pair get the label and CKA_ID of the private key. If the keyring forbids the
- * change, they keep the random CKA_ID of their template. */
+/* Sets the label, which makes the key findable through PKCS#11 and transit, once creation can no
+ * longer be undone. Both keys of a pair get the label and CKA_ID of the private key. If the keyring
+ * forbids the change, they keep the random CKA_ID of their template. */
 static void set_label(struct kmip_call *c, struct kmip_object *o, const struct kmip_object *first)
 {
     BUF_SCOPED list = { 0 };
@@ -65,7 +65,7 @@ static void set_label(struct kmip_call *c, struct kmip_object *o, const struct k
     }
 }
 
-/* Takes one new object, or a private and a public key. */
+/* Saves, names and labels one new object, or a private and a public key. */
 static enum err publish(struct kmip_call *c, struct kmip_object **objects, size_t count)
 {
     enum err e = ERR_OK;
@@ -78,7 +78,7 @@ static enum err publish(struct kmip_call *c, struct kmip_object **objects, size_
     for (size_t i = 0; i < count && e == ERR_OK; i++) {
         e = claim_names(c, objects[i]);
     }
-    /* If the outcome is unknown, another client may already have found the key by its name. */
+    /* Roll back only after a definite refusal. Otherwise another client may already use the key. */
     const bool refused = err_class_of(e) == ERR_CLASS_CALLER && e != ERR_TOO_OLD;
     for (size_t i = 0; i < count; i++) {
         if (e == ERR_OK) {
@@ -244,7 +244,7 @@ static enum err take_field(struct kmip_call *c,
     return ERR_OK;
 }
 
-/* What the core cannot use is kept as it came, in a private data object. */
+/* An object that the core cannot use is stored unchanged, as a private data object. */
 static enum err value_template(struct kmip_call *c,
                                const struct kmip_object *o,
                                size_t size,

@@ -19,13 +19,13 @@ struct kmip {
     struct gateway_mount *mount;
     struct net_listener *listener;
     struct tls_context *tls;
-    uint64_t stamp; /* of the TLS files when they were last read */
+    uint64_t stamp; /* ctimes and sizes of the TLS files when last read */
     bool stopping;
 };
 
 struct job {
     struct kmip *kmip;
-    struct net_stream *stream; /* NULL: it has closed */
+    struct net_stream *stream; /* NULL once the connection has closed */
     bool posted, valid;
     struct buf request;
     struct ttlv_writer response;
@@ -34,7 +34,7 @@ struct job {
 };
 
 struct connection {
-    struct job *job; /* NULL: between requests */
+    struct job *job; /* NULL between requests */
 };
 
 static void free_job(struct job *j)
@@ -83,7 +83,7 @@ static void done(void *arg)
     free_job(j);
 }
 
-/* Checked for each request, because a connection can outlast its certificate. */
+/* Authenticates the client for each request, because a connection can outlast its certificate. */
 static bool authenticate(struct job *j, uint8_t hash[X509_SPKI_HASH])
 {
     const struct gateway_kmip_config *c = &j->kmip->g->config->kmip;
@@ -107,7 +107,8 @@ static void refuse(struct job *j, enum kmip_reason reason, const char *why)
     done(j);
 }
 
-/* `defect` says why the request is incomplete, or is NULL. */
+/* Queues the request, or refuses it. `defect` says why it is malformed or incomplete, or is
+ * NULL. */
 static void submit(struct job *j, const char *defect)
 {
     const struct kmip *k = j->kmip;
@@ -182,7 +183,8 @@ static void on_late(struct net_stream *stream)
     }
 }
 
-/* Clients open their connection long before they need it. */
+/* Applies the long idle timeout at once, because clients connect long before their first
+ * request. */
 static void on_secured(struct net_stream *stream)
 {
     net_deadline(stream, LIMIT_KMIP_IDLE_MS);
@@ -206,7 +208,7 @@ static uint64_t stamp_of(const char *path)
                                       (uint64_t)st.st_ctim.tv_nsec + (uint64_t)st.st_size;
 }
 
-/* Reads the files again when they change. While they are half replaced, the old ones serve. */
+/* Returns the TLS context, reloaded if its files changed. A failed reload keeps the old one. */
 static struct tls_context *context_of(void *arg)
 {
     struct kmip *k = arg;

@@ -44,7 +44,7 @@ struct bytes kmip_native(const struct kmip_object *o, uint32_t attribute)
                                                                             : bytes_of("", 0);
 }
 
-/* Also reads flags. */
+/* Returns a numeric or boolean PKCS#11 attribute, or 0 if it is absent. */
 static uint64_t native_number(const struct kmip_object *o, uint32_t attribute)
 {
     const struct bytes value = kmip_native(o, attribute);
@@ -149,7 +149,7 @@ static unsigned state_of(const struct kmip_object *o, uint64_t now_s)
         kmip_passed(&o->list, ATTR_DEACTIVATION, now_s)) {
         return KMIP_DEACTIVATED;
     }
-    /* The gateway that activated it may have a clock that is ahead of ours. */
+    /* The gateway that activated the object may have a clock that is ahead of ours. */
     const uint64_t changed_s = kmip_number(&o->list, ATTR_CHANGED);
     const bool active = o->revision == 0 || kmip_passed(&o->list, ATTR_ACTIVATION,
                                                         changed_s > now_s ? changed_s : now_s);
@@ -159,11 +159,11 @@ static unsigned state_of(const struct kmip_object *o, uint64_t now_s)
 /* -- named keys ---------------------------------------------------------------------------- */
 
 struct version {
-    struct ringkeep_named_version ids; /* unless below_decryption */
+    struct ringkeep_named_version ids; /* not set if below_decryption */
     bool versioned, below_encryption, below_decryption;
 };
 
-/* A name always means the same key, as clients assume: NAME is version 1, NAME@2 the next. */
+/* Resolves NAME to version 1 and NAME@N to version N. Clients expect a name to keep its key. */
 static enum err find_version(struct kmip_call *c,
                              const char *label,
                              unsigned flags,
@@ -188,7 +188,7 @@ static enum err find_version(struct kmip_call *c,
     return exists ? ERR_OK : ERR_NOTFOUND;
 }
 
-/* ERR_NOTFOUND: the object is not a version of a named key. */
+/* Adds what a named key records about this version. Returns ERR_NOTFOUND for other objects. */
 static enum err apply_version(struct kmip_call *c, unsigned flags, struct kmip_object *o)
 {
     TTLV_SCOPED name = { 0 };
@@ -243,7 +243,7 @@ static enum err load_record(struct kmip_call *c,
     return buf_append(&o->list.buf, all.value, RINGKEEP_RECORD_MAX);
 }
 
-/* Later reads of a client see at least what its first one saw. */
+/* The object lookup needs no `flags`: it sees a state at least as new as the record read did. */
 enum err kmip_load(struct kmip_call *c,
                    const uint8_t id[ID_SIZE],
                    unsigned flags,
@@ -279,7 +279,7 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
         hex_to(text, id, ID_SIZE) == ERR_OK) {
         (void)hex_from(bytes_of(id, ID_SIZE), c->current->uid);
         e = kmip_load(c, id, flags, o);
-        /* Another gateway may have just created it. */
+        /* This member may be behind another gateway's creation, so confirm the miss. */
         if (flags == 0 && e == ERR_NOTFOUND) {
             e = kmip_load(c, id, RINGKEEP_LINEARIZABLE, o);
         }
@@ -329,7 +329,7 @@ static enum err read_owner(struct kmip_call *c,
     return ERR_OK;
 }
 
-/* A name whose object was destroyed is free. */
+/* Loads the object that owns a name. Returns ERR_NOTFOUND if it was destroyed, freeing the name. */
 static enum err load_owner(struct kmip_call *c,
                            struct ringkeep_record *name,
                            unsigned flags,
@@ -386,7 +386,8 @@ enum err kmip_claim(struct kmip_call *c, const char *name, const struct kmip_obj
                : e;
 }
 
-/* Records without their object mean nothing, so failing to delete them is harmless. */
+/* Destroys the object first. Orphaned records are ignored, so failing to delete them is
+ * harmless. */
 enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o)
 {
     char name[RINGKEEP_NAME_MAX + 1] = "";

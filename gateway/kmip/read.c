@@ -251,7 +251,7 @@ static bool take_candidate(void *arg, const struct ringkeep_object *o)
     return all->error == ERR_OK;
 }
 
-/* Newest first. */
+/* Scans the keyring for matching objects, newest first. */
 static enum err search_all(struct kmip_call *c, struct buf *found)
 {
     KMIP_OBJECT_SCOPED o = { 0 };

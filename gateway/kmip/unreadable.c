@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Refuses new keys that their client may need back and could not get, and reports existing ones. */
+/* Refuses new unreadable keys that a client may need to fetch, and warns about existing ones. */
 #include "gateway/kmip/unreadable.h"
 
 #include "base/clock.h"
@@ -23,7 +23,7 @@ static bool has_consent(const struct kmip_object *o)
     return false;
 }
 
-/* A sensitive but extractable key asks for a wrapped Get, which is not supported either. */
+/* Whether the template implies a later Get. A wrapped Get of a sensitive key is unsupported too. */
 static bool asks_for_export(const struct kmip_object *o)
 {
     return kmip_number(&o->list, ATTR_EXTRACTABLE) != 0 ||
@@ -136,7 +136,7 @@ static enum err warn_of_each(struct ringkeep_client *client, const uint8_t *keyr
     for (size_t at = 0; at < ids.size; at += ID_SIZE) {
         char name[RINGKEEP_NAME_MAX + 1];
         const enum err e = kmip_load(&c, ids.data + at, 0, &o);
-        TRY(err_class_of(e) == ERR_CLASS_CALLER ? ERR_OK : e); /* one bad record hides no other */
+        TRY(err_class_of(e) == ERR_CLASS_CALLER ? ERR_OK : e); /* skip a bad record and continue */
         if (e == ERR_OK && is_at_risk(&o)) {
             const struct ttlv text = ttlv_find(kmip_value(&o.list, ATTR_NAME), TAG_NAME_VALUE);
             log_warn("kmip: Get cannot return the registered key %s '%s'", o.uid,

@@ -19,20 +19,20 @@
 enum stage { RECEIVING, HANDED_OVER, REPLIED };
 
 struct call {
-    struct grpc_call shown; /* first */
+    struct grpc_call shown; /* must be the first member */
     LIST_ENTRY(call) link;
-    struct net_stream *stream; /* NULL: abandoned */
+    struct net_stream *stream; /* NULL once the call is abandoned */
     int32_t id;
     enum stage stage;
     bool posts, typed;
-    uint64_t end_ms; /* for receiving */
+    uint64_t end_ms; /* deadline for receiving the request */
     struct buf data; /* the request, then the response */
 };
 
 struct connection {
     nghttp2_session *session;
     LIST_HEAD(, call) calls;
-    bool busy; /* flush follows, and must not run now */
+    bool busy; /* inside nghttp2's callbacks; flush must wait */
 };
 
 static void free_call(struct call *k)
@@ -181,7 +181,7 @@ static int on_begin(nghttp2_session *session, const nghttp2_frame *frame, void *
     return nghttp2_session_set_stream_user_data(session, k->id, k);
 }
 
-/* nghttp2 terminates names and values. */
+/* nghttp2 NUL-terminates header names and values. */
 static int on_header(nghttp2_session *session,
                      const nghttp2_frame *frame,
                      const uint8_t *name,

@@ -18,7 +18,7 @@ enum grpc_status {
     GRPC_UNAVAILABLE = 14
 };
 
-/* Valid until its one grpc_reply, even if the caller has gone. */
+/* A call stays valid until grpc_reply, which must run exactly once, even if the peer has gone. */
 struct grpc_call {
     char path[64];
     struct bytes message;

@@ -33,7 +33,7 @@ struct kms {
     struct gateway_mount *mount;
     struct grpc_service service;
     struct net_listener *listener;
-    atomic_uint announced; /* the version of the last Status; 0: none yet */
+    atomic_uint announced; /* key version that Status last reported, or 0 */
     bool stopping;
 };
 
@@ -50,7 +50,7 @@ struct job {
     size_t size;
     struct buf response;
     enum err error;
-    const char *why; /* NULL: the library knows */
+    const char *why; /* error text, or NULL to use libringkeep's */
     char text[512];
 };
 
@@ -82,7 +82,7 @@ static enum err select_version(struct job *j, uint32_t version, enum ringkeep_op
     return ERR_OK;
 }
 
-/* Without a nonce, the core generates one and appends it. */
+/* Decrypts with `nonce`. If it is NULL, encrypts, and the core generates and appends a nonce. */
 static enum err gcm(struct job *j, const uint8_t *nonce, struct bytes data)
 {
     const struct gateway_mount *m = j->kms->mount;
@@ -102,7 +102,7 @@ static enum err gcm(struct job *j, const uint8_t *nonce, struct bytes data)
     return nonce != NULL || j->size == data.size + TAG + NONCE ? ERR_OK : ERR_PROTOCOL;
 }
 
-/* Healthy means that the key encrypts and decrypts now. */
+/* Reports a healthy status only after a test encryption and decryption. */
 static enum err run_status(struct job *j)
 {
     static char version[] = "v2", healthy[] = "ok";
@@ -119,7 +119,7 @@ static enum err run_status(struct job *j)
     return message_pack(&j->response, &out, LIMIT_KMS_MESSAGE);
 }
 
-/* The API server rejects a key id that Status has not announced, so a rotation waits for that. */
+/* Encrypts with the version that Status last announced, since the API server rejects other ids. */
 static enum err run_encrypt(struct job *j)
 {
     Ringkeep__KmsResult out = RINGKEEP__KMS_RESULT__INIT;
@@ -176,7 +176,8 @@ static bool decrypt_with(void *arg, const struct ringkeep_named_version *version
     return d->error == ERR_OK;
 }
 
-/* Kubernetes cannot name a conflict copy, so those are tried unless the version is retired. */
+/* Decrypts with the given version, and falls back to the key's conflict copies, which Kubernetes
+ * cannot name. A version below the minimum is refused first. */
 static enum err decrypt(struct job *j, uint32_t version, struct bytes sealed)
 {
     const struct record_store store = { j->kms->mount->client, j->kms->mount->keyring_id };
@@ -234,7 +235,7 @@ static void work(void *arg)
     }
 }
 
-/* -- the loop's part ----------------------------------------------------------------------- */
+/* -- on the event loop -- */
 
 static enum grpc_status status_of(enum err e)
 {
@@ -309,7 +310,7 @@ static void on_call(void *arg, struct grpc_call *call)
     }
 }
 
-/* Replaces only a socket that nobody listens on. The mode is set before the name exists. */
+/* Listens on a Unix socket, replacing only a stale one. Sets mode 0600 before the path exists. */
 static enum err listen_at(const char *path, int *out)
 {
     struct sockaddr_un to = { .sun_family = AF_UNIX };

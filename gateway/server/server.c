@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The API's listener, and the steps before a handler: route, token, policy, share. */
+/* The API's listener. It routes, authenticates, authorizes and meters each request. */
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/random.h"
@@ -29,7 +29,7 @@ static void run_handler(void *arg)
     struct call *c = arg;
     if (parse_body(c) == ERR_OK) {
         const enum err e = c->route->handler(c);
-        /* The library's details name members and policies, which are not for strangers. */
+        /* Error details name members and policies, so unauthenticated callers do not get them. */
         call_conclude(c, e, c->token == NULL ? "" : ringkeep_last_text());
     }
 }
@@ -40,7 +40,7 @@ static void on_handled(void *arg)
     if ((c->route->flags & ROUTE_CHANGES) != 0 && c->served != NULL) {
         cache_invalidate(&c->served->keys, c->argument[0]);
     } else if ((c->route->flags & ROUTE_CHANGES) != 0) {
-        /* A revocation also affects child tokens, and a policy any token. */
+        /* A renewal affects one token, but a revocation or policy change may affect any. */
         cache_invalidate(&c->api->tokens, c->route->handler == token_renew ? c->subject : NULL);
     }
     call_finish(c);
@@ -53,7 +53,7 @@ static enum err dispatch(struct call *c)
     if ((flags & ROUTE_ON_LOOP) != 0) {
         return c->route->handler(c);
     }
-    /* Without a majority, writes occupy their threads until they time out. */
+    /* Reads use their own pool, because without a majority writes block until they time out. */
     const bool reads =
         (c->mount != NULL || (flags & ROUTE_ANY_TOKEN) != 0) && (flags & ROUTE_CHANGES) == 0;
     struct gateway_pool *pool = reads ? g->bulk : g->work;
@@ -98,7 +98,7 @@ static void on_token(struct cache_waiter *waiter, enum err e, struct cached *val
     struct call *c = (struct call *)waiter;
     struct token *token = (struct token *)value;
     if (e == ERR_OK && token->expires_s != 0 && token->expires_s <= clock_wall_s(clock_system())) {
-        /* Another gateway may have renewed it. If not, the next read finds nothing. */
+        /* The cached token has expired, but another gateway may have renewed it, so reload it. */
         cache_invalidate(&c->api->tokens, token->accessor);
         cache_get(&c->api->tokens, token->accessor, waiter);
         cached_release(value);
@@ -114,7 +114,8 @@ static void on_token(struct cache_waiter *waiter, enum err e, struct cached *val
     finish_if_failed(c, e == ERR_OK || e == ERR_NOTFOUND ? refuse_token(c) : e);
 }
 
-/* NULL unless it has the form of a token. A repeated header must repeat the value. */
+/* Returns the request's token, or NULL if it is absent, malformed or repeated with another
+ * value. */
 static const char *token_of(const struct http_request *r)
 {
     const char *text = http_header(r, "x-vault-token");
@@ -199,7 +200,7 @@ static struct call *begin_call(struct api *api, struct http_request *r)
     }
     c->api = api;
     c->request = r;
-    /* Until the token is known, the share is that of the IPv4 address or IPv6 network. */
+    /* Until the token is known, fair scheduling goes by IPv4 address or IPv6 /64 network. */
     c->waiter.share = get_u64(r->address) != 0 ? get_u64(r->address) : get_u64(r->address + 8);
     api->gateway->active++;
     assign_id(c);
@@ -238,7 +239,7 @@ static struct tls_context *current_tls(void *arg)
     return api->tls;
 }
 
-/* A failure keeps the previous certificate. */
+/* Loads the TLS certificate. On failure, the previous one stays in use. */
 static void load_certificate(void *service)
 {
     struct api *api = service;

@@ -6,7 +6,7 @@
 #include "gateway/limits.h"
 #include "proto/key/pkcs11_numbers.h"
 
-#define ITEM_MEMORY 1024u /* of an item and its result, beyond the request's own size */
+#define ITEM_MEMORY 1024u /* bytes charged per item, on top of the request's size */
 #define ML_DSA_MEMORY 8192u
 
 void batch_finish(struct batch *b)

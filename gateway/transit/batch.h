@@ -19,18 +19,18 @@ struct item {
     struct bytes reference; /* JSON text */
     struct buf data;        /* the input, and then the result */
     struct buf context, associated, signature;
-    uint32_t wanted_version, given_version; /* to encrypt or sign with; in the input */
+    uint32_t wanted_version, given_version; /* to encrypt or sign with; from the input's prefix */
     bool is_hmac, decrypted, valid;
     enum err error;
-    const char *subject, *problem; /* static; NULL: the text of `error` */
-    /* The current call. */
+    const char *subject, *problem; /* static error text, or NULL to describe `error` */
+    /* The item's current libringkeep call. */
     struct ringkeep_named_version version;
     struct ringkeep_use use;
     struct ringkeep_data parameter;
 };
 
 struct batch {
-    struct fair_queue_call turn; /* first */
+    struct fair_queue_call turn; /* must be the first member */
     struct call *call;
     enum transit_use use;
     const struct transit_key *key; /* cached or fresh; NULL if it does not exist */
@@ -38,33 +38,34 @@ struct batch {
     struct transit_key fresh;
     bool listed; /* the request has batch_input */
     bool prehashed, pss, jws;
-    const struct hash_row *hash; /* NULL: unknown */
+    const struct hash_row *hash; /* NULL if the hash name is unknown */
     uint32_t salt, partial_status;
     uint8_t data_key[64];
     size_t data_key_size;
     struct item *items;
     size_t count, started, finished;
-    uint32_t cost_ns;     /* estimated, of one item */
-    enum err unavailable; /* the cluster failed an item, so the rest is not tried */
+    uint32_t cost_ns;     /* estimated core time per item */
+    enum err unavailable; /* a cluster error, after which no item is tried */
 };
 
 /* Reads the options and counts the items. */
 enum err batch_read_options(struct batch *b) MUST_USE;
 enum err batch_read_items(struct batch *b) MUST_USE;
 void batch_write(struct batch *b);
-/* Replies and frees. Loop only. */
+/* Frees the batch and replies, or retries once if the cached key no longer exists. Loop only. */
 void batch_finish(struct batch *b);
 
 /* Fails the call if the key or the options do not suit the operation. */
 enum err batch_check_key(struct batch *b) MUST_USE;
 bool batch_must_block(const struct batch *b);
 void batch_run_blocking(void *batch);
-/* Runs the batch in its token's turn, then writes and finishes it. */
+/* Queues the batch for fair scheduling. The scheduler runs it, writes its result and finishes
+ * it. */
 enum err scheduler_add(struct scheduler *s, struct batch *b) MUST_USE;
 
-/* Fills item->use. False: the item has failed. */
+/* Fills item->use for the next call. Returns false if the item has failed or needs no call. */
 bool item_prepare(struct item *item);
-/* Takes the call's result. True: the item needs another call. */
+/* Stores a call's result. Returns true if another call is needed, as for a rewrap's encryption. */
 bool item_complete(struct item *item, enum err e, struct bytes result);
 /* A core needs the exact salt length, so the gateway verifies PSS if any length is accepted. */
 bool item_verifies_locally(const struct item *item);

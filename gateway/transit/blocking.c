@@ -5,9 +5,9 @@
 #include "client/link/internal.h"
 #include "gateway/transit/batch.h"
 
-#define RESULT_MORE 8192u /* a result exceeds its input by less */
+#define RESULT_MORE 8192u /* upper bound on how much a result exceeds its input */
 
-/* What consecutive items with the same version and context share. */
+/* A derived or public key, cached for consecutive items with the same version and context. */
 struct reused {
     uint32_t version;
     struct bytes context;
@@ -21,7 +21,7 @@ static bool lacks_hmac(const struct batch *b)
            strcmp(b->key->named->type, "hmac") != 0;
 }
 
-/* Another gateway may have rotated the key since it was cached. */
+/* Whether an item names a version that the cache lacks, as after rotation at another gateway. */
 static bool names_newer_version(const struct batch *b)
 {
     const uint32_t latest = b->key->named->latest_version;

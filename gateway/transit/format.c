@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The JSON of requests that use a key, and of their results. Any thread. */
+/* Parses the JSON of requests that use a key, and writes their results. Runs on any thread. */
 #include "base/crypt/base64.h"
 #include "gateway/limits.h"
 #include "gateway/transit/batch.h"
@@ -77,7 +77,7 @@ enum err batch_read_options(struct batch *b)
     return ERR_OK;
 }
 
-/* A buf that grows by itself doubles, and all of its capacity is wiped later. */
+/* Allocates the exact size. A growing buf would double, and all of its capacity must be wiped. */
 static void allocate_exactly(struct buf *empty, size_t size)
 {
     if (empty->data == NULL) {

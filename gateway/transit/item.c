@@ -103,7 +103,7 @@ bool item_verifies_locally(const struct item *item)
     return b->use == USE_VERIFY && !item->is_hmac && b->pss && b->salt == SALT_AUTO;
 }
 
-/* Only the digest is sent, so the input may have any size. */
+/* Replaces the input with its digest. Only that is sent, so the input may have any size. */
 static enum err hash_input(struct item *item, bool with_prefix)
 {
     const struct batch *b = item->batch;
@@ -115,7 +115,7 @@ static enum err hash_input(struct item *item, bool with_prefix)
     if (!b->prehashed) {
         transit_digest(hash, buf_bytes(&item->data), digest);
     } else if (type_of(item) == CKK_EC) {
-        return ERR_OK; /* ECDSA does not depend on which hash it was */
+        return ERR_OK; /* ECDSA accepts a digest of any size */
     } else if (item->data.size == hash->size) {
         memcpy(digest, item->data.data, hash->size);
     } else {
@@ -235,7 +235,7 @@ bool item_prepare(struct item *item)
     item->use.signature_size = item->signature.size;
     if (item->error == ERR_OK && item->signature.size > 0 &&
         item->signature.size > mechanism_signature_most(item->use.mechanism)) {
-        return false; /* `valid` stays false */
+        return false; /* an oversized signature is simply invalid */
     }
     return item->error == ERR_OK;
 }

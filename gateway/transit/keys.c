@@ -25,7 +25,8 @@ static bool read_public(void *arg, const struct ringkeep_object *object)
     return false;
 }
 
-/* The private object's copy comes first, because anyone with the SMK can forge public objects. */
+/* Prefers the public parts in the private key, since anyone with the SMK can forge public
+ * objects. */
 enum err transit_public_key(struct gateway_mount *m,
                             const struct ringkeep_named_version *version,
                             struct keyfile_public *out)
@@ -100,7 +101,7 @@ static enum err write_pair(struct call *c,
     char created[TIME_TEXT];
     const enum err e = transit_public_key(c->mount, version, &parts);
     TRY(e == ERR_NOTFOUND ? ERR_OK
-                          : e); /* a version that PKCS#11 destroyed must not hide the rest */
+                          : e); /* list the other versions if PKCS#11 destroyed this one */
     const struct curve_row *curve =
         key->key_type == CKK_EC ? curve_of_params(buf_bytes(&parts.params)) : NULL;
     writer_format(&c->out, "{\"creation_time\":\"%s\",\"name\":\"%s\",\"public_key\":",

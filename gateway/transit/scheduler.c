@@ -13,9 +13,9 @@
 struct scheduler {
     struct gateway_mount *mount;
     struct fair_queue *turns;
-    struct batch *current;  /* has the turn */
-    size_t turn_left;       /* its items that are paid for */
-    size_t waiting, flying; /* items */
+    struct batch *current;  /* the batch being served */
+    size_t turn_left;       /* items left in its current turn */
+    size_t waiting, flying; /* numbers of items */
     uint64_t flying_ns;
     uv_prepare_t prepare;
     uv_timer_t timer;
@@ -23,7 +23,7 @@ struct scheduler {
     bool watching, must_poll;
 };
 
-/* Only the ratios matter. They are those of docs/reference/performance.md, rounded. */
+/* Estimates an item's cost from docs/reference/performance.md. Only the ratios matter. */
 static uint32_t estimate_ns(const struct batch *b)
 {
     const size_t bits = b->key->bits;
@@ -84,7 +84,7 @@ static void on_result(void *arg, const struct ringkeep_result *result)
     }
 }
 
-/* Gives up the items that have not started. */
+/* Fails the batch with `e`, and skips its items that have not started. */
 static void abandon(struct scheduler *s, struct batch *b, enum err e)
 {
     const size_t rest = b->count - b->started;
@@ -120,8 +120,8 @@ static void start_one(struct scheduler *s)
     submit(s, item);
 }
 
-/* While a group is in flight, an incomplete one waits for company: it would cost a core as much as
- * a complete one. */
+/* Starts items in groups of GROUP. A partial group costs a core as much as a full one, so it waits
+ * while a full group is in flight, unless `incomplete` is set. */
 static void start_groups(struct scheduler *s, bool incomplete)
 {
     const uint64_t window_ns =
@@ -159,7 +159,7 @@ static void on_prepare(uv_prepare_t *prepare)
 {
     struct scheduler *s = prepare->data;
     start_groups(s, false);
-    /* The second round sends what the first one's results made space for. */
+    /* The second round sends the items that could start after the first round's results. */
     for (unsigned round = 0; round < 2 && s->must_poll; round++) {
         s->must_poll = false;
         (void)ringkeep_queue_poll(s->mount->queue, 0);

@@ -23,7 +23,7 @@ const struct hash_row *transit_hash_of(struct fields *f, const char *in_path)
 
 void transit_digest(const struct hash_row *hash, struct bytes data, uint8_t *out)
 {
-    if (hash->kind == DIGEST_SHA256) { /* fetched in advance */
+    if (hash->kind == DIGEST_SHA256) { /* avoids an OpenSSL algorithm lookup */
         digest_sha256(&data, 1, out);
         return;
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The routes below a mount. */
+/* The handlers of the transit routes, whose paths start with a mount name. */
 #ifndef RINGKEEP_GATEWAY_TRANSIT_TRANSIT_H
 #define RINGKEEP_GATEWAY_TRANSIT_TRANSIT_H
 
@@ -30,12 +30,12 @@ enum err transit_random(struct call *c);
 enum err transit_hash(struct call *c);
 
 struct transit_key {
-    struct cached cached; /* first */
+    struct cached cached; /* must be the first member */
     struct ringkeep_named *named;
-    size_t bits;      /* of an RSA modulus or a curve */
+    size_t bits;      /* size of the RSA modulus or the curve */
     bool lost_public; /* RSA: the latest version's public key was destroyed or replaced */
 };
-/* These four block. */
+/* The next four functions block, so they must run on a pool thread. */
 enum err transit_key_load(struct gateway_mount *m, const char *name, struct cached **out) MUST_USE;
 /* Replaces the contents of *key. `flags` are those of ringkeep_named_get. */
 enum err transit_key_get(struct gateway_mount *m,
@@ -53,7 +53,7 @@ enum err transit_key_missing(struct call *c);
 /* Records a problem if the fields ask for a kind of key that Ringkeep does not offer. */
 void transit_check_unsupported(struct fields *f);
 
-/* The hash that the path, or else the fields, select. NULL: unknown. */
+/* Returns the hash named in the path or else the body, SHA-256 by default, or NULL if unknown. */
 const struct hash_row *transit_hash_of(struct fields *f, const char *in_path);
 void transit_digest(const struct hash_row *hash, struct bytes data, uint8_t *out);
 

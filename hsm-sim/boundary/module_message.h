@@ -10,13 +10,13 @@
 enum module_kind {
     /* To the process. */
     MODULE_LOAD, /* data: code; number: fuel; wide: pages of memory */
-    MODULE_CALL, /* data: input; extra: state; key: how many; number: largest output; wide: time */
-    MODULE_ANSWER, /* to a request; number: enum err */
+    MODULE_CALL, /* data: input; extra: state; key: key count; number: output limit; wide: time */
+    MODULE_ANSWER, /* answers a request; number: enum err */
     /* Results, one for each LOAD or CALL. extra: the new state. */
     MODULE_DONE,        /* data: output */
     MODULE_SIGN_RESULT, /* as MODULE_SIGN; the signature is the output */
     MODULE_REFUSED,     /* data: the reason */
-    MODULE_FAILED,      /* the same */
+    MODULE_FAILED,      /* data: the cause */
     /* Requests, only at the end of a packet. wide: mechanism. */
     MODULE_SIGN,
     MODULE_VERIFY, /* extra: signature */
@@ -36,7 +36,7 @@ struct module_message {
     struct bytes parameter, data, extra; /* borrowed */
 };
 #define MODULE_HEAD 28u
-#define MODULE_MESSAGE_MOST (MODULE_HEAD + 3u * LIMIT_MODULE_DATA) /* except MODULE_LOAD */
+#define MODULE_MESSAGE_MOST (MODULE_HEAD + 3u * LIMIT_MODULE_DATA) /* LOAD may be larger */
 
 struct module_packet {
     size_t size;
@@ -47,7 +47,7 @@ static inline bool module_packet_has_space(const struct module_packet *p)
 {
     return p->size + MODULE_MESSAGE_MOST <= sizeof p->data;
 }
-/* The message must fit. */
+/* Appends a message, which must fit. */
 void module_packet_put(struct module_packet *p, const struct module_message *m);
 void module_packet_wipe(struct module_packet *p);
 /* Takes the first message off *rest. False: it is malformed or exceeds a limit. */

@@ -62,7 +62,7 @@ static void ring_slot_copy_out(struct ring *r, unsigned slot, uint8_t *to, size_
     __asm__ volatile("" : : "r"(to) : "memory");
 }
 
-/* The one read of a size word; 0 when it cannot be right. */
+/* Reads a slot's size only once, because the other side may change it. Returns 0 if invalid. */
 static size_t slot_size(struct ring *r, unsigned slot, size_t least)
 {
     uint32_t size = atomic_load_explicit(&r->shared->size[slot], memory_order_relaxed);
@@ -71,7 +71,7 @@ static size_t slot_size(struct ring *r, unsigned slot, size_t least)
 
 /* -- queues ------------------------------------------------------------------- */
 
-/* ERR_NOTFOUND: empty; ERR_PROTOCOL: the producer's index cannot be. */
+/* Returns ERR_NOTFOUND if the queue is empty, or ERR_PROTOCOL if its tail index is invalid. */
 static enum err queue_pop(struct ring_queue *q, uint32_t *head, uint64_t *entry)
 {
     uint32_t waiting = atomic_load_explicit(&q->tail, memory_order_acquire) - *head;
@@ -92,8 +92,8 @@ static bool queue_empty(struct ring_queue *q, uint32_t head)
     return atomic_load_explicit(&q->tail, memory_order_acquire) == head;
 }
 
-/* The other side wrote the next entry's slot on another processor. Entries tend to be of one size.
- */
+/* Prefetches the next entry's slot, which another processor wrote. Assumes that it has the same
+ * size as the last one. */
 static void prefetch_next(struct ring *r, struct ring_queue *q, size_t size)
 {
     const unsigned slot =
@@ -111,7 +111,7 @@ static void wake(_Atomic uint32_t *flag, int fd)
     if (atomic_load_explicit(flag, memory_order_relaxed) != 0 &&
         atomic_exchange_explicit(flag, 0, memory_order_seq_cst) != 0) {
         uint64_t one = 1;
-        ssize_t n = write(fd, &one, sizeof one); /* EAGAIN: it is readable already */
+        ssize_t n = write(fd, &one, sizeof one); /* EAGAIN means a wakeup is already pending */
         (void)n;
     }
 }
@@ -139,7 +139,7 @@ static _Atomic uint32_t *own_defers(struct ring *r)
     return r->worker ? &r->shared->worker_defers : &r->shared->daemon_defers;
 }
 
-/* An entry for the other side, and its wake-up unless that is deferred. */
+/* Queues an entry for the other side, and wakes it unless wakeups are deferred. */
 static void give(struct ring *r, uint64_t entry)
 {
     if (r->deferring && r->deferred++ == 0) {
@@ -195,13 +195,13 @@ enum err ring_create(int fds[3])
     return ERR_OK;
 }
 
-/* The launcher sees no request: it maps the head, for this moment. */
+/* Maps only the ring's header, and only briefly, so that the launcher never sees a request. */
 void ring_report_end(const int fds[3], enum ring_end how)
 {
     const uint64_t one = 1;
     struct ring_shared *head = mmap(NULL, HEAD_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fds[0], 0);
     if (head == MAP_FAILED) {
-        return; /* the next worker's start tells, though not how */
+        return; /* the daemon still notices when the next worker starts, but not the cause */
     }
     const uint64_t epoch = atomic_load(&head->worker_epoch);
     atomic_store(&head->worker_end, epoch << 32 | (uint64_t)how);
@@ -253,7 +253,7 @@ static struct ring_shared *map_shared(int fd)
     return at;
 }
 
-/* What an earlier daemon left in flight is void: its epoch is over. */
+/* Starts a new daemon epoch, which invalidates the requests of the previous daemon. */
 static void daemon_start(struct ring *r)
 {
     struct ring_shared *s = r->shared;
@@ -345,8 +345,8 @@ enum err ring_submit_sized(struct ring *r, struct bytes request, size_t reply_si
     return ERR_OK;
 }
 
-/* Next word of this life of both sides. At the end the flag is up, and the queue
- * was looked at once more after that. */
+/* Pops the next completion of the current epochs. If the queue is empty, this sets daemon_sleeps
+ * and checks once more, so that no wakeup is lost. */
 static enum err next_completion(struct ring *r, unsigned *slot)
 {
     for (unsigned i = 0; i <= QUEUE; i++) {
@@ -456,7 +456,7 @@ bool ring_worker_changed(struct ring *r)
     }
     r->worker_epoch = now;
     free_all_slots(r);
-    /* The new worker has nothing of ours yet: whatever it will give wakes us. */
+    /* Request a wakeup for the new worker's first reply. */
     atomic_store(&r->shared->daemon_sleeps, 1);
     return true;
 }
@@ -504,10 +504,10 @@ void ring_worker_start(struct ring *r)
     atomic_store(&s->worker_defers, 0);
     atomic_store(&s->multibuf, 0);
     const uint64_t end =
-        atomic_load(&s->worker_end); /* of the one before, or it is an older one's */
+        atomic_load(&s->worker_end); /* may be from an older worker, so check its epoch */
     r->worker_epoch = atomic_load(&s->worker_epoch) + 1;
     r->follows_crash = end >> 32 == r->worker_epoch - 1 && (uint32_t)end == RING_END_CRASH;
-    r->worker_epoch += r->worker_epoch == 0; /* 0 means: none yet */
+    r->worker_epoch += r->worker_epoch == 0; /* skip 0, which means that no worker has started */
     atomic_store(&s->worker_epoch, r->worker_epoch);
     n = write(r->wake_daemon, &one, sizeof one);
     (void)n;
@@ -527,7 +527,7 @@ enum err ring_take(struct ring *r, uint8_t *buffer, size_t *size, unsigned *slot
             return ERR_PROTOCOL;
         }
         if (entry != entry_make(r, taken, from)) {
-            continue; /* meant for a predecessor */
+            continue; /* addressed to a previous worker */
         }
         if (r->busy[taken] && r->busy_for[taken] == from) {
             return ERR_PROTOCOL;
@@ -616,7 +616,7 @@ int ring_wake_fd(const struct ring *r)
     return r->wake_worker;
 }
 
-/* Timed out with work there although the flag is still up: nobody woke us. */
+/* Counts a lost wakeup if the wait timed out with requests pending and worker_sleeps still set. */
 void ring_sleep_end(struct ring *r, bool timed_out)
 {
     const bool unreported =

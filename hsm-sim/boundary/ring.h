@@ -20,7 +20,7 @@
 
 struct ring;
 
-/* Launcher: makes the memfd (sealed) and both eventfds. fds: ring, to worker, to daemon. */
+/* For the launcher. fds receives the sealed memfd, the worker's eventfd and the daemon's. */
 enum err ring_create(int fds[3]) MUST_USE;
 
 /* How a ring's worker ended. OTHERWISE: apparently not by its own fault; it was killed externally
@@ -53,44 +53,44 @@ enum err ring_submit_sized(struct ring *r,
                            struct bytes request,
                            size_t reply_size,
                            unsigned *slot) MUST_USE;
-/* Next finished slot; the reply is copied to out (cleared first), the slot is free
- * again. ERR_NOTFOUND: none. ERR_PROTOCOL: the worker's side is broken. */
+/* Copies the next reply into `reply`, which is cleared first, and frees its slot. Returns
+ * ERR_NOTFOUND if there is none, or ERR_PROTOCOL if the worker has corrupted the ring. */
 enum err ring_complete(struct ring *r, unsigned *slot, struct buf *reply) MUST_USE;
 bool ring_worker_awake(const struct ring *r); /* an untrusted hint */
 /* Spins until a batch of replies is ready, for at most LIMIT_RING_POLL_US. The worker then sends no
- * wakeup until ring_complete has returned ERR_NOTFOUND. False: it did not take the request in time.
- */
+ * wakeup until ring_complete has returned ERR_NOTFOUND. Returns false if the worker did not take
+ * the request in time. */
 bool ring_poll(struct ring *r, const struct clock *clock);
-/* The worker's time for that reply in ns, or 0 if not reported. An untrusted hint. */
+/* The worker's time for the last completed reply in ns, or 0 if not reported. An untrusted hint. */
 uint32_t ring_last_cost(const struct ring *r);
 /* The worker's multi-buffer batch size, or 0 if not reported. */
 unsigned ring_worker_multibuf(const struct ring *r);
 /* Whether and how the current worker has ended. Its finished replies can still be collected. */
 enum ring_end ring_worker_end(const struct ring *r);
-/* True once after a new worker has come; all slots are free then. */
+/* Returns true once after a new worker has started, and then frees all slots. */
 bool ring_worker_changed(struct ring *r);
-/* The worker's progress on an unanswered request, used to attribute a crash. UNDER_WORK: executing,
- * at most one. SET_ASIDE: started and waiting. */
+/* The worker's progress on an unanswered request, used to attribute a crash. At most one request is
+ * RING_EXECUTING. RING_SET_ASIDE means started and waiting. */
 enum ring_mark { RING_NOT_BEGUN, RING_UNDER_WORK, RING_SET_ASIDE };
 enum ring_mark ring_marked(const struct ring *r, unsigned slot);
 /* Eventfd to poll for completions; clear with ring_clear_event. */
 int ring_event_fd(const struct ring *r);
 void ring_clear_event(struct ring *r);
-/* 0: no worker has come yet (ring_submit_sized answers ERR_BUSY). */
+/* Returns 0 until the first worker starts. Until then ring_submit_sized returns ERR_BUSY. */
 uint32_t ring_worker_epoch(const struct ring *r);
 /* Call periodically. Returns true, and counts it, if a completion is waiting for which no wakeup
  * was sent. */
 bool ring_find_lost(struct ring *r);
 
 /* -- worker ---------------------------------------------------------------- */
-/* Announces itself (epoch + 1) and empties the queues. A slot number given by
- * ring_take is a token: it goes back to ring_reply as it is. */
+/* Announces a new worker by incrementing the epoch, and discards queued requests. */
 void ring_worker_start(struct ring *r);
-/* Copies the next request into buffer (LIMIT_RING_LARGE bytes, private memory).
- * ERR_NOTFOUND: none. ERR_PROTOCOL: frame broken, end the worker. */
+/* Copies the next request into buffer, which is LIMIT_RING_LARGE bytes of private memory. *slot is
+ * opaque: pass it to ring_reply unchanged. Returns ERR_NOTFOUND if there is no request, or
+ * ERR_PROTOCOL if the ring is corrupt and the worker must exit. */
 enum err ring_take(struct ring *r, uint8_t *buffer, size_t *size, unsigned *slot) MUST_USE;
-/* ERR_TOO_LARGE: does not fit the slot, nothing was written: reply with less.
- * ERR_NOTFOUND: the daemon that asked is gone, the reply was dropped. */
+/* Returns ERR_TOO_LARGE, writing nothing, if the reply does not fit the slot; send a smaller one.
+ * Returns ERR_NOTFOUND and drops the reply if the requesting daemon is gone. */
 enum err ring_reply(struct ring *r, unsigned slot, struct bytes reply) MUST_USE;
 void ring_mark(struct ring *r, unsigned slot, enum ring_mark mark);
 /* True if the previous worker crashed, possibly because of one of several requests it had
@@ -102,11 +102,11 @@ void ring_report_multibuf(struct ring *r, unsigned multibuf);
 /* Reports the cost of the next reply, for ring_last_cost. */
 void ring_report_cost(struct ring *r, uint32_t ns);
 bool ring_has_requests(struct ring *r);
-/* The same, but false while the daemon is still adding requests. */
+/* Like ring_has_requests, but false while the daemon is still adding requests. */
 bool ring_has_batch(struct ring *r);
-/* A worker waits for requests in three steps, which also count lost wakeups.
- * ring_sleep_begin is false when requests are there (do not sleep); else poll
- * ring_wake_fd for at most LIMIT_RING_WAIT_MS and call ring_sleep_end. */
+/* A worker waits for requests in three steps, which also count lost wakeups. If ring_sleep_begin
+ * returns false, requests are pending. Otherwise poll ring_wake_fd for at most LIMIT_RING_WAIT_MS,
+ * and then call ring_sleep_end. */
 bool ring_sleep_begin(struct ring *r);
 int ring_wake_fd(const struct ring *r);
 void ring_sleep_end(struct ring *r, bool timed_out);

@@ -24,8 +24,8 @@ _Static_assert(SLOTS < (1u << TOKEN_SHIFT), "a slot number fits its part of a to
 _Static_assert(ATOMIC_INT_LOCK_FREE == 2 && ATOMIC_LLONG_LOCK_FREE == 2, "shared atomics");
 
 struct ring_queue {
-    alignas(LINE) _Atomic uint32_t head; /* next to read: the consumer's */
-    alignas(LINE) _Atomic uint32_t tail; /* next to write: the producer's */
+    alignas(LINE) _Atomic uint32_t head; /* next entry to read; the consumer advances it */
+    alignas(LINE) _Atomic uint32_t tail; /* next entry to write; the producer advances it */
     alignas(LINE) _Atomic uint64_t entry[QUEUE];
 };
 struct ring_small {
@@ -39,37 +39,37 @@ struct ring_shared {
     _Atomic uint32_t daemon_epoch;
     _Atomic uint64_t worker_lost;
     _Atomic uint32_t worker_defers; /* replies are queued whose wakeup is deferred */
-    _Atomic uint64_t worker_end;    /* the launcher's word: epoch of the worker, enum ring_end */
+    _Atomic uint64_t worker_end;    /* set by the launcher: epoch << 32 | enum ring_end */
     alignas(LINE) _Atomic uint32_t worker_sleeps;
-    _Atomic uint32_t daemon_defers; /* the same of requests; an older daemon leaves 0 */
+    _Atomic uint32_t daemon_defers; /* a wakeup for requests is deferred; older daemons leave 0 */
     alignas(LINE) _Atomic uint32_t daemon_sleeps;
     struct ring_queue submission, completion;
     alignas(LINE) _Atomic uint32_t size[SLOTS];
     _Atomic uint32_t cost[SLOTS]; /* ns that the reply took; an older worker leaves 0 */
     _Atomic uint8_t mark[SLOTS];  /* enum ring_mark; an older worker leaves 0 */
-    _Atomic uint32_t multibuf;    /* of the worker; the same */
+    _Atomic uint32_t multibuf;    /* the worker's batch size; an older worker leaves 0 */
     alignas(4096) struct ring_small small[LIMIT_RING_SMALL_SLOTS];
     struct ring_large large[LIMIT_RING_LARGE_SLOTS];
 };
 
-/* Daemon and core may be of two releases while one of them is updated. */
+/* The layout is fixed, because daemon and core may run different releases during an upgrade. */
 _Static_assert(offsetof(struct ring_shared, small) == 12288,
                "the ring's parts lie where they always lay");
 _Static_assert(offsetof(struct ring_shared, submission) <= HEAD_SIZE,
                "the launcher maps the head alone");
 
 struct ring {
-    struct ring_shared *shared;   /* mapped */
-    int wake_worker, wake_daemon; /* owned */
+    struct ring_shared *shared;
+    int wake_worker, wake_daemon; /* eventfds, closed by ring_detach */
     bool worker;
     uint32_t head,
-        tail; /* own copies: daemon: completion head, submission tail; worker: the reverse */
+        tail; /* private indexes of the queues that this side reads and writes */
     uint32_t worker_epoch, daemon_epoch;
     uint64_t lost;
     bool deferring;
     unsigned deferred;        /* entries since the last wake-up */
-    bool follows_crash;       /* worker */
-    uint32_t cost;            /* worker: of the next reply; daemon: of the last */
+    bool follows_crash;       /* worker: its predecessor crashed */
+    uint32_t cost;            /* ns for the worker's next reply, or the daemon's last */
     bool busy[SLOTS];         /* daemon: in flight; worker: taken, not replied */
     uint16_t busy_for[SLOTS]; /* worker: the daemon's epoch of that request */
     uint16_t free_small[LIMIT_RING_SMALL_SLOTS], free_large[LIMIT_RING_LARGE_SLOTS];

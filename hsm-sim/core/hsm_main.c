@@ -43,7 +43,7 @@ static int refuse_worker(const char *why)
     return HSM_NO_RESTART;
 }
 
-/* Without them all is computed one by one. */
+/* Enables multi-buffer batches if possible. Otherwise each request is computed separately. */
 static void open_multibuf(bool given)
 {
     const bool used = worker_loop_use_multibuf(running, given ? MULTIBUF_FD : MULTIBUF_OF_SYSTEM);
@@ -87,7 +87,7 @@ static int run_worker(const char *multibuf)
     return code;
 }
 
-/* A number from 0 to most; -1: none. */
+/* Parses a number from 0 to max. Returns -1 if the text is anything else. */
 static int number_from(const char *text, unsigned most)
 {
     char *rest = NULL;

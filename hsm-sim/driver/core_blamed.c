@@ -7,7 +7,7 @@
 #include "hsm-sim/limits.h"
 #include "proto/core.h"
 
-/* Of what a retry repeats: neither handle nor request id nor whose it is. */
+/* Hashes a request without the fields that can differ in a retry: handle, request id and caller. */
 static void hash_of(struct bytes request, uint8_t out[DIGEST_SIZE])
 {
     uint8_t head[CORE_REQUEST_HEAD];

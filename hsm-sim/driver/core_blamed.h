@@ -7,7 +7,7 @@
 #include "base/crypt/digest.h"
 #include "hsm-sim/limits.h"
 
-/* All zero at first. */
+/* Initialize with zeros. */
 struct core_blamed {
     struct {
         uint8_t hash[DIGEST_SIZE];

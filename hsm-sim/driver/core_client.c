@@ -25,7 +25,7 @@
 
 #define HEAVY_NS (UINT32_C(1000000) * LIMIT_CORE_HEAVY_MS)
 #define MIDDLE_NS (UINT32_C(1000) * LIMIT_CORE_MIDDLE_US)
-#define BACKGROUND_NS 1000u /* the cost of a call that leaves its worker free; it spreads them */
+#define BACKGROUND_NS 1000u /* nominal cost that spreads background calls over the workers */
 
 static uint64_t now_ms(void)
 {
@@ -56,8 +56,8 @@ static void call_finish(struct call *c, enum err e, const struct core_reply *rep
     }
 }
 
-/* A key that takes seconds is made beside the worker's other work; what else keeps a worker
- * for long leaves one to others. */
+/* Picks a call's queue. Slow key generation runs in the background; other calls are classified by
+ * cost and size, so that long ones can be kept from occupying every worker. */
 static enum fair_queue_kind kind_of(const struct core_request *request, const struct call *c)
 {
     if (slow_request(request)) {
@@ -94,14 +94,14 @@ static enum err call_make(struct core_rings *r,
     c->class = core_costs_class(request);
     c->turn.cost_ns = c->in_worker ? core_costs_expect(&r->costs, c->class) : CORE_COSTS_LITTLE;
     if (request->command == CORE_GENERATE_PAIR && request->mechanism == CKM_RSA_PKCS_KEY_PAIR_GEN) {
-        c->turn.cost_ns = HEAVY_NS; /* the only kind whose duration is random */
+        c->turn.cost_ns = HEAVY_NS; /* RSA key generation time is unpredictable */
     }
     c->turn.kind = kind_of(request, c);
     if (c->turn.kind == FAIR_QUEUE_SLOW) {
         c->turn.cost_ns = BACKGROUND_NS;
     }
     if (request->command ==
-        CORE_MODULE_CALL) { /* it leaves the worker free, however long it runs */
+        CORE_MODULE_CALL) { /* modules run in their own processes and do not block the worker */
         c->turn.kind = c->is_large ? FAIR_QUEUE_MODULE_LARGE : FAIR_QUEUE_MODULE;
         c->turn.cost_ns = BACKGROUND_NS;
     }
@@ -131,7 +131,8 @@ static void on_kick(uv_idle_t *kick)
     }
 }
 
-/* A worker that was woken for the first call of a turn would sleep again before the second. */
+/* Puts a call into a worker's ring. The wakeup is deferred to the end of the loop iteration,
+ * because the worker would otherwise fall asleep again between calls. */
 static enum err channel_submit(struct channel *l, struct call *c)
 {
     unsigned slot = 0;
@@ -164,7 +165,7 @@ static void on_release(uv_timer_t *timer)
     channel_collect(&r->channel[0]);
 }
 
-/* True if the last worker is reserved for others. Schedules another attempt. */
+/* Returns true if the last worker is reserved for interactive clients, and schedules a retry. */
 static bool waits_for_reservation(struct core_rings *r, const struct call *c)
 {
     const bool waits = fair_queue_shared(r->fair_queue) && core_call_is_backlogged(c) &&
@@ -203,7 +204,7 @@ static enum err submit_somewhere(struct core_rings *r, struct call *c)
     return ERR_BUSY;
 }
 
-/* Copies of a request that ended a worker may wait already. True: this one waits no more. */
+/* Refuses a call that was quarantined while it was queued. Returns true if it was dequeued. */
 static bool refuse_late(struct core_rings *r, struct call *c)
 {
     const bool blamed =
@@ -218,7 +219,7 @@ static bool refuse_late(struct core_rings *r, struct call *c)
     return blamed;
 }
 
-/* Not from inside core_call. */
+/* Completes the refused calls. This runs callbacks, so it must not be called inside core_call. */
 static void finish_refused(struct core_rings *r, enum err e)
 {
     while (r->refused != NULL) {
@@ -228,7 +229,7 @@ static void finish_refused(struct core_rings *r, enum err e)
     }
 }
 
-/* A kind of call that finds no free slot does not block the others. */
+/* Moves queued calls to workers. A kind of call that finds no slot does not block other kinds. */
 static void pump(struct core_rings *r)
 {
     unsigned kinds = (1u << FAIR_QUEUE_KINDS) - 1;
@@ -239,7 +240,7 @@ static void pump(struct core_rings *r)
         }
         if (next->kind < FAIR_QUEUE_HEAVY && ((struct call *)next)->in_worker) {
             next->cost_ns = core_costs_expect(
-                &r->costs, ((struct call *)next)->class); /* may be known by now */
+                &r->costs, ((struct call *)next)->class); /* the estimate may have improved */
         }
         if (submit_somewhere(r, (struct call *)next) == ERR_OK) {
             fair_queue_take(r->fair_queue, next);
@@ -249,7 +250,7 @@ static void pump(struct core_rings *r)
     }
 }
 
-/* cost_ns: 0 where the worker did not say. */
+/* Removes a call from its slot and accounts for its cost. cost_ns is 0 if none was reported. */
 static struct call *channel_release(struct channel *l, unsigned slot, uint32_t cost_ns)
 {
     struct core_rings *r = l->owner;
@@ -276,22 +277,22 @@ static struct call *channel_release(struct channel *l, unsigned slot, uint32_t c
     return c;
 }
 
-/* A question without a word of a client's, such as the core's state, ends nobody; and it
- * is asked in the same words again and again. */
+/* Returns true if the call could have caused a crash. Key manager requests without data, such as
+ * STATUS, are exempt: they carry no client input, and are constantly repeated unchanged. */
 static bool may_be_poison(const struct call *c)
 {
     return c->in_worker || c->size > CORE_REQUEST_HEAD;
 }
 
-/* How likely it is that a worker was at this one: it does one operation at a time and in
- * order, beside a long key. */
+/* Ranks how likely the worker was executing the call: 2 for an ordinary operation, 1 for background
+ * key generation, and 0 for a call that it only relays. */
 static unsigned suspicion(const struct call *c)
 {
     return c->in_worker ? (c->turn.kind == FAIR_QUEUE_SLOW ? 1u : 2u) : 0;
 }
 
-/* The worker was executing the oldest of its own unanswered calls; calls for the key manager are
- * only relayed. */
+/* Guesses which call caused a death: the oldest unanswered one with the highest suspicion. If the
+ * key manager died, only its calls are considered. */
 static struct call *channel_suspect(const struct channel *l, enum ring_end end)
 {
     const bool by_keymgr = core_deaths_by_keymgr(end);
@@ -328,7 +329,7 @@ static enum core_place place_of(const struct call *c, const struct call *suspect
     if (core_deaths_by_keymgr(end)) {
         return c->in_worker ? CORE_NOT_BEGUN : CORE_UNDER_WORK;
     }
-    if (c == suspect) { /* a worker that was killed did nothing to what it had passed on */
+    if (c == suspect) { /* killing a worker does not interrupt a call that it has relayed */
         return c->in_worker || core_deaths_by_crash(end) ? CORE_UNDER_WORK : CORE_BESIDE;
     }
     const bool in_order = suspect != NULL && suspicion(suspect) == 2;
@@ -339,13 +340,13 @@ static enum core_place place_of(const struct call *c, const struct call *suspect
 static enum err call_again(struct core_rings *r, struct call *c, bool tried)
 {
     if (c->cb == NULL) {
-        return ERR_TIMEOUT; /* nobody waits for it */
+        return ERR_TIMEOUT; /* the caller has already timed out */
     }
     c->tried = c->tried || tried;
     return fair_queue_put(r->fair_queue, c->share, &c->turn);
 }
 
-/* ERR_OK: it waits for another worker. */
+/* Requeues a dead worker's call and returns ERR_OK, or returns the error for its caller. */
 static enum err call_outlive(struct core_rings *r, struct call *c, enum core_fate fate)
 {
     static const enum err reported[] = { [CORE_FATE_UNKNOWN] = ERR_TIMEOUT,
@@ -355,16 +356,16 @@ static enum err call_outlive(struct core_rings *r, struct call *c, enum core_fat
     return again ? call_again(r, c, fate == CORE_FATE_ONCE_MORE) : reported[fate];
 }
 
-/* The suspect that kept its worker for longer than its caller waited is not cleared by an end
- * from outside. */
+/* Blamed calls are quarantined. So is a suspect that ran past its timeout, even if the worker was
+ * killed externally, because it may have hung the worker. */
 static bool is_refused_now(const struct call *c, const struct call *suspect, enum core_fate fate)
 {
     const bool blamed = fate == CORE_FATE_BLAMED && (c == suspect || c->tried);
     return may_be_poison(c) && (blamed || (c == suspect && c->cb == NULL));
 }
 
-/* What the worker marked as under work. Where it had several aside, for one computation, it may
- * have been any of them: they are tried again, and the next worker takes them one by one. */
+/* Returns the call that the worker marked as executing, or the only one it set aside. Any call in a
+ * batch may be the cause, so none is blamed: the next worker retries them one by one. */
 static struct call *channel_marked(const struct channel *l)
 {
     struct call *aside = NULL;
@@ -383,7 +384,7 @@ static struct call *channel_marked(const struct channel *l)
     return count == 1 ? aside : NULL;
 }
 
-/* Callbacks come last: they may add calls. */
+/* Retries or fails a dead worker's calls. Callbacks run last, because they may submit new calls. */
 static void channel_died(struct channel *l, enum ring_end end)
 {
     struct core_rings *r = l->owner;
@@ -418,8 +419,7 @@ static void channel_died(struct channel *l, enum ring_end end)
     }
 }
 
-/* A worker that breaks the protocol is not asked again; nothing of what it may
- * still say counts. */
+/* Stops using a worker that violated the protocol, and ignores its further replies. */
 static void channel_break(struct channel *l)
 {
     l->broken = true;
@@ -450,7 +450,7 @@ static void channel_check(struct channel *l)
     struct core_rings *r = l->owner;
     const uint32_t before = ring_worker_epoch(l->ring);
     const enum ring_end end =
-        ring_worker_end(l->ring); /* first: all that it finished is there then */
+        ring_worker_end(l->ring); /* read before draining, so that no finished reply is missed */
     channel_drain(l);
     if (r->closing || end == RING_END_NONE) {
         return;
@@ -487,7 +487,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
 
 /* -- time ---------------------------------------------------------------------------------- */
 
-/* Of calls that waited for a worker: unlinked all at once, since callbacks may add calls. */
+/* Fails the expired queued calls. All are unlinked first, because callbacks may submit more. */
 static void finish_waiting(struct core_rings *r, uint64_t until_ms, enum err e)
 {
     struct fair_queue_call *next = fair_queue_expire(r->fair_queue, until_ms);
@@ -546,7 +546,7 @@ static void on_timer(uv_timer_t *timer)
     }
 }
 
-/* -- the seam -------------------------------------------------------------------------------- */
+/* -- the struct core interface -- */
 
 static enum err rings_call(void *impl,
                            const struct core_request *request,
@@ -683,7 +683,7 @@ const struct core *core_rings_core(struct core_rings *c)
     return &c->seam;
 }
 
-/* Callbacks get ERR_CANCELLED; the memory goes when the loop has closed the handles. */
+/* Pending callbacks get ERR_CANCELLED. The memory is freed once the loop has closed the handles. */
 void core_rings_close(struct core_rings *c)
 {
     if (c == NULL) {

@@ -10,7 +10,7 @@
 /* A key's size in steps of 16 bytes tells curves and moduli apart. */
 #define KEY_STEP 16u
 #define MEAN_OF 8
-/* Upper bounds of a reply with new objects, without what comes from templates. */
+/* Maximum sizes of replies with new objects, excluding the attributes from templates. */
 #define SECRET_REPLY 1792u
 #define EC_PAIR_REPLY 3072u
 
@@ -48,9 +48,9 @@ void core_costs_learn(struct core_costs *c, unsigned class, uint32_t ns)
     c->ns[class] = before == 0 ? ns : (uint32_t)(before + step);
 }
 
-/* A ring has too few large slots to fill a multi-buffer batch, so these replies get a tighter
- * bound. Each attribute of a template is returned twice, sealed and in clear. A base key's blob may
- * hold a template too. 0: not such a request. */
+/* Bounds the reply of a derivation or EC key generation, or returns 0 for other requests. These
+ * should fit small slots, because a ring has too few large ones to fill a multi-buffer batch.
+ * Template attributes return twice, sealed and in clear. A base key may hold a template too. */
 static size_t objects_size(const struct core_request *r)
 {
     if (r->command == CORE_DERIVE) {
@@ -84,7 +84,7 @@ size_t core_costs_reply_size(const struct core_command_row *row, const struct co
         return head + mechanism_signature_most(request->mechanism);
     }
     if (row->leaves == CORE_LEAVES_CIPHERTEXT && row->runs == CORE_RUNS_KEYMGR) {
-        return LIMIT_RING_LARGE; /* the front of a backup is larger than its request */
+        return LIMIT_RING_LARGE; /* a backup's header is larger than its request */
     }
     const size_t objects = objects_size(request);
     if (objects > 0 && head + objects <= LIMIT_RING_SMALL) {

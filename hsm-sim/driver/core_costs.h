@@ -11,14 +11,14 @@
 #define CORE_COSTS_LITTLE 20000u /* ns, for a call that a worker only relays */
 
 struct core_costs {
-    uint32_t ns[CORE_COSTS_CLASSES]; /* 0: not known */
+    uint32_t ns[CORE_COSTS_CLASSES]; /* average cost per class; 0 if unknown */
 };
 unsigned core_costs_class(const struct core_request *r);
 /* For an unknown class, returns a cost high enough that the call has a worker to itself. */
 uint32_t core_costs_expect(const struct core_costs *c, unsigned class);
 void core_costs_learn(struct core_costs *c, unsigned class, uint32_t ns);
 
-/* What the ring slot must hold for the reply, where that may exceed the request. */
+/* Returns the slot space to reserve for the reply, which may be larger than the request. */
 size_t core_costs_reply_size(const struct core_command_row *row,
                              const struct core_request *request);
 

@@ -8,25 +8,25 @@
 #include "hsm-sim/boundary/repeat.h"
 #include "hsm-sim/boundary/ring.h"
 
-/* Where a call was. BESIDE: with the key manager (still running), with the key generation thread,
- * or in a multi-buffer batch. */
+/* How far a call had come. CORE_IN_BACKGROUND means that it was with the key manager (still
+ * running), with the key generation thread, or in a multi-buffer batch. */
 enum core_place { CORE_NOT_BEGUN, CORE_BESIDE, CORE_UNDER_WORK };
 
-/* Derives the place from the worker's mark. */
+/* Derives a call's progress from the worker's mark. */
 enum core_place core_deaths_place(enum ring_mark mark, bool suspect);
 
 enum core_fate {
-    CORE_FATE_AGAIN,     /* the next worker gets it */
-    CORE_FATE_ONCE_MORE, /* the same, but not a second time */
+    CORE_FATE_AGAIN,     /* retry on another worker */
+    CORE_FATE_ONCE_MORE, /* retry, but only once */
     CORE_FATE_UNKNOWN,   /* the key manager may still run it: the caller gets no result */
     CORE_FATE_ELSEWHERE, /* this member has no core for now */
-    CORE_FATE_BLAMED     /* it is not retried */
+    CORE_FATE_BLAMED     /* the call may have caused the death, and is not retried */
 };
 
 bool core_deaths_by_keymgr(enum ring_end end);
 /* True unless the cause is known to be external; also true if no cause was reported. */
 bool core_deaths_by_crash(enum ring_end end);
-/* repeats_ok: core_deaths_may_repeat; tried: it was given ONCE_MORE already. */
+/* `repeats_ok` comes from core_deaths_may_repeat. `tried` means the call has had its one retry. */
 enum core_fate core_deaths_evaluate(enum ring_end end,
                                     enum core_place place,
                                     bool repeats_ok,

@@ -6,8 +6,8 @@
 #define LARGE_SLOTS_OF_CLIENTS (LIMIT_RING_LARGE_SLOTS - LIMIT_RING_OWN_LARGE)
 #define SLOTS_OF_CLIENTS (LIMIT_RING_SMALL_SLOTS - LIMIT_RING_OWN_SMALL)
 
-/* The channel of the few calls in flight, if their replies will come sooner than this thread can
- * sleep and wake. */
+/* Returns the channel to spin on, or NULL. Spinning pays if a few calls are in flight on one
+ * worker, and their replies will come sooner than this thread can sleep and wake. */
 struct channel *core_channel_to_poll(struct core_rings *r)
 {
     struct channel *l = NULL;
@@ -23,30 +23,29 @@ struct channel *core_channel_to_poll(struct core_rings *r)
                : NULL;
 }
 
-/* Its client has more work outstanding than a worker takes at once. */
+/* Returns true if the call's client has more work outstanding than a worker accepts at once. */
 bool core_call_is_backlogged(const struct call *c)
 {
     return !c->own && (uint64_t)fair_queue_outstanding(&c->turn) * c->turn.cost_ns >=
                           UINT64_C(1000) * LIMIT_CORE_AHEAD_US;
 }
 
-/* Its worker may compute it with calls like it that are there (hsm-sim/core/multibuf/multibuf.h).
- * What it costs is known, and not much. While nobody else waits, the next computation is filled
- * before it begins. */
+/* Returns true if the call is known to be cheap and can join a batch of similar calls on this
+ * worker (hsm-sim/core/multibuf/multibuf.h). With a single client, a second batch is filled ahead. */
 static bool channel_has_company(const struct channel *l, const struct call *c)
 {
     const unsigned alike = c->rides ? l->alike[c->class] : 0;
     const unsigned multibuf = ring_worker_multibuf(l->ring);
     const bool brief = c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US /
-                                             4; /* even in a half-empty multi-buffer batch */
+                                             4; /* short even in a half-empty batch */
     const unsigned rounds =
         multibuf > 1 && brief && !fair_queue_shared(l->owner->fair_queue) ? 2 : 1;
     return alike > 0 && alike < rounds * multibuf &&
            c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US;
 }
 
-/* Clients' calls wait in their turns while the worker has enough to do, and leave slots to
- * the member's own. */
+/* Decides whether a worker accepts the call now. Client calls stay in the fair queue while the
+ * worker has enough work, and must leave slots for the member's own calls. */
 bool core_channel_takes(const struct channel *l, const struct call *c)
 {
     const bool shared = fair_queue_shared(l->owner->fair_queue);
@@ -63,16 +62,16 @@ bool core_channel_takes(const struct channel *l, const struct call *c)
                        (!c->is_large || l->large < LARGE_SLOTS_OF_CLIENTS)));
 }
 
-/* Somebody's short calls come one after the other: the next is on its way. */
+/* Returns true if a client's short call ended so recently that another is likely to follow. */
 static bool has_short_calls(const struct core_rings *r)
 {
     return r->short_ns != 0 && clock_system()->mono_ns(clock_system()->impl) - r->short_ns <
                                    UINT64_C(1000) * LIMIT_CORE_PAUSE_US;
 }
 
-/* Keys that take long are made one at a time. Of what keeps a worker for long, other clients
- * always find one worker without any, where there are several; of what takes a part of a
- * millisecond, while they make short calls: behind each of those would else stand a long one. */
+/* Slow key generations run one at a time. While clients share several workers, heavy calls must
+ * leave one worker free. Medium calls must too while short calls keep arriving, because each short
+ * call would otherwise wait behind a longer one. */
 bool core_kind_is_held_back(const struct core_rings *r, enum fair_queue_kind kind)
 {
     const unsigned most =

@@ -5,7 +5,7 @@
 
 #include "hsm-sim/boundary/ring.h"
 
-/* All zero at first. */
+/* Initialize with zeros. */
 struct core_poll {
     unsigned misses; /* consecutive requests that a spinning worker did not take at once */
     uint64_t moved_ms;

@@ -7,7 +7,7 @@
 #define PAUSE_NS (UINT64_C(1000) * LIMIT_CORE_PAUSE_US)
 #define PROMPT_NS (UINT64_C(1000) * LIMIT_CORE_PROMPT_US)
 #define PERIOD_NS (UINT64_C(1000000) * LIMIT_CORE_RESERVE_PERIOD_MS)
-#define MEMORY_NS (10 * PERIOD_NS) /* on a busy machine, few pauses are short */
+#define MEMORY_NS (10 * PERIOD_NS) /* long, because a busy machine has few short pauses */
 
 void core_reserve_begin(struct core_reserve *r, uint64_t now_ns)
 {

@@ -8,11 +8,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* All zero at first. */
+/* Initialize with zeros. */
 struct core_reserve {
-    uint64_t ended_ns;  /* of the last interactive call */
+    uint64_t ended_ns;  /* when the last interactive call ended */
     unsigned calls;     /* interactive calls in progress */
-    uint64_t prompt_ns; /* when one last followed its predecessors closely */
+    uint64_t prompt_ns; /* when a call last began right after the previous one ended */
 };
 
 void core_reserve_begin(struct core_reserve *r, uint64_t now_ns);

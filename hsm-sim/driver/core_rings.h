@@ -16,35 +16,35 @@
 #define SLOTS (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
 
 struct call {
-    struct fair_queue_call turn; /* first: a waiting call is known by it */
-    core_reply_cb cb;            /* NULL: was told of a time-out already */
+    struct fair_queue_call turn; /* must be first: queue entries are cast to calls */
+    core_reply_cb cb;            /* NULL once a timeout has been reported */
     void *arg;
-    uint64_t order;  /* in which it came to a ring */
-    uint64_t share;  /* whose turns it takes */
-    uint64_t blames; /* that had been when it was last compared with them */
+    uint64_t order;  /* sequence number of its submission to a ring */
+    uint64_t share;  /* the client that the fair queue charges */
+    uint64_t blames; /* stats.quarantined at the last quarantine check */
     size_t reply_size, size;
-    unsigned class; /* of its cost */
-    bool own;       /* the member's, not a client's */
+    unsigned class; /* from core_costs_class */
+    bool own;       /* the member's own call, not a client's */
     bool is_large;
     bool interactive; /* counted in the reservation */
     bool in_worker;   /* the operation runs in the worker, not the key manager */
-    bool repeats;     /* may be done twice */
-    bool tried;       /* a worker ended that had perhaps begun it */
-    bool rides;       /* its like may be computed with it, at the price of one */
+    bool repeats;     /* safe to execute twice */
+    bool tried;       /* a worker died after it may have started the call */
+    bool rides;       /* can share a multi-buffer batch */
     uint8_t request[];
 };
 
-/* One worker: its ring and what is in flight there. */
+/* One worker's ring and the calls in flight on it. */
 struct channel {
     struct core_rings *owner;
     struct ring *ring;
     uv_poll_t poll;
     struct call *call[SLOTS];
     unsigned in_flight, large, modules;
-    uint64_t load_ns;                   /* what they are expected to take */
-    unsigned alike[CORE_COSTS_CLASSES]; /* of each class that rides */
-    bool broken; /* its worker broke the protocol: unused until another comes */
-    bool over;   /* its worker ended: the same */
+    uint64_t load_ns;                   /* expected cost of the calls in flight */
+    unsigned alike[CORE_COSTS_CLASSES]; /* batchable calls in flight, by cost class */
+    bool broken; /* the worker violated the protocol; unused until it is replaced */
+    bool over;   /* the worker has ended; unused until it is replaced */
 };
 
 struct core_rings {
@@ -53,11 +53,11 @@ struct core_rings {
     unsigned channels, open_handles;
     struct fair_queue *fair_queue;
     struct fair_queue_call
-        *refused; /* to be told; they waited while the same request ended a worker */
+        *refused; /* calls quarantined while queued, whose callbacks are still due */
     struct core_costs costs;
     unsigned working[FAIR_QUEUE_KINDS];
-    uint64_t short_ns; /* when a client's short call ended last, while clients share the core */
-    struct core_reserve reserve; /* of the last worker */
+    uint64_t short_ns; /* when the last short call ended while clients shared the core */
+    struct core_reserve reserve; /* reservation of the last worker */
     uv_timer_t timer, release;   /* release: checks whether the reservation has ended */
     uv_idle_t kick;              /* runs before the loop sleeps */
     struct core_poll poll;

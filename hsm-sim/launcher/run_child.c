@@ -23,10 +23,10 @@
 
 #define FDS_MAX (3u * LIMIT_WORKERS + 1u) /* rings and the heartbeat */
 #define FD_PARK                                                                                    \
-    (3 + (int)FDS_MAX) /* where descriptors wait while they are sorted: above all places */
+    (3 + (int)FDS_MAX) /* temporary copies start here, above all final descriptors */
 #define EXIT_CONFIG 2
 
-/* Keeps CAP_IPC_LOCK over the change of uid and into the next program. */
+/* Keeps CAP_IPC_LOCK after the change of uid and across exec. */
 static bool hand_on_lock(void)
 {
     const uint32_t lock = 1u << CAP_IPC_LOCK;
@@ -36,8 +36,8 @@ static bool hand_on_lock(void)
            prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, CAP_IPC_LOCK, 0, 0) == 0;
 }
 
-/* Becomes the child's user for good. A core needs locked memory: the limit on it is lifted
- * before or, where that is not allowed, the one capability that stands for it is handed on. */
+/* Switches to the child's user permanently. A core needs locked memory, so this first lifts
+ * RLIMIT_MEMLOCK or, if that is not allowed, keeps CAP_IPC_LOCK. */
 static bool take_identity(const struct run_child *c)
 {
     struct rlimit all = { RLIM_INFINITY, RLIM_INFINITY };
@@ -56,7 +56,7 @@ static bool take_identity(const struct run_child *c)
     return setuid(0) != 0 && seteuid(0) != 0;
 }
 
-/* fds become 3, 4, ..; everything above is closed at exec. */
+/* Redirects output to the log and renumbers c->fds as 3, 4, ... All others close on exec. */
 static bool sort_fds(const struct run_child *c, int *bin_fd)
 {
     int parked[FDS_MAX];
@@ -87,8 +87,8 @@ __attribute__((noreturn)) static void become(const struct run_child *c, pid_t pa
     (void)sigemptyset(&none);
     (void)umask(077);
     (void)setsid();
-    (void)signal(SIGHUP, SIG_IGN); /* is the launcher's; programs that it starts keep this */
-    /* The parent's death signal is forgotten at a change of uid, hence last. */
+    (void)signal(SIGHUP, SIG_IGN); /* only the launcher handles it; this survives exec */
+    /* A change of uid clears the parent-death signal, so set the signal afterwards. */
     if (sort_fds(c, &bin_fd) && take_identity(c) && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
         prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) == 0 && getppid() == parent &&
         sigprocmask(SIG_SETMASK, &none, NULL) == 0) {

@@ -10,10 +10,10 @@
 struct run_child {
     const char *name;
     int bin_fd, log_fd;
-    const int *fds; /* become 3, 4, .. */
+    const int *fds; /* become descriptors 3, 4, ... in the child */
     unsigned count;
-    bool core; /* may lock memory */
-    bool drop; /* to uid, gid */
+    bool core; /* the child may lock memory */
+    bool drop; /* switch to uid and gid */
     uid_t uid;
     gid_t gid;
     char *const *argv;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes the lines about deaths. A signal handler does so too, so nothing here allocates memory or
- * uses a stream. */
+/* Logs process deaths. A signal handler calls this code too, so it neither allocates memory nor
+ * uses stdio streams. */
 #include "hsm-sim/launcher/run_deaths.h"
 
 #include <fcntl.h>

@@ -9,7 +9,7 @@
 
 #include <sys/types.h>
 
-/* Both arguments are borrowed. Call it again when the log is reopened. */
+/* Installs the crash handlers. Borrows both arguments. Call again after reopening the log. */
 void run_deaths_open(int log_fd, const char *directory);
 /* `status` is from waitpid. An orderly exit is not logged. */
 void run_deaths_note(const char *name, pid_t pid, int status);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps the recent ends of each process, behind the report in its file. One thread. */
+/* Tracks each process's recent exits, and stores them in the report file. Single-threaded. */
 #include "hsm-sim/launcher/run_health.h"
 
 #include <fcntl.h>
@@ -9,11 +9,11 @@
 #include "base/file.h"
 #include "hsm-sim/limits.h"
 
-#define OWN_ROW (LIMIT_WORKERS + 2u) /* after those of the children */
+#define OWN_ROW (LIMIT_WORKERS + 2u) /* the launcher's row follows those of its children */
 
 struct ends {
-    uint64_t time_s[LIMIT_RESTARTS]; /* the newest first; 0: none */
-    uint32_t last;                   /* from launcher_restarting */
+    uint64_t time_s[LIMIT_RESTARTS]; /* newest first; 0 if unused */
+    uint32_t last;                   /* the last exit, encoded by launcher_restarting */
 };
 
 static struct {
@@ -50,7 +50,7 @@ void run_health_set_binding(enum tpm_binding binding)
     changed = true;
 }
 
-/* Of several processes that keep restarting, this returns the one that ended last. */
+/* Returns the latest exit among the processes that keep restarting, or 0 if none does. */
 static uint32_t find_restarting(uint64_t now_s)
 {
     const struct ends *found = NULL;

@@ -7,10 +7,10 @@
 #include "base/launcher_report.h"
 #include "base/tpm.h"
 
-/* after_crash: the previous launcher did not stop in order. That counts as a restart, and its
- * counts are kept. */
+/* If after_crash is set, the previous launcher did not stop cleanly. That counts as a restart, and
+ * the previous launcher's counts are kept. */
 void run_health_open(bool after_crash, uint64_t now_s);
-/* Counts an end that the launcher did not ask for. `child` is below LIMIT_WORKERS + 2, and
+/* Counts an exit that the launcher did not request. `child` is below LIMIT_WORKERS + 2, and
  * `status` is from waitpid. */
 void run_health_count(enum launcher_process process, unsigned child, int status, uint64_t now_s);
 void run_health_set_binding(enum tpm_binding binding);

@@ -18,7 +18,7 @@ void run_log_open(const struct run_setup *s, const char *name, struct run_log *o
         out->to = run_setup_log(s, name);
         return;
     }
-    /* A child that finds the pipe full loses a line and does not wait. */
+    /* The pipe is non-blocking, so a child loses a line instead of stalling when it is full. */
     if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) {
         run_setup_refuse("cannot create", "a pipe for the log");
     }

@@ -10,13 +10,13 @@
 
 struct run_log {
     const char *name; /* borrowed */
-    int file;         /* -1: standard error */
-    int from, to;     /* the pipe's ends; to: for the child */
+    int file;         /* -1 when logging to standard error */
+    int from, to;     /* the pipe's read end, and the child's write end */
 };
 void run_log_open(const struct run_setup *s, const char *name, struct run_log *out);
-/* Appends what waits in the pipe; never waits. What cannot be written is lost. */
+/* Copies pending output from the pipe to the file without blocking. Write errors lose it. */
 void run_log_pass(const struct run_log *l);
-/* False: the new file is unusable, and the old one stays in use. */
+/* Returns false if the new file is unusable. The old one then stays in use. */
 bool run_log_reopen(const struct run_setup *s, struct run_log *l);
 
 #endif

@@ -40,21 +40,21 @@
 struct child {
     char name[24];
     pid_t pid; /* 0: not running */
-    bool down; /* left down for good */
+    bool down; /* will not be restarted */
     bool core; /* key manager or worker */
     uint64_t born_ms, due_ms, backoff_ms;
     struct run_log log;
-    struct module_launcher modules; /* of a worker */
-    unsigned stop_ms;               /* patience after SIGTERM */
+    struct module_launcher modules; /* a worker's module processes */
+    unsigned stop_ms;               /* time between SIGTERM and SIGKILL */
 };
 
 static struct {
     struct run_setup setup;
     unsigned count;                                     /* children: key manager, workers, daemon */
-    int ring[LIMIT_WORKERS][3], pair[LIMIT_WORKERS][2]; /* key manager's end first */
+    int ring[LIMIT_WORKERS][3], pair[LIMIT_WORKERS][2]; /* pair[i][0] is the key manager's end */
     struct child child[LIMIT_WORKERS + 2];
     FILE *log_file;
-    bool managed; /* by a service manager, which is told */
+    bool managed; /* running under a service manager */
     int end;      /* exit code */
     struct run_heartbeat heartbeat;
     struct run_tamper tamper;
@@ -111,9 +111,9 @@ static void make_pairs(void)
     }
 }
 
-/* -- life ------------------------------------------------------------------- */
+/* -- child processes -- */
 
-/* What this child is given: returns how many descriptors. */
+/* Collects the descriptors that the child inherits, and returns their number. */
 static unsigned choose_fds(unsigned index, int *fds)
 {
     unsigned count = 0;
@@ -193,11 +193,11 @@ static void start(unsigned index)
     }
     c->born_ms = now_ms();
     c->pid = pid > 0 ? pid : 0;
-    c->due_ms = c->born_ms + BACKOFF_MAX_MS; /* counts only where fork failed */
+    c->due_ms = c->born_ms + BACKOFF_MAX_MS; /* the retry time if fork failed */
     say(pid > 0 ? "started" : "cannot fork", c->name, (int)pid);
 }
 
-/* Ends one child and waits for it, at most stop_ms before SIGKILL. */
+/* Sends SIGTERM to a child and waits for it. Sends SIGKILL after stop_ms. */
 static void end(struct child *c)
 {
     if (c->pid == 0) {
@@ -235,14 +235,14 @@ static void end_workers(uint64_t due_ms)
     }
 }
 
-/* Whether it may have been a request that ended it. Who was killed from outside, as by the
- * kernel for want of memory, shows no fault of its own. */
+/* Returns true if a request may have caused the exit. An external kill, such as by the OOM killer,
+ * does not count as a crash. */
 static bool has_crashed(int code)
 {
     return code != -SIGKILL && code != -SIGTERM && code != HSM_STOP && code != HSM_RESTART;
 }
 
-/* Workers exit with their key manager. */
+/* Tells the daemon how a core process ended. The key manager's end affects every worker's ring. */
 static void report_end(unsigned index, int code)
 {
     const bool crashed = has_crashed(code);
@@ -263,7 +263,7 @@ static void report_down(const struct child *c, int code)
     run_notify(state);
 }
 
-/* Schedules the next start. The delay doubles while the child's lives are short. */
+/* Schedules the next start. The delay doubles while the child keeps exiting early. */
 static void back_off(struct child *c)
 {
     c->backoff_ms =
@@ -272,8 +272,8 @@ static void back_off(struct child *c)
     c->due_ms = now_ms() + c->backoff_ms;
 }
 
-/* Says whether the whole member shall stop: also where a daemon cannot go on and a manager
- * shows that. */
+/* Handles a child's exit. Returns true if the member must stop: the daemon exited cleanly, or it
+ * failed permanently and a service manager can show the failure. */
 static bool on_exit_of(unsigned index, int status)
 {
     struct child *c = &run.child[index];
@@ -384,7 +384,7 @@ static void start_due(void)
     }
 }
 
-/* After files were moved away: new ones of the same names. */
+/* Reopens all log files after log rotation. */
 static void reopen_logs(void)
 {
     bool all = true;
@@ -403,7 +403,7 @@ static void reopen_logs(void)
         "signal", SIGHUP);
 }
 
-/* The daemon reads its configuration again. */
+/* Reopens the logs and tells the daemon to reload its configuration. */
 static void reload(void)
 {
     const struct child *daemon = &run.child[run.count - 1];
@@ -413,7 +413,7 @@ static void reload(void)
     }
 }
 
-/* Passes on what is said until a signal comes, a tick long at most; 0: none came. */
+/* Waits up to one tick for an event and drains the logs. Returns the signal received, or 0. */
 static int next_signal(int signals)
 {
     struct pollfd waits[2 * LIMIT_WORKERS + 4] = { { signals, POLLIN, 0 } };
@@ -431,7 +431,7 @@ static int next_signal(int signals)
     return read(signals, &got, sizeof got) == (ssize_t)sizeof got ? (int)got.ssi_signo : 0;
 }
 
-/* SIGUSR1 and SIGUSR2 mean nothing here; by themselves they would end the member. */
+/* Returns a signalfd. It takes SIGUSR1 and SIGUSR2 only so that they cannot kill the launcher. */
 static int watch_signals(void)
 {
     static const int watched[] = { SIGTERM, SIGINT, SIGCHLD, SIGHUP, SIGUSR1, SIGUSR2 };
@@ -449,7 +449,7 @@ static int watch_signals(void)
     return fd;
 }
 
-/* What is left down has been said, and stays the last word. */
+/* Reports readiness at a daemon's first heartbeat. If a child is down, its status text is kept. */
 static void report_ready(void)
 {
     bool whole = true;

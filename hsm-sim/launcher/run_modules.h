@@ -9,7 +9,7 @@
 
 /* The launcher's state for one worker. */
 struct module_launcher {
-    int own, given; /* ends of the socket; 0: closed */
+    int own, given; /* the launcher's and the worker's socket ends; 0 if closed */
     pid_t pid[LIMIT_MODULE_PROCESSES];
     /* Gets the wait status of each process that ended before the launcher killed it. */
     void (*on_end)(const char *name, pid_t pid, int status);
@@ -17,9 +17,9 @@ struct module_launcher {
 
 /* Kills the worker's processes, waits for them, and closes the socket. */
 void module_launcher_close(struct module_launcher *l);
-/* The same, then creates the socket for a new worker. */
+/* Calls module_launcher_close, then creates the socket for a new worker. */
 bool module_launcher_open(struct module_launcher *l);
-/* Serves waiting requests and reaps processes. `child` has the executable, the log and the user. */
+/* Reaps processes and serves one request. `child` gives the executable, the log and the user. */
 void module_launcher_serve(struct module_launcher *l, struct run_child child);
 
 #endif

@@ -23,7 +23,7 @@ static struct sockaddr_un manager;
 static socklen_t manager_size;
 static uint64_t watchdog_ms; /* 0: the manager has no watchdog on this process */
 
-/* A path, or "@name" of the abstract ones. */
+/* Accepts a path, or "@name" for an abstract socket. Returns the address size, or 0 if invalid. */
 static socklen_t fill_address(const char *path, struct sockaddr_un *out)
 {
     const size_t size = strlen(path);
@@ -50,7 +50,7 @@ bool run_notify_open(void)
     return manager_size > 0;
 }
 
-/* A manager that takes nothing is no reason to wait or to end. */
+/* Never blocks and ignores errors, so an unresponsive manager cannot stop the launcher. */
 void run_notify(const char *state)
 {
     if (manager_size == 0) {
@@ -66,7 +66,7 @@ void run_notify(const char *state)
 
 /* -- the daemon's heartbeat ------------------------------------------------------------------ */
 
-/* A quarter of the watchdog's time, so that one late heartbeat does no harm. */
+/* Aims for a quarter of the watchdog timeout, so that one late heartbeat does no harm. */
 static unsigned interval_ms(void)
 {
     const uint64_t quarter = watchdog_ms / 4;

@@ -9,7 +9,7 @@
 
 #include "hsm-sim/launcher/run_setup.h"
 
-/* Reads the manager's variables and removes them from the environment. False: there is no
+/* Reads the service manager's variables and unsets NOTIFY_SOCKET. Returns false if there is no
  * manager. */
 bool run_notify_open(void);
 /* Sends lines such as "READY=1" and "STATUS=..". */
@@ -21,14 +21,14 @@ struct run_heartbeat {
     int pipe[2];       /* the launcher's end, the daemon's end */
     char variable[48]; /* for the daemon's environment */
     bool serves;       /* the present daemon has sent a heartbeat */
-    bool has_served;   /* any daemon has */
+    bool has_served;   /* some daemon has sent one since the launcher started */
 };
 /* daemon_fd: the number that pipe[1] will have in the daemon. */
 void run_heartbeat_open(struct run_heartbeat *h, int daemon_fd);
-/* Feeds the manager's watchdog if a heartbeat has arrived. True for a daemon's first one. */
+/* Feeds the watchdog if a heartbeat has arrived. Returns true for a daemon's first heartbeat. */
 bool run_heartbeat_poll(struct run_heartbeat *h);
-/* The daemon has ended. Its successor gets the time of a start before the watchdog fires: a
- * restart of the whole service would also seal the core. */
+/* Call when the daemon has exited. Extends the watchdog timeout so that the next daemon can start,
+ * because a restart of the entire service would also seal the core. */
 void run_heartbeat_reset(struct run_heartbeat *h);
 
 #endif

@@ -39,7 +39,7 @@ static void make_dir(const struct run_setup *s, const char *path, unsigned who)
     }
 }
 
-/* In a container, whose engine keeps and bounds what is said there. */
+/* Containers use `--log -`, because their engine stores and rotates standard error. */
 bool run_setup_logs_to_stderr(const struct run_setup *s)
 {
     return strcmp(s->log, "-") == 0;
@@ -118,7 +118,7 @@ static void find_users(struct run_setup *s)
     }
 }
 
-/* Beside the other executables, or else beside the launcher. A member runs without it. */
+/* Opens ringkeep-module, which is optional, beside the other executables or beside the launcher. */
 static int open_module(const struct run_setup *s)
 {
     char own[sizeof s->binaries] = "", path[sizeof s->binaries + 32];
@@ -247,8 +247,8 @@ static void settle_log(struct run_setup *s)
     }
 }
 
-/* Two launchers would take sockets, store and log from each other. The lock ends with this
- * process, however it ends. */
+/* Keeps a second launcher from taking over the sockets, store and log. The kernel releases the lock
+ * when this process ends. */
 static void lock_directory(const struct run_setup *s)
 {
     const int fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -264,7 +264,7 @@ static void lock_directory(const struct run_setup *s)
     }
 }
 
-/* Goes there; whoever else owned it could put links where we write. */
+/* Enters and locks the directory. It must be ours, because another owner could plant symlinks. */
 static void enter_directory(const struct run_setup *s)
 {
     struct stat st;

@@ -12,11 +12,11 @@ struct run_setup {
     unsigned workers;
     char directory[4096], log[4096], binaries[4096], user[64], core_user[64];
     char mtk[4096 + 16]; /* "RINGKEEP_MTK=path" or "" */
-    char journal[64];    /* "JOURNAL_STREAM=.." as it came, or "": base/log.c */
+    char journal[64];    /* the inherited "JOURNAL_STREAM=..", or ""; see base/log.c */
     bool isolated;       /* started by root, so the children get their own users */
-    uid_t uid[2];        /* of daemon, core */
+    uid_t uid[2];        /* index 0 is the daemon, 1 the core */
     gid_t gid[2];
-    int bin_fd[2];    /* O_PATH: service users need no way to the binaries */
+    int bin_fd[2];    /* O_PATH, so the children's users need no access to the directory */
     int module_fd;    /* ringkeep-module, or -1 */
     char multibuf[4]; /* "yes" or "no" */
     int multibuf_fd;  /* the multi-buffer library if it is beside the executables, or -1 */

@@ -37,7 +37,7 @@ static void report(const struct run_tamper *t, enum err e)
     }
 }
 
-/* Replaces m by the key manager's reply, skipping late replies to earlier requests. */
+/* Sends m to the key manager and replaces it by the reply. Skips stale replies. */
 static enum err ask(struct run_tamper *t, struct control *m)
 {
     m->tag = ++t->tag;
@@ -56,7 +56,7 @@ static void end_core(struct run_tamper *t)
 
 /* -- decommissioning -------------------------------------------------------------------------- */
 
-/* With the core's identity: the service's root may not open these files. */
+/* Erases the state and MTK files as the core's user, since the service's root cannot open them. */
 static enum err erase_files(const struct run_setup *s)
 {
     const char *option = strchr(s->mtk, '=');
@@ -72,7 +72,7 @@ static enum err erase_files(const struct run_setup *s)
         result = e != ERR_OK ? e : result;
     }
     struct stat st;
-    if (option != NULL && stat(option + 1, &st) != 0) { /* its medium was removed */
+    if (option != NULL && stat(option + 1, &st) != 0) { /* the MTK's medium was removed */
         result = syserr("erase %s", option + 1);
     }
     (void)setfsuid(geteuid());
@@ -80,7 +80,7 @@ static enum err erase_files(const struct run_setup *s)
     return result;
 }
 
-/* Idempotent, and repeated at every start. */
+/* Erases the MTK from files and the TPM. A decommissioned member repeats this at each start. */
 static enum err erase_mtk(const struct run_setup *s)
 {
     struct tpm_index index;
@@ -95,7 +95,7 @@ static enum err erase_mtk(const struct run_setup *s)
     return leftovers != ERR_OK ? leftovers : files;
 }
 
-/* After the key manager has erased its state. */
+/* Completes a decommissioning after the key manager has erased its state. */
 static enum err retire(struct run_tamper *t, uint64_t time_s)
 {
     const struct control hold = { .op = CONTROL_DECOMMISSION, .time_s = time_s };
@@ -120,7 +120,8 @@ static enum err ask_new_keymgr(struct run_tamper *t, bool unaudited, struct cont
     return e;
 }
 
-/* Only a key manager can check HSM policy 46, but a failing audit log may keep it down. */
+/* Only a key manager can check HSM policy 46, so one is started if none runs. If that fails, it is
+ * started without its audit log, which may be the cause. */
 static enum err on_decommission(struct run_tamper *t, struct control *m)
 {
     if (t->hold == CONTROL_DECOMMISSION) {
@@ -140,8 +141,8 @@ static enum err on_decommission(struct run_tamper *t, struct control *m)
 
 /* -- tamper events ---------------------------------------------------------------------------- */
 
-/* The core's processes end whatever else fails, so no key stays in their memory. The event stays
- * pending until the next key manager runs, because that one may lack its MTK. */
+/* Stops the core's processes even if everything else fails, so that no key stays in memory. The
+ * event stays pending until the next key manager runs, because that one may lack its MTK. */
 static enum err on_tamper(struct run_tamper *t, struct control *m)
 {
     const bool first = t->pending.op == 0;
@@ -161,7 +162,7 @@ static enum err on_tamper(struct run_tamper *t, struct control *m)
         return retire(t, m->time_s);
     }
     if (first && e == ERR_OK) {
-        t->pending.dry_run = true; /* the core has it */
+        t->pending.dry_run = true; /* the core has already recorded the event */
     }
     end_core(t);
     m->op = CONTROL_TAMPER;
@@ -188,8 +189,7 @@ static void greet(struct run_tamper *t)
 
 /* -- secure transport mode -------------------------------------------------------------------- */
 
-/* Once the key manager agrees, the hold stays even after a failure: RECOVER handles every outcome.
- */
+/* After a successful dry run the hold stays even on failure: RECOVER handles every outcome. */
 static enum err on_transport(struct run_tamper *t, struct control *m)
 {
     const struct control hold = { .op = CONTROL_TRANSPORT, .time_s = m->time_s };
@@ -208,7 +208,7 @@ static enum err on_transport(struct run_tamper *t, struct control *m)
     return e;
 }
 
-/* Also works if the hold's file was lost, in which case no key manager could start. */
+/* Leaves secure transport mode, even if CONTROL_HOLD was lost and the core fails to start. */
 static enum err on_recover(struct run_tamper *t, struct control *m)
 {
     struct control ping = { .op = CONTROL_TAMPER, .dry_run = true };
@@ -275,13 +275,14 @@ void run_tamper_serve(struct run_tamper *t)
     report(t, control_send(fd, &m));
 }
 
-/* The socket comes first: `tamper signal` writes the file itself only while it cannot connect. */
+/* Listens before reading CONTROL_PENDING, so that no event is missed: `tamper signal` writes that
+ * file itself only while it cannot connect. */
 void run_tamper_open(struct run_tamper *t,
                      const struct run_setup *s,
                      const struct run_tamper_hooks *hooks)
 {
     const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = CONTROL_SOCKET };
-    struct control hold = { .op = CONTROL_TRANSPORT }; /* a damaged file destroys nothing */
+    struct control hold = { .op = CONTROL_TRANSPORT }; /* safe default if the file is damaged */
     *t = (struct run_tamper){ .setup = s, .hooks = *hooks, .channel = -1, .given = { -1, -1 } };
     t->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     (void)unlink(CONTROL_SOCKET);

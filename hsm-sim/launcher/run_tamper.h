@@ -8,10 +8,10 @@
 #include "base/control.h"
 #include "hsm-sim/launcher/run_setup.h"
 
-/* What it needs of the launcher. */
+/* Callbacks into the launcher. */
 struct run_tamper_hooks {
     void (*end_workers)(void);
-    void (*end_core)(void); /* it restarts unless `hold` is set */
+    void (*end_core)(void); /* the core restarts unless `hold` is set */
     void (*start_keymgr)(void);
     void (*say)(const char *what, const char *who, int number);
 };
@@ -19,12 +19,12 @@ struct run_tamper_hooks {
 struct run_tamper {
     const struct run_setup *setup;
     struct run_tamper_hooks hooks;
-    int listener, channel; /* from root; to the key manager, or -1 */
-    int given[2];          /* while a key manager starts: its channel, and the MTK or -1 */
-    char argument[16];     /* of its --control option */
+    int listener, channel; /* root's socket; the socket to the key manager, or -1 */
+    int given[2];          /* for a starting key manager: its channel, and the MTK or -1 */
+    char argument[16];     /* value of the key manager's --control option */
     uint32_t tag;
-    uint8_t hold;           /* the op of CONTROL_HOLD, or 0 */
-    struct control pending; /* op 0: none. No worker may start while there is one. */
+    uint8_t hold;           /* the operation that keeps the core down (CONTROL_HOLD), or 0 */
+    struct control pending; /* undelivered event, or op 0; it keeps workers from starting */
     bool restarted;         /* the next key manager is not the first */
     bool unaudited; /* the next key manager only serves a decommissioning, without its log */
     bool greeted;   /* the present key manager has been told what is pending */
@@ -33,11 +33,11 @@ struct run_tamper {
 void run_tamper_open(struct run_tamper *t,
                      const struct run_setup *s,
                      const struct run_tamper_hooks *hooks);
-/* Call around each start of a key manager. After ERR_IO it must not start (see base/syserr.h),
- * and *may_pass says whether to try again later. */
+/* Call these around each start of a key manager. After ERR_IO (see base/syserr.h) it must not
+ * start, and *transient tells whether to retry later. */
 enum err run_tamper_before_start(struct run_tamper *t, bool *may_pass) MUST_USE;
 void run_tamper_after_start(struct run_tamper *t);
-/* Delivers what is pending to a new key manager, and serves at most one request. */
+/* Delivers pending events to a new key manager, and serves at most one request. */
 void run_tamper_serve(struct run_tamper *t);
 
 #endif

@@ -27,7 +27,7 @@ void module_run_fail(struct module_run *run, const char *why)
     }
 }
 
-/* A pointer and a size. The range is empty if the call has failed. */
+/* Bounds-checks the module's pointer a[0] and size a[1]. The range is empty after any failure. */
 static struct bytes range(struct module_run *run, const uint32_t *a, size_t most)
 {
     if ((uint64_t)a[0] + a[1] > run->memory.size) {
@@ -71,7 +71,7 @@ static uint8_t key_of(uint32_t handle)
     return (uint8_t)(handle < LIMIT_MODULE_KEYS ? handle : LIMIT_MODULE_KEYS);
 }
 
-/* out: the buffer for the answer, or NULL. */
+/* Sends a request to the worker. `out` is the pointer and size for the answer, or NULL. */
 static int64_t request(struct module_run *run, struct module_message m, const uint32_t *out)
 {
     if (++run->requests > LIMIT_MODULE_REQUESTS) {
@@ -170,7 +170,7 @@ static int64_t rk_audit(struct module_run *run, const uint32_t *a)
 
 static const struct {
     const char *name, *type;
-    int64_t (*run)(struct module_run *run, const uint32_t *a); /* NULL: use_key */
+    int64_t (*run)(struct module_run *run, const uint32_t *a); /* if NULL, use_key runs */
     uint8_t kind;
 } imports[] = {
     { "input", "ii:i", rk_input, 0 },

@@ -25,7 +25,7 @@ void module_run_fail(struct module_run *run, const char *why);
 /* Appends the result, and wipes the call's data. */
 void module_run_end(struct module_run *run, struct module_packet *out);
 
-/* As in struct interpreter_options. Set run->memory first. */
+/* These implement `find` and `call` of struct interpreter_options. Set run->memory first. */
 #define MODULE_IMPORTS 15
 int module_import_find(const char *name, const char *type);
 bool module_import_call(struct module_run *run,

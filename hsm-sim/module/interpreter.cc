@@ -17,7 +17,7 @@ namespace {
 
 namespace wi = wabt::interp;
 
-constexpr uint32_t SLICE = 1000; /* instructions between two checks */
+constexpr uint32_t SLICE = 1000; /* instructions between checks of fuel and depth */
 
 struct Machine {
     wi::Store store;

@@ -66,7 +66,7 @@ static const char *load(const struct module_message *m)
     return interpreter_load(m->data.data, m->data.size, &options);
 }
 
-/* Stops early after a slow call. The worker sends the others again when it is their turn. */
+/* Runs a batch of calls until time or reply space runs out. The worker resends the rest later. */
 static void serve(struct bytes rest)
 {
     const uint64_t until_ms = clock_mono_ms(clock_system()) + LIMIT_MODULE_BATCH_MS;

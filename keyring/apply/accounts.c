@@ -73,7 +73,7 @@ enum err apply_account_delete(struct apply *a, const struct Ringkeep__Command *c
 {
     const char *name = c->account_delete->name;
     return account_name_valid(name)
-               ? store_txn_delete(a->t, STORE_ACCOUNTS, bytes_of_text(name)) /* ERR_NOTFOUND */
+               ? store_txn_delete(a->t, STORE_ACCOUNTS, bytes_of_text(name))
                : ERR_MALFORMED;
 }
 
@@ -103,7 +103,7 @@ static enum err check_for_id(void *arg, struct bytes name, const Ringkeep__Accou
     return ERR_OK;
 }
 
-/* Writes the row with `add` (unless NULL), and without `gone` and expired tokens. */
+/* Rewrites the account's credentials, adding `add` and dropping `removed`; either may be NULL. */
 static enum err put_keys(struct apply *a,
                          const char *name,
                          const Ringkeep__AccountRow *old,
@@ -112,8 +112,8 @@ static enum err put_keys(struct apply *a,
 {
     Ringkeep__AccountKey *keys[LIMIT_ACCOUNT_KEYS + 1];
     Ringkeep__AccountRow row = *old;
-    /* From version 5 on, prune only when space is needed: the timestamp may come from a clock that
-     * is ahead. */
+    /* From cluster version 5 on, expired tokens are dropped only when space is needed, because the
+     * timestamp may come from a clock that is ahead. */
     const bool prune =
         a->cluster->cluster_version < 5 || (add != NULL && old->n_keys >= LIMIT_ACCOUNT_KEYS);
     row.n_keys = 0;
@@ -201,5 +201,5 @@ enum err apply_account_role_delete(struct apply *a, const struct Ringkeep__Comma
         return ERR_MALFORMED;
     }
     TRY(query_each_account(a->v, bytes_of(NULL, 0), check_for_role, name));
-    return store_txn_delete(a->t, STORE_ACCOUNT_ROLES, bytes_of_text(name)); /* ERR_NOTFOUND */
+    return store_txn_delete(a->t, STORE_ACCOUNT_ROLES, bytes_of_text(name));
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Applies the commands for affinity groups, the members that a client prefers. Groups only steer
- * traffic and grant no rights: every member serves every client. The cluster's row counts their
- * changes, so that an outdated map can be detected. */
+ * traffic and grant no rights: every member serves every client. The cluster row records the index
+ * of their last change, so that an outdated member map can be detected. */
 #include "keyring/apply/internal.h"
 
 #include <assert.h>
@@ -26,7 +26,7 @@ static enum err put_group(struct apply *a, uint64_t affinity, const Ringkeep__Af
     return rows_put(a->t, STORE_AFFINITY, rows_key_bytes(&key), row);
 }
 
-/* Also hands out the number of a new group. */
+/* Records this change's index in the cluster row. A new group also consumes a group number. */
 static enum err note_change(struct apply *a, bool makes_one)
 {
     Ringkeep__ClusterRow row = *a->cluster;
@@ -43,7 +43,7 @@ enum err apply_affinity_known(struct apply *a, uint64_t affinity)
     return affinity == 0 ? ERR_OK : rows_exist(a->v, STORE_AFFINITY, rows_key_bytes(&key));
 }
 
-/* ERR_EXISTS where another group has the name. */
+/* Validates a group name. Returns ERR_EXISTS if a group other than `own` has it. */
 static enum err check_name(struct apply *a, const char *name, uint64_t own)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;

@@ -16,7 +16,7 @@
 #include "keyring/store/internal.h"
 #include "proto/frame.h"
 
-#define OUTCOMES_DROPPED 2u /* per command: more than it adds, so they never pile up */
+#define OUTCOMES_DROPPED 2u /* per command; each adds at most one, so none accumulate */
 
 typedef enum err (*command_cb)(struct apply *a, const Ringkeep__Command *c);
 
@@ -51,7 +51,7 @@ static command_cb command_of(const Ringkeep__Command *c)
     return NULL;
 }
 
-/* -- at most once ----------------------------------------------------------------------- */
+/* -- request deduplication -- */
 
 static enum err check_request(const Ringkeep__Command *c)
 {
@@ -76,7 +76,8 @@ static enum err rollback_sync_ids(const Ringkeep__OutcomeRow *row, struct outcom
     return ERR_OK;
 }
 
-/* The first outcome of this request; ERR_NOTFOUND where none is remembered. */
+/* Loads the stored outcome of a repeated request, or returns ERR_NOTFOUND. A request id that is
+ * reused by another client or with other content is refused. */
 static enum err find_remembered(struct apply *a, const Ringkeep__Command *c)
 {
     ROW_SCOPED Ringkeep__OutcomeRow *row = NULL;
@@ -114,14 +115,14 @@ static enum err remember(struct apply *a, const Ringkeep__Command *c)
     return store_txn_put(a->t, STORE_OUTCOME_ORDER, rows_key_bytes(&order), bytes_of(NULL, 0));
 }
 
-/* Has this index left the window of W commands that ends with the present one? */
+/* Whether `index` is older than the outcome window that ends at the current command. */
 static bool left_window(const struct apply *a, uint64_t index)
 {
     const uint64_t window = a->v->store->window;
     return a->index > window && index < a->index - window;
 }
 
-/* ERR_NOTFOUND: nothing is old enough. */
+/* Deletes the oldest outcome if it has left the window, and otherwise returns ERR_NOTFOUND. */
 static enum err drop_oldest(struct apply *a)
 {
     struct bytes key, value;
@@ -141,7 +142,7 @@ static enum err drop_oldest(struct apply *a)
     return store_txn_delete(a->t, STORE_OUTCOME_ORDER, rows_key_bytes(&order));
 }
 
-/* Bounded work after each command, the same on every member. */
+/* Deletes a few expired outcomes and purged objects after each command, alike on all members. */
 static enum err sweep(struct apply *a)
 {
     enum err e = ERR_OK;
@@ -154,7 +155,7 @@ static enum err sweep(struct apply *a)
     return apply_keyrings_sweep(a);
 }
 
-/* -- one command --------------------------------------------------------------------------- */
+/* -- applying a command -- */
 
 static enum err check_history(const struct apply *a, const Ringkeep__Command *c)
 {
@@ -182,7 +183,7 @@ static enum err evaluate(struct apply *a, const Ringkeep__Command *c)
     if (apply_is_local(e) && !mutant(local_failure)) {
         return e;
     }
-    assert(e == ERR_OK || a->t->writes == writes); /* all checks before the first put */
+    assert(e == ERR_OK || a->t->writes == writes); /* a refused command must not have written */
     a->out->error = e;
     a->out->index = a->index;
     a->out->fresh = e == ERR_OK;

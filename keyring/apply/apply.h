@@ -11,16 +11,16 @@
 /* The result that the proposer receives. A repeated request gets the same result. */
 struct outcome {
     enum err error;  /* ERR_OK, or the refusal */
-    uint64_t index;  /* of the command that produced it (the first, for a repeat) */
+    uint64_t index;  /* log index at which the request was first applied */
     uint64_t number; /* depends on the command: first new handle, version, ... */
     uint8_t object_ids[2][ID_SIZE];
     unsigned object_count;
-    bool fresh; /* produced by this command, not by an earlier one with the same request id */
+    bool fresh; /* this command succeeded, and was not the repeat of an earlier request */
 };
 
 /* Applies the packed Command at `index`. If the transaction has already reached that index, sets
  * *skipped and returns ERR_OK. Only local failures are returned: ERR_IO, ERR_NOMEM, ERR_CORRUPT,
- * and ERR_VERSION for a version above store_knows, which stops this member until it is upgraded. */
+ * and ERR_VERSION above store_max_version, which stops this member until it is upgraded. */
 enum err apply_command(struct store_txn *t,
                        uint64_t index,
                        struct bytes command,

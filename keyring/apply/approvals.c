@@ -10,17 +10,17 @@
 /* -- a new request -- */
 
 struct census {
-    unsigned clients, own; /* open requests of all clients, and of the new one's owner */
+    unsigned clients, own; /* open requests from any client, and from the new request's owner */
 };
 
-/* A used request stays for a while, for the retry of the client that it belongs to. */
+/* Whether a request has ended. Unless the table is crowded, a used one is kept for retries. */
 static bool is_over(const struct apply *a, const Ringkeep__ApprovalRow *row, bool crowded)
 {
     return a->stamp >= row->expires_s ||
            (row->has_used_s && (crowded || a->stamp >= row->used_s + LIMIT_APPROVAL_USED_S));
 }
 
-/* Counts the other open requests, or with census NULL deletes those that are over. */
+/* Counts the open requests other than `open`. If `census` is NULL, deletes ended ones instead. */
 static enum err walk(struct apply *a, const Ringkeep__ApprovalOpen *open, struct census *census)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;

@@ -10,7 +10,7 @@
 struct attempts {
     struct rows_key key;
     Ringkeep__ObjectRow *row;       /* owned */
-    Ringkeep__Reservation *pending; /* borrowed; NULL: no valid reservation */
+    Ringkeep__Reservation *pending; /* borrowed; NULL without a valid reservation */
     uint32_t failed;
 };
 #define ATTEMPTS_SCOPED __attribute__((cleanup(drop_attempts))) struct attempts
@@ -27,8 +27,8 @@ static void fail_once(struct attempts *t)
     }
 }
 
-/* An attempt with a future time was made before the timestamp was set back
- * (keyring/apply/clock.c). */
+/* Whether a reservation has expired. One far in the future also counts as expired, since it was
+ * made before the timestamp was set back (keyring/apply/clock.c). */
 static bool is_over(const struct apply *a, const Ringkeep__Reservation *r)
 {
     const uint64_t apart = a->stamp > r->stamp_s ? a->stamp - r->stamp_s : r->stamp_s - a->stamp;
@@ -107,7 +107,7 @@ enum err apply_key_resolve(struct apply *a, const struct Ringkeep__Command *c)
     if (is_pending(&t, resolve->attempt_id)) {
         t.pending = NULL;
     } else if (resolve->ok) {
-        return ERR_TIMEOUT; /* expired, counted as wrong: clears nothing */
+        return ERR_TIMEOUT; /* the expired attempt already counts as a failure */
     }
     if (resolve->ok) {
         t.failed = 0;

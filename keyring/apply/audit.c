@@ -12,9 +12,9 @@
 #include "command.pb-c.h"
 #include "keyring/limits.h"
 
-#define KEEPS_FROM 5u /* the cluster version that has ClusterRow.audit_kept */
+#define KEEPS_FROM 5u /* first cluster version with ClusterRow.audit_kept */
 
-/* -- heads that no member's row holds any longer --------------------------------------------- */
+/* -- archived heads of removed members and ended logs -- */
 
 static void describe(const struct apply *a,
                      const Ringkeep__MemberRow *m,

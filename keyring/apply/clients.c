@@ -9,7 +9,7 @@
 #include "command.pb-c.h"
 #include "keyring/limits.h"
 
-/* ERR_EXISTS where another client has the name. */
+/* Returns ERR_EXISTS if another client has this name. */
 static enum err check_name(struct apply *a, const char *name, struct bytes spki)
 {
     struct bytes holder;
@@ -57,7 +57,7 @@ enum err apply_client_put(struct apply *a, const struct Ringkeep__Command *c)
         return e;
     }
     if (old != NULL && old->revoked) {
-        return ERR_REFUSED; /* a revoked key never comes back */
+        return ERR_REFUSED; /* a revoked key can never be registered again */
     }
     TRY(apply_affinity_known(a, put->has_affinity ? put->affinity : 0));
     TRY(check_name(a, put->name, apply_bytes(put->spki_hash)));
@@ -88,7 +88,7 @@ enum err apply_client_revoke(struct apply *a, const struct Ringkeep__Command *c)
     }
     TRY(rows_get_client(a->v, spki, &old));
     if (old->revoked) {
-        return ERR_OK; /* as asked */
+        return ERR_OK; /* revocation is idempotent */
     }
     Ringkeep__ClientRow row = *old;
     row.revoked = 1;
@@ -112,7 +112,7 @@ static enum err count_assignments(struct apply *a, struct bytes spki, unsigned *
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* The client's row, where it may be assigned to this keyring. */
+/* Loads the client's row, and checks that the client may be assigned to the keyring. */
 static enum err check_assign(struct apply *a,
                              const Ringkeep__Assign *assign,
                              Ringkeep__ClientRow **client)
@@ -131,8 +131,8 @@ static enum err check_assign(struct apply *a,
     return count < LIMIT_ASSIGNMENTS_PER_CLIENT ? ERR_OK : ERR_FULL;
 }
 
-/* Scripts assign a keyring after they restore it. That succeeds once where the restore has already
- * brought the assignment back. ERR_EXISTS otherwise. */
+/* Handles an assignment that already exists. If a restore brought it back, this succeeds once,
+ * because scripts assign a keyring after restoring it. Otherwise it returns ERR_EXISTS. */
 static enum err confirm_restored(struct apply *a, const Ringkeep__Assign *assign)
 {
     const struct rows_key key =
@@ -173,7 +173,7 @@ enum err apply_unassign(struct apply *a, const struct Ringkeep__Command *c)
     }
     const struct rows_key key =
         rows_key_pair(apply_bytes(unassign->spki_hash), apply_bytes(unassign->keyring_id));
-    return store_txn_delete(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key)); /* ERR_NOTFOUND */
+    return store_txn_delete(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key));
 }
 
 /* -- assignments of destroyed keyrings --------------------------------------------------------- */
@@ -200,7 +200,7 @@ enum err apply_clients_remember(struct apply *a, struct bytes spki, struct bytes
     return rows_put(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&former), &row);
 }
 
-/* A client's slot numbers are never reused, so the old one is still free. */
+/* Restores an assignment in its former slot, which is free because slots are never reused. */
 static enum err reassign(struct apply *a, struct bytes spki, struct bytes keyring_id, uint64_t slot)
 {
     ROW_SCOPED Ringkeep__ClientRow *client = NULL;
@@ -211,14 +211,14 @@ static enum err reassign(struct apply *a, struct bytes spki, struct bytes keyrin
     assign.spki_hash = apply_binary(spki);
     const enum err e = check_assign(a, &assign, &client);
     if (e != ERR_OK || slot >= client->next_slot) {
-        return apply_is_local(e) ? e : ERR_OK; /* revoked since, or it has no free slot */
+        return apply_is_local(e) ? e : ERR_OK; /* skip a revoked or full client */
     }
     row.slot = slot;
     a->out->number++;
     return rows_put(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key), &row);
 }
 
-/* The remembered rows stay, for confirm_restored. */
+/* Leaves the rows in STORE_FORMER_ASSIGNMENTS, because confirm_restored needs them. */
 enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -227,7 +227,7 @@ enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id)
     enum err e = store_cursor_open(a->v, STORE_FORMER_ASSIGNMENTS, keyring_id, none, &cursor);
     while (e == ERR_OK && (e = store_cursor_next(cursor, &found, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__FormerAssignmentRow *row = NULL;
-        const struct rows_key key = rows_key_pair(found, none); /* a write moves LMDB's copy */
+        const struct rows_key key = rows_key_pair(found, none); /* a write may move `found` */
         TRY(rows_unpack(STORE_FORMER_ASSIGNMENTS, value, &row));
         TRY(reassign(a, bytes_of(key.data + ID_SIZE, APPLY_SPKI), keyring_id, row->slot));
     }

@@ -92,7 +92,7 @@ enum err apply_cluster_clock(struct apply *a, const struct Ringkeep__Command *c)
 {
     const uint64_t to_s = c->cluster_clock->to_s;
     if (to_s == 0 || to_s >= store_txn_stamp(a->t)) {
-        return ERR_REFUSED; /* nothing to set back */
+        return ERR_REFUSED; /* the timestamp is not ahead of to_s */
     }
     a->out->number = store_txn_stamp(a->t) - to_s;
     store_txn_turn_back(a->t, to_s);

@@ -10,7 +10,7 @@
 #include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
-#define CLUSTER_VERSION 1u /* of a new one; the leader raises it (cluster/health/raise.c) */
+#define CLUSTER_VERSION 1u /* the leader raises it later (cluster/health/raise.c) */
 #define ORDER_FIRST 1u
 
 static enum err check_record(ProtobufCBinaryData record,
@@ -77,12 +77,12 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
     Ringkeep__RolloverRow rollover;
     if (init->restored != NULL && init->restored->rollover != NULL) {
         rollover = *init->restored->rollover;
-        apply_rollover_abort(&rollover); /* the backup has no next SMK */
+        apply_rollover_abort(&rollover); /* a backup lacks the SMK being distributed */
         row.rollover = &rollover;
     }
     if (init->restored != NULL) {
         const Ringkeep__ClusterRestored *from = init->restored;
-        row.cluster_version = c->version; /* its rows may use newer features */
+        row.cluster_version = c->version; /* restored rows may use newer features */
         row.next_order = from->next_order;
         row.has_next_affinity = from->has_next_affinity;
         row.next_affinity = from->next_affinity;
@@ -109,7 +109,7 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
     }
     TRY(check_record(put->record, a->cluster->cluster_id, put->version, &fresh));
     if (fresh.has_annex && a->cluster->cluster_version < COMMAND_WITH_ANNEX) {
-        return ERR_UNSUPPORTED; /* as at a member of an earlier release */
+        return ERR_UNSUPPORTED; /* the result must match that of older releases */
     }
     if (!blob_record_accepts(a->cluster->cluster_record_version, old.epoch, fresh.version,
                              fresh.epoch)) {
@@ -117,7 +117,7 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
     }
     Ringkeep__ClusterRow row = *a->cluster;
     Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
-    /* While an SMK is distributed, the next version is already sealed under it. */
+    /* Refused while a new SMK is distributed: the rollover has sealed the next record version. */
     TRY(rollover.begin != NULL ? ERR_ROLLOVER : apply_rollover_sealed(a, fresh.smk_id));
     if (put->has_rollover_every_s) {
         rollover.every_s = put->rollover_every_s;
@@ -153,8 +153,8 @@ enum err apply_cluster_recover(struct apply *a, const struct Ringkeep__Command *
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
-/* A member that does not support the new version stops before it is written, and can restart only
- * with a newer release. */
+/* A member that does not support the new cluster version stops before storing it, and can restart
+ * only with a newer release. */
 enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__ClusterRaise *raise = c->cluster_raise;

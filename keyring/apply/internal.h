@@ -13,14 +13,14 @@
 #include "keyring/apply/apply.h"
 #include "keyring/store/rows.h"
 
-struct Ringkeep__Command; /* command.pb-c.h is for .c files */
+struct Ringkeep__Command; /* only .c files include command.pb-c.h */
 struct Ringkeep__ClusterRow;
 
 struct apply {
     struct store_txn *t;
-    const struct store_view *v;                 /* of t */
-    uint64_t index;                             /* of this command */
-    uint64_t stamp;                             /* max(its stamp, the last) */
+    const struct store_view *v;                 /* read view of the transaction */
+    uint64_t index;                             /* log index of the command */
+    uint64_t stamp;                             /* highest command timestamp so far */
     const struct Ringkeep__ClusterRow *cluster; /* NULL before ClusterInit */
     struct outcome *out;
 };
@@ -35,14 +35,14 @@ struct apply {
 enum err apply_affinity_forget(struct apply *a, struct bytes member_id) MUST_USE;
 /* Moves the audit heads of a member that is being removed into the cluster's row. */
 enum err apply_audit_keep_removed(struct apply *a, const struct Ringkeep__MemberRow *m) MUST_USE;
-/* ERR_NOTFOUND if the group does not exist. 0 means no group, and is always valid. */
+/* Returns ERR_NOTFOUND if the affinity group does not exist. 0 means no group, and is valid. */
 enum err apply_affinity_known(struct apply *a, uint64_t affinity) MUST_USE;
 
 /* Returns the keyring's grace period, during which it can be recovered after deletion. */
 struct Ringkeep__KeyringRow;
 uint64_t apply_grace_s(const struct Ringkeep__KeyringRow *row);
-/* These change only *row, which the caller then writes. _charge accounts for objects, and returns
- * ERR_FULL if a partition would grow beyond its quota. */
+/* Partition accounting. These change only *row, which the caller then writes.
+ * apply_partition_charge returns ERR_FULL if the partition would grow beyond its quota. */
 struct Ringkeep__PartitionLimits;
 enum err apply_partition_charge(struct Ringkeep__KeyringRow *row,
                                 uint64_t added,
@@ -53,19 +53,19 @@ enum err apply_partition_limit(const struct apply *a,
                                struct Ringkeep__KeyringRow *row) MUST_USE;
 /* Checks that a keyring may be added with this label. ERR_EXISTS, ERR_FULL, ERR_MALFORMED. */
 enum err apply_keyrings_admit(const struct apply *a, const char *label) MUST_USE;
-/* Removes a keyring, and leaves its objects to apply_keyrings_sweep. */
+/* Removes a deleted keyring's assignments, and queues its objects for apply_keyrings_sweep. */
 enum err apply_keyrings_purge(struct apply *a, struct bytes keyring_id, bool keep_slots) MUST_USE;
-/* Remembers the slot in which this client has the keyring, or that it has none. */
+/* Records the client's slot for a keyring that is being destroyed, for a later restore. */
 enum err apply_clients_remember(struct apply *a,
                                 struct bytes spki,
                                 struct bytes keyring_id) MUST_USE;
-/* Turns the remembered slots of a keyring into assignments; the outcome's number counts them. */
+/* Restores a keyring's former assignments, and counts them in the outcome's number. */
 enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Resets the failed login counts of all of a keyring's roles. */
 enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id) MUST_USE;
-/* tombstones.c. `object` is keyring id || object id. _add and _revoke write the tombstone of an
- * object or a credential, if backups may exist. _cancel is called for every object that is stored.
- */
+/* Tombstones; `object` is keyring id || object id. If backups may exist, apply_tombstone_add writes
+ * one for an object and apply_tombstone_revoke for a credential. Call apply_tombstone_cancel for
+ * every object that is stored. */
 struct Ringkeep__ObjectRow;
 enum err apply_tombstone_add(struct apply *a,
                              const struct rows_key *object,
@@ -87,22 +87,23 @@ enum err apply_tombstone_index(struct apply *a) MUST_USE;
  * (KeyringStage). */
 bool apply_restore_waits(const struct apply *a, struct bytes purging);
 
-/* After an SMK rollover, these refuse what a core sealed too early, with ERR_LAGGING. That outcome
- * is not remembered, so the client's retry is sealed again. _sealed accepts the current SMK, _opens
- * also the previous one while cores hold it, and _object that of a keyring without a census. */
+/* These return ERR_LAGGING for data under an SMK that a rollover has replaced. That outcome is not
+ * stored, so the client's retry is sealed again. All accept the current SMK. apply_rollover_opens
+ * also accepts the previous one while cores hold it, and apply_rollover_object the SMK of the
+ * keyring's record until the keyring's census starts. */
 enum err apply_rollover_sealed(const struct apply *a, const uint8_t smk_id[ID_SIZE]) MUST_USE;
 enum err apply_rollover_opens(const struct apply *a, const uint8_t smk_id[ID_SIZE]) MUST_USE;
 enum err apply_rollover_object(const struct apply *a,
                                const struct Ringkeep__KeyringRow *k,
                                const uint8_t smk_id[ID_SIZE]) MUST_USE;
-/* Takes a blob that is replaced or destroyed out of the census. The caller then writes the row. */
+/* Subtracts a replaced or destroyed blob from the rollover census. The caller writes the row. */
 void apply_rollover_forget(const struct apply *a,
                            struct Ringkeep__KeyringRow *k,
                            struct bytes blob);
-/* In a shallow copy of the row, gives up a rollover that has not switched. */
+/* Aborts a rollover that has not switched SMKs yet. `r` must be a shallow copy of the row. */
 struct Ringkeep__RolloverRow;
 void apply_rollover_abort(struct Ringkeep__RolloverRow *r);
-/* ca.c: validates the change, and makes it in `row`, which then borrows from it. */
+/* Validates a CA rotation step and applies it to `row`, which then borrows from `m`. */
 struct Ringkeep__CaChange;
 enum err apply_ca_change(const struct apply *a,
                          const struct Ringkeep__CaChange *m,
@@ -123,7 +124,7 @@ static inline bool apply_is_local(enum err e)
     return e == ERR_NOMEM || err_class_of(e) == ERR_CLASS_FATAL;
 }
 
-/* -- fields --------------------------------------------------------------------------- */
+/* -- field checks -- */
 
 #define APPLY_SPKI 32u
 #define APPLY_CERT_MAX 8192u
@@ -149,7 +150,7 @@ static inline bool apply_is_id(ProtobufCBinaryData b, const uint8_t id[ID_SIZE])
 {
     return bytes_equal(apply_bytes(b), bytes_of(id, ID_SIZE));
 }
-/* 1..max bytes, no control character. */
+/* Whether the text has 1 to `max` bytes and no control characters. */
 bool apply_text(const char *text, size_t max);
 
 #endif

@@ -90,6 +90,6 @@ enum err apply_invite_spend(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_TOKEN;
     }
     Ringkeep__InviteRow row = *old;
-    row.spent = 1; /* only ever raised */
+    row.spent = 1;
     return rows_put(a->t, STORE_INVITES, apply_bytes(spend->invite_id), &row);
 }

@@ -17,7 +17,7 @@
 #include "sks/blob.h"
 
 #define SWEEP_ROWS 32u
-#define RESET_ROWS (LIMIT_RESET_OBJECTS * (TAGS_ROWS + STORE_TABLES)) /* more means damage */
+#define RESET_ROWS (LIMIT_RESET_OBJECTS * (TAGS_ROWS + STORE_TABLES)) /* upper bound */
 #define ROLE_FIRST ROLE_KRSO
 #define ROLE_LAST ROLE_CU
 #define MAX_FAIL_BOUND 255u
@@ -29,14 +29,14 @@ static bool is_stale_hours(uint32_t hours)
     return hours > 0 && hours <= LIMIT_STALE_FOR_EVER;
 }
 
-/* The default value is not stored. */
+/* Sets the maximum staleness, omitting the field if it has the default value. */
 static void set_max_stale(Ringkeep__KeyringRow *row, uint32_t hours)
 {
     row->has_max_stale = hours != LIMIT_MAX_STALE_H;
     row->max_stale = row->has_max_stale ? hours : 0;
 }
 
-/* For both new and changed rows. Default values are not stored. */
+/* Copies the grace period and use counting policies into a row, omitting default values. */
 #define SET_POLICIES(row, m)                                                                       \
     do {                                                                                           \
         if ((m)->has_grace_days) {                                                                 \
@@ -54,7 +54,7 @@ static bool is_key_id(protobuf_c_boolean has, ProtobufCBinaryData id)
     return !has || id.len == ID_SIZE;
 }
 
-/* -- put ----------------------------------------------------------------------------------- */
+/* -- creating and updating -- */
 
 static enum err check_record(const struct apply *a, const Ringkeep__KeyringPut *put)
 {
@@ -76,14 +76,14 @@ static enum err check_record(const struct apply *a, const Ringkeep__KeyringPut *
     }
     TRY(blob_record_parse(apply_bytes(put->record), BLOB_RECORD, &h));
     if (h.has_annex && a->cluster->cluster_version < COMMAND_WITH_ANNEX) {
-        return ERR_UNSUPPORTED; /* as at a member of an earlier release */
+        return ERR_UNSUPPORTED; /* the result must match that of older releases */
     }
     const bool same = apply_is_id(put->keyring_id, h.owner_id) && h.version == put->version &&
                       h.epoch == put->epoch;
     return same ? ERR_OK : ERR_REFUSED;
 }
 
-/* ERR_EXISTS where the key is taken. */
+/* Returns ERR_EXISTS if the table has a row with this key. */
 static enum err check_absent(const struct apply *a, enum store_table table, struct bytes key)
 {
     const enum err e = rows_exist(a->v, table, key);
@@ -102,7 +102,7 @@ enum err apply_keyrings_admit(const struct apply *a, const char *label)
 static enum err check_create(struct apply *a, const Ringkeep__KeyringPut *put)
 {
     if (put->version != 1) {
-        return ERR_NOTFOUND; /* a change of a keyring that is gone */
+        return ERR_NOTFOUND; /* this updates a keyring that has been deleted */
     }
     if (!apply_text(put->label, LIMIT_LABEL)) {
         return ERR_MALFORMED;
@@ -147,14 +147,13 @@ static enum err create(struct apply *a, const Ringkeep__KeyringPut *put)
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &cluster);
 }
 
-/* One row that may be absent. */
 static enum err forget(struct apply *a, enum store_table table, struct bytes key)
 {
     const enum err e = store_txn_delete(a->t, table, key);
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* Also ends the attempts in progress, whose resolution then finds no reservation. */
+/* Resets a role's failed login count, and drops the reservations of its attempts in progress. */
 static enum err clear_counter(struct apply *a, struct bytes keyring_id, uint32_t role)
 {
     const struct rows_key key = rows_key_login(keyring_id, role);
@@ -298,7 +297,7 @@ enum err apply_keyring_delete(struct apply *a, const struct Ringkeep__Command *c
     return apply_keyrings_purge(a, id, c->keyring_delete->keep_slots);
 }
 
-/* Deletes up to *budget rows under the prefix; ERR_OK while some may be left. */
+/* Deletes up to *budget rows with this prefix. Returns ERR_NOTFOUND once none are left. */
 static enum err sweep_table(struct apply *a,
                             enum store_table table,
                             struct bytes prefix,
@@ -313,7 +312,7 @@ static enum err sweep_table(struct apply *a,
     return ERR_OK;
 }
 
-/* The same for every table that belongs to a keyring's objects. */
+/* Runs sweep_table on every per-object table, with one shared budget. */
 static enum err sweep_objects(struct apply *a, struct bytes keyring_id, unsigned budget)
 {
     enum err e = ERR_NOTFOUND;
@@ -405,9 +404,9 @@ enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
     return rows_put(a->t, STORE_KEYRINGS, id, &row);
 }
 
-/* -- the sweep ------------------------------------------------------------------------------- */
+/* -- purging deleted keyrings -- */
 
-/* The first deleted keyring. */
+/* Finds the first keyring that awaits purging, skipping those that a restore is staging. */
 static enum err find_purging(const struct apply *a, struct rows_key *out)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -424,7 +423,7 @@ static enum err find_purging(const struct apply *a, struct rows_key *out)
 enum err apply_keyrings_sweep(struct apply *a)
 {
     struct rows_key id;
-    TRY(changes_sweep(a->t)); /* own budget: the other steps must match on every member */
+    TRY(changes_sweep(a->t)); /* has its own budget, because members' histories differ */
     enum err e = find_purging(a, &id);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;

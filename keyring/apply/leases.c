@@ -51,8 +51,8 @@ static enum err release(struct apply *a, struct bytes member)
     return store_txn_delete(a->t, STORE_LEASES, member);
 }
 
-/* Computes the renewed row. ERR_FULL: the log was kept long enough for this member, which may retry
- * once the lease has expired. */
+/* Computes the new or renewed lease. Returns ERR_FULL if the log has passed the current lease's
+ * last index; the member may then retry once that lease has expired. */
 static enum err renew(struct apply *a,
                       struct bytes member,
                       const Ringkeep__TransferLease *lease,

@@ -10,19 +10,19 @@
 #include "keyring/limits.h"
 #include "proto/role.h"
 
-#define ROLE_FIRST ROLE_KRSO /* the roles before it log in to one core */
+#define ROLE_FIRST ROLE_KRSO /* lower roles log in to a single core, not to a keyring */
 #define ROLE_LAST ROLE_CU
 
-/* The counters of one role as of the command's stamp. */
+/* The login counters of one role, as of the command's timestamp. */
 struct counters {
-    Ringkeep__LoginRow *stored;                             /* owned; NULL: no row */
+    Ringkeep__LoginRow *stored;                             /* owned; NULL if there is no row */
     Ringkeep__Reservation *pending[LIMIT_RESERVATIONS + 1]; /* borrowed */
     size_t count;
     uint32_t failed;
-    uint32_t expired;    /* reservations that became failures just now */
+    uint32_t expired;    /* expired reservations that were counted while loading */
     uint64_t wait_until; /* no attempt is granted before this; 0: no delay */
     uint32_t most;
-    bool delays; /* a full counter delays instead of locking */
+    bool delays; /* reaching max_fail delays logins instead of locking the role */
     struct rows_key key;
 };
 #define COUNTERS_SCOPED __attribute__((cleanup(drop_counters))) struct counters
@@ -45,7 +45,7 @@ static void fail_once(struct counters *l, uint64_t stamp)
     }
 }
 
-/* Single identity: KRSO and KRCO have one password, hence one counter, KRCO's. */
+/* Returns the role whose counter applies. If KRSO and KRCO share a password, it is the KRCO. */
 static uint32_t counter_of(const Ringkeep__KeyringRow *keyring, uint32_t role)
 {
     return keyring->one_counter && role == ROLE_KRSO ? ROLE_KRCO : role;
@@ -80,7 +80,7 @@ static enum err load(struct apply *a,
     return ERR_OK;
 }
 
-/* No failure and nothing pending: no row. */
+/* Writes the counters, or deletes the row if it has no failures and no pending attempts. */
 static enum err save(struct apply *a, struct counters *l)
 {
     Ringkeep__LoginRow row = RINGKEEP__LOGIN_ROW__INIT;
@@ -108,7 +108,7 @@ static enum err check_role(struct apply *a,
     return rows_get_keyring(a->v, apply_bytes(keyring_id), out);
 }
 
-/* Position of the attempt; count where it is not pending. */
+/* Returns the attempt's position in l->pending, or l->count if it is absent. */
 static size_t find(const struct counters *l, ProtobufCBinaryData attempt_id)
 {
     size_t i = 0;
@@ -156,7 +156,7 @@ static enum err check_room(const struct counters *l,
     }
     for (size_t i = 0; i < l->count; i++) {
         if (apply_same(l->pending[i]->member_id, reserve->member_id)) {
-            return ERR_BUSY; /* one open reservation per member: its crash costs one count */
+            return ERR_BUSY; /* one per member, so that a crash costs only one attempt */
         }
     }
     return ERR_OK;

@@ -10,11 +10,11 @@
 #include "proto/history.h"
 #include "sks/blob.h"
 
-#define SIGNED_HEARTBEAT_SIZE 128u /* b || signature; b begins with the member id */
-#define LOGIN_KEY_SIZE 128u        /* l 48 || member id || signature */
+#define SIGNED_HEARTBEAT_SIZE 128u /* body || signature; the body starts with the member id */
+#define LOGIN_KEY_SIZE 128u        /* 48-byte body || member id || signature */
 #define LOGIN_KEY_MEMBER_OFFSET 48u
 
-/* -- rows against the membership list -------------------------------------------------- */
+/* -- checking rows against the membership list -- */
 
 /* Finds a member's active row in an already parsed membership list. */
 static bool find_active(struct bytes membership,
@@ -58,7 +58,7 @@ static enum err check_fields(const Ringkeep__MemberRow *m)
     return good ? ERR_OK : ERR_MALFORMED;
 }
 
-/* Name and raft id belong to one member. */
+/* Returns ERR_EXISTS if another member has the same name or Raft id. */
 static enum err check_unique(struct apply *a, const Ringkeep__MemberRow *m)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -94,7 +94,7 @@ enum err apply_members_check(struct apply *a,
     return check_unique(a, m);
 }
 
-/* Keeps the old row's values for the fields that are reported later. */
+/* Copies from the old row the optional fields that the new one lacks, and the tamper mark. */
 static void keep_optional(Ringkeep__MemberRow *row, const Ringkeep__MemberRow *old)
 {
     if (!row->has_signed_heartbeat) {
@@ -160,7 +160,7 @@ static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut 
         return ERR_REFUSED;
     }
     TRY(apply_rollover_sealed(a, h.smk_id));
-    /* The cluster version rose while it joined. */
+    /* The cluster version may have been raised while the member was joining. */
     if (put->member != NULL && (put->has_knows ? put->knows : 1) < a->cluster->cluster_version) {
         return ERR_RELEASE;
     }
@@ -168,8 +168,7 @@ static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut 
                                : apply_members_check(a, put->member, apply_bytes(put->membership));
 }
 
-/* Updates one member's row for a new membership list: deletes it, sets a new TLS key, or leaves
- * it. */
+/* Deletes a member's row if the new list drops the member, or else updates its TLS key hash. */
 static enum err follow(struct apply *a, const Ringkeep__MemberRow *m, struct bytes membership)
 {
     struct blob_membership_row row;
@@ -234,7 +233,7 @@ static bool names_one(struct bytes membership, unsigned count)
     return active == 1;
 }
 
-/* This membership list's version is a timestamp, and thus above all earlier versions. */
+/* A restored membership list has a timestamp as its version, so any higher version is accepted. */
 enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__SmkRestored *put = c->smk_restored;
@@ -250,7 +249,7 @@ enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
     row.membership = put->membership;
     row.membership_version = put->version;
     Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
-    apply_rollover_abort(&rollover); /* the backup has no next SMK */
+    apply_rollover_abort(&rollover); /* a backup lacks the SMK being distributed */
     row.rollover = row.rollover != NULL ? &rollover : NULL;
     row.has_successors = 1;
     row.successors = put->successors;
@@ -260,9 +259,9 @@ enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
     return apply_members_write(a, put->member);
 }
 
-/* -- who votes ------------------------------------------------------------------------------- */
+/* -- non-voting members -- */
 
-/* Does another member vote? */
+/* Returns ERR_LAST_VOTER unless some other member is eligible to vote. */
 static enum err another_votes(struct apply *a, ProtobufCBinaryData member_id)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -279,7 +278,6 @@ static enum err another_votes(struct apply *a, ProtobufCBinaryData member_id)
     return e == ERR_NOTFOUND ? ERR_LAST_VOTER : e;
 }
 
-/* Idempotent. */
 enum err apply_member_non_voting(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__MemberNonVoting *put = c->member_non_voting;

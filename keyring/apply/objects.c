@@ -15,7 +15,7 @@
 #include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
-/* The keyring's row, where its objects may be written. */
+/* Loads the keyring's row. Returns ERR_WRONG_STATE unless the keyring is active. */
 static enum err writable(struct apply *a,
                          ProtobufCBinaryData keyring_id,
                          Ringkeep__KeyringRow **out)
@@ -27,7 +27,7 @@ static enum err writable(struct apply *a,
     return (*out)->active ? ERR_OK : ERR_WRONG_STATE;
 }
 
-/* A stored object's blob: kind 1 or 4, made for this very row. */
+/* Checks that the blob is a token or public object whose header names this keyring and object. */
 static enum err check_blob(ProtobufCBinaryData blob,
                            ProtobufCBinaryData keyring_id,
                            ProtobufCBinaryData object_id,
@@ -112,8 +112,7 @@ static enum err check_fresh(struct apply *a,
     return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* Refuses a key that some member's core cannot use. Only a member that joins later can hold such a
- * key. */
+/* Refuses a key whose algorithm some member's core lacks (docs/internals/replication.md 26). */
 static enum err check_able(struct apply *a, const Ringkeep__ObjectsCreate *create)
 {
     unsigned all = 0;
@@ -183,8 +182,8 @@ static enum err write_object(struct apply *a,
                        h.kind != BLOB_PUBLIC);
 }
 
-/* The object keeps its id and gets a new handle. Unless the command revokes it, a restore brings
- * back the value that the backup has. */
+/* Replaces an object, which keeps its id and gets a new handle. Unless the command revokes the old
+ * value, a restore can bring that value back. */
 static enum err replace_object(struct apply *a,
                                const Ringkeep__ObjectsCreate *create,
                                Ringkeep__KeyringRow *keyring)
@@ -237,7 +236,7 @@ enum err apply_objects_create(struct apply *a, const struct Ringkeep__Command *c
 
 /* -- insert -------------------------------------------------------------------------------- */
 
-/* *is_new: neither the keyring nor an earlier object of the command has this id. */
+/* Validates object i, and sets *is_new unless the keyring or an earlier object has its id. */
 static enum err check_inserted(struct apply *a,
                                const Ringkeep__KeyringRow *keyring,
                                const Ringkeep__ObjectsCreate *m,
@@ -387,7 +386,7 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
         rows_key_number(apply_bytes(destroy->keyring_id), old->handle);
     struct blob_header h;
     if (blob_parse(apply_bytes(old->blob), &h) != ERR_OK) {
-        h.kind = BLOB_TOKEN; /* one that cannot be read can be destroyed, too */
+        h.kind = BLOB_TOKEN; /* a corrupt object must still be destroyable */
     }
     TRY(apply_partition_charge(keyring, 0, old->blob.len));
     a->out->number = old->handle;
@@ -422,7 +421,7 @@ static enum err check_reseal(const Ringkeep__ObjectsReseal *reseal)
     return ERR_OK;
 }
 
-/* Skips an object that was changed or destroyed since the resealer read it. */
+/* Stores an object's search tags, unless it has changed since the resealer read it. */
 static enum err reseal_object(struct apply *a,
                               ProtobufCBinaryData keyring_id,
                               const Ringkeep__ResealedObject *object)
@@ -437,7 +436,7 @@ static enum err reseal_object(struct apply *a,
     if (row->handle != object->handle || h.generation != object->generation) {
         return ERR_OK;
     }
-    /* An SMK rollover keeps the generation, and writes tags under the new key. */
+    /* Keep existing tags: an SMK rollover writes newer ones without changing the generation. */
     const enum err tagged = a->cluster->rollover != NULL
                                 ? tags_exist(a->v, keyring_id.data, row->handle)
                                 : ERR_NOTFOUND;

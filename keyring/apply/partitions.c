@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A partition is a keyring with a quota. Its use is the size of its sealed objects. */
+/* Applies partition limits. A partition is a keyring with a quota on its sealed objects' size. */
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"
@@ -55,7 +55,7 @@ static enum err add_deleted(void *arg, struct bytes key, const Ringkeep__SoftDel
     return add_live(arg, key, row->keyring);
 }
 
-/* A deleted partition counts during its grace period, so that it can always be recovered. */
+/* Checks the cluster-wide limits. Soft-deleted partitions count, so that they stay recoverable. */
 static enum err check_profile(const struct apply *a,
                               const Ringkeep__PartitionLimits *m,
                               const Ringkeep__KeyringRow *row)

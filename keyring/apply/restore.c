@@ -12,7 +12,7 @@
 #include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
-#define WAITS 16u /* expiry u64, objects u64 */
+#define WAITS 16u /* u64 expiry time, u64 number of staged objects */
 
 /* -- rows of each table ------------------------------------------------------------------------ */
 
@@ -49,7 +49,7 @@ static enum err take_object(struct apply *a, struct bytes key, struct bytes valu
     return ERR_OK;
 }
 
-/* Also invalidates the keyring's change history. */
+/* Writes a restored keyring's row and label, and invalidates its change history. */
 static enum err write_keyring(struct apply *a, const Ringkeep__KeyringRow *old)
 {
     const struct bytes id = apply_bytes(old->keyring_id);
@@ -111,7 +111,7 @@ static enum err take_revoked(struct apply *a, struct bytes key, struct bytes val
                                                  : ERR_MALFORMED;
 }
 
-/* Tables whose rows need more than being stored: a check, or rows derived from them. */
+/* Restores a row of a table that needs extra validation or derived index rows. */
 typedef enum err (*restorer)(struct apply *a, struct bytes key, struct bytes value, bool write);
 static const restorer restorers[STORE_TABLES] = {
     [STORE_CLIENTS] = take_client,
@@ -147,7 +147,7 @@ static enum err take_all(struct apply *a, Ringkeep__RestoredRow *const *rows, si
     return ERR_OK;
 }
 
-/* -- an entire cluster ----------------------------------------------------------------- */
+/* -- restoring a cluster -- */
 
 enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
 {
@@ -165,15 +165,14 @@ enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
-/* -- one keyring
- * ----------------------------------------------------------------------------------- */
+/* restoring a keyring */
 
 bool apply_restore_waits(const struct apply *a, struct bytes purging)
 {
     return purging.size == WAITS && get_u64(purging.data) > a->stamp;
 }
 
-/* ERR_EXISTS if a keyring has this id, even a soft-deleted one. */
+/* Returns ERR_EXISTS if a keyring has this id, even a soft-deleted one. */
 static enum err check_absent(const struct apply *a, struct bytes keyring_id)
 {
     enum err e = rows_exist(a->v, STORE_KEYRINGS, keyring_id);
@@ -181,8 +180,8 @@ static enum err check_absent(const struct apply *a, struct bytes keyring_id)
     return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* Counts the objects that are already staged. ERR_BUSY: those of an earlier keyring with this id
- * are still being purged. */
+/* Counts the objects that are already staged. Returns ERR_BUSY while an earlier keyring with this
+ * id is still being purged. */
 static enum err count_waiting(struct apply *a, struct bytes keyring_id, uint64_t *out)
 {
     struct bytes value;

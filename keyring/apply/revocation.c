@@ -9,12 +9,12 @@
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 
-/* For TAKES_FROM_ONE, the command's first field is the keyring's id. */
-static enum takes takes_of(unsigned field)
+/* For REVOKES_IN_ONE_KEYRING, the command's first field must be the keyring's id. */
+static enum revocation_scope takes_of(unsigned field)
 {
     static const struct {
         unsigned field;
-        enum takes takes;
+        enum revocation_scope scope;
     } rows[] = {
         { RINGKEEP__COMMAND__OP_OBJECT_DESTROY, TAKES_FROM_ONE },
         { RINGKEEP__COMMAND__OP_OBJECT_UPDATE, TAKES_FROM_ONE },
@@ -27,15 +27,15 @@ static enum takes takes_of(unsigned field)
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (rows[i].field == field) {
-            return rows[i].takes;
+            return rows[i].scope;
         }
     }
-    return TAKES_NOTHING;
+    return REVOKES_NOTHING;
 }
 
 bool revocation_is_any(unsigned field)
 {
-    return takes_of(field) != TAKES_NOTHING;
+    return takes_of(field) != REVOKES_NOTHING;
 }
 
 static enum err see_keyring(void *arg, struct bytes key, const Ringkeep__KeyringRow *row)
@@ -56,34 +56,34 @@ bool revocation_replaces(const struct Ringkeep__ObjectsCreate *create)
     return bytes_equal(bytes_of(id.data, id.len), bytes_of(c->object_id.data, c->object_id.len));
 }
 
-struct taking revocation_note(unsigned field, const void *op_message)
+struct revocation_target revocation_note(unsigned field, const void *op_message)
 {
-    struct taking t = { .takes = takes_of(field) };
+    struct revocation_target t = { .scope = takes_of(field) };
     const ProtobufCMessage *m = op_message;
     ProtobufCBinaryData id;
     if (field == RINGKEEP__COMMAND__OP_OBJECTS_CREATE && revocation_replaces(op_message)) {
-        t.takes = TAKES_FROM_ONE;
+        t.scope = TAKES_FROM_ONE;
     }
-    if (t.takes == TAKES_FROM_ONE) {
+    if (t.scope == TAKES_FROM_ONE) {
         memcpy(&id, (const uint8_t *)m + m->descriptor->fields[0].offset, sizeof id);
         if (id.len == ID_SIZE) {
             memcpy(t.keyring_id, id.data, ID_SIZE);
         } else {
-            t.takes = TAKES_NOTHING; /* apply refuses it */
+            t.scope = REVOKES_NOTHING; /* apply refuses the malformed command */
         }
     }
     return t;
 }
 
-bool revocation_concerns_leases(const struct store_view *v, const struct taking *t, bool absent)
+bool revocation_concerns_leases(const struct store_view *v, const struct revocation_target *t, bool absent)
 {
     struct query_uses uses;
     bool leased = false;
-    if (t->takes == TAKES_FROM_ANY) {
+    if (t->scope == TAKES_FROM_ANY) {
         const enum err e = query_each_keyring(v, bytes_of(NULL, 0), see_keyring, &leased);
         return leased || e != ERR_OK;
     }
-    if (t->takes == TAKES_NOTHING) {
+    if (t->scope == REVOKES_NOTHING) {
         return false;
     }
     const enum err e = query_uses(v, t->keyring_id, &uses);

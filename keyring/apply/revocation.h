@@ -7,20 +7,20 @@
 
 #include "keyring/store/store.h"
 
-enum takes { TAKES_NOTHING, TAKES_FROM_ONE, TAKES_FROM_ANY };
-struct taking {
-    enum takes takes;
-    uint8_t keyring_id[ID_SIZE]; /* only for TAKES_FROM_ONE */
+enum revocation_scope { REVOKES_NOTHING, TAKES_FROM_ONE, TAKES_FROM_ANY };
+struct revocation_target {
+    enum revocation_scope scope;
+    uint8_t keyring_id[ID_SIZE]; /* only for REVOKES_IN_ONE_KEYRING */
 };
 
-/* `field` is a field number in Command's oneof. */
+/* Whether commands of this type revoke something. `field` is a number in Command's oneof. */
 bool revocation_is_any(unsigned field);
 /* Whether the command replaces an object, which revokes the old one. */
 struct Ringkeep__ObjectsCreate;
 bool revocation_replaces(const struct Ringkeep__ObjectsCreate *create);
-struct taking revocation_note(unsigned field, const void *op_message);
+struct revocation_target revocation_note(unsigned field, const void *op_message);
 /* Whether the revocation affects a keyring with leases in this view. Also true if the keyrings
  * cannot be read. `absent` is the result for a keyring that does not exist. */
-bool revocation_concerns_leases(const struct store_view *v, const struct taking *t, bool absent);
+bool revocation_concerns_leases(const struct store_view *v, const struct revocation_target *t, bool absent);
 
 #endif

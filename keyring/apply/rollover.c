@@ -66,7 +66,7 @@ enum err apply_smk_begin(struct apply *a, const struct Ringkeep__Command *c)
     return put(a, a->cluster, &r);
 }
 
-/* Also drops the confirmations of members that were removed, which bounds the list. */
+/* Records a member's confirmation. Those of removed members are dropped, which bounds the list. */
 enum err apply_smk_confirm(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__SmkConfirm *m = c->smk_confirm;
@@ -93,7 +93,8 @@ enum err apply_smk_confirm(struct apply *a, const struct Ringkeep__Command *c)
     return put(a, a->cluster, &r);
 }
 
-/* Each part must be the stored one, resealed: any of them may have changed meanwhile. */
+/* Checks that the resealed membership list, CA key and audit setting match the stored ones, which
+ * may have changed since the core read them. */
 static enum err check_switch(const Ringkeep__ClusterRow *old,
                              const Ringkeep__SmkSwitch *m,
                              const uint8_t next[ID_SIZE])
@@ -119,7 +120,7 @@ static enum err check_switch(const Ringkeep__ClusterRow *old,
     return same_list && same_ca && same_classes && resealed ? ERR_OK : ERR_REFUSED;
 }
 
-/* They are sealed under the previous SMK, which must no longer admit anyone. */
+/* Deletes all invites, because the previous SMK seals them and must no longer admit anyone. */
 static enum err delete_invites(struct apply *a)
 {
     const struct bytes any = bytes_of(NULL, 0);

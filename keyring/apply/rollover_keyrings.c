@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Applies the resealing of keyrings. A census counts each keyring's objects under other SMKs than
- * the current one. From its start no such object is accepted, so the counts only fall, and a record
- * may drop a share exactly when its count is zero. */
+/* Applies the resealing of keyrings. A census counts each keyring's objects that older SMKs still
+ * seal. Once it starts, no such object is accepted, so the counts only fall, and the keyring's
+ * record may drop its key share for an older SMK exactly when that SMK's count is zero. */
 #include <string.h>
 
 #include "base/mutant.h"
@@ -24,8 +24,8 @@ static enum err put_keyring(struct apply *a,
     return rows_put(a->t, STORE_SOFT_DELETED, apply_bytes(row->keyring_id), &deleted);
 }
 
-/* The index of an SMK's count; n_counts if it has none. The last possible count takes all further
- * SMKs, which only damaged objects can name. */
+/* Returns the index of an SMK's counter, or n_counts if it has none. The last possible counter is
+ * shared by all further SMKs, which only damaged objects can name. */
 static size_t count_of(const Ringkeep__KeyringCensus *census, const uint8_t smk_id[ID_SIZE])
 {
     size_t i = 0;
@@ -132,7 +132,7 @@ static enum err count_keyring(struct apply *a, struct bytes id, struct counting 
     return e;
 }
 
-/* The outcome's number says how many of the keyrings are finished. */
+/* Continues the listed keyrings' censuses. The outcome's number counts the finished keyrings. */
 enum err apply_smk_census(struct apply *a, const struct Ringkeep__Command *c)
 {
     const struct bytes ids = apply_bytes(c->smk_census->keyring_ids);
@@ -206,7 +206,7 @@ static enum err check_objects(const struct apply *a, const Ringkeep__SmkObjects 
     return rollover_of(a->cluster)->has_previous ? ERR_OK : ERR_NO_ROLLOVER;
 }
 
-/* Compare-and-set: skips an object that was changed, destroyed or resealed since it was read. */
+/* Stores a resealed object, unless it was changed, destroyed or resealed since it was read. */
 static enum err replace_object(struct apply *a,
                                Ringkeep__KeyringRow *k,
                                uint64_t next_handle,

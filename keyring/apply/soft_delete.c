@@ -62,7 +62,7 @@ enum err apply_keyring_soft_delete(struct apply *a, const struct Ringkeep__Comma
     return rows_put(a->t, STORE_SOFT_DELETED, id, &row);
 }
 
-/* A delay restarts from the beginning. */
+/* Returns when a recovered keyring's login delay ends, or 0. The delay restarts in full. */
 static uint64_t wait_until(const struct apply *a, const Ringkeep__KeyringRow *k, uint32_t failed)
 {
     return k->delay && failed >= k->max_fail ? a->stamp + role_delay_s(failed - k->max_fail) : 0;

@@ -30,9 +30,9 @@ static enum err is_taken(const struct apply *a,
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* The stamp, or the position after the last tombstone if that is higher. Tombstones thus stay in
- * log order when the cluster's time stands still or is set back. Cursors only move forward, so the
- * end of the table is found by doubling a step and then halving it. */
+/* Chooses a new tombstone's position: the timestamp, or one past the last tombstone if that is
+ * higher. This keeps log order when the cluster's time stands still or is set back. Cursors only
+ * move forward, so the end of the table is found by doubling a step and then halving it. */
 static enum err next_position(const struct apply *a, enum store_table table, uint64_t *out)
 {
     bool taken = false;
@@ -87,9 +87,9 @@ enum err apply_tombstone_add(struct apply *a, const struct rows_key *object, str
     struct tombstone_index index;
     uint64_t position = 0;
     if (!a->cluster->has_recovery) {
-        return ERR_OK; /* there is no backup that could bring it back */
+        return ERR_OK; /* without a recovery key, no backup can exist */
     }
-    /* Chosen first: a backup may have the canceled tombstone, so its position must not recur. */
+    /* Choose the position first: a backup may hold the canceled one, which must not be reused. */
     TRY(next_position(a, STORE_DESTROYED, &position));
     TRY(tombstones_find(a->v, rows_key_bytes(object), &index));
     TRY(index.returned ? apply_tombstone_remove(a, object, index.position) : ERR_OK);
@@ -101,7 +101,8 @@ enum err apply_tombstone_add(struct apply *a, const struct rows_key *object, str
     return store_txn_put(a->t, STORE_DESTROYED, rows_key_bytes(&key), value);
 }
 
-/* A new key under an old id is not the destroyed one. A record's id follows from its name. */
+/* Whether a stored object is the destroyed one returning, rather than a new key that reuses its id.
+ * A named record always counts as returning, since its id is derived from its name. */
 static bool is_return(struct bytes tombstone, uint64_t generation)
 {
     return generation >= RETURNED_GENERATION_MIN ||
@@ -123,7 +124,7 @@ enum err apply_tombstone_cancel(struct apply *a, const struct rows_key *object, 
                                         : ERR_OK;
 }
 
-/* An object with a higher handle than the destroyed one only reuses its id. */
+/* Cancels a restored object's tombstone, unless its higher handle shows that the id was reused. */
 static enum err cancel_if_restored(struct apply *a, struct bytes object)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
@@ -184,8 +185,9 @@ enum err apply_tombstone_index(struct apply *a)
 
 /* -- credentials ------------------------------------------------------------------------------- */
 
-/* The summary lets a restore of an older backup withhold every object that may be such a
- * credential. All tokens have attributes of one size, so they share one row. */
+/* Folds the oldest credential tombstone into a summary row for its keyring and attribute size, so
+ * that a restore of an older backup withholds every object that may be that credential. All tokens
+ * have attributes of one size, so they share one row. */
 static enum err summarize_oldest(struct apply *a)
 {
     struct bytes key, value;

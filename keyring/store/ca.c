@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cluster's present and earlier CAs. */
+/* Looks up the cluster's current and earlier CAs in the cluster row. */
 #include "keyring/store/ca.h"
 
 #include "base/crypt/x509_chain.h"

@@ -8,13 +8,13 @@
 
 struct Ringkeep__CaRow;
 
-/* Never NULL: a cluster with its first CA has an idle one of generation 0. */
+/* Returns the CA rotation state, never NULL. Before any rotation it is idle, at generation 0. */
 const struct Ringkeep__CaRow *ca_of(const struct Ringkeep__ClusterRow *c);
-/* Counts the starts and ends of rotations. */
+/* Returns a number that increases whenever a CA rotation starts or ends. */
 uint64_t ca_stage(const struct Ringkeep__ClusterRow *c);
-/* The certificate of the CA (age 0) or of an earlier one; empty if there is none. */
+/* Returns the certificate of the current CA (age 0) or an earlier one; empty if there is none. */
 struct bytes ca_certificate(const struct Ringkeep__ClusterRow *c, size_t age);
-/* The one of those that signed this certificate, or empty. */
+/* Returns the current or earlier CA certificate that signed `certificate`; empty if none did. */
 struct bytes ca_issuer(const struct Ringkeep__ClusterRow *c, struct bytes certificate);
 
 #endif

@@ -13,7 +13,7 @@
 #define KEY_SIZE ((size_t)ID_SIZE + 16u)
 #define VALUE_SIZE ((size_t)ID_SIZE + 9u)
 #define HEAD_SIZE 16u
-#define SWEPT 64u /* rows per command */
+#define SWEPT 64u /* rows deleted per command */
 
 struct head {
     uint64_t since, rows;
@@ -54,7 +54,7 @@ static enum err write_head(struct store_txn *t, struct bytes keyring_id, const s
     return store_txn_put(t, STORE_CHANGES, rows_key_bytes(&key), bytes_of(value, sizeof(value)));
 }
 
-/* The oldest change follows the keyring's header row. */
+/* Deletes the keyring's oldest change, which directly follows its header row. */
 static enum err drop_oldest(struct store_txn *t, struct bytes keyring_id, struct head *h)
 {
     const struct rows_key from = key_of(keyring_id, 0, 1);
@@ -87,8 +87,8 @@ enum err changes_note(struct store_txn *t, struct bytes keyring_id, const struct
     return write_head(t, keyring_id, &h);
 }
 
-/* Older rows are dropped as new ones arrive. For a keyring that was deleted and is back, the sweep
- * must stop, or it would remove the new rows too. */
+/* The invalidated rows are dropped as new ones arrive. If the keyring was deleted and then
+ * restored, its pending sweep is canceled, since it would remove the new rows too. */
 enum err changes_cut(struct store_txn *t, struct bytes keyring_id, uint64_t index)
 {
     const struct rows_key purging = rows_key_pair(bytes_of(no_keyring, ID_SIZE), keyring_id);

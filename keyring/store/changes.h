@@ -24,7 +24,7 @@ enum err changes_note(struct store_txn *t,
                       const struct change *c) MUST_USE;
 /* Marks the keyring's history up to this index as unknown. */
 enum err changes_cut(struct store_txn *t, struct bytes keyring_id, uint64_t index) MUST_USE;
-/* For a deleted keyring: later commands remove its rows, a few at a time. */
+/* Queues a deleted keyring's history for changes_sweep, which removes a few rows per command. */
 enum err changes_purge(struct store_txn *t, struct bytes keyring_id) MUST_USE;
 enum err changes_sweep(struct store_txn *t) MUST_USE;
 

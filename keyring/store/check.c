@@ -54,7 +54,7 @@ static enum err need_size(struct walk *w, enum store_table table, struct bytes k
     return key.size == size ? ERR_OK : problem_at(w, table, key, "the key has the wrong size");
 }
 
-/* The value of an index row must be these bytes. */
+/* Reports a problem unless the index row exists and has the expected value. */
 static enum err need_index(struct walk *w,
                            enum store_table table,
                            struct bytes key,
@@ -127,7 +127,7 @@ static enum err need_absent(struct walk *w,
     return e == ERR_OK ? problem_at(w, STORE_KEYRINGS, key, what) : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* Counts the keyring's rows by its handles, so that an empty one is seen, too. */
+/* Checks object_count against the handles, which also covers a keyring without object rows. */
 static enum err check_count(struct walk *w, struct bytes key, const Ringkeep__KeyringRow *row)
 {
     STORE_CURSOR_SCOPED *handles = NULL;
@@ -197,7 +197,7 @@ static enum err finish_count(struct walk *w)
                : problem_at(w, STORE_KEYRINGS, id, "the count of objects is wrong");
 }
 
-/* The first object of a keyring: the last keyring's count is complete. */
+/* At a keyring's first object, verifies the previous keyring's count and starts a new count. */
 static enum err enter_keyring(struct walk *w, struct bytes object_key)
 {
     ROW_SCOPED Ringkeep__KeyringRow *live = NULL;
@@ -397,7 +397,7 @@ static const row_cb checks[STORE_TABLES] = {
     [STORE_ACCOUNTS] = check_account,
 };
 
-/* -- the walk ---------------------------------------------------------------------------------- */
+/* -- checking all tables -- */
 
 static enum err check_row(struct walk *w,
                           enum store_table table,
@@ -425,7 +425,7 @@ static enum err check_table(struct walk *w, enum store_table table)
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* Tables that mirror each other have as many rows. */
+/* Checks that tables which mirror each other have the same number of rows. */
 static enum err check_counts(struct walk *w)
 {
     static const enum store_table pairs[][2] = {

@@ -35,7 +35,7 @@ static void set_origin(Ringkeep__Command *c, const struct command_origin *origin
     c->base_index = origin->base_index;
 }
 
-/* Is `message` of the type that this field of the oneof holds? */
+/* Whether `message` has the type of this field of Command's oneof. */
 static bool belongs(unsigned field, const void *message)
 {
     const ProtobufCFieldDescriptor *f =
@@ -61,7 +61,7 @@ enum err command_build(struct buf *out,
     if (!belongs(field, op_message)) {
         return ERR_USAGE;
     }
-    c.stamp_s = 0; /* the leader's to set */
+    c.stamp_s = 0; /* the leader sets it in command_stamp */
     if (origin != NULL) {
         set_origin(&c, origin);
     }

@@ -11,7 +11,7 @@
 /* The first version with soft-deleted keyrings and the keyring policies for the grace period (62)
  * and for counting key uses (63). */
 #define COMMAND_WITH_SOFT_DELETED 4u
-/* The same for tamper marks and HSM policies 40, 46 and 48. */
+/* The first version with tamper marks and HSM policies 40, 46 and 48. */
 #define COMMAND_WITH_TAMPER 6u
 /* The first version with ObjectRestore, KeyringRename and remembered assignments. */
 #define COMMAND_WITH_KEY_RESTORE 5u

@@ -22,16 +22,16 @@ static const char local_prefix[] = "local.";
 
 struct store_staged {
     struct store *store;
-    struct store_env *env; /* once checked */
+    struct store_env *env; /* opened by store_stage_check */
     unsigned number;
     bool may_be_current; /* then only the next start can tell which directory to remove */
     uint64_t index;
     char path[STORE_PATH];
 };
 
-/* -- a copy of ours ------------------------------------------------------------------ */
+/* -- copying the local store -- */
 
-/* From the file's beginning. */
+/* Overwrites the file with an uncompacted copy of the store. */
 static int copy_plain(struct store_env *v, int fd)
 {
     if (ftruncate(fd, 0) != 0 || lseek(fd, 0, SEEK_SET) != 0) {
@@ -145,7 +145,7 @@ void store_copy_drop(struct store_copy *c)
     }
 }
 
-/* -- another member's ------------------------------------------------------------------- */
+/* -- staging another member's copy -- */
 
 enum err store_stage_begin(struct store *s, uint64_t size, struct store_staged **out)
 {
@@ -213,7 +213,7 @@ enum err store_stage_check(struct store_staged *g, char *text, size_t text_size)
     TRY(sync_file(g->path));
     TRY(store_env_open(g->store, g->number, &g->env));
     (void)pthread_mutex_lock(&g->store->lock);
-    g->env->uses++; /* the view's */
+    g->env->uses++; /* this reference passes to the view */
     (void)pthread_mutex_unlock(&g->store->lock);
     TRY(store_env_view(g->env, &view));
     TRY(store_check_view(view, text, text_size));
@@ -221,7 +221,7 @@ enum err store_stage_check(struct store_staged *g, char *text, size_t text_size)
     return ERR_OK;
 }
 
-/* -- adopting ------------------------------------------------------------------------------ */
+/* -- switching to the staged store -- */
 
 static bool is_local(MDB_val key)
 {

@@ -26,7 +26,7 @@ struct store_cursor {
     bool started;
     uint8_t prefix[STORE_KEY_MAX], from[STORE_KEY_MAX];
     size_t prefix_size, from_size;
-    uint8_t last[STORE_KEY_MAX]; /* key given last: a delete may move the cursor */
+    uint8_t last[STORE_KEY_MAX]; /* last key returned; a delete may move LMDB's cursor */
     size_t last_size;
 };
 
@@ -136,7 +136,7 @@ enum err store_cursor_open(const struct store_view *v,
     return ERR_OK;
 }
 
-/* Ordinary byte order, as LMDB's. */
+/* Compares keys lexicographically, as LMDB does. */
 static int compare(struct bytes a, struct bytes b)
 {
     const size_t size = a.size < b.size ? a.size : b.size;
@@ -157,7 +157,7 @@ static enum err move_first(struct store_cursor *c, MDB_val *key, MDB_val *value)
     return store_err(mdb_cursor_get(c->cursor, key, value, MDB_SET_RANGE));
 }
 
-/* Seeks past the last key by its bytes: right also when that row was deleted. */
+/* Seeks to the first key after the last one returned, which works even if that row was deleted. */
 static enum err move_on(struct store_cursor *c, MDB_val *key, MDB_val *value)
 {
     *key = value_in(bytes_of(c->last, c->last_size));
@@ -211,7 +211,7 @@ enum err store_seek(const struct store_view *v,
     return store_cursor_next(c, key, value);
 }
 
-/* Local names have a prefix, so that none is the state's or the format's. */
+/* Builds a local value's key. The prefix prevents collisions with the other rows of STORE_META. */
 static struct bytes local_key(const char *name, char out[STORE_KEY_MAX + 1])
 {
     const int n = snprintf(out, STORE_KEY_MAX + 1, "local.%s", name);
@@ -251,7 +251,7 @@ enum err store_txn_get(const struct store_txn *t,
     return store_get(&t->view, table, key, out);
 }
 
-/* Takes the row's present value out of the digest. ERR_NOTFOUND: there is none. */
+/* Subtracts the row's current value from the digest. Returns ERR_NOTFOUND if the row is absent. */
 static enum err subtract(struct store_txn *t, enum store_table table, struct bytes key)
 {
     struct bytes old;
@@ -301,7 +301,7 @@ enum err store_txn_put(struct store_txn *t,
     return ERR_OK;
 }
 
-/* Deletes the row that was just read. That may rebalance the tree, so the place is not reused. */
+/* Deletes the row that was just read. That may rebalance the tree, so the cursor is not reused. */
 static enum err delete_row(struct store_txn *t, enum store_table table)
 {
     if (planted_failure(t->view.store)) {
@@ -315,7 +315,7 @@ static enum err delete_row(struct store_txn *t, enum store_table table)
 
 enum err store_txn_delete(struct store_txn *t, enum store_table table, struct bytes key)
 {
-    uint8_t copy[STORE_KEY_MAX]; /* key may be LMDB's, from a cursor */
+    uint8_t copy[STORE_KEY_MAX]; /* `key` may point into LMDB's pages */
     assert(table != STORE_META && table < STORE_TABLES && key.size <= STORE_KEY_MAX);
     if (key.size > 0) {
         memcpy(copy, key.data, key.size);

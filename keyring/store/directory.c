@@ -51,7 +51,6 @@ static bool parse_number(const char *text, const char *tail, unsigned *out)
     return true;
 }
 
-/* ERR_NOTFOUND: CURRENT does not exist yet. */
 enum err store_directory_current(const char *dir, unsigned *out)
 {
     char path[STORE_PATH];
@@ -90,8 +89,8 @@ enum err store_directory_name(const char *dir, unsigned number)
 
 /* -- damage --------------------------------------------------------------------------- */
 
-#define MARK_NAME "DAMAGED"       /* inside the directory; removed with it */
-#define MARKED_NAME "LAST_DAMAGE" /* next to the directory; kept */
+#define MARK_NAME "DAMAGED"       /* in the numbered directory, and removed with it */
+#define MARKED_NAME "LAST_DAMAGE" /* in the parent directory, so it outlives the state */
 
 enum err store_directory_mark(const char *dir, unsigned number, uint64_t now_s, const char *why)
 {
@@ -129,7 +128,7 @@ uint64_t store_directory_marked_s(const char *dir)
     return n > 0 ? decimal_prefix(text, NULL) : 0;
 }
 
-/* -- beginning ------------------------------------------------------------------------ */
+/* -- opening and creating -- */
 
 /* The original layout kept its file directly in dir. The file is linked, named in CURRENT and only
  * then unlinked, so that it is found again after a crash. Sets *out if there was one. */

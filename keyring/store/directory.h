@@ -7,7 +7,7 @@
 
 #include "keyring/store/store.h"
 
-/* dir/number, or dir/number/name. out has STORE_PATH bytes. */
+/* Writes dir/number, or dir/number/name if name is not NULL, to `out` (STORE_PATH bytes). */
 enum err store_directory_path(const char *dir,
                               unsigned number,
                               const char *name,
@@ -36,7 +36,7 @@ void store_directory_remove(const char *dir, unsigned number);
 enum err store_directory_clear(const char *dir) MUST_USE;
 /* Removes every directory except `keep`, and any leftover copies. */
 enum err store_directory_sweep(const char *dir, unsigned keep) MUST_USE;
-/* ERR_FULL unless size bytes fit on the disk with LIMIT_DISK_FLOOR to spare. */
+/* Returns ERR_FULL unless `size` bytes fit on the disk with LIMIT_DISK_FLOOR to spare. */
 enum err store_directory_free_space(const char *dir, uint64_t size) MUST_USE;
 
 #endif

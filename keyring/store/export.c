@@ -14,8 +14,8 @@ struct walk {
     const struct store_view *v;
     export_cb cb;
     void *arg;
-    uint8_t keyring_id[ID_SIZE]; /* of the last object */
-    bool there;                  /* that keyring exists or is soft-deleted */
+    uint8_t keyring_id[ID_SIZE]; /* keyring of the last object visited */
+    bool there;                  /* true for a soft-deleted keyring too */
 };
 
 static enum err give(const struct walk *w, unsigned table, struct bytes key, const void *message)
@@ -43,7 +43,7 @@ const struct export_kind *export_kind_of(unsigned number)
     return number < KINDS && kinds[number].table != STORE_META ? &kinds[number] : NULL;
 }
 
-/* -- rows that are cleaned ------------------------------------------------------------------- */
+/* -- filters that remove transient fields -- */
 
 static enum err give_login(struct walk *w, struct bytes key, const void *message)
 {
@@ -61,7 +61,7 @@ static enum err give_affinity(struct walk *w, struct bytes key, const void *mess
     return give(w, EXPORT_AFFINITY, key, &row);
 }
 
-/* Objects whose keyring is gone wait for the sweep. */
+/* Notes whether the object's keyring exists, since objects that await purging are not exported. */
 static enum err find_keyring(struct walk *w, struct bytes object_key)
 {
     const struct bytes id = bytes_of(object_key.data, ID_SIZE);
@@ -104,7 +104,7 @@ static enum err give_keyring(struct walk *w, struct bytes key, const void *messa
     return give(w, EXPORT_KEYRING, key, &row);
 }
 
-/* The rows of all other tables are exported as they are stored. */
+/* Tables without a filter are exported as they are stored. */
 static enum err (*const filters[KINDS])(struct walk *w, struct bytes key, const void *message) = {
     [EXPORT_LOGIN] = give_login,     [EXPORT_AFFINITY] = give_affinity,
     [EXPORT_OBJECT] = give_object,   [EXPORT_SOFT_DELETED] = give_soft_deleted,

@@ -23,7 +23,7 @@ struct export_kind {
     enum store_table table;
     size_t key_min, key_max;
 };
-/* NULL: no table has this number. */
+/* Looks up a table by its number in backup files. Returns NULL for an unknown number. */
 const struct export_kind *export_kind_of(unsigned number);
 
 /* A result other than ERR_OK stops the export and is returned. key and value are borrowed. */

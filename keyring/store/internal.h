@@ -16,31 +16,31 @@ struct store_env {
     MDB_env *env;
     MDB_dbi tables[STORE_TABLES];
     unsigned number;
-    bool damaged;              /* under the store's lock */
+    bool damaged;              /* guarded by the store's lock */
     bool absent[STORE_TABLES]; /* missing in an older read-only store; treated as empty */
     uint64_t changes_since;    /* index from which STORE_CHANGES is complete */
     uint64_t copied;           /* index at which it was copied from a member; 0: never */
-    unsigned uses;             /* under the store's lock: the store's own, views, the writer */
+    unsigned uses;             /* reference count; guarded by the store's lock */
 };
 
 struct store {
-    pthread_mutex_t lock; /* guards env and the use counts; held briefly */
+    pthread_mutex_t lock; /* guards env and the reference counts; held briefly */
     struct store_env *env;
     char dir[STORE_DIR];
     struct store_test options;
     uint64_t window; /* indexes whose outcomes are remembered */
     uint64_t mark_every;
     uint64_t tombstones; /* capacity of each table of tombstones */
-    uint64_t changes;    /* rows of a keyring in STORE_CHANGES */
-    uint32_t knows;      /* highest command version */
-    struct scrub scrub;  /* the writer's */
-    unsigned fail_in;    /* test: puts until one fails */
-    unsigned crash_at;   /* test: the step at which store_adopt exits */
+    uint64_t changes;    /* maximum rows per keyring in STORE_CHANGES */
+    uint32_t knows;      /* highest supported command version */
+    struct scrub scrub;  /* used only on the writer's thread */
+    unsigned fail_in;    /* for tests: writes until an injected failure */
+    unsigned crash_at;   /* for tests: the step at which store_adopt exits */
 };
 
 enum err store_env_open_file(struct store_env *v, const char *path, bool all) MUST_USE;
 enum err store_env_open(struct store *s, unsigned number, struct store_env **out) MUST_USE;
-struct store_env *store_env_use(struct store *s); /* the current environment */
+struct store_env *store_env_use(struct store *s); /* takes a reference to the current one */
 void store_env_release(struct store_env *v);
 /* Makes v the current environment. The store takes over the caller's reference. */
 void store_env_publish(struct store *s, struct store_env *v);
@@ -48,29 +48,29 @@ void store_env_publish(struct store *s, struct store_env *v);
 enum err store_env_view(struct store_env *v, struct store_view **out) MUST_USE;
 /* Runs store_check on a view. */
 enum err store_check_view(const struct store_view *v, char *text, size_t text_size) MUST_USE;
-extern const char store_copied_key[]; /* keyring/store/copy.c */
+extern const char store_copied_key[]; /* STORE_META key that holds store_env.copied */
 
 /* One LMDB transaction and the state row that was read in it. */
 struct store_view {
     struct store *store; /* borrowed */
     struct store_env *env;
     MDB_txn *txn;
-    MDB_cursor **places; /* the writer's; NULL in a reader's view */
+    MDB_cursor **places; /* the writer's cached cursors; NULL in a reader's view */
     uint64_t index, stamp;
     uint8_t digest[DIGEST_SIZE];
 };
 
 struct store_txn {
     struct store_view view;
-    /* Where each table was last used, or NULL. LMDB searches that page first, and frees the cursors
-     * with the transaction. */
+    /* A cursor at each table's last used row, or NULL. LMDB searches that page first, and frees the
+     * cursors with the transaction. */
     MDB_cursor *places[STORE_TABLES];
     unsigned writes; /* puts and deletes of replicated rows since store_begin */
     bool dirty;      /* the state row must be written */
     bool broken;     /* a put failed; only store_abort is allowed */
 };
 
-/* The one place that turns LMDB's codes into ours. */
+/* Converts an LMDB return code to an enum err. */
 enum err store_err(int code);
 /* LMDB refuses empty keys, so the single row of STORE_CLUSTER is stored under one zero byte. */
 MDB_val store_key_in(struct bytes key);
@@ -80,7 +80,7 @@ struct bytes store_key_out(enum store_table table, MDB_val key);
 void store_scrub_note(
     struct store *s, bool added, enum store_table table, struct bytes key, struct bytes value);
 void store_scrub_forget(struct store *s);
-/* Tables whose rows enter the digest. */
+/* Whether the table's rows are included in the state digest. */
 bool store_table_replicated(enum store_table table);
 
 #endif

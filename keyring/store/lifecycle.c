@@ -2,12 +2,12 @@
 /* Checks at compile time that every table gets the handling that its row in tables.def declares. */
 #include "keyring/store/lifecycle.h"
 
-/* What export_keyring, apply_keyring_stage and apply_keyring_restore carry. A restored keyring
- * starts without failed logins, and takes its assignments from the cluster. */
+/* The tables that export_keyring, apply_keyring_stage and apply_keyring_restore account for. A
+ * restored keyring starts without failed logins, and takes its assignments from the cluster. */
 #define RESTORE_HANDLES(t)                                                                         \
     ((t) == STORE_KEYRINGS || (t) == STORE_SOFT_DELETED || (t) == STORE_OBJECTS ||                 \
      (t) == STORE_LOGINS || (t) == STORE_ASSIGNMENTS)
-/* What apply_smk_switch, rollover_each_keyring and rollover_each_object reach. */
+/* The tables that apply_smk_switch, rollover_each_keyring and rollover_each_object cover. */
 #define ROLLOVER_HANDLES(t)                                                                        \
     ((t) == STORE_CLUSTER || (t) == STORE_KEYRINGS || (t) == STORE_SOFT_DELETED ||                 \
      (t) == STORE_OBJECTS)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The columns `owner` and `sealed` of tables.def. Thread-safe. */
+/* Defines the values of the `owner` and `sealed` columns of tables.def. Thread-safe. */
 #ifndef RINGKEEP_KEYRING_STORE_LIFECYCLE_H
 #define RINGKEEP_KEYRING_STORE_LIFECYCLE_H
 

@@ -11,7 +11,7 @@
 
 #define MARK_SIZE ((size_t)8 + DIGEST_SIZE)
 
-/* Not a local value, so that a copy of the state includes its marks. */
+/* The key has no "local." prefix, so that the marks survive a state transfer. */
 static const char marks_key[] = "marks";
 
 static enum err read_marks(const struct store_view *v, uint8_t *row, size_t *size)
@@ -49,7 +49,7 @@ enum err store_txn_mark(struct store_txn *t, uint64_t next)
     const uint64_t index = (next - 1) / every * every;
     assert(next > t->view.index);
     if (index == 0 || index < t->view.index) {
-        return ERR_OK; /* no multiple between the last command and this one */
+        return ERR_OK; /* no mark falls between the last command and this one */
     }
     TRY(read_marks(&t->view, row, &size));
     if (size == sizeof(row)) {

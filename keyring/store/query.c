@@ -36,7 +36,7 @@ enum err query_keyring(const struct store_view *v,
     return rows_get_keyring(v, id_of(keyring_id), out);
 }
 
-/* -- one number of a packed row --------------------------------------------------------- */
+/* -- reading numeric fields without unpacking the row -- */
 
 #define STRICT_FIELD 60u  /* KeyringRow.strict */
 #define STALE_FIELD 85u   /* KeyringRow.max_stale */
@@ -61,7 +61,7 @@ static bool take_varint(struct bytes *b, uint64_t *out)
     return false;
 }
 
-/* Skips one field that is bytes or text; our rows have no other kinds but numbers. */
+/* Skips a length-delimited field, the only wire type besides varint that the rows use. */
 static bool skip_bytes(struct bytes *b)
 {
     uint64_t size = 0;
@@ -72,7 +72,7 @@ static bool skip_bytes(struct bytes *b)
     return true;
 }
 
-/* The next field: its number and, where it is one, its value. */
+/* Reads the next field's number and, for a varint, its value. Other fields yield the value 0. */
 static enum err take_field(struct bytes *row, uint64_t *field, uint64_t *value)
 {
     uint64_t tag = 0;
@@ -134,7 +134,7 @@ enum err query_version(const struct store_view *v, uint32_t *out)
     return ERR_OK;
 }
 
-/* Fixed-size value of an index table. */
+/* Looks up a name in an index table, and copies its fixed-size value to `out`. */
 static enum err indexed(const struct store_view *v,
                         enum store_table table,
                         const char *name,
@@ -221,7 +221,7 @@ enum err query_affinity(const struct store_view *v,
 
 struct named {
     const char *name;
-    uint64_t number; /* 0: not found */
+    uint64_t number; /* stays 0 if no group has the name */
 };
 
 static enum err see_name(void *arg, struct bytes key, const Ringkeep__AffinityRow *row)
@@ -260,9 +260,9 @@ enum err query_account_role(const struct store_view *v,
                                     : ERR_NOTFOUND;
 }
 
-/* -- walks --------------------------------------------------------------------------- */
+/* -- iteration -- */
 
-/* ERR_NOTFOUND: they are objects of a keyring that was deleted. */
+/* Opens a cursor. Returns ERR_NOTFOUND if the prefix selects the objects of a deleted keyring. */
 static enum err open_rows(const struct store_view *v,
                           enum store_table table,
                           struct bytes prefix,
@@ -368,7 +368,7 @@ enum err query_leased(const struct store_view *v, uint64_t now_s, uint64_t next_
     return ERR_OK;
 }
 
-/* -- what all members can do --------------------------------------------------------------- */
+/* -- algorithms that all members support -- */
 
 static enum err join_abilities(void *arg, struct bytes key, const Ringkeep__MemberRow *row)
 {

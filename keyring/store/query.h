@@ -6,7 +6,7 @@
 
 #include "keyring/store/rows.h"
 
-/* Each sets *out to a heap message or fails with ERR_NOTFOUND. */
+/* Each row query sets *out to a heap-allocated message, or returns ERR_NOTFOUND. */
 enum err query_cluster(const struct store_view *v, struct Ringkeep__ClusterRow **out) MUST_USE;
 /* Returns the cluster version, or 1 before a cluster exists. Commands of a higher version are not
  * proposed. */
@@ -26,7 +26,7 @@ struct query_uses {
     uint32_t max_stale_h; /* maximum staleness (policy 53); LIMIT_STALE_FOR_EVER: none */
     bool counts;          /* count key uses (policy 63) */
     bool partition;
-    uint32_t rate; /* of a partition; 0: no limit */
+    uint32_t rate; /* a partition's rate limit; 0 means unlimited */
     uint64_t order;
 };
 enum err query_uses(const struct store_view *v,
@@ -45,7 +45,7 @@ enum err query_client(const struct store_view *v,
 enum err query_client_by_name(const struct store_view *v,
                               const char *name,
                               uint8_t spki_hash[32]) MUST_USE;
-/* ERR_OK or ERR_NOTFOUND. */
+/* Returns ERR_OK if the client is assigned to the keyring, and otherwise ERR_NOTFOUND. */
 enum err query_assigned(const struct store_view *v,
                         const uint8_t spki_hash[32],
                         const uint8_t keyring_id[ID_SIZE]) MUST_USE;
@@ -62,7 +62,7 @@ enum err query_leased(const struct store_view *v,
                       uint64_t now_s,
                       uint64_t next_index,
                       bool *out) MUST_USE;
-/* Affinity groups. ERR_NOTFOUND. by_name: *out is its number. */
+/* Look up an affinity group by its number, or the number by its name. May return ERR_NOTFOUND. */
 enum err query_affinity(const struct store_view *v,
                         uint64_t affinity,
                         struct Ringkeep__AffinityRow **out) MUST_USE;
@@ -89,7 +89,7 @@ enum err query_account_role(const struct store_view *v,
                                query_each_##word##_cb cb, void *arg) MUST_USE;
 #define RAW(...)
 #include "keyring/store/tables.def"
-/* Objects of a keyring by ascending handle above after_handle, at most `limit`. */
+/* Visits up to `limit` objects of a keyring in handle order, starting after `after_handle`. */
 typedef enum err (*query_object_cb)(void *arg,
                                     const uint8_t object_id[ID_SIZE],
                                     uint64_t handle,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Queries for SMK rollovers. Any thread, through its own view. */
+/* Queries the state of SMK rollovers. Any thread may query through its own view. */
 #include "keyring/store/rollover.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the replicated state of SMK rollovers (docs/internals/rollover.md). A soft-deleted keyring
- * counts like any other here, since it may return. */
+ * counts like any other here, since it may be recovered. */
 #ifndef RINGKEEP_KEYRING_STORE_ROLLOVER_H
 #define RINGKEEP_KEYRING_STORE_ROLLOVER_H
 
@@ -11,28 +11,28 @@
 struct Ringkeep__RolloverRow;
 struct Ringkeep__KeyringCensus;
 
-/* Never NULL: a cluster without a rollover has an idle one of generation 0. */
+/* Returns the rollover state, never NULL. Before any rollover it is idle, at generation 0. */
 const struct Ringkeep__RolloverRow *rollover_of(const struct Ringkeep__ClusterRow *c);
-/* The id of the SMK that seals: that of the membership list. Borrowed. */
+/* Returns the current SMK's id, borrowed from the header of the membership list. */
 const uint8_t *rollover_smk(const struct Ringkeep__ClusterRow *c);
-/* Whether that SMK seals this blob, record or list. */
+/* Whether the current SMK seals this blob, record or membership list. */
 bool rollover_is_current(const struct Ringkeep__ClusterRow *c, struct bytes sealed);
 bool rollover_has_confirmed(const struct Ringkeep__RolloverRow *r, const uint8_t *member_id);
-/* Whether the switch has to wait for this member. */
+/* Whether the switch to the new SMK still needs this member's confirmation. */
 bool rollover_awaits(const struct Ringkeep__RolloverRow *r, const uint8_t *member_id);
-/* ERR_NOT_EVERYWHERE: it has to wait for some member. */
+/* Returns ERR_NOT_EVERYWHERE while the switch still needs some member's confirmation. */
 enum err rollover_may_switch(const struct store_view *v,
                              const struct Ringkeep__RolloverRow *r) MUST_USE;
 
-/* Whether a packed command carries resealed objects. It is not unpacked (query.c). */
+/* Whether a packed command carries resealed objects. Does not unpack the command (query.c). */
 bool rollover_is_batch(struct bytes command);
 
-/* NULL: none was begun under the current SMK. */
+/* Returns the keyring's census, or NULL if none was started under the current SMK. */
 struct Ringkeep__KeyringCensus *rollover_census(const struct Ringkeep__ClusterRow *c,
                                                 const struct Ringkeep__KeyringRow *k);
-/* The objects under other SMKs that it has found and that remain. */
+/* Returns how many of the counted objects are still sealed under older SMKs. */
 uint64_t rollover_left(const struct Ringkeep__KeyringCensus *census);
-/* The SMKs that seal those; returns how many. */
+/* Lists the older SMKs that still seal counted objects, and returns their number. */
 uint32_t rollover_needed(const struct Ringkeep__KeyringCensus *census,
                          uint8_t out[LIMIT_ROLLOVER_SMKS][ID_SIZE]);
 enum err rollover_each_keyring(const struct store_view *v,
@@ -50,8 +50,8 @@ enum err rollover_keyring_get(const struct store_view *v,
                               struct bytes id,
                               struct rollover_keyring *out) MUST_USE;
 
-/* Visits objects in the order of their ids, from `cursor` on. If cb returns ERR_FULL, so does this,
- * and leaves the cursor at that object. ERR_OK: there are no more. */
+/* Visits a keyring's objects in id order, starting at `cursor`. If cb returns ERR_FULL, the walk
+ * returns that error and leaves the cursor at that object. Returns ERR_OK at the end. */
 typedef enum err (*rollover_object_cb)(void *arg, struct bytes blob);
 enum err rollover_each_object(const struct store_view *v,
                               const uint8_t keyring_id[ID_SIZE],

@@ -47,7 +47,7 @@ enum err rows_unpack(enum store_table table, struct bytes value, void *out)
     }
     if (message->n_unknown_fields > 0) {
         rows_drop(message);
-        return ERR_CORRUPT; /* a store of a newer release is not opened */
+        return ERR_CORRUPT; /* must be damage, since store_open refuses newer stores */
     }
     memcpy(out, &message, sizeof(void *));
     return ERR_OK;

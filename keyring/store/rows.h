@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Typed rows: a table's message, unpacked from and packed into the store. A row that
- * cannot be unpacked, or has unknown fields, is ERR_CORRUPT: a local failure. Only .c files
- * that include command.pb-c.h see the fields. */
+/* Reads and writes the store's rows as protobuf messages. A row that cannot be unpacked, or has
+ * unknown fields, yields ERR_CORRUPT, which is a local failure. Only .c files that include
+ * command.pb-c.h see the fields. */
 #ifndef RINGKEEP_KEYRING_STORE_ROWS_H
 #define RINGKEEP_KEYRING_STORE_ROWS_H
 
@@ -10,15 +10,15 @@
 /* Whether the table's values are messages (RECORDS in tables.def). */
 bool rows_are_messages(enum store_table table);
 
-/* For pointers to row messages: ROW_SCOPED Ringkeep__KeyringRow *row = NULL; */
+/* Frees a row at the end of its scope: ROW_SCOPED Ringkeep__KeyringRow *row = NULL; */
 #define ROW_SCOPED __attribute__((cleanup(rows_scope)))
 void rows_scope(void *pointer);
 void rows_drop(void *message); /* NULL is fine; no wiping, since the data is sealed */
 
-/* `out` is the address of a pointer to the table's message (void *, so that no
- * caller casts); set on success to a heap message. */
+/* Unpacks a row into a heap-allocated message. `out` is the address of a pointer to the table's
+ * message type, declared void * so that callers need no cast. */
 enum err rows_unpack(enum store_table table, struct bytes value, void *out) MUST_USE;
-/* *out is a heap message. ERR_NOTFOUND. */
+/* Declares rows_get_<word>, which sets *out to a heap-allocated row or returns ERR_NOTFOUND. */
 #define RECORDS(id, name, backup, owner, sealed, word, type)                                       \
     struct Ringkeep__##type;                                                                       \
     enum err rows_get_##word(const struct store_view *v, struct bytes key,                         \
@@ -29,10 +29,10 @@ enum err rows_put(struct store_txn *t,
                   enum store_table table,
                   struct bytes key,
                   const void *message) MUST_USE;
-/* ERR_OK or ERR_NOTFOUND, without unpacking. */
+/* Returns ERR_OK if the row exists, and otherwise ERR_NOTFOUND. Does not unpack it. */
 enum err rows_exist(const struct store_view *v, enum store_table table, struct bytes key) MUST_USE;
 
-/* Keys of two parts, built on the stack. */
+/* A row key made of two concatenated parts, built on the stack. */
 struct rows_key {
     uint8_t data[STORE_KEY_MAX];
     size_t size;

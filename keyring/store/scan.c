@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks an offline store without modifying it. */
+/* Opens a stopped member's store read-only, scrubs it and runs the full consistency check. */
 #include "keyring/store/scan.h"
 
 #include <fcntl.h>

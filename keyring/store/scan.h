@@ -6,7 +6,7 @@
 #include "keyring/store/scrub.h"
 
 struct store_scan {
-    bool in_use; /* a process has it open: nothing was read */
+    bool in_use; /* another process has the store open, so nothing was read */
     bool marked; /* known to be damaged (store_mark_damaged) */
     uint64_t index, objects, keyrings;
     uint8_t digest[DIGEST_SIZE];

@@ -13,7 +13,7 @@
 #include "keyring/store/internal.h"
 #include "sks/blob.h"
 
-/* -- one row ---------------------------------------------------------------------------- */
+/* -- checking a row -- */
 
 static enum err check_object(struct bytes key, const void *message)
 {
@@ -50,7 +50,7 @@ static enum err check_cluster(struct bytes key, const void *message)
                : ERR_CORRUPT;
 }
 
-/* Every message must unpack. These tables also have a check of its content. */
+/* Content checks for the tables whose rows need more validation than unpacking. */
 static enum err (*const content_checks[STORE_TABLES])(struct bytes key, const void *message) = {
     [STORE_CLUSTER] = check_cluster,
     [STORE_KEYRINGS] = check_keyring,
@@ -70,7 +70,7 @@ enum err scrub_check_row(enum store_table table, struct bytes key, struct bytes 
     if (row != NULL) {
         protobuf_c_message_free_unpacked(row, NULL);
     }
-    return e == ERR_NOMEM ? ERR_OK : e; /* says nothing about the row */
+    return e == ERR_NOMEM ? ERR_OK : e; /* lack of memory does not imply damage */
 }
 
 void scrub_row_text(const struct scrub_row *r, char *text, size_t text_size)
@@ -80,7 +80,7 @@ void scrub_row_text(const struct scrub_row *r, char *text, size_t text_size)
                    hex_from(bytes_of(r->key, r->key_size), hex));
 }
 
-/* -- the sum -------------------------------------------------------------------------------- */
+/* -- tracking writes during a pass -- */
 
 static int compare(struct bytes a, struct bytes b)
 {
@@ -111,7 +111,7 @@ void store_scrub_forget(struct store *s)
     s->scrub.under_way = false;
 }
 
-/* -- the walk --------------------------------------------------------------------------------- */
+/* -- reading the tables -- */
 
 static void begin(struct scrub *g)
 {

@@ -22,7 +22,7 @@ struct scrub {
     enum err error; /* at the end: LMDB could not read some pages */
     uint64_t walks; /* completed passes */
     uint64_t rows, bytes, damaged;
-    struct scrub_row row[LIMIT_SCRUB_ROWS]; /* the first damaged ones */
+    struct scrub_row row[LIMIT_SCRUB_ROWS]; /* the first damaged rows that were found */
     /* Private to scrub.c. */
     struct scrub_row at; /* the last row that was read */
     bool begun;          /* `at` is a row of the current table */

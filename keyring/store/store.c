@@ -23,14 +23,14 @@
 
 #define MAP_SIZE ((size_t)1 << 40)
 #define READERS_MAX 1024u
-#define STATE_SIZE (8u + 8u + DIGEST_SIZE) /* index, stamp, digest */
+#define STATE_SIZE (8u + 8u + DIGEST_SIZE) /* applied index, timestamp, digest */
 
 _Static_assert(sizeof(size_t) == 8, "the map takes 1 TiB of address space");
 
 static const char format_key[] = "format";
 static const char state_key[] = "state";
 static const char changes_key[] =
-    "changes"; /* the state's index, and since when the history is complete */
+    "changes"; /* holds the applied index and store_env.changes_since */
 
 /* -- opening ----------------------------------------------------------------------- */
 
@@ -68,7 +68,7 @@ static enum err open_tables(struct store_env *v, MDB_txn *txn)
     return ERR_OK;
 }
 
-/* Fresh stores get the format number, others must have ours. */
+/* Writes the format number into a new store, or checks that of an existing one. */
 static enum err check_format(struct store_env *v, MDB_txn *txn)
 {
     uint8_t ours[4];
@@ -339,7 +339,7 @@ size_t store_size(struct store *s, size_t *quota)
     MDB_envinfo info;
     MDB_stat stat;
     struct store_env *v = store_env_use(s);
-    (void)mdb_env_info(v->env, &info); /* fail without an environment only */
+    (void)mdb_env_info(v->env, &info); /* both calls fail only for a NULL environment */
     (void)mdb_env_stat(v->env, &stat);
     store_env_release(v);
     *quota = info.me_mapsize / 4 * 3;
@@ -448,7 +448,7 @@ enum err store_commit(struct store_txn **t)
         store_abort(t);
         return e;
     }
-    e = store_err(mdb_txn_commit(txn->view.txn)); /* frees it in any case */
+    e = store_err(mdb_txn_commit(txn->view.txn)); /* frees the LMDB transaction even on failure */
     store_env_release(txn->view.env);
     free(txn);
     *t = NULL;
@@ -502,7 +502,6 @@ void store_txn_turn_back(struct store_txn *t, uint64_t stamp_s)
 
 /* -- readers ------------------------------------------------------------------------- */
 
-/* Takes over the caller's reference to env. */
 enum err store_env_view(struct store_env *env, struct store_view **out)
 {
     struct store_view *v = calloc(1, sizeof(*v));

@@ -27,23 +27,23 @@ struct store_view; /* a reader's snapshot */
 /* Opens or creates the store in the existing directory `dir`. ERR_VERSION: the format is newer, or
  * the cluster version is above COMMAND_VERSION. ERR_CORRUPT: the store is unreadable. */
 enum err store_open(const char *dir, struct store **out) MUST_USE;
-const char *store_dir(const struct store *s); /* as it was opened */
-void store_close(struct store *s);            /* no view or txn is open; NULL is fine */
+const char *store_dir(const struct store *s); /* the path given to store_open */
+void store_close(struct store *s);            /* close all views and txns first; accepts NULL */
 /* Options for tests and the simulator: a small map, no sync, or a different outcome window, which
  * must be the same on every member. A zero field keeps the default of store_open. */
 struct store_test {
     size_t map_size;
     uint64_t window;
-    uint64_t mark_every; /* LIMIT_MARK_EVERY (the same on every member) */
-    uint64_t changes;    /* LIMIT_CHANGES */
-    uint64_t tombstones; /* LIMIT_DESTROYED (the same on every member) */
-    uint32_t knows;      /* instead of COMMAND_VERSION */
+    uint64_t mark_every; /* overrides LIMIT_MARK_EVERY; must match on all members */
+    uint64_t changes;    /* overrides LIMIT_CHANGES */
+    uint64_t tombstones; /* overrides LIMIT_DESTROYED; must match on all members */
+    uint32_t knows;      /* overrides COMMAND_VERSION */
     bool no_sync;
 };
 enum err store_open_test(const char *dir,
                          const struct store_test *test,
                          struct store **out) MUST_USE;
-/* The n-th put or delete from now fails as a full map does (1: the next; 0: none). */
+/* For tests: makes the n-th put or delete from now fail like a full map. 0 disables this. */
 void store_test_fail(struct store *s, unsigned n);
 
 /* Returns the highest command version that may be applied to this store. Any thread. */
@@ -72,7 +72,7 @@ uint64_t store_damaged_s(struct store *s);
 struct store_copy {
     char path[STORE_PATH];
     uint64_t index, size;
-    uint8_t digest[DIGEST_SIZE]; /* of the state, as store_view_digest */
+    uint8_t digest[DIGEST_SIZE]; /* the copy's state digest */
 };
 enum err store_copy_make(struct store *s, struct store_copy *out) MUST_USE;
 void store_copy_drop(struct store_copy *c); /* removes the file */
@@ -83,8 +83,8 @@ struct store_staged;
 enum err store_stage_begin(struct store *s, uint64_t size, struct store_staged **out) MUST_USE;
 const char *store_stage_path(const struct store_staged *g);
 enum err store_stage_check(struct store_staged *g, char *text, size_t text_size) MUST_USE;
-uint64_t store_stage_index(const struct store_staged *g); /* once checked */
-void store_stage_drop(struct store_staged *g);            /* NULL is fine */
+uint64_t store_stage_index(const struct store_staged *g); /* valid after store_stage_check */
+void store_stage_drop(struct store_staged *g);            /* accepts NULL */
 /* Replaces the store's state with the staged one, keeping this member's local values. Open views
  * continue on the old state. Call it on the writer's thread with no transaction open. Consumes *g.
  * ERR_REFUSED: the staged state is not ahead of the current one or, if that is damaged, is behind
@@ -98,7 +98,7 @@ void store_test_crash(struct store *s, unsigned step);
 enum err store_begin(struct store *s, struct store_txn **out) MUST_USE;
 enum err store_commit(struct store_txn **t) MUST_USE; /* consumes *t; durable afterwards */
 void store_abort(struct store_txn **t);
-/* Index of the last command applied in t (0: none). */
+/* Returns the index of the last command applied in t, or 0 if there is none. */
 uint64_t store_txn_index(const struct store_txn *t);
 
 /* -- readers --------------------------------------------------------------------- */
@@ -107,8 +107,8 @@ void store_view_close(struct store_view *v);
 #define STORE_VIEW_SCOPED __attribute__((cleanup(store_view_scope))) struct store_view
 void store_view_scope(struct store_view **v);
 uint64_t store_view_index(const struct store_view *v);
-/* The last index that was applied from this member's own log: 0 where the state
- * came as a copy and nothing was applied since. The log may not end below it. */
+/* Returns the last index applied from this member's own log, which must not end below it. Returns 0
+ * if the state came from a state transfer and nothing has been applied since. */
 uint64_t store_view_logged(const struct store_view *v);
 uint64_t store_view_stamp(const struct store_view *v);
 void store_view_digest(const struct store_view *v, uint8_t out[DIGEST_SIZE]);
@@ -129,12 +129,12 @@ enum store_table {
     STORE_TABLES
 };
 
-/* Borrowed until the view (or the next write of the txn) ends. ERR_NOTFOUND. */
+/* Reads a value, valid until the view closes or its transaction writes. May return ERR_NOTFOUND. */
 enum err store_get(const struct store_view *v,
                    enum store_table table,
                    struct bytes key,
                    struct bytes *out) MUST_USE;
-/* First row with key >= from that begins with prefix. ERR_NOTFOUND. */
+/* Finds the first row with key >= from that begins with prefix, or returns ERR_NOTFOUND. */
 enum err store_seek(const struct store_view *v,
                     enum store_table table,
                     struct bytes prefix,
@@ -156,7 +156,7 @@ enum err store_cursor_open(const struct store_view *v,
                            struct store_cursor **out) MUST_USE;
 enum err store_cursor_next(struct store_cursor *c, struct bytes *key, struct bytes *value) MUST_USE;
 void store_cursor_close(struct store_cursor *c);
-/* Rows in a table; O(1). */
+/* Returns the number of rows in a table, in constant time. */
 uint64_t store_count(const struct store_view *v, enum store_table table);
 const char *store_table_name(enum store_table table);
 

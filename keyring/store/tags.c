@@ -9,7 +9,7 @@
 #include "keyring/store/rows.h"
 
 #define NO_HANDLE UINT64_MAX
-#define HEAD (ID_SIZE + 1u) /* keyring and kind of row */
+#define HEAD (ID_SIZE + 1u) /* keyring id and row kind */
 
 enum row_kind { ROW_CURSOR = 'c', ROW_OBJECT = 'o', ROW_TAG = 't', ROW_UNREADABLE = 'u' };
 
@@ -17,7 +17,7 @@ static const struct bytes empty;
 
 /* -- keys ------------------------------------------------------------------------------------ */
 
-/* tag: NULL but for ROW_TAG. */
+/* Builds a key up to the handle. `tag` is NULL except for ROW_TAG. */
 static struct rows_key prefix_of(const uint8_t *keyring_id, enum row_kind kind, const uint8_t *tag)
 {
     struct rows_key key = { .size = HEAD };
@@ -39,7 +39,7 @@ static struct rows_key key_of(const uint8_t *keyring_id,
     return rows_key_number(rows_key_bytes(&prefix), handle);
 }
 
-/* The rows through which a search reaches an object with these tags. Returns their number. */
+/* Builds the keys through which a search finds an object with these tags, and returns how many. */
 static unsigned entries_of(const uint8_t *keyring_id,
                            uint64_t handle,
                            struct bytes tags,
@@ -156,7 +156,7 @@ enum err tags_advance(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], un
     return passed == 0 ? ERR_OK : put_cursor(t, keyring_id, passed);
 }
 
-/* -- one object ------------------------------------------------------------------------------ */
+/* -- indexing an object -- */
 
 enum err tags_exist(const struct store_view *v, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
 {
@@ -209,7 +209,7 @@ enum err tags_invalidate(struct store_txn *t, const uint8_t keyring_id[ID_SIZE],
 
 /* -- searching ------------------------------------------------------------------------------- */
 
-/* Lowers *least to the first handle from `from` on among the rows prefix || handle. */
+/* Finds the first row prefix || handle with handle >= from, and lowers *lowest to that handle. */
 static enum err lower_to_first(const struct store_view *v,
                                enum store_table table,
                                struct bytes prefix,
@@ -230,7 +230,7 @@ static enum err lower_to_first(const struct store_view *v,
     return ERR_OK;
 }
 
-/* The first object from `from` on whose tags cannot be relied on. */
+/* Finds the first handle >= from of an object that is unreadable or above the cursor. */
 static enum err first_unindexed(const struct store_view *v,
                                 const uint8_t *keyring_id,
                                 uint64_t from,
@@ -261,8 +261,9 @@ static enum err skip_to_tag(const struct store_view *v,
     return ERR_OK;
 }
 
-/* One round of a leapfrog join: each attribute skips to where the one before it stands, so the
- * rarest value decides the cost. No match lies below *at; *agreed: *at is one. */
+/* Runs one round of a leapfrog join: each attribute skips ahead from where the previous one
+ * stopped, so the rarest value decides the cost. No match is skipped. Sets *agreed if *at
+ * matches. */
 static enum err leapfrog(const struct store_view *v,
                          const uint8_t *keyring_id,
                          const struct tags_query *q,
@@ -271,7 +272,7 @@ static enum err leapfrog(const struct store_view *v,
 {
     bool first = true;
     *agreed = true;
-    for (unsigned i = SEARCH_ATTRIBUTES; i-- > 0 && *at != NO_HANDLE;) { /* the class last */
+    for (unsigned i = SEARCH_ATTRIBUTES; i-- > 0 && *at != NO_HANDLE;) { /* CKA_CLASS comes last */
         const uint64_t before = *at;
         if (q->count[i] == 0) {
             continue;

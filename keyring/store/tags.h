@@ -16,37 +16,37 @@
 #include "keyring/store/store.h"
 #include "proto/key/search.h"
 
-#define COMMAND_WITH_TAGS 5u               /* the command version that brought the index */
-#define TAGS_ROWS (1u + SEARCH_ATTRIBUTES) /* of one object, at most */
+#define COMMAND_WITH_TAGS 5u               /* first command version with the search index */
+#define TAGS_ROWS (1u + SEARCH_ATTRIBUTES) /* maximum index rows per object */
 
 /* -- writer: in the command's own transaction ------------------------------------------- */
-/* tags: SEARCH_TAGS bytes, or empty for an object that could not be opened. */
+/* Indexes an object. `tags` has SEARCH_TAGS bytes, or is empty if no core could open it. */
 enum err tags_put(struct store_txn *t,
                   const uint8_t keyring_id[ID_SIZE],
                   uint64_t handle,
                   struct bytes tags) MUST_USE;
-/* For an object that is destroyed. Writes nothing if it has no tags. */
+/* Removes an object from the index. Writes nothing if it is not indexed. */
 enum err tags_remove(struct store_txn *t,
                      const uint8_t keyring_id[ID_SIZE],
                      uint64_t handle) MUST_USE;
-/* For an object whose tags are no longer known: the cursor moves back below it. */
+/* Removes an object's outdated tags and moves the cursor below it, so that it is reindexed. */
 enum err tags_invalidate(struct store_txn *t,
                          const uint8_t keyring_id[ID_SIZE],
                          uint64_t handle) MUST_USE;
-/* Moves the cursor over at most `most` tagged objects. */
+/* Advances the cursor over up to `max` consecutive indexed objects. */
 enum err tags_advance(struct store_txn *t,
                       const uint8_t keyring_id[ID_SIZE],
                       unsigned most) MUST_USE;
 
 /* -- readers ------------------------------------------------------------------------------ */
-/* ERR_NOTFOUND: the object is not in the index. */
+/* Returns ERR_NOTFOUND if the object is not in the index. */
 enum err tags_exist(const struct store_view *v,
                     const uint8_t keyring_id[ID_SIZE],
                     uint64_t handle) MUST_USE;
 enum err tags_cursor(const struct store_view *v,
                      const uint8_t keyring_id[ID_SIZE],
                      uint64_t *out) MUST_USE;
-/* The first `most` objects above the cursor, by handle. cb: ERR_NOTFOUND stops without error. */
+/* Visits up to `max` objects above the cursor, by handle. cb returns ERR_NOTFOUND to stop early. */
 typedef enum err (*tags_pending_cb)(void *arg,
                                     const uint8_t object_id[ID_SIZE],
                                     uint64_t handle,
@@ -56,7 +56,7 @@ enum err tags_each_pending(const struct store_view *v,
                            unsigned most,
                            tags_pending_cb cb,
                            void *arg) MUST_USE;
-/* Counts them, up to `most`. */
+/* Counts the objects above the cursor, up to `max`. */
 enum err tags_backlog(const struct store_view *v,
                       const uint8_t keyring_id[ID_SIZE],
                       unsigned most,
@@ -68,19 +68,19 @@ struct tags_query {
     unsigned count[SEARCH_ATTRIBUTES];
 };
 struct tags_step {
-    uint64_t handle; /* above `after`; no candidate lies between the two */
-    bool candidate;  /* false: it is none either, and the search goes on after it */
+    uint64_t handle; /* no candidate is between `after` and this handle */
+    bool candidate;  /* whether `handle` may match; if not, continue after it */
 };
-/* One step of a search, at a bounded cost. ERR_NOTFOUND: no candidate is left. */
+/* Advances a search by one step of bounded cost. Returns ERR_NOTFOUND if no candidate is left. */
 enum err tags_next(const struct store_view *v,
                    const uint8_t keyring_id[ID_SIZE],
                    const struct tags_query *q,
                    uint64_t after,
                    struct tags_step *out) MUST_USE;
 
-/* For store_check. ERR_CORRUPT: the row disagrees with the other rows or with the objects. */
+/* Returns ERR_CORRUPT if an index row disagrees with the other rows or with the objects. */
 enum err tags_check_row(const struct store_view *v, struct bytes key, struct bytes value) MUST_USE;
-/* ERR_CORRUPT: the cursor has passed this object, and it is not in the index. */
+/* Returns ERR_CORRUPT if the cursor has passed this object although it is not indexed. */
 enum err tags_check_object(const struct store_view *v,
                            const uint8_t keyring_id[ID_SIZE],
                            uint64_t handle) MUST_USE;

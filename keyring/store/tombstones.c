@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the index of tombstones. Any thread, through its own view. */
+/* Reads the index of tombstones. Any thread may read through its own view. */
 #include "keyring/store/tombstones.h"
 
 enum err tombstones_find(const struct store_view *v,

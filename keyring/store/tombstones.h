@@ -22,14 +22,14 @@
 #define TOMBSTONE_REVOKED_VALUE 12u
 
 struct tombstone_index {
-    uint64_t position; /* 0: the object has no entry */
+    uint64_t position; /* 0 if the object has no indexed tombstone */
     bool returned;
 };
-/* object: keyring id || object id. */
+/* Looks up the newest tombstone of `object`, which is keyring id || object id. */
 enum err tombstones_find(const struct store_view *v,
                          struct bytes object,
                          struct tombstone_index *out) MUST_USE;
-/* The keyring id and object id of a key of TOMBSTONE_KEY bytes. */
+/* Returns the keyring id || object id part of a tombstone's key (TOMBSTONE_KEY bytes). */
 static inline struct bytes tombstones_object(struct bytes key)
 {
     return bytes_of(key.data + 8, TOMBSTONE_KEY - 8);

@@ -19,15 +19,15 @@ enum audit_class {
 #include "proto/table/audit_class.def"
 #undef CLASS
 };
-#define AUDIT_CHOICES 0x3ffu /* all of them */
-/* What a core records before an Auditor has chosen. */
+#define AUDIT_CHOICES 0x3ffu /* mask of all classes and results */
+/* The classes and results that a core records until an Auditor selects others. */
 #define AUDIT_INITIAL                                                                              \
     ((unsigned)AUDIT_ACCESS | AUDIT_MANAGE | AUDIT_KEYMANAGE | AUDIT_EXTERNAL | AUDIT_LOGMANAGE |  \
      AUDIT_FAILURE | AUDIT_SUCCESS)
-/* Of CORE_AUDIT_ADMIT and CORE_AUDIT_OUTCOME. */
+/* Flags in the mechanism field of CORE_AUDIT_ADMIT and CORE_AUDIT_OUTCOME. */
 enum audit_command_flag {
     AUDIT_COMMAND_DRY_RUN = 1,
-    AUDIT_COMMAND_COMMITTED = 2 /* it changed the cluster, whatever its result */
+    AUDIT_COMMAND_COMMITTED = 2 /* the command changed the cluster, even if it then failed */
 };
 struct audit_word {
     unsigned bit;
@@ -39,7 +39,7 @@ enum err audit_choice_read(const char *text, unsigned *out, char bad[LIMIT_NAME]
 #define AUDIT_CHOICE_TEXT 128u
 void audit_choice_text(unsigned choice, char out[AUDIT_CHOICE_TEXT]);
 
-/* -- the tree (RFC 9162, 2.1.1) ------------------------------------------------------------ */
+/* -- the Merkle tree (RFC 9162, 2.1.1) -- */
 /* The hashes of the complete subtrees that cover the leaves from `from` to `count`, left to right.
  * With from = 0 these are the peaks, which determine the root. Otherwise they cover the leaves
  * added since `from`. */
@@ -56,22 +56,22 @@ void audit_leaf(struct bytes record, uint8_t out[AUDIT_HASH]);
 void audit_tree_begin(struct audit_tree *t, uint64_t from);
 /* Appends a subtree of 2^level leaves. ERR_MALFORMED: it does not fit at this position. */
 enum err audit_tree_add(struct audit_tree *t, unsigned level, const uint8_t hash[AUDIT_HASH]);
-/* from must be 0. */
+/* Computes the root hash. The tree must start at leaf 0. */
 void audit_tree_root(const struct audit_tree *t, uint8_t out[AUDIT_HASH]);
-/* The tree of `count` leaves with these peaks. ERR_MALFORMED. */
+/* Rebuilds a tree of `count` leaves from its peaks. Returns ERR_MALFORMED if they do not match. */
 enum err audit_tree_of_peaks(uint64_t count, struct bytes peaks, struct audit_tree *out) MUST_USE;
 /* Extends the tree to `count` leaves with the nodes of a tree that starts where this one ends.
- * ERR_MALFORMED. */
+ * Returns ERR_MALFORMED if the number of nodes is wrong. */
 enum err audit_tree_extend(struct audit_tree *t, uint64_t count, struct bytes nodes) MUST_USE;
 /* Computes H(count, root), the audit head in a signed heartbeat. */
 void audit_head_hash(uint64_t count, const uint8_t root[AUDIT_HASH], uint8_t out[AUDIT_HASH]);
 
 /* -- seals --------------------------------------------------------------------------------- */
 struct audit_seal {
-    uint64_t number, count; /* count: records up to this seal */
-    char time[24];          /* 2026-12-21T10:15:02Z */
+    uint64_t number, count; /* the seal's number, and the log's records so far */
+    char time[24];          /* UTC, such as 2026-12-21T10:15:02Z */
     uint8_t core[ID_SIZE], log[ID_SIZE];
-    uint8_t root[AUDIT_HASH], next[32]; /* next: the key that signs the seal after this one */
+    uint8_t root[AUDIT_HASH], next[32]; /* `next` is the key that signs the next seal */
     bool mark;       /* a mark has no records and lists the peaks; reading can start here */
     unsigned shorts; /* number of record hashes, or of peaks in a mark */
     uint8_t short_hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT];
@@ -85,10 +85,10 @@ size_t audit_seal_sign(const uint8_t key[32],
                        const uint8_t chain[32],
                        char line[LIMIT_AUDIT_LINE],
                        size_t size);
-/* Parses a seal. Both signatures cover the line from its first byte. ERR_MALFORMED. */
+/* Parses a seal line without verifying its signatures. Returns ERR_MALFORMED for bad syntax. */
 enum err audit_seal_read(struct bytes line, struct audit_seal *out) MUST_USE;
-/* Verify the signature by the core's identity key, and the one by the key that the previous seal
- * names. ERR_BAD_TAG. */
+/* Verify a seal's signature by the core's identity key, or by the key that the previous seal names.
+ * Each covers the line up to that signature. An invalid one gives ERR_BAD_TAG. */
 enum err audit_seal_by_core(struct bytes line,
                             const struct audit_seal *s,
                             const uint8_t id[32]) MUST_USE;
@@ -96,12 +96,12 @@ enum err audit_seal_by_chain(struct bytes line,
                              const struct audit_seal *s,
                              const uint8_t key[32]) MUST_USE;
 void audit_time_text(uint64_t seconds, char out[24]);
-/* Reads an ISO 8601 date, from a year alone to a time with its zone, and writes its first second
- * in the form of the log. ERR_USAGE. */
+/* Converts an ISO 8601 date, from a bare year to a time with a zone, to the log's time format.
+ * Omitted parts take their earliest value. Returns ERR_USAGE for an invalid date. */
 enum err audit_time_read(const char *text, char out[24]) MUST_USE;
 
-/* A head as the cluster's row stores it after its member was removed or began two more logs.
- * Texts are padded with zeros and need not end in one. */
+/* An audit log head that the cluster's row retains after its member was removed or started two
+ * newer logs. The strings are zero-padded, but not always NUL-terminated. */
 struct audit_kept {
     uint8_t core[ID_SIZE], identity[32], log[ID_SIZE], root[AUDIT_HASH], count[8];
     char time[20], member[64];
@@ -120,20 +120,20 @@ struct audit_check {
     uint8_t line[LIMIT_AUDIT_LINE];
     size_t line_size;
     uint64_t records, logs;                       /* totals so far */
-    unsigned waiting;                             /* records after that seal */
-    uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT]; /* their short hashes */
+    unsigned waiting;                             /* records read since the last seal */
+    uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT]; /* short hashes of those records */
     bool proof; /* the input is one record with its inclusion path, not a log */
     uint8_t climbed[AUDIT_HASH];
-    uint64_t at;    /* the record at which verification failed; 0: none */
-    char said[256]; /* the problem, as a sentence without a period */
+    uint64_t at;    /* the record at which verification failed, or 0 */
+    char said[256]; /* describes the failure, without a final period */
 };
 /* Without an identity callback, the cores' own signatures are not checked. */
 void audit_check_begin(struct audit_check *c, audit_identity_cb identity, void *arg);
-/* Verifies the next line, given without its newline. ERR_CORRUPT sets `at` and `said`; do not call
- * it again after that. */
+/* Verifies the next line, given without its newline. ERR_CORRUPT sets `at` and `problem`; do not
+ * call it again after that. */
 enum err audit_check_line(struct audit_check *c, struct bytes line) MUST_USE;
-/* Call at the end of the input. Every record must be sealed, and the last seal must be the
- * core's. */
+/* Call at the end of the input. Checks that every record is sealed, and that the core's identity
+ * key signed the last seal. */
 enum err audit_check_end(struct audit_check *c) MUST_USE;
 /* Returns the record number of a line, or 0 if it is not a record. */
 uint64_t audit_record_number(struct bytes line);
@@ -142,7 +142,7 @@ uint64_t audit_record_number(struct bytes line);
 struct audit_status {
     uint32_t choice, full;   /* full: 1 if only logins and the log's own events are recorded */
     uint32_t blocks;         /* enum audit_blocks */
-    uint64_t size, from, to; /* bytes; the text from `from` to `to` is kept */
+    uint64_t size, from, to; /* capacity in bytes, and the offsets of the retained text */
     uint64_t records, lost;
     uint8_t log[ID_SIZE];
 };
@@ -157,14 +157,14 @@ enum err audit_status_decode(struct bytes b, struct audit_status *out) MUST_USE;
  * right. */
 struct audit_path {
     struct audit_tree tree;
-    unsigned at; /* the subtree that holds the record; used: none yet */
+    unsigned at; /* index of the subtree that holds the record, once `found` is set */
     bool found;
     unsigned steps;
     uint8_t left[AUDIT_NODES], hash[AUDIT_NODES][AUDIT_HASH];
 };
-/* Adds a leaf; `wanted`: it is the record. */
+/* Appends a leaf. Set `wanted` for the record whose inclusion is to be proved. */
 enum err audit_path_add(struct audit_path *p, const uint8_t leaf[AUDIT_HASH], bool wanted) MUST_USE;
-/* {"path":["L..","R.."]}, for the tree as it is now. */
+/* Formats the path to the current root as {"path":["L..","R.."]}, and returns its length. */
 size_t audit_path_text(const struct audit_path *p, char *out, size_t size);
 
 /* A consistency proof (RFC 9162, 2.1.4): the tree of `to` records extends that of `from`. */
@@ -174,11 +174,11 @@ struct audit_consistency {
     unsigned count;
     uint8_t hash[AUDIT_PEAKS + 2][AUDIT_HASH];
 };
-/* Starts a proof at a tree that is not empty. Add the later leaves to `path`, none as wanted. */
+/* Starts a proof from a nonempty tree. Add the later leaves to `path` with wanted = false. */
 void audit_consistency_begin(const struct audit_tree *from,
                              struct audit_consistency *out,
                              struct audit_path *path);
-/* Completes a copy of what audit_consistency_begin wrote, for the larger tree that `path` has. */
+/* Completes a proof that audit_consistency_begin started, up to the current tree in `path`. */
 void audit_consistency_end(const struct audit_path *path, struct audit_consistency *proof);
 bool audit_consistency_holds(const struct audit_consistency *p, const uint8_t to_root[AUDIT_HASH]);
 

@@ -78,7 +78,7 @@ static enum err take_record(struct audit_check *c, uint64_t n, struct bytes line
 
 /* -- inclusion paths ------------------------------------------------------------------- */
 
-/* {"path":["Lhex","Rhex"]} */
+/* Parses {"path":["Lhex","Rhex"]} and hashes the record up that path to a root. */
 static enum err take_path(struct audit_check *c, struct bytes line)
 {
     static const char head[] = "{\"path\":[";
@@ -111,7 +111,7 @@ static enum err take_path(struct audit_check *c, struct bytes line)
 
 /* -- seals ------------------------------------------------------------------------------------- */
 
-/* Verifies a seal by its core's signature alone, since no earlier seal names its key. */
+/* Verifies the core's signature on a seal. This anchors the first and last seal of a chain. */
 static enum err stand_alone(struct audit_check *c, struct bytes line, const struct audit_seal *s)
 {
     uint8_t id[32];
@@ -199,7 +199,7 @@ static enum err take_seal(struct audit_check *c, struct bytes line)
     const bool again = c->begun && c->waiting == 0 && s.number == 0 && s.count == 0 &&
                        !bytes_equal(bytes_of(s.log, ID_SIZE), bytes_of(c->last.log, ID_SIZE));
     if (again) {
-        TRY(audit_check_end(c)); /* of the log before */
+        TRY(audit_check_end(c)); /* finish verifying the previous log */
     }
     if (!c->begun || again) {
         TRY(stand_alone(c, line, &s));

@@ -8,7 +8,7 @@
 #include "proto/audit/audit.h"
 
 #define AUDIT_SETTING 92u
-#define AUDIT_SETTING_VERSION 5u /* the cluster version that introduces it */
+#define AUDIT_SETTING_VERSION 5u /* first cluster version with this setting */
 enum audit_setting_offset {
     AUDIT_SETTING_GENERATION = 4,
     AUDIT_SETTING_ISSUER = 12,
@@ -16,7 +16,7 @@ enum audit_setting_offset {
     AUDIT_SETTING_CLUSTER_TAG = 60
 };
 
-/* Both return 0 for anything that is not a setting. Neither verifies it. */
+/* Read a field without authenticating the setting. Both return 0 if its size is wrong. */
 static inline uint32_t audit_setting_classes(struct bytes b)
 {
     return b.size == AUDIT_SETTING ? get_u32(b.data) : 0;

@@ -19,7 +19,7 @@ static bool take_digits(const char **text, unsigned count, int *out)
     return true;
 }
 
-/* Takes one of the separators and two digits, or nothing. */
+/* Parses one of the separators and two digits. Returns false and consumes nothing otherwise. */
 static bool take_part(const char **text, const char *separators, int *out)
 {
     const char *at = *text + 1;
@@ -30,7 +30,7 @@ static bool take_part(const char **text, const char *separators, int *out)
     return true;
 }
 
-/* Takes Z, or an offset such as +02:00, +0200 or -05, or nothing. */
+/* Parses an optional time zone: Z, or an offset such as +02:00, +0200 or -05. */
 static bool take_zone(const char **text, int *seconds)
 {
     const int sign = **text == '-' ? -1 : 1;
@@ -53,7 +53,7 @@ enum err audit_time_read(const char *text, char out[24])
     if (take_part(&text, "-", &month) && take_part(&text, "-", &day) &&
         take_part(&text, "Tt ", &hour)) {
         if (take_part(&text, ":", &minute) && take_part(&text, ":", &second) && *text == '.') {
-            text += 1 + strspn(text + 1, "0123456789"); /* records have whole seconds */
+            text += 1 + strspn(text + 1, "0123456789"); /* ignore fractions of a second */
         }
         TRY(take_zone(&text, &zone) ? ERR_OK : ERR_USAGE);
     }
@@ -63,7 +63,7 @@ enum err audit_time_read(const char *text, char out[24])
                         .tm_hour = hour,
                         .tm_min = minute,
                         .tm_sec = second };
-    const int64_t at = (int64_t)timegm(&given) - zone; /* turns 30 February into March */
+    const int64_t at = (int64_t)timegm(&given) - zone; /* normalizes `given`, exposing bad dates */
     if (*text != '\0' || given.tm_mon != month - 1 || given.tm_mday != day || hour > 23 ||
         minute > 59 || second > 59) {
         return ERR_USAGE;

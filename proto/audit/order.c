@@ -9,15 +9,15 @@
 #include <sys/queue.h>
 
 #define BUCKETS 65536u
-#define PRINT 12u /* bytes of a verified line's hash that are kept to recognize a repetition */
+#define PRINT 12u /* bytes kept of each verified line's hash, to recognize repeats */
 #define N(number) ((unsigned long long)(number))
 
-/* A line that waits for its run. Its key is its number and tag. */
+/* A line that is buffered until its run reaches it, hashed by number and tag. */
 struct pending {
     TAILQ_ENTRY(pending) arrival;
     LIST_ENTRY(pending) bucket;
     uint64_t number, position, file;
-    uint8_t tag[2 * ID_SIZE]; /* of a seal: log and core; of a record: its short hash */
+    uint8_t tag[2 * ID_SIZE]; /* a seal's log id and core id, or a record's short hash */
     uint8_t print[PRINT];
     bool is_seal, relayed;
     size_t size;
@@ -27,10 +27,10 @@ struct pending {
 struct run {
     struct audit_check check;
     uint8_t tag[2 * ID_SIZE];
-    uint64_t first_seal, before; /* its mark's number and count */
+    uint64_t first_seal, before; /* seal number and record count of the starting mark */
     struct buf mark;
-    struct buf records, seals; /* PRINT bytes for each verified line */
-    bool stalled;              /* its next seal is here and lacks records */
+    struct buf records, seals; /* LINE_HASH bytes for each verified line */
+    bool stalled;              /* the next seal has arrived, but not all of its records */
 };
 
 LIST_HEAD(bucket, pending);
@@ -62,7 +62,7 @@ static enum err say(struct audit_order *o, uint64_t at, const char *format, ...)
     return ERR_CORRUPT;
 }
 
-/* Passes on what a check found. */
+/* Returns e. For ERR_CORRUPT, it also copies the verifier's finding to the result. */
 static enum err checked(struct audit_order *o, const struct audit_check *c, enum err e)
 {
     if (e != ERR_CORRUPT) {
@@ -72,7 +72,7 @@ static enum err checked(struct audit_order *o, const struct audit_check *c, enum
     return say(o, c->at, "%s", c->said);
 }
 
-/* -- lines that wait -------------------------------------------------------------------------- */
+/* -- buffered lines -- */
 
 static size_t bucket_of(uint64_t number, const uint8_t *tag)
 {
@@ -90,7 +90,7 @@ static struct bytes line_of(const struct pending *p)
     return bytes_of(p->line, p->size);
 }
 
-/* seal: NULL for a record. */
+/* Buffers a line. seal is its parsed form, or NULL if the line is a record. */
 static enum err hold(struct audit_order *o,
                      struct bytes line,
                      const struct audit_seal *seal,
@@ -148,7 +148,7 @@ static struct pending *next_seal(const struct audit_order *o, const struct run *
 
 enum fit { FIT_IN_PLACE, FIT_ELSEWHERE, FIT_MOVED };
 
-/* after: the position of the previous record under this seal. */
+/* Classifies a record's position relative to its seal and to the previous record (`after`). */
 static enum fit fit_of(const struct pending *record, const struct pending *seal, uint64_t after)
 {
     if (record->file == seal->file && record->position > after &&
@@ -158,9 +158,9 @@ static enum fit fit_of(const struct pending *record, const struct pending *seal,
     return record->file != seal->file || record->relayed ? FIT_ELSEWHERE : FIT_MOVED;
 }
 
-/* Finds the records that a seal names, NULL for each that is not here, and returns how many are.
- * Two logs can hold the same line, so the copy that fits best is taken. *moved: 0, or the first
- * record that is out of place. */
+/* Collects a seal's buffered records in out (NULL if missing) and returns how many it found. Two
+ * logs can hold the same line, so the best-positioned copy wins. *moved receives the number of the
+ * first record that is out of order, or 0. */
 static unsigned gather(const struct audit_order *o,
                        const struct pending *seal,
                        const struct audit_seal *s,
@@ -199,14 +199,14 @@ static bool has_print(const struct buf *prints, uint64_t index, const struct pen
            memcmp(prints->data + index * PRINT, p->print, PRINT) == 0;
 }
 
-/* Has this run verified the very same line? Numbers below its start wrap around and miss. */
+/* Whether the run has verified an identical line. Numbers before its start wrap and never match. */
 static bool has_line(const struct run *r, const struct pending *p)
 {
     return p->is_seal ? has_print(&r->seals, p->number - r->first_seal, p)
                       : has_print(&r->records, p->number - r->before - 1, p);
 }
 
-/* Returns the run of this seal's log that starts closest before or at it, or NULL. */
+/* Returns the latest run of this seal's log that starts at or before the seal, or NULL. */
 static struct run *run_before(const struct audit_order *o, const struct pending *seal)
 {
     struct run *best = NULL;
@@ -233,7 +233,7 @@ static enum err feed(struct audit_order *o, struct run *r, struct pending *p)
     return ERR_OK;
 }
 
-/* Returns a waiting record that has this number, whatever its hash, and is not a repetition. */
+/* Finds a buffered record n with any hash, preferring the last one before the seal. */
 static struct pending *any_record(const struct audit_order *o,
                                   const struct pending *seal,
                                   uint64_t n)
@@ -261,8 +261,8 @@ static enum err feed_batch(struct audit_order *o,
     return feed(o, r, seal);
 }
 
-/* Extends a run as far as its lines are here. `last`: no more will come, so an incomplete batch is
- * checked as it is, which tells an edited record from a missing one. */
+/* Verifies as many of a run's buffered batches as possible. At the end of the input (`last`), it
+ * also checks an incomplete batch, to distinguish an edited record from a missing one. */
 static enum err advance(struct audit_order *o, struct run *r, bool last)
 {
     struct pending *seal, *record[LIMIT_AUDIT_BATCH];
@@ -304,7 +304,7 @@ static enum err begin_run(struct audit_order *o, struct pending *mark, const str
     return advance(o, r, false);
 }
 
-/* Drops a seal whose number the run has passed, and its records, if they are the same again. */
+/* Discards a repeated seal and its records. A different seal with the same number is a fork. */
 static enum err take_again(struct audit_order *o, const struct run *r, struct pending *seal)
 {
     struct pending *record[LIMIT_AUDIT_BATCH];
@@ -353,7 +353,7 @@ static enum err take_seal(struct audit_order *o, struct bytes line, bool relayed
 
 /* -- input ------------------------------------------------------------------------------------ */
 
-/* A proof shows itself in its first or second line. */
+/* Switches to verifying a proof, and passes on the record that may have preceded its path. */
 static enum err begin_proof(struct audit_order *o)
 {
     const struct pending *record = TAILQ_FIRST(&o->waiting);
@@ -432,13 +432,13 @@ static enum err settle_record(struct audit_order *o, struct pending *p)
     return ERR_OK;
 }
 
-/* No run can use the lines that still wait: they are repetitions or damage. */
+/* Handles the lines left at the end of the input, which are either repeats or corruption. */
 static enum err settle(struct audit_order *o)
 {
     struct pending_list seals = TAILQ_HEAD_INITIALIZER(seals);
     struct pending *p, *next;
     enum err e = ERR_OK;
-    /* Seals go first and may drop any record, so they are set aside while the list changes. */
+    /* Handle the seals first, from a separate list, because each may remove any record. */
     for (p = TAILQ_FIRST(&o->waiting); p != NULL; p = next) {
         next = TAILQ_NEXT(p, arrival);
         if (p->is_seal) {
@@ -464,7 +464,7 @@ static int by_log_and_seal(const void *a, const void *b)
     return by_log != 0 ? by_log : (x->first_seal > y->first_seal) - (x->first_seal < y->first_seal);
 }
 
-/* Each run's mark must be the next seal of the run before it. */
+/* Joins each log's runs into one span. A run's mark must be the previous run's next seal. */
 static enum err join_runs(struct audit_order *o)
 {
     o->result.span = o->spans = calloc(o->runs, sizeof *o->spans);
@@ -506,7 +506,7 @@ enum err audit_order_end(struct audit_order *o)
     return o->runs == 0 ? say(o, 0, "there is no seal") : join_runs(o);
 }
 
-/* -- life ------------------------------------------------------------------------------------- */
+/* -- opening and closing -- */
 
 const struct audit_order_result *audit_order_result(const struct audit_order *o)
 {

@@ -10,7 +10,7 @@
 
 #include "proto/audit/proof.h"
 
-/* Sees the lines of each run in order: a record before the run's check takes it, a seal after. */
+/* Called for each line of a run in order: before a record is verified, and after a seal is. */
 typedef enum err (*audit_order_cb)(void *arg, const struct audit_check *run, struct bytes line);
 
 struct audit_order;
@@ -20,27 +20,27 @@ enum err audit_order_open(audit_identity_cb identity,
                           struct audit_order **out) MUST_USE;
 void audit_order_close(struct audit_order *o);
 
-/* Takes a line without its end. Within one file, the records under a seal must come once, in order
- * and before it, unless they were `relayed`: syslog may reorder and repeat lines.
- * ERR_CORRUPT: see the result's `at` and `said`. ERR_TOO_LARGE: too much is out of order. */
+/* Adds a line, without its newline. Within a file, records must appear once, in order and before
+ * their seal, unless `relayed` is set, since syslog may reorder and repeat lines. ERR_CORRUPT sets
+ * the result's `at` and `problem`. ERR_TOO_LARGE means that too much is out of order. */
 enum err audit_order_line(struct audit_order *o, struct bytes line, bool relayed) MUST_USE;
 void audit_order_next_file(struct audit_order *o);
 enum err audit_order_end(struct audit_order *o) MUST_USE;
 
-/* A log as far as the input has it: the records after `before`, up to `count`. */
+/* The part of one log that the input covers: records before + 1 to count. */
 struct audit_span {
     uint8_t core[ID_SIZE], log[ID_SIZE];
     uint64_t before, count;
-    char time[24]; /* of its last seal */
+    char time[24]; /* time of the last seal */
 };
 struct audit_order_result {
-    const struct audit_proof *proof; /* NULL: the input is logs */
+    const struct audit_proof *proof; /* NULL unless the input is a proof */
     const struct audit_span *span;
     size_t spans;
     uint64_t repeated; /* lines that came more than once */
     uint64_t at;
     char said[256];
-    uint8_t core[ID_SIZE]; /* whose log `said` is about; zero: unknown */
+    uint8_t core[ID_SIZE]; /* the core whose log has the problem, or zero if unknown */
 };
 const struct audit_order_result *audit_order_result(const struct audit_order *o);
 

@@ -32,7 +32,7 @@ static bool take_hash(const char *text, uint8_t out[AUDIT_HASH])
     return hex_to(hex, out, AUDIT_HASH) == ERR_OK;
 }
 
-/* Picks the values out, and accepts the line if writing them gives exactly the same line. */
+/* Parses a consistency proof, and accepts it only if it re-encodes to exactly the same line. */
 static bool read_link(struct bytes line, struct audit_consistency *out)
 {
     char text[LIMIT_AUDIT_LINE + 4] = "", again[LIMIT_AUDIT_LINE];

@@ -6,18 +6,18 @@
 
 #include "proto/audit/audit.h"
 
-/* Writes the line of a consistency proof, without its end, and returns its size. */
+/* Formats a consistency proof as one line without a newline, and returns its length. */
 size_t audit_consistency_text(const struct audit_consistency *p, char out[LIMIT_AUDIT_LINE]);
 
 struct audit_proof {
-    struct audit_check check; /* after audit_check_begin; `last` is the proof's seal */
-    uint64_t record;          /* its number; 0: the proof has none */
+    struct audit_check check; /* set up by audit_check_begin; check.last is the seal */
+    uint64_t record;          /* number of the proven record, or 0 if there is none */
     unsigned links;
     struct audit_consistency link[LIMIT_AUDIT_LINKS];
 };
-/* Is this a line that only proofs have? */
+/* Whether the line is an inclusion path or a consistency proof, which logs never contain. */
 bool audit_proof_is_line(struct bytes line);
-/* Both return ERR_CORRUPT with check.at and check.said. */
+/* Verify the next line, or the complete proof. ERR_CORRUPT sets check.at and check.problem. */
 enum err audit_proof_line(struct audit_proof *p, struct bytes line) MUST_USE;
 enum err audit_proof_end(struct audit_proof *p) MUST_USE;
 

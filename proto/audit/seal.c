@@ -15,7 +15,7 @@
 #define CHAIN_FIELD ",\"signature\":\""
 #define SIGNATURE 64u
 
-/* -- words ------------------------------------------------------------------------------- */
+/* -- audit class names -- */
 
 static const struct audit_word words[] = {
 #define CLASS(bit, name, word, text) { 1u << (bit), word, text },
@@ -297,7 +297,7 @@ static enum err check_signature(struct bytes line,
     return ed25519_verify(key, bytes_of(message, head + line.size - tail), signature);
 }
 
-/* From a signature's field to the end of the line. */
+/* The number of bytes at the end of a seal line that each signature does not cover. */
 #define CHAIN_TAIL (sizeof CHAIN_FIELD - 1 + 2 * (size_t)SIGNATURE + 2)
 #define CORE_TAIL (sizeof CORE_FIELD - 1 + 2 * (size_t)SIGNATURE + 1 + CHAIN_TAIL)
 

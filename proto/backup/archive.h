@@ -8,15 +8,15 @@
 #include "proto/key/container.h"
 
 #define ARCHIVE_MAGIC "RKPART01"
-/* The struct is the encoding. */
+/* The archive's header, which is written to the file as is. */
 struct archive_head {
     uint8_t magic[8], keyring_id[ID_SIZE], label[LIMIT_LABEL], made_s[8], objects[8];
 };
 enum err archive_add(struct buf *file, struct bytes transfer) MUST_USE;
 enum err archive_end(struct buf *file) MUST_USE;
 enum err archive_transfer(struct bytes transfer, struct container_header *out) MUST_USE;
-/* *transfers borrows from the file, for container_list_next. ERR_MALFORMED: not an archive.
- * ERR_BAD_TAG: damaged or incomplete. */
+/* Validates an archive and points *transfers into it, for container_list_next. Returns
+ * ERR_MALFORMED if the file is not an archive, and ERR_BAD_TAG if it is damaged or incomplete. */
 enum err archive_read(struct bytes file,
                       struct archive_head *head,
                       struct bytes *transfers) MUST_USE;

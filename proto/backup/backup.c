@@ -119,7 +119,7 @@ enum err backup_share_manifest_parse(struct bytes in, struct backup_share_manife
 
 /* -- chunks ---------------------------------------------------------------------------- */
 
-/* Each chunk number is used once, under a key that is generated for one backup. */
+/* Builds a chunk's IV from its number, which is safe because each backup has its own key. */
 static void iv_of(uint64_t number, bool last, uint8_t out[12])
 {
     memset(out, 0, 12);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The backup file format (docs/internals/formats.md 10): a front part, the rows in encrypted
- * chunks, and a signed trailer (the "end"). Everything except the box and the chunks can be read
- * without a secret. The chunks can be opened here, given their key.
+/* The backup file format (docs/internals/formats.md 10): a header, a share manifest, the keys
+ * sealed to the recovery key (the "box"), the rows in encrypted chunks, and a signed trailer (the
+ * "end"). Everything except the box and the chunks can be read without a secret.
  *
  * Pure functions, except that a reader reads from its descriptor. Any thread. */
 #ifndef RINGKEEP_PROTO_BACKUP_BACKUP_H
@@ -17,17 +17,17 @@
 #define BACKUP_REVOCATIONS_UNKNOWN                                                                 \
     "gateway tokens, secret ids, roles and policies that were revoked after the file was made "    \
     "are valid again: end all tokens and secret ids with ringkeep-gateway revoke-tokens"
-#define BACKUP_TEXT 4096u /* a job's result, which may name many keys */
+#define BACKUP_TEXT 4096u /* size of a job's result text, which may list many keys */
 #define BACKUP_HEAD 200u
 struct backup_head {
-    bool hybrid;    /* the box is of suite 2 */
+    bool hybrid;    /* the keys are sealed with suite 2 */
     bool migration; /* a keyring migration file; recovery_pub is the destination core's key */
     uint8_t cluster_id[ID_SIZE], smk_id[ID_SIZE], backup_id[ID_SIZE];
     uint8_t core_id[ID_SIZE], id_pub[32]; /* the core that signed the trailer */
-    uint64_t recovery_version;            /* of the recovery key */
+    uint64_t recovery_version;            /* version of the recovery key */
     uint8_t recovery_pub[32];
     uint64_t time, index;
-    char label[LIMIT_LABEL + 1]; /* the cluster's */
+    char label[LIMIT_LABEL + 1]; /* the cluster's label */
     uint32_t share_manifest_size, box_size;
 };
 void backup_head_write(const struct backup_head *h, uint8_t out[BACKUP_HEAD]);
@@ -47,7 +47,7 @@ bool backup_is_unconfirmed(const struct backup_head *h);
 struct backup_share_manifest {
     uint8_t needed, count;
     struct {
-        uint8_t commit[BACKUP_COMMIT]; /* share n + 1 */
+        uint8_t commit[BACKUP_COMMIT]; /* row n commits to the share with x = n + 1 */
         char holder[LIMIT_LABEL + 1];
     } row[LIMIT_SHARES];
     bool hybrid; /* the key was created under suite 2, and has kem_pub */
@@ -60,7 +60,7 @@ enum err backup_share_manifest_parse(struct bytes in, struct backup_share_manife
 
 /* -- the chunks ------------------------------------------------------------------------ */
 
-/* u32 size (highest bit set in the last chunk) || ciphertext || tag */
+/* A chunk is u32 size || ciphertext || tag. The size's highest bit marks the last chunk. */
 #define BACKUP_CHUNK_OVERHEAD (4u + CRYPT_TAG)
 /* Chunks are numbered from 0. out receives plain.size + BACKUP_CHUNK_OVERHEAD bytes. */
 enum err backup_chunk_seal(const uint8_t key[CRYPT_KEY],
@@ -69,7 +69,7 @@ enum err backup_chunk_seal(const uint8_t key[CRYPT_KEY],
                            bool last,
                            struct bytes plain,
                            uint8_t *out) MUST_USE;
-/* `sealed` excludes the size field. out receives sealed.size - CRYPT_TAG bytes. ERR_BAD_TAG. */
+/* Decrypts a chunk without its size field into sealed.size - CRYPT_TAG bytes, or ERR_BAD_TAG. */
 enum err backup_chunk_open(const uint8_t key[CRYPT_KEY],
                            const uint8_t backup_id[ID_SIZE],
                            uint64_t number,
@@ -86,11 +86,11 @@ enum err backup_chunk_open(const uint8_t key[CRYPT_KEY],
 #define BACKUP_END (BACKUP_END_SAID + 64u)
 struct backup_end {
     uint64_t chunks, rows, objects;
-    uint8_t digest[DIGEST_SIZE]; /* of all rows after the first */
-    uint8_t hash[DIGEST_SIZE];   /* of the file up to the trailer */
+    uint8_t digest[DIGEST_SIZE]; /* SHA-256 of all rows after the first */
+    uint8_t hash[DIGEST_SIZE];   /* SHA-256 of the file up to the trailer */
 };
 void backup_end_write(const struct backup_end *e, uint8_t out[BACKUP_END_SAID]);
-/* The text that a core signs: label || cluster id || backup id || trailer fields (`said`). */
+/* The bytes that a core signs: label || cluster id || backup id || trailer fields. */
 #define BACKUP_SIGNED (17u + 2u * ID_SIZE + BACKUP_END_SAID)
 void backup_signed_text(const uint8_t cluster_id[ID_SIZE],
                         const uint8_t backup_id[ID_SIZE],
@@ -107,7 +107,7 @@ struct backup_reader;
 /* fd is borrowed and must be at the start of the file. On any reader error, *why describes what is
  * wrong with the file. */
 enum err backup_reader_open(int fd, struct backup_reader **out, const char **why) MUST_USE;
-void backup_reader_close(struct backup_reader *r); /* NULL is fine */
+void backup_reader_close(struct backup_reader *r); /* accepts NULL */
 const struct backup_head *backup_reader_head(const struct backup_reader *r);
 /* Empty for a migration file, which has a migration request in its place. */
 const struct backup_share_manifest *backup_reader_share_manifest(const struct backup_reader *r);

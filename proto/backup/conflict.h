@@ -6,13 +6,13 @@
 
 #include "proto/stored/merge.h"
 
-/* The arguments of key_conflict_init. It contains only bytes, and is its own encoding. */
+/* The arguments of key_conflict_init. The struct holds only bytes and is sent as is. */
 struct restore_conflict {
     uint8_t instance[ID_SIZE];
     uint8_t has_fingerprint, fingerprint[STORED_FINGERPRINT];
     char name[STORED_NAME_MAX + 1];
 };
-/* `state` supplies all but the instance. ERR_MALFORMED. */
+/* Derives the conflict copy of `state` from an encoded restore_conflict, or ERR_MALFORMED. */
 enum err restore_conflict_derive(struct bytes encoded,
                                  struct key_state state,
                                  struct key_conflict *out) MUST_USE;

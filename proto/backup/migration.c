@@ -13,7 +13,7 @@
 #define TEXT (sizeof(LABEL) - 1 + MIGRATION_SAID)
 
 _Static_assert(MIGRATION_REQUEST <= LIMIT_BACKUP_SHARE_MANIFEST,
-               "it stands in the place of a sheet");
+               "it replaces the share manifest");
 
 static void signed_text(const uint8_t said[MIGRATION_SAID], uint8_t out[TEXT])
 {

@@ -14,12 +14,12 @@
 #define MIGRATION_REQUEST (MIGRATION_SAID + 64u)
 struct migration_request {
     uint8_t cluster_id[ID_SIZE], core_id[ID_SIZE], request_id[ID_SIZE];
-    uint8_t id_pub[32], ak_pub[32]; /* the core's: it signs, and the keyring is sealed to it */
+    uint8_t id_pub[32], ak_pub[32]; /* the destination core's signing and sealing keys */
     uint64_t made, until;
     bool hybrid; /* the core's signed offer (proto/suite.h) follows, except in a migration file */
-    char label[LIMIT_LABEL + 1]; /* the cluster's */
+    char label[LIMIT_LABEL + 1]; /* the destination cluster's label */
 };
-/* Signs with the core's private key. */
+/* Encodes the request and signs it with the core's identity key. */
 enum err migration_request_write(const struct migration_request *q,
                                  const uint8_t id_private[32],
                                  uint8_t out[MIGRATION_REQUEST]) MUST_USE;
@@ -28,7 +28,7 @@ enum err migration_request_write(const struct migration_request *q,
 enum err migration_request_read(struct bytes in, struct migration_request *out) MUST_USE;
 
 /* Proves to an officer's core, with the login's secret ts, which request or file the officer's
- * client saw, so that a daemon cannot substitute another. `said` is the request or the file's
+ * client saw, so that a daemon cannot substitute another. `data` is the request or the file's
  * trailer. */
 #define MIGRATION_PROOF 32u
 enum err migration_proof(const uint8_t ts[32],

@@ -41,7 +41,7 @@ static enum err read_exactly(struct backup_reader *r, uint8_t *out, size_t size,
     return got == size ? ERR_OK : say(why, ERR_DATA_INVALID, CUT);
 }
 
-/* -- the front ------------------------------------------------------------------------------- */
+/* -- header, share manifest and sealed keys -- */
 
 static enum err read_front(struct backup_reader *r, const char **why)
 {

@@ -12,12 +12,12 @@
 #define FORMAT 1u
 #define UNDER_PIN 1u
 #define SAID 40u /* bytes before the checksum */
-#define SALT 8u  /* of a PIN: format to tag */
+#define SALT 8u  /* header bytes before y, which also salt the PIN */
 #define SCRYPT_LOG_N 17u
 #define LETTERS ((size_t)BACKUP_SHARE / 2 * 5)
 #define FIRST ENVELOPE_WORDS_MAX
 #define FIRST_TEXT                                                                                 \
-    ((size_t)ENVELOPE_WORDS_TEXT(FIRST)) /* its words, and the separator after them */
+    ((size_t)ENVELOPE_WORDS_TEXT(FIRST)) /* text of the first FIRST bytes, with separator */
 
 void backup_share_wipe(struct backup_share *s)
 {
@@ -54,7 +54,7 @@ void backup_share_write(const struct backup_share *s, char out[BACKUP_SHARE_TEXT
     bytes_wipe(bytes, sizeof(bytes));
 }
 
-/* The letters outside of comments, as backup_share_write puts them. */
+/* Normalizes typed text to lower-case words joined by hyphens, skipping comment lines. */
 static enum err collect(const char *text, char out[BACKUP_SHARE_TEXT])
 {
     size_t letters = 0, at = 0;
@@ -107,7 +107,7 @@ enum err backup_share_read(const char *text, struct backup_share *out)
         e = e == ERR_OK
                 ? envelope_words_parse(words + FIRST_TEXT, bytes + FIRST, BACKUP_SHARE - FIRST)
                 : e;
-        e = e == ERR_OK ? decode(bytes, out) : ERR_DATA_INVALID; /* a letter that no word has */
+        e = e == ERR_OK ? decode(bytes, out) : ERR_DATA_INVALID; /* a word has an invalid letter */
     }
     bytes_wipe(words, sizeof(words));
     bytes_wipe(bytes, sizeof(bytes));

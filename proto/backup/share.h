@@ -7,14 +7,14 @@
 
 #include "base/bytes.h"
 
-#define BACKUP_SHARE 44u                           /* bytes */
+#define BACKUP_SHARE 44u                           /* encoded size in bytes */
 #define BACKUP_SHARE_TEXT (BACKUP_SHARE / 2u * 6u) /* as words, including the NUL */
-#define BACKUP_SHARE_SENT 33u                      /* x, y: what goes to a core */
+#define BACKUP_SHARE_SENT 33u                      /* size of x and y, as sent to a core */
 
 struct backup_share {
     uint8_t x, needed;
     bool pin;       /* y is protected by a PIN */
-    uint8_t tag[4]; /* the same in all shares of a key */
+    uint8_t tag[4]; /* identifies the recovery key in each of its shares */
     uint8_t y[32];
 };
 void backup_share_wipe(struct backup_share *s);

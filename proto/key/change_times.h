@@ -10,7 +10,7 @@
 
 /* Unix time in microseconds, or 0 if the attribute never changed. */
 uint64_t change_times_get(struct bytes attributes, uint32_t type);
-/* The new time exceeds the previous one, whatever now_us is. */
+/* Records a change at now_us, or just after the previous change if the clock has not advanced. */
 enum err change_times_put(struct buf *attributes, uint32_t type, uint64_t now_us) MUST_USE;
 
 #endif

@@ -11,7 +11,7 @@ enum {
     AT_NEEDED = 49,
     AT_SHARES = 50,
     AT_COUNT = 52,
-    AT_OBJECT_ID = 56, /* as in every sealed object */
+    AT_OBJECT_ID = 56, /* the same offset as in a sealed object */
     AT_BODY_SIZE = 72
 };
 #define REPLY_OVERHEAD 288u /* per object: the seal, receipt, search tags, handle and lengths */

@@ -13,17 +13,17 @@
 #define CONTAINER_NONCE 24u
 #define CONTAINER_TAG 16u
 #define CONTAINER_SHARE 48u
-#define CONTAINER_ENTRY 28u /* before each object's sections */
+#define CONTAINER_ENTRY 28u /* size of the header before each object's sections */
 
 enum container_purpose { CONTAINER_MASKED = 1, CONTAINER_CLONED = 2, CONTAINER_MASKING_KEYS = 3 };
 
 struct container_header {
-    uint8_t key_id[ID_SIZE]; /* of the masking key or domain */
+    uint8_t key_id[ID_SIZE]; /* id of the masking key or cloning domain */
     uint8_t nonce[CONTAINER_NONCE];
     uint8_t purpose;
     uint8_t needed, shares; /* M of N passwords */
     uint32_t count;
-    uint8_t object_id[ID_SIZE]; /* of the first private or secret key, for the audit log */
+    uint8_t object_id[ID_SIZE]; /* the first private or secret key, for the audit log */
     uint32_t body_size;
 };
 static inline bool container_is(struct bytes b)
@@ -33,12 +33,12 @@ static inline bool container_is(struct bytes b)
 /* The size of the header and the shares. */
 size_t container_front_size(unsigned shares);
 size_t container_size(const struct container_header *h);
-/* ERR_BLOB_SIZE, ERR_BLOB_INVALID. */
+/* Parses the header. Returns ERR_BLOB_SIZE if b is too large, or ERR_BLOB_INVALID if malformed. */
 enum err container_parse(struct bytes b, struct container_header *out) MUST_USE;
 void container_header_write(const struct container_header *h, uint8_t out[CONTAINER_HEADER]);
 
-/* Counts an object with sections of these sizes, unless the container or the reply that later
- * returns its objects would become too large. Start with {0}. */
+/* Tracks a container's size, starting from {0}. container_load_add counts one more object, or
+ * returns false if the container or the reply that later unpacks it would become too large. */
 struct container_load {
     size_t count, body, reply;
 };
@@ -47,12 +47,11 @@ bool container_load_add(struct container_load *load, size_t len_a, size_t len_k)
 /* Lists of {u32 size, bytes}, in which blobs and attributes pass between core, daemon and client.
  */
 enum err container_list_add(struct buf *list, struct bytes item) MUST_USE;
-/* Takes the first item off the list. False at the end, or with list->size > 0 if it is malformed.
- */
+/* Takes the first item off the list. On false, list->size is 0 unless the list is malformed. */
 bool container_list_next(struct bytes *list, struct bytes *item);
 
-/* What the client asks for, so that a daemon cannot pack other objects in a secure trusted channel:
- * the id and u64 lowest generation of each. */
+/* Size of one entry (object id, u64 minimum generation) in the list of requested objects. The
+ * client sends it through a Secure Trusted Channel, so a daemon cannot substitute objects. */
 #define CONTAINER_WANTED (ID_SIZE + 8u)
 /* The core's receipt for a new object, which precedes its attributes in their list: its id, u64
  * generation, u8 1 if it is private, and the SHA-256 of a session object's blob or else zeros. */
@@ -74,7 +73,7 @@ struct container_passwords {
 size_t container_passwords_encode(const struct container_passwords *p,
                                   uint8_t out[CONTAINER_PASSWORDS]);
 enum err container_passwords_decode(struct bytes b, struct container_passwords *out) MUST_USE;
-/* For a new blob. ERR_PIN_LENGTH. ERR_USAGE: `needed` is out of range, or two are equal. */
+/* Checks a new blob's passwords. ERR_PIN_LENGTH: too short. ERR_USAGE: duplicates or bad M of N. */
 enum err container_passwords_check(const struct container_passwords *p) MUST_USE;
 
 /* Transfer.step of the BLOB and CLONE requests. */
@@ -94,18 +93,17 @@ enum container_step {
     CONTAINER_KEY_RECEIVE = 20,
     CONTAINER_RECEIVE_PREVIEW = 21
 };
-/* A preview stores nothing. It returns each object's attributes, and records as session objects. */
+/* A preview stores nothing. It returns all attributes, and unpacks records as session objects. */
 static inline bool container_is_preview(uint64_t step)
 {
     return step == CONTAINER_INSERT_PREVIEW || step == CONTAINER_RECEIVE_PREVIEW;
 }
-/* With a list of choices, only those objects are unpacked. A choice is an object id, optionally
- * followed by a struct key_rename. Longer labels enlarge the reply, so a request has few renames.
- */
+/* Maximum number of renames (struct key_rename) in the list of object ids that a request chooses to
+ * unpack. The limit exists because longer labels enlarge the reply. */
 #define CONTAINER_RENAMES 16u
-/* What precedes the container in a transfer between keyrings (sks/domain.h). */
+/* Size of the header before the container in a transfer between keyrings (sks/domain.h). */
 #define CONTAINER_TRANSFER_HEAD 112u
-/* In place of an offer, this asks for a transfer to an archive. It also begins that transfer. */
+/* Sent instead of an offer to request an archive. The resulting transfer also starts with it. */
 #define CONTAINER_ARCHIVE "RKARCHV1"
 static inline bool container_is_archive(struct bytes b)
 {

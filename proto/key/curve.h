@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The named curves of proto/table/curve.def as a table: numbers, sizes in bytes, CKA_EC_PARAMS
- * in and out. Pure; any thread; nothing is allocated. */
+/* Looks up the named curves of proto/table/curve.def, and converts them to and from CKA_EC_PARAMS.
+ * Sizes are in bytes. Pure functions that do not allocate; thread-safe. */
 #ifndef RINGKEEP_PROTO_KEY_CURVE_H
 #define RINGKEEP_PROTO_KEY_CURVE_H
 
@@ -17,7 +17,7 @@ struct curve_row {
     uint8_t oid_size, oid[CURVE_OID_MAX];
 };
 const struct curve_row *curve_rows(size_t *count);
-const struct curve_row *curve_find(unsigned number); /* NULL: none */
+const struct curve_row *curve_find(unsigned number); /* NULL if unknown */
 /* Finds the curve for a CKA_EC_PARAMS value, which is its OID in DER. The four curves of RFC 8410
  * may also be given by their PKCS#11 3.0 names as a PrintableString, and 25519 by the OIDs that
  * GnuPG and OpenSC use. Returns NULL for anything else, including explicit parameters. */

@@ -19,7 +19,7 @@ static inline bool inline_key_is(struct bytes blob)
            memcmp(blob.data, INLINE_KEY_PREFIX, INLINE_KEY_PREFIX_SIZE) == 0;
 }
 
-/* Only where inline_key_is. */
+/* Returns the template after the prefix. inline_key_is(blob) must be true. */
 static inline struct bytes inline_key_template(struct bytes blob)
 {
     return bytes_of(blob.data + INLINE_KEY_PREFIX_SIZE, blob.size - INLINE_KEY_PREFIX_SIZE);

@@ -19,22 +19,22 @@ enum mechanism_hash {
 };
 /* PKCS#11 numbers a hash differently in each context. */
 enum hash_name {
-    HASH_BY_DIGEST, /* CKM_SHA256 */
-    HASH_BY_MGF,    /* CKG_MGF1_SHA256 */
-    HASH_BY_KDF,    /* CKD_SHA256_KDF */
-    HASH_BY_HMAC,   /* CKM_SHA256_HMAC */
-    HASH_BY_KEY,    /* CKK_SHA256_HMAC: a generic secret for this hash's HMAC alone */
+    HASH_BY_DIGEST, /* such as CKM_SHA256 */
+    HASH_BY_MGF,    /* such as CKG_MGF1_SHA256 */
+    HASH_BY_KDF,    /* such as CKD_SHA256_KDF */
+    HASH_BY_HMAC,   /* such as CKM_SHA256_HMAC */
+    HASH_BY_KEY,    /* such as CKK_SHA256_HMAC, the key type for one hash's HMAC */
     HASH_NAMES
 };
 struct hash_row {
-    const char *name; /* OpenSSL's */
+    const char *name; /* OpenSSL's name for the hash */
     uint64_t number[HASH_NAMES];
     enum digest_kind kind;
     size_t size, prefix_size;
     uint8_t prefix[20]; /* DigestInfo before the digest (RFC 8017, 9.2) */
 };
 const struct hash_row *hash_row(unsigned hash);
-unsigned hash_find(enum hash_name by, uint64_t number); /* HASH_NONE: there is none */
+unsigned hash_find(enum hash_name by, uint64_t number); /* HASH_NONE if unknown */
 /* Whether the hash's state can be saved and resumed elsewhere. SHA-3's cannot. */
 bool hash_continues(unsigned hash);
 
@@ -45,46 +45,46 @@ enum mechanism_result {
     RESULT_KEY,             /* the key's modulus or curve */
     RESULT_HASH,            /* the mechanism's hash */
     RESULT_BLOCK,           /* 16 bytes */
-    RESULT_PARAMETER,       /* the parameter */
+    RESULT_PARAMETER,       /* a length given in the mechanism's parameter */
     RESULT_DATA,            /* the input's length */
     RESULT_PADDED,          /* the input, padded to the next full block */
-    RESULT_TAGGED,          /* data and tag, and the IV that the core made */
-    RESULT_WRAPPED,         /* a key in steps of 8 bytes, and 8 more */
-    RESULT_KEY_AND_WRAPPED, /* both, one after the other */
-    RESULT_CORE             /* only the core knows */
+    RESULT_TAGGED,          /* the input, the tag and any IV that the core generated */
+    RESULT_WRAPPED,         /* the key, rounded up to 8 bytes, plus 8 */
+    RESULT_KEY_AND_WRAPPED, /* RESULT_KEY plus RESULT_WRAPPED */
+    RESULT_CORE             /* only the core can determine the length */
 };
 
 struct mechanism_row {
     uint64_t number;
     const char *name;
     uint64_t minimum, maximum; /* key size: bits of RSA and curves, bytes of AES and secrets */
-    uint32_t flags;            /* what it is for: CKF_SIGN.. */
-    uint32_t approved;         /* the subset that FIPS approves */
-    uint32_t needed;           /* CKA_ that the template of a new key must have */
-    uint16_t key_type[2];      /* CKK_; both equal if there is only one */
+    uint32_t flags;            /* supported operations, such as CKF_SIGN */
+    uint32_t approved;         /* the subset of flags that FIPS approves */
+    uint32_t needed;           /* the CKA_ attribute that a new key's template must have */
+    uint16_t key_type[2];      /* accepted CKK_ types; equal if there is only one */
     uint8_t hash;              /* enum mechanism_hash */
     uint8_t parameter;         /* enum mechanism_parameter */
     uint8_t result;            /* enum mechanism_result */
 };
 const struct mechanism_row *mechanism_rows(size_t *count);
-const struct mechanism_row *mechanism_find(uint64_t number); /* NULL: not supported */
+const struct mechanism_row *mechanism_find(uint64_t number); /* NULL if not supported */
 /* Returns the mechanism that generates keys of this type. */
 const struct mechanism_row *mechanism_generator(uint64_t key_type);
 
 /* Whether this is a digest, signature or MAC whose parts may each go to a different core. */
 bool mechanism_continues(uint64_t number);
-/* Each part of a CMAC needs the key, unlike the parts of a hash. */
+/* Whether this is a CMAC, which needs the key with every part of a multi-part operation. */
 bool mechanism_is_cmac(uint64_t number);
-/* Adds `blocks` to the counter of AES-CTR, the lowest `bits` bits of the block. False: it wrapped,
- * and the block must not be used. */
+/* Adds `blocks` to the AES-CTR counter in the lowest `bits` bits of the block. Returns false if the
+ * counter wrapped, and the block must then not be used. */
 bool mechanism_counter_add(uint8_t block[16], unsigned bits, uint64_t blocks);
 /* Whether the counter covers `size` bytes without wrapping. */
 bool mechanism_counter_lasts(const struct mechanism_ctr *p, uint64_t size);
 /* Returns the size of this mechanism's longest signature, with any key. */
 size_t mechanism_signature_most(uint64_t number);
-/* The most data in one request. A decryption takes whatever an encryption can produce. */
+/* Returns the maximum input of one request. Decryption also allows for the tag or padding. */
 size_t mechanism_data_most(uint64_t number, bool decrypts);
-/* The same for a cipher operation that the client may split into several requests. */
+/* Returns the maximum input of a cipher operation that the client splits into several requests. */
 size_t mechanism_stream_most(uint64_t number, bool decrypts);
 /* Returns the abilities (proto/key/pqc.h) that a core needs for the keys that this mechanism uses
  * or generates, or 0 if none. */

@@ -24,7 +24,7 @@ enum mechanism_parameter {
 #define WITHIN(field, ...) uint32_t field;
 #define BYTES(field, most) struct bytes field;
 #define COUNTED(field, most) struct bytes field;
-#define BLOCK(field) const uint8_t *field; /* 16 */
+#define BLOCK(field) const uint8_t *field; /* 16 bytes */
 #define FLAG(field) bool field;
 #define ZEROS
 #define REST(field) struct bytes field;
@@ -40,12 +40,12 @@ enum mechanism_parameter {
 
 /* The data parameters of SP 800-108, which follow struct mechanism_kbkdf in sequence. */
 enum mechanism_chunk_kind {
-    MECHANISM_CHUNK_COUNTER = 1, /* `bits` wide, big-endian; no bytes */
+    MECHANISM_CHUNK_COUNTER = 1, /* a big-endian counter, `bits` wide; carries no data */
     MECHANISM_CHUNK_BYTES = 2,
-    MECHANISM_CHUNK_LENGTH = 3,    /* of the derived key in bits, `bits` wide, big-endian */
-    MECHANISM_CHUNK_ITERATION = 4, /* feedback: the last result */
+    MECHANISM_CHUNK_LENGTH = 3,    /* the derived key's bit length, big-endian, `bits` wide */
+    MECHANISM_CHUNK_ITERATION = 4, /* the previous PRF output, in feedback mode */
 };
-/* Iterates, starting with *at = 0. ERR_NOTFOUND at the end. */
+/* Reads the next data parameter; start with *at = 0. Returns ERR_NOTFOUND at the end. */
 enum err mechanism_chunk_next(struct bytes chunks,
                               size_t *at,
                               struct mechanism_chunk *out) MUST_USE;

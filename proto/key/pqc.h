@@ -13,24 +13,24 @@ enum pqc_ability { PQC_ML_KEM = 1, PQC_ML_DSA = 2, PQC_SLH_DSA = 4, PQC_ALL = 7 
 #define PQC_PRIVATE_MAX 128u
 #define PQC_PUBLIC_MAX 2592u
 #define PQC_SENT_MAX 1568u /* largest encapsulation ciphertext */
-#define PQC_SECRET 32u     /* the resulting shared secret */
+#define PQC_SECRET 32u     /* size of an ML-KEM shared secret */
 #define PQC_CONTEXT_MAX 255u
 #define PQC_OID 9u
 
 struct pqc_row {
-    uint16_t key_type, number; /* CKK_, CKP_ */
+    uint16_t key_type, number; /* the CKK_ type and the CKP_ parameter set */
     uint16_t private_size, public_size;
-    uint32_t result_size; /* of a signature or an encapsulation ciphertext */
-    uint16_t strength;    /* bits */
-    const char *name;     /* OpenSSL's */
+    uint32_t result_size; /* bytes in a signature or an encapsulation ciphertext */
+    uint16_t strength;    /* security strength in bits */
+    const char *name;     /* OpenSSL's name for the parameter set */
     uint8_t oid[PQC_OID]; /* without its DER tag and length */
 };
 const struct pqc_row *pqc_rows(size_t *count);
-const struct pqc_row *pqc_find(uint64_t key_type, uint64_t number); /* NULL: none */
+const struct pqc_row *pqc_find(uint64_t key_type, uint64_t number); /* NULL if unknown */
 bool pqc_is_type(uint64_t key_type);
 /* Returns the enum pqc_ability that this key type requires, or 0 if every core supports it. */
 unsigned pqc_needs(uint64_t key_type);
-/* The longest result of any key of this type. */
+/* Returns the largest signature or ciphertext size among this key type's parameter sets. */
 size_t pqc_result_most(uint64_t key_type);
 
 #endif

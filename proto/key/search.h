@@ -8,21 +8,21 @@
 
 #include "base/bytes.h"
 
-/* The order is that of an object's tags in the log and the store. */
+/* The indexed attributes, in the order in which the log and the store hold an object's tags. */
 enum search_attribute { SEARCH_CLASS, SEARCH_LABEL, SEARCH_ID, SEARCH_ATTRIBUTES };
 
 #define SEARCH_TAG 16u
 #define SEARCH_TAGS ((size_t)SEARCH_ATTRIBUTES * SEARCH_TAG) /* bytes for one object */
-#define SEARCH_KEYS 12u        /* most sealing keys of a keyring, each with tags of its own */
-#define SEARCH_TAGS_SECTION 7u /* of a core's reply that holds new blobs */
+#define SEARCH_KEYS 12u        /* maximum sealing keys per keyring; each has its own tags */
+#define SEARCH_TAGS_SECTION 7u /* the reply section with the tags of new blobs */
 
-/* The CKA_ number. */
+/* Returns the CKA_ type of an enum search_attribute. */
 uint32_t search_type(unsigned attribute);
-/* Its value in an attribute list; empty if absent. */
+/* Returns an indexed attribute's value from an attribute list, or no bytes if it is absent. */
 struct bytes search_value(struct bytes list, unsigned attribute);
-/* Puts into `out` the part of a template that the index can answer; possibly nothing. */
+/* Copies the attributes that the index can look up from a template to out. There may be none. */
 enum err search_template(struct bytes list, struct buf *out) MUST_USE;
-/* Has the template a label or an id, so that few objects are likely to match? */
+/* Whether the template has a label or an id, so that few objects are likely to match. */
 bool search_names_a_key(struct bytes list);
 
 #endif

@@ -80,8 +80,8 @@ enum err template_get_bool(struct bytes list, uint32_t type, bool *out)
     return ERR_OK;
 }
 
-/* Where an entry of this type stands or would stand; *size is that of the entry
- * there, 0 if none. */
+/* Finds the offset of this type's entry, or where to insert it. *size receives the existing entry's
+ * size, or 0 if there is none. */
 static enum err find_place(struct bytes list, uint32_t type, size_t *place, size_t *size)
 {
     struct template_entry entry = { 0 };

@@ -12,21 +12,21 @@ struct template_entry {
     uint32_t type;
     struct bytes value;
 };
-/* Iteration; start with *at = 0. ERR_NOTFOUND at the end, ERR_MALFORMED. */
+/* Reads the next entry; start with *at = 0. Returns ERR_NOTFOUND at the end, or ERR_MALFORMED. */
 enum err template_next(struct bytes list, size_t *at, struct template_entry *out) MUST_USE;
 /* Validates a list: order, uniqueness, bounds and count. */
 enum err template_check(struct bytes list) MUST_USE;
-/* ERR_NOTFOUND when absent. */
+/* Look up an attribute's value. They return ERR_NOTFOUND if the list lacks it. */
 enum err template_get(struct bytes list, uint32_t type, struct bytes *out) MUST_USE;
 enum err template_get_u64(struct bytes list, uint32_t type, uint64_t *out) MUST_USE;
 enum err template_get_bool(struct bytes list, uint32_t type, bool *out) MUST_USE;
-/* Inserts or replaces, keeping order. */
+/* Insert or replace an attribute, keeping the list sorted by type. */
 enum err template_put(struct buf *list, uint32_t type, struct bytes value) MUST_USE;
 enum err template_put_u64(struct buf *list, uint32_t type, uint64_t value) MUST_USE;
 enum err template_put_bool(struct buf *list, uint32_t type, bool value) MUST_USE;
-enum err template_remove(struct buf *list, uint32_t type) MUST_USE; /* absent is fine */
-/* Removes the longest attributes until the list fits LIMIT_TEMPLATE. An earlier release stored
- * larger objects; such a value is then requested by itself. */
+enum err template_remove(struct buf *list, uint32_t type) MUST_USE; /* succeeds if absent */
+/* Removes the longest attributes until the list fits LIMIT_TEMPLATE. Objects stored by an older
+ * release can be larger; a client then requests the omitted value separately. */
 enum err template_shorten(struct buf *list) MUST_USE;
 
 #endif

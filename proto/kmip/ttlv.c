@@ -13,7 +13,7 @@ static unsigned type_of(uint32_t tag)
     return tag - FIRST_TAG < sizeof types ? types[tag - FIRST_TAG] : TTLV_ANY;
 }
 
-/* 0: it varies. */
+/* Returns the size of a fixed-size type's value, or 0 for a variable-size type. */
 static size_t size_of(unsigned type)
 {
     if (type == TTLV_INTEGER || type == TTLV_ENUMERATION || type == TTLV_INTERVAL) {

@@ -7,8 +7,8 @@
 #include "base/bytes.h"
 
 #define TTLV_HEAD 8u
-#define LIMIT_KMIP_RESPONSE 2097152u /* bytes of a writer */
-#define LIMIT_KMIP_DEPTH 12u         /* of nested structures */
+#define LIMIT_KMIP_RESPONSE 2097152u /* maximum bytes in a struct ttlv_writer */
+#define LIMIT_KMIP_DEPTH 12u         /* maximum nesting of structures */
 
 enum ttlv_type {
     TTLV_ANY,
@@ -35,13 +35,13 @@ struct ttlv {
     struct bytes value;
 };
 
-/* Decodes TTLV_HEAD bytes. The value is not known to follow. */
+/* Decodes an item's header. The caller must check that the value lies within its buffer. */
 struct ttlv ttlv_head(const uint8_t *at);
-/* Takes the first item off a list. False: the list is empty or cut short. */
+/* Takes the first item off a list. Returns false if the list is empty or truncated. */
 bool ttlv_next(struct bytes *list, struct ttlv *out);
-/* Validates a list of items and all below them: bounds, types, sizes and depth. */
+/* Recursively validates a list of items: bounds, types, sizes and nesting depth. */
 bool ttlv_check(struct bytes list);
-struct ttlv ttlv_find(struct ttlv parent, uint32_t tag); /* the first such child */
+struct ttlv ttlv_find(struct ttlv parent, uint32_t tag); /* the first child with this tag */
 uint64_t ttlv_number(struct ttlv item);
 uint64_t ttlv_number_in(struct ttlv parent, uint32_t tag);
 
@@ -54,10 +54,10 @@ void ttlv_drop(struct ttlv_writer *w);
 #define TTLV_SCOPED __attribute__((cleanup(ttlv_drop))) struct ttlv_writer
 
 void ttlv_put(struct ttlv_writer *w, uint32_t tag, unsigned type, struct bytes value);
-void ttlv_copy(struct ttlv_writer *w, struct ttlv item); /* nothing if it is absent */
+void ttlv_copy(struct ttlv_writer *w, struct ttlv item); /* skips an absent item */
 void ttlv_put_text(struct ttlv_writer *w, uint32_t tag, const char *text);
-void ttlv_put_number(struct ttlv_writer *w, uint32_t tag, uint64_t number); /* in the tag's type */
-/* Encodes a number in `room`, as an item without a tag. */
+void ttlv_put_number(struct ttlv_writer *w, uint32_t tag, uint64_t number); /* typed by tag.def */
+/* Returns an untagged item for a number, whose value is encoded in `buffer`. */
 struct ttlv ttlv_of_number(unsigned type, uint64_t number, uint8_t room[8]);
 /* Opens a structure, which ttlv_end closes. */
 size_t ttlv_begin(struct ttlv_writer *w, uint32_t tag);

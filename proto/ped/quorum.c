@@ -25,14 +25,14 @@ unsigned ped_role_find(const char *name)
                                        : role_find(strcmp(name, "so") == 0 ? "hsm-so" : name);
 }
 
-/* -- boxes -- */
+/* -- encrypting a share under an X25519 shared secret -- */
 
 struct box {
     const char *label;
     const uint8_t *private_key, *public_key;
     uint8_t context[DIGEST_SIZE];
 };
-static const uint8_t zero_iv[12]; /* each key encrypts one share */
+static const uint8_t zero_iv[12]; /* safe because each key encrypts one share */
 
 static enum err box_key(const struct box *b, uint8_t key[CRYPT_KEY])
 {

@@ -105,7 +105,7 @@ static enum err get_field(struct bytes in, size_t *at, struct bytes *out)
 
 /* -- hello ---------------------------------------------------------------------------------- */
 
-/* Sets the transcript, the text that the client signs, and its proof that it knows ts. */
+/* Computes the transcript hash, the text that the client signs, and its proof of knowing ts. */
 static enum err begin(struct stc_handshake *h,
                       struct bytes ticket,
                       struct bytes offer,
@@ -142,7 +142,7 @@ enum err stc_hello_make(struct stc_handshake *h,
     return buf_append(out, bytes_of(proof, sizeof proof), LIMIT_STC_HELLO);
 }
 
-/* The public key is parsed last, so only for a sender who has logged in. */
+/* Checks the proof of ts first, so that OpenSSL parses keys only from logged-in senders. */
 enum err stc_hello_check(struct stc_handshake *h,
                          struct bytes ticket,
                          const uint8_t client[32],

@@ -9,7 +9,7 @@
 #include "proto/envelope.h"
 
 enum stc_suite { STC_X25519 = 1, STC_HYBRID = 2 };
-#define STC_SEED (32u + HYBRID_SEED) /* from which a suite makes its ephemeral keys */
+#define STC_SEED (32u + HYBRID_SEED) /* random bytes for one side's ephemeral keys */
 
 struct stc_keys {
     uint8_t request[CRYPT_KEY], reply[CRYPT_KEY];
@@ -17,31 +17,31 @@ struct stc_keys {
 
 /* One side of one handshake. */
 struct stc_handshake {
-    uint8_t suite; /* the client chooses it */
+    uint8_t suite; /* enum stc_suite, chosen by the client */
     uint8_t seed[STC_SEED];
     uint8_t ts[ENVELOPE_TS];
     uint8_t transcript[32]; /* set by stc_hello_make and stc_hello_check */
 };
 
-/* At the client. spki belongs to key, and out is empty. */
+/* Builds the client's hello in the empty `out`. spki is the public half of its TLS key `key`. */
 enum err stc_hello_make(struct stc_handshake *h,
                         struct bytes ticket,
                         struct bytes spki,
                         struct evp_pkey_st *key,
                         struct buf *out) MUST_USE;
-/* At the core. client is the ticket's key hash. *share points into hello. ERR_MALFORMED,
- * ERR_BAD_TAG, ERR_IDENTITY. */
+/* Verifies a hello at the core, against the key hash `client` from the ticket. *share points into
+ * hello. Fails with ERR_MALFORMED, ERR_BAD_TAG or ERR_IDENTITY. */
 enum err stc_hello_check(struct stc_handshake *h,
                          struct bytes ticket,
                          const uint8_t client[32],
                          struct bytes hello,
                          struct bytes *share) MUST_USE;
-/* At the core. out is empty. ERR_UNSUPPORTED: an unknown suite. */
+/* Builds the core's reply in the empty `out` and derives the keys. Rejects unknown suites. */
 enum err stc_accept_make(const struct stc_handshake *h,
                          struct bytes share,
                          struct buf *out,
                          struct stc_keys *keys) MUST_USE;
-/* At the client. ERR_MALFORMED, ERR_BAD_TAG. */
+/* Verifies the core's reply and derives the keys. Fails with ERR_MALFORMED or ERR_BAD_TAG. */
 enum err stc_accept_check(const struct stc_handshake *h,
                           struct bytes accept,
                           struct stc_keys *keys) MUST_USE;

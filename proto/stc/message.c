@@ -62,7 +62,7 @@ static void put_sections(const struct stc_sections *s, uint8_t *out)
     }
 }
 
-/* `in` holds at least the table. */
+/* Decodes the section table and the values. The caller ensures that `in` has TABLE bytes. */
 static enum err get_sections(struct bytes in, struct stc_sections *out)
 {
     static const size_t sizes[STC_DAEMON + 1] = {
@@ -83,7 +83,7 @@ static enum err get_sections(struct bytes in, struct stc_sections *out)
     return at == in.size ? ERR_OK : ERR_MALFORMED;
 }
 
-/* -- requests: the head is the nonce, which authenticates it --------------------------------- */
+/* -- requests, whose header is authenticated by serving as the nonce -- */
 
 enum err stc_request_seal(struct aead *key, const struct stc_request *r, struct buf *out)
 {

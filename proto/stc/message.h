@@ -10,14 +10,14 @@
 #include "base/crypt/aead.h"
 #include "proto/core.h"
 
-/* Requests overtake each other, but a connection has only one in each of its slots. */
+/* Requests may be reordered, so they are numbered per slot, with one in flight in each slot. */
 #define STC_SLOTS 64u
 #define STC_HEAD 8u
 struct stc_head {
     uint16_t command, slot;
-    uint32_t sequence; /* from 1 */
+    uint32_t sequence; /* counts a slot's requests, from 1 */
 };
-/* The operation that a sealed request claims to be; 0 if it is too short. */
+/* Returns a sealed request's unauthenticated operation number, or 0 if it is too short. */
 static inline unsigned stc_command_of(struct bytes sealed)
 {
     return sealed.size >= STC_HEAD ? get_u16(sealed.data) : 0;
@@ -27,16 +27,16 @@ static inline unsigned stc_command_of(struct bytes sealed)
 struct stc_window {
     uint32_t seen[STC_SLOTS];
 };
-/* False for a replay. */
+/* Records a sequence number. Returns false for a replay or an out-of-range value. */
 bool stc_window_take(struct stc_window *w, uint64_t slot, uint64_t sequence);
 
 /* Where a section's value comes from, and what the message holds for it. */
 enum stc_kind {
     STC_VALUE = 0,  /* the value itself */
-    STC_HASH = 1,   /* the daemon carries the value: its SHA-256 */
-    STC_OBJECT = 2, /* the daemon adds a stored blob: its id and u64 lowest generation */
-    STC_RECORD = 3, /* the daemon adds the record of the session's keyring: nothing */
-    STC_DAEMON = 4  /* the daemon adds what the core verifies by itself: nothing */
+    STC_HASH = 1,   /* the SHA-256 of a value that the daemon carries */
+    STC_OBJECT = 2, /* the id and u64 minimum generation of a blob that the daemon adds */
+    STC_RECORD = 3, /* nothing; the daemon adds the record of the session's keyring */
+    STC_DAEMON = 4  /* nothing; the daemon adds data that the core verifies itself */
 };
 #define STC_OBJECT_SIZE (ID_SIZE + 8u)
 struct stc_sections {
@@ -51,10 +51,10 @@ struct stc_request {
     uint64_t mechanism, number;
     uint8_t request_id[ID_SIZE];
     uint8_t shown;   /* a bit for each section of the reply that the daemon may read */
-    uint8_t objects; /* the reply begins with so many blobs, followed by their attributes */
+    uint8_t objects; /* number of blobs that start the reply, before their attributes */
     struct stc_sections in;
 };
-/* Replaces the content of out. */
+/* Encodes and encrypts a request, replacing the contents of out. */
 enum err stc_request_seal(struct aead *key, const struct stc_request *r, struct buf *out) MUST_USE;
 enum err stc_request_open(struct aead *key,
                           uint8_t *sealed,
@@ -68,7 +68,7 @@ struct stc_reply {
 };
 #define STC_REPLY_OVERHEAD (AEAD_NONCE + 12u + 4u * CORE_SECTIONS + CRYPT_TAG)
 size_t stc_reply_size(const struct stc_reply *r);
-/* out holds stc_reply_size bytes and begins with the nonce. */
+/* Encrypts a reply. out must hold stc_reply_size bytes and already start with the nonce. */
 enum err stc_reply_seal(struct aead *key,
                         const struct stc_head *to,
                         const struct stc_reply *r,
@@ -79,15 +79,14 @@ enum err stc_reply_open(struct aead *key,
                         size_t size,
                         struct stc_reply *out) MUST_USE;
 
-/* An object's attributes are sealed by themselves, because the daemon chooses what a search lists.
- */
+/* Each object's attributes are sealed separately, because the daemon assembles search results. */
 struct stc_object {
     uint64_t generation;
     bool is_private;
     struct bytes attributes;
 };
 #define STC_OBJECT_OVERHEAD (AEAD_NONCE + 9u + CRYPT_TAG)
-/* out holds the attributes and the overhead, and begins with the nonce. */
+/* out must hold the attributes plus STC_OBJECT_OVERHEAD, and already start with the nonce. */
 enum err stc_object_seal(struct aead *key,
                          const uint8_t id[ID_SIZE],
                          const struct stc_object *o,

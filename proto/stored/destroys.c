@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Maps the deletion column of stored.def to what the log records. */
+/* Maps the deletion column of stored.def to the enum destroys value that the Raft log records. */
 #include "proto/stored/destroys.h"
 
 enum destroys destroys_of(enum stored_kind kind)

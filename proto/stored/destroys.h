@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the core reports about an object that is being destroyed or replaced. Members cannot open
- * the object, but a later restore must know whether it may return. */
+/* The core's classification of an object that is being destroyed or replaced. Daemons cannot open
+ * the object, but a later restore must know whether it may be brought back. */
 #ifndef RINGKEEP_PROTO_STORED_DESTROYS_H
 #define RINGKEEP_PROTO_STORED_DESTROYS_H
 
 #include "proto/stored/kind.h"
 
-#define COMMAND_WITH_REVOKED 7u /* the first command version that records it */
+#define COMMAND_WITH_REVOKED 7u /* first command version that records revocations */
 
 /* The reply number of DESTROY_CHECK. These numbers are stored. */
 enum destroys {
     DESTROYS_OBJECT = 0,
     DESTROYS_DAMAGED = 1,
     DESTROYS_RECORD = 2,
-    DESTROYS_CREDENTIAL = 3, /* deleting it revokes it */
+    DESTROYS_CREDENTIAL = 3, /* a credential that is revoked by deleting it */
     DESTROYS_LOGIN = 4,      /* a credential that is also revoked by replacing it */
     DESTROYS_KINDS
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Groups objects into keys. */
+/* Groups stored objects by the key that they belong to. */
 #include "proto/stored/inventory.h"
 
 #include <stdlib.h>
@@ -33,7 +33,7 @@ static bool is_key(enum stored_kind kind)
     return kind == STORED_KEY || kind == STORED_BOUND_KEY;
 }
 
-/* Without a CKA_ID, only the halves of a pair belong together, by their label. */
+/* Sets item->link to a hash of CKA_ID. A private or public key without one uses its label. */
 static void set_link(struct inventory_item *item, struct bytes attributes, struct bytes label)
 {
     struct bytes id = { 0 };

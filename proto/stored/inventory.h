@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers what belongs to a key, for the objects of a keyring, a backup or a blob. Start with {0},
- * add the objects, supply the values that inventory_needs_value asks for, and call inventory_group.
- * That takes O(n log n) time. Adding an object invalidates pointers to items. No I/O. */
+/* Groups the objects of a keyring, backup or blob by the key that they belong to. Start with {0},
+ * add the objects, supply the values that inventory_needs_value asks for, and call inventory_group,
+ * which takes O(n log n). Adding an object invalidates item pointers. No I/O. */
 #ifndef RINGKEEP_PROTO_STORED_INVENTORY_H
 #define RINGKEEP_PROTO_STORED_INVENTORY_H
 
@@ -13,15 +13,15 @@ struct inventory_item {
     uint8_t link[ID_SIZE]; /* equal for a key, its public key and its certificates; or zero */
     enum stored_kind kind;
     char *name;       /* a record's name, or else the label */
-    char *space;      /* NULL unless it is a record */
-    struct buf value; /* of a record, without the leading id; the caller fills it */
-    uint64_t tag;     /* for the caller */
+    char *space;      /* a record's namespace; NULL for other objects */
+    struct buf value; /* a record's value without its id; filled in by the caller */
+    uint64_t tag;     /* free for the caller's use */
     /* Set by inventory_group. The head of a named key is its KEY_STATE, and that of an ordinary key
      * is the secret or private key. An object that belongs to no key is its own head. */
     struct inventory_item *head;
     struct inventory_item *next; /* lists a key's items, starting at its head */
     uint32_t version;            /* 0 for a head, and outside named keys */
-    enum key_part part;          /* KEY_PARTS unless key_part_id yields this object */
+    enum key_part part;          /* its part in a named key's version, or KEY_PARTS */
 };
 struct inventory {
     struct inventory_item *item; /* in the order of their addition */
@@ -31,21 +31,21 @@ struct inventory {
 void inventory_drop(struct inventory *v);
 #define INVENTORY_SCOPED __attribute__((cleanup(inventory_drop))) struct inventory
 
-/* Appends v->item[v->count - 1]. ERR_TOO_LARGE beyond the capacity of a keyring. */
+/* Appends an item for an object. Returns ERR_TOO_LARGE beyond LIMIT_OBJECTS_PER_KEYRING. */
 enum err inventory_add(struct inventory *v,
                        const uint8_t id[ID_SIZE],
                        struct bytes attributes) MUST_USE;
 bool inventory_needs_value(enum stored_kind kind);
-/* A record with a missing or invalid value stays alone. A named key includes the version after its
- * latest, which an interrupted rotation may have left. The call may be repeated. */
+/* Links each item to its key; may be repeated. A record without a valid value stays ungrouped. A
+ * named key also includes version latest + 1, which an interrupted rotation may have left. */
 enum err inventory_group(struct inventory *v) MUST_USE;
-/* Searches the items that the last inventory_group saw. NULL: not found. */
+/* Finds an item by id, or returns NULL. Items added since inventory_group are not found. */
 struct inventory_item *inventory_find(const struct inventory *v, const uint8_t id[ID_SIZE]);
 /* The head of the named key that NAME or NAME@2 refers to, or NULL. *version is 0 for NAME. */
 struct inventory_item *inventory_find_named(const struct inventory *v,
                                             struct bytes name,
                                             uint32_t *version);
-/* The object that a KMIP record describes or names. False for any other item. */
+/* Gets the id of the object that a KMIP record refers to. Returns false for any other item. */
 bool inventory_subject(const struct inventory_item *item, uint8_t out[ID_SIZE]);
 
 #endif

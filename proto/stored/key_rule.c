@@ -8,7 +8,7 @@
 #include "proto/key/template.h"
 #include "proto/stored/key_state.h"
 
-/* Version 0 is the entire key. */
+/* Hashes a key's name and version into an id. Version 0 stands for all versions. */
 static void hash_name(struct bytes name, uint32_t version, uint8_t out[ID_SIZE])
 {
     static const char domain[] = "ringkeep/1/approval-key";
@@ -28,7 +28,7 @@ void approval_aliases_of(struct bytes attributes, struct approval_aliases *out)
         memcpy(out->inherited, value.data, ID_SIZE);
     }
     if (template_get(attributes, CKA_LABEL, &value) == ERR_OK && value.size > 0) {
-        value.size -= value.data[value.size - 1] == 0 ? 1 : 0; /* as C programs store it */
+        value.size -= value.data[value.size - 1] == 0 ? 1 : 0; /* drop a trailing NUL */
         const struct key_label label = key_label_parse(value);
         hash_name(label.name, 0, out->name);
         hash_name(label.name, label.version > 0 ? label.version : 1, out->version);

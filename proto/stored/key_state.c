@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Encodes the record of a named key, and computes what follows from it. */
+/* Encodes and validates the record of a named key, and derives its versions' ids and labels. */
 #include "proto/stored/key_state.h"
 
 #include <stdio.h>
@@ -26,7 +26,7 @@ enum {
     AT_ADOPTED = 64,
     AT_ADOPTED_PUBLIC = 80,
     AT_TYPE = 96,
-    AT_CONFIGURED = 116, /* release 0.4.0 preserves it as the padding of the type */
+    AT_CONFIGURED = 116, /* release 0.4.0 preserves these bytes as padding of `type` */
     AT_ZERO = 124,
     HEAD = 128
 };

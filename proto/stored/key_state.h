@@ -30,31 +30,31 @@ struct key_state {
     uint32_t latest, oldest; /* latest is 0 while the key is being created */
     uint32_t min_decryption, min_encryption, min_available;
     uint64_t period_s, rotated_s;
-    uint64_t configured; /* orders changes of the settings: at least their Unix time, or 0 */
+    uint64_t configured; /* orders settings changes; at least the last one's Unix time, or 0 */
     uint8_t instance[ID_SIZE];
     uint8_t adopted[ID_SIZE], adopted_public[ID_SIZE];
     char type[20];
-    struct bytes created; /* borrowed: a u64 for each version from `oldest` on */
+    struct bytes created; /* borrowed; a u64 creation time for each version from `oldest` on */
 };
-/* *out borrows from the value. ERR_UNSUPPORTED for a newer format, ERR_BAD_CONTENT. */
+/* *out points into value. Returns ERR_UNSUPPORTED for a newer format, or ERR_BAD_CONTENT. */
 enum err key_state_decode(struct bytes value, struct key_state *out) MUST_USE;
-/* Appends to *out. */
+/* Appends the encoded state to *out. */
 enum err key_state_encode(const struct key_state *k, struct buf *out) MUST_USE;
-/* Returns why the minimums or the period are invalid, or NULL. */
+/* Returns why the minimum versions or the rotation period are invalid, or NULL. */
 const char *key_state_problem(const struct key_state *k);
 /* False while the key is being created or deleted. */
 bool key_state_is_usable(const struct key_state *k);
-/* 0 if unknown. */
+/* Returns a version's creation time, or 0 if it is unknown. */
 uint64_t key_state_created(const struct key_state *k, uint32_t version);
 
 enum key_part { KEY_PART_KEY, KEY_PART_PUBLIC, KEY_PART_HMAC, KEY_PARTS };
-/* The id that an instance gives to a part, unless that is an adopted key. */
+/* Derives a part's object id from the key's instance id. Adopted keys keep their own ids. */
 void key_part_derive_id(const uint8_t instance[ID_SIZE],
                         uint32_t version,
                         enum key_part part,
                         uint8_t out[ID_SIZE]);
-/* The id of a part of any version, even a future one. False, with zeros, if there is no such part.
- */
+/* Gets the object id of a part of any version, even a future one. Returns false and zeroes out if
+ * the key has no such part. */
 bool key_part_id(const struct key_state *k,
                  uint32_t version,
                  enum key_part part,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What copying a key must know about its KMIP record (docs/internals/kmip.md). Thread-safe. */
+/* Reads KMIP records when a key is copied (docs/internals/kmip.md). Thread-safe. */
 #ifndef RINGKEEP_PROTO_STORED_KMIP_STATE_H
 #define RINGKEEP_PROTO_STORED_KMIP_STATE_H
 
@@ -9,8 +9,8 @@
 struct bytes kmip_state_attributes(struct bytes value);
 /* Takes attributes off the list, up to and including the next Name. False at the end. */
 bool kmip_state_next_name(struct bytes *attributes, struct bytes *name);
-/* Positive if a is later than b, and negative if it is earlier. The life cycle counts before the
- * time of the last change, so taking the later record never undoes a revocation. */
+/* Returns a positive number if a is newer than b, and a negative one if older. The life cycle stage
+ * outranks the last change time, so choosing the newer record never undoes a revocation. */
 int kmip_state_compare(struct bytes a, struct bytes b);
 
 #endif

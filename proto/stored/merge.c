@@ -12,7 +12,7 @@
 #include "proto/key/template.h"
 #include "proto/module.h"
 
-/* Moves the minimums into the range of the available versions. */
+/* Clamps the minimum decryption and encryption versions to the available versions. */
 static void fit_minimums(struct key_state *k)
 {
     k->min_decryption = MAX(k->min_decryption, k->min_available);
@@ -43,8 +43,7 @@ static void take_settings(struct key_state *k, const struct key_state *from)
     k->configured = MAX(k->configured, from->configured);
 }
 
-/* If neither is later, both sides must still reach one result: the stricter value of each setting.
- */
+/* Takes the newer settings. On a tie it takes the stricter value of each, so both sides agree. */
 static void synchronize_settings(struct key_state *k, const struct key_state *other)
 {
     if (other->configured > k->configured) {
@@ -134,7 +133,7 @@ void key_conflict_init(const char *name,
     memset(out->state.adopted, 0, ID_SIZE);
     memset(out->state.adopted_public, 0, ID_SIZE);
     if ((incoming->flags & KEY_IS_PAIR) != 0 && !key_part_id(incoming, 1, KEY_PART_PUBLIC, id)) {
-        /* Only an adopted key can lack its public key. */
+        /* Mark version 1 as adopted, because only an adopted key may lack its public key. */
         key_part_derive_id(hash, 1, KEY_PART_KEY, out->state.adopted);
     }
 }

@@ -6,12 +6,12 @@
 
 #include "proto/stored/key_state.h"
 
-/* Reduces a state to the versions that arrive, which must be among its own. */
+/* Restricts a key's state to the versions first..last, which it must contain. */
 void key_state_narrow(struct key_state *k, uint32_t first, uint32_t last);
 
-/* Appends the state that has the versions of both to *out. The settings are the incoming ones for
- * CLONE, the later ones for SYNCHRONIZE, and otherwise the own ones, with the minimums lowered for
- * versions that return. ERR_CONFLICT: these are different keys. ERR_FULL: too many versions. */
+/* Appends a state with the versions of both to *out. CLONE takes the incoming settings, SYNCHRONIZE
+ * the newer, and others the target's; minimums are lowered for restored versions. Returns
+ * ERR_CONFLICT for two different keys, and ERR_FULL for too many versions. */
 enum err key_state_merge(const struct key_state *own,
                          const struct key_state *incoming,
                          enum stored_operation operation,
@@ -24,17 +24,17 @@ enum err key_state_merge(const struct key_state *own,
     (STORED_NAME_MAX - (sizeof KEY_CONFLICT_MARK - 1) - 8) /* longer names are cut */
 struct key_conflict {
     char name[STORED_NAME_MAX + 1];
-    struct key_state state; /* borrows what the incoming state borrows */
+    struct key_state state; /* `created` points into the incoming state's data */
 };
-/* fingerprint is that of the first incoming object that differs, by version and then by part. It is
- * NULL if only the name is taken. */
+/* Derives a conflict copy's name and state. fingerprint belongs to the first incoming object that
+ * differs, by version and then part, or is NULL if only the names collide. */
 void key_conflict_init(const char *name,
                        const struct key_state *incoming,
                        const uint8_t *fingerprint,
                        struct key_conflict *out);
 bool key_conflict_is_copy(const char *name, const char *candidate);
 
-/* The identity of an object in a conflict copy. It contains only bytes, and is its own encoding. */
+/* The new ids and label of an object in a conflict copy. The struct is sent as is. */
 struct key_rename {
     uint8_t object_id[ID_SIZE], cka_id[ID_SIZE];
     char label[KEY_LABEL_SIZE]; /* zero-padded */
@@ -46,11 +46,12 @@ void key_conflict_rename(const struct key_conflict *c,
 /* Rewrites an object's attributes. ERR_PROHIBITED if it is not copyable, or the id is reserved. */
 enum err key_rename_apply(const struct key_rename *r, struct buf *attributes) MUST_USE;
 
-/* A container's list of choices (proto/key/container.h). rename may be NULL. */
+/* Chooses an object to unpack from a container (proto/key/container.h). rename may be NULL. */
 enum err key_choices_add(struct buf *choices,
                          const uint8_t id[ID_SIZE],
                          const struct key_rename *rename) MUST_USE;
-/* An empty list chooses every object. ERR_NOTFOUND, ERR_MALFORMED. */
+/* Looks up an object's rename, if any. Returns ERR_NOTFOUND if the object is not chosen, or
+ * ERR_MALFORMED. An empty list chooses every object. */
 enum err key_choices_find(struct bytes choices,
                           const uint8_t id[ID_SIZE],
                           const struct key_rename **rename) MUST_USE;

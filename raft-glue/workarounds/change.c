@@ -107,7 +107,8 @@ raft_index workarounds_truncates_from(const struct raft *r, const struct raft_ap
     return 0;
 }
 
-/* B12: libraft would revert to a configuration whose entry was truncated. */
+/* B12: undoes the uncommitted configuration that this message is about to truncate, if the previous
+ * one's entry has been compacted. libraft would crash reading that entry. */
 void workarounds_roll_back(struct workarounds *f, const struct raft_append_entries *a)
 {
     struct raft *r = f->raft;

@@ -10,16 +10,16 @@
 #include "raft-glue/workarounds/internal.h"
 
 struct workarounds_append {
-    struct raft_io_append req; /* ours; the original is libraft's */
+    struct raft_io_append req; /* submitted instead of libraft's `original` */
     struct workarounds_append *next;
     struct workarounds *workarounds;
     struct raft_io_append *original;
     raft_io_append_cb cb;
-    raft_term term;  /* when it was submitted */
-    raft_index last; /* its last entry */
+    raft_term term;  /* the current term at submission */
+    raft_index last; /* index of the last entry in this write */
     uint64_t since_ms;
-    raft_index cut;       /* truncation point, if first after one; else 0 */
-    uint64_t truncations; /* of the log before it */
+    raft_index cut;       /* index of a directly preceding truncation, or 0 */
+    uint64_t truncations; /* the number of truncations before this write */
 };
 
 static struct workarounds *of(struct raft_io *io)
@@ -145,7 +145,7 @@ int workarounds_set_term(struct raft_io *io, raft_term term)
     return 0;
 }
 
-/* B4: the last defense after vote_is_double. */
+/* B4: exits rather than store a second vote in one term, in case vote_is_double missed it. */
 int workarounds_set_vote(struct raft_io *io, raft_id id)
 {
     struct workarounds *f = of(io);
@@ -162,7 +162,7 @@ int workarounds_set_vote(struct raft_io *io, raft_id id)
 
 /* -- append -------------------------------------------------------------------------- */
 
-/* Bytes of an encoded configuration before its padding; 0: not understood. */
+/* Returns the size of an encoded configuration without its padding, or 0 if it is malformed. */
 static size_t configuration_used(const uint8_t *data, size_t size)
 {
     enum { HEAD = 1 + 8 };
@@ -176,7 +176,7 @@ static size_t configuration_used(const uint8_t *data, size_t size)
         if (zero == NULL) {
             return 0;
         }
-        at = (size_t)(zero - data) + 2; /* the text's zero, the role */
+        at = (size_t)(zero - data) + 2; /* skip the address's NUL and the role byte */
         if (at > size) {
             return 0;
         }
@@ -284,14 +284,14 @@ int workarounds_append(struct raft_io *io,
     f->next_index += count;
     *f->appends_end = a;
     f->appends_end = &a->next;
-    /* A failed submission may leave the request queued all the same (B7). */
+    /* B7: a failed submission is fatal, because it may leave the request queued. */
     if (f->inner.append(io, &a->req, entries, count, on_appended) != 0) {
         workarounds_die_of_disk(f, "raft: a write to the log could not be submitted", RAFT_IOERR);
     }
     return 0;
 }
 
-/* check_cut verifies the truncation after the next write. */
+/* check_truncated verifies the truncation after the next write. */
 int workarounds_truncate(struct raft_io *io, raft_index index)
 {
     struct workarounds *f = of(io);
@@ -301,7 +301,7 @@ int workarounds_truncate(struct raft_io *io, raft_index index)
     }
     f->next_index = f->cut = index;
     f->truncations++;
-    f->truncating = true; /* until what libraft appends next is written */
+    f->truncating = true; /* cleared when the next append completes */
     return 0;
 }
 
@@ -330,8 +330,8 @@ bool workarounds_disk_is_late(const struct workarounds *f)
     return oldest_write_ms(f) > LIMIT_DISK_LATE_MS;
 }
 
-/* B7: the last defense. A snapshot write that never completes would let the log grow and keep the
- * leader's proposals waiting. */
+/* B7: exits if a log or snapshot write has stalled. A snapshot write that never completes would let
+ * the log grow and keep the leader's proposals waiting. */
 void workarounds_watch_disk(struct workarounds *f)
 {
     f->awake_ms = workarounds_awake_ms(f);

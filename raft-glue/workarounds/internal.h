@@ -8,9 +8,9 @@
 
 /* workarounds.c */
 _Noreturn void workarounds_die(struct workarounds *f, const char *reason);
-/* The same, with libraft's description of the failed write. */
+/* Like workarounds_die, but appends libraft's description of the failed write. */
 _Noreturn void workarounds_die_of_disk(struct workarounds *f, const char *what, int status);
-/* Runs after each event. */
+/* Call after each event. Completes dropped sends, repairs libraft's state and calls f->step. */
 void workarounds_finish(struct workarounds *f);
 uint64_t workarounds_now_ms(const struct workarounds *f);
 /* B6, B19: commands and barriers carry their index. */
@@ -37,7 +37,7 @@ void workarounds_watch_disk(struct workarounds *f);
 bool workarounds_disk_is_late(const struct workarounds *f);
 uint64_t workarounds_awake_ms(const struct workarounds *f); /* the clock that times writes */
 
-/* raft-glue/workarounds/alone.c: at the start of a leadership, before anything is appended. */
+/* B22 (alone.c): call at the start of a leadership, before anything is appended. */
 void workarounds_elect_alone(struct workarounds *f);
 
 /* raft-glue/workarounds/leader.c: forgets a silent leader. A non-voter has no election timer, and
@@ -54,7 +54,7 @@ int workarounds_send_entries(struct workarounds *f,
 void workarounds_receive(struct raft_io *io, struct raft_message *m);
 /* Returns true while a snapshot is being installed, when this server must not vote or campaign. */
 bool workarounds_hold_installing(struct workarounds *f);
-void workarounds_strip(struct raft_append_entries *a); /* leaves only a heartbeat */
+void workarounds_strip(struct raft_append_entries *a); /* turns the message into a heartbeat */
 
 /* raft-glue/workarounds/snapshot.c */
 int workarounds_put_snapshot(struct raft_io *io,
@@ -80,7 +80,7 @@ void workarounds_unprime(struct workarounds *f);
 /* raft-glue/workarounds/change.c */
 void workarounds_divergence_change(struct workarounds *f);
 void workarounds_keep_change(struct workarounds *f);
-/* The entry from which libraft will truncate its log for this message; 0: none. */
+/* Returns the index from which this message will make libraft truncate its log, or 0. */
 raft_index workarounds_truncates_from(const struct raft *r, const struct raft_append_entries *a);
 void workarounds_roll_back(struct workarounds *f, const struct raft_append_entries *a);
 bool workarounds_copy_configuration(const struct raft_configuration *from,
@@ -89,7 +89,7 @@ bool workarounds_copy_configuration(const struct raft_configuration *from,
 /* raft-glue/workarounds/quarantine.c */
 /* After loading, compares the disk's contents with the saved rollback detection state. */
 void workarounds_remember(struct workarounds *f);
-/* May this server vote in this term, or be voted for? */
+/* Whether rollback quarantine allows server `id` to vote or be elected in this term. */
 bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term);
 /* B23: libraft adopts any term that it receives, and cannot go past the maximum. One compromised
  * member or one edited disk could otherwise prevent all future elections. */

@@ -51,7 +51,7 @@ static inline size_t libraft_log_count(const struct raft_log *l)
     return l->front <= l->back ? l->back - l->front : l->size - l->front + l->back;
 }
 
-/* The entry at index in the log in memory, or NULL. */
+/* Returns the entry at `index` in the in-memory log, or NULL. */
 static inline const struct raft_entry *workarounds_entry(const struct raft *r, raft_index index)
 {
     const struct raft_log *l = &r->log;
@@ -109,7 +109,7 @@ static inline const struct raft_server *libraft_server(const struct raft *raft, 
 
 static inline bool libraft_is_probed(const struct raft *r, raft_id id)
 {
-    enum { PROGRESS_PROBE = 0 }; /* libraft's progress.h, not installed */
+    enum { PROGRESS_PROBE = 0 }; /* from libraft's private header progress.h */
     for (unsigned i = 0; r->state == RAFT_LEADER && i < r->configuration.n; i++) {
         if (r->configuration.servers[i].id == id) {
             return r->leader_state.progress[i].state == PROGRESS_PROBE;
@@ -213,7 +213,7 @@ static inline void libraft_send_heartbeats(struct raft *r, raft_io_tick_cb tick,
     const unsigned heartbeat_ms = r->heartbeat_timeout;
     const raft_time since_ms = r->election_timer_start;
     r->heartbeat_timeout = 0;         /* makes every heartbeat due */
-    r->election_timer_start = now_ms; /* the ticks check whether it still has a majority */
+    r->election_timer_start = now_ms; /* leaves the quorum check to regular ticks */
     tick(r->io);
     r->heartbeat_timeout = heartbeat_ms;
     r->election_timer_start = since_ms;

@@ -14,7 +14,7 @@
 #define MANIFEST_SIZE 64u
 
 void manifest_write(const struct replica_manifest *m, uint8_t out[MANIFEST_SIZE]);
-/* ERR_CORRUPT: the bytes are not a manifest. */
+/* Decodes a manifest. Returns ERR_CORRUPT if the bytes are not a valid one. */
 enum err manifest_read(struct bytes bytes, struct replica_manifest *out) MUST_USE;
 
 #endif

@@ -6,7 +6,7 @@
 
 /* -- this member ---------------------------------------------------------------------- */
 
-/* In the middle of an install libraft has no last stored entry. */
+/* Returns the last entry on disk. Cached, since libraft has none during a snapshot install. */
 static struct rollback_point last_stored(struct workarounds *f)
 {
     const struct rollback_point now = { libraft_term_at(f->raft, libraft_last_stored(f->raft)),
@@ -99,7 +99,7 @@ void workarounds_rise(struct workarounds *f)
         return;
     }
     if (libraft_is_writing_snapshot(r) || !workarounds_act(f, WORKAROUND_BACK_TERM)) {
-        return; /* an install ends soon (B10) */
+        return; /* B10: the next tick retries, after the snapshot write */
     }
     struct raft_message m = { .type = RAFT_IO_REQUEST_VOTE, .server_id = from->id };
     m.server_address = from->address;
@@ -131,8 +131,8 @@ bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term)
     return rollback_may_vote(row, term);
 }
 
-/* A candidate that appears to have no log gets no vote from a server that has one, but still learns
- * our term. */
+/* If the candidate or this member is quarantined, makes the candidate's log look empty. libraft
+ * then refuses the vote, but still replies with our term. */
 void workarounds_evaluate_request(struct workarounds *f, struct raft_request_vote *v)
 {
     const bool gives = workarounds_may_vote(f, libraft_id(f->raft), v->term) ||
@@ -145,7 +145,7 @@ void workarounds_evaluate_request(struct workarounds *f, struct raft_request_vot
     }
 }
 
-/* The term that this candidate asks for. */
+/* Returns the term that this member is campaigning for, which is the next one during a pre-vote. */
 static raft_term asked_term(const struct raft *r)
 {
     const bool pre = libraft_state(r) == RAFT_CANDIDATE && libraft_candidate_in_pre_vote(r);
@@ -197,7 +197,7 @@ static raft_term *term_in(struct raft_message *m)
     }
 }
 
-/* A message of term 0 is refused, and freed, by libraft itself. */
+/* Replaces an implausible term with 0, so that libraft itself refuses and frees the message. */
 void workarounds_evaluate_term(struct workarounds *f, struct raft_message *m)
 {
     raft_term *term = term_in(m);
@@ -206,7 +206,7 @@ void workarounds_evaluate_term(struct workarounds *f, struct raft_message *m)
     }
 }
 
-/* -- the others ------------------------------------------------------------------------------ */
+/* -- tracking the other members -- */
 
 static void read_ack(const struct raft *r,
                      const struct raft_append_entries_result *ack,
@@ -256,8 +256,8 @@ void workarounds_note_sender(struct workarounds *f, const struct raft_message *m
     }
 }
 
-/* Within one term, a follower's log that matched keeps matching unless its disk was rolled back.
- * libraft would treat its rejection as stale, and count entries that are gone. */
+/* Lowers a follower's match index when it rejects entries that it had acknowledged, as after a disk
+ * rollback. libraft would treat the rejection as stale, and count entries that are gone. */
 void workarounds_forget_match(struct workarounds *f, const struct raft_message *m)
 {
     const struct raft *r = f->raft;

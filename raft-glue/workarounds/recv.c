@@ -13,7 +13,7 @@
 void workarounds_strip(struct raft_append_entries *a)
 {
     if (a->n_entries > 0) {
-        raft_free(a->entries[0].batch); /* one per message */
+        raft_free(a->entries[0].batch); /* a message's entries share one batch */
     }
     raft_free(a->entries);
     a->entries = NULL;
@@ -30,7 +30,7 @@ static bool indexes_are_right(const struct raft_append_entries *a)
     return true;
 }
 
-/* B17: libraft appends entries below the start of its cut log as new ones. */
+/* B17: drops entries below the start of the compacted log, which libraft would append as new. */
 static void cut_to_log_start(struct workarounds *f, struct raft_append_entries *a)
 {
     const struct raft *r = f->raft;
@@ -76,7 +76,7 @@ static void drop_other_indexes(struct workarounds *f, struct raft_append_entries
     }
 }
 
-/* C21: what is committed is handed to the applier at once, and its queue is memory. */
+/* C21: refuses entries while overloaded, since committed ones queue in memory for the applier. */
 static void spare_applier(struct workarounds *f, struct raft_append_entries *a)
 {
     if (a->n_entries > 0 && f->overloaded(f->arg) &&
@@ -85,7 +85,6 @@ static void spare_applier(struct workarounds *f, struct raft_append_entries *a)
     }
 }
 
-/* B18: see is_still_referenced. */
 static void drop_referenced(struct workarounds *f, struct raft_append_entries *a)
 {
     if (is_still_referenced(f->raft, a) && workarounds_act(f, WORKAROUND_REFERENCE)) {
@@ -113,7 +112,7 @@ static void bound_commit(struct workarounds *f, struct raft_append_entries *a)
     }
 }
 
-/* A message that must not append becomes a heartbeat. */
+/* Applies all workarounds for AppendEntries. A message that must not append becomes a heartbeat. */
 static void admit_entries(struct workarounds *f, struct raft_append_entries *a)
 {
     drop_other_indexes(f, a);
@@ -145,7 +144,7 @@ static void hold_early_ack(struct workarounds *f, struct raft_append_entries_res
 
 /* -- votes ---------------------------------------------------------------------------------- */
 
-/* B4: the sender is known from its connection, the candidate is only claimed. */
+/* B4: whether a vote request names a candidate other than its authenticated sender. */
 static bool is_another(struct workarounds *f, const struct raft_message *m)
 {
     return m->request_vote.candidate_id != m->server_id && workarounds_act(f, WORKAROUND_CANDIDATE);
@@ -161,7 +160,7 @@ static bool vote_is_double(struct workarounds *f, const struct raft_request_vote
 
 static bool is_installing(const struct raft *r)
 {
-    /* pending: it is taking its own snapshot, which is harmless. */
+    /* A nonzero pending term means that this server is writing its own snapshot instead. */
     return libraft_state(r) == RAFT_FOLLOWER && libraft_is_writing_snapshot(r) &&
            !libraft_is_taking_snapshot(r);
 }
@@ -182,7 +181,7 @@ static bool admit_vote(struct workarounds *f, struct raft_message *m)
     return !workarounds_hold_installing(f) && !vote_is_double(f, v);
 }
 
-/* B8: libraft obeys an order to campaign with a tail that is not on disk. */
+/* B8: libraft obeys TimeoutNow and campaigns even if the end of its log is not on disk yet. */
 static bool has_unwritten(struct workarounds *f)
 {
     return f->appends != NULL && workarounds_act(f, WORKAROUND_TIMEOUT_NOW);
@@ -226,7 +225,7 @@ static void drop(struct raft_message *m)
     }
 }
 
-/* -- all ------------------------------------------------------------------------------------ */
+/* -- dispatching messages -- */
 
 /* Returns false if the message was dropped. */
 static bool admit(struct workarounds *f, struct raft_message *m)

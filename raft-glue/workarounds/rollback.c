@@ -58,7 +58,7 @@ bool rollback_may_vote(const struct rollback_row *row, uint64_t term)
     return row == NULL || !row->back || (rollback_is_level(row) && term > row->back_term);
 }
 
-/* -- what is known ---------------------------------------------------------------------- */
+/* -- merging claims -- */
 
 static uint64_t higher(uint64_t a, uint64_t b)
 {
@@ -169,7 +169,7 @@ enum rollback_news rollback_reported(struct rollback *p,
     return news ? ROLLBACK_WENT_BACK : ROLLBACK_NOTHING;
 }
 
-/* -- bytes ------------------------------------------------------------------------------------ */
+/* -- encoding -- */
 
 enum { NUMBERS = 12 };
 _Static_assert(ROLLBACK_ENCODED == 8 + LIMIT_MEMBERS * NUMBERS * 8, "a row's numbers");

@@ -20,21 +20,21 @@ struct rollback_point {
 };
 
 /* What a member reports about its own disk. Within one process every field only grows, except when
- * a truncation lowers `stored`, which `cut` records. */
+ * a truncation lowers `stored`, which `truncation` records. */
 struct rollback_claim {
-    uint64_t run;                 /* differs in each process */
+    uint64_t run;                 /* identifies the process; changes at each start */
     uint64_t term, vote;          /* current term, and its vote in that term (0: none) */
     struct rollback_point stored; /* its last entry that is on disk */
-    struct rollback_point cut;    /* last truncation: the leader's term and the first index */
+    struct rollback_point cut;    /* the latest one: leader's term, first index */
 };
 
 struct rollback_row {
     uint64_t raft_id;
     struct rollback_claim most; /* highest known values; run is the last process seen */
     struct rollback_claim last; /* its latest claim; not saved across restarts */
-    bool back;                  /* it was rolled back */
+    bool back;                  /* the member was rolled back */
     struct rollback_point until;
-    uint64_t back_term; /* the term in which it returned */
+    uint64_t back_term; /* the term in which it rejoined after the rollback */
 };
 
 struct rollback {
@@ -51,7 +51,7 @@ struct rollback_row *rollback_find(struct rollback *p, uint64_t raft_id);
 /* Finds or creates the member's row. Returns NULL if the table is full. */
 struct rollback_row *rollback_row(struct rollback *p, uint64_t raft_id);
 
-/* Whether a member that once had `most` and now makes this claim has lost state. */
+/* Whether a member that once had `highest` and now makes this claim has lost state. */
 bool rollback_went_back(const struct rollback_claim *most, const struct rollback_claim *claim);
 /* Whether the member has stored what it is known to have had. */
 bool rollback_is_level(const struct rollback_row *row);
@@ -67,10 +67,9 @@ enum rollback_news rollback_hear(struct rollback *p,
 void rollback_note(struct rollback *p,
                    struct rollback_row *row,
                    const struct rollback_claim *known);
-/* Ends the quarantine if the member has caught up and is in a later term. rollback_hear also does
- * this. */
+/* Ends the quarantine of a member that has caught up and is in a later term; true if it did. */
 bool rollback_let_go(struct rollback *p, struct rollback_row *row);
-/* Update this member's own row: rollback_see_self with its current state, and rollback_reported
+/* Update this member's own row: rollback_update_self with its current state, and rollback_reported
  * with what other members or its saved file know about it. */
 void rollback_see_self(struct rollback *p,
                        struct rollback_row *self,
@@ -79,7 +78,7 @@ enum rollback_news rollback_reported(struct rollback *p,
                                      struct rollback_row *self,
                                      const struct rollback_claim *most);
 
-/* The rows as bytes, without `last`. */
+/* The maximum size of the encoded table. The encoding omits each row's `last`. */
 #define ROLLBACK_ENCODED (8u + LIMIT_MEMBERS * 12u * 8u)
 size_t rollback_encode(const struct rollback *p, uint8_t out[ROLLBACK_ENCODED]);
 enum err rollback_decode(struct bytes b, struct rollback *out) MUST_USE;

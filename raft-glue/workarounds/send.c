@@ -161,8 +161,7 @@ static void send_parts(struct flight *fl, const struct raft_message *m)
     } while (left > 0 && !probe_is_enough(f, probed));
 }
 
-/* libraft takes NOCONNECTION as "not sent": its progress stays, and the server is
- * caught up later. */
+/* libraft treats RAFT_NOCONNECTION as "not sent", keeps the server's progress and retries later. */
 int workarounds_send_entries(struct workarounds *f,
                              struct raft_io_send *req,
                              const struct raft_message *m,
@@ -176,7 +175,7 @@ int workarounds_send_entries(struct workarounds *f,
     if (fl == NULL) {
         return RAFT_NOMEM;
     }
-    /* One more than the parts, so that none of them ends the flight in here. */
+    /* `left` starts at 1, so that a part that completes at once cannot free the flight. */
     *fl = (struct flight){ f, peer, req, cb, 1, 0, 0 };
     peer->flights++;
     send_parts(fl, m);

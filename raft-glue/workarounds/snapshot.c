@@ -7,9 +7,9 @@
 #include "base/mutant.h"
 #include "raft-glue/workarounds/internal.h"
 
-/* -- written and read ---------------------------------------------------------------- */
+/* -- writing and reading snapshots -- */
 
-/* C5: libraft fills in these two before it calls fsm.snapshot, and reads them afterwards. */
+/* C5: libraft sets the pending index and term before fsm.snapshot, and reads them afterward. */
 void workarounds_move_snapshot(struct workarounds *f, raft_index index)
 {
     const struct raft_entry *e = workarounds_entry(f->raft, index);
@@ -19,7 +19,7 @@ void workarounds_move_snapshot(struct workarounds *f, raft_index index)
     libraft_set_snapshot_end(f->raft, index, e->term);
 }
 
-/* B9: libraft answers a snapshot that could not be written as if it had been. */
+/* B9: libraft would acknowledge a snapshot that could not be written. */
 static void check_put(struct workarounds *f, int status)
 {
     if (status != 0 && workarounds_act(f, WORKAROUND_INSTALL_ERROR)) {
@@ -37,7 +37,7 @@ static void on_put(struct raft_io_snapshot_put *req, int status)
     workarounds_finish(f);
 }
 
-/* Without trailing entries it replaces the log: the next append follows it. */
+/* A snapshot without trailing entries replaces the log, so the next append follows its index. */
 int workarounds_put_snapshot(struct raft_io *io,
                              unsigned trailing,
                              struct raft_io_snapshot_put *req,
@@ -62,7 +62,7 @@ int workarounds_put_snapshot(struct raft_io *io,
 }
 
 struct get {
-    struct raft_io_snapshot_get req; /* ours; the original is libraft's */
+    struct raft_io_snapshot_get req; /* submitted instead of libraft's `original` */
     struct workarounds *workarounds;
     struct raft_io_snapshot_get *original;
     raft_io_snapshot_get_cb cb;
@@ -130,7 +130,7 @@ void workarounds_free_snapshot(struct raft_snapshot *s)
     raft_free(s);
 }
 
-/* -- received ---------------------------------------------------------------------------- */
+/* -- receiving snapshots -- */
 
 void workarounds_drop_snapshot(struct raft_install_snapshot *s)
 {
@@ -145,7 +145,7 @@ static bool log_is_changing(struct workarounds *f)
     return (f->truncating || f->put_original != NULL) && workarounds_act(f, WORKAROUND_TRUNCATE);
 }
 
-/* B9, and as in B2: the reply may acknowledge only this snapshot. */
+/* B9: drops a snapshot that cannot be installed yet. B2: the reply acknowledges only its index. */
 bool workarounds_admit_snapshot(struct workarounds *f,
                                 struct raft_install_snapshot *s,
                                 raft_id from)

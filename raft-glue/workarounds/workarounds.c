@@ -119,7 +119,7 @@ static int send_result(struct workarounds *f,
                        raft_io_send_cb cb)
 {
     struct raft_message copy = *m;
-    if (m->server_id == 0) { /* it forgot its leader during the write */
+    if (m->server_id == 0) { /* the follower forgot its leader during the write */
         return swallow(f, req, cb);
     }
     if (m->append_entries_result.rejected == 0) {
@@ -177,7 +177,7 @@ static int send_switchable(struct raft_io *io,
     return f->inner.send(io, req, m, cb);
 }
 
-/* -- time -------------------------------------------------------------------------------- */
+/* -- ticks -- */
 
 /* B11: libraft campaigns with a tail that is not on disk, and mistakes the completion of a
  * follower's write for a leader's. A former leader can have such a tail too. */
@@ -203,7 +203,7 @@ static void on_tick(struct raft_io *io)
         workarounds_rise(f);
     }
     const bool abstains =
-        libraft_state(f->raft) != RAFT_LEADER && f->abstains; /* its tick only campaigns */
+        libraft_state(f->raft) != RAFT_LEADER && f->abstains; /* its tick could start an election */
     if (!abstains && !has_tail_in_flight(f) && !workarounds_hold_installing(f) &&
         !workarounds_hold_campaign(f)) {
         f->tick(io);
@@ -227,7 +227,7 @@ static int start_switchable(struct raft_io *io,
     return f->inner.start(io, ms, on_tick, workarounds_receive);
 }
 
-/* -- own barrier ------------------------------------------------------------------------------- */
+/* -- a new leader's barrier -- */
 
 struct own_barrier {
     struct raft_barrier req;
@@ -245,9 +245,9 @@ static void on_own_barrier(struct raft_barrier *req, int status)
     free(b);
 }
 
-/* B1: libraft 0.15 appends nothing of its own at the start of a leadership, and
- * commits entries of older terms by counting. A barrier that cannot be made (a
- * transfer under way, C20) is tried again at the next event; the gate stays shut. */
+/* B1: appends a barrier at the start of a leadership, since libraft 0.15 appends nothing and
+ * commits entries of older terms by counting. If that is impossible, as during a leadership
+ * transfer (C20), the next event retries, and proposals are refused until then. */
 static void keep_own_barrier(struct workarounds *f)
 {
     struct raft *r = f->raft;

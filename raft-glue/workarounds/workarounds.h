@@ -33,7 +33,7 @@ struct workarounds_peer {
     unsigned flights; /* 0: the slot is free */
 };
 
-/* Whether a snapshot is not due, due once the applier has finished its queue, or due now. */
+/* Whether a snapshot is not due, due once the applier has drained its queue, or due now. */
 enum workarounds_due { WORKAROUNDS_NOT_DUE, WORKAROUNDS_GATHER, WORKAROUNDS_READY };
 
 struct workarounds {
@@ -45,7 +45,7 @@ struct workarounds {
     uint64_t store_index;          /* the log may not end below it (store_view_logged) */
     bool abstains;                 /* do not campaign: the store is damaged, but not the log */
     void (*step)(void *arg);       /* after each event, outside libraft */
-    bool (*overloaded)(void *arg); /* take no entries now */
+    bool (*overloaded)(void *arg); /* whether entries must be refused now */
     enum workarounds_due (*due)(void *arg);
     /* Whether the store has reached this snapshot. If not, the state is fetched, and the leader
      * offers the snapshot again. */
@@ -55,7 +55,7 @@ struct workarounds {
     /* Whether the log on disk ends below `index`, not counting writes in progress. If NULL, the
      * disk is assumed to do as it was told. */
     bool (*is_cut)(void *arg, uint64_t index);
-    /* Saves `rollback` before anything else happens. May be NULL. */
+    /* Saves `rollback` durably before it returns. May be NULL. */
     void (*keep_rollback)(void *arg);
     void (*fatal)(void *arg, const char *reason);
     void *arg;
@@ -64,47 +64,47 @@ struct workarounds {
 
     /* For the owner to read. */
     char text[256];                   /* why load failed */
-    uint64_t contact_ms;              /* last AppendEntries of this term; 0 never */
-    uint64_t truncations;             /* of the log since the start */
-    bool leader_ready;                /* own barrier of this term is applied */
-    uint64_t fired[WORKAROUND_COUNT]; /* how often each has acted */
+    uint64_t contact_ms;              /* time of the leader's last AppendEntries, or 0 */
+    uint64_t truncations;             /* log truncations since startup */
+    bool leader_ready;                /* the leader's barrier of this term is applied */
+    uint64_t fired[WORKAROUND_COUNT]; /* how often each workaround has acted */
 
     /* Private. */
     struct raft_io inner; /* the original raft_io */
     raft_io_tick_cb tick;
     raft_io_recv_cb recv;
-    raft_index next_index; /* of the next append, counted as raft_uv does */
+    raft_index next_index; /* index of the next append, counted as raft_uv does */
     raft_term vote_term;
     raft_id voted_for;
     struct workarounds_append *appends, **appends_end; /* in order of submission */
     uint64_t awake_ms, tick_ms; /* disk-timing clock and real clock at the last tick */
     struct workarounds_settled *settled;
     struct workarounds_peer peers[LIMIT_MEMBERS];
-    raft_term alone_term;       /* begun by workarounds_elect_alone */
+    raft_term alone_term;       /* term started by workarounds_elect_alone */
     raft_term barrier_term;     /* term whose own barrier is in the log */
-    raft_term barrier_reported; /* ... and is stored, and asked for at once */
+    raft_term barrier_reported; /* term whose stored barrier has triggered heartbeats */
     raft_index barrier_index;
-    raft_index change_last, change_before; /* the two newest configurations at start */
-    struct raft_configuration committed;   /* the newest that is committed */
+    raft_index change_last, change_before; /* newest two configurations at startup */
+    struct raft_configuration committed;   /* the newest committed configuration */
     raft_index committed_index;
-    struct raft_io_snapshot_put put; /* one at a time; libraft's own is the original */
+    struct raft_io_snapshot_put put; /* submitted instead of put_original; one at a time */
     struct raft_io_snapshot_put *put_original;
     raft_io_snapshot_put_cb put_cb;
     uint64_t put_since_ms;
     bool truncating;              /* a truncation on disk is in progress */
     raft_index cut;               /* truncation point until the next append; else 0 */
-    raft_index primed;            /* the entry that is applied once more */
+    raft_index primed;            /* entry reapplied to trigger a snapshot, or 0 */
     struct rollback_point stored; /* the last entry on disk */
-    raft_term rise_to;            /* pending term reported by rise_from; 0: none */
+    raft_term rise_to;            /* term to adopt, as reported by raise_from, or 0 */
     raft_id rise_from;
-    bool in_append, in_recv; /* which bound holds for an acknowledgement */
+    bool in_append, in_recv; /* in these callbacks, acknowledgments are capped at `bound` */
     raft_term bound_term;
     raft_index bound;
 };
 
 /* Saves the raft_io in f->io and replaces its methods with the wrappers. */
 void workarounds_wrap(struct workarounds *f);
-/* After raft_start, once. */
+/* Call once after raft_start, to check for a rollback and an uncommitted configuration. */
 void workarounds_started(struct workarounds *f);
 /* Sends a leader's heartbeats immediately, to spread its commit index. Call it outside libraft. */
 void workarounds_beat(struct workarounds *f);
@@ -112,7 +112,7 @@ void workarounds_beat(struct workarounds *f);
  * election starts soon. A false report costs one pre-vote, which the others reject. Call it outside
  * libraft. */
 void workarounds_lost(struct workarounds *f, raft_id id);
-/* Inside fsm.snapshot: makes the snapshot end at `index`, an applied entry after the last one. */
+/* Call inside fsm.snapshot to end the snapshot at `index`, an applied entry past the last one. */
 void workarounds_move_snapshot(struct workarounds *f, raft_index index);
 /* Counts a workaround that is about to act. Returns true unless a test has disabled it. */
 bool workarounds_act(struct workarounds *f, enum workaround which);
@@ -123,6 +123,6 @@ enum rollback_news workarounds_reported(struct workarounds *f,
                                         const struct rollback_claim *most,
                                         raft_id from);
 bool workarounds_takes_term(struct workarounds *f,
-                            raft_term term); /* B23; also for a claim's term */
+                            raft_term term); /* B23: rejects implausible jumps */
 
 #endif

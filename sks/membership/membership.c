@@ -104,7 +104,7 @@ bool membership_same(const struct membership *a, const struct membership *b)
 {
     uint8_t said[2][LIMIT_MEMBERSHIP];
     const size_t size = encode_clear(a, said[0]);
-    const size_t from = BLOB_PREFIX + ID_SIZE; /* a rollover changes only the SMK */
+    const size_t from = BLOB_PREFIX + ID_SIZE; /* skips the SMK id, which a rollover changes */
     return encode_clear(b, said[1]) == size && bytes_equal(bytes_of(said[0] + from, size - from),
                                                            bytes_of(said[1] + from, size - from));
 }

@@ -32,8 +32,8 @@ enum err membership_seal_with(struct membership *r,
                               const uint8_t nonce[CRYPT_NONCE],
                               uint8_t out[LIMIT_MEMBERSHIP],
                               size_t *size) MUST_USE;
-/* ERR_WRONG_KEY for another cluster or SMK. The caller refuses a version below
- * the highest that it has seen. */
+/* Authenticates and decodes the list. ERR_WRONG_KEY for another cluster or SMK. The caller must
+ * refuse a version below the highest that it has seen. */
 enum err membership_open(struct bytes sealed,
                          const uint8_t cluster_id[ID_SIZE],
                          const struct smk_opener *opener,
@@ -52,7 +52,7 @@ enum err membership_put(struct membership *r, const struct blob_membership_row *
  * member's row is reclaimed, it leaves a tombstone. One row holds twelve tombstones, and the oldest
  * twelve are dropped once the list contains only active members and tombstones. */
 bool membership_knows(const struct membership *r, const uint8_t member_id[ID_SIZE]);
-/* Whether fewer than LIMIT_MEMBERSHIP_ROWS rows are active. Removed members do not count. */
+/* Whether a row is free or can be reclaimed. Only active members and recovery keys hold theirs. */
 bool membership_has_space(const struct membership *r);
 /* Makes space for one more row. ERR_FULL. */
 enum err membership_make_space(struct membership *r) MUST_USE;
@@ -64,8 +64,8 @@ struct recovery_key;
 enum err membership_put_recovery(struct membership *r,
                                  const struct recovery_key *key,
                                  const uint8_t share_manifest_hash[32]) MUST_USE;
-/* Builds the identity list, I of section 3, from the active rows and the recovery key. ERR_NOTFOUND
- * if no row is active. */
+/* Builds the identity list that clients pin (formats.md 3) from the active rows and the recovery
+ * keys. ERR_NOTFOUND if no row is active. */
 enum err membership_identities(const struct membership *r,
                                struct envelope_identities *out) MUST_USE;
 
@@ -85,7 +85,7 @@ enum err membership_signed_heartbeat_sign(const struct membership_signed_heartbe
  * checked. */
 enum err membership_signed_heartbeat_parse(struct bytes signed_heartbeat,
                                            struct membership_signed_heartbeat *out) MUST_USE;
-/* ERR_MALFORMED, ERR_BAD_TAG. */
+/* Verifies the heartbeat's signature and decodes it. ERR_MALFORMED, ERR_BAD_TAG. */
 enum err membership_signed_heartbeat_verify(struct bytes signed_heartbeat,
                                             const uint8_t cluster_id[ID_SIZE],
                                             const uint8_t id_pub[32],

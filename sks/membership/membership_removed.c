@@ -12,7 +12,7 @@
 #define KEYS 3u /* id_pub, ak_pub, spki_hash */
 #define MARKS_IN_KEY (32u / MARK)
 #define MARKS (KEYS * MARKS_IN_KEY)
-#define NAMED 8u /* bytes ff at the beginning of the id */
+#define NAMED 8u /* the number of 0xff bytes that begin a tombstone row's id */
 
 static bool is_tombstone(const struct blob_membership_row *row)
 {
@@ -63,7 +63,7 @@ bool membership_knows(const struct membership *r, const uint8_t member_id[ID_SIZ
     return false;
 }
 
-/* Active members, and the recovery key. */
+/* Whether the row must never be reclaimed: an active member's or a recovery key's. */
 static bool stays(const struct blob_membership_row *row)
 {
     return row->state == BLOB_MEMBERSHIP_ACTIVE || envelope_is_recovery(row->member_id);
@@ -103,7 +103,7 @@ static bool bury_in(struct blob_membership_row *tombstone, const uint8_t member_
     return false;
 }
 
-/* The id after this one; the number in it is big-endian, as ids are ordered. */
+/* Increments the number in a tombstone row's id. It is big-endian, so newer rows sort later. */
 static void count_on(uint8_t tombstone_id[ID_SIZE])
 {
     unsigned at = ID_SIZE - 1;
@@ -144,7 +144,7 @@ enum err membership_make_space(struct membership *r)
             i++;
         }
         if (is_tombstone(&r->row[i])) {
-            take_out(r, i); /* the oldest: no removed member has a row of its own any more */
+            take_out(r, i); /* only tombstone rows are left to reclaim, so drop the oldest */
         } else {
             bury(r, i);
         }

@@ -29,7 +29,7 @@ void ticket_wipe(struct ticket *t)
     bytes_wipe(t, sizeof(*t));
 }
 
-/* The rules on sealed fields that need nothing from outside. */
+/* Checks that the ticket's fields are valid and consistent with each other. */
 static enum err check_content(const struct ticket *t)
 {
     uint8_t id[ID_SIZE] = { 0 };

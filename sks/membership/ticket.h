@@ -17,7 +17,7 @@ struct ticket {
     uint8_t role;  /* 5..8, enum record_role */
     uint8_t flags; /* TICKET_NO_KK: kk_id and kk zero; TICKET_STC: opens only a channel */
     uint64_t epoch, issued, expires;
-    uint64_t hard_expiry; /* 0: none */
+    uint64_t hard_expiry; /* no refresh extends it beyond this time; 0 for no limit */
     uint8_t family[ID_SIZE];
     uint8_t client_spki[32];
     uint8_t kk_id[ID_SIZE];
@@ -26,7 +26,7 @@ struct ticket {
 };
 void ticket_wipe(struct ticket *t);
 
-/* tk_id is derived from tk. ERR_BAD_CONTENT where the ticket breaks a rule. */
+/* Seals the ticket under the ticket key. ERR_BAD_CONTENT if its fields are inconsistent. */
 enum err ticket_seal(const struct ticket *t,
                      const uint8_t tk[CRYPT_KEY],
                      uint8_t out[BLOB_TICKET_SIZE]) MUST_USE;

@@ -102,7 +102,7 @@ enum err smk_box_open(const uint8_t *sealed,
 
 /* -- the successor key's row ----------------------------------------------------------- */
 
-/* The id is that of a recovery key whose version has 56 bits: the highest eight are ff. */
+/* A successor key's id has the recovery key's prefix, followed by 0xff. */
 static bool is_successor(const struct blob_membership_row *row)
 {
     return envelope_is_recovery(row->member_id) && row->member_id[8] == 0xff;
@@ -125,7 +125,7 @@ enum err membership_put_successor(struct membership *r,
     r->version++;
     memset(row.member_id, 0xfe, 8);
     row.member_id[8] = 0xff;
-    for (unsigned i = 1; i < 8; i++) { /* big-endian, as ids are ordered */
+    for (unsigned i = 1; i < 8; i++) { /* big-endian, so that ids sort by version */
         row.member_id[8 + i] = (uint8_t)(r->version >> (56 - 8 * i));
     }
     memcpy(row.id_pub, id_pub, 32);

@@ -32,7 +32,7 @@ enum err smk_box_seal(const struct smk_box *box,
                       const uint8_t dk[CRYPT_KEY],
                       const uint8_t *head,
                       uint8_t out[SMK_BACKUP_BOX]) MUST_USE;
-/* ERR_BAD_TAG: the domain secret is wrong. */
+/* Opens the outer layer. ERR_BAD_TAG if the domain secret is wrong. */
 enum err smk_box_open(const uint8_t *sealed,
                       const uint8_t dk[CRYPT_KEY],
                       const uint8_t *head,

@@ -10,7 +10,7 @@
 
 #define LABEL "ringkeep/1/rollover"
 #define STATEMENT (sizeof(LABEL) - 1 + ID_SIZE + 4u + ID_SIZE)
-#define CONTENT_PREFIX 8u /* zero bytes */
+#define CONTENT_PREFIX 8u /* leading zero bytes that mark a content digest */
 /* Shares kept only for session objects leave space for the two SMKs of a backup. */
 #define RECENT_SHARES (SMK_SHARES - SMK_OPENERS)
 

@@ -11,10 +11,10 @@
 enum rollover_phase smk_set_phase(const struct smk_set *s);
 /* Erases the second SMK, whether it is the next or the previous one. */
 void smk_set_settle(struct smk_set *s);
-/* The next SMK becomes the primary one, and that the previous one. */
+/* Makes the next SMK the primary one, and keeps the old primary as the previous SMK. */
 void smk_set_switch(struct smk_set *s);
-/* Reconciles a set from a peer with the core's own, so that a peer that is behind takes no SMK
- * away. ERR_REFUSED: another primary SMK of a lower generation. */
+/* Reconciles a set from a peer with the core's own, so that a lagging peer cannot undo a rollover
+ * step. ERR_REFUSED if the peer's primary SMK is an older one. */
 enum err smk_set_merge(const struct smk_set *own, struct smk_set *taken) MUST_USE;
 
 enum err smk_next_cuk(const uint8_t next_smk[CRYPT_KEY],
@@ -22,18 +22,18 @@ enum err smk_next_cuk(const uint8_t next_smk[CRYPT_KEY],
                       const uint8_t cluster_id[ID_SIZE],
                       uint8_t out[CRYPT_KEY]) MUST_USE;
 
-/* A core's statement that the set's next SMK is on its disk. */
+/* Signs a core's confirmation that it has stored the set's next SMK. */
 enum err smk_confirmation_sign(const struct smk_set *s,
                                const uint8_t cluster_id[ID_SIZE],
                                const uint8_t member_id[ID_SIZE],
                                const uint8_t id_private[32],
                                uint8_t out[ROLLOVER_CONFIRMATION]) MUST_USE;
-/* ERR_NOT_EVERYWHERE: more than s->absent active members have no valid one in `all`. */
+/* ERR_NOT_EVERYWHERE if more than s->absent active members lack a valid confirmation in `all`. */
 enum err smk_confirmations_check(const struct smk_set *s,
                                  const struct membership *list,
                                  struct bytes all) MUST_USE;
 
-/* A keyring's shares of distinct SMKs, newest first: a record's, and one more. Wipe it. */
+/* A keyring's shares of distinct SMKs, newest first. Holds one more than a record. Wipe it. */
 struct smk_shares {
     unsigned count;
     struct record_share share[SMK_SHARES + 1];
@@ -58,7 +58,7 @@ enum err smk_shares_store(const struct smk_shares *s,
 struct smk_pruned {
     unsigned count;
     uint8_t dropped[SMK_SHARES + 1][ID_SIZE];
-    uint64_t review_s; /* when another share can go, or ROLLOVER_NEVER */
+    uint64_t review_s; /* when the next share can be dropped, or ROLLOVER_NEVER */
 };
 /* Keeps the shares whose ids are in `needed`, and recent ones for session objects. */
 void smk_shares_prune(struct smk_shares *s,
@@ -66,7 +66,7 @@ void smk_shares_prune(struct smk_shares *s,
                       uint64_t now,
                       struct smk_pruned *out);
 
-/* A digest that resealing does not change. Its prefix tells it from a sealed record's SHA-256. */
+/* Computes a digest that resealing does not change. A zero prefix marks it as such a digest. */
 enum err record_content_digest(const struct record *r, uint8_t out[32]) MUST_USE;
 bool record_is_content_digest(const uint8_t digest[32]);
 

@@ -10,7 +10,7 @@
 #include "base/wipe.h"
 #include "sks/smk/smk.h"
 
-/* Which key opens a kind, and where such blobs come from. */
+/* For each blob kind, the key that opens it, and whether it comes from a client or the store. */
 static const struct kind_rule {
     enum seal_key_role role;
     bool from_client;
@@ -143,7 +143,7 @@ enum err seal_source_check(const struct blob_header *h,
     return ERR_OK;
 }
 
-/* The derived key of one seal; both sections use it. */
+/* The state for sealing or opening one blob. Both sections use the same derived key. */
 struct seal_pass {
     struct bytes blob;
     struct blob_header header;
@@ -279,7 +279,7 @@ static enum err fill_header(const struct seal_ring *ring,
     return blob_header_check(h);
 }
 
-/* K's plaintext is encoded into `plain` (len_k bytes), sealed into out. */
+/* Writes the header and both sealed sections to `out`. `plain` is scratch space of len_k bytes. */
 static enum err seal_sections(const struct seal_key *key,
                               const struct seal_draft *d,
                               const struct blob_header *h,

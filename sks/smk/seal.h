@@ -18,7 +18,7 @@
 #include "base/crypt/crypt.h"
 #include "sks/blob.h"
 
-/* PKCS#11 numbers that K uses. */
+/* The PKCS#11 class and key type numbers that the key section uses. */
 enum seal_class {
     SEAL_CLASS_DATA = 0,
     SEAL_CLASS_CERTIFICATE = 1,
@@ -38,7 +38,7 @@ enum seal_key_type {
     SEAL_KEY_ML_KEM = 0x49,
     SEAL_KEY_ML_DSA = 0x4a,
     SEAL_KEY_SLH_DSA = 0x4b,
-    SEAL_KEY_NONE = 0xffff /* data, certificate */
+    SEAL_KEY_NONE = 0xffff /* for data objects and certificates */
 };
 enum seal_curve {
 #define CURVE(name, number, ...) SEAL_CURVE_##name = (number),
@@ -81,18 +81,18 @@ enum seal_flag {
 #define SEAL_MECHANISMS 64u
 #define SEAL_PKA 48u /* salt 16 || HK(auth data, salt, "pka", "", 32) */
 
-/* Section K. */
+/* The decoded key section (K) of a blob: the key material and its usage rules. */
 struct key_info {
     uint8_t class; /* enum seal_class */
     uint16_t type; /* enum seal_key_type, any CKK_ of a secret key */
-    uint16_t bits; /* of n or of the secret; or enum seal_curve, or CKP_ (proto/key/pqc.h) */
+    uint16_t bits; /* modulus or secret size, enum seal_curve, or CKP_ set (proto/key/pqc.h) */
     uint16_t mech_count;
     uint32_t usage;                 /* enum seal_usage */
     uint32_t flags;                 /* enum seal_flag */
     uint64_t not_before, not_after; /* inclusive, Unix seconds, 0 = none */
     uint64_t pka_fail_limit;
     uint32_t mech[SEAL_MECHANISMS]; /* CKM_, ascending and unique; empty allows all */
-    uint8_t pka[SEAL_PKA];          /* only with SEAL_PKA_ASSIGNED */
+    uint8_t pka[SEAL_PKA];          /* authorization verifier, if SEAL_PKA_ASSIGNED */
     struct bytes material;          /* borrowed; layouts: seal_material_size */
 };
 
@@ -119,8 +119,8 @@ enum err seal_k_encode(const struct key_info *k,
                        uint8_t *out,
                        size_t capacity,
                        size_t *size) MUST_USE;
-/* Validates section A for this kind of blob, and checks that it agrees with K. k is NULL if K was
- * not opened, and for kind 4. ERR_BAD_CONTENT. */
+/* Validates the attributes for this kind of blob, and checks that they agree with the key section.
+ * k is NULL if that was not opened, and for a public object. ERR_BAD_CONTENT. */
 enum err seal_a_check(unsigned kind, struct bytes a, const struct key_info *k) MUST_USE;
 /* Create and check the verifier of a key's own authorization data. A mismatch is
  * ERR_PIN_INCORRECT. */
@@ -129,12 +129,12 @@ enum err seal_pka_make(struct bytes auth_data,
                        uint8_t out[SEAL_PKA]) MUST_USE;
 enum err seal_pka_check(struct bytes auth_data, const uint8_t pka[SEAL_PKA]) MUST_USE;
 
-/* One key of a ring: BK, PUB or SYS under one SMK. */
+/* A ring has separate keys for private, public and system objects under each SMK. */
 enum seal_key_role { SEAL_BLOB_KEY, SEAL_PUBLIC_KEY, SEAL_SYSTEM_KEY };
 struct seal_key {
     uint8_t role; /* enum seal_key_role */
     uint8_t smk_id[ID_SIZE];
-    uint64_t retired;  /* 0: the primary SMK; else time of the rollover that retired it */
+    uint64_t retired;  /* when a rollover retired its SMK; 0 for the primary SMK */
     struct xaes *xaes; /* owned by the ring */
     uint8_t index_key[CRYPT_KEY]; /* derived from the key, for seal_tag */
 };
@@ -143,7 +143,7 @@ struct seal_key {
 #define SEAL_RING_KEYS 12u
 struct seal_ring {
     uint8_t owner_id[ID_SIZE]; /* keyring id; cluster id for SYS */
-    uint8_t kk_id[ID_SIZE];    /* zero: no blob key (no KK, or SYS) */
+    uint8_t kk_id[ID_SIZE];    /* the keyring key's id; zero if the ring has no blob key */
     unsigned count;
     struct seal_key key[SEAL_RING_KEYS];
 };
@@ -156,8 +156,8 @@ enum err seal_ring_add(struct seal_ring *r,
                        const uint8_t smk_id[ID_SIZE],
                        uint64_t retired,
                        const uint8_t key[CRYPT_KEY]) MUST_USE;
-void seal_ring_drop(struct seal_ring *r); /* wipes and closes all; {0} is fine */
-/* ERR_WRONG_KEY. The result is borrowed from the ring. */
+void seal_ring_drop(struct seal_ring *r); /* wipes all keys; accepts {0} */
+/* Finds the key that opens a blob with this header; it is borrowed. ERR_WRONG_KEY. */
 enum err seal_ring_find(const struct seal_ring *r,
                         const struct blob_header *h,
                         const struct seal_key **out) MUST_USE;
@@ -169,10 +169,10 @@ enum err seal_tag(const struct seal_key *key,
                   struct bytes value,
                   uint8_t out[SEAL_TAG]) MUST_USE;
 
-/* Where a blob came from. Kinds 1, 4 and 5 are accepted only from the store. Kind 2 is accepted
- * from a client whose ticket has family == bind and, if it is sealed under an old SMK's share, only
- * until 12 h after the rollover. Kind 3 is accepted from a client if the policy allows it and no
- * tombstone is known. */
+/* Where a blob came from. Token, public and system objects are accepted only from the store. A
+ * session object is accepted from a client of its own ticket family and, under an old SMK, only
+ * until 12 h after the rollover. An off-board object is accepted from a client if the policy allows
+ * it and no tombstone is known. */
 struct seal_source {
     bool from_client;
     bool offboard_allowed;
@@ -187,9 +187,9 @@ enum err seal_source_check(const struct blob_header *h,
 enum seal_section { SEAL_A = 1, SEAL_K = 2 };
 struct seal_opened {
     struct blob_header header;
-    const struct seal_key *key; /* borrowed; if retired, return the blob resealed */
-    struct bytes a;             /* in the caller's buffer; empty if not opened */
-    struct key_info info;       /* section K, with material in the buffer; zero for kind 4 */
+    const struct seal_key *key; /* the ring's key that opened the blob; borrowed */
+    struct bytes a;             /* attributes, in the caller's buffer; empty if not opened */
+    struct key_info info;       /* valid if has_info; its material is in the buffer */
     bool has_info;
 };
 /* `sections`: SEAL_A, SEAL_K or both. SEAL_K alone also opens A where K has
@@ -204,14 +204,14 @@ enum err seal_open(struct bytes blob,
                    struct seal_opened *out) MUST_USE;
 void seal_opened_wipe(struct seal_opened *o, uint8_t *buffer, size_t buffer_size);
 
-/* What is to be sealed. Ids, kk_id and SMK come from the ring. */
+/* An object to be sealed. The ids of the keyring, its key and the SMK come from the ring. */
 struct seal_draft {
     uint8_t kind;
     uint8_t object_id[ID_SIZE];
-    uint8_t bind[ID_SIZE]; /* kind 2: family; else zero */
+    uint8_t bind[ID_SIZE]; /* a session object's ticket family; otherwise zero */
     uint64_t generation;
     struct bytes a;
-    const struct key_info *info; /* NULL exactly for kind 4 */
+    const struct key_info *info; /* NULL for a public object, and only then */
 };
 /* Seals the draft with a fresh nonce under the ring's primary key for its role, and writes *size
  * bytes to out. ERR_BAD_CONTENT if A or K is invalid; ERR_TOO_LARGE beyond `capacity` or
@@ -221,15 +221,14 @@ enum err seal_make(const struct seal_ring *ring,
                    uint8_t *out,
                    size_t capacity,
                    size_t *size) MUST_USE;
-/* The same with a given nonce, for seal_make and known-answer tests. Never reuse a nonce. */
+/* Like seal_make, but with a given nonce, for known-answer tests. Never reuse a nonce. */
 enum err seal_make_with(const struct seal_ring *ring,
                         const struct seal_draft *draft,
                         const uint8_t nonce[BLOB_NONCE],
                         uint8_t *out,
                         size_t capacity,
                         size_t *size) MUST_USE;
-/* Seals an opened blob (both sections) again under the primary SMK, generation +
- * 1, same ids and bind. */
+/* Reseals a fully opened blob under the primary SMK, with the next generation. */
 enum err seal_again(const struct seal_ring *ring,
                     const struct seal_opened *opened,
                     uint8_t *out,

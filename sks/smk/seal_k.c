@@ -12,7 +12,7 @@
 
 #define K_VERSION 1u
 
-/* Flags that are attributes of their own, by bit; 0: none. */
+/* The CKA_ attribute that mirrors each enum seal_flag bit, by bit number. */
 static const uint32_t flag_attribute[] = {
     0x103, /* SENSITIVE */
     0x162, /* EXTRACTABLE */
@@ -93,7 +93,7 @@ enum err seal_material_size(const struct key_info *k, size_t *size, bool *any)
     return k->bits > 0 && k->bits % 8u == 0 ? ERR_OK : ERR_BAD_CONTENT;
 }
 
-/* RSA: n has exactly `bits` bits. EC: the public point is uncompressed. */
+/* Checks that an RSA modulus has exactly `bits` bits, and that an EC point is uncompressed. */
 static bool material_begins_ok(const struct key_info *k)
 {
     if (k->class != SEAL_CLASS_PUBLIC && k->class != SEAL_CLASS_PRIVATE) {
@@ -141,7 +141,7 @@ size_t seal_k_size(const struct key_info *k)
     return BLOB_K_MIN + 4u * (size_t)k->mech_count + pka_size(k) + k->material.size;
 }
 
-/* The fixed 48 bytes. */
+/* Decodes the key section's fixed 48-byte header. */
 static enum err decode_fixed(const uint8_t *at, struct key_info *k)
 {
     if (at[0] != K_VERSION || !bytes_all_zero(bytes_of(at + 41, 7))) {
@@ -216,7 +216,7 @@ enum err seal_k_encode(const struct key_info *k, uint8_t *out, size_t capacity, 
     return ERR_OK;
 }
 
-/* ---- A against its kind, and against K ---- */
+/* -- Checking the attributes against the blob kind and the key section -- */
 
 /* Whether an attribute agrees with the usage or flag of K that it stands for, if any. */
 static bool same_bit(uint32_t type, bool said, const struct key_info *k)

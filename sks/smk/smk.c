@@ -12,7 +12,7 @@
 #define SET_LABEL "ringkeep/1/smk-set"
 #define SET_AAD (sizeof(SET_LABEL) - 1 + ID_SIZE)
 
-/* Labels of the keys of one cluster, by use. */
+/* The derivation labels of the cluster-wide keys. They must never change. */
 static const char *const use_label[SMK_USES] = {
     [SMK_RECORD] = "record",
     [SMK_MEMBERSHIP] = "roster",
@@ -21,7 +21,7 @@ static const char *const use_label[SMK_USES] = {
     [SMK_CLUSTER_RECORD] = "cluster-record",
 };
 
-/* HK without salt, context one id (NULL: none). */
+/* Runs HKDF without a salt. The context is `id`, or empty if that is NULL. */
 static enum err derive(
     const uint8_t key[CRYPT_KEY], const char *label, const uint8_t *id, uint8_t *out, size_t n)
 {

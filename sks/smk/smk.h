@@ -15,12 +15,12 @@
 /* Derive a key's id, for comparison with the id in a header. */
 enum err smk_id(const uint8_t smk[CRYPT_KEY], uint8_t out[ID_SIZE]) MUST_USE;
 enum err smk_tk_id(const uint8_t tk[CRYPT_KEY], uint8_t out[ID_SIZE]) MUST_USE;
-/* kk_id (owner: keyring id) and cuk_id (owner: cluster id). */
+/* Derives the id of a keyring key (owner_id is the keyring's) or of the CUK (the cluster's). */
 enum err smk_kk_id(const uint8_t kk[CRYPT_KEY],
                    const uint8_t owner_id[ID_SIZE],
                    uint8_t out[ID_SIZE]) MUST_USE;
 
-/* KS and PUB of a keyring; BK from KK and KS. */
+/* Derive a keyring's share of the SMK (KS), and its keys for public and private objects. */
 enum err smk_share(const uint8_t smk[CRYPT_KEY],
                    const uint8_t kr_id[ID_SIZE],
                    uint8_t out[CRYPT_KEY]) MUST_USE;
@@ -46,16 +46,16 @@ enum err smk_cluster_key(const uint8_t smk[CRYPT_KEY],
 struct smk_set {
     uint8_t count; /* 1, or 2 with a rollover SMK */
     uint8_t primary[CRYPT_KEY];
-    uint8_t rollover[CRYPT_KEY]; /* opens only; zero where count is 1 */
+    uint8_t rollover[CRYPT_KEY]; /* the second SMK, for opening; zero if count is 1 */
     uint8_t tk[CRYPT_KEY];
     uint8_t lk_private[CRYPT_KEY];
     uint64_t lk_version;
-    uint32_t generation; /* of the last rollover that this set took part in */
+    uint32_t generation; /* number of the latest rollover that this set took part in */
     bool pending;        /* `rollover` is the next SMK, not the previous one */
-    uint8_t absent;      /* while pending: members that the switch need not wait for */
+    uint8_t absent;      /* while pending, how many confirmations the switch may lack */
 };
 void smk_set_encode(const struct smk_set *s, uint8_t out[SMK_SET_SIZE]);
-/* ERR_BAD_CONTENT; also for another size (the set is always sealed content). */
+/* Decodes the set. It is sealed content, so even a wrong size gives ERR_BAD_CONTENT. */
 enum err smk_set_decode(struct bytes plain, struct smk_set *out) MUST_USE;
 /* Seal and open the set under the cluster partition key (CUK), for storage. Opening can fail with
  * ERR_MALFORMED, ERR_BAD_TAG or ERR_BAD_CONTENT. */
@@ -76,7 +76,7 @@ void smk_set_wipe(struct smk_set *s);
 /* Checks whether a core that holds `own` (NULL: no set) may accept `next` in an unseal from a peer
  * or a push. ERR_REFUSED if lk_version is lower, or equal with a different LK. */
 enum err smk_set_accept(const struct smk_set *own, const struct smk_set *next) MUST_USE;
-/* max(old + 1, now) */
+/* Returns the next time-based login key version, max(old + 1, now). */
 uint64_t smk_lk_version_next(uint64_t old, uint64_t now);
 
 /* The keys for one use, derived from the primary and the rollover SMK. key[0] seals; any key opens,
@@ -93,7 +93,7 @@ enum err smk_opener_make(const struct smk_set *s,
                          enum smk_use use,
                          const uint8_t cluster_id[ID_SIZE],
                          struct smk_opener *out) MUST_USE;
-/* ERR_WRONG_KEY; *out is borrowed. */
+/* Finds the key for this SMK id; *out is borrowed. ERR_WRONG_KEY. */
 enum err smk_opener_find(const struct smk_opener *o,
                          const uint8_t id[ID_SIZE],
                          const uint8_t **out) MUST_USE;

@@ -199,7 +199,7 @@ export function actionButton(action, primary = false) {
 }
 
 /**
- * The same with a short label, for a table row.
+ * Like actionButton, but with a short label for a table row.
  * @param {Action} action
  */
 export function rowButton(action) {

@@ -109,6 +109,6 @@ export async function signOut() {
   try {
     await post("/console/sign-out");
   } finally {
-    localStorage.removeItem(PROOF); // the cookie is useless without it, even if the member is down
+    localStorage.removeItem(PROOF); // without the proof the cookie is useless, so this signs out even if the member is down
   }
 }

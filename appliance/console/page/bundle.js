@@ -15,7 +15,7 @@ export async function generateClientKey() {
   };
 }
 
-/** @param {string} path a directory's ends with a slash @param {number} mode */
+/** @param {string} path ends with a slash for a directory @param {number} mode */
 function entry(path, mode, data = new Uint8Array()) {
   const header = new Uint8Array(BLOCK);
   /** @param {number} at @param {number} digits @param {number} value */

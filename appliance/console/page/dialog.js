@@ -23,7 +23,7 @@ export class Dialog {
   }
 
   /**
-   * Shows something to read.
+   * Replaces the dialog's body with the content and a Close button.
    * @param {Content[]} content
    */
   show(...content) {

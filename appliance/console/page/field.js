@@ -11,7 +11,7 @@ function suggestions(input, [command, column]) {
   const options = h("datalist", { id: `${input.id}-options` });
   const search = debounced(() => input.isConnected && rowsOf(command)({ search: input.value, sort: column, limit: SUGGESTIONS }, false).then(
     ({ rows }) => fill(options, rows.map((/** @type {Json} */ row) => h("option", { value: row[column] }))),
-    () => fill(options))); // the name can still be typed
+    () => fill(options))); // on failure, suggest nothing; the user can still type the name
   input.setAttribute("list", options.id);
   input.addEventListener("focus", search);
   input.addEventListener("input", search);

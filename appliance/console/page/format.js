@@ -12,7 +12,7 @@ export const rounded = (value) => value.toLocaleString("en-US", { maximumSignifi
 
 /** @param {number} value @param {[number, string][]} units ascending */
 function scaled(value, units) {
-  const [factor, unit] = units.filter(([least]) => value >= least).pop() || units[0];
+  const [factor, unit] = units.filter(([min]) => value >= min).pop() || units[0];
   return `${rounded(value / factor)} ${unit}`;
 }
 

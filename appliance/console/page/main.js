@@ -78,7 +78,7 @@ function show(content, current) {
   scrollTo(0, 0);
 }
 
-/** The view and the object of #/VIEW/NAME. */
+/** Splits the URL fragment #/VIEW/NAME into the view and the object's name. */
 function parseAddress() {
   try {
     return location.hash.split("/").slice(1).map(decodeURIComponent);

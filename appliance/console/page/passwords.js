@@ -80,7 +80,7 @@ export async function passwordsOf(action) {
         h("code", { class: "fingerprint" }, await fingerprint(shown))),
     ],
     async seal(typed, binding) {
-      const bound = { secret: randomHex(32), ...binding }; // shared by all envelopes: a login authorizes the set
+      const bound = { secret: randomHex(32), ...binding }; // one secret for all envelopes, so that a login authorizes the others
       const sealed = [];
       for (const login of logins) {
         const challenge = await read("challenge");

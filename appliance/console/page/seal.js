@@ -4,7 +4,7 @@ import { Failure } from "./api.js";
 import { concat, fromHex, toHex, utf8 } from "./bytes.js";
 
 /**
- * proto/table/role.def
+ * The role numbers of proto/table/role.def.
  * @type {Record<string, number>}
  */
 export const ROLE = { so: 1, auditor: 2, po: 3, co: 4, krso: 5, krco: 6, lco: 7, cu: 8 };

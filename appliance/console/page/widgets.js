@@ -64,14 +64,14 @@ export const shortId = (id) => h("code", { title: id }, id.slice(0, 16));
 export const bullets = (texts) => h("ul", {}, texts.map((text) => h("li", {}, sentence(text))));
 
 /**
- * Names and values; those without a value are left out.
+ * Renders a list of names and values, omitting empty values.
  * @param {Record<string, Content>} values
  */
 export const properties = (values) => h("dl", {}, Object.entries(values).filter(([, value]) => value || value === 0)
   .map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value))));
 
 /**
- * Every plain field of a reply.
+ * Renders the scalar fields of a reply.
  * @param {Json} reply
  */
 export const replyProperties = (reply) => properties(Object.fromEntries(Object.entries(reply)

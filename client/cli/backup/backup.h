@@ -18,15 +18,16 @@ struct backup_line {
     Ringkeep__AdminEnvelope envelope[BACKUP_LINE], *envelopes[BACKUP_LINE];
     uint8_t challenge[BACKUP_LINE][ID_SIZE], sealed[BACKUP_LINE][LIMIT_PIN_ENVELOPE],
         ts[ENVELOPE_TS];
-    bool new_core;             /* is not pinned */
-    const uint8_t *keyring_id; /* for roles of a keyring */
+    bool new_core;             /* skip the check of the pinned core */
+    const uint8_t *keyring_id; /* required to seal a keyring role's password */
 };
 enum err backup_line_begin(struct cli *s, struct backup_line *l, const char *command) MUST_USE;
 void backup_line_text(struct backup_line *l,
                       const char *name,
-                      const char *text); /* NULL: left out */
+                      const char *text); /* adds nothing if text is NULL */
 void backup_line_data(struct backup_line *l, const char *name, struct bytes data);
-/* A password or the shares, sealed to the member's core. */
+/* Seals a password or the recovery shares to the member's core, and adds the envelope to the
+ * request. */
 enum err backup_line_seal(struct cli *s,
                           struct backup_line *l,
                           const char *purpose,
@@ -50,28 +51,30 @@ struct backup_input {
     const char *name; /* for messages */
     int fd;
 };
-/* name: a path, "-" for standard input, or a name of `backup list` if no such file is here. */
+/* Opens a backup. `name` is a path, "-" for standard input or, if no such local file exists, a name
+ * from `backup list`. */
 enum err backup_input_open(struct cli *s, const char *name, struct backup_input *in) MUST_USE;
 void backup_input_close(struct backup_input *in);
 #define BACKUP_INPUT_SCOPED __attribute__((cleanup(backup_input_close))) struct backup_input
 /* Copies a file of the member's backup directory to the descriptor `file`. */
 enum err backup_fetch(struct cli *s, int fd, const char *name, int file) MUST_USE;
-/* Reads the whole file and checks that it is complete, in order and signed by the core that it
- * names. Reports ERR_DATA_INVALID otherwise. */
+/* The metadata of a backup file. backup_inspect reads the entire file, and reports an error unless
+ * it is complete, in order and signed by the core that it names. */
 struct backup_looked {
     struct backup_head head;
     struct backup_share_manifest share_manifest;
     struct backup_end end;
-    uint8_t last[BACKUP_END]; /* the end as it stands there */
+    uint8_t last[BACKUP_END]; /* the end record's raw bytes */
 };
 enum err backup_inspect(struct cli *s,
                         const struct backup_input *in,
                         struct backup_looked *out) MUST_USE;
-/* The same of a keyring that another cluster exported. */
+/* Like backup_inspect, for a keyring that another cluster exported. */
 enum err backup_inspect_migration(struct cli *s,
                                   const struct backup_input *in,
                                   struct backup_looked *out) MUST_USE;
-/* Uploads the file. The next request says what it is for. */
+/* Uploads the file over the admin connection `fd`. A later request tells the member what to do with
+ * it. */
 enum err backup_send(struct cli *s, const struct backup_input *in, int fd) MUST_USE;
 /* Moves a file from the member's backup directory to --out. It stays on the member if the download
  * fails or the account may not delete it. path is empty for standard output. */
@@ -85,24 +88,25 @@ enum err backup_shares(struct cli *s,
 /* Sends the request with the PO's password and the shares of --share, prints the reply and wipes l.
  */
 enum err backup_line_present(struct cli *s, struct backup_line *l) MUST_USE;
-/* What the restore of a keyring needs besides, and what the member warns of. */
+/* Additional inputs for restoring a single keyring, and the member's warning about that restore. */
 struct backup_keyring {
-    struct cli_password co, krco; /* krco: empty where the keyring's officer is not asked */
-    uint8_t id[ID_SIZE];          /* of the live keyring, for krco */
-    const char *keys;             /* --key, a line each; NULL: none */
+    struct cli_password co, krco; /* krco is empty if it was not asked for */
+    uint8_t id[ID_SIZE];          /* the live keyring's id, for the KRCO login */
+    const char *keys;             /* -- the values of --key, one per line, or NULL -- */
     char warning[256];
 };
 /* The id of the live keyring that --keyring names. */
 enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE]) MUST_USE;
-/* Uploads the file, has the core open it, and waits for the job that `kind` names. so is the HSM SO
- * password, or NULL to prompt for it. said receives the member's final message. */
+/* Arguments of backup_open, which uploads the file, has the core open it, and waits for the job
+ * that `kind` names. `so` is the HSM SO password, or NULL to prompt for it. `message` receives the
+ * member's final message. */
 struct backup_opening {
     const struct backup_input *input;
     const char *kind;
     const struct cli_password *so, *shares;
     bool new_core;
     bool drill;                     /* the member is removed afterwards */
-    struct backup_keyring *keyring; /* exactly for the kind "keyring" */
+    struct backup_keyring *keyring; /* set if and only if kind is "keyring" */
 };
 enum err backup_open(struct cli *s,
                      const struct backup_opening *o,
@@ -110,9 +114,9 @@ enum err backup_open(struct cli *s,
                      size_t said_size) MUST_USE;
 /* Waits for the job that the reply r started; r is then the job's final report. */
 enum err backup_follow(struct cli *s, int fd, struct cli_reply *r) MUST_USE;
-/* A field's text, "" where there is none. */
+/* Returns the text of a reply's field, or "" if it is missing. */
 const char *backup_field(const struct cli_reply *r, const char *name);
-uint64_t backup_number(const struct cli_reply *r, const char *name); /* 0: the same */
+uint64_t backup_number(const struct cli_reply *r, const char *name); /* 0 if missing */
 
 /* -- the temporary member of a drill: drill_member.c -------------------------------------- */
 struct drill {

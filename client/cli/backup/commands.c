@@ -46,7 +46,7 @@ enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
     }
 }
 
-/* A new file, whole or not at all. */
+/* Downloads the backup into a file that appears only once it is complete. */
 static enum err fetch_whole(struct cli *s, int fd, const char *name, const char *path)
 {
     FILE_WRITER_SCOPED w = { .fd = -1 };
@@ -57,7 +57,8 @@ static enum err fetch_whole(struct cli *s, int fd, const char *name, const char 
     return check_written(s, file_writer_commit(&w));
 }
 
-/* The member's copy is deleted next, so a file that the shell has opened is synced too. */
+/* Downloads the backup to an open descriptor. A file or block device is synced, because the
+ * member's copy is deleted next. */
 static enum err fetch_into(struct cli *s, int fd, const char *name, int file)
 {
     struct stat st;
@@ -67,13 +68,14 @@ static enum err fetch_into(struct cli *s, int fd, const char *name, int file)
         return ERR_OK;
     }
     (void)snprintf(self, sizeof self, "/proc/self/fd/%d", file);
-    if (realpath(self, path) == NULL) { /* its directory is unknown */
+    if (realpath(self, path) == NULL) { /* unknown directory: sync the file system */
         return check_written(s, syncfs(file) == 0 ? ERR_OK : ERR_IO);
     }
     return check_written(s, file_sync(file, path));
 }
 
-/* In a directory, the file keeps the name that the member gave it. */
+/* Downloads the backup to --out. If that is a directory, the file keeps the name that the member
+ * gave it. */
 static enum err fetch_to_file(struct cli *s, int fd, const char *name, char path[PATH_MAX])
 {
     struct stat st;
@@ -91,7 +93,8 @@ static enum err fetch_to_file(struct cli *s, int fd, const char *name, char path
 
 _Static_assert(BACKUP_OUT == PATH_MAX, "backup.h");
 
-/* Who makes backups need not be one who may delete them. */
+/* Deletes the member's copy. ERR_ROLE only causes a notice, because an account may be allowed to
+ * create backups but not to delete them. */
 static enum err clear_away(struct cli *s, int fd, const char *name)
 {
     REPLY_SCOPED r = { 0 };
@@ -172,8 +175,8 @@ static void say_holders(const struct backup_share_manifest *share_manifest, char
     }
 }
 
-/* The signature fits the core that the file names. Whether that one is the cluster's, this
- * administrator knows, or the shares. */
+/* Describes whether the core that signed the backup is pinned. A valid signature alone proves
+ * little, because the file itself names the key. */
 static const char *signer(const struct cli *s, const struct backup_head *h)
 {
     uint8_t id_pub[32];
@@ -239,8 +242,9 @@ static enum err ask_krco(struct cli *s, struct backup_keyring *k)
     return password_get(s, "", what, false, &k->krco);
 }
 
-/* Only the member sees whether a live keyring of this name is the backup's. So a terminal is asked
- * for the KRCO's password once the member has refused without it, unless --key leaves no doubt. */
+/* Restores one keyring. Only the member can tell whether a live keyring of this name is the one in
+ * the backup. The user is therefore prompted for the KRCO password only after a refusal, unless
+ * --key shows that it is needed. */
 static enum err restore_keyring(struct cli *s, struct backup_opening o, char *said, size_t size)
 {
     PASSWORD_SCOPED so = { .size = 0 };

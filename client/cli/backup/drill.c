@@ -10,16 +10,16 @@
 #include "client/cli/ped/ped.h"
 #include "proto/role.h"
 
-/* What the command was given, and what came of it. */
+/* The inputs and results of a drill. */
 struct result {
     const struct backup_input *input;
     const uint8_t *cluster_id;
     const struct cli_password *shares, *password;
     uint64_t opened, objects;
-    bool needs_holders; /* the keyring is skipped for lack of them */
+    bool needs_holders; /* the keyring is skipped because it needs its key holders */
 };
 
-/* For the temporary member; it is never shown. */
+/* Generates a password for the temporary member. It is never shown. */
 static enum err random_password(struct cli_password *out)
 {
     char words[ENVELOPE_DOMAIN_TEXT];
@@ -42,7 +42,7 @@ static enum err initialise(struct cli *s, struct cli_password *so)
     return admin_socket_ask(s, &l.m, &r);
 }
 
-/* -- what came back, opened --------------------------------------------------------------- */
+/* -- testing the restored objects -- */
 
 enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE])
 {
@@ -54,7 +54,8 @@ enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE])
     return hex_to(backup_field(&r, "keyring"), id, ID_SIZE);
 }
 
-/* A restore ends activations, so only its key holders can open a keyring that has them. */
+/* Logs in through the keyring's key holders if --ped krco is given, and otherwise notes whether
+ * they are needed. A restore ends activations, so a password cannot open such a keyring. */
 static enum err ask_holders(struct cli *s, struct result *x)
 {
     REPLY_SCOPED holders = { 0 };
@@ -74,7 +75,7 @@ static enum err ask_holders(struct cli *s, struct result *x)
         s->err,
         "The key holders answer as root on this machine, and add:\n  --socket %s --core %s\n",
         s->options.socket, backup_field(&status, "fingerprint"));
-    s->options.ped_credential = NULL; /* it must wait: this member ends with the command */
+    s->options.ped_credential = NULL; /* always wait: the member ends with this command */
     return ped_drill_login(s, x->password);
 }
 
@@ -128,7 +129,7 @@ static enum err run(struct cli *s, struct drill *d, struct result *x)
     return open_all(s, x);
 }
 
-/* The member whose backups these are keeps the date. */
+/* Records the drill's result on the real member. */
 static enum err note(struct cli *s, const struct result *x, bool ok)
 {
     REPLY_SCOPED r = { 0 };

@@ -30,7 +30,7 @@
 
 /* -- the member's directory --------------------------------------------------------------- */
 
-/* Ports that are free, all held until the last is known. */
+/* Finds three free loopback ports. All stay bound until the end, so that they differ. */
 static enum err find_ports(unsigned port[3])
 {
     int fd[3];
@@ -92,7 +92,7 @@ static void remove_directory(const struct drill *d)
     (void)nftw(d->dir, remove_one, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
 }
 
-/* -- the process that keeps it ------------------------------------------------------------ */
+/* -- the supervisor process -- */
 
 __attribute__((noreturn)) static void become(const struct drill *d)
 {
@@ -112,7 +112,8 @@ __attribute__((noreturn)) static void become(const struct drill *d)
     _exit(127);
 }
 
-/* The command says by a byte that the member is to start. Then nothing more comes but the end. */
+/* Runs the supervisor. One byte on `control` starts the member. When the command closes its end,
+ * the supervisor stops the member and removes the directory. */
 __attribute__((noreturn)) static void keep(const struct drill *d, int line)
 {
     char word = 0;
@@ -168,7 +169,7 @@ void drill_end(struct drill *d)
     d->line = -1;
 }
 
-/* -- its start ---------------------------------------------------------------------------- */
+/* -- starting the member -- */
 
 static bool answers(const struct drill *d)
 {

@@ -41,7 +41,8 @@ static enum err open_temporary(struct cli *s, struct backup_input *in)
     return in->fd >= 0 && unlink(path) == 0 ? ERR_OK : cannot_copy(s, in, errno);
 }
 
-/* An endless stream must not fill a disk that a member may be using. */
+/* Checks the free disk space, so that an endless stream cannot fill a disk that a member may be
+ * using. */
 static bool has_space(int fd)
 {
     struct statvfs disk;
@@ -50,7 +51,8 @@ static bool has_space(int fd)
            disk.f_bavail > disk.f_blocks / 10;
 }
 
-/* Stops early at data that is no backup; the check of the copy reports that. */
+/* Copies a stream to a temporary file. Stops early if it lacks a backup header; the later check of
+ * the copy reports that. */
 static enum err copy_stream(struct cli *s, int from, struct backup_input *in)
 {
     static uint8_t chunk[LIMIT_BACKUP_READ];
@@ -100,7 +102,7 @@ static enum err copy_from_member(struct cli *s, struct backup_input *in)
         e = cli_error(s, ERR_USAGE,
                       "%s: %s, and the member has no backup of this name: see ringkeep backup list",
                       in->name, strerror(ENOENT));
-    } else { /* any other error comes again, with its message */
+    } else { /* backup_fetch repeats and reports any other error */
         e = open_temporary(s, in);
         e = e == ERR_OK ? backup_fetch(s, listener.fd, in->name, in->fd) : e;
     }

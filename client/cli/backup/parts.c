@@ -16,11 +16,11 @@
 
 #define POLL_MS 100
 
-/* -- a line to the member ---------------------------------------------------------------------- */
+/* -- building a request -- */
 
 static char *borrow(const char *text)
 {
-    return (char *)(uintptr_t)text; /* packing does not write */
+    return (char *)(uintptr_t)text; /* the string is not modified */
 }
 
 enum err backup_line_begin(struct cli *s, struct backup_line *l, const char *command)
@@ -90,7 +90,7 @@ enum err backup_line_seal(struct cli *s,
     return ERR_OK;
 }
 
-/* -- answers of our own ------------------------------------------------------------------- */
+/* -- replies built by the CLI -- */
 
 void backup_says_begin(struct backup_says *a)
 {
@@ -132,7 +132,7 @@ const char *backup_field(const struct cli_reply *r, const char *name)
     return f == NULL || f->text == NULL ? "" : f->text;
 }
 
-/* -- a job of the member ------------------------------------------------------------------ */
+/* -- waiting for a job -- */
 
 uint64_t backup_number(const struct cli_reply *r, const char *name)
 {
@@ -147,7 +147,7 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
     char id[64];
     (void)snprintf(id, sizeof(id), "%s", backup_field(r, "job_id"));
     TRY(backup_line_begin(s, &l, "backup progress"));
-    backup_line_text(&l, "job_id", id[0] != '\0' ? id : NULL); /* older members give none */
+    backup_line_text(&l, "job_id", id[0] != '\0' ? id : NULL); /* older members have no job ids */
     for (;;) {
         TRY(admin_socket_ask_at(s, fd, &l.m, r));
         const bool over = strcmp(backup_field(r, "state"), "under way") != 0;
@@ -161,7 +161,7 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
     }
 }
 
-/* -- a file ------------------------------------------------------------------------------- */
+/* -- checking and uploading a file -- */
 
 static enum err check_at(struct cli *s, int fd, struct backup_looked *out, const char **why)
 {
@@ -240,7 +240,7 @@ enum err backup_send(struct cli *s, const struct backup_input *in, int fd)
     return n == 0 ? ERR_OK : cli_error(s, ERR_IO, "cannot read the backup: %s", strerror(errno));
 }
 
-/* -- opened by a core --------------------------------------------------------------------- */
+/* -- opening a backup in a core -- */
 
 static enum err seal_all(struct cli *s, const struct backup_opening *o, struct backup_line *l)
 {
@@ -260,7 +260,8 @@ static enum err seal_all(struct cli *s, const struct backup_opening *o, struct b
     return k->krco.size > 0 ? backup_line_seal(s, l, "password", 6, false, &k->krco) : ERR_OK;
 }
 
-/* A member has one upload at a time. By this id it notices that another command replaced ours. */
+/* Adds the backup's id to the request. A member holds one upload at a time, and uses the id to
+ * detect that another command has replaced this one. */
 static void name_upload(const struct backup_input *in, struct backup_head *h, struct backup_line *l)
 {
     uint8_t head[BACKUP_HEAD];

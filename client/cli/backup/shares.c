@@ -17,9 +17,9 @@
 
 #include "client/cli/backup/backup.h"
 
-/* -- out ---------------------------------------------------------------------------------- */
+/* -- issuing shares -- */
 
-#define SHARE_FILE 512u /* bytes at most */
+#define SHARE_FILE 512u /* maximum size of a share file */
 
 struct given {
     uint8_t sent[LIMIT_SHARES * BACKUP_SHARE_SENT];
@@ -60,10 +60,11 @@ static enum err share_path(struct cli *s, size_t x, char path[PATH_MAX])
     return n > 0 && n < PATH_MAX ? ERR_OK : cli_error(s, ERR_USAGE, "--out: the path is too long");
 }
 
-/* The maximum size of a share, so that the real one is sure to fit. */
+/* The content of a placeholder file, which reserves disk space for the largest share. */
 static const uint8_t blank[SHARE_FILE];
 
-/* A file that waits for its share. A command that was ended at a password leaves such files. */
+/* Opens the file only if it is a placeholder, and otherwise returns -1. An interrupted command may
+ * have left placeholders behind. */
 static int open_blank(const char *path)
 {
     uint8_t was[SHARE_FILE + 1];
@@ -77,7 +78,8 @@ static int open_blank(const char *path)
     return fd;
 }
 
-/* Only blank ones: the same line, given at another terminal, may have filled them. */
+/* Removes the files that are still placeholders. A concurrent run of the command may have written
+ * shares to the others. */
 static void drop_files(struct cli *s, size_t count)
 {
     char path[PATH_MAX];
@@ -122,9 +124,9 @@ static enum err make_files(struct cli *s, size_t count)
     return ERR_OK;
 }
 
-/* -- and after it ------------------------------------------------------------------------- */
+/* -- writing the shares -- */
 
-/* What the core sealed to this command's login. */
+/* Decrypts the shares, which the core sealed to this command's login secret `ts`. */
 static enum err open_shares(struct cli *s,
                             const struct cli_reply *r,
                             const uint8_t ts[ENVELOPE_TS],
@@ -144,7 +146,8 @@ static enum err open_shares(struct cli *s,
     return ERR_OK;
 }
 
-/* A share that its PIN cannot cover is still better than none. */
+/* Protects share i with its PIN, if it has one. After a failure the share is still issued, because
+ * it would otherwise be lost. */
 static enum err put_pin(struct cli *s, const struct given *g, size_t i, struct backup_share *share)
 {
     const struct cli_password *pin = &g->pin[i];
@@ -162,19 +165,19 @@ static enum err fill_file(const char *path, struct bytes text)
                       ftruncate(fd, (off_t)text.size) == 0 && file_sync(fd, path) == ERR_OK;
     if (fd >= 0 && !good) {
         const int why = errno;
-        (void)unlink(path); /* half a share */
+        (void)unlink(path); /* leave no partial share */
         errno = why;
     }
     return good ? ERR_OK : ERR_IO;
 }
 
-/* To its file, or shown where there is none. */
+/* Writes a share to its file. Prints it instead without --out, or if writing fails. */
 static enum err put_share(struct cli *s, unsigned x, const char *text)
 {
     char path[PATH_MAX];
     enum err e = ERR_OK;
     if (s->options.out != NULL) {
-        TRY(share_path(s, x, path)); /* it was short enough before */
+        TRY(share_path(s, x, path)); /* make_files has already checked this path */
         if (fill_file(path, bytes_of_text(text)) == ERR_OK) {
             return ERR_OK;
         }
@@ -209,7 +212,7 @@ static enum err give_one(
     return e != ERR_OK ? e : covered;
 }
 
-/* All of them, whatever is wrong with one. */
+/* Issues every share, even after one has failed, and returns the last error. */
 static enum err give_all(struct cli *s, const struct given *g)
 {
     const char *holder = g->holders;
@@ -269,11 +272,11 @@ enum err cli_backup_key(struct cli *s)
         drop_files(s, count);
         return e;
     }
-    g.needed = (unsigned)decimal_prefix(s->argument[0], NULL); /* the member has read it, too */
+    g.needed = (unsigned)decimal_prefix(s->argument[0], NULL); /* the member has validated it */
     return give_all(s, &g);
 }
 
-/* -- in ----------------------------------------------------------------------------------- */
+/* -- reading shares -- */
 
 static enum err read_one(struct cli *s,
                          const struct backup_looked *b,

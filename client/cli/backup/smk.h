@@ -12,7 +12,8 @@
 #include "proto/backup/smk.h"
 
 /* -- the directory (smk_slots.c) ---------------------------------------------------------- */
-/* Letters, digits, '.', '_' and '-', at most LIMIT_SMK_NAME of them, the first no '.' or '-'. */
+/* A valid slot name has 1 to LIMIT_SMK_NAME letters, digits, '.', '_' and '-', and does not start
+ * with '.' or '-'. */
 bool smk_slots_is_name(const char *name);
 enum err smk_slots_path(struct cli *s,
                         const char *directory,
@@ -20,7 +21,7 @@ enum err smk_slots_path(struct cli *s,
                         char out[PATH_MAX]) MUST_USE;
 /* Checks that the directory exists, the slot is unused, and another slot fits. */
 enum err smk_slots_free(struct cli *s, const char *directory, const char *name) MUST_USE;
-/* Stores only a complete file from a core, and never overwrites one. */
+/* Validates an SMK backup and stores it. Never overwrites a slot. */
 enum err smk_slots_put(struct cli *s,
                        const char *directory,
                        const char *name,
@@ -40,15 +41,16 @@ enum err smk_slots_list(struct cli *s, const char *directory, struct buf *out) M
 #define ARCHIVE_LIST "p-list"
 struct archive_slot {
     uint8_t name[LIMIT_SMK_NAME];
-    struct archive_head head; /* of a damaged archive: the magic and the count are zero */
+    struct archive_head head; /* magic and object count are zero if the archive is damaged */
 };
-/* data is the file to put, or receives the file or the list of struct archive_slot. */
+/* Runs one of the ARCHIVE_ actions. `data` is the file to store, or receives the file or an array
+ * of struct archive_slot. */
 enum err archive_slots_do(struct cli *s,
                           const char *action,
                           const char *directory,
                           const char *name,
                           struct buf *data) MUST_USE;
-/* archive_read with a message. */
+/* Parses an archive with archive_read, and reports a failure to the user. */
 enum err archive_slots_check(struct cli *s,
                              struct bytes file,
                              struct archive_head *head,
@@ -57,7 +59,7 @@ enum err archive_slots_check(struct cli *s,
 /* -- local or remote (smk_location.c) ----------------------------------------------------- */
 /* "DIRECTORY/SLOT" or "USER@HOST:SLOT". For a list, the slot is omitted. */
 struct smk_location {
-    char host[256]; /* empty: here */
+    char host[256]; /* empty for a local directory */
     char directory[PATH_MAX], name[LIMIT_SMK_NAME + 1];
 };
 enum err smk_location_parse(struct cli *s,

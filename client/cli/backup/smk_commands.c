@@ -15,7 +15,8 @@
 
 /* -- backup ------------------------------------------------------------------------------- */
 
-/* Checks the destination first, because for clients a new backup replaces the previous one. */
+/* The destination is checked first, because creating a backup replaces the previous one in the list
+ * of identities that clients trust. */
 enum err cli_smk_backup(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };

@@ -16,7 +16,7 @@
 #define OK_SIZE 3u
 #define SMK_ANSWER ((size_t)LIMIT_SMK_SLOTS * SMK_SLOT + OK_SIZE)
 
-/* -- what was typed ----------------------------------------------------------------------- */
+/* -- parsing a location -- */
 
 static enum err take_name(struct cli *s, const char *text, bool list, struct smk_location *out)
 {

@@ -106,7 +106,7 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
                      directory);
 }
 
-/* -- all of them -------------------------------------------------------------------------- */
+/* -- listing -- */
 
 static enum err add(const char *directory, const char *name, struct buf *out)
 {

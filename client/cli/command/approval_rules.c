@@ -8,7 +8,7 @@
 #include "client/base/limits.h"
 #include "proto/account.h"
 
-#define APPROVERS 2u /* its place among the arguments */
+#define APPROVERS 2u /* index of the argument that lists the approvers */
 
 static enum err read_fingerprint(struct cli *s, const char *path, char out[ACCOUNT_KEY_TEXT])
 {
@@ -23,7 +23,8 @@ static enum err read_fingerprint(struct cli *s, const char *path, char out[ACCOU
     return ERR_OK;
 }
 
-/* NAME=SHA256:.., NAME=FILE, or NAME.pub. An account's SSH shell opens no files. */
+/* Appends an approver as NAME=FINGERPRINT. `entry` is NAME=SHA256:..., NAME=FILE or NAME.pub. An
+ * account's SSH shell opens no files, and passes the entry unchanged. */
 static enum err add_approver(struct cli *s, const char *entry, struct buf *list)
 {
     char fingerprint[ACCOUNT_KEY_TEXT];

@@ -29,7 +29,7 @@ static void close_fd(const int *fd)
 }
 #define DESCRIPTOR_SCOPED __attribute__((cleanup(close_fd))) const int
 
-/* -- is the request about this file? -- */
+/* -- matching a request against --in -- */
 
 static bool names_mechanism(const char *text, uint64_t mechanism)
 {
@@ -46,8 +46,9 @@ static bool names_data(const char *text, const uint8_t hash[DIGEST_SIZE])
     return strstr(text, line) != NULL;
 }
 
-/* A mechanism that signs a digest must be given the file's digest, never the file itself, whose
- * first bytes could be the digest of something else. */
+/* Checks that the request's data hash corresponds to the file. If the mechanism signs a digest, the
+ * data must be the file's digest and never the file itself, whose first bytes could be the digest
+ * of something else. */
 static enum err match_file(int fd, const char *text)
 {
     uint8_t digest[DIGEST_KIND_SIZE];
@@ -118,14 +119,14 @@ enum err cli_approval_show(struct cli *s)
     }
     if (!s->options.json) {
         (void)fprintf(s->out, "%s\nReported by the member, and not signed:\n", text);
-        r.reply->n_fields--; /* the text is the last one */
+        r.reply->n_fields--; /* omit the last field, the text printed above */
     }
     return output_reply(s, &r);
 }
 
 /* -- voting -- */
 
-/* Returns ssh-keygen's exit code. It asks for a passphrase or a touch at the terminal. */
+/* Signs with ssh-keygen, which may ask for a passphrase or a touch, and returns its exit code. */
 static int run_signer(const char *key, const char *name_space, int in, int out)
 {
     const char *const argv[] = {

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "client/cli/internal.h"
 
-#define NAMES 65536u /* bytes of one request */
+#define NAMES 65536u /* maximum size of the client list in one request */
 
 static enum err add(struct cli *s, struct buf *names, struct bytes more)
 {

@@ -15,9 +15,9 @@ struct exporting {
     struct progress progress; /* unused unless the output goes to a file */
     struct audit_source *from;
     FILE *out;
-    struct cms_writer *cms; /* NULL: in the clear */
+    struct cms_writer *cms; /* NULL unless the export is encrypted */
     size_t size;
-    bool in_line; /* the last byte was no line end */
+    bool in_line; /* the output so far ends in the middle of a line */
 };
 
 static enum err write_chunk(void *arg, struct bytes chunk)
@@ -42,7 +42,8 @@ static enum err write_chunk(void *arg, struct bytes chunk)
     return cms_writer_put(x->cms, chunk);
 }
 
-/* If a member breaks off within a line, the next member's first line stays intact. */
+/* Copies one member's log. If the previous member's log broke off within a line, that line is ended
+ * first, so that it does not corrupt the next. */
 static enum err copy_member(void *arg)
 {
     struct exporting *x = arg;
@@ -50,7 +51,8 @@ static enum err copy_member(void *arg)
     return audit_source_copy(x->from, write_chunk, x);
 }
 
-/* *usable: the output is worth keeping, although some members may be missing from it. */
+/* Writes the export. Sets *usable if the output should be kept, which includes the case that only
+ * some members failed to answer. */
 static enum err write_all(struct exporting *x, const struct keyfile_objects *to, bool *usable)
 {
     const struct cli_options *o = &x->from->s->options;

@@ -42,7 +42,8 @@ static bool take_text(struct audit_known_head *h, const char *name, const char *
     return true;
 }
 
-/* False: the value is damaged. Such a head must not pass for one that is absent. */
+/* Stores one field of a head. Returns false for a malformed value, so that a damaged head is not
+ * mistaken for an absent one. */
 static bool take_field(struct audit_known_head *h,
                        const char *name,
                        const char *text,
@@ -138,7 +139,7 @@ const struct audit_known_head *audit_heads_of_core(const struct audit_known_head
     return NULL;
 }
 
-/* A current member comes before a removed one that had the same name. */
+/* A current member takes precedence over a removed one of the same name. */
 const struct audit_known_head *audit_heads_named(const struct audit_known_heads *heads,
                                                  const char *name)
 {

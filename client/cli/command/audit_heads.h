@@ -7,7 +7,7 @@
 #include "proto/audit/audit.h"
 
 struct audit_known_head {
-    char member[LIMIT_NAME + 1]; /* of a removed member, its former name if that is known */
+    char member[LIMIT_NAME + 1]; /* for a removed member, its former name if that is known */
     uint8_t core[ID_SIZE], identity[32];
     bool has_log, removed, ended;
     bool refreshed; /* the member confirmed it as its newest when the heads were listed */
@@ -22,9 +22,10 @@ struct audit_known_heads {
 void audit_heads_drop(struct audit_known_heads **heads);
 #define AUDIT_HEADS_SCOPED __attribute__((cleanup(audit_heads_drop))) struct audit_known_heads
 
-/* Asks the member. refresh: all members publish their newest heads first. */
+/* Fetches the heads from the member. With `refresh`, all members first publish their newest
+ * heads. */
 enum err audit_heads_ask(struct cli *s, bool refresh, struct audit_known_heads **out) MUST_USE;
-/* Reads the file of --heads, or else asks. */
+/* Reads the heads from the file of --heads or, without that option, from the member. */
 enum err audit_heads_read(struct cli *s, bool refresh, struct audit_known_heads **out) MUST_USE;
 
 /* Returns the first row of this core, or of the member with this name or id; NULL if none. */
@@ -33,7 +34,8 @@ const struct audit_known_head *audit_heads_of_core(const struct audit_known_head
 const struct audit_known_head *audit_heads_named(const struct audit_known_heads *heads,
                                                  const char *name);
 
-/* Each member has exactly one such row. */
+/* Returns true for the log that a current member is writing. Each member has exactly one such
+ * row. */
 static inline bool audit_head_is_current(const struct audit_known_head *h)
 {
     return !h->removed && !h->ended;

@@ -42,7 +42,7 @@ static enum err add_id(struct audit_name *n, const char *id)
     return ERR_OK;
 }
 
-/* -- at the member ---------------------------------------------------------------------------- */
+/* -- asking the member -- */
 
 static const char *cell(const Ringkeep__AdminRow *row, const char *name)
 {
@@ -92,7 +92,7 @@ enum err audit_name_ask(struct cli *s, struct audit_name *n)
     return e;
 }
 
-/* -- in the log ------------------------------------------------------------------------------- */
+/* -- searching the log -- */
 
 static const char *text_of(const json_t *record, const char *field)
 {
@@ -100,8 +100,8 @@ static const char *text_of(const json_t *record, const char *field)
     return text == NULL ? "" : text;
 }
 
-/* Does the note of a command's record have ARGUMENT=NAME? A name with spaces is quoted there.
- * Notes of the class `external` are anybody's text and name nothing. */
+/* Returns true if the record's note contains ARGUMENT=NAME, with quotes if the name has spaces.
+ * Notes of the class `external` are ignored, because any client can write them. */
 static bool notes(const json_t *record, const char *argument, const char *name)
 {
     char word[2 * LIMIT_AUDIT_TEXT];
@@ -116,8 +116,8 @@ static bool notes(const json_t *record, const char *argument, const char *name)
     return false;
 }
 
-/* Logs without command records have only the note of the officer's login, "keyring create NAME".
- * The record of the creation has the id and the same `op`. */
+/* Returns true if the record has the same `op` as an officer's login with the note "keyring create
+ * NAME". In logs without command records, only this links the name to the keyring's id. */
 static bool follows_login(struct audit_name *n, const json_t *record)
 {
     static const char create[] = "keyring create ";

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Records hold the ids of keyrings and clients. This finds the ids that a name stands for: at the
- * member, and in the log itself, which also knows names that are gone. */
+/* Resolves a keyring or client name to the ids that audit records contain. It asks the member, and
+ * also searches the log, which covers deleted names. */
 #ifndef RINGKEEP_CLIENT_CLI_COMMAND_AUDIT_NAMES_H
 #define RINGKEEP_CLIENT_CLI_COMMAND_AUDIT_NAMES_H
 
@@ -16,11 +16,12 @@ struct audit_name {
     size_t ids;
     char creating[24]; /* the `op` of the last login whose note says that it creates this name */
 };
-/* Adds the ids that the member knows. Prints nothing, since the log may be read without one. */
+/* Adds the ids that the member has for the name. Prints no error, because a log can be searched
+ * without a member. */
 enum err audit_name_ask(struct cli *s, struct audit_name *n) MUST_USE;
-/* Adds the id if this record gives the name one. */
+/* Adds the record's keyring or client id if the record associates it with the name. */
 enum err audit_name_learn(struct audit_name *n, const struct json_t *record) MUST_USE;
-/* Does the record have one of the ids, or the name itself in its note? */
+/* Returns true if the record has one of the ids, or has the name itself in its note. */
 bool audit_name_fits(const struct audit_name *n, const struct json_t *record);
 
 #endif

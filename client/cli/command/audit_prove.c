@@ -13,7 +13,7 @@
 
 #define PROOF_SIZE ((size_t)(LIMIT_AUDIT_LINKS + 4) * LIMIT_AUDIT_LINE)
 
-/* A subtree whose path grows with the log. */
+/* The Merkle path of a record or of an older head, which is extended as the log is read. */
 struct trail {
     bool begun;
     uint8_t log[ID_SIZE];
@@ -23,9 +23,9 @@ struct trail {
 
 struct proving {
     struct audit_order *order;
-    uint64_t wanted;                    /* 0: consistency alone */
+    uint64_t wanted;                    /* the record's number, or 0 for a consistency proof */
     struct audit_known_heads *heads[2]; /* either may be NULL */
-    const uint8_t *core;                /* only this one's logs count; NULL: any */
+    const uint8_t *core;                /* use only this core's logs, unless NULL */
     bool ambiguous;                     /* another core has a record of this number, too */
     uint8_t found_core[ID_SIZE];
     struct trail record, link[LIMIT_AUDIT_LINKS];
@@ -44,7 +44,7 @@ static bool reaches(const struct trail *t, const uint8_t log[ID_SIZE], uint64_t 
     return t->begun && t->path.tree.count == count && memcmp(t->log, log, ID_SIZE) == 0;
 }
 
-/* Is there a head of this log with a count from `least` to `most`? */
+/* Returns true if this log has a known head whose record count is from `min` to `max`. */
 static bool has_head(const struct proving *p,
                      const uint8_t log[ID_SIZE],
                      uint64_t least,
@@ -62,7 +62,8 @@ static bool has_head(const struct proving *p,
     return false;
 }
 
-/* Of several logs of one core, the first that has the record counts. */
+/* Remembers which core's log matched, and marks the result as ambiguous if another core's log did
+ * too. */
 static void note_core(struct proving *p, const uint8_t core[ID_SIZE])
 {
     p->ambiguous = p->ambiguous || (!bytes_all_zero(bytes_of(p->found_core, ID_SIZE)) &&
@@ -135,7 +136,7 @@ static enum err take_seal(struct proving *p, const struct audit_check *run, stru
         extends = extends || (here && p->link[i].proof.from < seal->count);
     }
     if (is_head && !linked) {
-        /* If earlier logs have used up the links, the last one is taken over. */
+        /* If all links are in use, the last one is overwritten. */
         p->links += p->links < LIMIT_AUDIT_LINKS ? 1 : 0;
         struct trail *t = &p->link[p->links - 1];
         t->begun = true;
@@ -172,8 +173,8 @@ static enum err on_line(void *arg, struct bytes line, bool relayed)
     return audit_order_line(p->order, line, relayed);
 }
 
-/* The heads of --heads, or those that the cluster has published so far and the newest ones. A
- * proof from files needs none, so a member that does not answer is no failure. */
+/* Loads the heads of --heads, or else both the already published and the refreshed heads from the
+ * member. An unreachable member is no error, because a proof from files needs no heads. */
 static enum err read_heads(struct cli *s, struct proving *p)
 {
     if (s->options.heads != NULL) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `audit search`: prints the records that fit all terms, as they stand in the log. */
+/* `audit search`: prints the audit records that match all search terms. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 #include "client/base/limits.h"
 
 #define HEX_DIGITS "0123456789abcdefABCDEF"
-#define ID_DIGITS 32u /* so many hex digits are an id; fewer may also be a name, such as "ca" */
+#define ID_DIGITS 32u /* length of an id; a shorter hex string, such as "ca", may be a name */
 
 enum term_kind {
     TERM_WORD,
@@ -44,7 +44,7 @@ struct term {
     struct audit_name name;
 };
 
-/* A record does not name its member; the seal after it does. */
+/* A matching record that waits for its seal, because only the seal identifies the member. */
 struct unsealed {
     uint64_t n;
     uint8_t leaf[AUDIT_HASH];
@@ -57,8 +57,8 @@ struct searching {
     struct term term[CLI_ARGUMENTS];
     size_t terms;
     struct audit_known_heads *heads;
-    const struct audit_known_head *member; /* of the term member= */
-    bool by_seal;                          /* files are read, and results need their member */
+    const struct audit_known_head *member; /* selected by the term member=, or NULL */
+    bool by_seal;                          /* results from files wait for the seal that names their member */
     struct unsealed waiting[LIMIT_AUDIT_UNSEALED];
     size_t waiting_count;
 };
@@ -81,7 +81,7 @@ static enum err refuse_field(struct cli *s, const char *text)
                      (int)strcspn(text, "="), text, known);
 }
 
-/* FIELD=VALUE, or a word that may stand anywhere in the line. */
+/* Parses a term: FIELD=VALUE, or a word that may occur anywhere in the line. */
 static enum err read_term(struct cli *s, const char *text, struct term *t)
 {
     const size_t size = strcspn(text, "=");
@@ -112,7 +112,8 @@ static enum err read_term(struct cli *s, const char *text, struct term *t)
     return ERR_OK;
 }
 
-/* An empty value fits every record that has the field. */
+/* Returns true if the record matches the term. An empty value matches every record that has the
+ * field. */
 static bool fits(const struct term *t, const json_t *record, struct bytes line)
 {
     if (t->kind == TERM_WORD) {
@@ -172,7 +173,8 @@ static enum err learn_input(void *arg)
     return audit_source_each(x->from, learn_line, x);
 }
 
-/* Reads the input once more, beforehand, for names that the member does not know. */
+/* Makes an extra pass over the input before the search, to resolve names that the member does not
+ * know. */
 static enum err learn_from_log(struct searching *x)
 {
     struct stat st;
@@ -216,7 +218,7 @@ static enum err resolve_names(struct searching *x)
                              "knows a %s named '%s': check ringkeep %s list, or give its id",
                              t->field, t->value, t->field);
         }
-        t->kind = TERM_TEXT; /* a part of an id */
+        t->kind = TERM_TEXT; /* treat it as part of an id */
     }
     return ERR_OK;
 }
@@ -251,7 +253,7 @@ static enum err resolve_member(struct searching *x)
 
 /* -- results ---------------------------------------------------------------------------------- */
 
-/* With --all-members a record gains a last field, "member"; null if no seal tells. */
+/* Prints a record. With --all-members it appends the field "member", which is null if unknown. */
 static void print(const struct searching *x, struct bytes line, const char *member)
 {
     FILE *out = x->s->out;
@@ -266,7 +268,8 @@ static void print(const struct searching *x, struct bytes line, const char *memb
     json_decref(name);
 }
 
-/* Settles the waiting results that this seal covers; without a seal, all of them. */
+/* Prints or discards the waiting results that this seal covers. If `seal` is NULL, prints all of
+ * them. */
 static void release(struct searching *x, const struct audit_seal *seal)
 {
     const struct audit_known_head *h =

@@ -66,7 +66,7 @@ static enum err decrypt(
     struct audit_source *from, const char *path, int fd, struct bytes start, struct relay *to)
 {
     struct cli *s = from->s;
-    const size_t most = LIMIT_AUDIT_ENCRYPTED + LIMIT_AUDIT_ENCRYPTED / 8; /* with its framing */
+    const size_t most = LIMIT_AUDIT_ENCRYPTED + LIMIT_AUDIT_ENCRYPTED / 8; /* allows for CMS framing */
     BUF_SCOPED message = { 0 };
     if (s->options.decrypt_key == NULL) {
         return cli_error(s, ERR_USAGE, "%s is encrypted: give the private key with --decrypt-key",
@@ -130,8 +130,9 @@ static int is_log(const struct dirent *entry)
            (strcmp(dot, ".log") == 0 || strcmp(dot, ".cms") == 0);
 }
 
-/* File names hold the time of a clock that may have been wrong, so files are read by log and by
- * the number of their first seal. Logs keep the order of their first file's name. */
+/* The sort key of a log file. File names contain a time that may be wrong, so files are grouped by
+ * log and sorted by the number of their first seal. Logs keep the order of their first file's
+ * name. */
 struct place {
     size_t by_name, log_rank;
     uint64_t seal;
@@ -182,7 +183,7 @@ static enum err copy_entries(struct audit_source *from,
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < count; i++) {
-        place[i] = place[i == 0 ? 0 : i - 1]; /* a file without a seal follows the one before */
+        place[i] = place[i == 0 ? 0 : i - 1]; /* a file without a seal follows its predecessor */
         (void)snprintf(path, sizeof path, "%s/%s", from->in, entry[i]->d_name);
         read_place(path, &place[i]);
         size_t same = i;
@@ -309,10 +310,10 @@ struct splitter {
     struct cli *s;
     audit_line_cb cb;
     void *arg;
-    struct buf rest; /* of a line whose end has not come */
+    struct buf rest; /* the start of an incomplete line */
 };
 
-/* What editors and syslog put around a line is not part of it. */
+/* Passes a line to the callback, without a syslog header or trailing spaces and CRs. */
 static enum err give_line(struct splitter *p, struct bytes line)
 {
     const uint8_t *begin = memmem(line.data, line.size, "{\"", 2);
@@ -352,7 +353,8 @@ static enum err take_chunk(void *arg, struct bytes chunk)
     struct splitter *p = arg;
     const uint8_t *end;
     if (chunk.size == 0) {
-        /* A last line may lack its end; a line that is incomplete continues in the next file. */
+        /* At the end of a file, a complete record may lack its newline. An incomplete one continues
+         * in the next file. */
         const bool complete = p->rest.size > 0 && p->rest.data[p->rest.size - 1] == '}';
         TRY(complete ? give_rest(p) : ERR_OK);
         return p->cb(p->arg, END_OF_FILE, false);

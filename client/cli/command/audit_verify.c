@@ -13,11 +13,11 @@
 #define HEADS (sizeof((struct audit_known_heads *)NULL)->row / sizeof(struct audit_known_head))
 #define N(number) ((unsigned long long)(number))
 
-/* A log, or a proof of one record, that was found as its core wrote it. */
+/* A log or a proof that has passed verification against its core's signatures. */
 struct verified {
     struct audit_span span;
     bool is_proof;
-    const struct audit_known_head *head; /* the highest one that it agrees with; NULL: none */
+    const struct audit_known_head *head; /* the highest head that it agrees with, or NULL */
 };
 
 struct verifying {
@@ -26,11 +26,11 @@ struct verifying {
     const struct audit_known_heads *heads;
     struct audit_order *order;
     bool seen[HEADS];                /* the input has the seal of this head */
-    const struct audit_seal *wanted; /* a proof's seal, which the input should have; or NULL */
+    const struct audit_seal *wanted; /* a proof's seal to look for in the input, or NULL */
     bool wanted_seen;
-    struct buf verified; /* struct verified */
+    struct buf verified; /* an array of struct verified */
     uint64_t repeated;
-    char failure[512]; /* the first one */
+    char failure[512]; /* the message of the first failure */
 };
 
 static enum err fail(struct verifying *v, uint64_t at, const char *what, const uint8_t *core)
@@ -116,7 +116,8 @@ static enum err on_line(void *arg, struct bytes line, bool relayed)
     return audit_order_line(v->order, line, relayed);
 }
 
-/* The caller closes v->order. */
+/* Reads the input, and verifies its signatures and its roots against the heads. The caller closes
+ * v->order. */
 static enum err read_input(struct verifying *v)
 {
     memset(v->seen, 0, sizeof v->seen);
@@ -170,7 +171,8 @@ static enum err evaluate_log(struct verifying *v, const struct audit_span *span)
     return add(v, &found);
 }
 
-/* A member must deliver the log that it is writing; with --all-members, so must files. */
+/* Fails if an expected current log is absent: that of the member that was read or, for files with
+ * --all-members, that of any member. */
 static enum err require_current(struct verifying *v)
 {
     for (size_t i = 0; i < v->heads->count; i++) {
@@ -192,8 +194,9 @@ static enum err require_current(struct verifying *v)
 
 /* -- a proof against heads -------------------------------------------------------------------- */
 
-/* Looks in the member's own log for both the proof's seal and the head. ERR_REFUSED: that log has
- * another root at the seal's count. A log that cannot be read or verified just proves nothing. */
+/* Links a proof to the heads by finding both in the member's own log. Returns ERR_REFUSED if that
+ * log has a different root at the proof's seal. A log that cannot be read or verified is no error,
+ * but proves nothing. */
 static enum err tie_by_member(struct verifying *v, const struct audit_seal *seal)
 {
     const struct audit_known_head *h = audit_heads_of_core(v->heads, seal->core);
@@ -283,7 +286,8 @@ static enum err verify_input(struct verifying *v)
     return e;
 }
 
-/* One member's damaged log does not keep the others from being verified. */
+/* Verifies one member's log. A verification failure stays in v->failure, so that the other members
+ * are still checked. */
 static enum err verify_member(void *arg)
 {
     const enum err e = verify_input(arg);
@@ -302,7 +306,8 @@ static uint64_t vouched_to(const struct verified *f)
     return f->head == NULL ? 0 : f->head->count;
 }
 
-/* A log is vouched for completely only by a head after which it cannot have grown unnoticed. */
+/* Returns true if a head covers everything that was verified. For a log, the head must also be
+ * refreshed or final; otherwise later records could be missing unnoticed. */
 static bool is_vouched(const struct verified *f)
 {
     if (f->is_proof) {

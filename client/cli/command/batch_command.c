@@ -20,26 +20,26 @@
 #include "client/cli/progress.h"
 #include "proto/role.h"
 
-#define PART 64u /* keyrings of one request */
+#define PART 64u /* keyrings per request */
 #define ENVELOPES (PART + 1u)
 #define FILE_LIMIT ((size_t)1 << 20)
-#define EXTRAS 2u /* identity, policies */
+#define EXTRAS 2u /* the arguments "identity" and "policies" */
 
 struct sealed {
     uint8_t challenge[ID_SIZE], envelope[LIMIT_PIN_ENVELOPE];
 };
 
-/* One request under way, and what all have in common. */
+/* The state of the command, and the buffers of its current request. */
 struct batch {
     struct cli *s;
-    unsigned count, first; /* of this part, from 1 */
+    unsigned count, first; /* total keyrings; 1-based number of the current request's first */
     unsigned made, there;
     bool dual;
     struct progress progress;
     struct command_login co, set;
     struct cli_password co_password, password;
-    struct secret lines; /* of --passwords; each ends with a zero */
-    const char *line;    /* of the next keyring */
+    struct secret lines; /* the lines of --passwords, each NUL-terminated */
+    const char *line;    /* the next keyring's password in `lines` */
     uint8_t policies[LIMIT_POLICY_CHANGES];
     struct bytes template;
     uint8_t ts[ENVELOPE_TS];
@@ -76,9 +76,10 @@ static enum err take_count(struct batch *b)
     return ERR_OK;
 }
 
-/* -- first passwords -------------------------------------------------------------------- */
+/* -- initial passwords -- */
 
-/* Ends each line with a zero; ERR_USAGE where there are not as many as keyrings. */
+/* Splits the password file into NUL-terminated lines. Reports ERR_USAGE unless there is one line
+ * per keyring. */
 static enum err take_lines(struct batch *b, struct bytes text)
 {
     struct cli *s = b->s;
@@ -115,11 +116,12 @@ static enum err read_lines(struct batch *b)
     return e;
 }
 
-/* The next keyring's; each line is used once, also for a keyring that is there. */
+/* Loads the next keyring's password. An existing keyring also consumes its line, so that a resumed
+ * run stays aligned. */
 static enum err next_password(struct batch *b)
 {
     if (b->line == NULL) {
-        return ERR_OK; /* one for all */
+        return ERR_OK; /* all keyrings share one password */
     }
     size_t size = strlen(b->line);
     const char *line = b->line;
@@ -135,7 +137,7 @@ static enum err next_password(struct batch *b)
     return ERR_OK;
 }
 
-/* -- one part --------------------------------------------------------------------------- */
+/* -- one request -- */
 
 static enum err seal(struct batch *b,
                      const struct command_login *login,
@@ -182,7 +184,7 @@ static void argue(
     static const Ringkeep__AdminArgument empty = RINGKEEP__ADMIN_ARGUMENT__INIT;
     Ringkeep__AdminArgument *a = &b->argument[*count];
     *a = empty;
-    a->name = (char *)(uintptr_t)name; /* packing does not write */
+    a->name = (char *)(uintptr_t)name; /* protobuf-c only reads it */
     a->text = (char *)(uintptr_t)text;
     a->has_data = data.size > 0;
     a->data = client_pb_of(data.data, data.size);
@@ -253,7 +255,7 @@ static enum err ask_part(struct batch *b, unsigned count)
     return take_part(b, &r, count);
 }
 
-/* -- all -------------------------------------------------------------------------------- */
+/* -- the command -- */
 
 static enum err prepare(struct batch *b)
 {
@@ -266,7 +268,7 @@ static enum err prepare(struct batch *b)
     b->co = login[0];
     b->set = login[1];
     if (s->options.identity != NULL && strcmp(s->options.identity, "dual") == 0) {
-        b->set.role = ROLE_KRSO; /* who makes the KRCO */
+        b->set.role = ROLE_KRSO; /* the KRSO creates the KRCO later */
     }
     TRY(policy_text_given(s, POLICY_OF_KEYRING, &changes));
     if (changes.count > 0) {

@@ -14,7 +14,7 @@ static enum err check_lineage(struct client_call *call, void *arg)
     return client_lineage_check(call, arg);
 }
 
-/* At one cluster. With --json standard output is for the verdict. */
+/* Renews the certificate for one cluster. With --json, the details go to standard error. */
 static enum err renew_one(struct cli *s, struct ringkeep_client *c)
 {
     const char *path = c->config.certificate;
@@ -55,7 +55,7 @@ enum err cli_client_renew(struct cli *s)
     TRY(client_use_open(s, &c));
     for (struct ringkeep_client *at = c; at != NULL; at = at->more) {
         const enum err e = renew_one(s, at);
-        worst = e == ERR_OK ? worst : e; /* the others' certificates end, too */
+        worst = e == ERR_OK ? worst : e; /* still renew the other clusters' certificates */
     }
     if (worst == ERR_OK && s->options.json) {
         client_use_ok(s);

@@ -37,7 +37,8 @@ static enum err in_directory(struct cli *s,
 
 /* -- the key --------------------------------------------------------------------------- */
 
-/* It becomes the certificate's subject, where one is 1 to 64 characters. */
+/* Validates a client name. It becomes the certificate's common name, which X.509 limits to 64
+ * characters. */
 static enum err check_name(struct cli *s, const char *name)
 {
     const size_t size = strlen(name);
@@ -71,7 +72,8 @@ static enum err say_file(struct cli *s, const char *path, enum err e)
     return cli_error(s, e, "%s", syserr_text(ERR_IO));
 }
 
-/* P-256 key and its SubjectPublicKeyInfo; keeps a key that is there. */
+/* Generates a P-256 key unless one exists, and writes its SubjectPublicKeyInfo to *spki and to
+ * client.spki. */
 static enum err make_key(struct cli *s, const char *directory, const char *name, struct buf *spki)
 {
     char key[PATH_MAX], certificate[PATH_MAX], hash_file[PATH_MAX];
@@ -143,7 +145,8 @@ static enum err write_pins(struct cli *s, const struct cli_challenge *c, const c
     if (e != ERR_OK) {
         return challenge_too_early(s);
     }
-    /* Until suite 2 is required, the client may be of a release that cannot read this pin. */
+    /* Pin suite 2 only once it is required, because until then the client may run a release that
+     * cannot read this pin. */
     if (suite_offer_level(buf_bytes(&c->suite_offer)) == SUITE_REQUIRED) {
         pins.suite = SUITE_REQUIRED;
     }
@@ -163,7 +166,7 @@ static const char *row_address(const Ringkeep__AdminRow *row)
     return NULL;
 }
 
-/* The reply has one row a member. */
+/* Appends a "member =" line for each member in the reply, and collects the addresses. */
 static enum err add_members(struct cli *s,
                             const struct cli_reply *r,
                             struct buf *out,
@@ -184,7 +187,7 @@ static enum err add_members(struct cli *s,
                                           "client in its ringkeepd.conf");
 }
 
-/* Is `named` the file of this name beside the configuration, whatever path leads there? */
+/* Returns true if the path `named` refers to the file `name` in the configuration's directory. */
 static bool is_beside(const char *config, const char *name, const char *named)
 {
     char own[PATH_MAX];
@@ -196,7 +199,8 @@ static bool is_beside(const char *config, const char *name, const char *named)
                                        a.st_dev == b.st_dev && a.st_ino == b.st_ino);
 }
 
-/* Does a client find this cluster by the file, and log in with what is registered? If not, why. */
+/* Returns true if the existing configuration names this cluster and the files that the registration
+ * writes. Otherwise `why` receives the reason. */
 static bool is_of_cluster(const char *path,
                           const uint8_t cluster_id[ID_SIZE],
                           struct client_config *old,
@@ -245,7 +249,8 @@ enum err client_setup_config(struct cli *s,
     struct stat info;
     if (lstat(path, &info) == 0) {
         if (is_of_cluster(path, cluster_id, &old, why)) {
-            /* Those that the file names may all be gone. */
+            /* Save the current addresses, because all members in the file may have been
+             * replaced. */
             client_memory_save(old.members_file, members->address, members->count);
             (void)fprintf(s->err, "ringkeep: %s already refers to this cluster and is unchanged\n",
                           path);
@@ -276,7 +281,7 @@ static enum err write_directory(struct cli *s, const char *directory, const stru
     char path[PATH_MAX];
     TRY(cli_file_directory(s, directory));
     TRY(challenge_get(s, &c));
-    TRY(known_cores_check(s, &c.core)); /* what is pinned for the client comes from here */
+    TRY(known_cores_check(s, &c.core)); /* the client's pins will come from this core */
     TRY(in_directory(s, directory, "client.crt", path));
     TRY(write_certificate(s, r, "certificate", path));
     TRY(in_directory(s, directory, "ca.crt", path));
@@ -287,7 +292,7 @@ static enum err write_directory(struct cli *s, const char *directory, const stru
     return write_config(s, &c, r, path);
 }
 
-/* A file with the SPKI in DER, or its hex digits. */
+/* Reads a DER SubjectPublicKeyInfo. `named` is either its hex encoding or a file name. */
 static enum err read_spki(struct cli *s, const char *named, struct buf *out)
 {
     uint8_t *at = NULL;

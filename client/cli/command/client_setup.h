@@ -5,15 +5,15 @@
 
 #include "client/cli/internal.h"
 
-/* Where clients reach the members today. */
+/* The current client addresses of the members. */
 struct client_setup_members {
     char address[LIMIT_MEMBERS][LIMIT_ADDRESS];
     size_t count;
 };
 
-/* Writes ringkeep.conf. An existing file that already names this cluster and these files is kept
- * with its edits; the library finds member addresses next to the login state. Any other existing
- * file is renamed. Both cases are reported. */
+/* Writes ringkeep.conf. An existing file that already names this cluster and this directory's files
+ * is kept with its edits, and only the saved member addresses are updated. Any other existing file
+ * is renamed. Both cases are reported. */
 enum err client_setup_config(struct cli *s,
                              const char *path,
                              const uint8_t cluster_id[ID_SIZE],

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `client trust`: installs the CA with a given fingerprint and a certificate from it, and with a
- * trust fingerprint also the login key and the members. The CA's own does not suffice for those,
- * since a removed member may have the CA's key. The members are not authenticated yet, so they are
- * sent nothing but a hello. */
+/* `client trust`: installs the CA with a given fingerprint, and a client certificate from that CA.
+ * A trust fingerprint also installs the login key and the member list. The CA's fingerprint does
+ * not suffice for these, because a removed member may have the CA's key. The members are not
+ * authenticated yet, so they are sent nothing but a hello. */
 #include <string.h>
 
 #include "base/crypt/digest.h"
@@ -16,7 +16,8 @@
 #include "client/link/lineage.h"
 #include "client/link/pins.h"
 
-/* Also as `openssl x509 -fingerprint -sha256` prints it. */
+/* Parses a SHA-256 fingerprint in hex, also with the colons and capitals that `openssl x509
+ * -fingerprint` prints. */
 static enum err parse_fingerprint(const char *text, uint8_t out[DIGEST_SIZE])
 {
     char digits[2 * DIGEST_SIZE + 1] = "";
@@ -68,7 +69,8 @@ static enum err install_ca(const struct client_config *f, const Ringkeep__CaNews
     return x509_cert_write(f->certificate, fresh);
 }
 
-/* Replaces even pins with higher versions, which an impostor may have left. The suite stays. */
+/* Replaces the pinned login key and members, even if the old pins have higher versions, which an
+ * impostor may have set. The pinned suite is preserved. */
 static enum err install_pins(const struct client_config *f, const Ringkeep__Lineage *trust)
 {
     struct envelope_pinned old, pins;
@@ -91,7 +93,9 @@ struct order {
     bool stranded; /* the client still cannot accept the login key */
 };
 
-/* ERR_REFUSED: the member has another fingerprint, or its CA does not know this client's key. */
+/* Fetches the CA and the pins from one member, and installs what the fingerprint covers. Returns
+ * ERR_REFUSED if the fingerprint differs, or if there is no certificate from that CA for this
+ * client's key. */
 static enum err install(const struct client_config *f, const char *address, struct order *o)
 {
     MESSAGE_SCOPED *arena = NULL;
@@ -116,7 +120,8 @@ static enum err install(const struct client_config *f, const char *address, stru
     return o->wrote_pins ? install_pins(f, t) : ERR_OK;
 }
 
-/* Over a verified connection, so that the cluster stops listing this client. */
+/* Reports the installed certificate over a verified connection, so that the CA rotation stops
+ * waiting for this client. */
 static enum err confirm(struct client_call *call, void *arg)
 {
     MESSAGE_SCOPED *arena = NULL;

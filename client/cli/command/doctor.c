@@ -62,7 +62,8 @@ void doctor_find(struct doctor *d,
 
 /* -- files ---------------------------------------------------------------------------- */
 
-/* ERR_NOTFOUND: the file has no cluster of this number. */
+/* Reads the configuration of d->cluster. Returns ERR_NOTFOUND, without a finding, if the file has
+ * no such cluster. */
 static enum err check_configuration(struct doctor *d, const char *path)
 {
     char text[1536];
@@ -99,7 +100,7 @@ static void check_key_mode(struct doctor *d)
     }
 }
 
-/* What helps against the end of a certificate. */
+/* Advice for a certificate that expires soon, has expired or is not yet valid. */
 struct remedy {
     const char *what, *soon, *over, *early;
 };
@@ -259,7 +260,8 @@ static void check_slot(struct doctor *d,
     }
 }
 
-/* Members may answer and list keyrings while no login works, for example after a restore. */
+/* Probes a login without a password. Members may list keyrings although no login works, for example
+ * after a restore. */
 static void check_login(struct doctor *d,
                         struct ringkeep_client *c,
                         const struct ringkeep_slot *slot)
@@ -282,7 +284,8 @@ static void check_login(struct doctor *d,
                 why[0] != '\0' ? why : err_text(e));
 }
 
-/* cut: there are more than are in the list. */
+/* Checks the keyrings of d->cluster. `truncated` means that the client has more slots than are
+ * listed. */
 static void check_slots_of_one(struct doctor *d,
                                struct ringkeep_client *c,
                                const struct ringkeep_slot *slots,
@@ -336,7 +339,7 @@ static void check_keyrings(struct doctor *d)
     check_slots(d, c);
 }
 
-/* -- what was found ---------------------------------------------------------------------- */
+/* -- the report -- */
 
 static void show_json(struct doctor *d, enum err verdict)
 {
@@ -372,7 +375,8 @@ static enum err evaluate(const struct doctor *d)
     return ERR_OK;
 }
 
-/* One cluster of the file. False: the file itself is at fault, the others need no look. */
+/* Checks one cluster's files and members. Returns false if the configuration is invalid, which ends
+ * the checks. */
 static bool check_at_cluster(struct doctor *d, const char *path)
 {
     const enum err e = check_configuration(d, path);
@@ -381,7 +385,7 @@ static bool check_at_cluster(struct doctor *d, const char *path)
     }
     tls_context_close(d->tls);
     d->tls = NULL;
-    return e == ERR_OK || e == ERR_NOTFOUND; /* else the whole file is at fault */
+    return e == ERR_OK || e == ERR_NOTFOUND;
 }
 
 static void check_at_all(struct doctor *d)

@@ -9,23 +9,23 @@
 #include "client/base/limits.h"
 
 #define DOCTOR_FINDINGS 160u
-#define DOCTOR_KEYRINGS 64u /* whose roles are looked at */
+#define DOCTOR_KEYRINGS 64u /* maximum number of keyrings whose roles are checked */
 
 enum doctor_grade { DOCTOR_OK, DOCTOR_WARN, DOCTOR_FAIL };
 
 struct doctor_finding {
     enum doctor_grade grade;
-    unsigned cluster; /* its number in the configuration */
-    enum err error;   /* of a failure: the exit code follows from it */
+    unsigned cluster; /* the cluster's number in the configuration */
+    enum err error;   /* the first failure's error determines the exit code */
     char subject[LIMIT_ADDRESS], text[512], advice[256];
 };
 
 struct doctor {
     struct cli *s;
-    unsigned cluster; /* looked at now: */
+    unsigned cluster; /* the cluster being checked */
     struct client_config config;
     struct tls_context *tls;
-    bool served[LIMIT_CLUSTERS]; /* by a member of it */
+    bool served[LIMIT_CLUSTERS]; /* some member of that cluster serves this client */
     struct doctor_finding finding[DOCTOR_FINDINGS];
     unsigned count;
 };
@@ -38,7 +38,8 @@ void doctor_find(struct doctor *d,
                  const char *advice,
                  const char *format,
                  ...) __attribute__((format(printf, 6, 7)));
-/* Asks each member, those of the file and those of the map. True: one answered. */
+/* Checks every member that the configuration or a member's map lists. Returns true if at least one
+ * serves this client. */
 bool doctor_members(struct doctor *d);
 /* Warns of the files that the client cannot save (doctor_storage.c). */
 void doctor_storage(struct doctor *d);

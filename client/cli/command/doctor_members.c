@@ -12,7 +12,7 @@
 #include "client/base/text.h"
 #include "client/link/conn.h"
 
-#define SKEW_WARN_S 5u /* as at a join */
+#define SKEW_WARN_S 5u /* the same tolerance as for a joining member */
 #define SKEW_FAIL_S 30u
 
 struct visit {
@@ -34,7 +34,7 @@ static void add_address(struct visit *v, const char *address)
     }
 }
 
-/* What a TLS failure says, in the words of what is to be done. */
+/* Returns advice for the text of a TLS error. */
 static const char *advise_tls(const char *reason)
 {
     static const char other_ca[] = "ca.crt does not belong to this cluster: register this client "
@@ -101,7 +101,7 @@ static void check_version(struct doctor *d, const char *address, const Ringkeep_
     }
 }
 
-/* This member's row of its own map. */
+/* Returns the responding member's own entry in its member map, or NULL. */
 static const Ringkeep__MapMember *own_row(const Ringkeep__Reply *reply)
 {
     for (size_t i = 0; reply->map != NULL && i < reply->map->n_members; i++) {
@@ -211,7 +211,7 @@ bool doctor_members(struct doctor *d)
     for (size_t i = 0; i < d->config.member_count; i++) {
         add_address(v, d->config.members[i]);
     }
-    for (size_t i = 0; i < v->count; i++) { /* grows by the maps */
+    for (size_t i = 0; i < v->count; i++) { /* each member's map may add addresses */
         visit_one(v, v->addresses[i]);
     }
     const bool served = v->served > 0;

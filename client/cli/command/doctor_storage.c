@@ -8,7 +8,8 @@
 
 #include "client/cli/command/doctor.h"
 
-/* Files are replaced by a rename, which needs their directory. 0 or an error number. */
+/* Returns 0 if the file can be replaced, or else an errno value. Replacing it by rename requires a
+ * writable directory. */
 static int replace_error(const char *path)
 {
     char copy[CLIENT_PATH];

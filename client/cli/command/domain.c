@@ -60,7 +60,7 @@ static enum err read_secret(struct cli *s, struct cli_password *out, uint8_t id[
                            "that ringkeep domain new wrote");
 }
 
-/* The KRSO's password is sealed for the keyring's id. */
+/* Callers need the id because the envelope of a keyring password is bound to it. */
 enum err cli_keyring_id(struct cli *s, const char *list, uint8_t id[ID_SIZE])
 {
     REPLY_SCOPED r = { 0 };

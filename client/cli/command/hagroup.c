@@ -26,7 +26,7 @@ struct edit {
     int lock;
     char path[HA_PATH];
     struct ha_file file;
-    struct ha_definition *d; /* named by the first argument */
+    struct ha_definition *d; /* the group that the first argument names */
     struct ha_group group;
     json_t *rows, *differences;
 };
@@ -80,7 +80,8 @@ static enum err begin(struct cli *s, struct edit *x, bool named)
     return ERR_OK;
 }
 
-/* The file belongs to whoever owns the client's key. */
+/* Writes the group file. Root gives it to the owner of the client's key, so that the application
+ * can read it. */
 static enum err save(struct edit *x)
 {
     BUF_SCOPED text = { 0 };
@@ -295,7 +296,8 @@ enum err cli_hagroup_recover(struct cli *s)
 
 /* -- joining -- */
 
-/* Cloning a session key proves a common domain and compatible policies, and stores nothing. */
+/* Checks that a keyring can join the group. Cloning a session key to it proves a common domain and
+ * compatible policies, and stores nothing. */
 static enum err check_member(const struct ha_member *first, const struct ha_member *m)
 {
     BUF_SCOPED list = { 0 };
@@ -344,7 +346,8 @@ static enum err join(struct edit *x)
         const enum err e = check_member(x->group.member, m);
         TRY(e == ERR_OK ? e : result(x, ha_blame(m, e, "; nothing was changed")));
     }
-    /* If the copying is interrupted, the new members must not serve. */
+    /* Mark the new members as behind first, so that they do not serve if the copying is
+     * interrupted. */
     TRY(result(x,
                ha_markers_put(&x->group, x->group.member, x->group.all & (~0u << before) & ~1u)));
     TRY(save(x));

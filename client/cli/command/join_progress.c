@@ -10,7 +10,7 @@
 #include "client/cli/progress.h"
 
 #define POLL_MS 300
-#define REPORT_MS 10000u /* where standard error is no terminal: a line each */
+#define REPORT_MS 10000u /* interval of progress lines if standard error is not a terminal */
 #define STANDSTILL_MS 120000u
 
 struct arrival {
@@ -45,7 +45,7 @@ static enum err ask(struct cli *s, struct cli_reply *r)
     return admin_socket_ask(s, &request, r);
 }
 
-/* ERR_LAGGING: nothing more has come for two minutes. */
+/* Records and shows the transfer's progress. Reports ERR_LAGGING after two minutes without any. */
 static enum err look(struct cli *s, const struct cli_reply *r, struct arrival *a)
 {
     const uint64_t now_ms = clock_mono_ms(clock_system());

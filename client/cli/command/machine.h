@@ -11,7 +11,7 @@
 /* Opens the directory of --dir or of the service, which the caller must own. The caller closes *fd
  * unless it is -1, also after an error. */
 enum err machine_open(struct cli *s, int *fd) MUST_USE;
-/* The path of a file there. Returns out. */
+/* Builds the path of a file in the member's data directory. Returns `out`. */
 const char *machine_path(const struct cli *s, const char *name, char out[CLI_PATH]);
 
 bool machine_has_tpm(void);

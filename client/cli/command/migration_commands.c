@@ -14,9 +14,9 @@
 #include "client/cli/backup/backup.h"
 #include "client/cli/format.h"
 
-/* -- the core at the other end ------------------------------------------------------------ */
+/* -- confirming the other cluster's core -- */
 
-/* The words alone, or all that is shown. */
+/* Returns true if `reported` equals the fingerprint `shown`, with or without its hex suffix. */
 static bool is_reported(const char *reported, const char *shown)
 {
     const size_t words = strcspn(shown, " ");
@@ -24,7 +24,8 @@ static bool is_reported(const char *reported, const char *shown)
            (strlen(reported) == words && strncasecmp(reported, shown, words) == 0);
 }
 
-/* what: "goes to", "comes from". A core that this administrator knows is not asked about. */
+/* Authenticates the other cluster's core by its pin, by --core, or by asking the user. `what` is
+ * "goes to" or "comes from", for the prompt. */
 static enum err confirm(struct cli *s,
                         const char *what,
                         const char *cluster,
@@ -63,7 +64,8 @@ static enum err confirm(struct cli *s,
                                           : cli_error(s, ERR_REFUSED, "canceled; nothing was done");
 }
 
-/* The CO's password, and the proof that he means what was confirmed. */
+/* Adds the CO's password, and a proof that binds this login to the confirmed data, so that a daemon
+ * cannot substitute other data. */
 static enum err authorize(struct cli *s,
                           struct backup_line *l,
                           struct bytes said,
@@ -183,7 +185,8 @@ enum err cli_keyring_export(struct cli *s)
 
 /* -- import ------------------------------------------------------------------------------- */
 
-/* The file first: a challenge lives for a minute. */
+/* Imports the keyring. The file is uploaded before the password is sealed, because a challenge
+ * expires after a minute. */
 static enum err import_keyring(struct cli *s,
                                const struct backup_input *in,
                                const struct backup_looked *b,

@@ -17,7 +17,7 @@
 #define COLUMNS 9u
 #define CELL 96u
 
-/* -- what there is ------------------------------------------------------------------------- */
+/* -- reading the current values -- */
 
 struct values {
     struct policy_set core, keyring, effective;
@@ -193,18 +193,18 @@ enum err cli_policy_export(struct cli *s)
 
 /* -- set --------------------------------------------------------------------------------------- */
 
-/* What a core said of the changes. */
+/* A core's evaluation of the requested changes. */
 struct evaluation {
     struct policy_verdicts verdicts;
     char word[POLICY_CONFIRM_CODE + 1];
-    bool done;     /* it was not only judged */
-    uint64_t loss; /* objects of the keyring; other members with the SMK */
+    bool done;     /* the changes were also applied */
+    uint64_t loss; /* keyring: its object count; HSM: other members that hold the SMK */
 };
 
 struct setting {
     enum policy_scope scope;
     struct policy_changes changes;
-    /* of a keyring */
+    /* These fields are used only for keyring policies. */
     struct ringkeep_client *client;
     uint8_t keyring_id[ID_SIZE];
 };
@@ -250,7 +250,8 @@ static bool is_possible(const struct evaluation *j)
     return possible;
 }
 
-/* As the daemon does for the core: judged first, so that there is something to say. */
+/* Evaluates the changes in a dry run, which explains any refusal, and then applies them if they are
+ * valid and confirmed. */
 static enum err evaluate_keyring(struct cli *s, struct setting *x, struct evaluation *out)
 {
     struct evaluation after = { .done = true };
@@ -283,8 +284,9 @@ static enum err take_evaluation(struct cli *s, const struct cli_reply *r, struct
     return ERR_OK;
 }
 
-/* Evaluates the changes locally, because a dry run in the core would cost a second login or quorum.
- * If the current values cannot be read, every switch is assumed to change. */
+/* Warns of one-way HSM policy changes and asks for confirmation. They are evaluated locally,
+ * because a dry run in the core would cost a second login or quorum. If the current values cannot
+ * be read, every switch is assumed to change. */
 static enum err confirm_core(struct cli *s, const struct policy_changes *c)
 {
     struct values now = { .has_keyring = false };
@@ -325,7 +327,7 @@ static enum err evaluate_core(struct cli *s, const struct setting *x, struct eva
     return take_evaluation(s, &r, out);
 }
 
-/* One sentence a line that cannot be. */
+/* Reports each refused change. Returns ERR_POLICY if there is any. */
 static enum err say_faults(struct cli *s, const struct setting *x, const struct evaluation *j)
 {
     enum err first = ERR_OK;
@@ -357,7 +359,7 @@ enum err policy_commands_fit(struct cli *s, const struct policy_changes *c)
     struct cli aside = *s;
     aside.quiet = true;
     if (ask_admin(&aside, NULL, &v) != ERR_OK) {
-        return ERR_OK; /* such as a role without `policy list`; the core checks them anyway */
+        return ERR_OK; /* the account may lack `policy list`; the core checks anyway */
     }
     const enum err e =
         policy_change_evaluate(POLICY_OF_KEYRING, c, &initial, &v.core, &j.verdicts, &after);

@@ -55,7 +55,7 @@ static bool parse_number(const char *text, uint32_t *out)
     return true;
 }
 
-/* A number, or a name of that scope. */
+/* Parses a policy's number, or its name within `scope`. */
 static bool parse_policy(enum policy_scope scope, const char *text, uint32_t *number)
 {
     size_t count = 0;
@@ -116,7 +116,7 @@ static enum err add_chunk(struct cli *s,
     return e == ERR_OK ? e : cli_error(s, ERR_USAGE, "policy %s is given twice: remove one", chunk);
 }
 
-/* One --policy. */
+/* Adds the comma-separated settings of one --policy option. */
 static enum err add_list(struct cli *s,
                          enum policy_scope scope,
                          const char *at,
@@ -156,7 +156,7 @@ struct template_reader {
     enum policy_scope scope, section;
     bool in_section;
     unsigned line, faults;
-    unsigned settings, own_settings; /* in all sections; in that of `scope` */
+    unsigned settings, own_settings; /* settings read in all sections, and in that of `scope` */
     struct policy_changes *out;
 };
 
@@ -176,7 +176,7 @@ static void take_header(struct template_reader *t, const char *text)
     }
 }
 
-/* NULL, or why the line cannot be. *v: what it sets. */
+/* Parses a "policy = value" line into *v. Returns NULL, or the reason why the line is invalid. */
 static const char *parse_setting(const struct template_reader *t,
                                  const char *line,
                                  struct policy_verdict *v)
@@ -206,7 +206,7 @@ static void take_setting(struct template_reader *t, const char *text)
         return;
     }
     const struct policy_row *row = policy_find(t->section, v.number);
-    /* Also what cannot be set may stand there as it is: an export says all. */
+    /* Accept an unsupported policy at its fixed value, because an export lists every policy. */
     if (row != NULL && !row->acts && v.to == row->initial) {
         return;
     }
@@ -301,7 +301,7 @@ enum err policy_text_export(const struct policy_set *hsm,
                            : export_section(POLICY_OF_KEYRING, "[keyring]\n", keyring, out);
 }
 
-/* The built-in templates. Policies that are given explicitly take precedence. */
+/* Adds the partition limits of --profile. Policies that are given explicitly take precedence. */
 static enum err add_profile(struct cli *s, enum policy_scope scope, struct policy_changes *out)
 {
     static const struct {

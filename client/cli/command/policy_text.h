@@ -10,30 +10,32 @@
 enum err policy_text_options(struct cli *s,
                              enum policy_scope scope,
                              struct policy_changes *out) MUST_USE;
-/* Parses one section of a template file. Reports every line that cannot be set, and returns
- * ERR_POLICY. */
+/* Parses a template file and returns the settings of `scope`. If lines are invalid, it reports each
+ * and returns ERR_POLICY. */
 enum err policy_text_template(struct cli *s,
                               const char *path,
                               enum policy_scope scope,
                               struct policy_changes *out) MUST_USE;
-/* The policies of --policy-template, with those of --policy on top. With neither option,
- * out->count is 0. */
+/* Combines --policy, --policy-template and --profile, in that order of precedence. Without any of
+ * them, out->count is 0. */
 enum err policy_text_given(struct cli *s,
                            enum policy_scope scope,
                            struct policy_changes *out) MUST_USE;
-/* "[hsm]" and its lines, number = value  # name; keyring NULL: not that section. */
+/* Writes a template of "number = value" lines: an [hsm] section and, unless `keyring` is NULL, a
+ * [keyring] section. */
 enum err policy_text_export(const struct policy_set *hsm,
                             const struct policy_set *keyring,
                             struct buf *out) MUST_USE;
-/* The name in JSON: a renamed policy keeps its former name there. Both are accepted as input. */
+/* Returns a policy's name in JSON, where a renamed policy keeps its former name. Both names are
+ * accepted as input. */
 const char *policy_text_json_name(const char *name);
-/* Why a change cannot be: "out of 1..10", "not supported here", .. */
+/* Describes why a change is refused, for example "the allowed range is 1..10". */
 void policy_text_reason(enum policy_scope scope,
                         const struct policy_verdict *v,
                         char out[LIMIT_NAME + 64]);
 
-/* policy_commands.c: reports each keyring policy that this member's core would refuse.
- * ERR_POLICY. */
+/* Reports each initial keyring policy that this member's core would refuse, and returns ERR_POLICY
+ * if there is any. */
 enum err policy_commands_fit(struct cli *s, const struct policy_changes *c) MUST_USE;
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The warning comes from the policy table, so it also works with members of earlier releases. */
+/* Warns of one-way policy changes. It uses the CLI's own policy table, so it also works with
+ * members of earlier releases. */
 #include "client/cli/command/policy_warning.h"
 
 #include <bsd/readpassphrase.h>
@@ -56,7 +57,7 @@ enum err policy_warning_confirm(struct cli *s,
     if (readpassphrase("Apply this one-way change? [yes/no]: ", answer, sizeof answer,
                        RPP_ECHO_ON | RPP_REQUIRE_TTY) == NULL &&
         errno == ENOTTY) {
-        return ERR_OK; /* a detached script has only inherited the descriptors */
+        return ERR_OK; /* no controlling terminal: treat it as a script */
     }
     return strcasecmp(answer, "yes") == 0
                ? ERR_OK

@@ -17,7 +17,7 @@ static unsigned flags_of(const struct cli *s)
     return s->options.end_sessions ? RINGKEEP_END_SESSIONS : 0;
 }
 
-/* A keyring accepts no keys until its initial password has been changed. */
+/* Returns true if the keyring still has its initial password, and so cannot hold keys yet. */
 static bool is_unused(struct ringkeep_client *c, const uint8_t id[ID_SIZE])
 {
     struct ringkeep_slot *slots = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*slots));
@@ -39,7 +39,8 @@ static bool note_object(void *arg, const struct ringkeep_object *o)
     return false;
 }
 
-/* False if that is uncertain, as for the KRSO, who does not see private objects. */
+/* Returns true if the keyring is known to be empty. The KRSO cannot tell, because it does not see
+ * private objects. */
 static bool is_empty(struct ringkeep_client *c,
                      const uint8_t id[ID_SIZE],
                      unsigned role,
@@ -83,7 +84,7 @@ enum err cli_keyring_passwd(struct cli *s)
     return ERR_OK;
 }
 
-/* Who may set or remove this role. */
+/* Logs in as the role that manages `role`: the KRSO for the KRCO, and otherwise the KRCO. */
 static enum err login_above(struct cli *s,
                             struct ringkeep_client *c,
                             const uint8_t id[ID_SIZE],

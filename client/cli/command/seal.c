@@ -9,7 +9,7 @@
 #include "client/cli/internal.h"
 #include "proto/answer_json.h"
 
-#define CHALLENGES 1048576u /* bytes of the file */
+#define CHALLENGES 1048576u /* maximum size of the --challenges file */
 
 enum err seal_print(struct cli *s, const struct Ringkeep__AdminRequest *request)
 {
@@ -43,7 +43,7 @@ enum err cli_seal(struct cli *s)
 
 /* -- challenges from a file --------------------------------------------------------------- */
 
-/* Object number `index` of those that stand one after the other. */
+/* Returns object number `index` of a sequence of concatenated JSON objects, or NULL. */
 static json_t *read_one(const char *text, size_t size, unsigned index)
 {
     json_error_t error;
@@ -73,7 +73,7 @@ static enum err take_blob(const json_t *object, const char *name, size_t limit, 
     uint8_t *at = NULL;
     buf_clear(out);
     if (size == 0) {
-        return ERR_OK; /* there is none before there is a cluster */
+        return ERR_OK; /* optional: absent until the member has a cluster */
     }
     TRY(buf_reserve(out, size, limit, &at));
     TRY(hex_to(text, at, size));

@@ -16,7 +16,7 @@
 #include "client/cli/secrets_file.h"
 
 #define WAIT_MS 30000u
-#define SILENT "core does not answer" /* a state of status */
+#define SILENT "core does not answer" /* a value of the field `state` in `status` */
 #define POLL_MS 200
 
 /* Runs another CLI command without showing its output. */
@@ -53,7 +53,8 @@ static enum err read_state(struct cli *s, char out[32])
     return ERR_OK;
 }
 
-/* Until it is in this state or, with `leaves`, in another one. */
+/* Waits until the member enters the state `wanted` or, with `leaves`, until it leaves that
+ * state. */
 static enum err wait_state(struct cli *s, const char *wanted, bool leaves, char state[32])
 {
     const uint64_t end = clock_mono_ms(clock_system()) + WAIT_MS;
@@ -124,14 +125,14 @@ static enum err report(struct setup *x)
     json_t *object = json_object();
     (void)json_object_set_new(object, "ok", json_true());
     (void)json_object_set_new(object, "name", json_string(x->name));
-    const size_t words = strcspn(fingerprint, " "); /* the same field as in status */
+    const size_t words = strcspn(fingerprint, " "); /* only the words, as in `status` */
     (void)json_object_set_new(object, "fingerprint", json_stringn(fingerprint, words));
     (void)json_object_set_new(object, "tokens", tokens);
     output_json(x->s, object);
     return ERR_OK;
 }
 
-/* -- in order ----------------------------------------------------------------------------- */
+/* -- the sequence of steps -- */
 
 static enum err enter_cluster(struct setup *x)
 {
@@ -147,7 +148,7 @@ static enum err enter_cluster(struct setup *x)
                             : run_command(s, "cluster", "create", x->cluster);
 }
 
-/* Before anything is written. Standard input can be read only once, by the restore itself. */
+/* Validates --restore and its backup before setup writes anything. */
 static enum err check_restore(struct cli *s)
 {
     BACKUP_INPUT_SCOPED in = { .fd = -1 };
@@ -163,7 +164,7 @@ static enum err check_restore(struct cli *s)
             "setup: --restore restores an entire cluster; omit the token, --cluster and --keyring");
     }
     if (strcmp(o->restore, "-") == 0 || (stat(o->restore, &st) == 0 && S_ISFIFO(st.st_mode))) {
-        return ERR_OK; /* a stream can be read only once */
+        return ERR_OK; /* a stream can be read only once, by the restore */
     }
     TRY(backup_input_open(s, o->restore, &in));
     return backup_inspect(s, &in, &b);
@@ -204,7 +205,8 @@ static enum err check_options(const struct setup *x)
     return ERR_OK;
 }
 
-/* Runs before any question, so that a wrong file costs the user no answers. */
+/* Validates --secrets and --secrets-out before the first question, so that the user does not answer
+ * in vain. */
 static enum err check_secrets(struct cli *s)
 {
     PASSWORD_SCOPED p = { .size = 0 };

@@ -11,27 +11,27 @@
 struct setup {
     struct cli *s;
     char name[LIMIT_LABEL + 1], host[LIMIT_ADDRESS], cluster[LIMIT_LABEL + 1];
-    char mtk[PATH_MAX]; /* "": beside the state */
-    bool tpm;           /* the MTK goes there instead */
+    char mtk[PATH_MAX]; /* the MTK's file, or "" for the default location */
+    bool tpm;           /* keep the MTK in the TPM */
     unsigned port, invites;
-    const char *token; /* NULL: a new cluster */
+    const char *token; /* the invite, or NULL to create or restore a cluster */
 };
 
-/* From options or the terminal. */
+/* Fills in *x from the options, and asks at the terminal for the rest. */
 enum err setup_ask(struct setup *x) MUST_USE;
 /* For a join: sets the policy options from the token, or asks if it carries none. */
 enum err setup_join_policies(struct setup *x) MUST_USE;
 
-/* Writes what is not there and starts the service, or says how to start the member; then waits
- * until it answers. */
+/* Writes any missing configuration, then starts the service or prints the command that starts the
+ * member, and waits for it. */
 enum err setup_install(struct setup *x) MUST_USE;
-/* ERR_EXISTS: the configuration that is there names another member, or another address. What setup
- * itself would not take, a malformed address or a long name of the member, is not compared. */
+/* Reports ERR_EXISTS if the existing configuration has a different member name or address. Values
+ * that setup itself would refuse, a malformed address or an overlong name, are not compared. */
 enum err setup_fits(struct setup *x) MUST_USE;
 
 /* Generates the secrets of --secrets-out, then reads each password once for all steps. */
 enum err setup_passwords_take(struct setup *x, bool new_core) MUST_USE;
-/* Prints the secrets that the user must keep. */
+/* Lists which secrets the user must keep, without their values. */
 void setup_passwords_list(const struct setup *x);
 void setup_passwords_rewind(const struct cli *s);
 void setup_passwords_wipe(struct cli *s);

@@ -22,8 +22,8 @@
 #define MTK_DEFAULT "beside the data"
 
 struct question {
-    const char *option; /* names it where there is no terminal; NULL: its proposal will do */
-    const char *value;  /* of the option */
+    const char *option; /* the option required without a terminal; NULL if the default suffices */
+    const char *value;  /* the option's value, or NULL to prompt */
     const char *prompt, *proposal;
 };
 
@@ -48,7 +48,7 @@ static enum err ask(struct cli *s, const struct question *q, char *out, size_t s
     return ERR_OK;
 }
 
-/* It goes into a line of a configuration file. */
+/* Refuses text that is empty or would break a quoted value in the configuration file. */
 static enum err check_text(struct cli *s, const char *what, const char *text)
 {
     bool good = text[0] != '\0';
@@ -63,7 +63,7 @@ static enum err check_text(struct cli *s, const char *what, const char *text)
 
 /* -- the address ---------------------------------------------------------------------------- */
 
-/* The first one that is not loopback. */
+/* Finds this machine's first IPv4 address other than loopback, or "". */
 static void own_address(char out[LIMIT_ADDRESS])
 {
     struct ifaddrs *all = NULL;
@@ -80,7 +80,8 @@ static void own_address(char out[LIMIT_ADDRESS])
     freeifaddrs(all);
 }
 
-/* An IPv4 address, a DNS name or [IPv6], each with an optional :PORT; or a bare IPv6 address. */
+/* Parses an IPv4 address, a DNS name or [IPv6], each with an optional :PORT, or a bare IPv6
+ * address. */
 static enum err take_address(struct setup *x, const char *text)
 {
     const char *colon = strrchr(text, ':');
@@ -89,7 +90,7 @@ static enum err take_address(struct setup *x, const char *text)
     const int size = has_port ? (int)(colon - text) : (int)strlen(text);
     char *end = NULL;
     const unsigned long port = has_port ? decimal_prefix(colon + 1, &end) : PORT;
-    char last[2 * LIMIT_ADDRESS]; /* with the highest port that the member uses */
+    char last[2 * LIMIT_ADDRESS]; /* the address with the member's highest port */
     (void)snprintf(x->host, sizeof(x->host), plain6 ? "[%.*s]" : "%.*s", size, text);
     (void)snprintf(last, sizeof(last), "%s:%lu", x->host, port + PORTS - 1);
     if (size == 0 || strpbrk(text, " \t#/\"") != NULL || port == 0 || port > 65536 - PORTS ||
@@ -135,7 +136,8 @@ static enum err ask_token(struct setup *x)
                : ERR_OK;
 }
 
-/* Forgotten passwords: to be decided before there is anything. */
+/* Asks whether forgotten passwords may be reset (HSM policy 15), which must be decided before the
+ * core is initialized. */
 static enum err ask_policy(struct setup *x)
 {
     struct cli_options *o = &x->s->options;
@@ -160,7 +162,7 @@ static enum err ask_policy(struct setup *x)
     return ERR_OK;
 }
 
-/* Lays --policy or --policy-template over `set`. */
+/* Applies the HSM policies given on the command line to `set`. */
 static enum err apply_given_policies(struct cli *s, struct policy_set *set)
 {
     struct policy_changes given = { .count = 0 };
@@ -231,7 +233,8 @@ static enum err ask_invites(struct setup *x)
                            text, LIMIT_MEMBERS - 1);
 }
 
-/* It stands in a unit's command line, and the service sees no home and no /tmp of others. */
+/* Validates the MTK's path. It goes into a systemd unit's command line, so special characters are
+ * refused, as are directories that the sandboxed service cannot see. */
 static enum err check_mtk(struct setup *x)
 {
     static const char *const hidden[] = { "/home/",    "/root/",     "/tmp/",
@@ -267,7 +270,7 @@ enum err setup_ask(struct setup *x)
                                    "Name of this member", host };
     const struct question cluster = { NULL, s->options.cluster, "Name of the new cluster",
                                       "ringkeep" };
-    /* A secrets file selects the short dialog, which leaves the MTK to its option. */
+    /* With a secrets file, setup does not ask for the MTK's location. */
     const bool brief = s->options.secrets != NULL || s->options.secrets_out != NULL;
     const struct question mtk = { NULL,
                                   brief && s->options.mtk == NULL ? MTK_DEFAULT : s->options.mtk,

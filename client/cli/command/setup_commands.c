@@ -22,7 +22,8 @@ static struct cli_ask ask_of(const struct cli *s)
     return ask;
 }
 
-/* The policies that a core or a keyring begins with. */
+/* Adds the initial policies of a new core or keyring to the request, and warns of one-way
+ * values. */
 static enum err add_template(struct cli *s,
                              enum policy_scope scope,
                              uint8_t out[LIMIT_POLICY_CHANGES],
@@ -42,8 +43,8 @@ static enum err add_template(struct cli *s,
 
 /* -- init ------------------------------------------------------------------------------- */
 
-/* ringkeep-authorize.service has a file of its own, and sends no password to a core that is not in
- * it. Root sets the core up, so root may say there which one it is. */
+/* Pins the new core for ringkeep-authorize.service, which has its own pin file and would refuse the
+ * changed core. This happens only when root initializes the local system member. */
 static void report_service(const struct cli *s, const struct known_core *core)
 {
     static char file[] = "/var/lib/ringkeep-authorize/cores";
@@ -87,7 +88,7 @@ enum err cli_init(struct cli *s)
 
 /* -- cluster create ------------------------------------------------------------------------ */
 
-/* Shown once: whoever has it and an invite can make a member. */
+/* Prints the generated domain secret. It cannot be shown again. */
 static void show_domain(struct cli *s, const struct cli_password *domain)
 {
     (void)fprintf(s->err,
@@ -103,8 +104,9 @@ static enum err write_domain(struct cli *s, const struct cli_password *domain)
     return cli_file_write(s, s->options.domain_out, buf_bytes(&line), 0600, false);
 }
 
-/* The secret has no other copy. Without it no member can join a cluster that was made although its
- * answer was lost, or that REST will make from a sealed request. */
+/* Keeps or discards the generated domain secret when no success was reported. There is no other
+ * copy, so it is kept if the cluster may exist despite a lost reply, or if REST will create it from
+ * a sealed request. */
 static void keep_domain(struct cli *s, const struct cli_password *domain, bool unsure)
 {
     const char *file = s->options.domain_out;
@@ -152,7 +154,7 @@ enum err cli_cluster_create(struct cli *s)
     bool made = false;
     TRY(get_domain(s, &domain, &made));
     if (made && s->options.domain_out != NULL) {
-        TRY(write_domain(s, &domain)); /* before the cluster: a full disk must not lose it */
+        TRY(write_domain(s, &domain)); /* first, so that a full disk cannot lose the secret */
     }
     ask.domain = &domain;
     const enum err e = admin_command_ask(s, &ask, &r);
@@ -170,7 +172,7 @@ enum err cli_cluster_create(struct cli *s)
 
 /* -- member join, member remove ----------------------------------------------------------- */
 
-/* A flag goes along as an argument that is there. */
+/* Sends the command, with the extra argument `name` if `flag` is set. */
 static enum err ask_with(struct cli *s, bool flag, const char *name, struct cli_reply *r)
 {
     struct cli_ask ask = ask_of(s);
@@ -184,7 +186,8 @@ enum err cli_member_join(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     TRY(ask_with(s, s->options.non_voting, "reader", &r));
-    /* Shown now: setup prints no reply, and arrival_follow may replace this one. */
+    /* Print the warning now, because setup prints no reply and join_follow_transfer may replace
+     * this one. */
     const Ringkeep__AdminField *warning = admin_socket_field(&r, "warning");
     if (warning != NULL && warning->text != NULL) {
         output_clean(warning->text);
@@ -263,7 +266,8 @@ enum err cli_keyring_create(struct cli *s)
     if (s->options.identity != NULL) {
         ask.extra[ask.extra_count++] =
             (struct cli_extra){ .name = "identity", .text = s->options.identity };
-        /* In dual identity the first password is the KRSO's, who makes the KRCO. */
+        /* In dual identity, the initial password belongs to the KRSO, who creates the KRCO
+         * later. */
         ask.set_role = strcmp(s->options.identity, "dual") == 0 ? ROLE_KRSO : 0;
     }
     TRY(admin_command_ask(s, &ask, &r));
@@ -272,7 +276,7 @@ enum err cli_keyring_create(struct cli *s)
 
 /* -- cluster clock --------------------------------------------------------------------------- */
 
-/* The PO's password, or the CO's where that is given. */
+/* Authenticates as the PO, or as the CO if only the CO's password is given. */
 enum err cli_cluster_clock(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };

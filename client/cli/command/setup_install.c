@@ -28,7 +28,8 @@ static const char *directory(const struct setup *x)
     return x->s->options.dir != NULL ? x->s->options.dir : MACHINE_DIRECTORY;
 }
 
-/* Sets this mode regardless of root's umask, because the daemon must read the contents. */
+/* Creates a directory with exactly this mode, regardless of the umask, because the daemon must read
+ * its contents. */
 static enum err make_directory(struct cli *s, const char *path, mode_t mode)
 {
     bool created = false;
@@ -52,7 +53,8 @@ static enum err write_config(struct setup *x, const char *path)
     return cli_file_write(x->s, path, bytes_of(text, (size_t)size), 0644, false);
 }
 
-/* A configuration that is there stays: it may be of an earlier run that was cut off. */
+/* Writes the member's configuration. An existing one is kept, because it may come from an
+ * interrupted run. */
 static enum err place_config(struct setup *x)
 {
     char path[PATH_MAX];
@@ -72,13 +74,14 @@ static enum err place_config(struct setup *x)
     if (access(SERVICE_CONFIG, F_OK) != 0) {
         TRY(write_config(x, SERVICE_CONFIG));
     }
-    (void)unlink(path); /* a link to nothing */
+    (void)unlink(path); /* removes a dangling link */
     return symlink(SERVICE_CONFIG, path) == 0
                ? ERR_OK
                : cli_error(x->s, ERR_IO, "%s: %s", path, strerror(errno));
 }
 
-/* A DNS name in the file may stand for the IP address that setup was given. */
+/* Returns true if the configured address can be compared with the given one as text. A configured
+ * DNS name may resolve to a given IP address, so that pair is not compared. */
 static bool is_comparable(const struct setup *x, const char *client)
 {
     char host[LIMIT_ADDRESS];
@@ -87,7 +90,7 @@ static bool is_comparable(const struct setup *x, const char *client)
            (address_is_ip(host) || (address_is_name(host) && address_is_name(x->host)));
 }
 
-/* Of a file that begins with [member], as setup writes it; another one is its author's to know. */
+/* This checks only a file that begins with [member], as setup writes it. */
 enum err setup_fits(struct setup *x)
 {
     char path[PATH_MAX], name[LIMIT_NAME + 1] = "", client[LIMIT_ADDRESS] = "";
@@ -100,7 +103,7 @@ enum err setup_fits(struct setup *x)
     };
     (void)snprintf(path, sizeof(path), "%s/ringkeepd.conf", directory(x));
     (void)snprintf(wanted, sizeof(wanted), "%s:%u", x->host, x->port);
-    /* It ends at the first section that is not known here. */
+    /* Parsing stops with an error at the first other section, so the result is ignored. */
     const enum err e =
         config_read(path, keys, sizeof(keys) / sizeof(keys[0]), error, sizeof(error));
     (void)e;
@@ -115,9 +118,9 @@ enum err setup_fits(struct setup *x)
                      path, name, client, x->name, wanted);
 }
 
-/* -- the key on another medium ------------------------------------------------------------ */
+/* -- the MTK on a separate medium -- */
 
-/* The core generates the key into this file at its first start. */
+/* Creates an empty MTK file, which the core fills at its first start. */
 static enum err prepare_key(struct setup *x)
 {
     const struct passwd *core = getpwnam("ringkeep-core");
@@ -198,7 +201,7 @@ static bool answers(const struct cli *s)
     return good;
 }
 
-/* If root started the member, its socket is in a separate directory. */
+/* Selects the admin socket below --dir. It is in ctl/ if root started the member. */
 static void choose_socket(struct setup *x)
 {
     static char path[PATH_MAX];
@@ -213,7 +216,7 @@ static void choose_socket(struct setup *x)
     x->s->options.socket = path;
 }
 
-/* One word of a shell command, quoted if it has to be. */
+/* Prints one word of a shell command, quoted if necessary. */
 static void put_word(FILE *out, const char *before, const char *word)
 {
     static const char plain[] =
@@ -226,7 +229,8 @@ static void put_word(FILE *out, const char *before, const char *word)
     (void)fputs(quote, out);
 }
 
-/* With absolute paths, so that it works in any directory and with any PATH. */
+/* Prints the command that starts the member, with absolute paths so that it works in any directory
+ * and with any PATH. */
 static enum err print_start_command(struct setup *x)
 {
     char launcher[PATH_MAX], dir[PATH_MAX];

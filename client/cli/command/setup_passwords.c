@@ -49,7 +49,8 @@ static enum err take(struct cli *s, const char *purpose, bool is_new)
     return ERR_OK;
 }
 
-/* A secret that has its own option is left out, and so is the password of an initialized core. */
+/* Generates the file of --secrets-out. It omits secrets that have their own option, and the HSM SO
+ * password of an initialized core. */
 static enum err generate(struct setup *x, bool new_core)
 {
     static const char *const all[] = { "so", "po", "co", "domain" };
@@ -74,7 +75,7 @@ enum err setup_passwords_take(struct setup *x, bool new_core)
     if (x->token != NULL) {
         return take(s, "domain", false);
     }
-    const bool is_new = s->options.restore == NULL; /* a backup has its officers' passwords */
+    const bool is_new = s->options.restore == NULL; /* a restore keeps the backup's passwords */
     if (is_new || x->invites > 0) {
         TRY(take(s, "po", is_new));
     }
@@ -131,7 +132,7 @@ void setup_passwords_wipe(struct cli *s)
     setup_passwords_rewind(s);
     for (size_t i = 0; i < s->options.source_count; i++) {
         const int fd = s->options.source[i].fd;
-        /* A descriptor that was given is somebody else's. */
+        /* Wipe only memory files, which support seals. Other descriptors belong to the caller. */
         if (s->options.source[i].file == NULL && fcntl(fd, F_GET_SEALS) >= 0) {
             (void)!write(fd, zero, sizeof(zero));
             (void)close(fd);

@@ -87,7 +87,7 @@ static int by_name(const void *a, const void *b)
     return strverscmp(a, b); /* a row starts with its MEMBER cell */
 }
 
-/* Leaves out columns on the right that do not fit the screen. */
+/* Prints the member table, without the columns on the right that do not fit the screen. */
 static void show_members(struct cli *s, const Ringkeep__AdminReply *reply)
 {
     char text[LIMIT_MEMBERS + 1][COLUMNS][CELL] = { { "MEMBER", "ROLE", "STATE", "LAST SEEN",
@@ -117,7 +117,8 @@ static void show_members(struct cli *s, const Ringkeep__AdminReply *reply)
     output_table(s, cells, columns, rows);
 }
 
-/* A member repeats the last values that it had from a silent peer; they may no longer hold. */
+/* Sets the data and disk state of unreachable peers to "unknown", because the member reports their
+ * last known values, which may be stale. */
 static void mark_unknown(const Ringkeep__AdminReply *reply)
 {
     static char unknown[] = "unknown";
@@ -134,7 +135,7 @@ static void mark_unknown(const Ringkeep__AdminReply *reply)
 
 /* -- backups and the to-do list -------------------------------------------------------------- */
 
-/* The fields may carry advice after "none", which the to-do list gives already. */
+/* Removes any advice that follows "none" in a field, because the to-do list already gives it. */
 static const char *or_none(const char *value)
 {
     return strncmp(value, "none", 4) == 0 ? "none" : value;
@@ -189,7 +190,8 @@ static void show_suite(struct cli *s, const Ringkeep__AdminReply *reply)
     }
 }
 
-/* The command gets a line of its own and is never wrapped, so that it can be copied. */
+/* Prints one item of the to-do list. Its command gets a line of its own and is never wrapped, so
+ * that it can be copied. */
 static void show_step(struct cli *s, unsigned number, const char *step)
 {
     char prefix[16], text[STEP_TEXT], command[STEP_TEXT] = "";
@@ -232,7 +234,7 @@ static void show_problem(void *arg, const char *problem, const char *detail, boo
     struct cli *s = arg;
     char text[STATUS_LINE];
     (void)critical;
-    (void)detail; /* the to-do list has it */
+    (void)detail; /* shown in the to-do list instead */
     (void)snprintf(text, sizeof(text), "%s", problem);
     print_wrapped(s, "  -", 4, text);
 }
@@ -274,7 +276,7 @@ enum err cli_status(struct cli *s)
     } else {
         show_summary(s, r.reply);
     }
-    (void)fflush(s->out); /* the problems follow it where both streams go to one place */
+    (void)fflush(s->out); /* keeps the order if standard output and error are merged */
     s->problem = s->options.check && status_problems(s, r.reply, report_problem) > 0;
     return ERR_OK;
 }

@@ -61,7 +61,8 @@ static enum err read_fingerprint(struct cli *s, const char *named, uint8_t out[S
                      named);
 }
 
-/* key NULL: this client's. */
+/* Registers an STC identity with the keyring, as its KRSO. If `key` is NULL, this client's own key
+ * is used. */
 static enum err add(struct cli *s, const char *keyring, const char *name, const char *key)
 {
     CLIENT_SCOPED *c = NULL;
@@ -168,7 +169,8 @@ enum err cli_stc_list(struct cli *s)
 
 /* -- client register --stc ------------------------------------------------------------------ */
 
-/* A configuration from an earlier registration is kept, and may contain a user's edits. */
+/* Checks that the configuration enables STC. One that was kept from an earlier registration may
+ * not. */
 static enum err check_config(struct cli *s, const char *path)
 {
     struct client_config config;

@@ -5,8 +5,8 @@
 
 #include "client/cli/internal.h"
 
-/* Turns STC on in the new client's directory. With --keyring, also assigns that keyring and
- * registers the client's key with it. */
+/* Checks that the new client's configuration enables STC. With --keyring, also assigns that keyring
+ * and registers the client's key with it. */
 enum err cli_stc_set_up(struct cli *s, const char *directory) MUST_USE;
 
 #endif

@@ -49,7 +49,8 @@ enum err machine_open(struct cli *s, int *fd)
                            path);
 }
 
-/* Through /proc, because a socket's path has at most 107 bytes. -1: no launcher is running. */
+/* Connects to the launcher's socket, or returns -1. The path goes through /proc/self/fd, because a
+ * socket path has at most 107 bytes. */
 static int reach(int directory)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
@@ -65,7 +66,7 @@ static int reach(int directory)
     return fd;
 }
 
-/* Replaces m by the reply. */
+/* Sends *m to the launcher, and overwrites it with the reply. */
 static enum err ask(int directory, struct control *m)
 {
     FD_SCOPED fd = reach(directory);
@@ -120,7 +121,8 @@ static enum err show_decommissioned(struct cli *s)
                       "remove this member with 'ringkeep member delete' on another member");
 }
 
-/* An overlong reason is cut rather than refused: an alarm must not be lost to its wording. */
+/* An overlong reason is truncated rather than refused, so that no tamper event is lost because of
+ * its text. */
 enum err cli_tamper_signal(struct cli *s)
 {
     FD_SCOPED directory = -1;
@@ -173,7 +175,7 @@ enum err cli_hsm_decommission(struct cli *s)
 
 /* -- secure transport mode -------------------------------------------------------------------- */
 
-/* Puts the digits into m, and into `shown` in groups of four. */
+/* Generates a random transport string: as hex digits in `m`, and in groups of four in `shown`. */
 static enum err generate_string(struct control *m, struct control *shown)
 {
     SECRET_SCOPED bits = { 0 };

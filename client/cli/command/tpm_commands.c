@@ -20,13 +20,13 @@
 #include "client/cli/command/machine.h"
 
 #define DEFAULT_PCRS "7"
-#define OWNER_INDEXES 0x01000000u /* the first of 2^22 */
+#define OWNER_INDEXES 0x01000000u /* start of the TPM owner's 2^22 NV indexes */
 
 struct move {
     struct cli *s;
     int directory;
-    char file[CLI_PATH], record[CLI_PATH]; /* the MTK's file, and TPM_FILE */
-    char home[CLI_PATH];                   /* the path of `directory` */
+    char file[CLI_PATH], record[CLI_PATH]; /* paths of the MTK file and of TPM_FILE */
+    char home[CLI_PATH];
     bool enrolled;
     struct tpm_index old, fresh;
     struct secret key;
@@ -91,7 +91,8 @@ static bool is_default_file(const struct move *x)
            given.st_dev == own.st_dev && given.st_ino == own.st_ino;
 }
 
-/* A core that never ran gets an MTK that is never on a disk. */
+/* Reads the MTK from the TPM or its file. For a core without state, it generates one, which thus
+ * never touches a disk. */
 static enum err obtain_key(struct move *x)
 {
     const enum err e = tpm_index_load(x->record, &x->old);
@@ -112,7 +113,8 @@ static enum err obtain_key(struct move *x)
     return crypt_random(x->key.data, x->key.size);
 }
 
-/* The service has a private /dev, and its root may not override permissions. */
+/* Writes a systemd drop-in that gives the service the TPM device. The service has a private /dev,
+ * and cannot override file permissions. */
 static enum err allow_device(void)
 {
     char text[256];
@@ -122,7 +124,8 @@ static enum err allow_device(void)
     return file_replace(MACHINE_DROP_IN "/tpm.conf", bytes_of_text(text), 0644);
 }
 
-/* The core audits the move at its next start. t is NULL for a file. */
+/* Saves a note so that the core audits the move at its next start. `t` is NULL for a move to a
+ * file. */
 static enum err leave_note(const struct move *x, const struct tpm_index *t)
 {
     char path[CLI_PATH];

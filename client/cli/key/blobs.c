@@ -32,7 +32,7 @@ static void passwords_wipe(struct passwords *p)
 }
 #define PASSWORDS_SCOPED __attribute__((cleanup(passwords_wipe))) struct passwords
 
-/* Without files, prompts for `prompts` passwords. */
+/* Reads the blob's passwords from the given files, or else prompts for `prompts` of them. */
 static enum err read_passwords(struct cli *s, size_t prompts, struct passwords *p)
 {
     const size_t files = s->options.blob_pin_count;
@@ -78,7 +78,7 @@ static enum err destroy_extracted(struct cli *s,
         "key extract: keep the blob, which is complete; destroying its objects failed");
 }
 
-/* A key that stays behind keeps all its parts. */
+/* Deselects every object of a guarded key, so that --destroy leaves that key complete. */
 static void spare_guarded_keys(struct inventory *v)
 {
     for (size_t i = 0; i < v->count; i++) {
@@ -121,7 +121,7 @@ static enum err extract_selected(struct key_copy *k,
             s->argument[1]);
     }
     TRY(result(s, e));
-    /* An existing file may be the only copy of another key. */
+    /* Never overwrite: an existing file may be the only copy of another key. */
     return cli_file_write(s, s->options.out, bytes_of(blob, *size), 0600, false);
 }
 
@@ -259,7 +259,8 @@ static enum err open_target(struct cli *s, struct ringkeep_client **c, uint8_t i
     return e == ERR_OK ? e : attempts_fail(s, *c, id, ROLE_KRCO, e, "login to the target");
 }
 
-/* The masking key is no object, and sharing it lets each keyring open the other's blobs. */
+/* Warns if the target lacks the source's masking key. --all-objects does not clone that key,
+ * because sharing it lets each keyring open the other's blobs. */
 static enum err report_masking_key(const struct named_copy *x)
 {
     struct ringkeep_masking_status from = { 0 }, to = { 0 };

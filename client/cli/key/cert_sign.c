@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ringkeep cert sign: a certificate that OpenSSL drafted gets the signature of a key in a keyring.
- * So a keyring can be a CA with keys that no module gives to OpenSSL. ringkeep cert request signs a
- * certificate request in the same way. */
+/* `cert sign` signs a certificate that OpenSSL drafted, so that a keyring can act as a CA even with
+ * key types that OpenSSL cannot use through PKCS#11. `cert request` signs a certificate request. */
 #include <string.h>
 
 #include "base/crypt/signature.h"
@@ -17,8 +16,8 @@
 
 #define ALGORITHM_MAX 16u
 
-/* How keys sign certificates: an AlgorithmIdentifier in DER. `up_to`: bytes of the curve's private
- * number; 0: any. */
+/* A key type's signing mechanism and its DER AlgorithmIdentifier. For curves, `max_key_size` is the
+ * largest private key that the row covers, in bytes. */
 struct way {
     uint64_t key_type;
     size_t up_to;
@@ -170,7 +169,8 @@ static enum err parse_names(struct cli *s, struct buf *subject, struct buf *alt_
     return ERR_OK;
 }
 
-/* A private key shows its public numbers, unless it is a post-quantum key. */
+/* Writes the public key as PEM. It comes from the private key's attributes, except for a
+ * post-quantum key, which needs its public key object. */
 static enum err public_of(struct cli *s,
                           struct ringkeep_client *c,
                           const uint8_t *keyring_id,

@@ -7,7 +7,6 @@
 
 #include "client/cli/key/match.h"
 
-/* -- slots and passwords ------------------------------------------------------------------ */
 
 static void show_slots(struct cli *s, const struct ringkeep_slot *slots, size_t count)
 {

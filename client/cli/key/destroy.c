@@ -50,7 +50,7 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
     }
     TRY(key_destroy_selected(s, store, &v, "key destroy"));
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        /* Scripts expect "ok" alone in the output. */
+        /* The names go to standard error, because scripts expect only "ok" as output. */
         (void)key_match_name(json_array_get(rows, i), names, sizeof names);
         (void)fprintf(s->err, "ringkeep: destroyed %s\n", names);
     }

@@ -151,7 +151,8 @@ static enum err use_key(struct job *j,
     return encrypted_begin(&j->stream, secret_bytes(&secret), j->encrypts, h);
 }
 
-/* Each run wraps a new secret, so the request describes the file instead. */
+/* Gets approval for a guarded key. The request covers the file's hash, because the secret to be
+ * wrapped differs on every run. */
 static enum err obtain_approval(const struct job *j,
                                 struct ringkeep_client *c,
                                 const uint8_t *id,
@@ -189,7 +190,8 @@ static bool opens_with(void *arg, const struct ringkeep_named_version *v)
                    (struct ringkeep_key){ .object_id = v->key_id }) == ERR_OK;
 }
 
-/* The key did not open the header. Another keyring may have given its version to another key. */
+/* After a failed unwrap, tries the conflict copies of this key version, which arise when a key is
+ * rotated independently in two keyrings. If none works, reports the likely cause. */
 static enum err try_other_keys(struct retry r, const struct key_match *m)
 {
     const struct job *j = r.j;

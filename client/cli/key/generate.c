@@ -13,10 +13,10 @@
 
 struct label_check {
     struct cli *s;
-    struct bytes wanted; /* the template that has the type and size */
-    bool taken;          /* by any key */
-    bool usable;         /* by a private or secret key that agrees with --type and --id */
-    bool differs;        /* by one that does not */
+    struct bytes wanted; /* the template with the requested type and size */
+    bool taken;          /* some key has the label */
+    bool usable;         /* a private or secret key with the label matches --type and --id */
+    bool differs;        /* a private or secret key with the label does not match them */
     struct key_listing listing;
 };
 
@@ -86,10 +86,10 @@ static enum err check_label(struct ringkeep_client *c,
     struct cli *s = x->s;
     const char *label = s->options.label;
     const bool if_absent = s->options.if_absent;
-    /* After a linearizable read, no member answers from a state that lacks an earlier run's key. */
+    /* A linearizable read first ensures that the search sees a key from an earlier run. */
     enum err e = if_absent ? (enum err)ringkeep_list(c, id, true, stop, NULL) : ERR_OK;
     e = e == ERR_OK ? each_with_label(c, id, note_object, x) : e;
-    if (e != ERR_OK) { /* a warning is no reason to fail */
+    if (e != ERR_OK) { /* without --if-absent, the search only serves a warning */
         return if_absent ? client_use_fail(s, e, "key generate") : ERR_OK;
     }
     if (if_absent && x->differs && !x->usable) {

@@ -13,7 +13,7 @@ bool key_hash_find(uint64_t mechanism, struct key_hash *out)
 {
     const struct mechanism_row *row = mechanism_find(mechanism);
     if (row == NULL || row->hash == HASH_NONE || row->result != RESULT_KEY) {
-        return false; /* a MAC, or no hash of its own */
+        return false; /* a MAC, or a mechanism that does not hash */
     }
     out->hash = hash_row(row->hash);
     switch (row->key_type[0]) {

@@ -27,12 +27,12 @@
 #define KEY_FILE_MAX 131072u
 #define OBJECTS ((size_t)2 * KEYFILE_ITEMS)
 
-/* One object that is to be made. */
+/* An object that the import will create. */
 struct planned {
     uint64_t class;
     struct buf list;
-    struct bytes material; /* of the file's; not empty: it travels sealed */
-    bool there;            /* the keyring has it */
+    struct bytes material; /* key material from the file, if any; sent encrypted */
+    bool there;            /* the keyring already has this object */
 };
 struct import {
     struct cli *s;
@@ -113,8 +113,8 @@ static struct bytes file_name(const char *path)
     return bytes_of(name, dot == NULL || dot == name ? strlen(name) : (size_t)(dot - name));
 }
 
-/* What the options do not say. `lead`: it belongs to the key that they speak of; others have
- * names of their own. */
+/* Adds the default label and CKA_ID. --label and --id replace them only for a `primary` item, which
+ * is one that belongs to the file's first key. */
 static enum err put_names(const struct import *im,
                           const struct keyfile_item *item,
                           bool lead,
@@ -140,7 +140,7 @@ static struct planned *plan(struct import *im, uint64_t class)
 
 /* -- keys --------------------------------------------------------------------------------- */
 
-/* By the OID that stands for curves, too. */
+/* Returns the post-quantum parameter set whose OID is in pub->params, or NULL. */
 static const struct pqc_row *set_of(const struct keyfile_public *pub)
 {
     size_t count = 0;
@@ -230,7 +230,7 @@ static const struct keyfile_item *find_lead(const struct keyfile *f, bool keys)
     return NULL;
 }
 
-/* keys: all that the file has; else its certificates. */
+/* Plans the objects for one item of the file. Keys are skipped unless `keys` is set. */
 static enum err plan_item(struct import *im, const struct keyfile_item *item, bool keys, bool lead)
 {
     switch (item->kind) {
@@ -259,7 +259,7 @@ static enum err plan_content(struct import *im, bool keys)
 
 /* -- secret keys -------------------------------------------------------------------------- */
 
-/* Digits with blanks between them, as many as `size` bytes have; in place. */
+/* Decodes hex text in place, ignoring white space. It must yield exactly `size` bytes. */
 static bool from_hex(struct secret *text, size_t size)
 {
     size_t digits = 0;
@@ -278,7 +278,7 @@ static bool from_hex(struct secret *text, size_t size)
     return hex_to((const char *)copy.data, text->data, size) == ERR_OK;
 }
 
-/* Of a size that --type says: raw, or in hex. */
+/* Reads a key file of exactly `size` bytes, raw or in hex. */
 static enum err read_sized(struct import *im, size_t size)
 {
     struct cli *s = im->s;
@@ -324,7 +324,7 @@ static bool same(struct bytes a, struct bytes b, uint32_t type)
            bytes_equal(x, y);
 }
 
-/* A key is there where one of its class has its id, a certificate where the same one is. */
+/* A stored object matches a planned one by class and CKA_ID, and a certificate also by value. */
 static bool on_present(void *arg, const struct ringkeep_object *o)
 {
     struct import *im = arg;
@@ -392,7 +392,7 @@ static enum err make_all(struct import *im,
         if (p->there) {
             continue;
         }
-        bool is_private = false; /* as a public key that wraps is */
+        bool is_private = false; /* also true for a public wrapping key */
         (void)!template_get_bool(buf_bytes(&p->list), CKA_PRIVATE, &is_private);
         const enum err e = (enum err)(
             p->material.size > 0 || is_private
@@ -459,7 +459,7 @@ enum err cli_cert_import(struct cli *s)
     return import(&im);
 }
 
-/* -- public keys out of it ---------------------------------------------------------------- */
+/* -- public key export -- */
 
 enum err key_public_pem(struct bytes list, struct buf *out)
 {

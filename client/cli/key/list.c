@@ -41,7 +41,7 @@ static void join(const json_t *texts, char out[CELL])
     output_clean(out);
 }
 
-/* Empty if the row has no value. */
+/* Formats one table cell. The text is empty if the row has no value for the column. */
 static void format_cell(const struct column *column, const json_t *row, char out[CELL])
 {
     const json_t *value = json_object_get(row, column->field);
@@ -65,7 +65,7 @@ static void format_cell(const struct column *column, const json_t *row, char out
     }
 }
 
-/* A hidden column gets the width 0. */
+/* Computes the column widths. An optional column without values gets 0, which hides it. */
 static void measure(const struct key_summaries *k, const struct key_uses *uses, int width[COLUMNS])
 {
     char cell[CELL];

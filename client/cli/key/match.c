@@ -47,7 +47,7 @@ static void hex_attribute(struct bytes list, uint32_t type, char out[129])
     }
 }
 
-/* "never" where no member has used it. */
+/* Formats the time of a key's last use, or "never". */
 static void last_use(const struct ringkeep_use_count *use, char out[32])
 {
     if (use->count == 0 || !utc_format(use->last_s, UTC_RFC3339, out, 32)) {
@@ -194,7 +194,6 @@ void key_listing_end(struct key_listing *l, bool good)
     }
 }
 
-/* Opens, finds the keyring, logs in. */
 enum err key_use_keyring(struct cli *s, struct ringkeep_client **c, uint8_t id[ID_SIZE])
 {
     TRY(client_use_open(s, c));
@@ -202,7 +201,7 @@ enum err key_use_keyring(struct cli *s, struct ringkeep_client **c, uint8_t id[I
     return client_use_login(s, *c, id);
 }
 
-/* -- by name ----------------------------------------------------------------------------------- */
+/* -- lookup by name -- */
 
 static bool take_object(void *arg, const struct ringkeep_object *o)
 {
@@ -210,7 +209,7 @@ static bool take_object(void *arg, const struct ringkeep_object *o)
     struct key_listing l = { .rows = m->rows };
     for (size_t i = 0; i < m->count; i++) {
         if (memcmp(m->found[i], o->object_id, ID_SIZE) == 0) {
-            return true; /* by its id and by its label */
+            return true; /* already found through another attribute */
         }
     }
     if (m->count == KEY_MATCHES || m->error != ERR_OK) {
@@ -255,7 +254,7 @@ static enum err by_attribute(const struct lookup *l, uint32_t type, struct bytes
                                             take_if_wanted, l->m);
 }
 
-/* The name as hex digits, if it is that. */
+/* If the name is hex, looks it up as an object id and, failing that, as a CKA_ID. */
 static enum err by_hex(const struct lookup *l, bool *is_object_id)
 {
     uint8_t id[LIMIT_SEARCH_VALUE];
@@ -270,7 +269,7 @@ static enum err by_hex(const struct lookup *l, bool *is_object_id)
     return *is_object_id ? ERR_OK : by_attribute(l, CKA_ID, bytes_of(id, size));
 }
 
-/* C programs often store the label with its terminating zero. */
+/* Also tries the label with a terminating NUL, which C applications often store. */
 static enum err by_label(const struct lookup *l)
 {
     const size_t size = strlen(l->m->name);
@@ -282,7 +281,7 @@ static enum err check_up(const struct lookup *l)
 {
     const char *name = l->m->name;
     const size_t size = strlen(name);
-    const bool capitals = strpbrk(name, "ABCDEF") != NULL; /* "CAFE" is a label before it is hex */
+    const bool capitals = strpbrk(name, "ABCDEF") != NULL; /* try "CAFE" as a label first */
     bool is_object_id = false;
     if (size == 0 || size > (size_t)2 * LIMIT_SEARCH_VALUE) {
         return ERR_OK;
@@ -290,7 +289,7 @@ static enum err check_up(const struct lookup *l)
     TRY(capitals ? ERR_OK : by_hex(l, &is_object_id));
     TRY(is_object_id || size > LIMIT_SEARCH_VALUE ? ERR_OK : by_label(l));
     TRY(capitals && l->m->count == 0 ? by_hex(l, &is_object_id) : ERR_OK);
-    /* `key list` shortens long labels and masks control characters; no index knows that form. */
+    /* `key list` shortens labels and masks control characters. Only a scan finds that form. */
     if (l->m->count == 0 && (size == 127 || strchr(name, '?') != NULL)) {
         return (enum err)ringkeep_list(l->c, l->keyring_id, false, take_if_shown_so, l->m);
     }
@@ -408,8 +407,8 @@ static bool share_their_id(const json_t *rows)
     return true;
 }
 
-/* A pair or a secret key, with its certificates. Labels and short ids repeat easily: then the
- * others may be objects that nobody means. Without a CKA_ID, only a pair belongs together. */
+/* Whether the rows are one key pair or secret key with its certificates. Unrelated objects may
+ * share a label, so all must have the same CKA_ID. Without one, only a pair belongs together. */
 static bool is_one_key(const json_t *rows)
 {
     const size_t count = json_array_size(rows), secret = count_class(rows, "secret key");

@@ -11,7 +11,7 @@
 #include "client/cli/key/type.h"
 #include "client/cli/key/uses.h"
 
-/* Opens, finds the keyring of the first argument, logs in. */
+/* Opens a client, finds the keyring that the first argument names, and logs in. */
 enum err key_use_keyring(struct cli *s, struct ringkeep_client **c, uint8_t id[ID_SIZE]) MUST_USE;
 
 /* -- one object by name ----------------------------------------------------------------- */
@@ -19,23 +19,23 @@ enum err key_use_keyring(struct cli *s, struct ringkeep_client **c, uint8_t id[I
 
 struct key_match {
     const char *name;  /* object id or CKA_ID in hex, or label */
-    uint64_t class[2]; /* wanted; UINT64_MAX: any */
-    bool unlisted;     /* an object id will do even if no search shows the object to this login */
+    uint64_t class[2]; /* accepted classes; UINT64_MAX accepts any */
+    bool unlisted;     /* accept an object id even if this login's searches cannot see it */
     uint8_t found[KEY_MATCHES][ID_SIZE];
     size_t count;
-    struct buf attributes; /* of the last one */
-    enum err error;        /* they could not be kept */
-    json_t *rows;          /* NULL, or an array for all of them, as `key list --json` shows them */
-    bool or_public;        /* if nothing else matches, a public key will do */
+    struct buf attributes; /* attributes of the last match */
+    enum err error;        /* failure to copy the attributes */
+    json_t *rows;          /* optional array that receives each match as a `key list --json` row */
+    bool or_public;        /* accept a public key if nothing else matches */
     /* For named keys (version.h): */
-    bool produces;    /* it signs or encrypts, so the minimum encryption version applies */
+    bool produces;    /* the command signs or encrypts, so min_encryption_version applies */
     bool any_version; /* the name did not select a version */
     struct ringkeep_named *named;
-    struct ringkeep_named_version version; /* a number set beforehand replaces the latest */
+    struct ringkeep_named_version version; /* preset its number to override the latest */
 };
 void key_match_drop(struct key_match *m);
 #define KEY_MATCH_SCOPED __attribute__((cleanup(key_match_drop))) struct key_match
-/* Reports ERR_NOTFOUND. */
+/* Reports that no object has this name, and returns ERR_NOTFOUND. */
 enum err key_match_none(struct cli *s, const char *name) MUST_USE;
 /* Resolves the key in m->name, or else in the command's second argument. An object id matches only
  * that object; any other name matches by CKA_ID or label. Reports ERR_NOTFOUND. */
@@ -43,42 +43,42 @@ enum err key_match_find(struct cli *s,
                         struct ringkeep_client *c,
                         const uint8_t id[ID_SIZE],
                         struct key_match *m) MUST_USE;
-/* The same for a command that takes one object, m->found[0]. ERR_USAGE lists the candidates. */
+/* Resolves the name to one object, m->found[0]. Reports ERR_USAGE if several match. */
 enum err key_match_one(struct cli *s,
                        struct ringkeep_client *c,
                        const uint8_t id[ID_SIZE],
                        struct key_match *m) MUST_USE;
-/* The same for one key with its public key and certificates. Requires m->rows. `done` completes
- * "nothing was" in the message of ERR_USAGE. */
+/* Resolves the name to one key with its public key and certificates. Requires m->rows. If several
+ * keys match, reports ERR_USAGE with "nothing was" followed by `done`. */
 enum err key_match_whole(struct cli *s,
                          struct ringkeep_client *c,
                          const uint8_t id[ID_SIZE],
                          struct key_match *m,
                          const char *done) MUST_USE;
-/* A row as "private key 4d1f.. 'web'", and all rows with commas between them. */
+/* Format one row as "private key 4d1f.. 'web'", or all rows as a comma-separated list. */
 #define KEY_NAMES 1024u
 int key_match_name(const json_t *row, char *out, size_t size);
 const char *key_match_names(const json_t *rows, char out[KEY_NAMES]);
 
-/* The number of --mechanism (sign.c), and a key's public part as PEM (import.c). */
+/* Parse --mechanism (sign.c), and encode a key's public part as PEM (import.c). */
 enum err key_mechanism_option(struct cli *s, uint64_t *out) MUST_USE;
 enum err key_public_pem(struct bytes list, struct buf *out) MUST_USE;
 
-/* -- objects shown ------------------------------------------------------------------------ */
+/* -- printing objects -- */
 struct key_listing {
     struct cli *s;
-    json_t *rows;                /* --json */
-    const struct key_uses *uses; /* NULL: not shown */
-    bool streams;                /* --json: rows are printed as they come once there are many */
+    json_t *rows;                /* -- rows for --json; NULL for text output -- */
+    const struct key_uses *uses; /* usage counters, or NULL to omit them */
+    bool streams;                /* -- print a long JSON listing as its rows arrive -- */
     enum {
         KEY_LAYOUT_UNKNOWN,
         KEY_LAYOUT_PIPE,
         KEY_LAYOUT_TERMINAL
     } layout; /* set by the first row */
 };
-/* ringkeep_object_cb */
+/* A ringkeep_object_cb that adds the object to the key_listing in `arg`. */
 bool key_listing_object(void *arg, const struct ringkeep_object *o);
-/* Takes a JSON row. False: the output has failed. */
+/* Adds a JSON row and takes ownership of it. Returns false if writing the output failed. */
 bool key_listing_add(struct key_listing *l, json_t *row);
 /* Sets a row's type and bits. */
 void key_listing_type(json_t *row, struct key_type type);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys with authorization data of their own, and trusted keys, from the command line. */
+/* The commands `key assign`, `key authorize`, `key trust` and `key distrust`. */
 #include "client/cli/key/owner.h"
 
 #include <string.h>
@@ -40,7 +40,7 @@ void key_owner_release(struct ringkeep_client *c,
     }
 }
 
-/* Opens, finds the keyring, logs in, and finds the key: a secret key, or one of this class. */
+/* Logs in to the keyring and finds the key, which must be a secret key or have this class. */
 static enum err begin(struct cli *s,
                       uint64_t class,
                       struct ringkeep_client **c,
@@ -77,7 +77,7 @@ enum err cli_key_assign(struct cli *s)
         PASSWORD_SCOPED given = { .size = 0 };
         TRY(password_read_file(s, s->options.new_key_secret_file, &given));
         fresh.size = password_text(bytes_of(given.data, given.size), fresh.data);
-        if (fresh.size == 0) { /* which would take the key's data away */
+        if (fresh.size == 0) { /* empty data would remove the key's protection */
             return cli_error(s, ERR_PIN_LENGTH,
                              "key assign: %s contains only line endings; write the new "
                              "authorization data into it",
@@ -95,7 +95,7 @@ enum err cli_key_assign(struct cli *s)
     return end(s, e, "key assign");
 }
 
-/* Only whether the data are right: a wrong answer counts. */
+/* Only checks the authorization data. Wrong data counts as a failed attempt. */
 enum err cli_key_authorize(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;

@@ -12,7 +12,7 @@ struct key_owned {
     struct ringkeep_key key;
     uint8_t authorization[ID_SIZE];
 };
-/* Authorizes the key if that option is given, and reports failures. */
+/* Authorizes the key if --key-secret-file is given, and reports failures. */
 enum err key_owner_authorize(struct cli *s,
                              struct ringkeep_client *c,
                              const uint8_t keyring_id[ID_SIZE],

@@ -44,7 +44,7 @@ static enum err certified_key(struct bytes list, struct keyfile_public *out)
     return ERR_OK;
 }
 
-/* Leaves *out empty for an object that shows no public key of a known type. */
+/* Extracts an object's public key. Leaves *out empty if it has none of a known type. */
 static enum err public_key_of(struct bytes list, struct keyfile_public *out)
 {
     const enum err e =
@@ -135,10 +135,10 @@ struct family {
     struct keyfile_public public_key;
     struct {
         uint8_t object_id[ID_SIZE];
-        bool has_other_id; /* neither empty nor the key's */
+        bool has_other_id; /* it has a CKA_ID that differs from the key's */
     } partner[LIMIT_KEY_PARTNERS];
     size_t count;
-    struct buf other_id; /* a template with the first such CKA_ID */
+    struct buf other_id; /* a template with the first differing CKA_ID */
     bool has_copy;       /* another private key has the same public key */
     enum err error;
 };
@@ -198,7 +198,7 @@ static enum err find_relatives(struct cli *s,
     return e == ERR_OK ? e : client_use_fail(s, e, "key set-id");
 }
 
-/* Without --id, an id that applications may already know is better than a new one. */
+/* Without --id, prefers an existing CKA_ID to a new one, because applications may use it. */
 static enum err choose_id(const struct family *f, struct buf *change)
 {
     struct bytes id = client_key_id(buf_bytes(&f->key.attributes));
@@ -209,7 +209,7 @@ static enum err choose_id(const struct family *f, struct buf *change)
                                             : client_key_id_default(change, NULL);
 }
 
-/* The key changes first, so a refusal changes nothing, and a second run completes the first. */
+/* Changes the key first, so that a refusal changes nothing and a rerun can finish the rest. */
 static enum err change_all(struct ringkeep_client *c,
                            const uint8_t keyring_id[ID_SIZE],
                            const struct ringkeep_key *key,
@@ -221,7 +221,7 @@ static enum err change_all(struct ringkeep_client *c,
                                   l));
     for (size_t i = 0; i < f->count; i++) {
         if (f->has_copy && f->partner[i].has_other_id) {
-            continue; /* it may belong to the copy */
+            continue; /* it may belong to the duplicate private key */
         }
         TRY((enum err)ringkeep_set_attributes(c, keyring_id, f->partner[i].object_id, change.data,
                                               change.size, key_listing_object, l));

@@ -41,7 +41,7 @@ static enum err parse(struct cli *s, unsigned *format, size_t *size)
     return ERR_OK;
 }
 
-/* work has room for the bytes, followed by their text. */
+/* Fetches and encodes random bytes. `work` holds CHUNK_SIZE raw bytes, then their text. */
 static enum err fetch(struct cli *s,
                       struct ringkeep_client *c,
                       unsigned format,

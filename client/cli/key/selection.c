@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Resolves a command's key argument to all that belongs to it, and reports on copying it. */
+/* Resolves a command's key argument to the key's objects, destroys them, and reports on copies. */
 #include "client/cli/key/selection.h"
 
 #include <string.h>
@@ -96,7 +96,7 @@ enum err key_destroy_selected(struct cli *s,
     struct destruction d = { .s = s, .store = store };
     const enum err e = named_destroy_items(store, v, destroy_one, &d);
     if (e == ERR_OK && d.absent == v->count && s->argument_count > 1) {
-        return key_match_none(s, s->argument[1]); /* an id that no search shows */
+        return key_match_none(s, s->argument[1]); /* the given object id does not exist */
     }
     return e == ERR_OK || d.reported ? e : client_use_fail(s, e, what);
 }

@@ -7,12 +7,12 @@
 #include "client/cli/key/match.h"
 #include "client/named/copy.h"
 
-/* Selects the command's second argument, or --all-objects. */
+/* Selects the objects that the second argument names, or all of them with --all-objects. */
 enum err key_select(struct cli *s,
                     const struct record_store *store,
                     bool to_destroy,
                     struct inventory *v) MUST_USE;
-/* The same for what is to leave x->from. A guarded key is refused, or left out of --all-objects. */
+/* Selects objects to copy out of x->from. A guarded key is refused, or skipped by --all-objects. */
 enum err key_select_outgoing(struct cli *s, struct named_copy *x, struct inventory *v) MUST_USE;
 /* Destroys the selected items. `what` begins an error message. */
 enum err key_destroy_selected(struct cli *s,
@@ -20,17 +20,17 @@ enum err key_destroy_selected(struct cli *s,
                               const struct inventory *v,
                               const char *what) MUST_USE;
 
-/* A copy whose reports go to standard error, and into the JSON result. */
+/* A copy operation whose warnings go to standard error and into the JSON result. */
 struct key_copy {
     struct named_copy x;
     struct cli *s;
     json_t *warnings;
-    void *arg; /* for the other callbacks, which receive this structure */
+    void *arg; /* context for the caller's callbacks, which receive this structure */
 };
 void key_copy_init(struct key_copy *k, struct cli *s, enum stored_operation operation);
 void key_copy_drop(struct key_copy *k);
 #define KEY_COPY_SCOPED __attribute__((cleanup(key_copy_drop))) struct key_copy
-/* Sets the exit code, and releases `object`. With --json, it prints that and returns true. */
+/* Sets the exit code and releases `object`. With --json, prints it first and returns true. */
 bool key_copy_finish(struct key_copy *k, json_t *object);
 
 #endif

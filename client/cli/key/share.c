@@ -11,7 +11,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* aes:256 where --type says nothing. */
+/* Builds the shared secret's template. The default --type is aes:256. */
 static enum err secret_template(struct cli *s, struct buf *list)
 {
     uint64_t type = CKK_AES;
@@ -19,7 +19,7 @@ static enum err secret_template(struct cli *s, struct buf *list)
     if (s->options.type != NULL) {
         TRY(key_template_secret(s, &type, &size));
     }
-    TRY(client_key_id_default(list, NULL)); /* --id replaces it */
+    TRY(client_key_id_default(list, NULL)); /* -- id overrides this default -- */
     return size == 32
                ? key_template_begin(s, list, CKO_SECRET_KEY, type)
                : cli_error(s, ERR_USAGE,
@@ -41,7 +41,7 @@ static enum err end_with(struct cli *s, struct key_listing *l, enum err e, const
     return e == ERR_OK ? e : client_use_fail(s, e, what);
 }
 
-/* The secret as the session has it, before it is stored. */
+/* The shared secret as a sealed session object, before it is stored. */
 struct made {
     struct buf blob;
     enum err error;
@@ -66,8 +66,8 @@ static enum err store(struct ringkeep_client *c,
                                    key_listing_object, l);
 }
 
-/* The file is written before the secret is stored: without it nobody gets the other half, and not
- * every role that makes a key may destroy it again. */
+/* Writes the ciphertext before storing the secret. The secret is useless without that file, and not
+ * every role that may create a key may destroy it. */
 static enum err send_and_store(struct cli *s,
                                struct ringkeep_client *c,
                                const uint8_t keyring_id[ID_SIZE],

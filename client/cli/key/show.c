@@ -13,7 +13,7 @@
 
 static void put_text(json_t *to, const char *field, const char *text)
 {
-    json_t *value = json_string(text); /* NULL unless it is UTF-8 */
+    json_t *value = json_string(text); /* NULL for invalid UTF-8 */
     (void)json_object_set_new(to, field, value == NULL ? json_null() : value);
 }
 
@@ -22,7 +22,7 @@ static void put_number(json_t *to, const char *field, uint64_t number)
     (void)json_object_set_new(to, field, json_integer((json_int_t)number));
 }
 
-/* Unix seconds in JSON, and a date in text. */
+/* Adds a time field: Unix seconds with --json, otherwise a date. Zero becomes null. */
 static void put_time(const struct cli *s, json_t *to, const char *field, uint64_t seconds)
 {
     char date[FORMAT_TIME_SIZE];
@@ -78,7 +78,7 @@ static void put_attributes(json_t *to, const struct key_match *m)
     const struct key_type type = key_type_of(buf_bytes(&m->attributes));
     memcpy(o.object_id, m->found[0], ID_SIZE);
     (void)(l.rows != NULL && key_listing_object(&l, &o));
-    (void)json_object_del(json_array_get(l.rows, 0), "type"); /* here it is the transit type */
+    (void)json_object_del(json_array_get(l.rows, 0), "type"); /* keep the named key's "type" */
     (void)json_object_del(json_array_get(l.rows, 0), "bits");
     (void)json_object_update(to, json_array_get(l.rows, 0));
     (void)json_object_del(to, "handle");

@@ -5,7 +5,7 @@
 
 #include "client/cli/key/match.h"
 
-/* Either may be NULL. The versions are listed only with both. */
+/* Either `key` or `m` may be NULL. The versions are listed only if both are given. */
 void key_show(struct cli *s, const struct ringkeep_named *key, const struct key_match *m);
 
 #endif

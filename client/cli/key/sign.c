@@ -24,15 +24,15 @@
 #include "proto/key/template.h"
 
 struct use {
-    struct progress progress; /* of a file that is larger than one request */
+    struct progress progress; /* shown for files larger than one request */
     uint64_t done;
     uint8_t keyring_id[ID_SIZE];
     struct key_match match;
     uint64_t mechanism;
     struct buf data, parameter;
     bool ecdsa, hmac;
-    int file;  /* -1: none */
-    bool more; /* of it, behind data */
+    int file;  /* input descriptor, or -1 */
+    bool more; /* the file exceeds one request and is sent in parts */
 };
 
 static void end_use(struct use *u)
@@ -46,7 +46,7 @@ static void end_use(struct use *u)
 }
 #define USE_SCOPED __attribute__((cleanup(end_use))) struct use
 
-/* What a key signs with where nobody says more. */
+/* Each key type's signing mechanism when --mechanism is not given. */
 static const struct {
     uint64_t key_type, mechanism;
 } usual[] = {
@@ -89,7 +89,7 @@ enum err key_mechanism_option(struct cli *s, uint64_t *out)
 
 /* -- the file ---------------------------------------------------------------------------- */
 
-/* Goes on after what u->data has, and puts what stands for the whole there. */
+/* Hashes u->data and the rest of the file, then switches `u` to signing that digest. */
 static enum err hash_rest(const struct key_hash *h, struct use *u)
 {
     uint8_t chunk[16384], digest[DIGEST_KIND_SIZE];
@@ -160,7 +160,7 @@ static enum err read_input(struct cli *s, struct use *u)
     return e == ERR_IO ? cli_error(s, e, "%s: %s", s->options.in, strerror(errno)) : e;
 }
 
-/* The key itself if it is an HMAC key, and otherwise its version's HMAC secret. */
+/* Selects the version's HMAC secret, or else the key itself if it is an HMAC key. */
 static enum err find_hmac_key(struct cli *s, struct ringkeep_client *c, struct use *u)
 {
     struct key_match *m = &u->match;
@@ -199,7 +199,7 @@ static enum err begin_use(struct cli *s, struct ringkeep_client **c, struct use 
     return read_input(s, u);
 }
 
-/* The parts of a large file; the last of them stays in u->data for the end. */
+/* Sends a large file in parts, leaving u->data empty for the final call. */
 static enum err send_parts(struct ringkeep_client *c,
                            struct use *u,
                            enum ringkeep_operation operation,
@@ -286,7 +286,7 @@ static enum err sign_file(struct cli *s, bool hmac)
 
 /* -- verify ---------------------------------------------------------------------------------- */
 
-/* Bytes of r and s of this key; 0: it is of no curve. */
+/* Returns the size in bytes of each of r and s for this key, or 0 if it has no curve. */
 static size_t half_of(const struct key_match *m)
 {
     struct bytes params = { NULL, 0 };
@@ -297,7 +297,7 @@ static size_t half_of(const struct key_match *m)
     return curve == NULL ? 0 : curve->private_size;
 }
 
-/* An ECDSA signature may have either form: that of `openssl dgst`, or r and s. */
+/* Accepts an ECDSA signature in DER, as `openssl dgst` writes it, or as raw r and s. */
 static enum err verify(struct ringkeep_client *c, struct use *u, struct bytes signature)
 {
     uint8_t raw[LIMIT_SIGNATURE];

@@ -10,7 +10,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* What a row needs of an object's attributes. */
+/* The attributes of one object that a row needs. */
 struct detail {
     struct key_type type;
     uint64_t class;
@@ -57,7 +57,7 @@ static bool take_object(void *arg, const struct ringkeep_object *o)
     return r->error == ERR_OK;
 }
 
-/* A damaged or just deleted record must not hide the other keys. */
+/* Reads a named key's record. A damaged or deleted one is skipped, so that the rest are listed. */
 static enum err read_state(struct ringkeep_client *c,
                            const uint8_t *keyring_id,
                            struct inventory_item *item)
@@ -121,10 +121,10 @@ enum err key_summaries_read(struct ringkeep_client *c,
 /* -- rows -- */
 
 struct tally {
-    const struct inventory_item *newest; /* version, or else the head */
-    struct client_guard guard;           /* of the newest version that has one */
+    const struct inventory_item *newest; /* the newest version, or else the key's first item */
+    struct client_guard guard;           /* guards of the newest version that has any */
     unsigned objects, certificates, versions;
-    unsigned approved, bound, assigned, permanent; /* versions with each guard */
+    unsigned approved, bound, assigned, permanent; /* number of versions with each guard */
     struct ringkeep_use_count use;
 };
 
@@ -178,11 +178,11 @@ static void put_text(json_t *row, const char *field, const char *text)
     char clean[STORED_NAME_MAX + 1];
     (void)snprintf(clean, sizeof clean, "%s", text);
     output_clean(clean);
-    json_t *value = clean[0] == '\0' ? NULL : json_string(clean); /* NULL unless it is UTF-8 */
+    json_t *value = clean[0] == '\0' ? NULL : json_string(clean); /* NULL for invalid UTF-8 */
     (void)json_object_set_new(row, field, value == NULL ? json_null() : value);
 }
 
-/* 0 becomes null. */
+/* Adds a numeric field, with null in place of 0. */
 static void put_number(json_t *row, const char *field, uint64_t number)
 {
     (void)json_object_set_new(row, field,
@@ -224,7 +224,7 @@ static const char *problem_of(const struct key_state *state, const struct tally 
     return t->versions <= state->latest - state->oldest ? "versions missing" : "";
 }
 
-/* The state is zero unless this is a named key. */
+/* Adds the version range and rotation times. `state` is all zero unless this is a named key. */
 static void put_versions(json_t *row, const struct key_state *state, bool is_key)
 {
     const bool named = state->latest > 0;
@@ -254,7 +254,7 @@ json_t *key_summaries_row(const struct key_summaries *k, size_t index, const str
                                               : key_class_name(d->class));
     key_listing_type(row, d->type);
     if ((state.flags & KEY_DERIVED) != 0 || strcmp(state.type, "hmac") == 0) {
-        put_text(row, "type", state.type); /* its objects are only generic secrets */
+        put_text(row, "type", state.type); /* the attributes would only show "generic" */
     }
     put_versions(row, &state, d->class == CKO_SECRET_KEY || d->class == CKO_PRIVATE_KEY);
     put_text(row, "end_date", d->end_date);

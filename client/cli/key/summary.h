@@ -8,19 +8,19 @@
 
 struct key_summaries {
     struct inventory inventory;
-    struct buf details; /* for each of its items */
-    size_t *order;      /* the items that get a row, by name */
+    struct buf details; /* one entry for each inventory item */
+    size_t *order;      /* indexes of the items that get a row, sorted by name */
     size_t count;
 };
 void key_summaries_drop(struct key_summaries *k);
 #define KEY_SUMMARIES_SCOPED __attribute__((cleanup(key_summaries_drop))) struct key_summaries
 
-/* Any other object of an application also gets a row. Ringkeep's own bookkeeping gets none. */
+/* Reads the keyring. Keys and other application objects get rows; internal records do not. */
 enum err key_summaries_read(struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],
                             bool linearizable,
                             struct key_summaries *out) MUST_USE;
-/* Returns a new row. Its times are Unix seconds, and what does not apply is null. */
+/* Returns a new row. Times are Unix seconds, and fields that do not apply are null. */
 json_t *key_summaries_row(const struct key_summaries *k, size_t index, const struct key_uses *uses);
 
 #endif

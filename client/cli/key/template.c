@@ -52,7 +52,7 @@ static enum err put_head(struct cli *s, struct buf *list, uint64_t class, uint64
     return key_template_names(s, list);
 }
 
-/* By type of key: what it and its public part are for. */
+/* Default usages by key type, for the private or secret key and for the public key. */
 static const struct {
     uint64_t type;
     uint32_t own[2], pub[2];
@@ -140,7 +140,7 @@ static enum err make_pqc(
     return template_put_u64(pub, CKA_PARAMETER_SET, set->number);
 }
 
-/* The size in bytes, or 0 if the text names no secret key. */
+/* Parses a secret key type. Returns its size in bytes, or 0 if the text names no such type. */
 static size_t secret_size(const char *text, uint64_t *type)
 {
     const unsigned long aes = key_type_bits(text, "aes");

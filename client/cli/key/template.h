@@ -5,7 +5,7 @@
 
 #include "client/cli/cli.h"
 
-/* public stays {0} for a secret key. Reports ERR_USAGE. */
+/* Builds the generation templates; public_part stays empty for a secret key. Reports ERR_USAGE. */
 enum err key_template_make(struct cli *s,
                            uint64_t *mechanism,
                            struct buf *own,
@@ -16,9 +16,9 @@ enum err key_template_begin(struct cli *s,
                             struct buf *list,
                             uint64_t class,
                             uint64_t type) MUST_USE;
-/* --label and --id, where given. */
+/* -- Adds CKA_LABEL from --label and CKA_ID from --id, if they are given. -- */
 enum err key_template_names(struct cli *s, struct buf *list) MUST_USE;
-/* --type of a secret key that comes from a file. */
+/* -- Parses --type as a secret key's type and size in bytes. Reports ERR_USAGE. -- */
 enum err key_template_secret(struct cli *s, uint64_t *type, size_t *size) MUST_USE;
 
 #endif

@@ -37,7 +37,7 @@ static bool spells(const char *text, const char *word)
 
 static const struct curve_row *curve_named(const char *text)
 {
-    /* The names of X9.62, SEC 2, OpenSSH and RFC 8032. */
+    /* Alternative curve names from X9.62, SEC 2, OpenSSH and RFC 8032. */
     static const char *const aliases[][2] = {
         { "prime256v1", "P-256" }, { "secp256r1", "P-256" },  { "nistp256", "P-256" },
         { "secp384r1", "P-384" },  { "nistp384", "P-384" },   { "secp521r1", "P-521" },

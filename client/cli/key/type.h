@@ -7,18 +7,18 @@
 #include "proto/key/pqc.h"
 
 /* The parsers ignore letter case, and accept ':', '-', '_' or nothing between the parts. */
-/* "ec:P-256", "p256", "prime256v1", "ed25519"; NULL if the text names no curve. */
+/* Parses a curve name such as "ec:P-256", "p256", "prime256v1" or "ed25519", or returns NULL. */
 const struct curve_row *key_type_curve(const char *text);
-/* "ml-dsa:65", "ML-DSA-65"; NULL if the text names no post-quantum parameter set. */
+/* Parses a post-quantum parameter set such as "ml-dsa:65" or "ML-DSA-65", or returns NULL. */
 const struct pqc_row *key_type_pqc(const char *text);
-/* The size in "rsa:3072" or "AES256"; 0 unless the text is this family and a multiple of 8. */
+/* Returns the bits in "rsa:3072" or "AES256", or 0 for another family or an invalid size. */
 unsigned long key_type_bits(const char *text, const char *family);
 
 struct key_type {
     char name[24]; /* "RSA", "P-256", "ML-DSA-65"; "-" for an object that is not a key */
-    uint64_t bits; /* 0: unknown, or the type has no such size */
+    uint64_t bits; /* 0 if unknown or not applicable */
 };
-/* Of an object's attributes or of a template. */
+/* Returns the key type and size that an object's attributes or a template specify. */
 struct key_type key_type_of(struct bytes attributes);
 
 #endif

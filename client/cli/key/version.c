@@ -19,7 +19,7 @@ enum err key_named_find(struct cli *s,
     struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
     enum err e = (enum err)ringkeep_record_get(c, id, &record, 0, NULL);
     if (e == ERR_ROLE || e == ERR_USAGE || e == ERR_BAD_CONTENT) {
-        return ERR_OK; /* the KRSO, or a name that only an ordinary key can have */
+        return ERR_OK; /* no record is readable (as KRSO, or with this name); try ordinary keys */
     }
     e = e == ERR_OK ? (enum err)ringkeep_named_get(c, id, name, 0, out) : e;
     return e == ERR_OK || e == ERR_NOTFOUND ? ERR_OK : client_use_fail(s, e, "find");

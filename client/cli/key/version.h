@@ -17,18 +17,18 @@ enum err key_version_find(struct cli *s,
                           struct ringkeep_client *c,
                           const uint8_t id[ID_SIZE],
                           struct key_match *m) MUST_USE;
-/* For a secret or private key that was found otherwise: sets m->named and m->version if it is a
- * version of a named key, or has a unique label. */
+/* Sets m->named and m->version for an already matched secret or private key, if it is a version of
+ * a named key or has a unique label. */
 enum err key_version_attach(struct cli *s,
                             struct ringkeep_client *c,
                             const uint8_t id[ID_SIZE],
                             struct key_match *m) MUST_USE;
-/* key_match_one and key_version_attach. It applies the minimum versions to object ids too. */
+/* Resolves one key and its version. Enforces the minimum versions even for an object id. */
 enum err key_version_match(struct cli *s,
                            struct ringkeep_client *c,
                            const uint8_t id[ID_SIZE],
                            struct key_match *m) MUST_USE;
-/* Makes this object the match. */
+/* Fetches the object with this id and makes it the only match in `m`. */
 enum err key_version_take(struct cli *s,
                           struct ringkeep_client *c,
                           const uint8_t id[ID_SIZE],
@@ -44,8 +44,8 @@ enum err key_version_check_public(struct cli *s,
                                   struct ringkeep_client *c,
                                   const uint8_t id[ID_SIZE],
                                   const struct key_match *m) MUST_USE;
-/* Even a CU can store public keys. Of several matches, this keeps the one that belongs to the only
- * private or secret key with that label, if there is one. */
+/* Narrows several matches to the one that belongs to the label's only private or secret key, if
+ * any. The others cannot be trusted, because even a CU can store public keys. */
 enum err key_version_narrow(struct cli *s,
                             struct ringkeep_client *c,
                             const uint8_t id[ID_SIZE],

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `key wrap` and `key unwrap`. The file is the mechanism's plain output, as other HSMs expect it.
- */
+/* `key wrap` and `key unwrap`. The file is the mechanism's raw output, as other HSMs expect. */
 #include <string.h>
 
 #include "client/base/key_id.h"
@@ -18,7 +17,8 @@ static uint64_t number_of(const struct buf *list, uint32_t attribute)
     return value;
 }
 
-/* The standard mechanisms do not carry a secret key's type, so they take only AES keys. */
+/* Chooses the mechanism and its parameter. AES-KWP does not carry a secret key's type, so under an
+ * AES wrapping key, secret keys other than AES default to Ringkeep's own mechanism. */
 static enum err choose(struct cli *s,
                        const struct buf *by,
                        const struct buf *key,
@@ -91,7 +91,7 @@ enum err cli_key_wrap(struct cli *s)
     return ERR_OK;
 }
 
-/* Names no usages, so that the key keeps those that it was wrapped with. */
+/* The template sets no usages, so the key keeps the usages that it was wrapped with. */
 static enum err unwrap_template(struct cli *s, struct buf *out)
 {
     BUF_SCOPED own = { 0 };
@@ -103,7 +103,7 @@ static enum err unwrap_template(struct cli *s, struct buf *out)
     return key_template_names(s, out);
 }
 
-/* A default must not contradict the CKA_ID that the unwrapping key prescribes. */
+/* Adds a default CKA_ID, unless the unwrapping key's CKA_UNWRAP_TEMPLATE prescribes one. */
 static enum err put_default_id(const struct buf *by, struct buf *list)
 {
     struct bytes prescribed = { NULL, 0 }, id = { NULL, 0 };

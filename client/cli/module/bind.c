@@ -15,10 +15,10 @@ struct binding {
     struct cli *s;
     struct record_store store;
     struct bytes module;
-    struct buf *ids; /* of the objects that are not bound yet */
+    struct buf *ids; /* ids of the objects that are not bound yet */
 };
 
-/* Only an assigned key takes the secret: its HMAC secret has no authorization data. */
+/* Fetches an object, and authorizes it only if it has authorization data (HMAC secrets do not). */
 static enum err authorize(const struct binding *b, struct buf *attributes, struct key_owned *k)
 {
     struct ringkeep_object o;
@@ -34,7 +34,7 @@ static enum err authorize(const struct binding *b, struct buf *attributes, struc
     return assigned ? key_owner_authorize(b->s, b->store.client, b->store.keyring_id, k) : ERR_OK;
 }
 
-/* Anticipates the core's refusals, so that a refused command binds no version. */
+/* Lists an object for binding. Foreseeable refusals are raised here, before anything is bound. */
 static enum err add_object(const struct binding *b, const uint8_t id[ID_SIZE])
 {
     BUF_SCOPED attributes = { 0 };
@@ -56,8 +56,8 @@ static enum err add_object(const struct binding *b, const uint8_t id[ID_SIZE])
     return buf_append(b->ids, bytes_of(id, ID_SIZE), (size_t)LIMIT_APPROVAL_OBJECTS * ID_SIZE);
 }
 
-/* Newest first, so that a concurrent rotation inherits the binding. An interrupted one may have
- * left the version after the latest. */
+/* Lists versions newest first, so that a concurrent rotation inherits the binding. Includes latest
+ * + 1, which an interrupted rotation may have left. */
 static enum err add_versions(const struct binding *b, const struct key_match *m)
 {
     const struct named_key *k = (const struct named_key *)m->named;
@@ -106,7 +106,7 @@ enum err cli_module_bind(struct cli *s)
         return cli_error(s, ERR_USAGE, "give a name that ringkeep module list shows");
     }
     TRY(key_use_keyring(s, &c, keyring_id));
-    for (unsigned i = 0; i < LIMIT_NAMED_ATTEMPTS; i++) { /* until no rotation has intervened */
+    for (unsigned i = 0; i < LIMIT_NAMED_ATTEMPTS; i++) { /* repeat to catch concurrent rotations */
         BUF_SCOPED ids = { 0 };
         KEY_MATCH_SCOPED m = { .name = s->argument[2],
                                .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY },

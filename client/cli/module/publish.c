@@ -25,7 +25,7 @@ static enum err read_module(struct cli *s, size_t most, struct buf *out)
     return cli_file_read(s, s->options.in, most, out);
 }
 
-/* Leaves the field as it is if text is NULL. */
+/* Parses a number from 1 to `max` into a manifest field. A NULL text leaves the field unchanged. */
 static enum err take_number(
     struct cli *s, const char *what, const char *text, uint32_t most, uint8_t field[4])
 {

@@ -39,7 +39,7 @@ static enum err copy_in(
     return put_file(s, d, name, buf_bytes(&content));
 }
 
-/* Runs a command in the member's directory. *said is all that it printed, as a string. */
+/* Runs a command in the member's directory. *output receives stdout and stderr as a string. */
 static bool run(const struct drill *d, const char *const *words, struct buf *said)
 {
     int line[2], status = 1;
@@ -58,7 +58,7 @@ static bool run(const struct drill *d, const char *const *words, struct buf *sai
     const enum err e = buf_read(said, line[0], LIMIT_DATA);
     (void)close(line[0]);
     if (said->size > 0) {
-        said->data[said->size - 1] = '\0'; /* the final newline */
+        said->data[said->size - 1] = '\0'; /* replaces the final newline */
     }
     return error == 0 && child_wait(pid, CHILD_NO_TIMEOUT, &status) && status == 0 && e == ERR_OK;
 }

@@ -9,7 +9,7 @@
 #include "client/ringkeep_module.h"
 #include "proto/module.h"
 
-#define FIRST_KEY 2u /* among the arguments */
+#define FIRST_KEY 2u /* index of the first key argument */
 
 static enum err fail(struct cli *s, enum err e)
 {
@@ -76,7 +76,7 @@ enum err cli_module_call(struct cli *s)
                               : ERR_OK);
     TRY(secret_alloc(&output, size));
     TRY(target_open(s, &t));
-    /* Before the call, which may change the module's state. */
+    /* Open the output first, so that a bad path fails before the module changes its state. */
     TRY(s->options.out != NULL ? staged_open(s, s->options.out, &file) : ERR_OK);
     const struct ringkeep_module_request request = { .module = s->argument[1],
                                                      .input = input.data,

@@ -35,7 +35,7 @@ struct search {
     enum err error;
 };
 
-/* Two keys can share a label and a 3-byte check value, so each copy answers for one original. */
+/* Marks a keyring object as matched, since two keys can share a label and a 3-byte check value. */
 static bool claim(void *arg, const struct ringkeep_object *found)
 {
     struct search *x = arg;
@@ -76,7 +76,7 @@ static bool on_candidate(void *arg, const struct ringkeep_object *found)
     if (o->class == CKO_DATA || o->class == CKO_CERTIFICATE) {
         x->error = compare_value(x, found);
     } else {
-        /* A source may give a point without its DER header. */
+        /* Compare only the tail, because a source may return an EC point without its DER header. */
         const uint32_t mark = o->type == CKK_AES   ? CKA_CHECK_VALUE
                               : o->type == CKK_RSA ? CKA_MODULUS
                                                    : CKA_EC_POINT;
@@ -184,7 +184,7 @@ static enum err move_all(struct adoption *a, json_t *rows, int count[RESULTS])
     for (size_t i = 0; i < bar.total; i++) {
         __attribute__((cleanup(object_drop))) struct adopt_object o = { 0 };
         memcpy(&o.handle, a->handles.data + i * sizeof o.handle, sizeof o.handle);
-        bar.drawn_ms = a->s->options.json ? bar.drawn_ms : 0; /* the previous row erased it */
+        bar.drawn_ms = a->s->options.json ? bar.drawn_ms : 0; /* the last row erased the bar */
         (void)progress_show(&bar, i);
         const enum err e = move(a, &o);
         if (e != ERR_OK && (e == ERR_FULL || e == ERR_ROLE || !err_is_refusal(e) ||

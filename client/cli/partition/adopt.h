@@ -12,7 +12,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* A session key of the keyring. */
+/* A sealed session key in the target keyring. */
 struct adopt_key {
     struct buf blob, attributes;
 };
@@ -20,42 +20,42 @@ struct adoption {
     struct cli *s;
     struct ringkeep_client *client;
     uint8_t id[ID_SIZE];
-    CK_FUNCTION_LIST *p11; /* set once it is initialized */
+    CK_FUNCTION_LIST *p11; /* set after C_Initialize succeeds */
     CK_SESSION_HANDLE session;
-    struct buf handles; /* of the source's token objects */
+    struct buf handles; /* handles of the source's token objects */
     struct adopt_key receiver;
     CK_OBJECT_HANDLE carrier;
     struct buf wrapped_carrier, parameter; /* for CKM_RSA_AES_KEY_WRAP */
     struct buf
-        claimed; /* ids of the keyring's objects that already stand for one of the source's */
-    char why[LIMIT_ERROR_TEXT]; /* the current object cannot move */
+        claimed; /* ids of keyring objects already matched to a source object */
+    char why[LIMIT_ERROR_TEXT]; /* why the current object cannot be copied */
 };
 struct adopt_object {
     CK_OBJECT_HANDLE handle;
     CK_ULONG class, type;
     struct buf template, wrapped;
     struct adopt_key copy;
-    bool narrowed; /* it loses a usage */
-    bool present;  /* in the keyring */
+    bool narrowed; /* the copy lacks a usage of the original */
+    bool present;  /* the keyring already has the object */
 };
 #define ADOPT_COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 /* -- the source (adopt_source.c) -- */
 /* Loads the library, logs in and lists the objects. Reports its errors. */
 enum err adopt_open(struct adoption *a) MUST_USE;
-/* These set a->why and return ERR_REFUSED; the second only if rv is an error. */
+/* Both set a->why and return ERR_REFUSED, except that adopt_check returns ERR_OK for CKR_OK. */
 enum err adopt_refuse(struct adoption *a, const char *why) MUST_USE;
 enum err adopt_check(struct adoption *a, const char *what, CK_RV rv) MUST_USE;
-/* An attribute that the object lacks is false, CK_UNAVAILABLE_INFORMATION, or left out. */
+/* Read a source attribute. A missing one yields false, CK_UNAVAILABLE_INFORMATION or no entry. */
 bool adopt_flag(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);
 CK_ULONG adopt_number(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);
 enum err adopt_bytes(struct adoption *a,
                      CK_OBJECT_HANDLE object,
                      uint32_t type,
                      struct buf *list) MUST_USE;
-/* Empty if the list lacks it. */
+/* Returns an attribute's value, which is empty if the list lacks the attribute. */
 struct bytes adopt_get(const struct buf *list, uint32_t type);
-/* Fills in class, type and template. */
+/* Reads the source object, and fills in o->class, o->type and o->template. */
 enum err adopt_describe(struct adoption *a, struct adopt_object *o) MUST_USE;
 
 /* -- private and secret keys (adopt_keys.c) -- */

@@ -81,7 +81,7 @@ static enum err wrap_carrier(struct adoption *a)
     TRY(a->carrier == CK_INVALID_HANDLE ? make_carrier(a) : ERR_OK);
     TRY(show_public(a, &a->receiver, CKK_RSA, CKA_WRAP, &to));
     CK_RV rv = a->p11->C_WrapKey(a->session, &m, to, a->carrier, out, &size);
-    if (rv != CKR_OK) { /* SoftHSM2 has only this form */
+    if (rv != CKR_OK) { /* SoftHSM2 supports OAEP only with SHA-1 */
         oaep.hashAlg = CKM_SHA_1;
         oaep.mgf = CKG_MGF1_SHA1;
         size = sizeof out;
@@ -102,7 +102,7 @@ static enum err wrap(struct adoption *a, struct adopt_object *o)
     CK_ULONG size = sizeof out;
     TRY(a->wrapped_carrier.size == 0 ? wrap_carrier(a) : ERR_OK);
     CK_RV rv = a->p11->C_WrapKey(a->session, &m, a->carrier, o->handle, out, &size);
-    if (rv == CKR_MECHANISM_INVALID) { /* RFC 5649 had this number before PKCS#11 3.0 */
+    if (rv == CKR_MECHANISM_INVALID) { /* RFC 5649 was KEY_WRAP_PAD before PKCS#11 3.0 */
         m.mechanism = CKM_AES_KEY_WRAP_PAD;
         size = sizeof out;
         rv = a->p11->C_WrapKey(a->session, &m, a->carrier, o->handle, out, &size);
@@ -163,7 +163,7 @@ static enum err verify(
                        a->p11->C_Verify(a->session, t->text, sizeof t->text, signature, size));
 }
 
-/* Signatures of the copy and, if it can sign, of the original must fit the same public key. */
+/* The copy's public key must verify the copy's signature and, where possible, the original's. */
 static enum err compare_private(struct adoption *a, const struct adopt_object *o, struct trial *t)
 {
     CK_OBJECT_HANDLE key = 0;

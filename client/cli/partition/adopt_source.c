@@ -239,7 +239,7 @@ static unsigned kind_of(const struct adopt_object *o)
     }
 }
 
-/* A copy never gets a usage that the original lacks. */
+/* Copies the supported usages into the template. A copy never gains one that the original lacks. */
 static enum err describe_usages(struct adoption *a, struct adopt_object *o, unsigned kind)
 {
     static const struct carried usages[] = {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `partition archive backup`, `restore` and `list`: cloning, with a Backup HSM in between. */
+/* `partition archive backup`, `restore` and `list`, which clone objects via a Backup HSM. */
 #include <string.h>
 #include <time.h>
 
@@ -18,7 +18,7 @@ struct job {
     struct buf file, ids;
     struct inventory objects;
     struct key_copy copy;
-    struct progress bar; /* of a backup */
+    struct progress bar; /* progress of a backup */
 };
 
 static void job_drop(struct job *j)
@@ -140,7 +140,7 @@ enum err cli_archive_backup(struct cli *s)
     return report(&j, "backed up", j.copy.x.objects);
 }
 
-/* If the archive has one, it is the first transfer. */
+/* Restores the archive's masking key, if it has one. That key is always the first transfer. */
 static enum err restore_masking_key(struct job *j, struct bytes transfers)
 {
     CLIENT_TRANSFER_SCOPED t = { 0 };
@@ -196,7 +196,7 @@ enum err cli_archive_restore(struct cli *s)
     return report(&j, "restored", j.copy.x.objects);
 }
 
-/* The head is not authenticated. */
+/* Sanitizes text from an archive's header, which is not authenticated. */
 static const char *printable(const uint8_t *in, size_t size, char *out)
 {
     memcpy(out, in, size);

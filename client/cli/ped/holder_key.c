@@ -11,7 +11,7 @@ static const char *const protections[] = {
     [PED_PASSPHRASE] = "passphrase", [PED_TOKEN] = "token", [PED_FIDO2] = "fido2"
 };
 
-/* purpose "new" locks the file, and "" unlocks it. */
+/* Obtains the secret that protects a key file. `purpose` is "new" to lock it, or "" to unlock. */
 static enum err get_factor(struct cli *s,
                            struct ped_key_file *f,
                            const char *purpose,
@@ -108,7 +108,7 @@ static enum err write_key(struct cli *s,
     return ped_write_file(s, s->options.out, PED_KIND_KEY, ped_key_bytes(f));
 }
 
-/* Writes the public key unless path is NULL. */
+/* Prints the holder's name, key and protection. Also saves the public key unless path is NULL. */
 static enum err report(struct cli *s, const struct ped_key_file *f, const char *path)
 {
     uint8_t content[PED_PUBLIC];

@@ -11,37 +11,37 @@
 
 /* Checks --ped before the command runs. */
 enum err ped_check_options(struct cli *s) MUST_USE;
-/* Whether --ped replaces the password of this purpose. */
+/* Whether --ped replaces the password for this purpose, such as "po" or "domain". */
 bool ped_replaces(const struct cli *s, const char *purpose);
-/* owner_id, unless NULL, receives that of a quorum file. */
+/* Gets the credential that replaces a password. owner_id (optional) gets a quorum file's owner. */
 enum err ped_replacement(struct cli *s,
                          const char *purpose,
                          struct cli_password *out,
                          uint8_t *owner_id) MUST_USE;
-/* This command's credential, bound to a plan or a quorum file unless q is NULL. */
+/* Gets this command's credential, bound to the planned or loaded quorum `q` unless it is NULL. */
 enum err ped_credential_for(struct cli *s,
                             const struct ped_quorum *q,
                             struct cli_password *out) MUST_USE;
-/* Whether ped_repeats will deal with this result, so that it is no error yet. */
+/* Whether ped_repeats will handle this result, so that it must not be reported as an error. */
 bool ped_expects(enum err e);
-/* Waits for the key holders if *e asks for them. True: send the command again. */
+/* Waits for the key holders if *e is ERR_PED_PENDING. Returns true to resend the command. */
 bool ped_repeats(struct cli *s, enum err *e);
 /* Closes the command's requests, and wipes its credential. */
 void ped_finish(struct cli *s, enum err e);
 
-/* Has the holders of --keyring's KRCO make a password valid at a drill's temporary member. */
+/* In a restore drill, asks the KRCO's key holders to enable a temporary password for --keyring. */
 enum err ped_drill_login(struct cli *s, const struct cli_password *password) MUST_USE;
 
 /* -- shared by the commands (common.c) -- */
 
-/* Sends an auxiliary request, also under `seal`. */
+/* Sends an auxiliary request, even under `ringkeep seal`, which does not send the main request. */
 enum err ped_query(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
-/* Empty if the reply lacks the field. */
+/* Returns a binary field of the reply, or empty bytes if the field is missing. */
 struct bytes ped_reply_data(const struct cli_reply *r, const char *name);
-/* Prints a reply; without --json, not its binary fields. */
+/* Prints a reply. Its binary fields and its "text" field appear only with --json. */
 enum err ped_output(struct cli *s, struct cli_reply *r) MUST_USE;
 enum err ped_read_file(struct cli *s, const char *path, const char *kind, struct buf *out) MUST_USE;
-/* Never replaces a file. */
+/* Encodes and writes a PED file of this kind. Never replaces an existing file. */
 enum err ped_write_file(struct cli *s,
                         const char *path,
                         const char *kind,
@@ -50,15 +50,15 @@ enum err ped_write_file(struct cli *s,
 /* -- holder keys (holder_key.c, token.c, fido2.c) -- */
 
 enum err ped_key_read(struct cli *s, const char *path, struct ped_key_file *out) MUST_USE;
-/* Asks for the passphrase or PIN. */
+/* Unlocks the holder's private key, asking for the passphrase or PIN. */
 enum err ped_key_open(struct cli *s,
                       const struct ped_key_file *f,
                       struct secret *private_key) MUST_USE;
 
 struct ped_device {
-    const char *path; /* the PKCS#11 module, or the FIDO2 device (NULL: the only one) */
+    const char *path; /* PKCS#11 module or FIDO2 device; NULL selects the only FIDO2 device */
     const char *pin;
-    struct ped_key_file *file; /* without a locator: a new one is made and stored here */
+    struct ped_key_file *file; /* the key file; a missing locator is created and stored in it */
 };
 enum err ped_token_factor(struct cli *s,
                           const struct ped_device *d,

@@ -65,7 +65,7 @@ enum err cli_ped_show(struct cli *s)
     return ped_output(s, &r);
 }
 
-/* There is no trust on first use here: any other core would learn the share. */
+/* The core must be pinned or named by --core. Trust on first use could leak the share. */
 static enum err check_core(struct cli *s, const struct ped_request_head *h, const char *shown)
 {
     const char *given = s->options.core;

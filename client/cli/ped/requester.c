@@ -19,7 +19,7 @@ static struct {
 
 /* -- options -- */
 
-/* The rest of "ROLE" or "ROLE=FILE", or NULL if the option is for another purpose. */
+/* Returns what follows ROLE in "ROLE" or "ROLE=FILE", or NULL if ROLE is not `purpose`. */
 static const char *match(const char *option, const char *purpose)
 {
     purpose = strcmp(purpose, "secret") == 0 ? "domain" : purpose;
@@ -147,7 +147,7 @@ struct tally {
     uint64_t presented, need;
 };
 
-/* False unless the id proves that the request belongs to this credential. */
+/* Parses a `ped list` row. Returns true if the request's id has this credential's prefix. */
 static bool read_row(const Ringkeep__AdminRow *row, struct tally *out)
 {
     uint8_t id[ID_SIZE];
@@ -170,7 +170,7 @@ static enum err list(struct cli *s, struct cli_reply *r)
     return ped_query(s, &ask, r);
 }
 
-/* Updates *p. Without an id, finds this credential's incomplete request if there is one. */
+/* Updates the share counts in *p. If p has no id, finds this credential's incomplete request. */
 static enum err refresh(struct cli *s, struct tally *p)
 {
     REPLY_SCOPED r = { 0 };
@@ -238,8 +238,8 @@ bool ped_repeats(struct cli *s, enum err *e)
     return *e == ERR_OK;
 }
 
-/* A saved credential keeps its quorum until its command succeeds. Errors are ignored, because a
- * request expires anyway. */
+/* Requests of a --ped-credential file stay open until the command succeeds. Errors in closing are
+ * ignored, because a request expires anyway. */
 void ped_finish(struct cli *s, enum err e)
 {
     REPLY_SCOPED r = { 0 };

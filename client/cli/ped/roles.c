@@ -60,7 +60,7 @@ static enum err look_up(struct cli *s, struct target *t)
 
 /* -- ped enroll -- */
 
-/* An argument that is no file is the name of a present holder, whose key the core knows. */
+/* Reads a holder's public key file. A plain name means an enrolled holder, whom the core knows. */
 static enum err read_holder(struct cli *s, const char *argument, struct ped_holder *out)
 {
     BUF_SCOPED content = { 0 };
@@ -101,7 +101,7 @@ static enum err read_plan(struct cli *s, struct ped_quorum *plan)
     return ERR_OK;
 }
 
-/* Finds out before the holders are asked whether the quorum file can be written. */
+/* Checks that the quorum file can be written, before the holders are asked for their shares. */
 static enum err check_out(struct cli *s, unsigned role)
 {
     if (s->options.out != NULL) {

@@ -98,7 +98,7 @@ static enum err make_locator(const struct token *t, uint8_t factor[CRYPT_KEY])
     return ERR_OK;
 }
 
-/* A new factor is decrypted too, so that no file is written that the token cannot open. */
+/* Decrypts the factor on the token. A new one is decrypted too, to prove that the file opens. */
 static enum err use_token(struct token *t, const char *pin, uint8_t factor[CRYPT_KEY])
 {
     SECRET_SCOPED plain = { 0 };
@@ -124,7 +124,7 @@ static enum err use_token(struct token *t, const char *pin, uint8_t factor[CRYPT
     return ERR_OK;
 }
 
-/* The module stays loaded: some register exit handlers. */
+/* The library is never unloaded, because some PKCS#11 libraries register exit handlers. */
 enum err ped_token_factor(struct cli *s, const struct ped_device *d, uint8_t factor[CRYPT_KEY])
 {
     struct token t = { .s = s, .file = d->file };

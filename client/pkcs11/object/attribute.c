@@ -81,7 +81,7 @@ static CK_RV put_one(const CK_ATTRIBUTE *a, struct buf *out)
         return CKR_ATTRIBUTE_VALUE_INVALID;
     }
     if (template_get(buf_bytes(out), (uint32_t)a->type, &old) == ERR_OK) {
-        return CKR_TEMPLATE_INCONSISTENT; /* twice, with the same value or not */
+        return CKR_TEMPLATE_INCONSISTENT; /* a duplicate, even if the values are equal */
     }
     if (form == P11_BOOL) {
         const uint8_t *value = a->pValue;
@@ -142,7 +142,7 @@ CK_RV p11_attr_key_to_tlv(const CK_ATTRIBUTE *attributes,
     return rv;
 }
 
-/* The value as the caller wants it: u64 lists become CK_ULONGs. */
+/* Returns a value's size in the caller's format, in which each u64 becomes a CK_ULONG. */
 static size_t native_size(enum p11_form form, struct bytes value)
 {
     return form == P11_U64 || form == P11_MECHANISMS ? value.size / 8 * sizeof(CK_ULONG)
@@ -207,7 +207,7 @@ static CK_RV give_list(struct bytes list, CK_ATTRIBUTE *a)
     return rv;
 }
 
-/* Stored, default or computed; a computed value is held by `computed`. */
+/* Gets an attribute's stored, default or computed value. A computed one points into `computed`. */
 static enum err value_of(struct bytes tlv,
                          CK_ATTRIBUTE_TYPE type,
                          struct buf *computed,
@@ -265,7 +265,7 @@ bool p11_attr_match(struct bytes tlv, const CK_ATTRIBUTE *a)
     struct bytes value = { 0 };
     struct bytes want = { 0 };
     if (a->type > UINT32_MAX || put_one(a, &wanted) != CKR_OK) {
-        return false; /* an attribute nobody can have matches nothing */
+        return false; /* an invalid attribute matches nothing */
     }
     return value_of(tlv, a->type, &computed, &value) == ERR_OK &&
            template_get(buf_bytes(&wanted), (uint32_t)a->type, &want) == ERR_OK &&

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Luna's functions for blobs that applications keep, and for cloning (client/ringkeep_pkcs11.h). */
+/* Luna's functions for externally stored key blobs and for cloning (client/ringkeep_pkcs11.h). */
 #include <stdlib.h>
 
 #include "client/pkcs11/refusal.h"
@@ -51,7 +51,8 @@ static CK_RV select_one(struct selection *x, CK_OBJECT_HANDLE handle)
     return CKR_OK;
 }
 
-/* No core has seen profiles, or public data objects and certificates of a session. */
+/* Profiles, and a session's public data objects and certificates, exist only in this module, so no
+ * core can extract them. */
 static bool can_leave(const struct p11_object *o)
 {
     return !p11_object_is_profile(o) && (!p11_object_is_local(o) || p11_object_is_open_key(o));

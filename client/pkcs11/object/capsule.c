@@ -7,17 +7,17 @@
 #include "proto/key/pqc.h"
 #include "proto/key/template.h"
 
-/* One secret to be made. */
+/* The arguments of one encapsulation or decapsulation. */
 struct capsule {
     const CK_MECHANISM *mechanism;
     CK_OBJECT_HANDLE key;
     const CK_ATTRIBUTE *attributes;
     CK_ULONG count;
-    CK_FLAGS use;   /* CKF_ENCAPSULATE or CKF_DECAPSULATE, */
-    uint32_t usage; /* and what the key must have for it */
+    CK_FLAGS use;   /* CKF_ENCAPSULATE or CKF_DECAPSULATE */
+    uint32_t usage; /* the CKA_ usage that the key must have */
 };
 
-/* What the caller's key is, as far as it can be told here. */
+/* Loads the caller's ML-KEM key and its parameter set, and checks the mechanism and usage. */
 static CK_RV get_key(struct p11_session *s,
                      const struct capsule *p,
                      struct p11_object *o,
@@ -47,7 +47,7 @@ static CK_RV get_key(struct p11_session *s,
                                              : CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
-/* `data`: what was sent. out, out_size: what is to be. */
+/* Creates the shared secret key. Encapsulates into `out`, or decapsulates `data` if out is NULL. */
 static CK_RV make(struct p11_session *s,
                   const struct capsule *p,
                   const struct p11_object *o,

@@ -9,10 +9,10 @@
 #include "proto/key/template.h"
 #include "proto/policy.h"
 
-#define ANY_SIZE CK_UNAVAILABLE_INFORMATION /* that of the hash */
+#define ANY_SIZE CK_UNAVAILABLE_INFORMATION /* the output has the size of the hash */
 
-/* A secret has a minimum size, which the IV of TLS 1.3 is below. A shorter output of HKDF is a
- * prefix of a longer one. */
+/* Builds the readable secret's template. Sizes below a secret's minimum, such as a TLS 1.3 IV's,
+ * are rounded up. The caller truncates, since a shorter HKDF output is a prefix of a longer one. */
 static enum err secret_template(CK_ULONG size, struct buf *tlv)
 {
     const CK_ULONG least = mechanism_generator(CKK_GENERIC_SECRET)->minimum;
@@ -22,7 +22,7 @@ static enum err secret_template(CK_ULONG size, struct buf *tlv)
                             : template_put_u64(tlv, CKA_VALUE_LEN, size < least ? least : size);
 }
 
-/* The core's answer does not name the policy. */
+/* Maps the error, and names policy readable_derived if that is the cause. The core does not. */
 static CK_RV explain(struct p11_session *s, int error)
 {
     const CK_RV rv = error == (int)ERR_NOTFOUND ? CKR_KEY_HANDLE_INVALID : p11_session_rv(s, error);
@@ -71,7 +71,7 @@ static CK_RV derive(struct p11_session *s,
     return size == ANY_SIZE || got >= size ? CKR_OK : CKR_DEVICE_ERROR;
 }
 
-/* The caller's template, with the value in place of CKA_VALUE_LEN. */
+/* Creates the data object from the caller's template, with `value` replacing CKA_VALUE_LEN. */
 static CK_RV create_data(struct p11_session *s,
                          const CK_ATTRIBUTE *list,
                          CK_ULONG count,
@@ -94,7 +94,7 @@ static CK_RV check_template(const CK_ATTRIBUTE *list, CK_ULONG count)
 {
     BUF_SCOPED tlv = { 0 };
     uint64_t class_number = CKO_DATA, size = 1;
-    const CK_RV rv = p11_attr_to_tlv(list, count, NULL, &tlv); /* count, forms, duplicates */
+    const CK_RV rv = p11_attr_to_tlv(list, count, NULL, &tlv); /* validates the template */
     if (rv != CKR_OK) {
         return rv;
     }

@@ -11,11 +11,11 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* The row that makes keys under this number, which takes no parameter; one that is given is not
- * looked at. */
+/* Returns the table row of a key generation mechanism, or NULL. These mechanisms take no parameter,
+ * and ignore one that is given. */
 static const struct mechanism_row *generator_of(CK_MECHANISM_TYPE type)
 {
-    /* GnuTLS 3.7 and Knot ask for a pair by the name of its signatures. */
+    /* GnuTLS 3.7 and Knot pass the signature mechanism to generate an EdDSA key pair. */
     const struct mechanism_row *row =
         type == CKM_EDDSA ? mechanism_generator(CKK_EC_EDWARDS) : mechanism_find(type);
     return row == NULL || row->needed == 0 ? NULL : row;
@@ -104,8 +104,8 @@ static CK_RV to_lists(struct pair_template public_one,
     const bool token = stored(private_one, false);
     CK_RV rv = p11_attr_to_tlv(public_one.attributes, public_one.count, NULL, public_tlv);
     if (rv == CKR_OK) {
-        /* Of the session it is sealed for this login like the private one, so that it
-         * can be used. */
+        /* A session public key is made private, so that the core seals it for this login and can
+         * use it later. */
         rv = rv_from_err(token ? (int)template_put_bool(public_tlv, CKA_TOKEN, true)
                                : (int)template_put_bool(public_tlv, CKA_PRIVATE, true));
     }
@@ -116,7 +116,7 @@ static CK_RV to_lists(struct pair_template public_one,
     return rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(private_tlv)) : rv;
 }
 
-/* What a public key is made of; all else is the caller's. */
+/* The attributes copied from the generated public key. All others come from the template. */
 static const CK_ATTRIBUTE_TYPE material[] = { CKA_CLASS,           CKA_KEY_TYPE,  CKA_MODULUS,
                                               CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_EC_POINT,
                                               CKA_PARAMETER_SET,   CKA_VALUE };
@@ -127,7 +127,7 @@ static enum err take_material(const struct p11_object *made,
 {
     struct bytes value = { 0 };
     if (template_get(buf_bytes(&made->attributes), (uint32_t)type, &value) != ERR_OK) {
-        return ERR_OK; /* of another type of key */
+        return ERR_OK; /* this key type lacks the attribute */
     }
     return template_put(out, (uint32_t)type, value);
 }
@@ -135,7 +135,7 @@ static enum err take_material(const struct p11_object *made,
 static enum err import_list(struct pair_template t, const struct p11_object *made, struct buf *out)
 {
     if (p11_attr_to_tlv(t.attributes, t.count, NULL, out) != CKR_OK) {
-        return ERR_TEMPLATE; /* it was well formed a moment ago */
+        return ERR_TEMPLATE; /* unexpected: to_lists already encoded it */
     }
     for (size_t i = 0; i < sizeof(material) / sizeof(material[0]); i++) {
         TRY(take_material(made, material[i], out));
@@ -146,8 +146,8 @@ static enum err import_list(struct pair_template t, const struct p11_object *mad
     return template_put_bool(out, CKA_PRIVATE, true);
 }
 
-/* The stored public key becomes one of the session: *handle is the new one. OpenDNSSEC
- * asks for such pairs, to keep no public keys in the token. */
+/* Replaces the stored public key with a session object, and updates *handle. OpenDNSSEC requests
+ * such pairs, to keep no public keys in the token. */
 static CK_RV to_session(struct p11_session *s, struct pair_template t, CK_OBJECT_HANDLE *handle)
 {
     struct p11_object made = { 0 };
@@ -196,7 +196,7 @@ static CK_RV generate_pair(struct p11_session *s,
     CK_RV rv = p11_write_allowed(s, token);
     rv = rv == CKR_OK ? check_templates(mechanism, public_one, private_one) : rv;
     if (rv == CKR_OK && !token && stored(public_one, false)) {
-        rv = CKR_TEMPLATE_INCONSISTENT; /* it would outlive its private key */
+        rv = CKR_TEMPLATE_INCONSISTENT; /* the public key would outlive the private key */
     }
     rv = rv == CKR_OK ? to_lists(public_one, private_one, &public_tlv, &private_tlv) : rv;
     if (rv == CKR_OK) {

@@ -8,7 +8,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* The caller's key: CKR_KEY_.. for a handle that is none. */
+/* Loads a key and prepares it for use by a core. Returns `invalid_rv` for an invalid handle. */
 static CK_RV get_key(struct p11_session *s,
                      CK_OBJECT_HANDLE handle,
                      CK_RV none,
@@ -23,7 +23,7 @@ static CK_RV get_key(struct p11_session *s,
 
 /* -- copy ------------------------------------------------------------------------------ */
 
-/* A copy that a core makes: of what it keeps, or sealed. */
+/* Has a core copy a token object or a sealed session object. */
 static CK_RV copy_in_core(struct p11_session *s,
                           const struct p11_object *o,
                           const CK_ATTRIBUTE *attributes,
@@ -41,7 +41,7 @@ static CK_RV copy_in_core(struct p11_session *s,
                                  1);
 }
 
-/* An unsealed object is created again if the copy is private or a session key. */
+/* Returns true if the copy of an unsealed object must be sealed: it is private or a session key. */
 static bool is_sealed_again(const struct p11_object *o,
                             const CK_ATTRIBUTE *attributes,
                             CK_ULONG count,
@@ -51,7 +51,7 @@ static bool is_sealed_again(const struct p11_object *o,
                               (!token && p11_object_is_open_key(o)));
 }
 
-/* Without a request, or as the session's or the token's. */
+/* Copies an object in this process, by importing it, or in a core, depending on its storage. */
 static CK_RV copy_object(struct p11_session *s,
                          const struct p11_object *o,
                          const CK_ATTRIBUTE *attributes,
@@ -110,7 +110,7 @@ CK_RV p11_CopyObject(CK_SESSION_HANDLE session,
 
 /* -- wrap ------------------------------------------------------------------------------- */
 
-/* What the error says about which of the two keys. */
+/* Maps a wrap error to the PKCS#11 code that names the key at fault. */
 static CK_RV wrap_rv(struct p11_session *s, int error)
 {
     switch (error) {
@@ -185,7 +185,7 @@ CK_RV p11_WrapKey(CK_SESSION_HANDLE session,
 
 /* -- unwrap, derive ------------------------------------------------------------------------ */
 
-/* One key from another; `wrapped` is empty for a derivation. */
+/* The arguments of an unwrap or a derivation. `wrapped` is empty for a derivation. */
 struct from_key {
     const CK_MECHANISM *mechanism;
     CK_OBJECT_HANDLE key;
@@ -195,7 +195,7 @@ struct from_key {
     CK_ULONG count;
 };
 
-/* What the error says of the one key that the call has. */
+/* Maps an error to PKCS#11, which has separate codes for unwrapping keys and base keys. */
 static CK_RV from_rv(const struct from_key *f, const struct p11_made *m, int error)
 {
     switch (error) {
@@ -207,7 +207,8 @@ static CK_RV from_rv(const struct from_key *f, const struct p11_made *m, int err
     }
 }
 
-/* No derived key wraps: one that is asked to, too, is made without. */
+/* Like p11_rule_narrow, but also turns off WRAP and UNWRAP for a derived key, which may not
+ * wrap. */
 static enum err narrow(const struct from_key *f, struct buf *tlv)
 {
     struct bytes value = { 0 };
@@ -298,7 +299,7 @@ CK_RV p11_DeriveKey(CK_SESSION_HANDLE session,
                : make_from(s, &f, key);
 }
 
-/* -- values that are told ------------------------------------------------------------------- */
+/* -- revealed values -- */
 
 void p11_value_drop(struct p11_value *v)
 {
@@ -308,7 +309,7 @@ void p11_value_drop(struct p11_value *v)
     buf_drop(&v->tlv);
 }
 
-/* The core decides; this only saves it the question. */
+/* Returns false if a reveal request is pointless. This only saves a request; the core decides. */
 static bool may_be_reported(const struct p11_object *o)
 {
     uint64_t class_number = 0;
@@ -320,7 +321,7 @@ static bool may_be_reported(const struct p11_object *o)
     if (class_number == CKO_SECRET_KEY) {
         return !p11_attr_says(a, CKA_SENSITIVE, true) && p11_attr_says(a, CKA_EXTRACTABLE, false);
     }
-    /* Of a public one only where the list left it out: it was stored longer than lists are. */
+    /* A public object's value is fetched only if it was too long to be included in the listing. */
     const bool listed = template_get(a, CKA_VALUE, &value) == ERR_OK || p11_object_is_local(o);
     return (o->is_private || !listed) &&
            (class_number == CKO_DATA || class_number == CKO_CERTIFICATE);
@@ -346,9 +347,9 @@ bool p11_value_reported(struct p11_session *s, const struct p11_object *o, struc
     return reported;
 }
 
-/* -- logins for one key --------------------------------------------------------------------- */
+/* -- context-specific logins -- */
 
-/* Of the operations that ask for a login the one that was begun last. */
+/* Returns the newest operation whose key needs a context-specific login, or NULL. */
 static struct p11_work *waiting(struct p11_session *s)
 {
     struct p11_work *last = NULL;
@@ -360,7 +361,7 @@ static struct p11_work *waiting(struct p11_session *s)
     return last;
 }
 
-/* A key with data of its own that is not for each use stays authorized. */
+/* Caches the authorization of a key with its own authorization data, unless each use needs one. */
 static void keep(struct p11_session *s, const struct p11_work *w)
 {
     p11_lock();

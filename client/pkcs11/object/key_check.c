@@ -10,8 +10,8 @@
 #include "proto/key/pqc.h"
 
 #define EXPONENT_BITS_MAX 64u
-#define EXPONENT_BITS_MIN 17u       /* of an odd number: 65,537 */
-#define PUBLIC_EXPONENT_BITS_MIN 2u /* 3 */
+#define EXPONENT_BITS_MIN 17u       /* the smallest odd 17-bit number is 65,537 */
+#define PUBLIC_EXPONENT_BITS_MIN 2u /* allows an exponent of 3 */
 #define UNKNOWN CK_UNAVAILABLE_INFORMATION
 
 static struct p11_key_verdict require(bool holds, CK_RV rv, const char *rule)
@@ -153,7 +153,7 @@ struct p11_key_verdict p11_key_check_one(const struct p11_key_template *t, const
 {
     const struct bytes value = value_of(a);
     const struct p11_key_verdict fine = { CKR_OK, NULL };
-    const bool number = value.size == sizeof(CK_ULONG); /* the form is checked elsewhere */
+    const bool number = value.size == sizeof(CK_ULONG); /* a wrong size is refused elsewhere */
     switch (a->type) {
         case CKA_MODULUS_BITS:
             return number ? check_bits(number_of(t, a->type), t->mechanism != NULL) : fine;

@@ -10,14 +10,14 @@
 struct p11_key_template {
     const CK_ATTRIBUTE *list;
     CK_ULONG count;
-    const CK_MECHANISM *mechanism; /* that makes the key; NULL for an import */
+    const CK_MECHANISM *mechanism; /* the creating mechanism, or NULL for an import */
 };
 struct p11_key_verdict {
     CK_RV rv;
-    const char *rule; /* static; NULL with CKR_OK */
+    const char *rule; /* static text of the broken rule, or NULL */
 };
 struct p11_key_verdict p11_key_check_one(const struct p11_key_template *t, const CK_ATTRIBUTE *a);
-/* The same for the attribute of this type, if the template has it. */
+/* Checks the template's attribute of this type, if present. */
 CK_RV p11_key_check(const struct p11_key_template *t, CK_ATTRIBUTE_TYPE type);
 /* The number of significant bits of a big-endian number. */
 size_t p11_number_bits(struct bytes number);

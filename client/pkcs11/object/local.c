@@ -22,7 +22,7 @@ static const struct {
     { CKP_AUTHENTICATION_TOKEN, "Authentication Token" },
 };
 
-/* Unless the template says otherwise. */
+/* Sets CKA_MODIFIABLE, CKA_COPYABLE and CKA_DESTROYABLE to `on` unless the template gives them. */
 static enum err put_flags(struct buf *tlv, bool on)
 {
     static const uint32_t flags[] = { CKA_MODIFIABLE, CKA_COPYABLE, CKA_DESTROYABLE };
@@ -80,7 +80,7 @@ bool p11_object_is_local(const struct p11_object *o)
     return o->session != 0 && o->blob.size == 0;
 }
 
-/* Nothing vouches for such a key: it counts as imported. */
+/* Marks a public key as imported and untrusted, because no core vouches for its origin. */
 static enum err put_origin(struct buf *tlv)
 {
     TRY(template_put_bool(tlv, CKA_LOCAL, false));
@@ -130,7 +130,7 @@ CK_RV p11_local_create(struct p11_session *s,
         }
     }
     if (p11_flag_of(list, count, CKA_TRUSTED, false)) {
-        return CKR_ATTRIBUTE_READ_ONLY; /* a power that no template gives */
+        return CKR_ATTRIBUTE_READ_ONLY; /* a template cannot make an object trusted */
     }
     CK_RV rv = p11_attr_to_tlv(list, count, NULL, &tlv);
     if (rv == CKR_OK && class_number == CKO_PUBLIC_KEY) {
@@ -139,7 +139,7 @@ CK_RV p11_local_create(struct p11_session *s,
     return rv == CKR_OK ? keep(s, &tlv, out) : rv;
 }
 
-/* The object's attributes with those of the template in their place. */
+/* Writes the object's attributes to `tlv`, overridden by those of the template. */
 static CK_RV merge(const struct p11_object *o,
                    const CK_ATTRIBUTE *list,
                    CK_ULONG count,
@@ -188,7 +188,7 @@ CK_RV p11_local_change(struct p11_session *s,
     return rv;
 }
 
-/* What the template of an import may name; the size of a modulus is seen. */
+/* Returns true if an import template may contain the attribute. The core computes the RSA size. */
 static bool is_given(CK_ATTRIBUTE_TYPE type)
 {
     const struct p11_rule *rule = p11_rule_find(type);
@@ -206,7 +206,7 @@ static enum err take_given(struct bytes from, struct buf *out)
     return e;
 }
 
-/* To a token: what the module computed stays behind, the core computes its own. */
+/* Stores a local object as a token object. Computed attributes are left for the core to set. */
 static CK_RV copy_to_token(struct p11_session *s, struct bytes all, CK_OBJECT_HANDLE *out)
 {
     BUF_SCOPED tlv = { 0 };
@@ -232,7 +232,8 @@ bool p11_object_is_open_key(const struct p11_object *o)
            class_number == CKO_PUBLIC_KEY;
 }
 
-/* All but the value, which goes in an envelope; that of a public key stays. */
+/* Builds the attributes for a sealed import. CKA_VALUE is omitted and sent in an encrypted
+ * envelope, except for a public key. */
 static enum err sealed_list(struct bytes all, bool open, bool token, struct buf *tlv)
 {
     TRY(take_given(all, tlv));

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Key material of an import: docs/internals/formats.md 2, "Material". RSA: n k, e 8, d k, p q
- * dp dq qi h each; EC: private, 04||X||Y; ML-KEM, ML-DSA: the seed; SLH-DSA, secret: the bytes.
- * Numbers are big-endian and left-padded. */
+/* Encodes the key material of an import (docs/internals/formats.md 2, "Material"). RSA is n, e, d,
+ * p, q, dp, dq, qi; EC is the scalar and 04||X||Y; ML-KEM and ML-DSA are the seed; other keys are
+ * raw bytes. Numbers are big-endian and left-padded. */
 #include "client/pkcs11/p11.h"
 
 #include <string.h>
@@ -75,7 +75,7 @@ static bool has(const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_ATTRIBUTE_TYP
     return number_size(p11_attr_find(attributes, count, type)) > 0;
 }
 
-/* The private exponent or both primes; of the three CRT values all or none. */
+/* An RSA key needs the private exponent or both primes, and all or none of the CRT values. */
 static bool is_complete(const CK_ATTRIBUTE *attributes, CK_ULONG count)
 {
     const bool first = has(attributes, count, CKA_EXPONENT_1);
@@ -89,7 +89,7 @@ static CK_RV encode_rsa(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct b
 {
     static const struct {
         CK_ATTRIBUTE_TYPE type;
-        char size; /* k, e or h */
+        char size; /* k: modulus size, h: half of that, e: 8 bytes */
     } parts[] = { { CKA_MODULUS, 'k' },          { CKA_PUBLIC_EXPONENT, 'e' },
                   { CKA_PRIVATE_EXPONENT, 'k' }, { CKA_PRIME_1, 'h' },
                   { CKA_PRIME_2, 'h' },          { CKA_EXPONENT_1, 'h' },
@@ -111,8 +111,8 @@ static CK_RV encode_rsa(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct b
     return CKR_OK;
 }
 
-/* The point, where given: raw, or in a DER OCTET STRING; the core derives and
- * compares it. Without it the private scalar goes alone. */
+/* Encodes the private scalar, then the public point if given, which may be raw or in a DER OCTET
+ * STRING. The core checks the point against the scalar. */
 static CK_RV encode_ec(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct buf *out)
 {
     const CK_ATTRIBUTE *params = p11_attr_find(attributes, count, CKA_EC_PARAMS);
@@ -182,7 +182,7 @@ CK_RV p11_material_encode(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct
         case CKK_EC_MONTGOMERY: return encode_ec(attributes, count, out);
         case CKK_ML_KEM:
         case CKK_ML_DSA:
-            return encode_bytes(attributes, count, CKA_SEED, out); /* all follows from it */
+            return encode_bytes(attributes, count, CKA_SEED, out); /* the seed determines the key */
         case CKK_SLH_DSA:
         case CKK_AES:
         case CKK_CHACHA20:

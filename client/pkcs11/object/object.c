@@ -67,7 +67,7 @@ bool p11_on_made(void *arg, const struct ringkeep_object *object)
 CK_RV p11_made_result(const struct p11_made *m, int error, size_t wanted)
 {
     if (error == (int)ERR_TOO_LARGE) {
-        return CKR_DEVICE_MEMORY; /* more than an object can hold */
+        return CKR_DEVICE_MEMORY; /* the object exceeds the size limit */
     }
     if (error != 0) {
         return p11_session_rv(m->session, error);
@@ -97,15 +97,15 @@ static CK_RV create_public(struct p11_session *s,
                            1);
 }
 
-/* What is private, or of the session: its value in an envelope, the object under the
- * keyring's own key. A session object of any class is private here. */
+/* Imports a data object, certificate or public key for the core to seal, which makes it private.
+ * CKA_VALUE travels in an encrypted envelope, except for a public key. */
 static CK_RV create_private(struct p11_session *s,
                             const CK_ATTRIBUTE *attributes,
                             CK_ULONG count,
                             struct p11_made *m)
 {
     BUF_SCOPED tlv = { 0 };
-    const bool open = class_of(attributes, count) == CKO_PUBLIC_KEY; /* its value is no secret */
+    const bool open = class_of(attributes, count) == CKO_PUBLIC_KEY;
     const CK_ATTRIBUTE *value = open ? NULL : p11_attr_find(attributes, count, CKA_VALUE);
     CK_RV rv = p11_attr_to_tlv(attributes, count, open ? NULL : p11_material_attribute, &tlv);
     if (rv == CKR_OK && value != NULL && value->pValue == NULL && value->ulValueLen > 0) {
@@ -259,7 +259,7 @@ static bool object_is_key(const struct p11_object *o)
            (class_number == CKO_PRIVATE_KEY || class_number == CKO_SECRET_KEY);
 }
 
-/* Every attribute is filled before an error is reported; the first one counts. */
+/* Fills every attribute that it can, then returns the first error. */
 CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
                             CK_OBJECT_HANDLE object,
                             CK_ATTRIBUTE_PTR attributes,
@@ -281,7 +281,7 @@ CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
     return rv;
 }
 
-/* The next generation of a session object takes its place under the same handle. */
+/* Context of on_changed, which replaces a session object with its new version. */
 struct change {
     struct p11_slot *slot;
     CK_OBJECT_HANDLE handle;
@@ -390,7 +390,8 @@ static bool on_candidate(void *arg, const struct ringkeep_object *object)
     return true;
 }
 
-/* With the lock. candidates: among the token objects; NULL: all of the table. */
+/* With the lock: stores the matching handles in the session. Searches `candidates` and the profile
+ * and session objects, or the entire table if `candidates` is NULL. */
 static CK_RV collect(struct p11_session *s,
                      struct search *q,
                      const struct client_catalogue *candidates)
@@ -416,7 +417,8 @@ static CK_RV collect(struct p11_session *s,
     return CKR_OK;
 }
 
-/* The indexed attributes of the template. An invalid one is left out: it matches nothing later. */
+/* Builds a filter from the template's indexed attributes. Unusable ones are left to the local
+ * match. */
 static enum err filter_of(const struct search *q, struct buf *out)
 {
     const CK_ULONG class_number = class_of(q->attributes, q->count);

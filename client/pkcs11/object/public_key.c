@@ -43,7 +43,7 @@ struct bytes p11_raw_point(const struct curve_row *curve, struct bytes value)
 
 /* -- SubjectPublicKeyInfo (RFC 5280, 4.1) ---------------------------------------------------- */
 
-/* One DER element. With `zero`, a zero byte precedes the content. */
+/* Appends one DER element. With `zero`, a zero byte precedes the content. */
 static enum err put_der(struct buf *out, uint8_t tag, bool zero, struct bytes content)
 {
     const size_t size = content.size + (zero ? 1 : 0);
@@ -154,7 +154,7 @@ CK_RV p11_public_key_info_check(const CK_ATTRIBUTE *list, CK_ULONG count)
 
 #define USAGES 3u
 
-/* What each type consists of, and its usages where the template turns none on. */
+/* Each key type's required attributes, and its default usages if the template enables none. */
 static const struct kind {
     CK_KEY_TYPE type;
     uint32_t parts[2], usages[USAGES];
@@ -182,7 +182,7 @@ static enum err put_usages(const struct kind *kind, struct buf *tlv)
     return ERR_OK;
 }
 
-/* As a core reports them: the modulus without leading zeros, the point in DER. */
+/* Normalizes the key as a core would: a modulus without leading zeros, or a DER-encoded point. */
 static enum err put_numbers(struct buf *tlv)
 {
     BUF_SCOPED value = { 0 };

@@ -13,8 +13,8 @@
 #define ALL (D | C | P | S | K)
 #define KEYS (P | S | K)
 
-/* Of a row's take: whether a template may name it, whether it has a value by default.
- * What the core computes it also tells; parameters are the key itself. */
+/* Maps the `take` column of attribute.def to the bits GIVEN (allowed in a template), HAS_DEFAULT
+ * and LISTS. Computed attributes and key parameters have no default. */
 enum { TAKE_CLASS_IS = 1, TAKE_TOKEN_IS = 1, TAKE_PRIVATE_IS = 1, TAKE_TYPE_IS = 1 };
 enum { TAKE_FLAG = 3, TAKE_USAGE = 3, TAKE_STORE = 3, TAKE_DATES = 3, TAKE_ALLOWED = 3 };
 enum { TAKE_FALSE_ONLY = 3, TAKE_LIST = 5, TAKE_PARAMETER = 1, TAKE_COMPUTED = 0 };
@@ -58,7 +58,7 @@ static unsigned class_of(struct bytes tlv)
     return template_get_u64(tlv, CKA_CLASS, &number) == ERR_OK ? class_bit(number) : 0;
 }
 
-/* What CKA_NAME_HASH_ALGORITHM is by default; all other numbers are 0. */
+/* Returns an attribute's default: SHA-1 for CKA_NAME_HASH_ALGORITHM, otherwise zero or empty. */
 static struct bytes usual_value(const struct p11_rule *rule)
 {
     static const uint8_t zeros[8];
@@ -85,7 +85,7 @@ enum err p11_rule_value(struct bytes tlv, CK_ATTRIBUTE_TYPE type, struct bytes *
     if (e == ERR_OK || rule == NULL || (rule->classes & class_of(tlv)) == 0) {
         return e;
     }
-    /* The value of public data; of private data the core tells it. */
+    /* CKA_VALUE of public data defaults to empty. A private value must be revealed by the core. */
     const bool value =
         type == CKA_VALUE && class_of(tlv) != P && !p11_attr_says(tlv, CKA_PRIVATE, true);
     if (!value && (!rule->usual || type == CKA_CERTIFICATE_TYPE)) {
@@ -115,7 +115,7 @@ CK_RV p11_rule_create(CK_OBJECT_CLASS class_number, const CK_ATTRIBUTE *list, CK
     }
     for (CK_ULONG i = 0; i < count && list != NULL; i++) {
         if (p11_attr_find(list, i, list[i].type) != NULL) {
-            return CKR_TEMPLATE_INCONSISTENT; /* twice: of the key's parts no list says so */
+            return CKR_TEMPLATE_INCONSISTENT; /* a duplicate; put_one never sees key material */
         }
         const struct p11_rule *rule = p11_rule_find(list[i].type);
         const bool fits = rule != NULL && (rule->classes & class_bit(class_number)) != 0;
@@ -173,7 +173,7 @@ CK_RV p11_rule_copy(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count)
 
 /* -- usages --------------------------------------------------------------------------------- */
 
-/* All but WRAP and UNWRAP. */
+/* All usages except WRAP and UNWRAP. */
 static const uint32_t others[] = { CKA_ENCRYPT,      CKA_DECRYPT,     CKA_SIGN,
                                    CKA_SIGN_RECOVER, CKA_VERIFY,      CKA_VERIFY_RECOVER,
                                    CKA_DERIVE,       CKA_ENCAPSULATE, CKA_DECAPSULATE };

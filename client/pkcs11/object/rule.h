@@ -12,20 +12,20 @@ enum p11_form { P11_RAW, P11_BOOL, P11_U64, P11_DATE, P11_MECHANISMS, P11_LIST }
 struct p11_rule {
     CK_ATTRIBUTE_TYPE type;
     enum p11_form form;
-    bool fixed;       /* C_SetAttributeValue: CKR_ATTRIBUTE_READ_ONLY */
-    bool given;       /* a template may name it */
-    bool usual;       /* has a value where none was given */
-    unsigned classes; /* 1 << CKO_ */
+    bool fixed;       /* C_SetAttributeValue cannot change it */
+    bool given;       /* may appear in a template */
+    bool usual;
+    unsigned classes; /* classes that have it, as a mask of 1 << CKO_ */
 };
-/* NULL for an unknown attribute. */
+/* Returns the attribute's rule, or NULL for an unknown attribute. */
 const struct p11_rule *p11_rule_find(CK_ATTRIBUTE_TYPE type);
-/* The object's value of the attribute, or what it is by default. ERR_NOTFOUND. */
+/* Gets an attribute's stored or default value. Returns ERR_NOTFOUND if it has neither. */
 enum err p11_rule_value(struct bytes tlv, CK_ATTRIBUTE_TYPE type, struct bytes *out) MUST_USE;
-/* A part of the key that never leaves the core in clear. */
+/* Returns true if the attribute is a secret component of this key. */
 bool p11_rule_secret(struct bytes tlv, CK_ATTRIBUTE_TYPE type);
-/* Of a template for an object of the class: CKR_ATTRIBUTE_TYPE_INVALID. */
+/* Checks that a new object's template has no duplicates, and only attributes of its class. */
 CK_RV p11_rule_create(CK_OBJECT_CLASS class_number, const CK_ATTRIBUTE *list, CK_ULONG count);
-/* Of what is to change in the object: CKR_ATTRIBUTE_TYPE_INVALID, CKR_ATTRIBUTE_READ_ONLY. */
+/* Checks that the object's class has each listed attribute, and that none is read-only. */
 CK_RV p11_rule_change(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count);
 /* Checks a copy's template: CKR_ACTION_PROHIBITED, or the errors of a change. It may change where
  * the object is stored and repeat existing values, but may not turn a flag on. */
@@ -36,12 +36,12 @@ CK_RV p11_rule_copy(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count);
 enum err p11_rule_narrow(struct buf *tlv) MUST_USE;
 /* Whether the attributes turn any usage on. */
 bool p11_rule_has_usage(struct bytes tlv);
-/* What p11_rule_narrow leaves of CKA_WRAP. */
+/* Returns true if the template's CKA_WRAP would still be set after p11_rule_narrow. */
 bool p11_rule_wraps(const CK_ATTRIBUTE *list, CK_ULONG count);
 /* operation/mechanism.c: whether the mechanism exists. Checked before the template, login and keys,
  * because applications probe for mechanisms this way. */
 bool p11_mechanism_known(CK_MECHANISM_TYPE type);
-/* object/generation.c: the same. */
+/* object/generation.c: whether the mechanism generates secret keys, or with `pair` key pairs. */
 bool p11_generation_known(CK_MECHANISM_TYPE mechanism, bool pair);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The slot's table of objects: attributes are answered from here, and the cluster
- * is asked when a search begins or a handle is not known. The table holds what look-ups through
- * the member's index brought, until a search needs the whole keyring; then it mirrors that. */
+/* Each slot's object cache. Attributes are read from it, and the cluster is queried when a search
+ * begins or a handle is unknown. It holds only the results of indexed lookups until a search needs
+ * a full listing. From then on it mirrors the keyring. */
 #include "client/pkcs11/p11.h"
 
 #include <stdlib.h>
@@ -61,7 +61,7 @@ void p11_object_drop(struct p11_slot *slot, CK_OBJECT_HANDLE handle)
 {
     struct p11_object *o = p11_object_find(slot, handle);
     if (o != NULL && slot->refreshing > 0) {
-        o->gone = slot->some_gone = true; /* handles are never given twice */
+        o->gone = slot->some_gone = true; /* safe, since handles are never reused */
         o->seen = slot->refreshes;
     } else if (o != NULL) {
         remove_at(slot, (size_t)(o - slot->objects));
@@ -70,7 +70,7 @@ void p11_object_drop(struct p11_slot *slot, CK_OBJECT_HANDLE handle)
 
 typedef bool (*drop_cb)(const struct p11_object *o, uint64_t number);
 
-/* Starts at index `from`. */
+/* Removes the objects at or after index `from` for which `should_drop` returns true. */
 static void drop_where(struct p11_slot *slot, size_t from, drop_cb purging, uint64_t number)
 {
     size_t kept = from;
@@ -107,7 +107,8 @@ static bool is_gone(const struct p11_object *o, uint64_t ignored)
     return o->gone;
 }
 
-/* Made here before the refresh began, and destroyed elsewhere before it looked. */
+/* Returns true for a token object added before this refresh that no full listing has contained,
+ * which means that another client destroyed it. */
 static bool is_lost(const struct p11_object *o, uint64_t refresh)
 {
     return o->made_here && o->session == 0 && o->seen < refresh && !p11_object_is_profile(o);
@@ -177,7 +178,7 @@ static CK_RV fill_object(struct p11_object *o, const struct ringkeep_object *fro
     return CKR_OK;
 }
 
-/* `seen`: the number of the refresh that this comes of. */
+/* Inserts or updates an object. `seen` is the number of the refresh that supplied it. */
 static CK_RV store(struct p11_slot *slot,
                    CK_OBJECT_HANDLE handle,
                    const struct ringkeep_object *object,
@@ -195,7 +196,7 @@ static CK_RV store(struct p11_slot *slot,
         slot->objects[at].made_here = true;
     }
     if (slot->objects[at].seen > seen) {
-        return CKR_OK; /* what is there is newer */
+        return CKR_OK; /* the cached version is newer */
     }
     slot->objects[at].seen = seen;
     return fill_object(&slot->objects[at], object);
@@ -234,8 +235,8 @@ struct ringkeep_key p11_key_of(const struct p11_object *o)
 
 /* -- refresh ------------------------------------------------------------------ */
 
-/* Refreshes have numbers, since threads make them at once: who ends after a later one changes
- * nothing, and brings nothing back that was destroyed meanwhile. */
+/* Refreshes are numbered because threads run them concurrently. One that finishes after a newer one
+ * is discarded, so that it cannot restore an object destroyed meanwhile. */
 struct refresh {
     struct p11_slot *slot;
     uint64_t number;
@@ -246,7 +247,7 @@ static bool on_changed(void *arg, const struct ringkeep_object *object)
 {
     struct refresh *r = arg;
     if (object->handle >= P11_PROFILE_OBJECT) {
-        return true; /* a 32-bit application sees the first 2^30 */
+        return true; /* a 32-bit application sees only handles below 2^30 */
     }
     const CK_OBJECT_HANDLE handle = (CK_OBJECT_HANDLE)object->handle;
     r->rv = store(r->slot, handle, object, 0, r->number);
@@ -266,8 +267,8 @@ static void on_gone(void *arg, uint64_t handle)
     }
 }
 
-/* The table becomes what the cluster answered: by what changed since the last answer, or else as
- * a whole. *now is taken over, then NULL. */
+/* Updates the table from a full listing, applying only the differences if there is a previous one.
+ * On success, takes ownership of *now and sets it to NULL. */
 static void take_answer(struct refresh *r, struct client_catalogue **now)
 {
     struct p11_slot *slot = r->slot;
@@ -275,7 +276,7 @@ static void take_answer(struct refresh *r, struct client_catalogue **now)
     const struct ringkeep_news news = { on_changed, on_gone, r };
     ringkeep_compare(before, *now, &news);
     if (r->rv != CKR_OK) {
-        slot->shown = NULL; /* half of it is there */
+        slot->shown = NULL; /* the listing was only partly applied */
     } else {
         slot->shown = *now;
         slot->refreshed = r->number;
@@ -287,7 +288,7 @@ static void take_answer(struct refresh *r, struct client_catalogue **now)
     ringkeep_check_end(before);
 }
 
-/* Both with the lock. */
+/* begin_refresh and end_refresh require the lock. */
 static struct refresh begin_refresh(struct p11_slot *slot)
 {
     slot->refreshing++;
@@ -330,8 +331,8 @@ static bool on_found(void *arg, const struct ringkeep_object *object)
     return r->rv == CKR_OK;
 }
 
-/* A lookup says nothing about the other objects. If the keyring has changed they count as outdated,
- * so that after any search an application sees what it would after a full refresh. */
+/* Stores a lookup's results. If the keyring has changed, all other objects become outdated, so that
+ * after any search an application sees what it would after a full refresh. */
 static void take_found(struct refresh *r, const struct client_catalogue *found, uint64_t handle)
 {
     struct p11_slot *slot = r->slot;
@@ -340,7 +341,7 @@ static void take_found(struct refresh *r, const struct client_catalogue *found, 
         slot->record_version = found->record;
         slot->outdated = r->number > slot->outdated ? r->number : slot->outdated;
     }
-    slot->some_made = true; /* they are in no full answer yet */
+    slot->some_made = true; /* no full listing has confirmed these objects */
     client_catalogue_each(found, on_found, r);
     const struct p11_object *o = p11_object_find(slot, (CK_OBJECT_HANDLE)handle);
     if (r->rv == CKR_OK && o != NULL && o->seen < r->number) {
@@ -356,7 +357,7 @@ CK_RV p11_objects_check_up(struct p11_session *s,
     const bool named = search_names_a_key(bytes_of(filter->attributes, filter->attributes_size));
     *found = NULL;
     p11_lock();
-    /* A mirror is cheap to keep current. The index only saves comparing a large one. */
+    /* A full mirror is cheap to refresh, so it needs the index only to avoid a long local scan. */
     const bool ask = slot->shown == NULL || (named && slot->count > LIMIT_SEARCH_LOCAL);
     struct refresh r = begin_refresh(slot);
     p11_unlock();

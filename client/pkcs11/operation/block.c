@@ -10,7 +10,7 @@
 #define BLOCK 16u
 _Static_assert(LIMIT_DATA % BLOCK == 0, "a full piece has no rest");
 
-/* An authorization for one use is not for many requests. */
+/* A CKA_ALWAYS_AUTHENTICATE key cannot work incrementally: its authorization covers one request. */
 bool p11_blocks_flow(const struct p11_work *w)
 {
     switch (w->mechanism) {
@@ -42,7 +42,7 @@ bool p11_blocks_all_given(const struct p11_work *w)
     return p11_blocks_flow(w) && w->parts && w->data.size == 0 && w->mechanism != CKM_AES_CBC_PAD;
 }
 
-/* `whole` bytes of w->data, whose result is in w->result, have been done. */
+/* Consumes `processed` bytes of w->data, whose output is in w->result, and sets the next CBC IV. */
 static CK_RV go_on(struct p11_work *w, size_t whole)
 {
     const uint8_t *cipher = w->kind == P11_ENCRYPT ? w->result.data : w->data.data;
@@ -93,7 +93,7 @@ CK_RV p11_blocks_update(struct p11_session *s, struct p11_work *w, struct bytes 
         rv = rv == CKR_OK ? go_on(w, whole) : rv;
         rv = rv == CKR_OK ? take(w, &data, waited) : rv;
         if (rv == CKR_OK) {
-            memcpy(out, w->result.data, whole); /* of CBC_PAD without the padding */
+            memcpy(out, w->result.data, whole); /* omits the padding block of CBC_PAD */
             out += whole;
         }
     }
@@ -132,7 +132,7 @@ static CK_RV update_and_finish(struct p11_session *s, struct p11_work *w, struct
         rv = append_last(s, w, buf_bytes(&w->data), &all);
     }
     swap_result(w, &all);
-    w->parts = false; /* the application made one call */
+    w->parts = false; /* for the application, this is a single-part operation */
     return rv;
 }
 
@@ -168,8 +168,8 @@ static CK_RV decrypt_deferred(struct p11_session *s, struct p11_work *w, struct 
 
 CK_RV p11_blocks_whole(struct p11_session *s, struct p11_work *w, struct bytes data)
 {
-    /* What one request encrypted, one request must decrypt, because an approval covers no more.
-     * Members before 0.4.0 count the padding against the limit, and refuse it. */
+    /* Data encrypted in one request must be decrypted in one, because an approval covers only one.
+     * Members before 0.4.0 count the padding against the size limit and refuse, so fall back. */
     if (holds_back(w) && data.size == LIMIT_DATA + BLOCK) {
         const CK_RV rv = p11_work_send(s, w, data);
         if (rv != CKR_DEVICE_ERROR) {

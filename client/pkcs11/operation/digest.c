@@ -34,7 +34,8 @@ static void add(struct p11_digest *d, struct bytes chunk)
     d->unsaveable = d->unsaveable || buf_append(&d->seen, chunk, LIMIT_DIGEST_STATE) != ERR_OK;
 }
 
-/* A digest that a core goes on with: data, then the key's value; out NULL: more follows. */
+/* Has a core hash `data` and then the value of `key`, if any. Finishes the digest unless out is
+ * NULL. */
 static CK_RV ask(struct p11_session *s,
                  const struct ringkeep_key *key,
                  struct bytes data,
@@ -60,7 +61,7 @@ static CK_RV take(struct p11_session *s, struct bytes chunk)
 static CK_RV init(struct p11_session *s, const CK_MECHANISM *mechanism)
 {
     enum digest_kind kind;
-    if (mechanism == NULL) { /* 3.0: ends the operation that is active */
+    if (mechanism == NULL) { /* cancels the operation (PKCS#11 3.0) */
         const bool active = s->digest.run != NULL;
         p11_digest_reset(&s->digest);
         return active ? CKR_OK : CKR_ARGUMENTS_BAD;
@@ -121,7 +122,7 @@ CK_RV p11_Digest(CK_SESSION_HANDLE session,
     if (s->digest.run == NULL) {
         rv = CKR_OPERATION_NOT_INITIALIZED;
     } else if (s->digest.parts) {
-        rv = CKR_OPERATION_ACTIVE; /* its end is C_DigestFinal */
+        rv = CKR_OPERATION_ACTIVE; /* a multi-part digest must end with C_DigestFinal */
     } else {
         rv = end(s, bytes_of(data, size), out, out_size);
     }
@@ -146,7 +147,7 @@ CK_RV p11_DigestUpdate(CK_SESSION_HANDLE session, CK_BYTE_PTR data, CK_ULONG siz
     return rv;
 }
 
-/* The core digests what went in and the key's value, and seals how far it is. */
+/* Moves the digest to a core, which hashes the input so far and the key, and seals its state. */
 static CK_RV digest_there(struct p11_session *s, const struct p11_object *o)
 {
     struct p11_digest *d = &s->digest;
@@ -169,8 +170,8 @@ static bool is_secret_key(const struct p11_object *o)
            class_number == CKO_SECRET_KEY;
 }
 
-/* A key whose value is told is digested here, another by a core, if the keyring's policy
- * lets it: a digest beside those of guesses tells a weak key. */
+/* Hashes a readable key locally. Any other key is hashed by a core, and only if the keyring's
+ * policy allows it, because a digest lets an attacker test guesses of a weak key. */
 static CK_RV digest_key(struct p11_session *s, CK_OBJECT_HANDLE key)
 {
     struct p11_object o = { 0 };
@@ -217,7 +218,7 @@ CK_RV p11_DigestFinal(CK_SESSION_HANDLE session, CK_BYTE_PTR out, CK_ULONG_PTR o
 
 /* -- operation state ------------------------------------------------------------------ */
 
-/* Only a digest has a state that can be given away: the others hold a key. */
+/* Only a digest's state can be saved, because all other operations involve a key. */
 static CK_RV saveable(const struct p11_session *s)
 {
     bool other = false;
@@ -268,7 +269,7 @@ static CK_RV set_state(struct p11_session *s, struct bytes state)
     return CKR_OK;
 }
 
-/* What was active in the session ends, as the standard says. */
+/* Cancels the session's key operations, as the standard requires when a state is restored. */
 static void end_operations(struct p11_session *s)
 {
     for (size_t i = 0; i < P11_OPERATIONS; i++) {

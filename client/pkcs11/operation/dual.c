@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Dual-function operations (PKCS#11 3.1, 5.17). A decryption returns nothing before its end, so the
- * decrypting variants pass no data to the second operation. The application passes on the output of
- * C_DecryptFinal, as the standard requires. */
+/* Dual-function operations (PKCS#11 3.1, 5.17). The decrypting variants feed the second operation
+ * only the plaintext that C_DecryptUpdate returns, which is none for buffered modes. The
+ * application passes on the output of C_DecryptFinal, as the standard requires. */
 #include "client/pkcs11/p11.h"
 
 static CK_RV active(CK_SESSION_HANDLE session, enum p11_operation kind, bool digest)
@@ -11,7 +11,7 @@ static CK_RV active(CK_SESSION_HANDLE session, enum p11_operation kind, bool dig
     return both ? CKR_OK : CKR_OPERATION_NOT_INITIALIZED;
 }
 
-/* A length query takes no data in. */
+/* Answers a length query, which consumes no input. Returns false if the call is not one. */
 static bool is_query(const CK_BYTE *out, CK_ULONG size, CK_ULONG_PTR out_size)
 {
     if (out == NULL && out_size != NULL) {
@@ -20,7 +20,8 @@ static bool is_query(const CK_BYTE *out, CK_ULONG size, CK_ULONG_PTR out_size)
     return out == NULL && out_size != NULL;
 }
 
-/* Encrypts what `kept` then has, too: `out` may be where the data are. */
+/* Encrypts `data` after copying it to `kept` for the second operation, since `out` may overlap
+ * it. */
 static CK_RV encrypt(CK_SESSION_HANDLE session,
                      struct bytes data,
                      CK_BYTE_PTR out,

@@ -31,7 +31,7 @@ bool p11_mechanism_digest(CK_MECHANISM_TYPE type, enum digest_kind *out)
     return false;
 }
 
-/* Other numbers for a mechanism of the core. */
+/* Alternative mechanism numbers, each with the number that the core uses. */
 static const struct {
     CK_MECHANISM_TYPE type, own;
 } aliases[] = {
@@ -50,11 +50,11 @@ CK_MECHANISM_TYPE p11_mechanism_own(CK_MECHANISM_TYPE type)
     return type;
 }
 
-/* -- what a keyring's policies leave ------------------------------------------------------ */
+/* -- filtering by keyring policy -- */
 
 static const struct {
     CK_MECHANISM_TYPE type;
-    enum policy policy; /* that must be on for these uses */
+    enum policy policy; /* must be on to allow the uses in `flags` */
     CK_FLAGS flags;
 } gates[] = {
 #define GATE(name, policy, uses) { name, POLICY_##policy, uses },
@@ -101,7 +101,7 @@ bool p11_mechanism_info(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_MEC
     if (!p11_mechanism_digest(type, &kind)) {
         return false;
     }
-    *out = (CK_MECHANISM_INFO){ 0, 0, CKF_DIGEST }; /* no CKF_HW: it runs here */
+    *out = (CK_MECHANISM_INFO){ 0, 0, CKF_DIGEST }; /* no CKF_HW: computed in this process */
     return true;
 }
 
@@ -119,8 +119,8 @@ size_t p11_mechanism_list(struct p11_bounds bounds, CK_MECHANISM_TYPE out[P11_ME
     return count;
 }
 
-/* With the lock, which it gives up meanwhile. Nothing is forbidden where nobody says: the
- * core decides in the end. */
+/* Fetches the slot's policies and algorithms. Call with the lock, which is released meanwhile. On
+ * failure, everything counts as allowed, since the core enforces the policies anyway. */
 static void ask(struct p11_slot *slot)
 {
     struct ringkeep_policies reported = { .effective = { 0 } };
@@ -157,7 +157,8 @@ bool p11_mechanism_known(CK_MECHANISM_TYPE type)
     return serves(type, everything, ~(CK_FLAGS)0);
 }
 
-/* Without the lock. Most mechanisms no policy forbids; what one did may be allowed by now. */
+/* Call without the lock. Policies are fetched only for mechanisms that depend on them, and again
+ * before a refusal in case they have changed. */
 bool p11_mechanism_allowed(struct p11_slot *slot, CK_MECHANISM_TYPE type, CK_FLAGS use)
 {
     if (!serves(type, everything, use) || serves(type, nothing, use)) {
@@ -178,5 +179,5 @@ bool p11_mechanism_fits(CK_MECHANISM_TYPE type, CK_KEY_TYPE key_type)
 {
     const struct mechanism_row *row = mechanism_find(type);
     return row == NULL || row->key_type[0] == CKK_GENERIC_SECRET || row->key_type[0] == key_type ||
-           row->key_type[1] == key_type; /* secrets have many types: there the core says */
+           row->key_type[1] == key_type; /* the core checks the many generic secret types */
 }

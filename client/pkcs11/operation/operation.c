@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sign, verify, encrypt, decrypt (PKCS#11 2.40, 5.8 to 5.12). One machine serves
- * all four: Init takes the key, Update collects, the last call sends one request.
- * A length query and CKR_BUFFER_TOO_SMALL keep the operation; any other outcome
- * ends it. Nothing of a decryption is given before the core has checked the tag. */
+/* Sign, verify, encrypt and decrypt (PKCS#11 2.40, 5.8 to 5.12) share one state machine. Init loads
+ * the key, Update normally buffers the input, and the final call sends it. A length query or
+ * CKR_BUFFER_TOO_SMALL keeps the operation active; any other outcome ends it. Authenticated modes
+ * release no plaintext before the core has checked the tag. */
 #include "client/pkcs11/refusal.h"
 
 #include <stdlib.h>
@@ -22,8 +22,8 @@
 #define PAUSE_MS 100u
 
 static const struct {
-    CK_FLAGS flag;      /* that the mechanism's row must have */
-    uint32_t attribute; /* that the key must have */
+    CK_FLAGS flag;      /* required mechanism flag */
+    uint32_t attribute; /* required key usage */
     enum ringkeep_operation operation;
 } kinds[] = {
     [P11_SIGN] = { CKF_SIGN, CKA_SIGN, RINGKEEP_SIGN },
@@ -31,7 +31,7 @@ static const struct {
     [P11_ENCRYPT] = { CKF_ENCRYPT, CKA_ENCRYPT, RINGKEEP_ENCRYPT },
     [P11_DECRYPT] = { CKF_DECRYPT, CKA_DECRYPT, RINGKEEP_DECRYPT },
     [P11_SIGN_RECOVER] = { CKF_SIGN_RECOVER, CKA_SIGN_RECOVER, RINGKEEP_SIGN },
-    /* operation/recovery.c does it, without the core. */
+    /* Implemented in operation/recovery.c, without the core. */
     [P11_VERIFY_RECOVER] = { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER, RINGKEEP_VERIFY },
 };
 
@@ -46,7 +46,7 @@ void p11_work_reset(struct p11_work *w)
     memset(w, 0, sizeof(*w));
 }
 
-/* Size of a signature, or of an RSA result, from the key's own attributes; 0: not of that kind. */
+/* Returns the size of an asymmetric key's signatures or RSA results, or 0 for other keys. */
 static size_t known_output(struct bytes attributes)
 {
     uint64_t type = 0, set = 0;
@@ -67,13 +67,14 @@ static size_t known_output(struct bytes attributes)
     }
     if (type == CKK_EC && template_get(attributes, CKA_EC_POINT, &value) == ERR_OK &&
         value.size > 3) {
-        /* OCTET STRING of 04||X||Y: one length byte below 128, two from there on. */
+        /* The point is 04||X||Y in an OCTET STRING, whose length takes two bytes from 128 on. */
         return value.size - (value.data[1] < 0x80 ? 3u : 4u);
     }
     return 0;
 }
 
-/* For CKM_RINGKEEP_MODULE, the parameter that is kept is the name of the key's module. */
+/* Encodes the mechanism parameter. For CKM_RINGKEEP_MODULE, stores the key's module name
+ * instead. */
 static CK_RV take_parameter(const CK_MECHANISM *mechanism, struct bytes attributes, struct buf *out)
 {
     struct bytes name = { 0 };
@@ -114,7 +115,7 @@ static CK_RV begin(struct p11_session *s,
     if (!fits ||
         template_get_bool(buf_bytes(&o.attributes), kinds[kind].attribute, &allowed) != ERR_OK ||
         !allowed) {
-        p11_object_copy_drop(&o); /* the core would say the same */
+        p11_object_copy_drop(&o);
         return fits ? CKR_KEY_FUNCTION_NOT_PERMITTED : CKR_KEY_TYPE_INCONSISTENT;
     }
     p11_work_reset(w);
@@ -154,7 +155,7 @@ bool p11_work_cancel(struct p11_work *w)
     return active;
 }
 
-/* Without a mechanism: 3.0 ends the operation that is active. */
+/* A NULL mechanism cancels the active operation (PKCS#11 3.0). */
 CK_RV p11_work_init(CK_SESSION_HANDLE session,
                     enum p11_operation kind,
                     const CK_MECHANISM *mechanism,
@@ -167,7 +168,7 @@ CK_RV p11_work_init(CK_SESSION_HANDLE session,
     return s->work[kind].kind != P11_NONE ? CKR_OPERATION_ACTIVE : begin(s, kind, mechanism, key);
 }
 
-/* Size of the result for `size` bytes of input; the largest for a decryption. */
+/* Returns the result size for `size` bytes of input. For a decryption, this is an upper bound. */
 static size_t output_bound(const struct p11_work *w, size_t size)
 {
     return w->output > 0
@@ -180,7 +181,7 @@ static bool has_exact_size(const struct p11_work *w)
     return w->kind != P11_DECRYPT && w->mechanism != CKM_RINGKEEP_MODULE;
 }
 
-/* What the error says of the operation. */
+/* Maps libringkeep's error to the PKCS#11 code that suits this operation. */
 static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
 {
     if (error == (int)ERR_MALFORMED && inline_key_is(buf_bytes(&w->blob))) {
@@ -195,7 +196,7 @@ static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
                                   ? NULL
                                   : "EdDSA with a context or prehash needs OpenSSL 3.2 or later "
                                     "at the member (Debian 13)");
-        case (int)ERR_TOO_LARGE: return CKR_DEVICE_ERROR; /* more than can come of it */
+        case (int)ERR_TOO_LARGE: return CKR_DEVICE_ERROR; /* an impossibly long result */
         case (int)ERR_DATA_INVALID:
             return w->kind == P11_DECRYPT ? CKR_ENCRYPTED_DATA_INVALID : CKR_DATA_INVALID;
         case (int)ERR_DATA_LENGTH:
@@ -204,8 +205,8 @@ static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
     }
 }
 
-/* A decryption may give less than its bound; all else is as long as it must be, or the member
- * that answered is no member (docs/internals/attack-tests.md, row 78). */
+/* Checks the size of a member's result. Only decryptions and modules may return less than `bound`.
+ * Any other mismatch means a faulty or hostile member (docs/internals/attack-tests.md, row 78). */
 static CK_RV take_result(struct p11_work *w, size_t size, size_t bound)
 {
     if (w->kind == P11_VERIFY) {
@@ -232,15 +233,15 @@ static bool goes_on(const struct p11_work *w)
     return (w->kind == P11_SIGN || w->kind == P11_VERIFY) && ringkeep_continues(w->mechanism);
 }
 
-/* How much one operation takes, where it is sent as a whole. An authorization for one use covers
- * one request. */
+/* Returns the maximum input of a single call to libringkeep. A CKA_ALWAYS_AUTHENTICATE key cannot
+ * stream, because its authorization covers one request. */
 static size_t most_data(const struct p11_work *w)
 {
     return (w->each ? mechanism_data_most : mechanism_stream_most)(w->mechanism,
                                                                    w->kind == P11_DECRYPT);
 }
 
-/* To a core, which seals how far it is; any member goes on from there. */
+/* Sends part of the input to a core, which returns a sealed state that any member can continue. */
 static CK_RV pass_on(struct p11_session *s, const struct p11_work *w, struct bytes data)
 {
     const struct ringkeep_key key = key_of(w);
@@ -251,7 +252,7 @@ static CK_RV pass_on(struct p11_session *s, const struct p11_work *w, struct byt
     return error == 0 ? CKR_OK : use_rv(s, w, error);
 }
 
-/* What was collected, and then `data`. */
+/* Sends the buffered input and then `data` to a core. */
 static CK_RV pass_all_on(struct p11_session *s, struct p11_work *w, struct bytes data)
 {
     if (w->sealed == NULL) {
@@ -346,7 +347,7 @@ CK_RV p11_work_send(struct p11_session *s, struct p11_work *w, struct bytes data
     return send(s, w, data, bytes_of(NULL, 0));
 }
 
-/* Gives the result out: *keep says that the operation goes on. */
+/* Copies the result to the caller. If the buffer is too small, sets *keep to allow a retry. */
 static CK_RV deliver(struct p11_work *w, CK_BYTE_PTR out, CK_ULONG_PTR out_size, bool *keep)
 {
     if (*out_size < w->result.size) {
@@ -361,8 +362,8 @@ static CK_RV deliver(struct p11_work *w, CK_BYTE_PTR out, CK_ULONG_PTR out_size,
     return CKR_OK;
 }
 
-/* A large cipher result goes straight to the application's buffer. In place, a failure would
- * destroy the input. */
+/* Returns true if a large cipher result can be written straight to the application's buffer.
+ * In-place operations are excluded, because a failure would destroy the input. */
 static bool goes_directly(const struct p11_work *w, struct bytes data, const CK_BYTE *out)
 {
     return !w->finished && data.size > LIMIT_DATA + LIMIT_DATA_ADDED && data.size <= most_data(w) &&
@@ -398,9 +399,9 @@ static CK_RV check_ccm_size(const struct p11_work *w, size_t size)
                       "set ulDataLen in CK_CCM_PARAMS to the length of the data without the MAC");
 }
 
-/* The end of sign, encrypt and decrypt, single part or Final. Where the size is
- * known before, a short buffer costs no request. A decryption or an operation whose
- * result was too large is done once and its result kept. */
+/* Finishes a single-part or multi-part sign, encrypt or decrypt. If the result size is known in
+ * advance, a short buffer costs no request. Otherwise the operation runs once, and its result is
+ * kept for the retry. */
 static CK_RV finish(struct p11_session *s,
                     struct p11_work *w,
                     struct bytes data,
@@ -471,8 +472,8 @@ CK_RV p11_work_end(CK_SESSION_HANDLE session,
     return rv;
 }
 
-/* ECDSA takes signatures that are shorter than two whole numbers, both halves alike
- * (PKCS#11 2.40 Mechanisms, 2.3.1): Java leaves leading zeros out. The core wants them. */
+/* Checks a signature's length, and left-pads both halves of a short ECDSA signature for the core.
+ * PKCS#11 allows short ones (2.40 Mechanisms, 2.3.1), and Java omits leading zeros. */
 static CK_RV whole_signature(const struct p11_work *w, struct bytes given, struct buf *out)
 {
     const size_t size = output_bound(w, 0), half = given.size / 2;
@@ -492,13 +493,13 @@ static CK_RV whole_signature(const struct p11_work *w, struct bytes given, struc
     return CKR_OK;
 }
 
-/* C_Verify.. and C_VerifySignature.. go on with their own operations. */
+/* Returns true if the operation is active. C_Verify and C_VerifySignature calls cannot be mixed. */
 static bool is_begun(const struct p11_work *w, bool signed_first)
 {
     return w->kind != P11_NONE && w->signed_first == signed_first;
 }
 
-/* signature NULL: it was given first. */
+/* Finishes a verification. `signature` is NULL if C_VerifySignatureInit supplied it. */
 static CK_RV verify_end(CK_SESSION_HANDLE session,
                         bool single,
                         struct bytes data,
@@ -525,7 +526,8 @@ static CK_RV verify_end(CK_SESSION_HANDLE session,
     return rv;
 }
 
-/* Collects; gives nothing out before the end. */
+/* Buffers input for the final call. Beyond LIMIT_DATA, sends it to a core if the mechanism
+ * allows. */
 static CK_RV collect(struct p11_session *s, struct p11_work *w, struct bytes data)
 {
     if (data.data == NULL && data.size > 0) {
@@ -562,7 +564,8 @@ static CK_RV update(CK_SESSION_HANDLE session,
     return rv;
 }
 
-/* Whole blocks where they flow, else nothing before the end. *keep: nothing was taken. */
+/* Outputs complete blocks in incremental modes, and buffers the input otherwise. Sets *keep, and
+ * consumes nothing, if the output buffer is too small. */
 static CK_RV take_in(struct p11_session *s,
                      struct p11_work *w,
                      struct bytes data,
@@ -608,7 +611,7 @@ static CK_RV update_crypt(CK_SESSION_HANDLE session,
     return rv;
 }
 
-/* C_Encrypt.. and C_Decrypt.. differ in the kind alone. */
+/* Defines the four C_Encrypt or C_Decrypt functions, which differ only in `kind`. */
 #define CIPHER(name, kind)                                                                         \
     CK_RV p11_##name##Init(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,                  \
                            CK_OBJECT_HANDLE key)                                                   \
@@ -682,7 +685,7 @@ CK_RV p11_VerifyFinal(CK_SESSION_HANDLE session, CK_BYTE_PTR signature, CK_ULONG
     return verify_end(session, false, bytes_of(NULL, 0), &given);
 }
 
-/* -- the signature first (3.2) ------------------------------------------------------------- */
+/* -- verification with the signature given at Init (PKCS#11 3.2) -- */
 
 static CK_RV begin_signed(struct p11_session *s,
                           const CK_MECHANISM *mechanism,

@@ -11,7 +11,7 @@
 #include "proto/key/template.h"
 
 #define BLOCK_SIZE 16u
-#define CORE_IV 12u /* what the core adds where it made the IV */
+#define CORE_IV 12u /* size of an IV that the core generates and adds to the output */
 #define CHUNKS_MAX 16u
 
 /* Copies a structure of exactly `size` bytes. */
@@ -36,7 +36,7 @@ static enum err take_number(CK_ULONG n, CK_ULONG least, CK_ULONG most, CK_ULONG 
     return n >= least && n <= most && (n - least) % step == 0 ? ERR_OK : ERR_MECHANISM_PARAM;
 }
 
-/* -- structures with the fields of the layout, in its order ------------------------------- */
+/* -- parameters whose PKCS#11 structure has the same fields as the wire format -- */
 
 #define U64(field) CK_ULONG field;
 #define U32(field) CK_ULONG field;
@@ -76,7 +76,7 @@ static enum err take_number(CK_ULONG n, CK_ULONG least, CK_ULONG most, CK_ULONG 
 
 /* -- other structures ---------------------------------------------------------------------- */
 
-/* Applications pass a parameter anyway (an IV with ECB, a hash with SHA256_RSA_PKCS). */
+/* Ignores any parameter. Applications pass needless ones, such as an IV with ECB. */
 static enum err encode_none(const CK_MECHANISM *m, struct buf *out)
 {
     (void)m;
@@ -88,7 +88,7 @@ static enum err encode_oaep(const CK_MECHANISM *m, struct buf *out)
 {
     CK_RSA_PKCS_OAEP_PARAMS given;
     TRY(take(m, &given, sizeof(given)));
-    /* OpenSSL's pkcs11 provider names neither where its user did not: what RFC 8017 means then. */
+    /* OpenSSL's pkcs11 provider may leave both hash and MGF zero. Use the defaults of RFC 8017. */
     const bool unreported = given.hashAlg == 0 && given.mgf == 0;
     struct mechanism_oaep p = { unreported ? CKM_SHA_1 : given.hashAlg,
                                 unreported ? CKG_MGF1_SHA1 : given.mgf,
@@ -108,7 +108,7 @@ static enum err encode_rsa_aes(const CK_MECHANISM *m, struct buf *out)
     return encode_oaep(&oaep, out);
 }
 
-/* Without ulIvBits, as PKCS#11 2.40 printed it and JDK 17 sends it first. */
+/* CK_GCM_PARAMS without ulIvBits, as printed in PKCS#11 2.40. JDK 17 tries this form first. */
 struct short_gcm {
     CK_BYTE_PTR iv;
     CK_ULONG iv_size;
@@ -175,7 +175,7 @@ static enum err encode_eddsa(const CK_MECHANISM *m, struct buf *out)
     return p.prehash || p.context.size > 0 ? mechanism_eddsa_append(out, &p) : ERR_OK;
 }
 
-/* The salt as bytes or none; another key as salt is not offered. */
+/* The salt must be absent or given as bytes. A key as salt is not supported. */
 static enum err encode_hkdf(const CK_MECHANISM *m, struct buf *out)
 {
     struct ck_hkdf_params given;
@@ -277,7 +277,7 @@ static enum err encode_feedback(const CK_MECHANISM *m, struct buf *out)
     return append_kbkdf(&given, true, out);
 }
 
-/* -- the table ------------------------------------------------------------------------------- */
+/* -- encoders by parameter format -- */
 
 static enum err (*const encoders[])(const CK_MECHANISM *m, struct buf *out) = {
 #define STRUCTURE(form) [PARAMETER_##form] = encode_##form,
@@ -286,7 +286,7 @@ static enum err (*const encoders[])(const CK_MECHANISM *m, struct buf *out) = {
 #include "proto/table/parameter.def"
 };
 
-/* Those of ML-DSA and SLH-DSA: hedged then, and no context. */
+/* ML-DSA and SLH-DSA may omit their parameter, which means hedged signing without a context. */
 static bool may_lack(const struct mechanism_row *row, const CK_MECHANISM *m)
 {
     return row->parameter == PARAMETER_signing && m->pParameter == NULL && m->ulParameterLen == 0;
@@ -297,7 +297,7 @@ CK_RV p11_param_encode(const CK_MECHANISM *m, struct buf *out)
     const struct mechanism_row *row = mechanism_find(p11_mechanism_own(m->mechanism));
     const enum err e = row == NULL || may_lack(row, m) ? ERR_OK : encoders[row->parameter](m, out);
     if (e == ERR_MECHANISM_PARAM || (e == ERR_OK && out->size > LIMIT_PARAMETER)) {
-        return CKR_MECHANISM_PARAM_INVALID; /* the library has no more to say about it */
+        return CKR_MECHANISM_PARAM_INVALID; /* not rv_from_err: no libringkeep call failed */
     }
     return rv_from_err((int)e);
 }
@@ -346,7 +346,7 @@ size_t p11_size_of_wrapped(CK_MECHANISM_TYPE mechanism, struct bytes by, struct 
     uint64_t length = 0;
     struct bytes modulus = { 0 };
     if (template_get_u64(key, CKA_VALUE_LEN, &length) != ERR_OK || length > LIMIT_WRAPPED) {
-        return 0; /* a private key: its PKCS#8 */
+        return 0; /* the size of a private key's PKCS#8 encoding is unknown */
     }
     const size_t wrapped = ((size_t)length + 7u) / 8u * 8u + 8u;
     if (result == RESULT_WRAPPED) {

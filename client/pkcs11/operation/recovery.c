@@ -34,7 +34,7 @@ CK_RV p11_VerifyRecoverInit(CK_SESSION_HANDLE session,
     return p11_work_init(session, P11_VERIFY_RECOVER, mechanism, key);
 }
 
-/* The key's numbers are looked up again: Init kept the handle. */
+/* Recovers the signed data. Loads the key again, because Init kept only its handle. */
 static CK_RV recover(struct p11_session *s,
                      const struct p11_work *w,
                      struct bytes signature,
@@ -92,7 +92,7 @@ CK_RV p11_VerifyRecover(CK_SESSION_HANDLE session,
     } else if (signature == NULL || out_size == NULL) {
         rv = CKR_ARGUMENTS_BAD;
     } else if (out == NULL) {
-        *out_size = w->output; /* at most */
+        *out_size = w->output; /* an upper bound */
         keep = true;
     } else {
         rv = give(s, w, bytes_of(signature, signature_size), out, out_size);

@@ -59,7 +59,7 @@ static enum err describe_rollover(const struct keymgr_call *call, struct approva
     approval_text_hex(t, "SMK", bytes_of(call->k->smk_id, ID_SIZE));
     approval_text_line(t, "For cause: %s", (q->mechanism & ROLLOVER_FOR_CAUSE) != 0 ? "yes" : "no");
     approval_text_line(t, "Members left out: %" PRIu64, q->mechanism >> ROLLOVER_ABSENT_SHIFT);
-    return keymgr_admin(call->k, q->handle, RECORD_PO, &po); /* its row admits anyone */
+    return keymgr_admin(call->k, q->handle, RECORD_PO, &po); /* core.def admits any caller */
 }
 
 static enum err describe_ca(const struct keymgr_call *call, struct approval_text *t)
@@ -127,7 +127,7 @@ static enum err describe_deletion(const struct keymgr_call *call, struct approva
     return ERR_OK;
 }
 
-/* Ties the request to the keyring's present state. */
+/* Includes the keyring's version, so that the approval is valid only for its current state. */
 static enum err describe_masking_end(const struct keymgr_call *call, struct approval_text *t)
 {
     struct blob_record_header h;
@@ -197,7 +197,7 @@ static const struct guarded {
 #undef GUARDED
 };
 
-/* A record's header is authenticated when the handler opens it. */
+/* Finds the affected keyring's id. The handler authenticates the record's header later. */
 static enum err find_keyring(struct keymgr_call *call, unsigned where, uint8_t id[ID_SIZE])
 {
     struct keymgr_handle *session = NULL;
@@ -214,12 +214,12 @@ static enum err find_keyring(struct keymgr_call *call, unsigned where, uint8_t i
     return ERR_OK;
 }
 
-/* Rules follow a keyring neither to another cluster nor to another id. */
+/* Refuses to copy or export a guarded keyring, because its rules would not follow it. */
 static enum err refuse_escape(struct keymgr_call *call)
 {
     uint8_t id[ID_SIZE] = { 0 };
     const bool copy = call->request->command == CORE_KEYRING_COPY;
-    const bool masking = call->request->command == CORE_MASKING_SEND; /* it opens earlier blobs */
+    const bool masking = call->request->command == CORE_MASKING_SEND; /* opens older blobs too */
     if (!copy && !masking && call->request->command != CORE_MIGRATION_SEAL) {
         return ERR_OK;
     }
@@ -254,7 +254,7 @@ static enum err require(struct keymgr_call *call, const struct guarded *row)
     return approval_require(call, &target, &details);
 }
 
-/* A dry run changes nothing, and the handler checks a scheduled rollover against the schedule. */
+/* Exempts dry runs, which change nothing, and scheduled rollovers, which the handler verifies. */
 static bool is_exempt(const struct core_request *q)
 {
     if (q->command == CORE_POLICY_CORE || q->command == CORE_POLICY_KEYRING) {
@@ -278,14 +278,14 @@ enum err approval_gate(struct keymgr_call *call)
     return ERR_OK;
 }
 
-/* The gate has done the work. */
+/* Only validates the request: approval_gate has already required the approval. */
 enum err keymgr_approval_delete(struct keymgr_call *call, struct keymgr_out *out)
 {
     (void)out;
     return keymgr_section(call->request, CORE_IN(APPROVAL_DELETE, keyring_id), ID_SIZE);
 }
 
-/* -- what workers ask -- */
+/* -- requests from workers -- */
 
 enum err keymgr_approval_check(struct keymgr_call *call, struct keymgr_out *out)
 {

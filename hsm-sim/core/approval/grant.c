@@ -13,7 +13,7 @@
 #include "proto/key/template.h"
 #include "proto/module.h"
 
-/* -- actions: each function writes the request's first lines, and the scope that they mean -- */
+/* -- actions: each function describes one to the approvers and computes its scope -- */
 
 static enum err describe_destroy(struct bytes none, struct approval_text *t, uint8_t *scope)
 {
@@ -56,7 +56,7 @@ static enum err describe_file(struct bytes hash, struct approval_text *t, uint8_
     return hash.size == 0 || hash.size == DIGEST_SIZE ? ERR_OK : ERR_MALFORMED;
 }
 
-/* A request that gives nothing new when it is repeated may be retried. */
+/* An action is single-use unless repeating its request gives the caller nothing new. */
 static const struct action {
     enum err (*describe)(struct bytes argument, struct approval_text *t, uint8_t *scope);
     uint32_t roles;
@@ -93,7 +93,7 @@ static void expire(struct keymgr *k)
     }
 }
 
-/* No grant is evicted: its command would stop halfway. */
+/* Takes a free entry. Never evicts a grant, because its command would stop halfway. */
 static enum err allocate(struct keymgr_call *call,
                          const struct keymgr_handle *session,
                          const struct approval_grant_head *head,
@@ -222,8 +222,8 @@ static enum err advance(struct keymgr_call *call,
     return ERR_OK;
 }
 
-/* Returns the step's grant, or NULL. END releases the command's grants, and LIST an incomplete one.
- */
+/* Returns the step's grant, or NULL. The END step releases all of the command's grants, and the
+ * LIST step releases those that are not yet active. */
 static struct approval_grant *find_grant(struct keymgr *k,
                                          const struct keymgr_handle *session,
                                          const struct approval_grant_head *head)

@@ -6,7 +6,8 @@
 
 #include "hsm-sim/core/quorum/quorum.h"
 
-/* Whether a grant of the caller covers this request. scope: from approval_scope. */
+/* Returns true if one of the caller's grants covers the request, and consumes a single-use grant.
+ * `scope` comes from approval_scope. */
 bool approval_grant_use(struct keymgr_call *call,
                         const struct approval_rule *rule,
                         struct bytes scope,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists, sets and removes approval rules. All of them are in the cluster record, which every core
- * keeps in its own state, so an older keyring record cannot shed one. Key manager thread. */
+/* Lists, sets and removes approval rules. They are in the cluster record, which every core keeps in
+ * its own state, so replaying an old keyring record cannot remove one. Key manager thread. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -16,7 +16,7 @@
 
 /* -- the recovery shares -- */
 
-/* Zero if the cluster has no recovery key. */
+/* Gets the recovery key's public key, or zeros if the cluster has none. */
 static enum err recovery_public(const struct keymgr *k, uint8_t out[32])
 {
     struct membership membership;
@@ -29,7 +29,7 @@ static enum err recovery_public(const struct keymgr *k, uint8_t out[32])
     return ERR_OK;
 }
 
-/* Only the recovery key from the rule's time counts: the PO may be able to create another. */
+/* Accepts only the recovery key from when the rule was set, as the PO might create a new one. */
 static enum err check_shares(struct keymgr_call *call, const struct approval_rule *rule)
 {
     struct keymgr *k = call->k;
@@ -49,7 +49,7 @@ static enum err check_shares(struct keymgr_call *call, const struct approval_rul
 
 /* -- changing a rule -- */
 
-/* Replaces the rule with the same target, which *old receives. The order of rules is kept. */
+/* Adds, replaces or removes the target's rule, keeping the order. *old gets the previous one. */
 static enum err edit(struct annex *annex,
                      const struct approval_rule *rule,
                      struct approval_rule *old)
@@ -74,7 +74,7 @@ static enum err edit(struct annex *annex,
     return annex_put(annex, ANNEX_APPROVAL, bytes_of(edited, size));
 }
 
-/* The rule that covers the target now decides, so a narrower rule cannot undercut a wider one. */
+/* Requires the target's current quorum, so that a narrower rule cannot undercut a wider one. */
 static enum err require_quorum(struct keymgr_call *call, const struct approval_rule *rule)
 {
     struct approval_text t = { 0 };

@@ -9,7 +9,7 @@
 #include "proto/stored/key_state.h"
 #include "sks/domain.h"
 
-/* Any other event is the kind's noun and a verb. */
+/* Events with a text of their own. text_of builds the others from the kind's noun and a verb. */
 static const struct {
     enum stored_kind kind;
     enum audit_change change;
@@ -103,7 +103,7 @@ void audit_note_destination(struct bytes offer, char out[LIMIT_AUDIT_TEXT])
     (void)snprintf(out, LIMIT_AUDIT_TEXT, "destination=%s", destination);
 }
 
-/* Credentials are the gateway's logins, so a full log stops neither their issue nor revocation. */
+/* Gateway credentials count as logins, so a full log blocks neither issuing nor revoking them. */
 unsigned audit_event_class(const struct audit_event *event)
 {
     if (event->change == AUDIT_CHANGE_NONE ||

@@ -12,7 +12,7 @@ enum audit_change {
     AUDIT_CHANGE_CREATED,
     AUDIT_CHANGE_REPLACED,
     AUDIT_CHANGE_DELETED,
-    AUDIT_CHANGE_ATTEMPTED, /* the revision that it would replace is not the stored one */
+    AUDIT_CHANGE_ATTEMPTED, /* the write expected a revision other than the stored one */
     AUDIT_CHANGE_RESERVED,
     AUDIT_CHANGE_FIRST_VERSION,
     AUDIT_CHANGE_ROTATED,
@@ -20,19 +20,19 @@ enum audit_change {
     AUDIT_CHANGE_DELETING,
     AUDIT_CHANGE_KEPT
 };
-/* It contains only bytes, and is its own encoding. */
+/* All fields are bytes, so the struct is also its wire format. */
 struct audit_event {
     uint8_t kind, change;
     char note[LIMIT_AUDIT_TEXT];
 };
 
-/* One of Ringkeep's own records. It borrows from the object. */
+/* One of Ringkeep's own records. `name` and `value` point into the object. */
 struct audit_subject {
     enum stored_kind kind;
     struct bytes name, value;
 };
-/* False for every other object. Its class, its id and the start of its value must all be a
- * record's, so neither a new label nor a copy can exempt a secret from the log. */
+/* Returns true if the object is one of Ringkeep's own audited records. Its class, id and value
+ * prefix must all match, so neither a new label nor a copy can exempt a secret from the log. */
 bool audit_subject_of(const uint8_t id[ID_SIZE],
                       struct bytes attributes,
                       struct bytes value,
@@ -40,7 +40,7 @@ bool audit_subject_of(const uint8_t id[ID_SIZE],
 /* `before` is NULL for a new record. */
 enum audit_change audit_change_of(const struct audit_subject *before,
                                   const struct audit_subject *after);
-/* These write a note. */
+/* These format the note field of an audit record. */
 void audit_note_subject(const struct audit_subject *s, char out[LIMIT_AUDIT_TEXT]);
 void audit_note_destination(struct bytes offer, char out[LIMIT_AUDIT_TEXT]);
 
@@ -50,7 +50,7 @@ unsigned audit_event_class(const struct audit_event *event);
 void audit_event_apply(const struct audit_event *event,
                        char text[AUDIT_EVENT_TEXT],
                        struct audit_record *r);
-/* An empty section is an event that adds nothing. ERR_MALFORMED. */
+/* An empty section decodes to an empty event. Fails with ERR_MALFORMED. */
 enum err audit_event_decode(struct bytes section, struct audit_event *out) MUST_USE;
 
 #endif

@@ -14,20 +14,20 @@
 #include "base/crypt/digest.h"
 #include "base/syserr.h"
 
-#define BATCH ((size_t)LIMIT_AUDIT_BATCH * 512 + (size_t)2 * LIMIT_AUDIT_LINE) /* text of one */
-#define RESERVE 16u      /* the part of the ring for logins and the log itself: one in so many */
-#define LAST_RESERVE 64u /* of that, the part that logins and refusals cannot use */
+#define BATCH ((size_t)LIMIT_AUDIT_BATCH * 512 + (size_t)2 * LIMIT_AUDIT_LINE) /* in bytes */
+#define RESERVE 16u      /* 1/16 of the ring is kept for logins and the log's own records */
+#define LAST_RESERVE 64u /* 1/64 of the ring is kept even from logins and refusals */
 
 struct audit_log {
-    struct secret memory; /* this struct */
+    struct secret memory; /* the allocation that holds this struct */
     int fd;
-    uint64_t size; /* of the ring */
+    uint64_t size; /* bytes in the ring */
     uint8_t mtk[32];
     const uint8_t *identity;
     struct audit_slot slot;
     bool settled;
     unsigned reserved;    /* records for which space is held */
-    uint64_t lost_before; /* since the log was opened, and already reported by a record */
+    uint64_t lost_before; /* lost records already reported since the log was opened */
     unsigned waiting;     /* records in the batch */
     size_t used;
     uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT];
@@ -53,7 +53,7 @@ static enum err move(int fd, bool writes, uint8_t *data, size_t size, uint64_t a
     return ERR_OK;
 }
 
-/* Text at an offset of the log, which goes round in the ring. */
+/* Reads or writes text at a log offset, wrapping around the end of the ring. */
 static enum err move_text(
     const struct audit_log *l, bool writes, uint8_t *data, size_t size, uint64_t offset)
 {
@@ -68,7 +68,7 @@ static enum err sync_file(const struct audit_log *l)
     return fdatasync(l->fd) == 0 ? ERR_OK : syserr("sync core/audit");
 }
 
-/* Slots go in turn: the one that is overwritten is the older. */
+/* Writes the metadata over the older of the two slots. */
 static enum err put_slot(struct audit_log *l)
 {
     uint8_t sealed[AUDIT_SLOT];
@@ -83,7 +83,7 @@ static enum err store_slot(struct audit_log *l)
     return sync_file(l);
 }
 
-/* Its text is all there. */
+/* Returns true if the slot's last batch is completely on disk. */
 static bool batch_is_whole(const struct audit_log *l, const struct audit_slot *s)
 {
     static uint8_t text[BATCH];
@@ -100,7 +100,7 @@ static bool batch_is_whole(const struct audit_log *l, const struct audit_slot *s
     return bytes_equal(bytes_of(hash, sizeof hash), bytes_of(s->last_hash, sizeof hash));
 }
 
-/* The newer good one of the two. ERR_NOTFOUND: both are empty. */
+/* Loads the newest valid slot. Returns ERR_NOTFOUND if both slots are empty. */
 static enum err load(struct audit_log *l)
 {
     uint8_t sealed[AUDIT_SLOT];
@@ -134,7 +134,7 @@ static enum err take_space(struct audit_log *l, size_t size)
     return ftruncate(l->fd, whole) == 0 ? ERR_OK : syserr("truncate core/audit");
 }
 
-/* The setting counts where nothing would be lost by it. */
+/* Applies a new ring size, but only if the ring holds no unreleased text. */
 static enum err resize(struct audit_log *l, size_t size)
 {
     if (l->size == size || l->slot.from != l->slot.to) {
@@ -394,8 +394,7 @@ enum err audit_log_settle(struct audit_log *l)
     return ERR_OK;
 }
 
-/* -- beginnings -----------------------------------------------------------------------------------
- */
+/* Starting and configuring a log */
 
 bool audit_log_is_of(const struct audit_log *l, const uint8_t core[ID_SIZE])
 {
@@ -422,15 +421,15 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
         before.stores_shared = s->stores_shared;
         before.shared = s->shared;
     } else {
-        before.choice |= AUDIT_KEYMANAGE; /* also after a zeroize: it may create a new cluster */
+        before.choice |= AUDIT_KEYMANAGE; /* even after zeroize: a new cluster may follow */
     }
     bytes_wipe(s, sizeof *s);
     *s = before;
     bytes_wipe(&before, sizeof before);
-    if (!has_space(l, l->size)) { /* a new core must have its log: the oldest text goes */
+    if (!has_space(l, l->size)) { /* a new log must start, so drop the unreleased text */
         s->from = s->to;
     }
-    s->heads = 1; /* the others have none, from 0 on */
+    s->heads = 1; /* other members have no head yet, so track from record 0 */
     memcpy(s->core, core, ID_SIZE);
     TRY(crypt_random(s->log, ID_SIZE));
     TRY(crypt_random(s->key, sizeof s->key));
@@ -465,8 +464,7 @@ void audit_log_allow_shared(struct audit_log *l)
     l->slot.stores_shared = true;
 }
 
-/* -- giving out
- * -------------------------------------------------------------------------------------- */
+/* Exporting the log */
 
 enum err audit_log_read(const struct audit_log *l, uint64_t offset, uint8_t *out, size_t *size)
 {
@@ -491,7 +489,7 @@ enum err audit_log_release(struct audit_log *l, uint64_t offset)
     return store_slot(l);
 }
 
-/* Of the heads that the others may have, the one they do have comes first from now on. */
+/* Finds the head that the other members have, and drops the older heads. */
 static bool find_head(struct audit_slot *s, uint64_t count)
 {
     for (unsigned i = 0; i < s->heads; i++) {
@@ -504,7 +502,7 @@ static bool find_head(struct audit_slot *s, uint64_t count)
     return false;
 }
 
-/* One more is given out; of those that nobody is known to have had the oldest goes. */
+/* Remembers the head being handed out. If the table is full, drops the oldest unconfirmed head. */
 static void add_head(struct audit_slot *s)
 {
     if (s->since[s->heads - 1].from == s->tree.count) {
@@ -517,14 +515,14 @@ static void add_head(struct audit_slot *s)
     audit_tree_begin(&s->since[s->heads++], s->tree.count);
 }
 
-/* The line of the last seal, which ends the last batch. */
+/* Reads the last seal, which is the final line of the last batch. */
 static enum err read_seal(const struct audit_log *l, uint8_t line[LIMIT_AUDIT_LINE], size_t *size)
 {
     const struct audit_slot *s = &l->slot;
     uint8_t text[2 * LIMIT_AUDIT_LINE];
     const size_t tail = s->last_size < sizeof text ? s->last_size : sizeof text;
     if (tail == 0) {
-        return ERR_BUSY; /* until the next one */
+        return ERR_BUSY; /* no seal is readable until the next batch is written */
     }
     TRY(move_text(l, false, text, tail, s->to - tail));
     const uint8_t *end = text + tail - 1;

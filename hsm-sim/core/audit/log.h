@@ -13,19 +13,19 @@
 
 struct audit_log;
 
-/* fd: the log file, open for reading and writing; borrowed. size: of the ring, applied if the file
- * is new or holds no unreleased text. Call before the sandbox is sealed, because this allocates the
- * file's full size. ERR_CORRUPT: the file has other content, or the MTK differs. */
+/* Opens the log in fd, which is borrowed and must be readable and writable. The ring gets `size`
+ * bytes if the file is new or has no unreleased text. Call before the sandbox is sealed, because
+ * this allocates the file. ERR_CORRUPT: the file has other content, or the MTK differs. */
 enum err audit_log_open(int fd,
                         size_t size,
                         const uint8_t mtk[32],
                         struct audit_log **out) MUST_USE;
-void audit_log_close(struct audit_log *l); /* wipes; NULL is fine */
+void audit_log_close(struct audit_log *l); /* wipes its keys; accepts NULL */
 /* Checks the file without changing it. ERR_CORRUPT as above. */
 enum err audit_log_check(int fd, const uint8_t mtk[32]) MUST_USE;
 /* False if no log has been started, or if it belongs to another core. */
 bool audit_log_is_of(const struct audit_log *l, const uint8_t core[ID_SIZE]);
-/* identity: the core's signature key; borrowed from then on. */
+/* Sets the core's signing key, which stays borrowed. */
 void audit_log_signs(struct audit_log *l, const uint8_t identity[32]);
 /* Starts a new log, durable on return. Unreleased text of the previous log stays readable. */
 enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint64_t now_s) MUST_USE;
@@ -33,12 +33,12 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
 unsigned audit_log_choice(const struct audit_log *l);
 void audit_log_choose(struct audit_log *l, unsigned choice); /* stored by the next commit */
 const struct audit_shared *audit_log_shared(const struct audit_log *l);
-/* Replaces it; no record may be waiting. It stays in memory until audit_log_allow_shared, because
- * cores of earlier releases cannot read the slot form that holds it. */
+/* Replaces the cluster-wide settings; no record may be pending. They stay in memory until
+ * audit_log_allow_shared, because earlier releases cannot read the slot format that holds them. */
 enum err audit_log_share(struct audit_log *l, const struct audit_shared *shared) MUST_USE;
 void audit_log_allow_shared(struct audit_log *l);
 bool audit_log_has_room(const struct audit_log *l, enum audit_priority priority);
-/* Holds space for this many records in all, each with its own seal. */
+/* Sets the total number of records, each with its own seal, for which space is reserved. */
 void audit_log_reserve(struct audit_log *l, unsigned records);
 /* True if the remaining space is reserved for logins and the log's own records. */
 bool audit_log_is_full(const struct audit_log *l);
@@ -67,7 +67,7 @@ enum err audit_log_release(struct audit_log *l, uint64_t offset) MUST_USE;
  * since `known`. `known` is the log id and record count of the head that they have, or 0 if none.
  * ERR_REFUSED: their head does not match this log, so its file was rolled back. */
 struct audit_known {
-    const uint8_t *log; /* NULL: none */
+    const uint8_t *log; /* log id, or NULL if the other members have no head */
     uint64_t count;
 };
 enum err audit_log_head(struct audit_log *l,

@@ -54,7 +54,7 @@ void audit_object_of(struct bytes section, uint8_t out[ID_SIZE])
     if (section.size == ID_SIZE) {
         memcpy(out, section.data, ID_SIZE);
     } else if (inline_key_is(section)) {
-        memset(out, 0, ID_SIZE); /* it is no object of the keyring */
+        memset(out, 0, ID_SIZE); /* an inline key is not an object in the keyring */
     } else if (section.size >= BLOB_AT_OBJECT_ID + ID_SIZE) {
         memcpy(out, section.data + BLOB_AT_OBJECT_ID, ID_SIZE);
     }
@@ -78,7 +78,7 @@ static void put(struct line *l, const char *format, ...)
     l->used += (size_t)n;
 }
 
-/* Bytes of the UTF-8 sequence that begins here; 0: it is none. */
+/* Returns the length of the UTF-8 sequence at the start of b, or 0 if it is invalid. */
 static size_t sequence_at(struct bytes b)
 {
     const uint8_t first = b.data[0];
@@ -101,7 +101,7 @@ static size_t sequence_at(struct bytes b)
     return overlong || beyond ? 0 : size;
 }
 
-/* Text of people stays text: nothing in it ends the line, the field or the record. */
+/* Appends untrusted text as a JSON field, escaped so that it cannot forge fields or records. */
 static void put_ssh_users(struct line *l, const char *name, struct bytes b)
 {
     put(l, ",\"%s\":\"", name);

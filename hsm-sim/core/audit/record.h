@@ -18,7 +18,7 @@ struct audit_act {
     enum audit_when when;
     unsigned class;
     bool role_in_number;
-    uint8_t owner, client, object, note; /* sections; CORE_SECTIONS: none */
+    uint8_t owner, client, object, note; /* section indexes, or CORE_SECTIONS if absent */
     const char *text;
 };
 const struct audit_act *audit_act_of(unsigned command); /* NULL: UNAUDITED or unknown */
@@ -27,7 +27,7 @@ const struct audit_act *audit_act_of(unsigned command); /* NULL: UNAUDITED or un
 enum audit_priority {
     AUDIT_ORDINARY, /* none of the reserve, unless its class says otherwise */
     AUDIT_ATTEMPT,  /* logins and refused commands: most of the reserve */
-    AUDIT_RECOVERY  /* what frees the log, and admitted commands: all of it */
+    AUDIT_RECOVERY  /* records that free the log, and admitted commands: all of it */
 };
 
 /* Fields that are zero are omitted. */

@@ -43,7 +43,7 @@ static uint8_t *put_tree(uint8_t *at, const struct audit_tree *t)
     return at;
 }
 
-/* NULL: it does not fit. */
+/* Decodes a tree. Returns the position after it, or NULL if the input is invalid. */
 static const uint8_t *get_tree(const uint8_t *at, const uint8_t *end, struct audit_tree *out)
 {
     if (at == NULL || end - at < 17 || at[16] > AUDIT_NODES ||

@@ -28,7 +28,7 @@ static uint64_t sum_of(const struct audit_use *u)
     return mix(sum, u->address, sizeof u->address);
 }
 
-/* The client stands for the login: a ticket is bound to it. */
+/* Hashes role, object and client. Tickets are bound to a client, so it stands for the login. */
 uint64_t audit_first_sum(const struct audit_use *u)
 {
     const uint64_t sum = mix((uint64_t)u->role + 1, u->object, ID_SIZE);

@@ -11,18 +11,18 @@ struct audit_use {
     uint16_t command;
     uint8_t role, first; /* first: this client's first known use of this key */
     uint32_t result, times;
-    uint64_t mechanism, operation; /* operation: of the first of them */
+    uint64_t mechanism, operation; /* operation: id of the first use in this row */
     uint8_t address[16], client[32], keyring[ID_SIZE], object[ID_SIZE];
 };
 #define AUDIT_USE 112u /* encoded size */
-/* Flags of a worker's report. HOLDS: it is still counting. EVENTS: the rows include key creations
- * or changes whose replies are waiting. */
+/* Flags of a worker's report. HOLDS: the worker is still counting uses. EVENTS: the rows include
+ * key creations or changes whose replies are waiting. */
 enum audit_report { AUDIT_REPORT_HOLDS = 1, AUDIT_REPORT_EVENTS = 2 };
 
 /* Size of the cache of which client has used which key. A new entry may evict an old one, whose
  * next use is then reported as a first use again; a duplicate is better than an omission. */
 #define AUDIT_FIRSTS 16384u
-uint64_t audit_first_sum(const struct audit_use *use); /* never 0 */
+uint64_t audit_first_sum(const struct audit_use *use); /* key for that cache; never 0 */
 
 struct audit_uses {
     unsigned count, latest;

@@ -46,7 +46,7 @@ enum err keymgr_ca_start(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* Activated roles stay so through a routine rotation. */
+/* Records the ids of the ticket keys, so that activated roles survive a routine rotation. */
 static enum err name_ticket_keys(const struct keymgr *k, struct ca_rotation *r)
 {
     __attribute__((cleanup(smk_set_wipe))) struct smk_set next = { .count = 0 };

@@ -13,7 +13,7 @@
 
 struct entry {
     struct buf public;
-    uint64_t used; /* 0: free */
+    uint64_t used; /* sequence number of the last use; 0 if free */
     BIGNUM *n;
     BN_MONT_CTX *montgomery; /* selects OpenSSL's constant-time multiplication */
     BN_BLINDING *state;
@@ -83,7 +83,7 @@ enum err blinding_apply(struct blinding *b, struct bytes public, uint8_t *number
         return ERR_DATA_INVALID;
     }
     if (BN_BLINDING_convert_ex(value, factor, x->state, ctx) != 1) {
-        entry_drop(x); /* it may be half updated */
+        entry_drop(x); /* the blinding state may be half updated */
         return ERR_CRYPTO;
     }
     return BN_bn2binpad(value, number, k) == k && BN_bn2binpad(factor, inverse, k) == k
@@ -105,7 +105,7 @@ enum err blinding_remove(struct blinding *b,
         BN_BLINDING_invert_ex(value, factor, x->state, ctx) != 1) {
         return ERR_CRYPTO;
     }
-    BN_set_flags(value, BN_FLG_CONSTTIME); /* its length is secret too */
+    BN_set_flags(value, BN_FLG_CONSTTIME); /* the result's length is secret too */
     return BN_bn2binpad(value, number, k) == k ? ERR_OK : ERR_CRYPTO;
 }
 

@@ -15,7 +15,7 @@
 
 struct blinding;
 enum err blinding_open(struct blinding **out) MUST_USE;
-void blinding_close(struct blinding *b); /* wipes; NULL is fine */
+void blinding_close(struct blinding *b); /* wipes the state; accepts NULL */
 
 /* Blinds the input of a private-key operation in place. `inverse` receives the secret that
  * unblinds the result; the caller wipes it. ERR_DATA_INVALID: the number is not below n. */
@@ -24,7 +24,7 @@ enum err blinding_apply(struct blinding *b,
                         uint8_t *number,
                         uint8_t *inverse) MUST_USE;
 /* Unblinds a result in place, in time that does not depend on the unblinded value. Other calls may
- * come between the two. */
+ * come between blinding_apply and this one. */
 enum err blinding_remove(struct blinding *b,
                          struct bytes public,
                          uint8_t *number,

@@ -11,8 +11,8 @@
 #include "proto/key/pqc.h"
 #include "sks/smk/seal.h"
 
-/* Tests only: with RINGKEEP_TEST_HOOKS, an injected fault flips one bit of a signature before it is
- * checked, as a hardware fault would. */
+/* With RINGKEEP_TEST_HOOKS, an injected fault corrupts a signature before it is checked, as a
+ * hardware fault would. */
 #ifdef RINGKEEP_TEST_HOOKS
 void fastkey_fault_plant(unsigned signatures);
 void fastkey_fault(uint8_t *signature, size_t size);
@@ -33,13 +33,12 @@ static inline void fastkey_fault(uint8_t *signature, size_t size)
 #define FASTKEY_RSA_SCOPED __attribute__((cleanup(fastkey_rsa_close))) struct rsa_st
 /* Loads the public part of a class PRIVATE or PUBLIC key. */
 enum err fastkey_rsa_open(const struct key_info *key, struct rsa_st **out) MUST_USE;
-void fastkey_rsa_close(struct rsa_st **rsa); /* wipes; NULL is fine */
+void fastkey_rsa_close(struct rsa_st **rsa); /* wipes the key; *rsa may be NULL */
 size_t fastkey_rsa_size(const struct rsa_st *rsa);
-/* in, out: size bytes. ERR_DATA_INVALID: not below n. Private operations are
- * blinded. _private is for signatures: its result is checked with the public key
- * before it is given out (one faulty CRT half would reveal a prime): ERR_FAULT.
- * _decrypt leaves that to OpenSSL's own check, which works on the blinded value: a
- * plaintext goes through no operation whose time depends on it. */
+/* Raw RSA on buffers of the modulus size; ERR_DATA_INVALID if the input is not below n. Private
+ * operations are blinded. _private signs, and returns ERR_FAULT unless the result verifies, because
+ * one faulty CRT half would reveal a prime. _decrypt relies on OpenSSL's own check of the blinded
+ * value, so that no variable-time operation sees the plaintext. */
 enum err fastkey_rsa_public(struct rsa_st *rsa, const uint8_t *in, uint8_t *out) MUST_USE;
 enum err fastkey_rsa_private(struct blinding *b,
                              const struct key_info *key,
@@ -49,7 +48,8 @@ enum err fastkey_rsa_decrypt(struct blinding *b,
                              const struct key_info *key,
                              const uint8_t *in,
                              uint8_t *out) MUST_USE;
-/* Paddings, over `size` bytes. unpad: ERR_DATA_INVALID, ERR_SIGNATURE_INVALID. */
+/* Padding functions; `em` has the modulus size. Invalid padding gives ERR_DATA_INVALID for OAEP and
+ * ERR_SIGNATURE_INVALID for PSS. */
 struct fastkey_rsa_padding {
     const EVP_MD *hash, *mgf;
     size_t salt_size;   /* PSS */
@@ -75,16 +75,16 @@ enum err fastkey_rsa_unpad_oaep(struct rsa_st *rsa,
                                 uint8_t *out,
                                 size_t *size) MUST_USE;
 /* Removes PKCS#1 v1.5 type 2 padding with implicit rejection (fastkey_implicit.c), never revealing
- * whether it was valid. in: the ciphertext; em: its raw decryption; `size` bytes each. key: class
- * PRIVATE. */
+ * whether it was valid. `in` is the ciphertext and `em` its raw decryption, both of the modulus
+ * size. The key must be private. */
 enum err fastkey_rsa_unpad_type2(const struct key_info *key,
                                  const uint8_t *in,
                                  const uint8_t *em,
                                  uint8_t *out,
                                  size_t *size) MUST_USE;
-/* out: the K material of a private key, at most FASTKEY_RSA_MATERIAL bytes. go_on is called for
- * each prime candidate and each test round (a few tenths of a second apart at 8192 bits); if it
- * returns false, the result is ERR_TIMEOUT. Any thread. */
+/* fastkey_rsa_generate writes at most FASTKEY_RSA_MATERIAL bytes of private key material. It calls
+ * should_continue for each prime candidate and test round (tenths of a second apart at 8192 bits),
+ * and fails with ERR_TIMEOUT if that returns false. Any thread. */
 struct fastkey_patience {
     bool (*go_on)(void *arg);
     void *arg;
@@ -93,23 +93,23 @@ enum err fastkey_rsa_generate(unsigned bits,
                               uint64_t e,
                               const struct fastkey_patience *patience,
                               uint8_t *out) MUST_USE;
-/* An imported private key: n = pq of exactly `bits`, primes that differ and are not
- * close, e odd and at least 65537, d not small, CRT values; and as below.
- * ERR_ATTRIBUTE, or ERR_TIMEOUT if patience, which may be NULL, ends the primality tests. */
+/* Validates an imported private key: n = pq has exactly `bits` bits and passes the public check,
+ * the primes are far apart, e is odd and at least 65537, d is large, and the CRT values match.
+ * Fails with ERR_ATTRIBUTE, or ERR_TIMEOUT if the optional `progress` cancels it. */
 enum err fastkey_rsa_check(const struct key_info *key,
                            const struct fastkey_patience *patience) MUST_USE;
-/* A modulus of a public key: odd, without small factors, and not of the form that
- * one vendor's chips made (ROCA, CVE-2017-15361). ERR_ATTRIBUTE. */
+/* Returns ERR_ATTRIBUTE if a modulus is even, has small factors, or has the ROCA weakness
+ * (CVE-2017-15361). */
 enum err fastkey_rsa_check_public(struct bytes n) MUST_USE;
 
 /* -- SHA-1 and SHA-2 with exportable state -- */
-/* One digest at a time: begin, add.., then end or take; or put, add .., end or take.
- * size: of the digest: 20, 28, 32, 48, 64; ERR_MECHANISM for another. A state is a
- * secret where what was hashed is one. One per thread. */
+/* Computes one digest at a time: start with begin or import, add data, and finish with end or
+ * export. The digest size (20, 28, 32, 48 or 64) selects the hash; others give ERR_MECHANISM. An
+ * exported state is as secret as the data. Use one object per thread. */
 #define FASTKEY_DIGEST_STATE 216u
 struct fastkey_digest;
 enum err fastkey_digest_open(struct fastkey_digest **out) MUST_USE;
-void fastkey_digest_close(struct fastkey_digest *d); /* wipes; NULL is fine */
+void fastkey_digest_close(struct fastkey_digest *d); /* wipes the state; accepts NULL */
 void fastkey_digest_wipe(struct fastkey_digest *d);
 enum err fastkey_digest_begin(struct fastkey_digest *d, size_t size) MUST_USE;
 enum err fastkey_digest_add(struct fastkey_digest *d, struct bytes data) MUST_USE;
@@ -136,30 +136,30 @@ enum err fastkey_ec_sign(struct fastkey_ec *f,
                          struct bytes scalar,
                          struct bytes digest,
                          uint8_t *out) MUST_USE;
-/* ERR_SIGNATURE_INVALID. */
+/* Returns ERR_SIGNATURE_INVALID if the signature is wrong. */
 enum err fastkey_ec_verify(struct fastkey_ec *f,
                            unsigned curve,
                            struct bytes point,
                            struct bytes digest,
                            struct bytes signature) MUST_USE;
-/* out: K material: scalar, 04||X||Y. */
+/* Writes the key material: the scalar, followed by the point 04||X||Y. */
 enum err fastkey_ec_generate(struct fastkey_ec *f, unsigned curve, uint8_t *out) MUST_USE;
-/* The point of a scalar; ERR_ATTRIBUTE unless 0 < scalar < order. */
+/* Computes a scalar's public point. Returns ERR_ATTRIBUTE unless 0 < scalar < order. */
 enum err fastkey_ec_public(struct fastkey_ec *f,
                            unsigned curve,
                            struct bytes scalar,
                            uint8_t *point) MUST_USE;
-/* 04||X||Y on the curve and not infinity; ERR_ATTRIBUTE. */
+/* Returns ERR_ATTRIBUTE unless the point is 04||X||Y, on the curve and not infinity. */
 enum err fastkey_ec_check_point(struct fastkey_ec *f, unsigned curve, struct bytes point) MUST_USE;
-/* ECDH (SP 800-56A; all cofactors are 1): out gets the x coordinate. Points are
- * checked as above. */
+/* ECDH (SP 800-56A; all cofactors are 1). Validates the point with fastkey_ec_check_point, and
+ * writes the shared x coordinate. */
 enum err fastkey_ec_derive(struct fastkey_ec *f,
                            unsigned curve,
                            struct bytes scalar,
                            struct bytes point,
                            uint8_t *out) MUST_USE;
 
-/* -- Ed25519, Ed448 (RFC 8032, pure), X25519, X448 (RFC 7748) ----------------- */
+/* -- Ed25519, Ed448 (RFC 8032), X25519, X448 (RFC 7748) -- */
 #define FASTKEY_ECX_MATERIAL 114u
 #define FASTKEY_ED_SIGNATURE 114u
 /* EVP keys built from both raw halves. The public half is not checked, so it must come from an
@@ -167,7 +167,7 @@ enum err fastkey_ec_derive(struct fastkey_ec *f,
 struct fastkey_ecx;
 enum err fastkey_ecx_open(struct fastkey_ecx **out) MUST_USE;
 void fastkey_ecx_close(struct fastkey_ecx *f);
-/* out: K material, private || public, seal_curve_*_size each; ERR_CURVE. */
+/* Writes the key material private || public, sized by seal_curve_*_size. Fails with ERR_CURVE. */
 enum err fastkey_ecx_generate(struct fastkey_ecx *f, unsigned curve, uint8_t *out) MUST_USE;
 enum err fastkey_ecx_public(struct fastkey_ecx *f,
                             unsigned curve,
@@ -184,21 +184,21 @@ struct fastkey_ed_message {
     struct bytes data, context;
     bool prehash; /* Ed25519ph, Ed448ph; data is still the message itself */
 };
-/* material as above. The signature is checked before it is given out: these are
- * deterministic, a fault in one would reveal the key. ERR_FAULT. */
+/* Signs with the material private || public. Returns ERR_FAULT unless the signature verifies: EdDSA
+ * is deterministic, so a faulty signature would reveal the key. */
 enum err fastkey_ecx_sign(struct fastkey_ecx *f,
                           unsigned curve,
                           struct bytes material,
                           const struct fastkey_ed_message *message,
                           uint8_t *out,
                           size_t *size) MUST_USE;
-/* ERR_SIGNATURE_LENGTH, ERR_SIGNATURE_INVALID. */
+/* Fails with ERR_SIGNATURE_LENGTH or ERR_SIGNATURE_INVALID. */
 enum err fastkey_ecx_verify(struct fastkey_ecx *f,
                             unsigned curve,
                             struct bytes public,
                             const struct fastkey_ed_message *message,
                             struct bytes signature) MUST_USE;
-/* ERR_ATTRIBUTE: a point of small order, or of another size. */
+/* Returns ERR_ATTRIBUTE if the point has small order or the wrong size. */
 enum err fastkey_ecx_derive(struct fastkey_ecx *f,
                             unsigned curve,
                             struct bytes material,
@@ -206,8 +206,8 @@ enum err fastkey_ecx_derive(struct fastkey_ecx *f,
                             uint8_t *out) MUST_USE;
 
 /* -- ML-KEM, ML-DSA, SLH-DSA (proto/key/pqc.h) --------------------------------------- */
-/* Each function returns ERR_ALGORITHM if OpenSSL lacks the parameter set. Keys are encoded as in K.
- * One per thread. */
+/* Each function returns ERR_ALGORITHM if OpenSSL lacks the parameter set. Keys are encoded as in a
+ * blob's key section. Use one object per thread. */
 struct fastkey_pqc;
 enum err fastkey_pqc_open(struct fastkey_pqc **out) MUST_USE;
 void fastkey_pqc_close(struct fastkey_pqc *f);
@@ -222,7 +222,7 @@ enum err fastkey_pqc_public(struct fastkey_pqc *f,
                             const struct pqc_row *row,
                             struct bytes private,
                             uint8_t *out) MUST_USE;
-/* ERR_ATTRIBUTE. */
+/* Returns ERR_ATTRIBUTE if the public key is invalid. */
 enum err fastkey_pqc_check_public(struct fastkey_pqc *f,
                                   const struct pqc_row *row,
                                   struct bytes public) MUST_USE;
@@ -231,25 +231,25 @@ struct fastkey_pqc_text {
     bool bare; /* sign the data as is: the caller has encoded it */
     bool deterministic;
 };
-/* Checked before it is given out, as above: ERR_FAULT. out: row->result_size bytes. */
+/* Writes a signature of row->result_size bytes. Returns ERR_FAULT unless it verifies. */
 enum err fastkey_pqc_sign(struct fastkey_pqc *f,
                           const struct pqc_row *row,
                           struct bytes private,
                           const struct fastkey_pqc_text *text,
                           uint8_t *out) MUST_USE;
-/* By a public or a private key. ERR_SIGNATURE_LENGTH, ERR_SIGNATURE_INVALID. */
+/* Accepts a public or a private key. Fails with ERR_SIGNATURE_LENGTH or ERR_SIGNATURE_INVALID. */
 enum err fastkey_pqc_verify(struct fastkey_pqc *f,
                             const struct pqc_row *row,
                             const struct key_info *info,
                             const struct fastkey_pqc_text *text,
                             struct bytes signature) MUST_USE;
-/* sent: row->result_size bytes for the other side. */
+/* `ciphertext` receives row->result_size bytes. */
 enum err fastkey_pqc_encapsulate(struct fastkey_pqc *f,
                                  const struct pqc_row *row,
                                  struct bytes public,
                                  uint8_t *sent,
                                  uint8_t secret[PQC_SECRET]) MUST_USE;
-/* ERR_DATA_LENGTH. A ciphertext that was not made for this key yields an unrelated secret. */
+/* A ciphertext of the wrong size gives ERR_DATA_LENGTH; a foreign one gives an unrelated secret. */
 enum err fastkey_pqc_decapsulate(struct fastkey_pqc *f,
                                  const struct pqc_row *row,
                                  struct bytes private,

@@ -13,14 +13,14 @@
 
 #define WORDS 8u
 
-/* The state taken out: u8 size of the digest, u8 bytes that wait for a block, 6 zero,
- * u64 bits so far (low, high), eight words as u64 (unused: zero), the waiting bytes in
- * 128 (the rest: zero). */
+/* The exported state: u8 digest size, u8 number of buffered bytes, 6 zero bytes, the bit count as
+ * two u64 (low, high), eight hash words as u64 (zero if unused), and the buffered bytes, padded
+ * with zeros to 128. */
 enum { AT_WAITING = 1, AT_BITS = 8, AT_WORDS = 24, AT_BLOCK = 88, AT_END = 216 };
 _Static_assert(AT_END == FASTKEY_DIGEST_STATE, "the parts of a state");
 
 struct fastkey_digest {
-    const struct row *row; /* NULL: none under way */
+    const struct row *row; /* NULL if no digest is in progress */
     union {
         SHA_CTX sha1;
         SHA256_CTX sha256;
@@ -32,7 +32,7 @@ struct fastkey_digest {
 
 struct view {
     uint64_t bits[2], word[WORDS];
-    uint8_t *block; /* in the struct */
+    uint8_t *block; /* points into OpenSSL's context */
     unsigned waiting;
 };
 
@@ -105,7 +105,7 @@ static void put_sha512(struct fastkey_digest *d, const struct view *v)
     c->num = v->waiting;
 }
 
-/* One typed function for each of OpenSSL's, which take structs of three kinds. */
+/* Defines wrappers with a common signature for OpenSSL's functions, whose context types differ. */
 #define FAMILY(name, of, context)                                                                  \
     static bool begin_##name(struct fastkey_digest *d)                                             \
     {                                                                                              \
@@ -128,7 +128,7 @@ FAMILY(sha512, sha512, SHA512)
 static const struct row {
     size_t size;
     unsigned block, words;
-    uint64_t most; /* of a word */
+    uint64_t most; /* largest value of a hash word */
     bool (*begin)(struct fastkey_digest *d);
     bool (*add)(struct fastkey_digest *d, struct bytes b);
     bool (*end)(struct fastkey_digest *d, uint8_t *out);
@@ -142,7 +142,7 @@ static const struct row {
     { 64, 128, 8, UINT64_MAX, begin_sha512, add_sha512, end_sha512, see_sha512, put_sha512 },
 };
 
-/* -- life --------------------------------------------------------------------------- */
+/* -- hashing -- */
 
 enum err fastkey_digest_open(struct fastkey_digest **out)
 {
@@ -189,7 +189,7 @@ enum err fastkey_digest_end(struct fastkey_digest *d, uint8_t *out)
     return good ? ERR_OK : ERR_CRYPTO;
 }
 
-/* -- the state ------------------------------------------------------------------------ */
+/* -- exporting and importing the state -- */
 
 void fastkey_digest_take(struct fastkey_digest *d, uint8_t out[FASTKEY_DIGEST_STATE])
 {
@@ -218,7 +218,7 @@ static bool words_fit(const struct row *row, const struct view *v)
     return true;
 }
 
-/* No state that no data lead to. */
+/* Checks that an imported state is consistent, with all unused bytes zero. */
 static bool state_fits(const struct row *row, const struct view *v, const uint8_t *state)
 {
     const bool whole =

@@ -103,7 +103,7 @@ void fastkey_ec_close(struct fastkey_ec *f)
     free(f);
 }
 
-/* CURVES: not supported. */
+/* Returns the curve's index, or CURVES if it is not supported. */
 static enum curve find(unsigned number)
 {
     unsigned i = 0;

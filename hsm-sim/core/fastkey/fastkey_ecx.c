@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Ed25519, Ed448, X25519, X448 by EVP_PKEY_fromdata with both halves of the pair: no
- * public key is computed (fastkey.h). Nothing deprecated here. */
+/* Ed25519, Ed448, X25519 and X448. EVP_PKEY_fromdata gets both halves of a key pair, which saves
+ * computing the public key on each use (fastkey.h). */
 #include "hsm-sim/core/fastkey/fastkey.h"
 
 #include <assert.h>
@@ -19,7 +19,7 @@ enum kind { ED25519, ED448, X25519, X448, KINDS };
 static const struct kind_row {
     unsigned number; /* enum seal_curve */
     const char *name;
-    size_t private_size, public_size, signature_size; /* signature 0: X */
+    size_t private_size, public_size, signature_size; /* signature_size is 0 for X25519 and X448 */
 } kinds[KINDS] = {
     [ED25519] = { SEAL_CURVE_ED25519, "ED25519", 32, 32, 64 },
     [ED448] = { SEAL_CURVE_ED448, "ED448", 57, 57, 114 },
@@ -30,10 +30,10 @@ static const struct kind_row {
 struct fastkey_ecx {
     EVP_PKEY_CTX *from[KINDS];
     EVP_MD_CTX *md;
-    struct sodium *sodium; /* NULL: not installed */
+    struct sodium *sodium; /* NULL if libsodium is not installed */
 };
 
-/* The context lets go of its key. */
+/* Resets the reused context so that it releases its key. */
 static void reset_md(EVP_MD_CTX **c)
 {
     (void)EVP_MD_CTX_reset(*c);
@@ -75,7 +75,7 @@ void fastkey_ecx_close(struct fastkey_ecx *f)
     free(f);
 }
 
-/* KINDS: not of this family. */
+/* Returns the curve's index, or KINDS if it is not one of these four. */
 static enum kind find(unsigned number)
 {
     unsigned i = 0;
@@ -85,7 +85,7 @@ static enum kind find(unsigned number)
     return (enum kind)i;
 }
 
-/* private may be empty. OpenSSL only reads what the parameters point to. */
+/* Either half may be empty. Casting away const is safe, because OpenSSL only reads the data. */
 static enum err key_from(
     struct fastkey_ecx *f, enum kind k, struct bytes private, struct bytes public, EVP_PKEY **out)
 {
@@ -302,7 +302,7 @@ enum err fastkey_ecx_derive(
         EVP_PKEY_derive_set_peer_ex(ctx, peer, 0) != 1) {
         return ERR_CRYPTO;
     }
-    /* OpenSSL refuses a result of zeros: the point has a small order (RFC 7748, 6). */
+    /* An all-zero result means that the point has small order (RFC 7748, section 6). */
     if (EVP_PKEY_derive(ctx, out, &size) != 1 || bytes_all_zero(bytes_of(out, size))) {
         bytes_wipe(out, kinds[k].private_size);
         return ERR_ATTRIBUTE;

@@ -13,7 +13,7 @@ void fastkey_fault_plant(unsigned signatures)
     atomic_store(&left, signatures);
 }
 
-/* In turn: a bit, each time another one; a byte; half of the result lost. */
+/* Cycles through three faults: a flipped bit, an inverted byte, and a zeroed second half. */
 void fastkey_fault(uint8_t *signature, size_t size)
 {
     const unsigned n = atomic_load(&left) > 0 ? atomic_fetch_add(&turn, 1) : 0;

@@ -14,9 +14,9 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
 
-#define LENGTHS 128u /* candidates for the size of the message that is made up */
-#define PS_MIN 8u    /* bytes of padding in a right block */
-#define PREFIX 2u    /* 00 02 */
+#define LENGTHS 128u /* candidates for the length of the synthetic message */
+#define PS_MIN 8u    /* minimum bytes of valid padding */
+#define PREFIX 2u    /* the leading bytes 00 02 */
 #define MAC 32u
 
 struct room {
@@ -31,7 +31,7 @@ static void wipe_room(struct room *r)
 }
 #define ROOM_SCOPED __attribute__((cleanup(wipe_room))) struct room
 
-/* Masks: all ones or zero. The barrier keeps the compiler from seeing a condition. */
+/* Keeps the compiler from turning the masks below (all ones or zero) into branches. */
 static uint32_t barrier(uint32_t a)
 {
     __asm__("" : "+r"(a));
@@ -41,7 +41,7 @@ static uint32_t is_negative(uint32_t a)
 {
     return barrier(0u - (a >> 31));
 }
-/* Both below 2^31. */
+/* Both arguments must be below 2^31. */
 static uint32_t is_below(uint32_t a, uint32_t b)
 {
     return is_negative(a - b);
@@ -55,7 +55,7 @@ static uint32_t choose(uint32_t mask, uint32_t a, uint32_t b)
     return (mask & a) | (~mask & b);
 }
 
-/* KDK = HMAC-SHA256(SHA256(d), ciphertext), d and ciphertext of the size of n. */
+/* KDK = HMAC-SHA256(SHA256(d), ciphertext), where d and the ciphertext are as long as n. */
 static enum err make_kdk(const struct key_info *key, const uint8_t *in, size_t k, uint8_t kdk[MAC])
 {
     uint8_t hash[DIGEST_SIZE];
@@ -87,7 +87,7 @@ static enum err prf(const uint8_t kdk[MAC], struct bytes label, uint8_t *out, si
     return ERR_OK;
 }
 
-/* The last candidate that is small enough; all are looked at. */
+/* Returns the last candidate length below the limit, in constant time. */
 static uint32_t made_up_size(const uint8_t lengths[2 * LENGTHS], uint32_t most)
 {
     uint32_t mask = most, size = 0;
@@ -101,7 +101,7 @@ static uint32_t made_up_size(const uint8_t lengths[2 * LENGTHS], uint32_t most)
     return size;
 }
 
-/* Where the message begins in em, and whether em is 00 02, at least eight others, 00. */
+/* Sets *start to the message's offset. Returns all ones if em is 00 02, 8+ nonzero bytes, 00. */
 static uint32_t find_message(const uint8_t *em, uint32_t k, uint32_t *start)
 {
     uint32_t found = 0, zero_at = 0;
@@ -132,7 +132,7 @@ enum err fastkey_rsa_unpad_type2(
     for (size_t i = 0; i < k; i++) {
         r.mixed[i] = (uint8_t)choose(good, em[i], r.made_up[i]);
     }
-    *size = k - start; /* public from here on */
+    *size = k - start; /* the length is public from here on */
     memcpy(out, r.mixed + start, *size);
     return ERR_OK;
 }

@@ -17,12 +17,12 @@
 #define SEED "seed"
 
 struct fastkey_pqc {
-    EVP_PKEY_CTX *from[SETS_MAX]; /* NULL: OpenSSL lacks it */
+    EVP_PKEY_CTX *from[SETS_MAX]; /* by parameter set; NULL if OpenSSL lacks it */
     EVP_MD_CTX *md;
     unsigned abilities;
 };
 
-/* The context lets go of its key. */
+/* Resets the reused context so that it releases its key. */
 static void reset_md(EVP_MD_CTX **c)
 {
     (void)EVP_MD_CTX_reset(*c);
@@ -35,7 +35,7 @@ static void open_set(struct fastkey_pqc *f, size_t i, const struct pqc_row *row)
     if (f->from[i] == NULL || EVP_PKEY_fromdata_init(f->from[i]) != 1) {
         EVP_PKEY_CTX_free(f->from[i]);
         f->from[i] = NULL;
-        f->abilities &= ~pqc_needs(row->key_type); /* a type counts as a whole */
+        f->abilities &= ~pqc_needs(row->key_type); /* one missing set disables the key type */
     }
 }
 
@@ -87,13 +87,13 @@ static EVP_PKEY_CTX *context_of(const struct fastkey_pqc *f, const struct pqc_ro
     return (f->abilities & pqc_needs(row->key_type)) != 0 ? f->from[row - pqc_rows(&count)] : NULL;
 }
 
-/* What K has of a private key. */
+/* Names the OpenSSL parameter that a blob stores: the private key for SLH-DSA, else the seed. */
 static const char *private_name(const struct pqc_row *row)
 {
     return pqc_needs(row->key_type) == PQC_SLH_DSA ? OSSL_PKEY_PARAM_PRIV_KEY : SEED;
 }
 
-/* OpenSSL only reads what the parameter points to. */
+/* Loads a key. Casting away const is safe, because OpenSSL only reads the data. */
 static enum err key_from(const struct fastkey_pqc *f,
                          const struct pqc_row *row,
                          bool private,
@@ -144,7 +144,7 @@ enum err fastkey_pqc_generate(struct fastkey_pqc *f,
     return take(key, private_name(row), private, row->private_size);
 }
 
-/* A foreign SLH-DSA key tells its public one: that must be the one of its seeds. */
+/* An imported SLH-DSA private key contains its public key, so check that it matches the seeds. */
 enum err fastkey_pqc_public(struct fastkey_pqc *f,
                             const struct pqc_row *row,
                             struct bytes private,
@@ -258,7 +258,7 @@ enum err fastkey_pqc_verify(struct fastkey_pqc *f,
 
 /* -- encapsulation -------------------------------------------------------------------- */
 
-/* OpenSSL takes the secret from its public random generator. */
+/* Stirs both of OpenSSL's generators, because the shared secret comes from the public one. */
 enum err fastkey_pqc_encapsulate(struct fastkey_pqc *f,
                                  const struct pqc_row *row,
                                  struct bytes public,

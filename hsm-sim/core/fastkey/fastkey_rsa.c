@@ -41,7 +41,7 @@ static BIGNUM *take(const uint8_t **at, size_t size)
     return bn;
 }
 
-/* set0 takes over both on success alone. */
+/* RSA_set0_key takes ownership of the numbers only if it succeeds. */
 static bool set_public(RSA *rsa, BIGNUM **n, BIGNUM **e, BIGNUM **d)
 {
     if (*n == NULL || *e == NULL || RSA_set0_key(rsa, *n, *e, *d) != 1) {
@@ -142,7 +142,7 @@ enum err fastkey_rsa_private(struct blinding *b,
     if (fastkey_rsa_public(rsa, out, back) != ERR_OK ||
         !secret_equal(bytes_of(in, k), bytes_of(back, k))) {
         bytes_wipe(out, k);
-        blinding_forget(b); /* the fault may be there */
+        blinding_forget(b); /* the fault may be in the blinding state */
         return ERR_FAULT;
     }
     return ERR_OK;
@@ -205,8 +205,8 @@ enum err fastkey_rsa_pad_oaep(struct rsa_st *rsa,
     return good == 1 ? ERR_OK : ERR_DATA_LENGTH;
 }
 
-/* OpenSSL's check runs in constant time over em; its one bit of outcome is what
- * whoever may decrypt is told anyway. */
+/* OpenSSL checks the padding in constant time. Branching on the outcome is safe, because the caller
+ * learns it anyway. */
 enum err fastkey_rsa_unpad_oaep(struct rsa_st *rsa,
                                 const struct fastkey_rsa_padding *p,
                                 const uint8_t *em,
@@ -224,7 +224,7 @@ enum err fastkey_rsa_unpad_oaep(struct rsa_st *rsa,
     return ERR_OK;
 }
 
-/* -- making and checking ------------------------------------------------------------ */
+/* -- key generation and validation -- */
 
 static bool put(const BIGNUM *bn, size_t size, uint8_t **at)
 {

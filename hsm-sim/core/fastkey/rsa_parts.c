@@ -65,8 +65,8 @@ static bool is_missing(const struct parts *x, enum part i)
 
 /* -- primes ------------------------------------------------------------------------ */
 
-/* y with y^2 = 1 and y neither 1 nor -1 (mod n) has a prime in common with n below it. found:
- * one was met. ERR_ATTRIBUTE: g^(ed-1) is not 1, so that d does not belong to n and e. */
+/* Tries a random base g to find a square root y of 1 (mod n) other than 1 and -1; gcd(y - 1, n) is
+ * then a prime of n. Returns ERR_ATTRIBUTE if g^(ed-1) is not 1, so d does not match n and e. */
 static enum err try_root(
     struct parts *x, const BIGNUM *odd, unsigned halvings, BIGNUM *y, bool *found)
 {
@@ -97,7 +97,7 @@ static enum err try_root(
     return ERR_ATTRIBUTE;
 }
 
-/* ed - 1 = odd * 2^halvings. */
+/* Factors ed - 1 as odd * 2^halvings. */
 static enum err split(struct parts *x, BIGNUM *odd, unsigned *halvings)
 {
     if (BN_mul(odd, x->part[E], x->part[D], x->ctx) != 1 || BN_sub_word(odd, 1) != 1) {
@@ -145,7 +145,7 @@ static enum err find_primes(struct parts *x)
     return other_prime(x, P, Q);
 }
 
-/* -- the rest ---------------------------------------------------------------------- */
+/* -- the private exponent and CRT values -- */
 
 /* d = 1/e modulo lcm(p-1, q-1); dp and dq are d modulo p-1 and q-1; qi = 1/q modulo p. */
 static enum err find_rest(struct parts *x)

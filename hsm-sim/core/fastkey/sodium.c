@@ -11,7 +11,7 @@
 #define NAME "libsodium.so.23"
 #define SEED 32u
 #define SIGNATURE 64u
-#define STACK 16384u /* several times what signing uses */
+#define STACK 16384u /* stack bytes to wipe; several times what signing uses */
 
 struct sodium {
     void *handle;

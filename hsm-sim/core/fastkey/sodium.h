@@ -8,12 +8,11 @@
 #include "base/bytes.h"
 
 struct sodium;
-/* NULL: not available. This loads code, so call it before the sandbox is sealed. */
+/* Returns NULL if libsodium is missing. This loads code, so call it before sealing the sandbox. */
 struct sodium *sodium_library_open(void);
-void sodium_library_close(struct sodium *s); /* NULL is fine */
+void sodium_library_close(struct sodium *s); /* accepts NULL */
 
-/* pair: the seed, then the public key. The signature is verified before it is returned: ERR_FAULT.
- */
+/* `pair` is the seed, then the public key. Returns ERR_FAULT unless the signature verifies. */
 enum err sodium_library_sign(const struct sodium *s,
                              const uint8_t pair[64],
                              struct bytes message,

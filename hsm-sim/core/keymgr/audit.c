@@ -9,7 +9,7 @@
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
 
-#define CHUNK 15000u /* of text in one answer */
+#define CHUNK 15000u /* maximum bytes of log text in one reply */
 
 static enum err log_of(const struct keymgr *k, struct audit_log **out)
 {
@@ -48,7 +48,7 @@ enum err keymgr_audit_release(struct keymgr_call *call, struct keymgr_out *out)
     if ((audit_log_choice(log) & AUDIT_HOLD) != 0) {
         TRY(keymgr_admin(call->k, call->request->handle, RECORD_AUDITOR, &auditor));
     }
-    TRY(keymgr_events_commit(call->k)); /* the slot that is written counts what waits, too */
+    TRY(keymgr_events_commit(call->k)); /* the slot written next also counts pending records */
     return keymgr_events_written(call->k, audit_log_release(log, call->request->number));
 }
 
@@ -83,7 +83,7 @@ enum err keymgr_audit_choose(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* Messages get half of the log at most, and each client so many a second. */
+/* Application messages are rate-limited per client, and refused once the log is half full. */
 enum err keymgr_audit_note(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
@@ -107,7 +107,7 @@ enum err keymgr_audit_note(struct keymgr_call *call, struct keymgr_out *out)
     return keymgr_events_share(k, &call->act->record);
 }
 
-/* An id has exactly its size, or is absent. */
+/* Copies an optional id of exactly `size` bytes. An absent id becomes zeros. */
 static enum err take_id(struct bytes section, uint8_t *out, size_t size)
 {
     if (section.size != 0 && section.size != size) {
@@ -120,7 +120,7 @@ static enum err take_id(struct bytes section, uint8_t *out, size_t size)
     return ERR_OK;
 }
 
-/* The name goes into the record unescaped, so it may only hold what command names do. */
+/* Parses an admin command. Its name is logged unescaped, so only safe characters are allowed. */
 static enum err read_command(const struct keymgr_call *call, struct keymgr_command *c)
 {
     static const char allowed[] = "abcdefghijklmnopqrstuvwxyz0123456789 -";

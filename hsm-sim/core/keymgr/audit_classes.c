@@ -21,7 +21,7 @@ enum err keymgr_audit_classes_issue(struct keymgr_call *call, struct keymgr_out 
         return ERR_UNSUPPORTED;
     }
     if (current > UINT32_MAX) {
-        return ERR_MALFORMED; /* no setting may use up the generations */
+        return ERR_MALFORMED; /* so that a caller cannot exhaust the generation counter */
     }
     const uint64_t own = audit_log_shared(k->acts.log)->generation;
     uint8_t *setting = keymgr_out_space(out, AUDIT_SETTING);
@@ -89,7 +89,7 @@ enum err keymgr_audit_classes_seen(struct keymgr_call *call, struct keymgr_out *
     TRY(keymgr_events_commit(k));
     struct audit_shared shared = *audit_log_shared(k->acts.log);
     shared.generation = out->number;
-    audit_log_allow_shared(k->acts.log); /* a setting exists only from that version on */
+    audit_log_allow_shared(k->acts.log); /* a setting proves that the cluster version allows it */
     const enum err e = audit_log_share(k->acts.log, &shared);
     bytes_wipe(&shared, sizeof shared);
     return keymgr_events_written(k, e);

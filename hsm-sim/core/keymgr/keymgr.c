@@ -80,7 +80,7 @@ enum err keymgr_zeroize(struct keymgr_call *call, struct keymgr_out *out)
     return keymgr_reset(k, !factory);
 }
 
-/* -- the table -------------------------------------------------------------- */
+/* -- dispatch -- */
 
 static const keymgr_handler handlers[CORE_COMMAND_NUMBERS] = {
 #define ROW_KEYMGR(number, handler) [number] = handler,
@@ -103,7 +103,7 @@ static enum err check_state(const struct keymgr *k, enum core_state least)
     return state == CORE_MEMBER ? ERR_SEALED : ERR_WRONG_STATE;
 }
 
-/* What lifts the bound, and what ends the core, is not stopped by it. */
+/* A full audit log never blocks zeroize, or the HSM policy change that would lift the block. */
 static enum err may_be_recorded(const struct keymgr *k, unsigned command)
 {
     const struct audit_act *act = audit_act_of(command);
@@ -180,7 +180,7 @@ bool keymgr_broken(const struct keymgr *k)
     return k->broken;
 }
 
-/* -- life ------------------------------------------------------------------- */
+/* -- opening and closing -- */
 
 enum err keymgr_open(struct keymgr_options *options, struct keymgr **out)
 {

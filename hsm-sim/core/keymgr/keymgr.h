@@ -33,7 +33,7 @@ struct keymgr;
 
 struct keymgr_options {
     int state_fd[2];   /* state.0, state.1, open for reading and writing; borrowed */
-    struct secret mtk; /* taken over */
+    struct secret mtk; /* keymgr_open takes ownership */
     int audit_fd;      /* the audit log's file; borrowed. 0: none, in tests */
     size_t audit_size; /* 0: from HSM policy 60 (audit log size) */
     bool mtk_in_state, isolated, locked;
@@ -43,12 +43,12 @@ struct keymgr_options {
     const struct executor *scrypt; /* executor_inline() in tests */
 };
 enum err keymgr_open(struct keymgr_options *options, struct keymgr **out) MUST_USE;
-void keymgr_close(struct keymgr *k); /* wipes; no scrypt job may be under way */
+void keymgr_close(struct keymgr *k); /* wipes all keys; no scrypt job may be running */
 /* True if the state could not be written. All operations are then refused, and the process must be
  * restarted. */
 bool keymgr_broken(const struct keymgr *k);
-/* keymgr_tick wipes expired clone handshakes and writes key use records. Call it within
- * keymgr_patience_ms. */
+/* keymgr_tick wipes expired clone handshakes and writes key use records. Call it within the time
+ * that keymgr_tick_timeout_ms returns. */
 void keymgr_tick(struct keymgr *k);
 unsigned keymgr_patience_ms(const struct keymgr *k, unsigned most);
 /* `internal`: the request is a worker's own, so INTERNAL operations are allowed. cb is called

@@ -148,7 +148,7 @@ enum err keymgr_module_note(struct keymgr_call *call, struct keymgr_out *out)
     return keymgr_audit_note(call, out);
 }
 
-/* An entry is the code's hash, the chunk's index and the chunk. The oldest is replaced. */
+/* Fetches or stores a chunk of code, keyed by code hash and index. Evicts the oldest entry. */
 enum err keymgr_module_cache(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;

@@ -49,18 +49,18 @@ enum err keymgr_policies_show(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* -- judging ---------------------------------------------------------------- */
+/* -- evaluating a change -- */
 
-/* One request to set. */
+/* A request to change policies. */
 struct setting {
     struct keymgr_changes c;
     const uint8_t *owner_id;
-    uint64_t version; /* of the record; 0: of the core */
-    bool destroys;    /* it does, and there is something that would be destroyed */
+    uint64_t version; /* of the keyring record; 0 for HSM policies */
+    bool destroys;    /* the change is destructive, and there are keys to destroy */
 };
 
-/* The word of a dry run, for what is changed, from what, in which record: anything else has
- * another one. */
+/* Computes the confirmation code. It covers the owner, the record version, the current values and
+ * the changes, so it confirms no other change. */
 static void make_confirm_code(const struct setting *s, char out[POLICY_CONFIRM_CODE])
 {
     uint8_t head[ID_SIZE + 9];
@@ -104,7 +104,7 @@ static bool is_meant(const struct setting *s, struct bytes given)
     return bytes_equal(given, bytes_of(word, sizeof word));
 }
 
-/* May be done now: everything is possible, and what it destroys is meant. */
+/* Allows and logs the change if it is valid and, when destructive, confirmed. */
 static enum err permit(struct keymgr *k, const struct setting *s, struct bytes word)
 {
     if (s->c.error != ERR_OK) {
@@ -164,9 +164,9 @@ enum err keymgr_policies_set_core(struct keymgr_call *call, struct keymgr_out *o
 
 /* -- POLICY_KEYRING --------------------------------------------------------- */
 
-/* Without KK no earlier blob can be opened, whoever kept one, so the keyring is as new. The next
- * password change in a row that may hold a wrap generates a new KK. If that is the KRSO's row
- * (resettable), the KRSO then recreates the KRCO. */
+/* Erases a keyring by discarding KK, without which no copy of an earlier blob can be opened. The
+ * next password change of a role that may wrap KK generates a new one. If that role is a KRSO with
+ * reset rights, it then recreates the KRCO. */
 static void erase_keyring(struct record *r)
 {
     const bool krso_generates = r->identity_mode != KEYMGR_IDENTITY_DUAL;

@@ -120,7 +120,7 @@ enum err keymgr_probe(struct keymgr_call *call, struct keymgr_out *out)
         const char *name = attempts[i].attempt() < 0 ? strerrorname_np(errno) : "OK";
         used += (size_t)snprintf(text + used, LINE, "%s=%s\n", attempts[i].name, name);
     }
-    /* These must go on working behind the filter. */
+    /* Random generation must still work under the seccomp filter. */
     const bool generated = crypt_random(random, sizeof random) == ERR_OK;
     used += (size_t)snprintf(text + used, LINE, "random=%s\n", generated ? "OK" : "FAILED");
     const bool environment = environ == NULL || environ[0] == NULL;

@@ -52,7 +52,7 @@ struct files {
     struct secret mtk;
     bool in_state;
     bool unaudited;
-    int control_fd, tpm_fd; /* -1: none */
+    int control_fd, tpm_fd; /* -1 if not passed */
     const char *control;    /* see process.h */
     bool first, recovers;
 };
@@ -87,7 +87,7 @@ static enum err write_key(int fd, const char *path, const struct secret *mtk)
     return ERR_OK;
 }
 
-/* An empty file, such as `ringkeep setup` puts where the core may make none. */
+/* Returns true for an empty MTK file, which `ringkeep setup` creates where the core cannot. */
 static bool is_prepared(int fd)
 {
     struct stat st;
@@ -108,7 +108,7 @@ static int make_key(struct files *f, const char *path, bool prepared)
         (void)!(prepared ? truncate(path, 0) : unlink(path));
         return say(HSM_NO_RESTART, "the master tamper key could not be written", syserr_text(e));
     }
-    (void)!file_sync_directory("core"); /* the name outlives a crash as the state does */
+    (void)!file_sync_directory("core"); /* the MTK file must survive a crash, like the state */
     return HSM_STOP;
 }
 
@@ -127,8 +127,8 @@ static int read_key(struct files *f, int fd, const char *path)
     return HSM_STOP;
 }
 
-/* MTK of $RINGKEEP_MTK; else one in the core's own directory, which STATUS shows
- * as a warning. A state without its key is never written over. */
+/* Loads the MTK from the TPM, from $RINGKEEP_MTK, or else from core/mtk, which STATUS reports as a
+ * warning. Creates one only if no state exists, so that a state is never overwritten. */
 static int open_key(struct files *f)
 {
     const char *path = getenv("RINGKEEP_MTK");
@@ -163,7 +163,7 @@ static int open_key(struct files *f)
 
 #define AUDIT "core/audit"
 
-/* A log that cannot be read is moved aside for whoever can say more, and another one begins. */
+/* Opens the audit log. A corrupt log is renamed for later analysis, and a new one is started. */
 static int open_audit(struct files *f)
 {
     for (unsigned attempts = 0; attempts < 2; attempts++) {
@@ -195,7 +195,7 @@ struct loop {
     uint8_t frame[LIMIT_KEYMGR_FRAME + 1];
 };
 
-/* Where an answer goes. */
+/* The socket and frame header for a reply. */
 struct answer_to {
     int fd;
     uint8_t head[HEAD];
@@ -332,7 +332,7 @@ static int open_loop(struct loop *l, unsigned workers)
 
 /* -- start ------------------------------------------------------------------ */
 
-/* A test's core spoils one answer where its directory says so. */
+/* In test builds, the file core/spoil-selftest makes the first self-test fail. */
 static unsigned spoiled_row(void)
 {
 #ifdef RINGKEEP_TEST_HOOKS
@@ -369,7 +369,7 @@ static int open_keymgr(struct loop *l, struct files *f, bool isolated)
     return e == ERR_OK ? HSM_STOP : say(HSM_RESTART, "cannot start the core", syserr_text(e));
 }
 
-/* Returns the first descriptor that the launcher has not given. */
+/* Parses the --control argument. Returns the first descriptor that the launcher did not pass. */
 static int find_descriptors(struct files *f, unsigned workers)
 {
     const char *how = f->control;
@@ -430,7 +430,7 @@ static int start(struct loop *l, struct files *f, unsigned workers, bool isolate
     return code;
 }
 
-/* Without an audit log, the key manager answers one request to decommission it, and no worker. */
+/* Without an audit log, the key manager serves one decommission request and no workers. */
 static int serve_decommission(const struct loop *l, int fd)
 {
     CONTROL_SCOPED m = { .op = 0 };

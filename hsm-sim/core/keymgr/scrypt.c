@@ -110,7 +110,7 @@ static enum err post(void *impl, executor_work_cb work, executor_done_cb done, v
     return n != NULL ? ERR_OK : ERR_BUSY;
 }
 
-/* The key manager's jobs complete once, at their end. */
+/* Never called: the key manager's jobs complete only through the callback given to post. */
 static void complete(void *impl, executor_done_cb done, void *arg)
 {
     (void)impl;
@@ -165,8 +165,7 @@ static bool start_threads(struct keymgr_scrypt *x)
         x->threads += ok ? 1 : 0;
     }
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    /* A new thread registers itself with the kernel (rseq, robust list); the
-     * filter, which comes next, would not let it. */
+    /* Wait until the threads run, so that their startup system calls precede the seccomp filter. */
     pthread_mutex_lock(&x->lock);
     while (x->running < x->threads) {
         pthread_cond_wait(&x->up, &x->lock);

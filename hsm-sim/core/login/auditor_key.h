@@ -8,11 +8,11 @@
 
 #include "hsm-sim/core/login/job.h"
 
-/* Once job->row is set. Does nothing for other roles. */
+/* Decides whether the job derives the key, which only the Auditor's does. Set job->row first. */
 void auditor_key_prepare(const struct keymgr *k, struct keymgr_job *job, bool new_password);
-/* On the scrypt thread, with a password that is known to be right. */
+/* Derives the key on the scrypt thread. The password must be new or already verified. */
 enum err auditor_key_derive(struct keymgr_job *job, struct bytes password) MUST_USE;
-/* After the job has succeeded. */
+/* Stores the key after the job has succeeded. */
 enum err auditor_key_keep(struct keymgr_job *job, bool new_password) MUST_USE;
 
 #endif

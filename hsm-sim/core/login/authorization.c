@@ -35,7 +35,7 @@ enum err keymgr_authorization_make(struct keymgr_call *call, struct keymgr_out *
     TRY(kind_of(call->request, &of));
     TRY(grant_of(call, &of));
     if (of.kind == KEYMGR_GRANT_LOGIN_ONCE) {
-        return ERR_MALFORMED; /* CONTEXT makes these */
+        return ERR_MALFORMED; /* only CONTEXT, which checks the password, may grant these */
     }
     return keymgr_grants_make(call->k->grants, &of, clock_boot_ms(call->k->clock),
                               keymgr_out_space(out, KEYMGR_GRANT_ID));
@@ -86,7 +86,7 @@ enum err keymgr_authorization_try(struct keymgr_call *call, struct keymgr_out *o
 
 /* -- trusted keys ------------------------------------------------------------------------ */
 
-/* Of the handle's own keyring. */
+/* Opens the record that lists the trusted keys, and checks that it is the session's keyring. */
 static enum err open_trusted(struct keymgr *k, const struct core_request *q, struct record *out)
 {
     struct keymgr_handle *h = NULL;
@@ -131,7 +131,7 @@ static enum err change_trusted(struct keymgr *k, const struct core_request *q, s
     return ERR_OK;
 }
 
-/* By id alone: a KRSO opens no key. */
+/* Sets or clears a key's trusted status by its id, because a KRSO cannot open keys. */
 enum err keymgr_trust_set(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;

@@ -12,9 +12,9 @@
 #include "hsm-sim/core/state/time.h"
 #include "sks/delegation.h"
 
-#define AHEAD_S 300u /* as tickets have it */
+#define AHEAD_S 300u /* tolerated clock skew, the same as for tickets */
 
-/* Said to whoever asks, too: he knows what he gave. */
+/* Logs a refusal and returns the exact error, since the caller knows which token it sent. */
 static enum err refuse(struct keymgr *k, const char *what, enum err e)
 {
     keymgr_note(k, "login", what, e);
@@ -61,7 +61,7 @@ enum err keymgr_delegate(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* ERR_TICKET_EXPIRED: its time is over, or the officer has another password. */
+/* Validates a token. It also counts as expired if the officer is locked or has a new password. */
 static enum err check(struct keymgr *k, const struct delegation *l, const struct core_request *q)
 {
     const struct record_row *row = record_row_of(&k->state.home, l->role);

@@ -11,7 +11,7 @@
 #include "hsm-sim/core/state/suite.h"
 #include "hsm-sim/core/state/time.h"
 
-#define LOGIN_KEY_S 3600u /* an older statement is signed again */
+#define LOGIN_KEY_S 3600u /* age at which the login key is signed again */
 
 enum err keymgr_login_key(struct keymgr *k, uint8_t l[ENVELOPE_LOGIN_KEY])
 {
@@ -38,7 +38,7 @@ enum err keymgr_identities(struct keymgr *k, uint8_t i[ENVELOPE_IDENTITIES_MAX],
     return ERR_OK;
 }
 
-/* Signs the current I, with one Ed25519 signature per membership list. */
+/* Signs the members' identities I. The signature is cached until the membership list changes. */
 static enum err sign_identities(struct keymgr *k,
                                 struct bytes i,
                                 uint8_t out[ENVELOPE_IDENTITIES_SIGNATURE])

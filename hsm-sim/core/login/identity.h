@@ -7,7 +7,7 @@
 #include "proto/envelope.h"
 
 struct keymgr;
-/* Returns L, signing it again if the signature is old. ERR_SEALED. */
+/* Returns the signed login key L, renewing an old signature. Fails with ERR_SEALED. */
 enum err keymgr_login_key(struct keymgr *k, uint8_t l[ENVELOPE_LOGIN_KEY]) MUST_USE;
 enum err keymgr_identities(struct keymgr *k,
                            uint8_t i[ENVELOPE_IDENTITIES_MAX],

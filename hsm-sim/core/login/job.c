@@ -61,7 +61,7 @@ static void finish_job(void *arg)
     drop_job(job);
 }
 
-/* The comparison was never made. */
+/* Undoes the count for an attempt whose password was never compared. */
 static void take_back(const struct keymgr_counter *c)
 {
     *c->failures = *c->failures > 0 ? (uint8_t)(*c->failures - 1) : 0;
@@ -74,7 +74,7 @@ static void take_back(const struct keymgr_counter *c)
 static enum err post_job(struct keymgr_call *call, struct keymgr_job *job)
 {
     struct keymgr *k = call->k;
-    /* Before the post: an inline executor finishes inside it. */
+    /* Set these first, because an inline executor finishes the job inside executor_post. */
     call->later = true;
     k->scrypt_waiting++;
     const enum err e = executor_post(k->scrypt, run_job, finish_job, job);
@@ -105,7 +105,7 @@ enum err keymgr_job_run(struct keymgr_call *call, struct keymgr_out *out, keymgr
 
 /* -- counters --------------------------------------------------------------- */
 
-/* Seconds until the next try is taken. */
+/* Returns the seconds until the next attempt is allowed. */
 static uint64_t wait_of(struct keymgr *k, uint64_t wait_until)
 {
     const uint64_t now = keymgr_now_s(k);
@@ -118,7 +118,7 @@ static unsigned left_of(const struct keymgr_counter *c)
     return *c->failures < c->most ? c->most - *c->failures : 0;
 }
 
-/* The counter is full: may one more be tried now? */
+/* Decides whether another attempt is allowed although the counter is full. */
 static enum err check_full(struct keymgr *k, const struct keymgr_counter *c, uint64_t *wait_s)
 {
     if (*c->in_flight > 0) {
@@ -210,7 +210,7 @@ struct core_role keymgr_count_describe(struct keymgr *k,
 
 /* -- comparison ------------------------------------------------------------- */
 
-/* pin[0] becomes the form that was right. */
+/* Tries each normalized form of the password, and leaves the matching one in pin[0]. */
 static enum err compare_forms(struct keymgr_job *job, uint8_t dk[RECORD_DK])
 {
     PASSWORD_FORMS_SCOPED forms;
@@ -220,7 +220,7 @@ static enum err compare_forms(struct keymgr_job *job, uint8_t dk[RECORD_DK])
     for (unsigned i = 0; i < forms.count && !job->matched; i++) {
         const struct bytes form = forms.form[i];
         if (form.data[form.size - 1] == 0) {
-            continue; /* no row holds such a one */
+            continue; /* no stored password ends in a zero byte */
         }
         TRY(record_derive(&job->row, job->owner_id, form, dk));
         job->compared = true;

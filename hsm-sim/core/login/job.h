@@ -28,38 +28,38 @@ struct keymgr_counter {
 
 struct keymgr_job {
     struct keymgr *k;
-    struct secret memory; /* this struct */
+    struct secret memory; /* the allocation that holds this struct */
     keymgr_reply_cb cb;
     void *arg;
-    /* On a scrypt thread. */
+    /* Runs on a scrypt thread. */
     enum err (*work)(struct keymgr_job *job);
-    /* On the key manager thread, with the result of `work` in job->error. */
+    /* Runs on the key manager thread, with the result of `work` in job->error. */
     enum err (*finish)(struct keymgr_job *job, struct keymgr_out *out);
     enum err error;
     uint64_t life;
     const struct clock *clock;
     bool compared, matched; /* `work` reached the comparison; the password matched */
     bool proven;            /* matched a recent identical login: hsm-sim/core/state/proof.h */
-    struct keymgr_counter counter; /* failures NULL: nothing counted */
+    struct keymgr_counter counter; /* counter.failures is NULL if no attempt was counted */
     /* Inputs and outputs of the handlers. */
     uint64_t number, reserved_ms, now_s;
     uint64_t op;
-    struct keymgr_act act; /* of the request */
+    struct keymgr_act act; /* the request's audit data */
     unsigned role;
     unsigned ped_action;               /* enum ped_action */
     uint64_t ped_request, ped_until_s; /* of a quorum login; otherwise 0 */
-    uint8_t compared_salt[32];         /* of an officer's row when the job began */
+    uint8_t compared_salt[32];         /* the officer's salt when the job began */
     uint8_t owner_id[ID_SIZE], kk_id[ID_SIZE], domain_id[ID_SIZE];
-    uint8_t object_id[ID_SIZE], family[ID_SIZE]; /* CONTEXT */
+    uint8_t object_id[ID_SIZE], family[ID_SIZE]; /* used by CONTEXT */
     uint8_t client_spki[32], request_id[ID_SIZE], spki_hash[32], invite_secret[32];
     uint8_t kk[CRYPT_KEY], dk[CRYPT_KEY];
     uint8_t password_key[RECORD_DK]; /* scrypt of the password that was compared */
-    bool derives_auditor_key;        /* auditor_key.h */
+    bool derives_auditor_key;        /* see auditor_key.h */
     uint8_t cluster_id[ID_SIZE], auditor_key[CRYPT_KEY];
     struct clone_request request;
     struct record record;
     struct record_row row;
-    struct { /* KEYRING_COPY */
+    struct { /* the new keyring of KEYRING_COPY */
         uint8_t id[ID_SIZE], kk_id[ID_SIZE], kk[CRYPT_KEY];
         struct record_row row[2]; /* KRSO, KRCO */
     } copy;
@@ -95,7 +95,7 @@ struct core_role keymgr_count_describe(struct keymgr *k,
                                        const struct record_row *row,
                                        unsigned flags);
 
-/* For `work`. Compares one row with pin[0]; kk gets what the row wraps. */
+/* Checks the password pin[0] against job->row, and unwraps its key into job->kk. For `work`. */
 enum err keymgr_job_compare(struct keymgr_job *job) MUST_USE;
 /* Generates a new KK for the job's record. */
 enum err keymgr_job_generate_kk(struct keymgr_job *job) MUST_USE;

@@ -122,7 +122,7 @@ enum err keymgr_keyring_create(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- what LOGIN and PASSWORD share ------------------------------------------ */
 
-/* The row may be tried at all: refusals here cost the user nothing. */
+/* Selects the role's row if it may log in. A refusal here does not count as a failed attempt. */
 static enum err choose_row(struct keymgr_job *job, unsigned command)
 {
     const struct record_row *row = record_row_of(&job->record, job->role);
@@ -154,7 +154,7 @@ static enum err check_age(struct keymgr_job *job, uint64_t start_ms)
     return ERR_OK;
 }
 
-/* The password that a policy of the keyring would not take costs no try. */
+/* Checks a new password against the keyring's policies before an attempt is counted. */
 static enum err check_new_pin(const struct keymgr_job *job, unsigned command)
 {
     struct policy_set policies;
@@ -162,7 +162,7 @@ static enum err check_new_pin(const struct keymgr_job *job, unsigned command)
     return command == ENVELOPE_CHANGE ? keymgr_new_pin_check(&job->pin[0], &policies) : ERR_OK;
 }
 
-/* Single identity: KRSO and KRCO have one password, hence one counter, KRCO's. */
+/* With a single identity, KRSO and KRCO share one password, so they share the KRCO's counter. */
 struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
                                              const struct record *r,
                                              const struct record_row *row)
@@ -233,7 +233,7 @@ static enum err prepare(struct keymgr_call *call,
                               &out->number);
 }
 
-/* Time has passed on the scrypt thread: what held then must hold now. */
+/* Checks the record again, because it may have been replaced while scrypt ran. */
 enum err keymgr_keyring_settle(struct keymgr_job *job, struct keymgr_out *out)
 {
     TRY(keymgr_count_end(job, "wrong password for a keyring role", &out->number));
@@ -293,7 +293,7 @@ static struct keymgr_proof_of proof_of(const struct keymgr_job *job)
                                      .password = bytes_of(job->pin[0].pin, job->pin[0].pin_size) };
 }
 
-/* Equal logins that come together share one comparison: the first one's. */
+/* Skips scrypt if the same password was recently verified for this role. */
 static void check_for_proof(struct keymgr_job *job)
 {
     const struct keymgr *k = job->k;
@@ -377,7 +377,8 @@ static enum err work_copy(struct keymgr_job *job)
     return ERR_OK;
 }
 
-/* Both tickets have one family, which no two other logins have: RESTORE_OBJECT relies on it. */
+/* Outputs the copy's record and a ticket for each keyring. The tickets share a family id, which no
+ * other two logins do; RESTORE_OBJECT relies on that. */
 static enum err give_copy(struct keymgr_job *job, struct ticket *t, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
@@ -422,7 +423,7 @@ static enum err prepare_copy(struct keymgr_call *call,
 {
     const struct core_request *q = call->request;
     TRY(keymgr_section(q, CORE_IN(KEYRING_COPY, keyring_count), 8));
-    /* The envelope is bound to the client: an application's login is no consent to a copy. */
+    /* Refuse client-bound envelopes, so that an application's login cannot authorize a copy. */
     if (q->number != RECORD_KRCO || !bytes_all_zero(q->section[CORE_IN(KEYRING_COPY, client)])) {
         return ERR_REFUSED;
     }
@@ -442,7 +443,7 @@ enum err keymgr_keyring_copy(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- CONTEXT ---------------------------------------------------------------- */
 
-/* The login is as it was; one use of one key is authorized. */
+/* Authorizes one use of one key, and leaves the login unchanged. */
 static enum err finish_context(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
@@ -457,7 +458,7 @@ static enum err finish_context(struct keymgr_job *job, struct keymgr_out *out)
     return put_login_reply(job, out);
 }
 
-/* The handle's own role, in its own keyring; before anything is counted. */
+/* Requires the session's own role and keyring, and checks that before the attempt is counted. */
 static enum err prepare_context(struct keymgr_call *call,
                                 struct keymgr_out *out,
                                 struct keymgr_job *job)
@@ -487,7 +488,7 @@ enum err keymgr_keyring_context(struct keymgr_call *call, struct keymgr_out *out
 
 /* -- PASSWORD --------------------------------------------------------------- */
 
-/* Rows that get the new password: in the single mode KRSO and KRCO go together. */
+/* Returns true if the role gets the new password. With a single identity, KRSO and KRCO both do. */
 static bool row_changes(const struct keymgr_job *job, unsigned role)
 {
     const bool pair = job->record.identity_mode == KEYMGR_IDENTITY_SINGLE &&
@@ -495,14 +496,14 @@ static bool row_changes(const struct keymgr_job *job, unsigned role)
     return pair ? role == RECORD_KRSO || role == RECORD_KRCO : role == job->role;
 }
 
-/* A KRSO of its own holds a wrap only where HSM policy 15 was on at the keyring's
- * making: without one it can reset nobody, whatever the policy says later. */
+/* A separate KRSO may wrap KK only if HSM policy 15 was on when the keyring was created. Without KK
+ * it cannot reset the KRCO, even if the policy is enabled later. */
 static bool row_may_wrap(const struct keymgr_job *job, const struct record_row *row)
 {
     return row->role != RECORD_KRSO || job->record.identity_mode != KEYMGR_IDENTITY_DUAL;
 }
 
-/* A row that keeps its password keeps the KK of now with it. */
+/* Returns true if a role whose password stays unchanged wraps KK, which then cannot be replaced. */
 static bool others_wrap(const struct keymgr_job *job)
 {
     for (unsigned i = 0; i < job->record.row_count; i++) {
@@ -514,7 +515,7 @@ static bool others_wrap(const struct keymgr_job *job)
     return false;
 }
 
-/* Keys that clients hold are also sealed under KK, and no member counts them. */
+/* Returns true if clients may hold keys that depend on KK, which no member can count. */
 static bool keys_leave(const struct record *r)
 {
     struct policy_set set;
@@ -533,7 +534,7 @@ static bool generates_kk(const struct keymgr_job *job)
     return row_may_wrap(job, &job->row) && (none || (empty && !others_wrap(job)));
 }
 
-/* Says whether KK is at hand: else the row that changes held none and goes on so. */
+/* Generates KK if needed. *has_kk is false if the role had no KK and does not get one. */
 static enum err settle_kk(struct keymgr_job *job, bool *have)
 {
     const bool generates = generates_kk(job);
@@ -541,8 +542,8 @@ static enum err settle_kk(struct keymgr_job *job, bool *have)
     return generates ? keymgr_job_generate_kk(job) : ERR_OK;
 }
 
-/* Tickets of before hold the old KK. With the epoch raised a member that is behind calls the
- * new ones late, not void. */
+/* Returns true if the job replaced an existing KK. The caller then raises the epoch: older tickets
+ * hold the old KK, and a lagging member must report its lag instead of rejecting new tickets. */
 static bool drew_again(const struct keymgr_job *job)
 {
     return !bytes_all_zero(bytes_of(job->kk_id, ID_SIZE)) &&

@@ -54,8 +54,8 @@ enum err keymgr_keyring_roles(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- KEYRING_ROLE_SET -------------------------------------------------------------- */
 
-/* Who may set whom. A KRCO that is there is reset only with KK in the KRSO's hands:
- * where its row holds no wrap there is nothing that this function could do. */
+/* Checks whether the caller may set this role's password. Once the keyring has a KK, the KRSO must
+ * hold it to set the KRCO's. Resetting an existing KRCO then also needs HSM policy 15. */
 static enum err check_right(struct keymgr *k,
                             const struct keymgr_handle *h,
                             const struct record *r,
@@ -173,8 +173,8 @@ enum err keymgr_keyring_role_set(struct keymgr_call *call, struct keymgr_out *ou
 
 /* -- KEYRING_ROLE_REMOVE ------------------------------------------------------------------ */
 
-/* Tickets carry one epoch for all roles: a role that is made again later must not find those of
- * before, so all of the keyring end. */
+/* Removes a role and ends all of the keyring's logins. Its tickets must not work again if the role
+ * is recreated, and tickets carry one epoch for all roles. */
 static enum err remove_role(struct keymgr_call *call, struct record *r, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
@@ -205,8 +205,8 @@ enum err keymgr_keyring_role_remove(struct keymgr_call *call, struct keymgr_out 
 
 /* -- KEYRING_INIT_TOKEN ------------------------------------------------------------------- */
 
-/* The KRSO's password, given once more, wraps another KK, where its row may hold one: nobody
- * who knew the keyring of before knows anything of this one. */
+/* Verifies the KRSO's password and discards KK, so that old secrets reveal nothing about the new
+ * keyring. If the KRSO may hold KK, its password wraps a new one. */
 static enum err work_init_token(struct keymgr_job *job)
 {
     struct record *r = &job->record;

@@ -67,7 +67,7 @@ enum err keymgr_officer_stands(const struct keymgr_job *job)
     return row != NULL && keymgr_same_key(row->salt, job->compared_salt) ? ERR_OK : ERR_LAGGING;
 }
 
-/* The row to compare and what its scrypt is bound to. */
+/* Selects the role's password row, and the core or cluster id to which its hash is bound. */
 static enum err choose_row(struct keymgr *k, unsigned role, struct keymgr_job *job)
 {
     const struct record_row *row = role == RECORD_HSM_SO ? &k->state.so : &k->state.auditor;
@@ -112,8 +112,8 @@ enum err keymgr_officer_prepare(struct keymgr_call *call,
         TRY(keymgr_home_see(k, q->section[CORE_IN(LOGIN_CORE, cluster_record)], &newer));
     }
     TRY(choose_row(k, role, job));
-    /* A core that is sealed can make no cluster record: there the CO's new password may
-     * first authorize. */
+    /* A sealed core cannot produce a cluster record, so a CO who must change the password may first
+     * use it to unseal the core. */
     const bool sealed = role == RECORD_CO && !k->authorized;
     if (!sealed && record_row_command_check(&job->row, command) != ERR_OK) {
         return ERR_PIN_MUST_CHANGE;
@@ -138,14 +138,14 @@ static enum err use_set(struct keymgr *k, const struct keymgr_job *job, struct s
         return keymgr_refuse(k, "authorize", "the SMK set cannot be decrypted", e);
     }
     if ((job->number & KEYMGR_RENEW) != 0) {
-        /* LK stays: clients would take no new one that a single member has signed. */
+        /* LK is kept, because clients would reject a new one signed by only one member. */
         TRY(keymgr_renew_set(k, job->kk, set));
     }
     return keymgr_authorize(k, job->kk, set);
 }
 
-/* The Crypto Officer's password gave CUK: opens the SMK set, and looks whether
- * the cluster has a newer record than this core had at home. */
+/* Unseals the SMK set with CUK, which the CO's password unwrapped. Then adopts the presented
+ * cluster record if it is newer than this core's. */
 static enum err authorize(struct keymgr *k, const struct keymgr_job *job)
 {
     bool newer = false;

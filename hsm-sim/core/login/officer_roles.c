@@ -59,7 +59,7 @@ enum err keymgr_officer_status(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- INIT, AUDITOR_INIT ---------------------------------------------------------- */
 
-/* The job's row with the new password, which need not be changed. */
+/* Stores the new password in the job's row, and clears RECORD_MUST_CHANGE. */
 static enum err work_set(struct keymgr_job *job)
 {
     struct record_row *row = &job->row;
@@ -72,7 +72,7 @@ static enum err work_set(struct keymgr_job *job)
                           wrap ? job->kk : NULL);
 }
 
-/* The first password of a role that is this core's alone. */
+/* Prepares to set the first password of the HSM SO or Auditor, which are local to this core. */
 static enum err prepare_first(struct keymgr_call *call,
                               struct keymgr_job *job,
                               enum record_role role,
@@ -187,7 +187,7 @@ static enum err give_record(struct keymgr_job *job, struct keymgr_out *out)
         return ERR_SEALED;
     }
     if (k->state.home.version != job->record.version) {
-        return ERR_LAGGING; /* changed by another member while this was under way */
+        return ERR_LAGGING; /* the cluster record changed while scrypt ran */
     }
     job->record.version++;
     job->record.epoch += (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
@@ -215,7 +215,7 @@ static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* PO and CO: the record that is changed is the one at home, which is the newest. */
+/* Bases a PO or CO change on the core's own cluster record, which is the newest it has seen. */
 static void take_home(const struct keymgr *k, struct keymgr_job *job)
 {
     job->record = k->state.home;
@@ -255,7 +255,7 @@ enum err keymgr_officer_password(struct keymgr_call *call, struct keymgr_out *ou
 static enum err finish_reset(struct keymgr_job *job, struct keymgr_out *out)
 {
     TRY(job->error);
-    /* work_set lifts the flag of a change; who has it from the PO must change it. */
+    /* work_set clears RECORD_MUST_CHANGE, but the CO must replace a password that the PO chose. */
     if (job->k->state.policy.value[POLICY_HSM_FORCE_CHANGE] != 0) {
         job->row.flags = (uint8_t)(job->row.flags | RECORD_MUST_CHANGE);
     }
@@ -281,7 +281,7 @@ static enum err prepare_reset(struct keymgr_call *call,
     };
     (void)out;
     TRY(keymgr_home_see(k, q->section[CORE_IN(ROLE_RESET, cluster_record)],
-                        &newer)); /* may end the handle */
+                        &newer)); /* may invalidate the handle */
     TRY(keymgr_admin(k, q->handle, RECORD_PO, &handle));
     TRY(keymgr_admin_own(k, q->handle));
     if (ped_is_enrolled(k, &k->state.home, RECORD_CO) && handle->ped_request == 0) {

@@ -52,8 +52,8 @@ enum err keymgr_challenge_spend(struct keymgr *k, const uint8_t c[ID_SIZE])
     return e;
 }
 
-/* What is stored is the text of a new password, and all of it can be seen. A domain secret
- * (role 0) stays as it is: it must give the same key at a join. */
+/* Normalizes a new password and rejects invisible characters. Not used for a domain secret (role
+ * 0), which must stay unchanged to give the same key at a join. */
 static enum err take_new_pin(struct envelope_pin *pin)
 {
     uint8_t text[LIMIT_PASSWORD];
@@ -65,7 +65,7 @@ static enum err take_new_pin(struct envelope_pin *pin)
     return e;
 }
 
-/* The password was given for what it is used for. */
+/* Checks that the client sealed the password for this operation and not for another. */
 static enum err check_purpose(struct keymgr *k,
                               const struct keymgr_envelope *e,
                               const struct envelope_pin *pin)

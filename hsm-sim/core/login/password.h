@@ -11,19 +11,19 @@
 struct keymgr;
 /* If the table is full, the owner with the most challenges loses its oldest. */
 enum err keymgr_challenge_make(struct keymgr *k, uint64_t owner, uint8_t out[ID_SIZE]) MUST_USE;
-/* Consumes the challenge. ERR_REFUSED. */
+/* Consumes the challenge. Returns ERR_REFUSED if it is unknown or expired. */
 enum err keymgr_challenge_spend(struct keymgr *k, const uint8_t c[ID_SIZE]) MUST_USE;
 
 /* What an envelope must be bound to. hsm-sim/core/keymgr/keymgr.h lists the values for each
  * operation. */
 struct keymgr_envelope {
     struct bytes challenge, envelope;
-    uint8_t command; /* enum envelope_command that must be in it */
+    uint8_t command; /* the expected enum envelope_command */
     bool unnamed;    /* also accept ENVELOPE_LOGIN, which otherwise gives ERR_POLICY */
     uint8_t role;
-    bool by_lk;                 /* else AK */
-    const uint8_t *kr_id;       /* NULL: zero */
-    const uint8_t *client_spki; /* NULL: zero */
+    bool by_lk;                 /* sealed to the cluster's LK, not this core's AK */
+    const uint8_t *kr_id;       /* NULL means all zeros */
+    const uint8_t *client_spki; /* NULL means all zeros */
     const uint8_t *object_id;   /* ENVELOPE_USE: the key that it must name */
 };
 /* Consumes the challenge and opens the envelope. Any fault gives ERR_REFUSED and is not counted as
@@ -37,8 +37,8 @@ struct bytes keymgr_new_pin(const struct envelope_pin *pin);
  * core's roles. ERR_PIN_LENGTH, ERR_REFUSED. */
 enum err keymgr_new_pin_check(const struct envelope_pin *pin,
                               const struct policy_set *keyring) MUST_USE;
-/* The same for the core's roles. Also checks that the envelope's ts is that of the authorizing
- * handle. */
+/* Like keymgr_new_pin_check with the default limits. Also checks that the envelope carries the
+ * secret ts of the login that authorizes the change. */
 enum err keymgr_set_check(struct keymgr *k,
                           const struct keymgr_handle *h,
                           const struct envelope_pin *pin) MUST_USE;

@@ -35,7 +35,7 @@ static void keep_quorum(struct keymgr_job *job, const struct ped_quorum *q)
     memcpy(job->sealed, q, job->sealed_size);
 }
 
-/* -- what the holders read -- */
+/* -- the text shown to the key holders -- */
 
 static const struct {
     const char *command, *allows, *audited;
@@ -136,7 +136,7 @@ static enum err store_core_role(struct keymgr_job *job, const struct ped_quorum 
         return e;
     }
     keymgr_handles_end_admin(k->handles, UINT32_C(1) << job->role);
-    TRY(keymgr_store(k)); /* both slots: the older one has the old password */
+    TRY(keymgr_store(k)); /* overwrites the other slot, which still has the old password */
     return keymgr_store(k);
 }
 
@@ -154,7 +154,7 @@ static enum err store(struct keymgr_job *job, const struct ped_quorum *q, struct
                                  : keymgr_record_give(job->k, r, out);
 }
 
-/* The tag lets the requester check the quorum before saving it. */
+/* Stores the new quorum and returns it with an HMAC, which the requester checks before saving. */
 static enum err finish_enroll(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct ped_quorum q;
@@ -169,7 +169,8 @@ static enum err finish_enroll(struct keymgr_job *job, struct keymgr_out *out)
                              keymgr_out_space(out, DIGEST_SIZE));
 }
 
-/* After a destructive policy change, only an ordinary password change makes the keyring usable. */
+/* Replaces the quorum by a password. MUST_CHANGE is kept, because after a destructive policy change
+ * only an ordinary password change makes the keyring usable. */
 static enum err finish_remove(struct keymgr_job *job, struct keymgr_out *out)
 {
     TRY(settle(job, out));
@@ -190,8 +191,8 @@ static enum err work_activate(struct keymgr_job *job)
                           (job->row.flags & RECORD_NO_WRAP) != 0 ? NULL : job->kk);
 }
 
-/* A single identity's failures count against the KRCO's row, which the KRSO's login leaves as it
- * is. */
+/* Activates the role. The failure count is reset explicitly, because with single identity it
+ * belongs to the KRCO's row, which a KRSO login does not replace. */
 static enum err finish_activate(struct keymgr_job *job, struct keymgr_out *out)
 {
     TRY(settle(job, out));
@@ -212,7 +213,7 @@ static enum err check_activation(struct keymgr_job *job)
         return ERR_ROLE;
     }
     TRY(keymgr_clock_check(k));
-    if (job->ped_action == PED_LOGIN) { /* it would lock the applications out */
+    if (job->ped_action == PED_LOGIN) { /* must not replace an activation that applications use */
         return ped_activation_state(k, &job->record, job->role) == PED_ACTIVATED ? ERR_EXISTS
                                                                                  : ERR_OK;
     }
@@ -250,7 +251,7 @@ static enum err choose_row(struct keymgr_job *job, struct bytes sealed)
                : ERR_OK;
 }
 
-/* A holder without a key is one of the present holders. */
+/* Fills in a missing key from the current holder of the same name, and refuses duplicates. */
 static enum err complete_holder(struct ped_quorum *plan,
                                 unsigned at,
                                 const struct ped_quorum *present)
@@ -274,7 +275,8 @@ static enum err complete_holder(struct ped_quorum *plan,
     return ERR_OK;
 }
 
-/* The envelope names the plan, so the daemon cannot choose the holders. */
+/* Validates the list of new holders. The requester's envelope contains the list's hash, so the
+ * daemon cannot choose them. */
 static enum err take_plan(struct keymgr_job *job,
                           struct bytes encoded,
                           const struct ped_quorum *present)
@@ -302,7 +304,7 @@ static enum err take_plan(struct keymgr_job *job,
     return ERR_OK;
 }
 
-/* *passed is false if the new holders have not yet completed their trial. */
+/* Takes the new secret from the new holders' trial login. *passed is false until that is done. */
 static enum err take_trial(struct keymgr_job *job, bool *passed)
 {
     PED_QUESTION_SCOPED q = { 0 };
@@ -325,7 +327,7 @@ static enum err prepare_enroll(struct keymgr_job *job, bool by_password, struct 
     TRY(take_trial(job, &passed));
     job->finish = passed ? finish_enroll : finish_first_step;
     if (!by_password) {
-        job->proven = job->role == PED_DOMAIN; /* it has no row to compute */
+        job->proven = job->role == PED_DOMAIN; /* a domain has no password row to compute */
         return passed ? ERR_OK : ask_trial(job);
     }
     job->work = passed ? job->work : keymgr_job_compare;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Describes a quorum login to its holders, and confines it to what they read. */
+/* Describes a quorum login to its key holders, and limits it to the operations shown to them. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -79,7 +79,7 @@ static enum err describe_login(const struct core_request *login,
     return ERR_OK;
 }
 
-/* None of these refusals counts as a failed attempt: no password can be right. */
+/* These refusals do not count as failed attempts, because no password has been tested. */
 enum err ped_officer_login(struct keymgr_job *job)
 {
     struct keymgr *k = job->k;
@@ -138,7 +138,7 @@ enum err ped_permits(struct keymgr *k, const struct keymgr_handle *h)
             return ERR_PED_SCOPE;
         }
         const bool dry_run = q->command == CORE_POLICY_CORE && (q->number & CORE_DRY_RUN) != 0;
-        /* A backup is opened again after the CO's quorum, each time with the requester's shares. */
+        /* RESTORE_OPEN may repeat: the backup is opened again after the CO's quorum. */
         return dry_run || q->command == CORE_RESTORE_OPEN ? ERR_OK : ped_spend(k, p);
     }
     return ERR_PED_EXPIRED;
@@ -180,7 +180,8 @@ static enum err describe_use(const struct core_request *op, unsigned role, struc
     }
 }
 
-/* A holder's box authenticates the quorum's role, so a file cannot pass for another role's. */
+/* If `password` is a quorum credential, replaces it by the secret of a loaded quorum file. The
+ * holders' encrypted shares authenticate the role, so a file cannot pass for another role's. */
 static enum err use_file(struct keymgr *k,
                          unsigned role,
                          uint8_t password[LIMIT_PASSWORD],

@@ -8,7 +8,7 @@
 
 struct keymgr_recovery_shares {
     struct bytes challenge, envelope;
-    struct bytes smk_id; /* under which the key was created; empty: the present one */
+    struct bytes smk_id; /* the SMK at the key's creation; empty for the current one */
 };
 /* ERR_KEY_AUTH: the shares do not give the expected public key. The caller wipes *out. */
 enum err keymgr_recovery_join(struct keymgr_call *call,

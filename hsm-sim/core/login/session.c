@@ -67,7 +67,7 @@ enum err keymgr_session_record(struct keymgr *k,
     return record->state == RECORD_SUSPENDED ? ERR_REFUSED : ERR_OK;
 }
 
-/* An expired one is none: a login to the core has its ten minutes, a ticket its time. */
+/* Also rejects expired handles: a core login after ten minutes, a keyring login with its ticket. */
 enum err keymgr_session_may(struct keymgr *k, const struct core_command_row *row, uint64_t handle)
 {
     if (row->roles == ROLES_ANYONE) {
@@ -88,7 +88,7 @@ enum err keymgr_session_may(struct keymgr *k, const struct core_command_row *row
 
 /* -- opening ---------------------------------------------------------------- */
 
-/* BK where the ticket brought KK; a KRSO never gets it: it opens no key. */
+/* Derives a session's keys. The KRSO never gets the blob key BK, as it must not open keys. */
 static enum err derive_keys(struct keymgr *k, struct keymgr_handle *h)
 {
     const struct ticket *t = &h->ticket;
@@ -117,7 +117,7 @@ static enum err add_handle(struct keymgr *k, struct keymgr_handle *h, struct key
     return ERR_OK;
 }
 
-/* A ticket of another TK is one of before a rollover or `logout --all`. */
+/* A ticket under an unknown key predates a rollover or `logout --all`, and counts as expired. */
 static enum err open_ticket(struct keymgr *k,
                             struct bytes sealed,
                             const struct record *record,
@@ -173,7 +173,7 @@ static enum err open_handle(struct keymgr *k,
     h->policies = keymgr_policies_bits(record);
     h->annex = annex_types(&record->annex);
     if (!policy_on(h->policies, POLICY_AUTO_ACTIVATION) && h->ticket.issued < k->started_s) {
-        return ERR_TICKET_EXPIRED; /* of before this core's start */
+        return ERR_TICKET_EXPIRED; /* issued before this core started */
     }
     BUF_SCOPED accept = { 0 };
     TRY(keymgr_stc_open(k, q, record, h, &accept));
@@ -241,12 +241,12 @@ enum err keymgr_session_refresh(struct keymgr_call *call, struct keymgr_out *out
     }
     TRY(keymgr_clock_check(k));
     const uint64_t life_s =
-        h->ticket.expires - h->ticket.issued; /* as policy 56 was at its login */
+        h->ticket.expires - h->ticket.issued; /* the lifetime that policy 56 set at login */
     TRY(ticket_refresh(&h->ticket, keymgr_now_s(k), life_s));
     return ticket_seal(&h->ticket, keymgr_ticket_key(k), keymgr_out_space(out, BLOB_TICKET_SIZE));
 }
 
-/* Objects are sealed under other SMKs after a migration or a rollover. */
+/* Outputs the session's keys for the other SMKs that a migration or rollover left in use. */
 static enum err put_past(struct keymgr *k, const struct keymgr_handle *h, struct keymgr_out *out)
 {
     SMK_SHARES_SCOPED shares = { 0 };
@@ -269,7 +269,7 @@ static enum err put_past(struct keymgr *k, const struct keymgr_handle *h, struct
     return ERR_OK;
 }
 
-/* -- what workers ask ------------------------------------------------------- */
+/* -- requests from workers -- */
 
 enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
 {
@@ -305,7 +305,7 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* The context as envelope_import_context writes it, from the template's hash. */
+/* Builds the same context as envelope_import_context, but from the template's hash. */
 static void import_context(const struct keymgr *k,
                            const struct keymgr_handle *h,
                            const struct core_request *q,
@@ -345,7 +345,7 @@ enum err keymgr_session_import_key(struct keymgr_call *call, struct keymgr_out *
         return keymgr_refuse(k, "import", "envelope not accepted", e);
     }
     keymgr_out_put(out, key, sizeof key);
-    /* Not a secret: the worker checks with it what it opens. */
+    /* The context is not secret. The worker needs it to authenticate the envelope. */
     keymgr_out_put(out, context, sizeof context);
     bytes_wipe(key, sizeof key);
     return ERR_OK;

@@ -23,7 +23,7 @@ enum err keymgr_admin(struct keymgr *k,
 /* Guards operations whose effect would outlast a delegation. ERR_ROLE: the login used a delegation
  * token. */
 enum err keymgr_admin_own(struct keymgr *k, uint64_t handle) MUST_USE;
-/* Login or public session, ticket not expired. */
+/* Finds a public session, or a keyring login whose ticket has not expired. */
 enum err keymgr_session(struct keymgr *k, uint64_t handle, struct keymgr_handle **out) MUST_USE;
 /* Like keymgr_session, and also opens the keyring's record for a change. The record must be the
  * newest that the core has seen. Seeing it may invalidate the handle. */

@@ -20,7 +20,7 @@ static struct stc_channel *channel_of(const struct keymgr_handle *h)
     return (void *)h->channel.data;
 }
 
-/* A login at the admin socket has no channel. The gate leaves it only restores and drills. */
+/* Admin socket logins are exempt from force_stc; stc_gate limits them to restores and drills. */
 enum err keymgr_stc_admit(
     struct keymgr *k, const struct record *r, unsigned role, const uint8_t client[32], bool stc)
 {
@@ -161,7 +161,7 @@ static enum err list(struct keymgr_call *call, const struct record *r, struct ke
     return ERR_OK;
 }
 
-/* Only through a channel, or a daemon could register any key while the KRSO is logged in. */
+/* Requires a channel, since otherwise a daemon could register any key in the KRSO's session. */
 enum err keymgr_stc_identity(struct keymgr_call *call, struct keymgr_out *out)
 {
     const struct core_request *q = call->request;

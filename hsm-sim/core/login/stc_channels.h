@@ -23,7 +23,7 @@ enum err keymgr_stc_open(struct keymgr *k,
                          struct buf *accept) MUST_USE;
 /* For KEYS: adds the section `channel`, if h has one. */
 void keymgr_stc_keys(const struct keymgr_handle *h, struct keymgr_out *out);
-/* stc_gate for the request's handle. */
+/* Applies stc_gate to the session of the request's handle. */
 enum err keymgr_stc_gate(struct keymgr *k, const struct core_request *q) MUST_USE;
 
 #endif

@@ -17,7 +17,7 @@ enum err keymgr_cloning_require(struct keymgr *k, const struct keymgr_handle *h,
                : keymgr_deny(k, POLICY_OF_KEYRING, policy);
 }
 
-/* Without policy 44 only the first domain counts. */
+/* Loads the keyring's domains. Without policy 44 (extended domains), only the first is usable. */
 static enum err usable_domains(struct keymgr *k, const struct keymgr_handle *h, struct domains *out)
 {
     struct bytes section = { 0 };
@@ -39,7 +39,7 @@ enum err keymgr_cloning_offer(struct keymgr_call *call, struct keymgr_out *out)
     DOMAINS_SCOPED domains = { 0 };
     TRY(keymgr_session(k, call->request->handle, &h));
     TRY(usable_domains(k, h, &domains));
-    /* The record's own policies: another member's core may restrict them less than this one. */
+    /* Offer the keyring's own policies, because other cores may restrict them less than this. */
     struct domain_offer offer = { .policies = h->policies };
     memcpy(offer.keyring_id, h->ticket.keyring_id, ID_SIZE);
     memcpy(offer.lk_pub, k->lk_pub, sizeof offer.lk_pub);

@@ -11,7 +11,8 @@
 enum err keymgr_cloning_require(struct keymgr *k,
                                 const struct keymgr_handle *h,
                                 enum policy policy) MUST_USE;
-/* At the source. ERR_DOMAIN, ERR_CLONE_LOOSER. */
+/* Checks an offer at the source and derives the transfer key. Fails with ERR_DOMAIN if no domain is
+ * shared, or ERR_CLONE_LOOSER if the target's policies are weaker. */
 enum err keymgr_cloning_send(struct keymgr *k,
                              const struct keymgr_handle *h,
                              struct bytes offer,

@@ -73,7 +73,8 @@ static enum err edit(struct keymgr_call *call, change_cb change, struct keymgr_o
     return keymgr_record_give(call->k, &r, out);
 }
 
-/* A key that nothing can be extracted under would only strand the blobs of its predecessor. */
+/* Generates a masking key only if the policies allow extraction. Otherwise the previous key's blobs
+ * could never be extracted again under the new one. */
 static enum err generate(struct keymgr *k, const struct keymgr_handle *h, struct masking_keys *keys)
 {
     TRY(keymgr_cloning_require(k, h, POLICY_PARTITION_VERSION));
@@ -130,14 +131,14 @@ enum err keymgr_masking_end(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- cloning -- */
 
-/* The masking key opens keys of both classes. */
+/* Requires both cloning policies, because the masking key opens private and secret keys. */
 static enum err may_clone(struct keymgr *k, const struct keymgr_handle *h)
 {
     TRY(keymgr_cloning_require(k, h, POLICY_PRIVATE_CLONING));
     return keymgr_cloning_require(k, h, POLICY_SECRET_CLONING);
 }
 
-/* A shared masking key works both ways: the source also opens what the target extracts. */
+/* A shared masking key also opens the target's blobs at the source, so check that direction too. */
 static enum err check_way_back(uint64_t source, uint64_t target)
 {
     const bool extracts =

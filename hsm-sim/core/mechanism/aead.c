@@ -14,7 +14,7 @@
 #define CCM_TAG_BITS_MIN 64u
 #define TAG_BITS_MAX 128u
 #define CORE_IV 12u
-#define OPENSSL_IV_MAX 128u /* the longest IV that its GCM accepts */
+#define OPENSSL_IV_MAX 128u /* the longest IV that OpenSSL's GCM accepts */
 #define CHACHA_KEY 32u
 #define CCM_NONCE_MIN 7u
 #define CCM_NONCE_MAX 13u
@@ -23,8 +23,8 @@
 struct aead {
     struct mechanism_gcm p;
     size_t tag;
-    uint8_t iv[CORE_IV]; /* where the core made it */
-    size_t iv_added;     /* bytes of it behind the tag */
+    uint8_t iv[CORE_IV]; /* the IV, if the core generated it */
+    size_t iv_added;     /* bytes of IV appended after the tag */
 };
 
 static enum err parse(struct bytes parameter, unsigned least, struct aead *a)
@@ -57,7 +57,7 @@ static enum err mechanism_error(enum err e)
     return e == ERR_UNSUPPORTED ? ERR_MECHANISM_PARAM : e == ERR_BAD_TAG ? ERR_DATA_INVALID : e;
 }
 
-/* The caller's IV, or one of our own. */
+/* Generates an IV unless the caller supplied one. */
 static enum err gcm_iv(struct aead *a)
 {
     if (a->p.iv.size > 0) {
@@ -84,7 +84,7 @@ static enum err encrypt_with(enum oneshot_cipher cipher, struct mech_call *c)
     return ERR_OK;
 }
 
-/* The IV that the core made stands at the end of the data. */
+/* Finds the ciphertext's size. If the parameter has no IV, takes it from the end of the data. */
 static enum err gcm_split(const struct mech_call *c, struct aead *a, size_t *size)
 {
     a->iv_added = a->p.iv.size == 0 ? CORE_IV : 0;
@@ -205,7 +205,7 @@ enum err mech_chacha_decrypt(struct mech *m, struct mech_call *c)
 
 /* -- CCM ------------------------------------------------------------------------- */
 
-/* tag: NULL when encrypting. `size`: of the plaintext, which CCM must know before. */
+/* `tag` is NULL when encrypting. `size` is the plaintext length, which CCM needs in advance. */
 static enum err ccm_begin(
     EVP_CIPHER_CTX *ctx, const struct mech_call *c, const struct aead *a, uint8_t *tag, size_t size)
 {

@@ -34,7 +34,7 @@ enum err mech_aes_context(struct mech *m,
     return ERR_OK;
 }
 
-/* Not a zero key: XTS refuses one whose halves are equal. */
+/* Overwrites the key schedule with a dummy key. It is nonzero because XTS rejects equal halves. */
 void mech_aes_forget(EVP_CIPHER_CTX **ctx)
 {
     static const uint8_t other[64] = { 1 };
@@ -43,7 +43,7 @@ void mech_aes_forget(EVP_CIPHER_CTX **ctx)
     }
 }
 
-/* One pass over the data. A last block that is not right leaves nothing behind. */
+/* Encrypts or decrypts the data in one pass. Wipes the output on failure, such as bad padding. */
 static enum err run(
     EVP_CIPHER_CTX *ctx, struct mech_call *c, const uint8_t *iv, int encrypt, bool pad)
 {
@@ -158,7 +158,7 @@ enum err mech_cbc_mac(struct mech *m,
 
 /* -- CTR ---------------------------------------------------------------------------- */
 
-/* Both directions are the same. A counter that does not wrap equals OpenSSL's of 128 bits. */
+/* Also decrypts. A counter that would wrap is refused, so OpenSSL's 128-bit one is equivalent. */
 enum err mech_ctr_encrypt(struct mech *m, struct mech_call *c)
 {
     MECH_AES_SCOPED *ctx = NULL;
@@ -201,11 +201,11 @@ enum err mech_xts_decrypt(struct mech *m, struct mech_call *c)
     return xts_run(m, c, 0);
 }
 
-/* -- key wrap: the standard's own initial value alone --------------------------------- */
+/* -- key wrap, with the standards' default IVs only -- */
 
 static enum err wrap_run(struct mech *m, struct mech_call *c, enum mech_aes_mode mode, int encrypt)
 {
-    /* Given each time: a kept context would go on with the one before. */
+    /* Pass the IV every time, because a reused context would keep its previous one. */
     static const uint8_t kw[8] = { 0xa6, 0xa6, 0xa6, 0xa6, 0xa6, 0xa6, 0xa6, 0xa6 };
     static const uint8_t kwp[4] = { 0xa6, 0x59, 0x59, 0xa6 };
     MECH_AES_SCOPED *ctx = NULL;

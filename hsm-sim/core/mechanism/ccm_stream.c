@@ -12,7 +12,7 @@
 #define AAD_LENGTH 2u
 #define AAD_MAX 0xfeffu /* the most that a length of two bytes can state */
 
-/* Adds n to the field behind the nonce. False: it does not fit. */
+/* Adds n to the length or counter field after the nonce. Returns false on overflow. */
 static bool add_to_field(uint8_t block[MECH_BLOCK], uint64_t n)
 {
     return mechanism_counter_add(block, 8u * ((block[0] & 7u) + 1), n);
@@ -67,7 +67,7 @@ enum err mech_ccm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_
     uint8_t counter[MECH_BLOCK];
     assert(w->done % MECH_BLOCK == 0 && c->capacity >= c->data.size);
     memcpy(counter, w->first, sizeof counter);
-    (void)add_to_field(counter, 1 + w->done / MECH_BLOCK); /* the size in bytes fitted */
+    (void)add_to_field(counter, 1 + w->done / MECH_BLOCK); /* fits, as the byte count did */
     TRY(run_ctr(m, c, counter, c->data, c->out));
     TRY(mech_cbc_mac(m, c, w->decrypts ? bytes_of(c->out, c->data.size) : c->data, w->hash));
     w->done += c->data.size;

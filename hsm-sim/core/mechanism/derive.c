@@ -18,7 +18,7 @@
 #define PARAMS 9u
 #define NAME 24u
 #define FIXED_MAX 8192u
-#define COUNTER_BITS 32u /* what OpenSSL's KBKDF has, first in its input */
+#define COUNTER_BITS 32u /* fixed in OpenSSL's KBKDF, and ahead of the fixed data */
 #define LENGTH_BITS_MAX 64u
 
 /* Parameters of one derivation. OpenSSL only reads what they point to. */
@@ -73,7 +73,7 @@ static void wipe_z(uint8_t (*z)[FASTKEY_EC_PRIVATE])
 }
 #define Z_SCOPED __attribute__((cleanup(wipe_z))) uint8_t
 
-/* The other's point: raw, or in a DER OCTET STRING. */
+/* Returns the peer's point, which may be raw or wrapped in a DER OCTET STRING. */
 static struct bytes point_of(const struct key_info *k, struct bytes value)
 {
     return value.size == seal_curve_public_size(k->bits) ? value : object_point_of(value);
@@ -123,8 +123,7 @@ enum err mech_x963(struct mech *m,
     return derive(m, MECH_X963, &l, c, c->wanted == 0 ? z.size : c->wanted);
 }
 
-/* Without a KDF a shorter key is the end of Z (PKCS#11: bytes are removed from the
- * leading end). */
+/* Without a KDF, a shorter key is the tail of the shared secret Z, as PKCS#11 specifies. */
 enum err mech_ecdh_derive(struct mech *m, struct mech_call *c)
 {
     Z_SCOPED z[FASTKEY_EC_PRIVATE] = { 0 };
@@ -180,7 +179,7 @@ enum err mech_hkdf_derive(struct mech *m, struct mech_call *c)
         put_bytes(&l, OSSL_KDF_PARAM_INFO, p.info);
     }
     TRY(derive(m, MECH_HKDF, &l, c, size));
-    if (c->wanted != 0 && c->wanted < c->size) { /* extract alone, and less is wanted */
+    if (c->wanted != 0 && c->wanted < c->size) { /* truncate an extract-only result */
         bytes_wipe(c->out + c->wanted, c->size - c->wanted);
         c->size = c->wanted;
     }
@@ -189,7 +188,7 @@ enum err mech_hkdf_derive(struct mech *m, struct mech_call *c)
 
 /* -- SP 800-108 ----------------------------------------------------------------------- */
 
-/* The input of the PRF behind the counter. */
+/* The fixed input data of the PRF, which follows the counter. */
 struct fixed {
     uint8_t bytes[FIXED_MAX];
     size_t size;
@@ -239,8 +238,8 @@ static enum err need(const struct mechanism_kbkdf *p, size_t *at, uint32_t kind,
                : ERR_MECHANISM_PARAM;
 }
 
-/* First what OpenSSL puts there itself: the last result in feedback mode, and the
- * counter; all else in order behind them. */
+/* Builds the fixed input data. The parameter must start with the fields that OpenSSL inserts
+ * itself: the previous block in feedback mode, and then the counter. */
 static enum err fixed_read(const struct mechanism_kbkdf *p,
                            bool feedback,
                            size_t derived,
@@ -260,7 +259,7 @@ static enum err fixed_read(const struct mechanism_kbkdf *p,
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* The PRF must be one for this type of key. */
+/* Selects the PRF, which must be CMAC for an AES key and HMAC for a generic secret. */
 static enum err put_prf(struct list *l, const struct mech_call *c, uint64_t prf, size_t *size)
 {
     static const char *const names[MECH_AES_SIZES] = { "AES-128-CBC", "AES-192-CBC",

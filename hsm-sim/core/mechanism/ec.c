@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ECDSA over the named curves of fastkey.h, signatures are r||s as in PKCS#11; and
- * EdDSA in the five forms of RFC 8032. */
+/* ECDSA over the curves of fastkey.h, with r||s signatures as in PKCS#11, and the five EdDSA
+ * variants of RFC 8032. */
 #include "hsm-sim/core/multibuf/multibuf.h"
 #include "hsm-sim/core/mechanism/internal.h"
 #include "proto/key/parameter.h"
 
 #define RAW_MAX 128u /* more than any digest; only the leftmost bits count */
 
-/* The public part: all of a public key, the end of a private one. */
+/* Returns the public point. In a private key's material it follows the private part. */
 static struct bytes public_of(const struct key_info *k)
 {
     size_t skip = k->class == SEAL_CLASS_PRIVATE ? seal_curve_private_size(k->bits) : 0;

@@ -12,7 +12,7 @@
 #define TAG_BITS_MIN 96u
 #define TAG_BITS_MAX 128u
 #define IV_USUAL 12u
-#define COUNTER_AT 12u /* the last 32 bits count */
+#define COUNTER_AT 12u /* the counter is the block's last 32 bits */
 
 struct block {
     uint8_t b[MECH_BLOCK];
@@ -30,7 +30,6 @@ static void add(struct block *to, const uint8_t *other)
     }
 }
 
-/* One block under the key. */
 static enum err encrypt_block(struct mech *m, const struct mech_call *c, struct block *x)
 {
     return mech_aes_block(m, c->key->material, 1, x->b);
@@ -69,8 +68,8 @@ static void forget(EVP_CIPHER_CTX **ctx)
 }
 #define GMAC_SCOPED __attribute__((cleanup(forget))) EVP_CIPHER_CTX
 
-/* GMAC of these whole blocks, which begin with *hash added, without its mask: their hash and that
- * of their length's block behind them. */
+/* Continues *hash over complete blocks with OpenSSL's GMAC, and removes the tag's mask. The result
+ * also covers the length block that GMAC appends. */
 static enum err gmac(struct mech *m,
                      const struct mech_call *c,
                      struct bytes blocks,
@@ -97,7 +96,7 @@ static enum err gmac(struct mech *m,
     return ERR_OK;
 }
 
-/* A length in bits, as GCM writes it. */
+/* Writes a byte count as a 64-bit big-endian number of bits. */
 static void put_bits(uint8_t *out, uint64_t bytes)
 {
     for (unsigned i = 0; i < 8; i++) {
@@ -105,9 +104,9 @@ static void put_bits(uint8_t *out, uint64_t bytes)
     }
 }
 
-/* *hash goes on over the data, zeros behind them up to a whole block. All but the last block go
- * through GMAC; its length's block then stands where the last one must: the difference, times H,
- * is added. */
+/* Continues GHASH over the data, padded with zeros. All blocks but the last go through GMAC, which
+ * hashes a length block where the last block belongs. Adding their difference times H corrects
+ * that. */
 static enum err ghash(struct mech *m,
                       const struct mech_call *c,
                       struct bytes data,
@@ -151,7 +150,7 @@ static void count(uint8_t block[MECH_BLOCK], uint32_t by)
     }
 }
 
-/* The 32-bit counter wraps where OpenSSL's CTR mode would carry. */
+/* Splits the data where GCM's 32-bit counter wraps, because OpenSSL's CTR mode would carry. */
 static enum err run_ctr(struct mech *m,
                         const struct mech_call *c,
                         uint8_t counter[MECH_BLOCK],
@@ -237,7 +236,7 @@ enum err mech_gcm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_
     return ERR_OK;
 }
 
-/* Each later block multiplies the hash so far by H. */
+/* Multiplies the hash by H^n, for the n blocks of the next segment, and adds next->hash. */
 enum err mech_gcm_stream_join(struct mech *m,
                               const struct mech_call *c,
                               struct mech_stream *w,

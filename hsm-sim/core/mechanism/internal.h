@@ -31,9 +31,9 @@
 #undef DECLARE
 #pragma GCC diagnostic pop
 
-/* MECH_AES_SIZES: no AES key has that size. */
+/* Returns MECH_AES_SIZES if the size is not valid for an AES key. */
 enum mech_aes_size mech_aes_size(size_t bytes);
-/* The kept context for the call's key; ERR_KEY_SIZE. */
+/* Gets the reusable context for this mode and the call's key size. Fails with ERR_KEY_SIZE. */
 enum err mech_aes_context(struct mech *m,
                           const struct mech_call *c,
                           enum mech_aes_mode mode,

@@ -8,7 +8,7 @@
 #include "hsm-sim/core/mechanism/internal.h"
 #include "proto/key/mechanism.h"
 
-#define MAC_MIN 8u /* of a truncated one */
+#define MAC_MIN 8u /* minimum bytes of a truncated MAC */
 
 static void forget(EVP_MAC_CTX **ctx)
 {
@@ -17,7 +17,7 @@ static void forget(EVP_MAC_CTX **ctx)
 }
 #define USED_SCOPED __attribute__((cleanup(forget))) EVP_MAC_CTX
 
-/* A CMAC context takes keys of its own cipher's size only. */
+/* Overwrites the key. Tries each AES size, because a CMAC context accepts only its own. */
 static void forget_cmac(EVP_MAC_CTX **ctx)
 {
     static const uint8_t other[32] = { 1 };
@@ -44,8 +44,7 @@ static enum err run(EVP_MAC_CTX *ctx,
     return ERR_OK;
 }
 
-/* -- HMAC in parts: its definition over a hash whose state can be kept, which OpenSSL's HMAC
- * does not give ------------------------------------------------- */
+/* Multi-part HMAC is built on fastkey_digest, because OpenSSL's HMAC cannot export its state. */
 
 #define BLOCK_MAX 128u
 #define INNER 0x36u
@@ -61,7 +60,7 @@ static void wipe_padded(struct padded *p)
 }
 #define PADDED_SCOPED __attribute__((cleanup(wipe_padded))) struct padded
 
-/* The key as one block of the hash, with this byte added to each. */
+/* Pads the key to one hash block, hashing a longer key first, and XORs each byte with `pad`. */
 static enum err pad_key(
     struct mech *m, unsigned hash, const struct key_info *key, unsigned with, struct padded *out)
 {
@@ -170,7 +169,7 @@ enum err mech_cmac_add(struct mech *m, const struct mech_call *c)
 
 typedef enum err (*mac_cb)(struct mech *m, const struct mech_call *c, uint8_t *mac);
 
-/* How much of the MAC is meant: all of it, or what the parameter of a _GENERAL says. */
+/* Gets the MAC length: the full size, or the parameter of a _GENERAL mechanism. */
 static enum err size_of(const struct mech_call *c, size_t whole, size_t *out)
 {
     struct mechanism_size p = { 0 };

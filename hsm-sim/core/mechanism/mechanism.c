@@ -30,7 +30,7 @@ static enum err open_cipher(struct mech *m, unsigned s, unsigned mode)
     EVP_CIPHER_CTX **pair = m->cipher_ctx[s][mode];
     char name[CIPHER_NAME];
     if (mode == MECH_XTS && s == MECH_AES192) {
-        return ERR_OK; /* no such thing */
+        return ERR_OK; /* XTS is not defined for AES-192 */
     }
     cipher_name(s, mode, name);
     m->cipher[s][mode] = EVP_CIPHER_fetch(NULL, name, NULL);
@@ -213,7 +213,7 @@ bool mech_reports_padding(const struct mech_row *row, enum mech_op op)
     return op == MECH_DECRYPT && row->op[op] == mech_cbc_pad_decrypt;
 }
 
-/* -- what holds for every mechanism --------------------------------------------------- */
+/* -- checks common to all mechanisms -- */
 
 static const uint32_t op_flag[MECH_OPS] = {
     [MECH_SIGN] = CKF_SIGN,
@@ -227,7 +227,7 @@ static const uint32_t op_flag[MECH_OPS] = {
     [MECH_DECAPSULATE] = CKF_DECAPSULATE,
 };
 
-/* SP 800-186 as FIPS 186-5 and SP 800-56A take it: no brainpool, no secp256k1, no X. */
+/* FIPS excludes ChaCha20, and brainpool, secp256k1, X25519 and X448 (FIPS 186-5, SP 800-56A). */
 bool mech_approved_key(unsigned key_type, unsigned bits)
 {
     if (key_type == SEAL_KEY_EC) {
@@ -236,7 +236,7 @@ bool mech_approved_key(unsigned key_type, unsigned bits)
     return key_type != SEAL_KEY_MONTGOMERY && key_type != SEAL_KEY_CHACHA20;
 }
 
-/* In the table's unit: bits of RSA, bytes of a secret; curves and parameter sets have own rows. */
+/* `minimum` is in bits for RSA and in bytes for secret keys. Curves and PQC sets have none. */
 static bool large_enough(uint64_t least, unsigned key_type, unsigned bits)
 {
     if (key_type == SEAL_KEY_EC || key_type == SEAL_KEY_EDWARDS || pqc_is_type(key_type)) {
@@ -252,20 +252,20 @@ bool mech_approved(uint64_t mechanism, uint32_t flag, unsigned key_type, unsigne
            large_enough(row->minimum, key_type, bits);
 }
 
-/* FIPS 186-5, 5.4: the salt of PSS is no longer than the hash. */
+/* Returns true if a PSS salt is longer than the hash, which FIPS 186-5, 5.4 forbids. */
 static bool long_salt(const struct mech_row *row, struct bytes parameter)
 {
     struct mechanism_pss p;
     if (row->op[MECH_VERIFY] != mech_rsa_pss_verify ||
         mechanism_pss_parse(parameter, &p) != ERR_OK) {
-        return false; /* what cannot be read is refused later */
+        return false; /* not PSS, or a malformed parameter that is refused later */
     }
     const unsigned hash = hash_find(HASH_BY_DIGEST, p.hash);
     return hash != HASH_NONE && p.salt_size > hash_row(hash)->size;
 }
 
-/* FIPS 204, 5.4, and FIPS 205, 10.2: a digest is at least as hard to find twice as the key is
- * strong. */
+/* Returns true if the pre-hash's collision resistance is below the key's strength, which FIPS 204,
+ * 5.4 and FIPS 205, 10.2 forbid. */
 static bool short_digest(const struct mech_row *row,
                          const struct key_info *key,
                          struct bytes parameter)
@@ -284,7 +284,7 @@ static bool short_digest(const struct mech_row *row,
            (row->op[MECH_SIGN] == mech_pqc_shake128_sign && set->strength > 128);
 }
 
-/* FIPS 186-5, 7, has Ed25519 and Ed25519ph, but not Ed25519ctx. */
+/* FIPS 186-5, section 7 approves Ed25519 and Ed25519ph, but not Ed25519ctx. */
 static bool is_ed25519ctx(const struct key_info *key, struct bytes parameter)
 {
     struct mechanism_eddsa p;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The operations that a worker can perform with an unsealed key. Each mechanism has one row
- * (proto/table/mechanism.def) with a function for each operation. The functions receive an unsealed
- * K whose rules have been checked, and use only private memory. struct mech holds one worker
- * thread's fetched algorithms and reusable contexts. */
+ * (proto/table/mechanism.def) with a function for each operation. The functions receive a key whose
+ * usage rules have been checked, and use only private memory. struct mech holds one worker thread's
+ * fetched algorithms and reusable contexts. */
 #ifndef RINGKEEP_HSM_SIM_CORE_MECHANISM_MECHANISM_H
 #define RINGKEEP_HSM_SIM_CORE_MECHANISM_MECHANISM_H
 
@@ -24,13 +24,13 @@ enum mech_aes_mode {
     MECH_CCM,
     MECH_KW,
     MECH_KWP,
-    MECH_XTS, /* no 192; the key is twice the size */
+    MECH_XTS, /* double-length key; not available with AES-192 */
     MECH_AES_MODES
 };
 
 enum mech_kdf { MECH_X963, MECH_HKDF, MECH_KBKDF, MECH_KDFS };
 
-/* A multi-part CMAC: a message of under two blocks that can stand for all the data so far. */
+/* The state of a multi-part CMAC: under two blocks that are equivalent to all the data so far. */
 struct mech_cmac_prefix {
     uint8_t size, bytes[31];
 };
@@ -41,10 +41,10 @@ struct mech {
     struct fastkey_ecx *ecx;
     struct fastkey_pqc *pqc;
     EVP_MD *md[HASH_COUNT];
-    EVP_MD *shake[2]; /* 128, 256 */
+    EVP_MD *shake[2]; /* SHAKE128, SHAKE256 */
     EVP_MD_CTX *md_ctx;
-    struct fastkey_digest *digest;       /* of a multi-part operation */
-    struct mech_cmac_prefix cmac_prefix; /* the same */
+    struct fastkey_digest *digest;       /* state of a multi-part hash or HMAC */
+    struct mech_cmac_prefix cmac_prefix; /* state of a multi-part CMAC */
     EVP_CIPHER *cipher[MECH_AES_SIZES][MECH_AES_MODES];
     EVP_CIPHER_CTX *cipher_ctx[MECH_AES_SIZES][MECH_AES_MODES][2]; /* decrypt, encrypt */
     EVP_MAC_CTX *hmac[HASH_COUNT];
@@ -59,18 +59,18 @@ enum mech_op {
     MECH_VERIFY,
     MECH_ENCRYPT,
     MECH_DECRYPT,
-    MECH_WRAP,        /* data: the key's encoding -> out */
-    MECH_UNWRAP,      /* data: what WRAP gave -> out: the encoding */
-    MECH_DERIVE,      /* parameter, wanted -> out: secret bytes */
-    MECH_ENCAPSULATE, /* wanted -> out: secret bytes; sent: for the other side */
-    MECH_DECAPSULATE, /* data: what was sent; wanted -> out: secret bytes */
+    MECH_WRAP,        /* wraps the encoded key in `data` */
+    MECH_UNWRAP,      /* unwraps `data` into an encoded key */
+    MECH_DERIVE,      /* derives `wanted` secret bytes */
+    MECH_ENCAPSULATE, /* yields `wanted` secret bytes, and the ciphertext in `sent` */
+    MECH_DECAPSULATE, /* yields `wanted` secret bytes from the ciphertext in `data` */
     MECH_OPS
 };
 struct mech_row;
 struct mech_call {
     const struct mech_row *row;
     const struct key_info *key;
-    bool check;     /* ECDSA signatures too are checked before they leave */
+    bool check;     /* also verify ECDSA signatures before releasing them */
     bool continued; /* struct mech's digest or CMAC prefix holds what came before data */
     struct job
         *job; /* its multi-buffer job (hsm-sim/core/multibuf/multibuf.h); NULL: not batched */
@@ -84,17 +84,17 @@ struct mech_call {
 typedef enum err (*mech_cb)(struct mech *m, struct mech_call *c);
 struct mech_row {
     uint64_t number;
-    uint16_t key_type[2]; /* enum seal_key_type; both the same where there is one */
+    uint16_t key_type[2]; /* accepted enum seal_key_type values; equal if there is only one */
     uint8_t hash;         /* enum mechanism_hash */
     bool bare;            /* takes no parameter */
     mech_cb op[MECH_OPS];
 };
-const struct mech_row *mech_find(uint64_t number); /* NULL: no key is used with it */
+const struct mech_row *mech_find(uint64_t number); /* NULL unless the mechanism uses a key */
 bool mech_takes(const struct mech_row *row, unsigned key_type);
-/* The type whose rules hold for keys of this one: CKK_GENERIC_SECRET for CKK_SHA.._HMAC. */
+/* Maps the CKK_SHA*_HMAC key types to CKK_GENERIC_SECRET, whose rules they share. */
 unsigned mech_key_family(unsigned key_type);
-/* CKA_CHECK_VALUE of a secret key: of AES the beginning of an encrypted block of zeros, of others
- * of the value's SHA-1 (PKCS#11 2.40, 4.10.2). */
+/* A secret key's CKA_CHECK_VALUE is the start of an encrypted zero block for AES, and of the
+ * value's SHA-1 for other types (PKCS#11 2.40, 4.10.2). */
 #define MECH_CHECK_VALUE 3u
 enum err mech_check_value(struct mech *m,
                           const struct key_info *key,
@@ -123,12 +123,12 @@ enum err mech_cmac_add(struct mech *m, const struct mech_call *c) MUST_USE;
  * The tag has 16 bytes, of which the first w->tag are used. */
 struct mech_stream {
     bool decrypts;  /* set by the caller */
-    bool own_iv;    /* the core made it */
-    uint8_t tag;    /* bytes */
-    uint8_t iv[12]; /* own_iv */
+    bool own_iv;    /* the core generated the IV */
+    uint8_t tag;    /* tag length in bytes */
+    uint8_t iv[12]; /* the generated IV, if own_iv is set */
     uint8_t first[16], hash[16];
-    uint64_t additional, done; /* bytes */
-    uint64_t total;            /* set by the caller */
+    uint64_t additional, done; /* bytes of AAD, and of data processed so far */
+    uint64_t total;            /* message length for CCM; set by the caller */
 };
 enum err mech_gcm_stream_begin(struct mech *m,
                                const struct mech_call *c,
@@ -172,8 +172,8 @@ bool mech_approved_use(const struct mech_row *row,
 /* True for an encryption whose IV the caller supplies although the core could generate it. */
 bool mech_own_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter);
 
-/* The row's hash over data; or data itself where the row has none, which then
- * must measure 1..limit (ERR_DATA_LENGTH). `room` has MECH_DIGEST_MAX bytes. */
+/* Hashes the data into `buffer`, which has MECH_DIGEST_MAX bytes. If the mechanism has no hash,
+ * returns the data itself, which must then have 1 to `limit` bytes (ERR_DATA_LENGTH). */
 enum err mech_digest(struct mech *m,
                      const struct mech_call *c,
                      size_t limit,

@@ -7,7 +7,7 @@
 
 #define DER_OCTET_STRING 0x04u
 
-/* CKA_EC_POINT: the point in a DER OCTET STRING, or alone. */
+/* Returns the point in a CKA_EC_POINT value, which is either raw or a DER OCTET STRING. */
 struct bytes object_point_of(struct bytes value);
 
 #endif

@@ -8,8 +8,8 @@
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 
-#define DIGEST_OID 11u   /* in DER, with tag and length */
-#define DIGEST_OID_AT 4u /* in the DigestInfo of hash_row */
+#define DIGEST_OID 11u   /* size of a hash OID in DER, with tag and length */
+#define DIGEST_OID_AT 4u /* offset of that OID in hash_row's DigestInfo */
 #define BARE_MAX (2u + PQC_CONTEXT_MAX + DIGEST_OID + MECH_DIGEST_MAX)
 
 static const struct pqc_row *set_of(const struct mech_call *c)
@@ -35,7 +35,7 @@ static enum err do_verify(struct mech *m, struct mech_call *c, const struct fast
 
 typedef enum err (*do_cb)(struct mech *m, struct mech_call *c, const struct fastkey_pqc_text *text);
 
-/* Without a parameter: hedged, no context. */
+/* An absent parameter means hedged signing with an empty context. */
 static enum err parse(struct bytes parameter, struct mechanism_signing *p)
 {
     memset(p, 0, sizeof *p);
@@ -65,9 +65,9 @@ enum err mech_pqc_verify(struct mech *m, struct mech_call *c)
     return pure(m, c, do_verify);
 }
 
-/* -- over a digest --------------------------------------------------------------------- */
+/* -- pre-hashed -- */
 
-/* 1 || size of the context || context || OID of the hash || digest */
+/* Signs or verifies the message 1 || context length || context || hash OID || digest. */
 static enum err over(struct mech *m,
                      struct mech_call *c,
                      const struct mechanism_signing *p,
@@ -112,7 +112,7 @@ enum err mech_pqc_hash_verify(struct mech *m, struct mech_call *c)
     return hashed(m, c, do_verify);
 }
 
-/* SHAKE128 gives 32 bytes here, SHAKE256 64. */
+/* Pre-hashes with SHAKE128 to 32 bytes, or with SHAKE256 to 64. */
 static enum err shaken(struct mech *m, struct mech_call *c, unsigned bits, do_cb act)
 {
     uint8_t oid[DIGEST_OID] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x02 };
@@ -149,7 +149,7 @@ enum err mech_pqc_shake256_verify(struct mech *m, struct mech_call *c)
     return shaken(m, c, 256, do_verify);
 }
 
-/* The caller's digest. */
+/* Signs or verifies a digest that the caller has computed. */
 static enum err given(struct mech *m, struct mech_call *c, do_cb act)
 {
     struct mechanism_hash_signing p;

@@ -19,7 +19,7 @@ static void wipe_em(struct em *em)
 }
 #define EM_SCOPED __attribute__((cleanup(wipe_em))) struct em
 
-/* DigestInfo for a row with a hash, else the data as it is. */
+/* Builds the DigestInfo if the mechanism hashes. Otherwise returns the data unchanged. */
 static enum err digest_info(
     struct mech *m, const struct mech_call *c, size_t k, uint8_t *room, struct bytes *out)
 {
@@ -50,7 +50,7 @@ static enum err sign_em(struct mech *m,
     return ERR_OK;
 }
 
-/* The message representative that a signature stands for. */
+/* Recovers the encoded message from a signature with the public key. */
 static enum err open_signature(struct rsa_st *rsa, const struct mech_call *c, struct em *em)
 {
     if (c->signature.size != fastkey_rsa_size(rsa)) {
@@ -79,7 +79,7 @@ enum err mech_rsa_pkcs_sign(struct mech *m, struct mech_call *c)
     return sign_em(m, rsa, c, &em);
 }
 
-/* Compares whole representatives: nothing of a signature is parsed. */
+/* Compares the entire encoded message instead of parsing it, which rules out padding forgeries. */
 enum err mech_rsa_pkcs_verify(struct mech *m, struct mech_call *c)
 {
     FASTKEY_RSA_SCOPED *rsa = NULL;
@@ -136,7 +136,7 @@ enum err mech_rsa_pss_sign(struct mech *m, struct mech_call *c)
     TRY(fastkey_rsa_open(c->key, &rsa));
     TRY(pss_padding(m, c, fastkey_rsa_size(rsa), &padding));
     if (padding.hash == m->md[HASH_SHA1]) {
-        return ERR_MECHANISM_PARAM; /* verified only */
+        return ERR_MECHANISM_PARAM; /* SHA-1 is allowed only for verification */
     }
     TRY(mech_digest(m, c, MECH_DIGEST_MAX, room, &digest));
     TRY(fastkey_rsa_pad_pss(rsa, &padding, digest.data, em.b));

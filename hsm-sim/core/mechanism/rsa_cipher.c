@@ -122,7 +122,7 @@ enum err mech_rsa_oaep_decrypt(struct mech *m, struct mech_call *c)
     return fastkey_rsa_unpad_oaep(rsa, &padding, em.b, c->out, &c->size);
 }
 
-/* -- a key under an AES key, which goes under the RSA key (PKCS#11 2.40, 2.1.21) ----------- */
+/* -- RSA-AES key wrap with a temporary AES key (PKCS#11 2.40, 2.1.21) -- */
 
 struct between {
     uint8_t b[FASTKEY_RSA_BYTES]; /* buffer for the OAEP plaintext */

@@ -29,7 +29,7 @@ static struct bytes text(const char *s)
     return bytes_of_text(s);
 }
 
-/* Constants of this file: always well-formed. */
+/* Decodes one of this file's hex constants into the buffer. */
 static struct bytes hex(const char *s, uint8_t *room)
 {
     size_t n = strlen(s) / 2;
@@ -42,7 +42,7 @@ static const uint8_t counting[32] = { 0,  1,  2,  3,  4,  5,  6,  7,  8,  9,  10
 #define SP_800_38_KEY "2b7e151628aed2a6abf7158809cf4f3c"
 #define SP_800_38_TEXT "6bc1bee22e409f96e93d7e117393172a"
 
-/* One operation of the table. */
+/* Runs one operation through the worker's mechanism table. */
 static enum err operate(struct mech *m,
                         uint64_t mechanism,
                         enum mech_op op,
@@ -70,7 +70,7 @@ static struct key_info secret(unsigned type, struct bytes key)
                               .material = key };
 }
 
-/* -- hashes and what is made of them --------------------------------------------------- */
+/* -- hashes, HMAC and KDFs -- */
 
 static enum err sha256(struct mech *m, struct answer_room *out)
 {
@@ -103,7 +103,7 @@ static enum err sha3(struct mech *m, struct answer_room *out)
     return hash(m, HASH_SHA3_256, out);
 }
 
-/* The hashes whose state can be kept, each with its state taken out and put back. */
+/* Tests SHA-1, SHA-256 and SHA-512, exporting and importing the state in mid-message. */
 static enum err kept(struct mech *m, struct answer_room *out)
 {
     static const size_t sizes[] = { 20, 32, 64 };
@@ -194,7 +194,7 @@ static enum err ecb(struct mech *m, struct answer_room *out)
     return operate(m, CKM_AES_ECB, MECH_ENCRYPT, &key, &c, out);
 }
 
-/* Decrypts: FIPS-197's other direction. */
+/* Tests AES decryption, because the other tests only encrypt. */
 static enum err cbc(struct mech *m, struct answer_room *out)
 {
     uint8_t room[2][16];
@@ -301,7 +301,7 @@ static struct key_info p256(uint8_t room[97])
                               .material = hex(rfc6979_key, room) };
 }
 
-/* A known signature verifies, and so does one of our own, which is checked on its way. */
+/* ECDSA is randomized, so this verifies a known signature, then signs and verifies a new one. */
 static enum err ecdsa(struct mech *m, struct answer_room *out)
 {
     uint8_t room[97], sig[64];
@@ -315,7 +315,7 @@ static enum err ecdsa(struct mech *m, struct answer_room *out)
     return ERR_OK;
 }
 
-/* NIST's first of P-256; with the KDF the second answer follows the first. */
+/* NIST's first P-256 vector. The result is the raw secret followed by its X9.63 derivation. */
 static enum err ecdh(struct mech *m, struct answer_room *out)
 {
     uint8_t material[97] = { 0 }, point[65];
@@ -374,7 +374,7 @@ static enum err rsa_decrypt(struct mech *m, struct answer_room *out)
     return operate(m, CKM_RSA_PKCS, MECH_DECRYPT, &rsa_key, &c, out);
 }
 
-/* -- where OpenSSL has them ------------------------------------------------------------------ */
+/* -- post-quantum algorithms, if OpenSSL has them -- */
 
 static struct key_info counted(unsigned type, unsigned set, uint8_t room[2 * sizeof counting])
 {
@@ -386,7 +386,7 @@ static struct key_info counted(unsigned type, unsigned set, uint8_t room[2 * siz
                               .material = bytes_of(room, pqc_find(type, set)->private_size) };
 }
 
-/* What nobody encapsulated for this key: its secret hangs on the whole of it. */
+/* Decapsulates an invalid ciphertext, which yields a known secret by implicit rejection. */
 static enum err ml_kem(struct mech *m, struct answer_room *out)
 {
     static const uint8_t zeros[768];
@@ -416,7 +416,8 @@ static enum err ml_dsa(struct mech *m, struct answer_room *out)
     return ERR_OK;
 }
 
-/* The public key of its seeds; a signature takes too long here, and is verified each time. */
+/* Only checks the public key against its seeds. Signing is too slow for startup, and every
+ * signature is verified anyway. */
 static enum err slh_dsa(struct mech *m, struct answer_room *out)
 {
     const struct pqc_row *set = pqc_find(SEAL_KEY_SLH_DSA, CKP_SLH_DSA_SHA2_128F);

@@ -8,8 +8,8 @@
 
 #include "hsm-sim/core/mechanism/mechanism.h"
 
-/* ERR_SELF_TEST, and *what names the row that failed (static storage). `spoiled`: a row
- * whose answer is made wrong first, for tests; SELFTEST_NONE in the product. */
+/* On failure returns ERR_SELF_TEST and sets *what to the test's name, a static string. `spoiled` is
+ * the index of a test to fail on purpose; the product passes SELFTEST_NONE. */
 #define SELFTEST_NONE UINT32_MAX
 enum err selftest_run(struct mech *m, unsigned spoiled, const char **what) MUST_USE;
 unsigned selftest_rows(void);

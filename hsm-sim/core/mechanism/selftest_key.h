@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The published RSA key of draft-irtf-cfrg-rsa-guidance as K material, and a ciphertext for it with
- * invalid padding. Used only by the self-test; not secret. */
+/* The published RSA key of draft-irtf-cfrg-rsa-guidance as raw key material, and a ciphertext for
+ * it with invalid padding. Used only by the self-test; not secret. */
 #ifndef RINGKEEP_HSM_SIM_CORE_MECHANISM_SELFTEST_KEY_H
 #define RINGKEEP_HSM_SIM_CORE_MECHANISM_SELFTEST_KEY_H
 

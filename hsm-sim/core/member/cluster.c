@@ -12,7 +12,7 @@
 
 static const uint8_t cluster_roles[2] = { RECORD_PO, RECORD_CO };
 
-/* The PO's row wraps CUK only where it may reset the CO (number: HSM policy 15). */
+/* The PO's row wraps CUK only if the PO may reset the CO; job->number holds HSM policy 15. */
 static enum err work_create(struct keymgr_job *job)
 {
     for (unsigned i = 0; i < 2; i++) {
@@ -34,7 +34,7 @@ static enum err work_create(struct keymgr_job *job)
 static enum err generate_set(struct keymgr *k, struct smk_set *out)
 {
     out->count = 1;
-    out->lk_version = k->state.lk_version + 1; /* not a time: the clock may be wrong */
+    out->lk_version = k->state.lk_version + 1; /* a counter, because the clock may be wrong */
     TRY(crypt_random(out->primary, CRYPT_KEY));
     TRY(crypt_random(out->tk, CRYPT_KEY));
     return crypt_random(out->lk_private, CRYPT_KEY);
@@ -102,7 +102,7 @@ static enum err finish_create(struct keymgr_job *job, struct keymgr_out *out)
     return e;
 }
 
-/* The three envelopes: PO, CO, domain secret. */
+/* Opens the envelopes with the PO password, the CO password and the domain secret. */
 static enum err open_envelopes(struct keymgr_call *call, struct keymgr_job *job)
 {
     static const uint8_t roles[3] = { RECORD_PO, RECORD_CO, 0 };

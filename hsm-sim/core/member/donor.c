@@ -32,7 +32,7 @@ static struct keymgr_donor *find_run(struct keymgr *k, uint64_t id)
     return NULL;
 }
 
-/* A new run of the same peer ends its old one. */
+/* Ends this joiner's earlier handshake, if any, and returns a free slot or NULL. */
 static struct keymgr_donor *place_for(struct keymgr *k, const uint8_t joiner_id[ID_SIZE])
 {
     struct keymgr_donor *place = NULL;
@@ -48,7 +48,7 @@ static struct keymgr_donor *place_for(struct keymgr *k, const uint8_t joiner_id[
 
 /* -- M1 --------------------------------------------------------------------- */
 
-/* Unexpired, unspent here and in the replicated row, not void by failures. */
+/* The invite must be unexpired, unspent both here and in the store, and below the failure limit. */
 static enum err check_invite(struct keymgr *k,
                              const struct core_request *q,
                              const struct clone_request *request,
@@ -134,7 +134,7 @@ static enum err begin(struct keymgr *k, struct keymgr_donor *d, uint8_t m1[CLONE
     return e;
 }
 
-/* Judges the request before a place is taken for it. */
+/* Validates the request first, so that an invalid one cannot take a handshake slot. */
 static enum err evaluate(struct keymgr *k,
                          const struct core_request *q,
                          struct clone_request *request,
@@ -189,7 +189,7 @@ enum err keymgr_donor_m1(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- CHECK ------------------------------------------------------------------ */
 
-/* Spent on this disk before the command that spends it for all is proposed. */
+/* Durably spends the invite in this core, before the daemon proposes that to the cluster. */
 static enum err spend_invite(struct keymgr *k, const struct keymgr_donor *d)
 {
     struct keymgr_invite *v =
@@ -204,7 +204,7 @@ static enum err spend_invite(struct keymgr *k, const struct keymgr_donor *d)
     return keymgr_store(k);
 }
 
-/* Each wrong proof is a guess at the domain secret: five of them end the invite. */
+/* Each wrong proof is a guess at the domain secret, so five of them invalidate the invite. */
 static enum err count_failure(struct keymgr *k, const struct keymgr_donor *d)
 {
     if (d->params.purpose != CLONE_JOIN) {
@@ -263,7 +263,7 @@ enum err keymgr_donor_check(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- M3 --------------------------------------------------------------------- */
 
-/* The replicated cluster record where it was given; else the one at home. */
+/* Returns the presented cluster record if it is current. Otherwise seals this core's own copy. */
 static enum err choose_record(struct keymgr *k, struct bytes given, uint8_t *out, size_t *size)
 {
     bool newer = false;

@@ -123,7 +123,7 @@ enum err keymgr_joiner_peer_unseal(struct keymgr_call *call, struct keymgr_out *
     struct keymgr *k = call->k;
     struct keymgr_joiner *j = &k->runs.joiner;
     struct membership membership;
-    if (k->state.state != CORE_MEMBER) { /* one that is authorized may lack newer keys */
+    if (k->state.state != CORE_MEMBER) { /* an unsealed member passes too: it may need newer keys */
         return ERR_WRONG_STATE;
     }
     TRY(keymgr_policies_clone(k));
@@ -147,7 +147,7 @@ enum err keymgr_joiner_peer_unseal(struct keymgr_call *call, struct keymgr_out *
 
 /* -- M2 --------------------------------------------------------------------- */
 
-/* No history brings back a member that this core knows as removed. */
+/* Lists the donors, except members that this core knows as removed, whatever the history claims. */
 static enum err list_donors(const struct keymgr *k, struct membership *out)
 {
     const struct envelope_identities *donors = &k->runs.joiner.donors;
@@ -210,7 +210,7 @@ enum err keymgr_joiner_m2(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- M4 --------------------------------------------------------------------- */
 
-/* What M3 brought, opened and judged. */
+/* The decrypted contents of message M3. */
 struct key_set {
     struct clone_taken taken;
     struct membership membership;
@@ -233,7 +233,7 @@ static enum err open_key_set(const uint8_t cluster_id[ID_SIZE], struct key_set *
     return e;
 }
 
-/* Not below what was seen, nor another content of that version. */
+/* Returns true if the received membership list and cluster record are each newer or identical. */
 static bool goes_on(const struct keymgr_state *s,
                     const struct membership *own,
                     const struct key_set *g)
@@ -261,7 +261,7 @@ static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p,
         return ERR_REFUSED;
     }
     if (p->purpose == CLONE_JOIN && k->state.state != CORE_INITIALISED) {
-        return ERR_WRONG_STATE; /* a cluster was made here since the join began */
+        return ERR_WRONG_STATE; /* this core got a cluster after the join began */
     }
     if (p->purpose == CLONE_JOIN) {
         return me == NULL ? ERR_OK : ERR_EXISTS;
@@ -272,8 +272,8 @@ static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p,
     return known && goes_on(&k->state, &own, g) ? ERR_OK : ERR_REFUSED;
 }
 
-/* A sealed core opens its own set with the CUK that it received. If that is another one, the newer
- * cluster record shows that a rollover has replaced it. */
+/* Merges this core's SMK set into the received one. A sealed core opens its set with the received
+ * CUK. If that CUK does not fit, a rollover has replaced it, and the old set is dropped. */
 static enum err merge_sets(const struct keymgr *k, struct key_set *g)
 {
     __attribute__((cleanup(smk_set_wipe))) struct smk_set own = k->set;

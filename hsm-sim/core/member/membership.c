@@ -11,11 +11,11 @@
 #include "hsm-sim/core/state/time.h"
 #include "proto/audit/classes.h"
 
-/* The cluster version at which no member has release 1 any more. */
+/* From this cluster version on, no member runs release 1. */
 #define CLUSTER_2 2u
 
-/* Every ten minutes: also the time at which the latest time seen goes to disk
- * where no login did it. */
+/* The daemon calls this every ten minutes, so it also persists the latest time that the core has
+ * seen, unless that was stored recently. */
 enum err keymgr_membership_signed_heartbeat(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
@@ -34,8 +34,8 @@ enum err keymgr_membership_signed_heartbeat(struct keymgr_call *call, struct key
                                             keymgr_out_space(out, MEMBERSHIP_SIGNED_HEARTBEAT));
 }
 
-/* Every member knows what release 2 has: none goes back, and the state need not be
- * readable to a core of before. */
+/* Enables newer state formats once the cluster version rules out a downgrade to a core that cannot
+ * read them. */
 static enum err settle_form(struct keymgr *k, uint64_t cluster_version)
 {
     if (cluster_version >= AUDIT_SETTING_VERSION && k->acts.log != NULL) {
@@ -52,9 +52,9 @@ static enum err settle_form(struct keymgr *k, uint64_t cluster_version)
 /* Login key versions below this number are counters; from it on they are times (2004 and later). */
 #define FIRST_DATED_VERSION (UINT64_C(1) << 30)
 
-/* The membership list orders the keys without a clock, and the core's row separates two cores
- * that generate one for the same list. A version that is a time (set by an earlier release or by a
- * restore) can only be ordered against other cores' keys by time. */
+/* Derives the next login key version from the membership version, which needs no clock, and this
+ * core's row, which breaks ties. If versions are already times (after an earlier release or a
+ * restore), the clock must be used instead. */
 static uint64_t next_key_version(struct keymgr *k, const struct membership *seen)
 {
     const struct blob_membership_row *own = membership_find_active(seen, k->state.core_id);
@@ -118,7 +118,7 @@ enum err keymgr_membership_seen(struct keymgr_call *call, struct keymgr_out *out
     return renew_where_removed(k, &membership);
 }
 
-/* The last active member cannot go; this core's own row is another one's to change. */
+/* Marks an active member as removed. A core cannot remove itself, so one member always remains. */
 static enum err mark_removed(const struct keymgr *k,
                              struct membership *r,
                              const uint8_t id[ID_SIZE])
@@ -147,7 +147,7 @@ enum err keymgr_membership_remove(struct keymgr_call *call, struct keymgr_out *o
     }
     TRY(keymgr_membership_see(k, call->request->section[CORE_IN(MEMBER_REMOVE, membership)],
                               &membership));
-    TRY(renew_where_removed(k, &membership)); /* for whom was removed before: one is remembered */
+    TRY(renew_where_removed(k, &membership)); /* only one pending renewal is stored, so finish it */
     TRY(mark_removed(k, &membership,
                      call->request->section[CORE_IN(MEMBER_REMOVE, member_id)].data));
     TRY(membership_seal(&membership, &k->opener[SMK_MEMBERSHIP], sealed, &size));
@@ -168,7 +168,7 @@ enum err keymgr_membership_invite(struct keymgr_call *call, struct keymgr_out *o
     struct invite invite = { 0 };
     uint8_t expiry[8];
     const uint64_t life = call->request->number;
-    TRY(keymgr_admin_own(k, call->request->handle)); /* whom it lets in has the SMK for good */
+    TRY(keymgr_admin_own(k, call->request->handle)); /* the invitee keeps the SMK forever */
     if (life == 0 || life > (uint64_t)LIMIT_INVITE_S) {
         return ERR_REFUSED;
     }

@@ -61,7 +61,7 @@ static enum err check_proof(struct keymgr *k,
                                 ERR_REFUSED);
 }
 
-/* -- here: MIGRATION_SEAL ---------------------------------------------------------------------- */
+/* -- source: MIGRATION_SEAL -- */
 
 static enum err check_request(struct keymgr *k, const struct migration_request *to)
 {
@@ -75,7 +75,7 @@ static enum err check_request(struct keymgr *k, const struct migration_request *
     return now < to->until ? ERR_OK : ERR_TICKET_EXPIRED;
 }
 
-/* The KRSO lets it go, with all that it holds: no core looks into it without its password. */
+/* Requires both cloning policies, since the core cannot inspect the keys without a password. */
 static enum err check_record(struct keymgr *k, const struct record *r)
 {
     struct policy_set set;
@@ -189,10 +189,9 @@ enum err keymgr_migration_seal(struct keymgr_call *call, struct keymgr_out *out)
     return e;
 }
 
-/* -- there: MIGRATION_OPEN
- * --------------------------------------------------------------------------- */
+/* Destination: MIGRATION_OPEN */
 
-/* For this core, in time, and not taken yet. */
+/* Checks that this core issued the request, and that it is unused and has not expired. */
 static enum err check_own(struct keymgr *k, struct bytes request, struct migration_request *own)
 {
     TRY(migration_request_read(request, own));
@@ -208,7 +207,7 @@ static enum err check_own(struct keymgr *k, struct bytes request, struct migrati
     return keymgr_now_s(k) < own->until ? ERR_OK : ERR_TICKET_EXPIRED;
 }
 
-/* The record as it was there, with the share of the SMK there before those that it had. */
+/* Opens the source's keyring record, and adds the share of the source SMK that its objects need. */
 static enum err take_record(struct keymgr *k,
                             const struct backup_head *head,
                             const struct migration_box *b,
@@ -226,7 +225,7 @@ static enum err take_record(struct keymgr *k,
     TRY(e);
     for (unsigned i = r->share_count; i > 0; i--) {
         if (keymgr_same_id(r->share[i - 1].smk_id, k->smk_id)) {
-            record_share_remove(r, i - 1); /* it was here before */
+            record_share_remove(r, i - 1); /* a returning keyring needs no share of our SMK */
         }
     }
     if (r->share_count == SMK_SHARES) {
@@ -291,10 +290,9 @@ enum err keymgr_migration_open(struct keymgr_call *call, struct keymgr_out *out)
     return e;
 }
 
-/* -- there: MIGRATION_TAKE
- * ------------------------------------------------------------------------------- */
+/* Destination: MIGRATION_TAKE */
 
-/* On disk before the record leaves. */
+/* Durably marks the request as used before the record leaves the core, to prevent a replay. */
 static enum err spend(struct keymgr *k, const struct keymgr_migration *run)
 {
     struct keymgr_invite *v =

@@ -20,8 +20,8 @@ enum err keymgr_rebuild_set(struct keymgr *k, struct keymgr_restore *out) MUST_U
 enum err keymgr_rebuild_successors(const struct membership *r,
                                    const uint8_t successor_private[32],
                                    struct keymgr_out *out) MUST_USE;
-/* Opens the sealed cluster record in r->box, which must be under CUK and belong to this cluster.
- * ERR_WRONG_KEY. */
+/* Checks that the cluster record in r->box opens for this cluster. Returns ERR_WRONG_KEY if it does
+ * not name the box's CUK. */
 enum err keymgr_rebuild_record(const struct keymgr_restore *r,
                                const uint8_t cluster_id[ID_SIZE]) MUST_USE;
 /* Registers the restore, which can then be completed within LIMIT_RESTORE_S. */

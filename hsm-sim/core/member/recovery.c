@@ -16,7 +16,7 @@
 
 /* -- RECOVERY_KEY ------------------------------------------------------------------------- */
 
-/* All that is secret of a key that is being made. */
+/* The secrets of a new recovery key, kept together so that they are wiped at once. */
 struct making {
     uint8_t secret[SHAMIR_SECRET];
     struct shamir_share share[LIMIT_SHARES];
@@ -60,7 +60,7 @@ static enum err make_shares(const struct keymgr *k,
     return ERR_OK;
 }
 
-/* The shares leave sealed to whoever asks, and exist nowhere else afterwards. */
+/* Creates the key. Its shares leave sealed to the PO's login, and the core keeps no copy. */
 static enum err give_key(struct keymgr_call *call,
                          struct membership *membership,
                          struct making *m,
@@ -93,7 +93,7 @@ enum err keymgr_recovery_key(struct keymgr_call *call, struct keymgr_out *out)
     struct membership membership;
     struct making m;
     TRY(keymgr_admin_own(
-        k, call->request->handle)); /* who has the shares opens every backup to come */
+        k, call->request->handle)); /* the shares open every future backup */
     TRY(keymgr_policies_clone(k));
     TRY(keymgr_membership_see(k, call->request->section[CORE_IN(RECOVERY_KEY, membership)],
                               &membership));
@@ -209,8 +209,7 @@ enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* -- BACKUP_SIGN ---------------------------------------------------------------------------------
- */
+/* BACKUP_SIGN */
 
 enum err keymgr_backup_sign(struct keymgr_call *call, struct keymgr_out *out)
 {

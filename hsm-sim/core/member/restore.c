@@ -18,7 +18,7 @@
 #include "hsm-sim/core/state/time.h"
 #include "proto/backup/share.h"
 
-/* A backup on its way from bytes to a cluster. */
+/* Working state while a backup is parsed, decrypted and checked. */
 struct opening {
     struct backup_head head;
     struct backup_share_manifest share_manifest;
@@ -26,7 +26,7 @@ struct opening {
     struct envelope_pin pin;
     struct recovery_key key;
     struct smk_opener opener;
-    struct membership membership; /* as it was */
+    struct membership membership; /* the membership list from the backup */
     struct keymgr_restore *r;
 };
 
@@ -55,7 +55,7 @@ static bool is_known(const struct opening *o, const struct shamir_share *share)
     return keymgr_same_id(commit, o->share_manifest.row[share->x - 1].commit);
 }
 
-/* Each share is judged by itself, so that the one that is wrong can be named. */
+/* Combines the shares. Each is checked against its commitment, so *wrong can name a bad one. */
 static enum err join_shares(struct opening *o, uint64_t *wrong)
 {
     const struct bytes given = keymgr_new_pin(&o->pin);
@@ -96,15 +96,14 @@ static enum err take_shares(struct keymgr_call *call, struct opening *o, uint64_
     TRY(keymgr_envelope_open(k, &e, &o->pin));
     TRY(keymgr_set_check(k, handle, &o->pin));
     TRY(join_shares(o, wrong));
-    /* Of another SMK than the head says, the shares give another key. */
+    /* The key also depends on the header's SMK id, so a wrong id fails here. */
     return keymgr_same_key(o->key.ak_pub, o->head.recovery_pub) ? ERR_OK : ERR_WRONG_KEY;
 }
 
-/* -- what the box holds --------------------------------------------------------------------------
- */
+/* Checking the backup's contents */
 
-/* The membership list must belong to that SMK, and name the recovery key, its share manifest and
- * the signing core. */
+/* The membership list must open under the backup's SMK, and name the recovery key, its share
+ * manifest and the signing core. */
 static enum err check_box(struct opening *o, struct bytes end)
 {
     const struct recovery_box *b = &o->r->box;
@@ -132,15 +131,14 @@ static enum err check_box(struct opening *o, struct bytes end)
     return keymgr_rebuild_record(o->r, o->head.cluster_id);
 }
 
-/* -- the new beginning
- * ----------------------------------------------------------------------------- */
+/* Restarting the cluster */
 
 static enum err restart(struct keymgr_call *call, struct opening *o, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     struct keymgr_restore *r = o->r;
     if (membership_knows(&o->membership, k->state.core_id)) {
-        return ERR_EXISTS; /* it was a member: an id is used once */
+        return ERR_EXISTS; /* a former member's id must not be reused */
     }
     TRY(keymgr_rebuild_membership(k, &o->membership,
                                   call->request->section[CORE_IN(RESTORE_OPEN, spki_hash)].data,
@@ -155,7 +153,7 @@ static enum err restart(struct keymgr_call *call, struct opening *o, struct keym
     return keymgr_rebuild_successors(&o->membership, o->key.id_private, out);
 }
 
-/* A keyring in the backup may be under an SMK that this cluster has replaced. */
+/* Keeps the backup's SMKs for a while, because this cluster may have replaced them since. */
 static void keep_smks(struct keymgr *k, const struct opening *o)
 {
     struct keymgr_backup *b = &k->runs.backup;
@@ -208,8 +206,7 @@ enum err keymgr_restore_open(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* -- RESTORE
- * ------------------------------------------------------------------------------------------ */
+/* RESTORE */
 
 enum err keymgr_restore(struct keymgr_call *call, struct keymgr_out *out)
 {
@@ -245,11 +242,10 @@ enum err keymgr_restore(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* -- KEYRING_RESTORE
- * ------------------------------------------------------------------------------------ */
+/* KEYRING_RESTORE */
 
-/* Cores remember the newest record of each keyring that they have served, deleted ones, too: a time
- * is above all versions that were counted up, and above those of an earlier restore. */
+/* Cores refuse records older than one they have seen, even of a deleted keyring. The restored
+ * version is therefore the current time, which exceeds all counters and earlier restores. */
 enum err keymgr_keyring_restore(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;

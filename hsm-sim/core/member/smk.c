@@ -70,7 +70,7 @@ static enum err make_file(struct keymgr *k,
     TRY(crypt_random(successor, sizeof successor));
     enum err e = ed25519_public(successor, successor_pub);
     e = e == ERR_OK ? fill_box(k, successor, file) : e;
-    bytes_wipe(successor, sizeof successor); /* it is stored only in the file */
+    bytes_wipe(successor, sizeof successor); /* only the backup file keeps this key */
     TRY(e);
     const struct bytes whole = bytes_of(file, SMK_BACKUP);
     digest_sha256(&whole, 1, hash);
@@ -86,7 +86,7 @@ enum err keymgr_smk_backup(struct keymgr_call *call, struct keymgr_out *out)
     size_t size = 0;
     bool newer = false;
     TRY(keymgr_policies_clone(k));
-    TRY(keymgr_admin_own(k, q->handle)); /* who has it and the passwords has the SMK for good */
+    TRY(keymgr_admin_own(k, q->handle)); /* the backup would outlast any delegation */
     TRY(keymgr_home_see(k, q->section[CORE_IN(SMK_BACKUP, cluster_record)], &newer));
     TRY(keymgr_membership_see(k, q->section[CORE_IN(SMK_BACKUP, membership)], &membership));
     TRY(make_file(k, q, &membership, file));
@@ -100,14 +100,14 @@ enum err keymgr_smk_backup(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- SMK_OPEN: passwords and file ------------------------------------------------------------- */
 
-/* job->sealed is the file, pin[0] the Crypto Officer's, pin[1] has the domain secret. */
+/* job->sealed holds the file, pin[0] the CO password, and pin[1] the domain secret. */
 static enum err work_open(struct keymgr_job *job)
 {
     struct smk_box box;
     TRY(keymgr_job_domain_key(job, &job->pin[1]));
     const enum err e = smk_box_open(job->sealed + SMK_BACKUP_HEAD, job->dk, job->sealed, &box);
     if (e != ERR_OK) {
-        return e == ERR_BAD_TAG ? ERR_KEY_AUTH : e; /* the signature was right */
+        return e == ERR_BAD_TAG ? ERR_KEY_AUTH : e; /* the file is signed, so the secret is wrong */
     }
     job->row = box.co;
     memcpy(job->kk_id, box.cuk_id, ID_SIZE);
@@ -115,8 +115,8 @@ static enum err work_open(struct keymgr_job *job)
     return keymgr_job_compare(job);
 }
 
-/* The membership list in the data must name the file's creator. This core must be new or have
- * merely lost its keys; a removed core stays out. */
+/* The surviving membership list must name the core that made the backup. This core must be new or
+ * have merely lost its keys; a removed core is refused. */
 static enum err check_membership(const struct keymgr *k,
                                  const struct smk_backup *h,
                                  struct membership *r)
@@ -195,8 +195,7 @@ static enum err finish_open(struct keymgr_job *job, struct keymgr_out *out)
     return e;
 }
 
-/* -- SMK_OPEN: what is asked
- * ------------------------------------------------------------------------ */
+/* SMK_OPEN: checking the request */
 
 static enum err open_envelopes(struct keymgr_call *call, struct keymgr_job *job)
 {
@@ -219,7 +218,7 @@ static enum err open_envelopes(struct keymgr_call *call, struct keymgr_job *job)
     return keymgr_envelope_open(k, &co, &job->pin[0]);
 }
 
-/* What the data have, until the passwords were compared. */
+/* Saves the surviving membership list and cluster record while the passwords are checked. */
 static void keep_data(struct keymgr_restore *r, struct bytes membership, struct bytes record)
 {
     bytes_wipe(r, sizeof *r);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Enables or requires suite 2 in the cluster record. Nothing lowers it. Key manager thread. */
+/* Irreversibly enables or requires suite 2 (hybrid ML-KEM) for the cluster. Key manager thread. */
 #include <string.h>
 
 #include "hsm-sim/core/login/recovery_shares.h"
@@ -51,7 +51,7 @@ enum err keymgr_suite_raise(struct keymgr_call *call, struct keymgr_out *out)
     TRY(has_shares ? add_recovery(call, &list, &s) : ERR_OK);
     TRY(annex_put(&home.annex, ANNEX_SUITE, bytes_of(&s, size)));
     if (required && keymgr_suite_of_backups(&home, &list) == 1) {
-        return ERR_SUITE_RECOVERY; /* backups would stop */
+        return ERR_SUITE_RECOVERY; /* backups to a classical recovery key would fail */
     }
     const struct bytes note = bytes_of_text(required ? "suite 2 required" : "suite 2");
     memcpy(call->act->record.note, note.data, note.size);

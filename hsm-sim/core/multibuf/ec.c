@@ -15,7 +15,7 @@
 
 static const struct curve {
     unsigned size, words;
-    uint8_t top; /* bits of a number's first byte that count */
+    uint8_t top; /* mask of the valid bits in a scalar's first byte */
     uint64_t order[MULTIBUF_EC_WORDS];
 } curves[MULTIBUF_CURVES] = {
     [MULTIBUF_P256] = { 32,
@@ -58,7 +58,8 @@ static bool is_scalar(const struct curve *c, const uint64_t *number)
     return (any != 0) & (borrow == 1);
 }
 
-/* With the order less 2 the library's ECDH on P-256 doubles where it cannot, for some points. */
+/* Keys near the order must not be batched: with order - 2, crypto-mb's P-256 ECDH hits an unhandled
+ * point doubling for some points. */
 static bool is_next_to_order(const struct curve *c, const uint64_t *number)
 {
     uint64_t other = 0;
@@ -68,7 +69,7 @@ static bool is_next_to_order(const struct curve *c, const uint64_t *number)
     return other == 0;
 }
 
-/* -- what is noted ------------------------------------------------------------------------- */
+/* -- recording a request -- */
 
 static void note_point(struct job_ec *e, unsigned n, const uint8_t *point)
 {
@@ -76,8 +77,8 @@ static void note_point(struct job_ec *e, unsigned n, const uint8_t *point)
     multibuf_words(bytes_of(point + 1 + n, n), e->y);
 }
 
-/* The leftmost bits of a longer digest, as all of ECDSA has it. Of P-521 that would be a part
- * of a byte: such data are signed alone. */
+/* Truncates or pads the digest to the curve's size. Returns false if P-521 would need a cut within
+ * a byte; such a request is computed individually. */
 static bool note_digest(struct job_ec *e, unsigned n, struct bytes digest)
 {
     const size_t size = digest.size < n ? digest.size : n;
@@ -115,7 +116,7 @@ bool job_ec_note(struct job *l, const struct multibuf_request *q)
 
 /* -- signatures ---------------------------------------------------------------------------- */
 
-/* Of one number so much as it needs. */
+/* Hashes the attempt number, key, digest and random bytes into one nonce candidate. */
 static enum err hash(const struct job *l,
                      unsigned turn,
                      const uint8_t fresh[FRESH],
@@ -200,7 +201,7 @@ void multibuf_ec_sign(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH
     }
 }
 
-/* A signature that is not right is looked at once more alone: that one says what is wrong. */
+/* A signature that fails here is verified again individually, which decides the error. */
 void multibuf_ec_verify(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH])
 {
     const uint32_t status = verify(all, job);

@@ -34,9 +34,9 @@ struct job {
     const struct multibuf_kind *kind;
     struct multibuf *owner;
     bool check;
-    enum err error;   /* KNOWN: ERR_OK or ERR_FAULT */
+    enum err error;   /* ERR_OK or ERR_FAULT once the job is computed */
     struct bytes out; /* points to the result; empty for a verification */
-    size_t used;      /* bytes of what follows */
+    size_t used;      /* bytes of `of` that must be wiped */
     union {
         struct job_ec ec;
         struct job_rsa rsa;
@@ -48,7 +48,7 @@ struct multibuf_kind {
     enum multibuf_op op;
     uint16_t type, bits;
     uint8_t least; /* smallest batch that beats single operations */
-    uint8_t which; /* of the library's curves or moduli */
+    uint8_t which; /* enum multibuf_curve or enum multibuf_modulus */
     /* Copies the request's numbers in. False: it cannot be batched. */
     bool (*note)(struct job *l, const struct multibuf_request *q);
     /* Generates the random inputs; NULL if there are none. */
@@ -63,9 +63,9 @@ struct multibuf {
     struct fastkey_digest *digest;
     struct blinding *blinding;
     struct secret memory;
-    struct job *job;  /* MULTIBUF_WIDTH */
-    uint8_t *scratch; /* MULTIBUF_SCRATCH */
-    uint32_t failed;  /* kinds, a bit each */
+    struct job *job;  /* array of MULTIBUF_WIDTH jobs */
+    uint8_t *scratch; /* MULTIBUF_SCRATCH bytes for the library */
+    uint32_t failed;  /* bit mask of the kinds that failed the self-test */
 };
 
 const struct multibuf_kind *multibuf_kinds(size_t *count);
@@ -82,7 +82,7 @@ static inline bool multibuf_repeats(struct job *const job[MULTIBUF_WIDTH], unsig
     return i > 0 && job[i] == job[0];
 }
 
-/* Big-endian bytes as words and back. */
+/* These convert big-endian bytes to the library's words, and back. */
 void multibuf_words(struct bytes number, uint64_t *out);
 void multibuf_bytes(const uint64_t *number, uint8_t *out, size_t size);
 

@@ -32,7 +32,7 @@ static const struct {
     { "mbx_RSA_Method_BufSize", AT(rsa_scratch) },
 };
 
-/* A pointer to a function from one to data: ISO C has no cast for it. */
+/* Uses memcpy, because ISO C has no cast from a data pointer to a function pointer. */
 static bool find(void *handle, const char *name, void *function)
 {
     void *const found = dlsym(handle, name);
@@ -46,7 +46,7 @@ static bool suits_processor(void *handle)
     return find(handle, "mbx_is_crypto_mb_applicable", &applicable) && applicable(0) != 0;
 }
 
-/* A file is named by its descriptor, since the core's user may have no way to it. */
+/* Loads a given file through /proc/self/fd, because the core's user may lack access to its path. */
 static void *load(int file)
 {
     char path[32] = NAME;

@@ -72,7 +72,7 @@ static inline bool multibuf_status_good(uint32_t status, unsigned job)
     return (status >> 4u * job & 0xf) == 0;
 }
 
-/* ERR_UNSUPPORTED: no library, another release of it, or not for this processor. */
+/* Returns ERR_UNSUPPORTED if the library is missing, incompatible or unsuited to this processor. */
 enum err multibuf_library_open(int file, struct multibuf_library *out) MUST_USE;
 void multibuf_library_close(struct multibuf_library *l);
 

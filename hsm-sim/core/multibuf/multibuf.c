@@ -155,7 +155,7 @@ bool multibuf_job_result(const struct job *l, enum multibuf_op op, struct bytes 
     return l->step == JOB_KNOWN && l->kind->op == op && l->error == ERR_OK;
 }
 
-/* -- all of them ------------------------------------------------------------------------ */
+/* -- the batch -- */
 
 /* Computes all jobs of the same kind as job `first`, which is the first of them. */
 static void compute_kind(struct multibuf *all, unsigned first)
@@ -188,7 +188,7 @@ void multibuf_compute(struct multibuf *l)
     }
 }
 
-/* -- life ------------------------------------------------------------------------------- */
+/* -- opening and closing -- */
 
 static enum err open_parts(struct multibuf *l, int library)
 {

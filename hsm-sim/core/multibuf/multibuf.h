@@ -23,22 +23,22 @@ struct multibuf;
  * sealed. */
 #define MULTIBUF_OF_SYSTEM (-1)
 enum err multibuf_open(int library, struct multibuf **out) MUST_USE;
-void multibuf_close(struct multibuf *l); /* wipes; NULL is fine */
+void multibuf_close(struct multibuf *l); /* wipes all jobs; accepts NULL */
 
 /* -- one request ------------------------------------------------------------------------ */
 struct job;
-struct job *multibuf_job_at(struct multibuf *l, unsigned index); /* below MULTIBUF_WIDTH */
+struct job *multibuf_job_at(struct multibuf *l, unsigned index); /* index < MULTIBUF_WIDTH */
 void multibuf_job_begin(struct job *l);
 void multibuf_job_end(struct job *l);
 
-/* What key, input and signature are, and what comes out:
- * SIGN    the digest, or an RSA message with its padding -> the signature. Those of RSA are
- *         checked, others where `check` says so: ERR_FAULT
- * VERIFY  the digest and the signature; of curves only
- * RECOVER the signature -> the message with its padding; of RSA only
- * DECRYPT the ciphertext -> the message with its padding; of RSA only
- * AGREE   the other's public key, which was checked -> the shared number
- * PAIR    nothing but type and bits -> K material of a new pair */
+/* The inputs and outputs of each operation:
+ * SIGN     digest or padded RSA message -> signature. It is verified for RSA, and for ECDSA if
+ *          `check` is set; a mismatch gives ERR_FAULT.
+ * VERIFY   digest and signature; ECDSA only
+ * RECOVER  signature -> padded message; RSA only
+ * DECRYPT  ciphertext -> padded message; RSA only
+ * AGREE    the peer's validated point -> shared secret
+ * PAIR     the key's type and bits -> key material of a new pair */
 enum multibuf_op {
     MULTIBUF_SIGN,
     MULTIBUF_VERIFY,
@@ -53,10 +53,10 @@ struct multibuf_request {
     struct bytes input, signature;
     bool check;
 };
-/* l: NULL for a request that is not batched. ERR_NOTFOUND: compute it individually. ERR_BUSY: it
- * was recorded for the batch. Otherwise returns the result, once. */
+/* Returns ERR_BUSY if the request was recorded for the batch, or ERR_NOTFOUND if the caller must
+ * compute it individually, as it must if l is NULL. Otherwise returns the result, once. */
 enum err multibuf_job_run(struct job *l, const struct multibuf_request *q, uint8_t *out) MUST_USE;
-/* True if multibuf_job_run would take its inputs now, as in the first run. NULL is fine. */
+/* Returns true in the first run, when multibuf_job_run would record a request. Accepts NULL. */
 bool multibuf_job_records(const struct job *l);
 
 /* -- the batch -- */
@@ -65,7 +65,7 @@ bool multibuf_job_records(const struct job *l);
 void multibuf_compute(struct multibuf *l);
 /* True if the job is recorded but not yet computed. */
 bool multibuf_job_waits(const struct job *l);
-/* Reads the result without fetching it. False: the request must be run again. */
+/* Points *out at the result without consuming it. Returns false if the request must run again. */
 bool multibuf_job_result(const struct job *l, enum multibuf_op op, struct bytes *out);
 
 /* Runs edge-case known-answer tests for each kind. A kind that fails is logged and disabled.

@@ -10,7 +10,7 @@
 #include "hsm-sim/core/multibuf/internal.h"
 
 #define E_SIZE 8u
-#define E_USUAL 65537u /* the library's one public exponent */
+#define E_USUAL 65537u /* the only public exponent that crypto-mb supports */
 
 static bool has_usual_exponent(const uint8_t *e)
 {
@@ -19,7 +19,7 @@ static bool has_usual_exponent(const uint8_t *e)
     return word == E_USUAL;
 }
 
-/* What is not below the modulus is refused alone. */
+/* An input that is not below the modulus is left to the unbatched code, which refuses it. */
 static bool is_below(const uint8_t *number, const uint8_t *modulus, size_t size)
 {
     size_t i = 0;

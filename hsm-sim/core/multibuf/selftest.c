@@ -14,7 +14,7 @@
 #define DIGEST_MAX 64u
 #define RSA_MATERIAL (2u * MULTIBUF_RSA_BYTES + 8u + 5u * MULTIBUF_RSA_BYTES / 2u)
 
-/* What one kind needs of another: pairs of all, signatures of verifications. */
+/* Data shared between the tests: later kinds use the keys and signatures of earlier ones. */
 struct room {
     uint8_t rsa[2][RSA_MATERIAL];
     uint8_t pair[MULTIBUF_WIDTH][FASTKEY_EC_MATERIAL],
@@ -23,7 +23,8 @@ struct room {
     struct key_info key[MULTIBUF_WIDTH];
 };
 
-/* A number by its halves and its last byte; the first byte fits any order and modulus. */
+/* Builds edge case i from a fill byte for each half and a last byte. The leading zero keeps the
+ * number below every order and modulus. */
 static void put_edge(unsigned i, size_t size, uint8_t *out)
 {
     static const uint8_t edges[MULTIBUF_WIDTH][3] = { { 0, 0, 1 },       { 0, 0, 2 },
@@ -39,7 +40,7 @@ static void put_edge(unsigned i, size_t size, uint8_t *out)
 
 /* -- keys ------------------------------------------------------------------------------------ */
 
-/* Primes so little below a power of two, the less first or the greater. */
+/* Builds an RSA key from two primes just below a power of two. `swapped` exchanges p and q. */
 static bool make_rsa(unsigned which, unsigned turned, uint8_t *material)
 {
     static const unsigned below[MULTIBUF_MODULI][2] = { { 105, 179 },
@@ -70,7 +71,7 @@ static size_t private_size(const struct multibuf_kind *k)
 
 /* -- one kind ---------------------------------------------------------------------------------- */
 
-/* The order less one is no key for an agreement (job_ec_note). */
+/* Builds test request i. ECDH skips the last key, order - 1, which job_ec_record would refuse. */
 static void set_question(const struct multibuf_kind *k,
                          unsigned i,
                          struct room *r,
@@ -94,7 +95,7 @@ static void set_question(const struct multibuf_kind *k,
     }
 }
 
-/* Fixed values replace the random ones. */
+/* Replaces the job's random nonce or private key with a fixed edge case. */
 static void set_generated(struct job *l, unsigned i)
 {
     const struct multibuf_kind *k = l->kind;
@@ -110,7 +111,7 @@ static void set_generated(struct job *l, unsigned i)
     multibuf_bytes(number, k->op == MULTIBUF_PAIR ? l->of.ec.out : edge, n);
 }
 
-/* What it gave is kept for the kinds behind it. */
+/* Saves generated key pairs and signatures for the tests that follow. */
 static void keep(const struct multibuf_kind *k, const struct job *l, unsigned i, struct room *r)
 {
     if (k->op == MULTIBUF_PAIR) {
@@ -157,7 +158,7 @@ static bool run(struct multibuf *all,
 
 /* -- the answers ------------------------------------------------------------------------------- */
 
-/* In the order of the kinds. */
+/* The expected hashes, in the order of multibuf_kinds. */
 static const char *const answers[MULTIBUF_KINDS] = {
     "e11779a5a8e855c4ab88536e5011dc8cd37f1f39d68cd8232406dfffb4c1b512", /* P-256 pair */
     "782be2e06fe8ecd530c8904936a52f2d6781059c4a88e636b079f3124416e26c", /* signature */

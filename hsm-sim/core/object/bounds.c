@@ -54,7 +54,7 @@ static bool wraps_with(const struct object *o, const struct mechanism_row *row)
     return row != NULL && (row->flags & CKF_WRAP) != 0 && row->key_type[0] == o->type;
 }
 
-/* Where the template names none, all that wrap: ascending as their rows do, as K wants them. */
+/* Limits a wrapping key to wrapping mechanisms. The default is all of them, in ascending order. */
 static enum err bound_mechanisms(struct object *o)
 {
     const bool given = o->mech_count > 0;
@@ -120,7 +120,7 @@ static unsigned of_rsa(unsigned bits)
     return 0;
 }
 
-/* Half the order's size. */
+/* A curve's strength is half the bit length of its order. */
 static unsigned of_curve(unsigned curve)
 {
     if (curve == SEAL_CURVE_P521) {
@@ -147,13 +147,13 @@ unsigned object_bounds_strength(unsigned type, unsigned bits)
     return bits < 256 ? bits : 256;
 }
 
-/* -- lists that keys carry ------------------------------------------------------------------ */
+/* -- templates that keys carry -- */
 
 enum err object_bounds_list(struct bytes list)
 {
     struct template_entry entry = { 0 };
     size_t at = 0;
-    /* What could not be sealed later: a value, an empty date. */
+    /* Refuses entries that could not be sealed later, such as a key value or an empty date. */
     if (template_check(list) != ERR_OK || attributes_check(list, false) != ERR_OK) {
         return ERR_TEMPLATE;
     }
@@ -167,7 +167,7 @@ enum err object_bounds_list(struct bytes list)
     return ERR_OK;
 }
 
-/* What was asked must say the same, or nothing. */
+/* Adds the entry to `out`. If the requested template has it already, the values must be equal. */
 static enum err merge_one(struct bytes asked, const struct template_entry *entry, struct buf *out)
 {
     struct bytes said;

@@ -7,8 +7,8 @@
 
 #include "hsm-sim/core/object/object.h"
 
-/* A key that wraps or unwraps can never do anything else, must have been generated here, and
- * accepts only wrapping mechanisms. Completes the mechanism list. ERR_TEMPLATE. */
+/* Checks the usages against class and key type. A wrapping key can do nothing else, must have been
+ * generated here unless it is public, and is limited to wrapping mechanisms. ERR_TEMPLATE. */
 enum err object_bounds_usage(struct object *o) MUST_USE;
 bool object_bounds_wraps(uint32_t usage);
 uint32_t object_bounds_possible(unsigned class);
@@ -18,7 +18,7 @@ uint32_t object_bounds_possible(unsigned class);
  * keep. ERR_TOO_LARGE. */
 enum err object_bounds_size(struct bytes a, const struct key_info *info, size_t before) MUST_USE;
 
-/* Bits of security of a key; bits: as K has them. */
+/* Returns a key's security strength in bits. `bits` is its size, curve or parameter set. */
 unsigned object_bounds_strength(unsigned type, unsigned bits);
 
 /* Validates a template that a key carries: only known, well-formed attributes, with no computed

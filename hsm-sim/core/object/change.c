@@ -43,7 +43,8 @@ static enum err change_bit(const struct object_rule *rule,
     return ERR_OK;
 }
 
-/* What a copy may have otherwise though an object never changes it: it forbids more. */
+/* A copy may clear MODIFIABLE and DESTROYABLE, which are otherwise fixed: that only restricts
+ * it. */
 static bool may_fall(const struct object_rule *rule, const bool *token)
 {
     return token != NULL && (rule->type == CKA_MODIFIABLE || rule->type == CKA_DESTROYABLE);
@@ -71,7 +72,7 @@ static enum err change_one(const struct object_rule *rule,
     return change_bit(rule, value.data[0] == 1, a, info);
 }
 
-/* token: of the copy that is made; NULL: no copy. */
+/* Applies one template entry. `token` is the copy's CKA_TOKEN, or NULL if this is not a copy. */
 static enum err take_entry(const struct object_rule *rule,
                            struct bytes value,
                            const bool *token,

@@ -19,8 +19,8 @@
 
 #define LAST_SECOND 86399u
 
-/* Usages that a bare template means: what real clients need of keys that they ask for
- * without a word (docs/reference/objects.md). */
+/* Default usages for a template that enables none. They are what common clients expect
+ * (docs/reference/objects.md). */
 static const struct {
     uint8_t class;
     uint16_t type;
@@ -45,7 +45,7 @@ static const struct {
     { SEAL_CLASS_SECRET, SEAL_KEY_AES_XTS, SEAL_ENCRYPT | SEAL_DECRYPT },
     { SEAL_CLASS_SECRET, SEAL_KEY_GENERIC, SEAL_SIGN | SEAL_VERIFY },
 };
-/* Flags that A tells. */
+/* The flags that also appear as attributes, and the classes that have each. */
 static const struct {
     uint32_t type, flag;
     uint8_t classes;
@@ -75,7 +75,7 @@ static bool is_secret(const struct object *o)
     return o->class >= SEAL_CLASS_PRIVATE;
 }
 
-/* -- taking the template ------------------------------------------------------------ */
+/* -- applying the template -- */
 
 static void take_bit(uint32_t bit, bool on, uint32_t *word, uint32_t *given)
 {
@@ -87,7 +87,7 @@ static enum err take_date(struct object *o, uint32_t type, struct bytes value)
 {
     uint64_t day = 0;
     if (value.size == 0) {
-        return ERR_OK; /* none */
+        return ERR_OK; /* an empty date means no limit */
     }
     TRY(object_rule_date(value, &day));
     if (type == CKA_START_DATE) {
@@ -98,7 +98,7 @@ static enum err take_date(struct object *o, uint32_t type, struct bytes value)
     return template_put(&o->a, type, value);
 }
 
-/* Sorted into K's list; A tells the same list. */
+/* Inserts CKA_ALLOWED_MECHANISMS into the object's sorted list, and refuses duplicates. */
 static enum err take_mechanisms(struct object *o, struct bytes value)
 {
     for (size_t at = 0; at < value.size; at += 8) {
@@ -125,7 +125,7 @@ static enum err must_be(bool right)
     return right ? ERR_OK : ERR_TEMPLATE;
 }
 
-/* Public keys of other types have numbers with names of their own. */
+/* Only post-quantum keys may have CKA_PARAMETER_SET or, as public keys, CKA_VALUE. */
 static bool has_parameter(const struct object *o, uint32_t type)
 {
     const bool shared = type == CKA_VALUE && o->class == SEAL_CLASS_PUBLIC;
@@ -158,7 +158,6 @@ static enum err take(struct object *o, const struct object_rule *rule, struct by
     }
 }
 
-/* Next entry with its rule. A type twice, or out of order, is a contradiction. */
 enum err object_next(struct bytes template,
                      size_t *at,
                      struct template_entry *entry,
@@ -167,7 +166,7 @@ enum err object_next(struct bytes template,
     uint32_t before = entry->type;
     bool first = *at == 0;
     enum err e = template_next(template, at, entry);
-    /* A client of 0.4.0 copies it into the template of a key's next version. */
+    /* Skips the change times, which 0.4.0 clients copy into a new key version's template. */
     if (e == ERR_OK && entry->type == CHANGE_TIMES_ATTRIBUTE) {
         e = template_next(template, at, entry);
     }
@@ -203,10 +202,9 @@ static enum err take_all(struct object *o)
     return ERR_TEMPLATE;
 }
 
-/* -- what follows ---------------------------------------------------------------------- */
+/* -- defaults and computed attributes -- */
 
-/* A template that names no usage means the usual ones; one that names some means
- * those alone. */
+/* If the template enables no usage, applies the defaults that it has not disabled. */
 static void usage_complete(struct object *o)
 {
     if (o->usage != 0) {
@@ -220,9 +218,8 @@ static void usage_complete(struct object *o)
     }
 }
 
-/* A key that wraps others is never known to anybody; of the others the value of a
- * secret key may be told where its owner asks for it, of a private key never while it is
- * stored. */
+/* Wrapping keys and unwrapped keys must be sensitive and unextractable, and a derived key must be
+ * as protected as its base. Otherwise, only stored private keys must be sensitive. */
 static enum err check_secrecy(const struct object *o)
 {
     const bool sensitive = (o->flags & SEAL_SENSITIVE) != 0;
@@ -240,7 +237,7 @@ static enum err check_secrecy(const struct object *o)
     return must_be(sensitive || o->class == SEAL_CLASS_SECRET || o->kind == BLOB_SESSION);
 }
 
-/* What the core alone says. */
+/* Sets the flags that no template can set: LOCAL, ALWAYS_SENSITIVE and NEVER_EXTRACTABLE. */
 static void compute_flags(struct object *o)
 {
     const uint32_t base = o->origin == OBJECT_DERIVED ? o->base_flags : UINT32_MAX;
@@ -283,7 +280,7 @@ static enum err put_if_absent(struct object *o, uint32_t type, struct bytes valu
     return template_put(&o->a, type, value);
 }
 
-/* Of other keys than those of ML-KEM nothing is said of encapsulation, as ever. */
+/* Writes the class's usage attributes. Only ML-KEM keys get the encapsulation attributes. */
 static enum err report_usages(struct object *o)
 {
     const uint32_t kem = o->type == SEAL_KEY_ML_KEM ? 0 : SEAL_ENCAPSULATE | SEAL_DECAPSULATE;
@@ -350,7 +347,7 @@ static enum err report(struct object *o)
     return report_key(o);
 }
 
-/* A public key that wraps is private, lest who holds the SMK puts another in its place. */
+/* A public wrapping key defaults to private, so that a holder of the SMK cannot replace it. */
 bool object_private_of(struct bytes template, unsigned class)
 {
     bool wraps = false, private = class >= SEAL_CLASS_PRIVATE;
@@ -380,7 +377,7 @@ enum err object_begin(struct object *o, struct bytes id)
     return report(o);
 }
 
-/* -- the key's own numbers ------------------------------------------------------------------ */
+/* -- attributes computed from the key -- */
 
 static struct bytes without_zeros(struct bytes number)
 {
@@ -390,7 +387,7 @@ static struct bytes without_zeros(struct bytes number)
     return number;
 }
 
-/* What the template says of the key, if anything, must be so. */
+/* Stores a big integer attribute. If the template has it too, the two must be equal. */
 static enum err agree(struct object *o, uint32_t type, struct bytes value)
 {
     struct bytes said;
@@ -424,7 +421,7 @@ enum err object_put_rsa(struct object *o, struct bytes n, struct bytes e)
     return agree_u64(o, CKA_MODULUS_BITS, bits);
 }
 
-/* What the template says, in whichever form, is kept. */
+/* Stores CKA_EC_PARAMS, in the template's own encoding if the template has one. */
 static enum err put_curve(struct object *o, unsigned curve)
 {
     uint8_t params[CURVE_PARAMS_MAX];
@@ -463,7 +460,7 @@ enum err object_put_pqc(struct object *o, unsigned set, struct bytes public)
     struct bytes said;
     TRY(agree_u64(o, CKA_PARAMETER_SET, set));
     if (o->class != SEAL_CLASS_PUBLIC) {
-        return ERR_OK; /* the seed is short, and tells its public key */
+        return ERR_OK; /* not stored: it can be computed from the private key */
     }
     if (template_get(o->template, CKA_VALUE, &said) == ERR_OK && !bytes_equal(said, public)) {
         return ERR_TEMPLATE;
@@ -496,8 +493,7 @@ void object_info(const struct object *o, unsigned bits, struct key_info *out)
     memcpy(out->mech, o->mech, sizeof out->mech);
 }
 
-/* -- kind 4 -------------------------------------------------------------------------------------
- */
+/* public objects */
 
 static enum err dates_of(struct bytes a, struct key_info *out)
 {
@@ -535,8 +531,7 @@ enum err object_info_from_public(struct bytes a, struct key_info *out)
     return dates_of(a, out);
 }
 
-/* -- reading a template
- * ------------------------------------------------------------------------------ */
+/* reading a template */
 
 enum err object_class_of(struct bytes template, uint64_t *class)
 {

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Builds an object from a template: checks which attributes may be given, applies defaults, and
- * produces section A and the flags of K. It uses no key material, randomness or clock.
- *
- * Call object_begin with the template, then object_put_* with the key's own numbers, then
- * object_info for K (without the material). Section A is object.a. */
+ * produces the attribute section (A) and the key section's (K) flags. It uses no key material,
+ * randomness or clock. Call object_begin, then object_put_* with the key's public values, then
+ * object_info. The attributes are in object.a. */
 #ifndef RINGKEEP_HSM_SIM_CORE_OBJECT_OBJECT_H
 #define RINGKEEP_HSM_SIM_CORE_OBJECT_OBJECT_H
 
@@ -15,7 +14,7 @@ enum object_origin {
     OBJECT_IMPORTED,
     OBJECT_CREATED,
     OBJECT_UNWRAPPED, /* never readable or extractable */
-    OBJECT_DERIVED    /* inherits base_flags; readable: a policy allows reading its value */
+    OBJECT_DERIVED    /* inherits base_flags, unless a policy makes it `readable` */
 };
 
 struct object {
@@ -23,10 +22,10 @@ struct object {
     enum object_origin origin;
     uint8_t class;      /* enum seal_class */
     uint16_t type;      /* enum seal_key_type */
-    uint64_t mechanism; /* of generation; OBJECT_NO_MECHANISM */
+    uint64_t mechanism; /* the generating mechanism, or OBJECT_NO_MECHANISM */
     uint8_t id[ID_SIZE];
     struct bytes template; /* borrowed from the request */
-    struct buf a;          /* owned */
+    struct buf a;          /* the encoded attributes; owned */
     bool private;          /* CKA_PRIVATE: sealed under the keyring's own key */
     bool readable;
     uint32_t base_flags;
@@ -39,33 +38,33 @@ struct object {
 #define OBJECT_SCOPED __attribute__((cleanup(object_drop))) struct object
 void object_drop(struct object *o);
 
-/* kind, origin, class, type, mechanism and template are set by the caller. id: 16
- * bytes, not zero. ERR_TEMPLATE, ERR_ATTRIBUTE, ERR_ATTRIBUTE_READ_ONLY. */
+/* Applies the template and the defaults. The caller first sets kind, origin, class, type, mechanism
+ * and template. `id` is 16 bytes, not all zero. ERR_TEMPLATE, ERR_ATTRIBUTE,
+ * ERR_ATTRIBUTE_READ_ONLY. */
 enum err object_begin(struct object *o, struct bytes id) MUST_USE;
 enum err object_put_rsa(struct object *o, struct bytes n, struct bytes e) MUST_USE;
-/* point: 04||X||Y. */
+/* Adds the curve and the public point, which is 04||X||Y on a Weierstrass curve. */
 enum err object_put_ec(struct object *o, unsigned curve, struct bytes point) MUST_USE;
-/* set: CKP_; public: of a public key. */
+/* Adds the CKP_ parameter set and, for a public key object, the public value. */
 enum err object_put_pqc(struct object *o, unsigned set, struct bytes public) MUST_USE;
-/* check_value: from mech_check_value. A different value in the template gives ERR_ATTRIBUTE, and an
- * empty one omits the attribute. */
+/* Adds a secret key's length and check value (from mech_check_value). A different check value in
+ * the template gives ERR_ATTRIBUTE, and an empty one omits the attribute. */
 enum err object_put_secret(struct object *o, size_t size, struct bytes check_value) MUST_USE;
-/* K without material. bits: of the key, or its curve. */
+/* Fills in the key info, except for the material. `bits` is the size, curve or parameter set. */
 void object_info(const struct object *o, unsigned bits, struct key_info *out);
 
-/* For kind 4: fills in K's fields from A, so that one check serves all keys. */
+/* A public object has no sealed key section, so its key info comes from its attributes. */
 enum err object_info_from_public(struct bytes a, struct key_info *out) MUST_USE;
 
-/* hsm-sim/core/object/change.c. Both write into a copy of A, and into info (NULL for kind 4); usage
- * and flags only become narrower. change: SET_ATTRIBUTES. copy: A of the new object,
- * of this id, stored or not; ERR_PROHIBITED where the object is not COPYABLE. */
+/* Applies a SET_ATTRIBUTES template to the attributes `a` and to `info`, which is NULL for a public
+ * object. Usages and flags can only become narrower. */
 enum err object_change(struct bytes template, struct buf *a, struct key_info *info) MUST_USE;
-/* Adds the change times of the freely changeable attributes that differ from `before`, if they fit.
- */
+/* Records a change time for each freely changeable attribute that changed, if the times fit. */
 enum err object_note_changes(struct bytes before,
                              uint64_t now_us,
                              struct buf *a,
                              const struct key_info *info) MUST_USE;
+/* Like object_change, for a copy with this id. ERR_PROHIBITED if the object is not COPYABLE. */
 enum err object_copy(struct bytes template,
                      const uint8_t id[ID_SIZE],
                      bool token,
@@ -82,10 +81,10 @@ enum err object_next(struct bytes template,
                      size_t *at,
                      struct template_entry *entry,
                      const struct object_rule **rule) MUST_USE;
-/* class, key type, of a template that names them; ERR_TEMPLATE. */
+/* These read a template's class and key type. ERR_TEMPLATE if the attribute is missing. */
 enum err object_class_of(struct bytes template, uint64_t *class) MUST_USE;
 enum err object_type_of(struct bytes template, uint64_t *type) MUST_USE;
-/* CKA_EC_PARAMS: a named curve by its DER object identifier. ERR_CURVE. */
+/* Reads the named curve from CKA_EC_PARAMS. ERR_TEMPLATE if missing, ERR_CURVE if unknown. */
 enum err object_curve_of(struct bytes template, unsigned *curve) MUST_USE;
 /* Reads CKA_PARAMETER_SET for a key of this type. ERR_TEMPLATE: it is missing. ERR_ATTRIBUTE: it is
  * invalid for the type. */

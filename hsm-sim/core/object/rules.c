@@ -9,7 +9,7 @@
 #include "sks/smk/seal.h"
 
 #define TEXT 1024u
-#define NUMBER 1024u /* bytes of an RSA number or EC point, allowing for zeros */
+#define NUMBER 1024u /* maximum bytes of an RSA integer or EC point, with leading zeros */
 #define D OBJECT_IN_DATA
 #define C OBJECT_IN_CERT
 #define P OBJECT_IN_PUBLIC
@@ -65,7 +65,7 @@ static uint64_t days_to(unsigned year, unsigned month, unsigned day)
 {
     static const uint16_t before[12] = { 0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334 };
     unsigned past = year - 1;
-    unsigned leaps = past / 4 - past / 100 + past / 400 - 477; /* 477 up to 1969 */
+    unsigned leaps = past / 4 - past / 100 + past / 400 - 477; /* 477 leap years precede 1970 */
     bool leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
     return (uint64_t)(year - 1970) * 365 + leaps + before[month - 1] + (leap && month > 2) + day -
            1;

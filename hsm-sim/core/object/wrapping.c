@@ -27,7 +27,7 @@ static const uint8_t oid_rsa[] = { 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x0
 static const uint8_t oid_ec[] = { 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01 };
 static const uint8_t oid_usage[] = { 0x55, 0x1d, 0x0f };
 
-/* keyUsage bit n (0x80 >> n of its byte) and what it lets a private key do. */
+/* Maps a private key's usages to X.509 keyUsage bits; bit n is 0x80 >> n. */
 static const struct {
     uint32_t usage;
     uint8_t bit;
@@ -62,7 +62,7 @@ static void put_byte(struct writer *w, unsigned byte)
     put(w, bytes_of(&b, 1));
 }
 
-/* Tag and length of what was written since `end`. */
+/* Prepends the DER tag and length for the bytes between the write position and `end`. */
 static void put_head(struct writer *w, unsigned tag, const uint8_t *end)
 {
     const size_t size = (size_t)(end - w->at);
@@ -105,7 +105,7 @@ static void put_small(struct writer *w, unsigned value)
     put_value(w, INTEGER, bytes_of(&b, 1));
 }
 
-/* Sizes of n e d p q dp dq qi. */
+/* Computes the sizes of n, e, d, p, q, dp, dq and qi for a modulus of k bytes. */
 static void rsa_sizes(size_t k, size_t sizes[RSA_NUMBERS])
 {
     const size_t half = (k + 1) / 2;
@@ -160,11 +160,11 @@ static void put_algorithm(struct writer *w, const struct key_info *key)
     put_head(w, SEQUENCE, end);
 }
 
-/* What the key may do goes with it. */
+/* Writes the key's usages as a PKCS#8 keyUsage attribute, so that they travel with the key. */
 static void put_usage(struct writer *w, const struct key_info *key)
 {
     const uint8_t *end = w->at, *end_set;
-    uint8_t bits[2] = { 0, 0 }; /* unused bits, bits */
+    uint8_t bits[2] = { 0, 0 }; /* the number of unused bits, then the keyUsage bits */
     for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
         bits[1] |= (key->usage & usages[i].usage) != 0 ? usages[i].bit : 0;
     }
@@ -223,7 +223,7 @@ enum err wrapping_encode(const struct key_info *key, uint8_t *out, size_t capaci
 
 /* -- reading ------------------------------------------------------------------------------ */
 
-/* Takes one element off the front of *in. */
+/* Consumes one DER element with this tag from *in, and returns its content. */
 static enum err take(struct bytes *in, unsigned tag, struct bytes *out)
 {
     size_t head = 2, size;
@@ -239,7 +239,7 @@ static enum err take(struct bytes *in, unsigned tag, struct bytes *out)
         size = bytes == 1 ? in->data[2] : (size_t)in->data[2] << 8 | in->data[3];
         head += bytes;
         if (size < 0x80) {
-            return ERR_WRAPPED_KEY; /* a longer form than need be */
+            return ERR_WRAPPED_KEY; /* DER requires the shortest length encoding */
         }
     }
     if (in->data[1] == 0x80 || size > in->size - head) {
@@ -267,7 +267,7 @@ static enum err take_small(struct bytes *in, unsigned value)
     return must_be(number.size == 1 && number.data[0] == value);
 }
 
-/* Positive, as short as can be, without its sign byte. */
+/* Consumes a non-negative, minimally encoded INTEGER, and returns it without its sign byte. */
 static enum err take_number(struct bytes *in, struct bytes *out)
 {
     TRY(take(in, INTEGER, out));
@@ -342,7 +342,7 @@ static enum err take_x(struct bytes in, unsigned curve, struct material *m)
     return add_padded(m, scalar, scalar.size);
 }
 
-/* The seed, alone or before the key that is made from it. */
+/* Reads a post-quantum private key. An expanded key that follows the seed is ignored. */
 static enum err take_pqc(struct bytes in, const struct wrapping_private *p, struct material *m)
 {
     const struct pqc_row *set = pqc_find(p->type, p->curve);
@@ -405,7 +405,7 @@ static enum err take_algorithm(struct bytes in, struct wrapping_private *out)
     return find_set(oid, out) ? ERR_OK : find_oid(oid, false, out);
 }
 
-/* Our own attribute where it stands; other attributes say nothing. */
+/* Reads the keyUsage attribute, if present, and ignores all other attributes. */
 static enum err take_usage(struct bytes in, struct wrapping_private *out)
 {
     struct bytes set, attribute, oid, values, bits;
@@ -426,7 +426,7 @@ static enum err take_usage(struct bytes in, struct wrapping_private *out)
             out->usage |= (bits.data[1] & usages[i].bit) != 0 ? usages[i].usage : 0;
         }
     }
-    /* One bit says both: what it means hangs on the key. */
+    /* keyEncipherment means DECAPSULATE for ML-KEM keys, and DECRYPT for all others. */
     out->usage &= out->type == SEAL_KEY_ML_KEM ? SEAL_DECAPSULATE : ~(uint32_t)SEAL_DECAPSULATE;
     return ERR_OK;
 }
@@ -437,7 +437,7 @@ enum err wrapping_decode_private(
     struct material m = { out, capacity, 0 };
     struct wrapping_private p = { 0 };
     struct bytes body, algorithm, key;
-    const bool aligned = in.size % WHOLE_UNIT == 0; /* SoftHSM2 pads to this with zeros */
+    const bool aligned = in.size % WHOLE_UNIT == 0; /* SoftHSM2 zero-pads to 8 bytes */
     TRY(take(&in, SEQUENCE, &body));
     TRY(must_be(in.size == 0 || (aligned && in.size < WHOLE_UNIT && bytes_all_zero(in))));
     TRY(take_small(&body, 0));
@@ -461,7 +461,7 @@ enum err wrapping_decode_private(
     return ERR_OK;
 }
 
-/* -- the whole form ---------------------------------------------------------------------------- */
+/* -- the native format of CKM_RINGKEEP_KEY_WRAP -- */
 
 enum err wrapping_encode_whole(const struct key_info *key,
                                uint8_t *out,

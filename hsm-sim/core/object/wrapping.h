@@ -8,7 +8,7 @@
 
 #include "sks/smk/seal.h"
 
-/* ERR_TOO_LARGE, ERR_KEY_TYPE. */
+/* Writes a secret key's value or a private key's PKCS#8. ERR_TOO_LARGE, ERR_KEY_TYPE. */
 enum err wrapping_encode(const struct key_info *key,
                          uint8_t *out,
                          size_t capacity,
@@ -17,21 +17,21 @@ enum err wrapping_encode(const struct key_info *key,
 struct wrapping_private {
     unsigned type, curve; /* enum seal_key_type, seal_curve or CKP_ (0 for RSA) */
     bool has_usage;
-    uint32_t usage; /* that the attribute allows */
+    uint32_t usage; /* the usages that the keyUsage attribute allows */
 };
-/* out gets *size bytes of material. ERR_WRAPPED_KEY. */
+/* Parses PKCS#8, and writes *size bytes of key material to `out`. ERR_WRAPPED_KEY. */
 enum err wrapping_decode_private(struct bytes in,
                                  uint8_t *out,
                                  size_t capacity,
                                  size_t *size,
                                  struct wrapping_private *found) MUST_USE;
 
-/* The complete form: "RKW1" || u32 size || K || zeros to a multiple of 8. */
+/* Writes the key with its usage rules: "RKW1" || u32 size || section K || zero padding to 8. */
 enum err wrapping_encode_whole(const struct key_info *key,
                                uint8_t *out,
                                size_t capacity,
                                size_t *size) MUST_USE;
-/* Borrows from in. ERR_WRAPPED_KEY. */
+/* Parses the "RKW1" format. *out borrows from `in`. ERR_WRAPPED_KEY. */
 enum err wrapping_decode_whole(struct bytes in, struct key_info *out) MUST_USE;
 
 #endif

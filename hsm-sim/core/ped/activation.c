@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Activates keyring roles. An activated role's row belongs to its challenge secret, so logins,
- * lockout and tickets work as for a password. The row of the quorum's secret waits in the annex. */
+/* Activates keyring roles. An activated role's row holds its challenge secret, so logins, lockout
+ * and tickets work as for a password. The quorum secret's row is saved in the record's annex. */
 #include <string.h>
 
 #include "hsm-sim/core/ped/internal.h"
@@ -9,10 +9,10 @@
 #include "hsm-sim/core/state/ticket_keys.h"
 #include "hsm-sim/core/state/time.h"
 
-/* The section has one for each keyring role, all zero where it is deactivated. */
+/* The annex section has one entry per keyring role. A deactivated role's entry is all zero. */
 struct activation {
-    uint8_t salt[KEYMGR_SALT]; /* of the challenge secret's row */
-    uint8_t tk_id[ID_SIZE];    /* another after a restore, a migration or an expulsion */
+    uint8_t salt[KEYMGR_SALT]; /* salt prefix of the challenge secret's row */
+    uint8_t tk_id[ID_SIZE];    /* ticket key id; a restore, migration or expulsion changes it */
     uint8_t since_s[8], until_s[8];
     uint8_t saved[RECORD_ROW];
 };
@@ -112,7 +112,7 @@ enum err keymgr_ped_deactivate(struct keymgr_call *call, struct keymgr_out *out)
     return keymgr_record_give(k, &r, out);
 }
 
-/* -- whether an activation holds on this core -- */
+/* -- whether an activation is valid on this core -- */
 
 enum ped_role_state ped_activation_state(struct keymgr *k, const struct record *r, unsigned role)
 {
@@ -131,7 +131,8 @@ enum ped_role_state ped_activation_state(struct keymgr *k, const struct record *
     return policy_on(policies, POLICY_ACTIVATION) ? PED_ACTIVATED : PED_INACTIVE;
 }
 
-/* The end of a `ped login` is no lapse, nor is turning activation off. */
+/* Reports the first role whose activation has become void. An expired `ped login` does not count,
+ * and neither does turning the activation policy off. */
 enum err keymgr_ped_lapsed(struct keymgr_call *call, struct keymgr_out *out)
 {
     PED_RECORD_SCOPED r = { 0 };

@@ -80,7 +80,8 @@ struct ped_pending *ped_granted(struct keymgr *k, const struct ped_question *q)
     return p != NULL && p->summary.presented >= p->summary.need ? p : NULL;
 }
 
-/* The core forgets the new secret, so only the holders' trial can bring it back. */
+/* Generates a secret and splits it among the holders. The core forgets it, so enrollment completes
+ * only after the holders have returned their shares in a trial login. */
 static enum err deal(struct ped_quorum *q)
 {
     struct dealing {
@@ -105,7 +106,7 @@ static enum err deal(struct ped_quorum *q)
     return ped_quorum_deal(q, d->dealer, d->values);
 }
 
-/* In a full table, the account with the most requests loses its oldest. */
+/* Returns a free slot. If none is left, the account with the most requests loses its oldest. */
 static struct secret *free_slot(struct keymgr *k)
 {
     struct keymgr_share share[LIMIT_PED_REQUESTS];
@@ -256,7 +257,7 @@ static bool is_local(const struct core_origin *o)
            bytes_all_zero(bytes_of(o->address, sizeof o->address));
 }
 
-/* The holder is named only once the answer has proved who made it. */
+/* Verifies and stores a holder's share. The audit record names only an authenticated holder. */
 static enum err take_share(struct keymgr_call *call,
                            struct ped_pending *p,
                            struct shamir_share *share)

@@ -14,13 +14,13 @@
 #include "proto/account.h"
 
 struct draft {
-    uint64_t number; /* random; 0: free */
-    uint64_t owner;  /* the client, for its share */
+    uint64_t number; /* random; 0 if the entry is free */
+    uint64_t owner;  /* the client whose quota this counts against */
     uint64_t used_ms;
     struct approval_target target;
     struct approval_rule rule;
     struct approval_text subject;
-    /* After signatures were presented: */
+    /* Set once enough signatures have been presented. */
     uint32_t approved_by; /* a bit for each approver */
     uint64_t until_ms;
     uint8_t stamp[APPROVAL_STAMP];
@@ -78,7 +78,8 @@ static struct draft *find_draft(const struct keymgr *k, uint64_t number)
     return NULL;
 }
 
-/* Finds the subject's draft, or replaces the oldest: the owner's own once it has its share. */
+/* Finds or creates the subject's draft. A new draft evicts the oldest one, or the owner's oldest if
+ * the owner has reached its quota. */
 static enum err use_draft(struct keymgr *k,
                           uint64_t owner,
                           const struct approval_text *subject,
@@ -193,7 +194,7 @@ enum err approval_check(struct keymgr_call *call,
         return ERR_TOO_LARGE;
     }
     TRY(use_draft(k, get_u64(call->act->record.client), &subject, &d));
-    d->used_ms = clock_boot_ms(k->clock) + 1; /* later than a free one */
+    d->used_ms = clock_boot_ms(k->clock) + 1; /* never 0, so free entries are evicted first */
     d->target = *target;
     d->rule = rule;
     *draft = k->denial = d->number;
@@ -231,7 +232,7 @@ enum err approval_spend(struct keymgr_call *call, uint64_t draft)
     if (d == NULL || !is_approved(k, d)) {
         return ERR_APPROVAL_USED;
     }
-    /* A change of HSM policy is how a full log is lifted. */
+    /* A full audit log must not block HSM policy changes, because they can lift that block. */
     TRY(d->target.operation == APPROVAL_HSM_POLICY ? ERR_OK : keymgr_act_may(k, AUDIT_MANAGE));
     approval_spent_add(&k->state, d->stamp);
     TRY(keymgr_store(k));
@@ -256,7 +257,7 @@ enum err approval_require(struct keymgr_call *call,
     return draft == 0 ? ERR_OK : approval_spend(call, draft);
 }
 
-/* -- what the daemon asks -- */
+/* -- requests from the daemon -- */
 
 enum err keymgr_approval_request(struct keymgr_call *call, struct keymgr_out *out)
 {
@@ -264,7 +265,7 @@ enum err keymgr_approval_request(struct keymgr_call *call, struct keymgr_out *ou
     struct approval_text text = { 0 };
     uint8_t stamp[APPROVAL_STAMP], rule[LIMIT_APPROVAL_RULE];
     if (d == NULL) {
-        return ERR_BUSY; /* replaced by others; repeating the operation makes a new one */
+        return ERR_BUSY; /* the draft was evicted; repeating the operation creates a new one */
     }
     TRY(crypt_random(stamp, 8));
     put_u64(stamp + 8, keymgr_now_s(call->k));
@@ -277,7 +278,7 @@ enum err keymgr_approval_request(struct keymgr_call *call, struct keymgr_out *ou
     return ERR_OK;
 }
 
-/* A signature that is invalid or a stranger's is skipped, so that it cannot spoil the others. */
+/* Sets a bit for each approver who signed. Skips bad signatures, which must not block a quorum. */
 static enum err find_approvers(const struct approval_rule *rule,
                                struct bytes text,
                                struct bytes list,

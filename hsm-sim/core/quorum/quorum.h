@@ -17,18 +17,18 @@ struct bytes approval_rules(const struct keymgr *k);
 bool approval_names_keyring(const struct keymgr *k,
                             unsigned operation,
                             const uint8_t keyring_id[ID_SIZE]);
-/* Bits for keymgr_keys.annex, which tell workers when to ask. */
+/* Returns the bits for keymgr_keys.annex that tell workers when to check for approval. */
 uint32_t approval_worker_bits(const struct keymgr *k, const uint8_t keyring_id[ID_SIZE]);
 
-/* ERR_OK: no rule covers the target (*draft is 0), or the operation is approved. In that case the
- * caller must call approval_spend before any result leaves the core. ERR_APPROVAL. */
+/* Returns ERR_OK with *draft = 0 if no rule covers the target, and ERR_APPROVAL if approval is
+ * missing. After ERR_OK with a draft, call approval_spend before any result leaves the core. */
 enum err approval_check(struct keymgr_call *call,
                         const struct approval_target *target,
                         const struct approval_text *details,
                         uint64_t *draft) MUST_USE;
-/* Marks the request as used on disk, and records its approvers. ERR_APPROVAL_USED. */
+/* Durably marks the approval as used and audits its approvers. Fails with ERR_APPROVAL_USED. */
 enum err approval_spend(struct keymgr_call *call, uint64_t draft) MUST_USE;
-/* Both in one step. */
+/* Calls approval_check and then approval_spend. */
 enum err approval_require(struct keymgr_call *call,
                           const struct approval_target *target,
                           const struct approval_text *details) MUST_USE;

@@ -9,7 +9,7 @@
 #include "proto/approval.h"
 
 bool approval_spent_has(const struct keymgr_state *s, const uint8_t stamp[APPROVAL_STAMP]);
-/* The caller stores the state. */
+/* Marks a request as executed. The caller must then store the state. */
 void approval_spent_add(struct keymgr_state *s, const uint8_t stamp[APPROVAL_STAMP]);
 
 #endif

@@ -16,23 +16,23 @@ static inline struct bytes approval_text_bytes(const struct approval_text *t)
 }
 /* Appends finished lines. */
 void approval_text_add(struct approval_text *t, struct bytes lines);
-/* For values that the core chooses. */
+/* Appends an unescaped line. Use it only for values that the core chooses. */
 void approval_text_line(struct approval_text *t, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* For a caller's text, which is quoted and escaped. */
+/* Appends a line with untrusted text, which it quotes and escapes. */
 void approval_text_quoted(struct approval_text *t, const char *name, struct bytes value);
 void approval_text_hex(struct approval_text *t, const char *name, struct bytes value);
-/* "Name SHA-256: ..". */
+/* Appends "Name SHA-256: " and the hash of the value. */
 void approval_text_digest(struct approval_text *t, const char *name, struct bytes value);
-/* The target of a cloning offer (sks/domain.h), without its challenge. */
+/* Describes the target of a cloning offer (sks/domain.h), without its challenge. */
 enum err approval_text_offer(struct approval_text *t, struct bytes offer) MUST_USE;
-/* The first ids, their number, and a hash of all. */
+/* Appends the first object ids, the total count and a hash of all ids. */
 void approval_text_objects(struct approval_text *t, struct bytes ids);
-/* Identifies a core operation with the argument that a grant fixes. */
+/* Computes a grant's scope: a hash of the core operation and the argument that the grant fixes. */
 void approval_scope(unsigned command, struct bytes argument, uint8_t out[DIGEST_SIZE]);
-/* The same for cloning to the target of an offer. */
+/* Computes the scope for cloning to the target of an offer. */
 enum err approval_scope_of_offer(struct bytes offer, uint8_t out[DIGEST_SIZE]) MUST_USE;
-/* One line for each approver. */
+/* Appends one line for each approver. */
 void approval_text_approvers(struct approval_text *t,
                              const char *name,
                              const struct approval_rule *rule);

@@ -13,7 +13,7 @@
 #include "hsm-sim/core/state/time.h"
 #include "sks/smk/seal.h"
 
-/* What the core will hold after a step. */
+/* The keys, cluster record and membership list that the core will hold after a step. */
 struct step {
     struct smk_set set;
     uint8_t cuk[CRYPT_KEY];
@@ -59,7 +59,7 @@ static enum err step_commit(struct keymgr *k, const struct step *s, const char *
     return keymgr_events_commit(k);
 }
 
-/* The cluster record under the next SMK says whether CUK changes too. */
+/* Prepares the switch to the next SMK. The new cluster record shows whether CUK changes too. */
 static enum err step_switch(const struct keymgr *k, struct bytes record, struct step *s)
 {
     uint8_t id[ID_SIZE];
@@ -79,7 +79,7 @@ static enum err step_switch(const struct keymgr *k, struct bytes record, struct 
     return keymgr_same_id(id, s->home.kk_id) ? ERR_OK : ERR_REFUSED;
 }
 
-/* -- ROLLOVER_SWITCH: what the command carries ------------------------------------------------ */
+/* -- ROLLOVER_SWITCH: resealing the data for the Raft command -- */
 
 static enum err give_list(const struct smk_set *set,
                           struct membership *list,
@@ -133,7 +133,7 @@ enum err keymgr_rollover_switch(struct keymgr_call *call, struct keymgr_out *out
                : class_tags_renew(k, classes, s.cuk, keymgr_out_space(out, classes.size));
 }
 
-/* -- ROLLOVER_SEEN: following what was committed ---------------------------------------------- */
+/* -- ROLLOVER_SEEN: following the committed phase -- */
 
 static enum err follow_switch(struct keymgr *k, const struct core_request *q)
 {
@@ -153,7 +153,7 @@ static enum err follow_switch(struct keymgr *k, const struct core_request *q)
     return step_commit(k, &s, "switched to the new SMK");
 }
 
-/* A store that is behind this core takes no key away. */
+/* Erases the second SMK once the rollover has ended, but not if the store lags behind this core. */
 static enum err follow_end(struct keymgr *k, const struct core_request *q)
 {
     const bool over = q->number > k->set.generation ||

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reseals keyring records under the primary SMK. Version and content stay, so a daemon, which needs
- * no login for this, cannot lift an old record above a floor. Key manager thread. */
+/* Reseals keyring records under the primary SMK. This needs no login, so version and content stay
+ * unchanged: a daemon must not be able to make an old record look new. Key manager thread. */
 #include <string.h>
 
 #include "hsm-sim/limits.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides who may start an SMK rollover, and generates the next SMK. That stays in memory until the
- * start is committed (phases.c), so a start that fails leaves nothing behind. Key manager thread.
- */
+/* Decides who may start an SMK rollover, and generates the next SMK. The key stays in memory until
+ * the start is committed (phases.c), so a failed start leaves nothing behind. Key manager
+ * thread. */
 #include <string.h>
 
 #include "base/wipe.h"
@@ -12,7 +12,7 @@
 #include "hsm-sim/core/state/seen.h"
 #include "hsm-sim/core/state/time.h"
 
-/* The schedule's entries among the cluster record's policies. */
+/* The policy numbers under which the cluster record stores the rollover schedule. */
 enum { HOME_EVERY_S = 200, HOME_DUE_S = 201 };
 
 struct officers {
@@ -92,7 +92,7 @@ static enum err check_start(struct keymgr *k, const struct core_request *q)
     return smk_set_phase(&k->set) == ROLLOVER_RESEAL ? ERR_ROLLOVER : ERR_OK;
 }
 
-/* The salts stay, and with them the delegation tokens. */
+/* Wraps the next CUK for the officers. The salts are kept, so delegation tokens stay valid. */
 static enum err replace_cuk(const struct keymgr *k,
                             const struct officers *o,
                             const uint8_t smk[CRYPT_KEY],
@@ -108,7 +108,7 @@ static enum err replace_cuk(const struct keymgr *k,
     return ERR_OK;
 }
 
-/* o is NULL without the passwords, which alone can wrap a new CUK. */
+/* Generates the next SMK. `o` is NULL without the officers' passwords; CUK then stays the same. */
 static enum err draft(struct keymgr *k,
                       const struct core_request *q,
                       const struct officers *o,

@@ -38,17 +38,17 @@
 
 static bool locked;
 
-/* One allowed call: with no condition, or with one on an argument. */
+/* An allowed system call, optionally with a condition on one argument. */
 struct allowed {
     int call;
-    bool masked; /* argument `index` & mask == 0 */
+    bool masked; /* allow only if argument `index` has no bit of `mask` set */
     unsigned index;
     uint64_t mask;
 };
 
-/* No socket, connect, open, exec, fork, clone, ptrace: everything is open and
- * every thread is made before the filter. On a busy machine one may not have begun by then, and
- * libc ends a program whose thread cannot register with rseq. */
+/* The list omits socket, connect, open, exec, fork, clone and ptrace: all files and threads exist
+ * before the filter. It includes rseq because a thread may start running late on a busy machine,
+ * and libc aborts if a thread cannot register. */
 static const struct allowed calls[] = {
     { SCMP_SYS(read), false, 0, 0 },
     { SCMP_SYS(readv), false, 0, 0 },
@@ -110,7 +110,7 @@ static void wiping_free(void *data, const char *file, int line)
     }
 }
 
-/* realloc of libc would leave the old copy behind. */
+/* libc's realloc would leave the old copy unwiped. */
 static void *wiping_realloc(void *data, size_t size, const char *file, int line)
 {
     if (data == NULL) {
@@ -147,8 +147,7 @@ static void end_dumps(void)
     }
 }
 
-/* Marks every writable mapping that is there now; later ones are kept out of a
- * dump by the filter above. */
+/* Excludes the current writable mappings from core dumps. coredump_filter covers later ones. */
 static void advise_mappings(void)
 {
     FILE *maps = fopen("/proc/self/maps", "re");
@@ -179,7 +178,7 @@ enum err sandbox_begin(int first_free_fd)
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
         return ERR_CONFIG;
     }
-    /* One arena: no reserve of 64 MiB per thread that would count as locked. */
+    /* Use one malloc arena, because each further one reserves 64 MiB that counts as locked. */
     (void)mallopt(M_ARENA_MAX, 1);
     if (CRYPTO_set_mem_functions(wiping_malloc, wiping_realloc, wiping_free) != 1 ||
         OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_LOAD_CRYPTO_STRINGS, NULL) !=
@@ -228,8 +227,7 @@ bool sandbox_locked(void)
     return locked;
 }
 
-/* What OpenSSL and libc would do at first use and that needs a file or a call
- * which the filter refuses. */
+/* Triggers the lazy initialization in OpenSSL and libc, which the seccomp filter would break. */
 static enum err force_lazy_things(void)
 {
     uint8_t scrap[32];
@@ -261,7 +259,7 @@ static int allow_all(scmp_filter_ctx filter)
             rc = seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, a->call, 0, NULL);
         }
     }
-    /* abort() of this process alone, so that an assert ends it as SIGABRT. */
+    /* Allow SIGABRT to this process only, so that abort() and failed assertions work. */
     struct scmp_arg_cmp self[2] = { SCMP_CMP(0, SCMP_CMP_EQ, (scmp_datum_t)getpid()),
                                     SCMP_CMP(2, SCMP_CMP_EQ, SIGABRT) };
     return rc != 0 ? rc : seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, SCMP_SYS(tgkill), 2, self);

@@ -7,9 +7,8 @@
 
 #include "base/bytes.h"
 
-/* Closes every descriptor from first_free_fd on, ends core dumps and tracing,
- * gives OpenSSL an allocator that wipes at free and no configuration file. Must
- * come before the first use of OpenSSL. */
+/* Closes all descriptors from first_free_fd on, and disables core dumps and tracing. Makes OpenSSL
+ * wipe what it frees and ignore its configuration file. Call before any use of OpenSSL. */
 enum err sandbox_begin(int first_free_fd) MUST_USE;
 /* Locks all current and future memory. need: the process's maximum size. ERR_CONFIG: locking
  * failed, and `why` tells the operator what to do. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The annexes in memory. Each has the index of its keyring's floor, and begins with the keyring's
- * id, because floors are reused. */
+/* Caches the keyrings' annexes. An entry has the same index as its keyring's floor, and begins with
+ * the keyring's id, because floor entries are reused. */
 #include "hsm-sim/core/state/annexes.h"
 
 #include <string.h>
@@ -46,7 +46,7 @@ void keymgr_annexes_clear(struct keymgr *k)
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
         secret_drop(&k->annex[i]);
     }
-    for (unsigned i = 0; i < LIMIT_MODULE_CACHE; i++) { /* the code that they pinned */
+    for (unsigned i = 0; i < LIMIT_MODULE_CACHE; i++) { /* module code that the annexes refer to */
         secret_drop(&k->module_code[i]);
     }
 }

@@ -9,7 +9,7 @@
 #include "hsm-sim/core/state/state.h"
 
 struct keymgr;
-/* f is the record's floor. */
+/* Caches the record's annex. `f` is the floor entry of the record's keyring. */
 enum err keymgr_annex_keep(struct keymgr *k,
                            const struct keymgr_floor *f,
                            const struct record *r) MUST_USE;

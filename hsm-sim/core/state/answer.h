@@ -11,7 +11,7 @@ struct keymgr;
 struct keymgr_act;
 typedef void (*keymgr_reply_cb)(void *arg, const struct core_reply *reply);
 
-/* May hold keys, so it is wiped after sending. */
+/* A reply under construction. It may hold keys, so it is wiped after sending. */
 struct keymgr_out {
     uint64_t number;
     unsigned count;
@@ -36,15 +36,15 @@ void keymgr_out_send(struct keymgr_out *out,
 struct keymgr_call {
     struct keymgr *k;
     const struct core_request *request;
-    struct keymgr_act *act; /* its audit record */
+    struct keymgr_act *act; /* the request's audit record */
     keymgr_reply_cb cb;
     void *arg;
     bool later; /* a job will send the reply */
 };
-/* Section i has exactly this size. */
+/* Returns ERR_MALFORMED unless request section i has exactly this size. */
 enum err keymgr_section(const struct core_request *q, unsigned i, size_t size) MUST_USE;
 
-/* Returns one generic error for the caller, and writes the real cause to the security log. */
+/* Logs the cause and returns a generic ERR_REFUSED. System errors and ERR_SUITE pass unchanged. */
 enum err keymgr_refuse(struct keymgr *k, const char *class_name, const char *what, enum err cause);
 void keymgr_note(struct keymgr *k, const char *class_name, const char *what, enum err code);
 /* Returns ERR_POLICY, and makes the reply identify the policy. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The two tags of the cluster's audit class setting (proto/audit/classes.h), each named by its
- * offset. Key manager thread. */
+/* The two MACs (tags) on the cluster's audit class setting (proto/audit/classes.h). A tag is
+ * identified by its offset in the setting. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_CORE_STATE_CLASS_TAGS_H
 #define RINGKEEP_HSM_SIM_CORE_STATE_CLASS_TAGS_H
 

@@ -9,14 +9,14 @@
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
 
-/* What a full log does to a command. */
+/* How a command is treated while the audit log is full. */
 enum when_full {
     REFUSED,
     USES_RESERVE, /* needed to get the member working again */
     FREES_SPACE   /* always runs: its record fits afterwards */
 };
 
-/* Every other command has the class `manage` and is refused. */
+/* Unlisted commands have the class `manage`, and are refused while the log is full. */
 static const struct rule {
     const char *name;
     unsigned class;
@@ -29,7 +29,7 @@ static const struct rule {
     { "auditor password", AUDIT_LOGMANAGE, REFUSED },
     { "auditor status", AUDIT_LOGMANAGE, USES_RESERVE },
     { "cluster authorize", AUDIT_MANAGE, USES_RESERVE },
-    { "ped present", AUDIT_MANAGE, FREES_SPACE }, /* the Auditor's holders need it */
+    { "ped present", AUDIT_MANAGE, FREES_SPACE }, /* needed for the Auditor's quorum login */
     { "policy set", AUDIT_MANAGE, USES_RESERVE },
     { "hsm zeroize", AUDIT_MANAGE, USES_RESERVE },
     { "hsm factory-reset", AUDIT_MANAGE, USES_RESERVE },
@@ -46,7 +46,7 @@ static const struct rule *rule_of(const struct keymgr_command *c)
     return &other;
 }
 
-/* Returns the count if it is not running. */
+/* Returns the index of the running command with this id, or all->count if there is none. */
 static unsigned find(const struct keymgr_commands *all, const uint8_t id[ID_SIZE])
 {
     unsigned at = 0;
@@ -64,7 +64,7 @@ static void release(struct keymgr *k, unsigned at)
     audit_log_reserve(k->acts.log, all->count);
 }
 
-/* The prefix keeps what the daemon reports apart from what the core did itself. */
+/* Adds the audit record. Its prefix separates the daemon's reports from the core's own actions. */
 static enum err record(struct keymgr *k, const struct keymgr_command *c, enum audit_priority p)
 {
     char what[sizeof c->name + 16];
@@ -85,7 +85,7 @@ enum err keymgr_commands_admit(struct keymgr *k, const struct keymgr_command *c)
         return ERR_OK;
     }
     if (!audit_log_has_room(k->acts.log, when_full == REFUSED ? AUDIT_ORDINARY : AUDIT_RECOVERY)) {
-        /* If it may run all the same, there is no space to reserve. */
+        /* The log is full, so a command that may still run gets no reservation. */
         return when_full == FREES_SPACE ? ERR_OK : keymgr_act_may(k, AUDIT_MANAGE);
     }
     if (all->count == LIMIT_AUDIT_COMMANDS) {
@@ -98,8 +98,8 @@ enum err keymgr_commands_admit(struct keymgr *k, const struct keymgr_command *c)
     return ERR_OK;
 }
 
-/* An outcome that is unknown, or a failure after a commit, may be a change: it is recorded if
- * either result is chosen. */
+/* Whether to audit the command. An unknown outcome, or a failure after a commit, may have changed
+ * something, so it is recorded if either successes or failures are selected. */
 static bool is_chosen(const struct keymgr *k, const struct keymgr_command *c, bool committed)
 {
     const unsigned class = rule_of(c)->class;

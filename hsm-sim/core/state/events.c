@@ -11,10 +11,10 @@
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
 
-/* A worker that holds uses says so at least every second. */
+/* A worker with pending uses reports every second, so one that is silent this long has died. */
 #define SILENT_MS (UINT64_C(10) * LIMIT_AUDIT_MS)
 
-/* -- life ------------------------------------------------------------------------------------- */
+/* -- opening and closing -- */
 
 enum err keymgr_events_begin(struct keymgr *k)
 {
@@ -63,8 +63,7 @@ void keymgr_events_close(struct keymgr *k)
     k->acts.log = NULL;
 }
 
-/* -- records ------------------------------------------------------------------------------------
- */
+/* records */
 
 static enum err broken(struct keymgr *k, enum err e)
 {
@@ -107,7 +106,7 @@ enum err keymgr_events_commit(struct keymgr *k)
     return broken(k, audit_log_commit(k->acts.log, keymgr_now_s(k)));
 }
 
-/* It ended with uses that it had counted and not told. */
+/* Writes an audit record for each worker that died with unreported key uses. */
 static void check_for_lost(struct keymgr *k, uint64_t now_ms)
 {
     for (unsigned i = 0; i < LIMIT_WORKERS; i++) {
@@ -149,8 +148,7 @@ unsigned keymgr_events_patience_ms(const struct keymgr *k, unsigned most)
     return waits && most > LIMIT_AUDIT_MS ? LIMIT_AUDIT_MS : most;
 }
 
-/* -- acts ---------------------------------------------------------------------------------------
- */
+/* requests */
 
 bool keymgr_is_refusal(enum err e)
 {
@@ -163,7 +161,7 @@ static struct bytes section_of(const struct core_request *q, uint8_t number)
     return number < CORE_SECTIONS ? q->section[number] : bytes_of(NULL, 0);
 }
 
-/* The keyring, by its id or the clear head of its record. */
+/* Reads the keyring id from a section that holds either the id or a sealed record. */
 static void take_owner(struct bytes from, uint8_t out[ID_SIZE])
 {
     struct blob_record_header h;
@@ -209,7 +207,7 @@ static void take_login(struct keymgr *k, uint64_t handle, struct audit_record *r
     }
 }
 
-/* SYS_KEY's row describes a client's certificate. Its handler describes the other purposes. */
+/* Dry runs are not audited. SYS_KEY is audited by default only for client certificates. */
 static bool starts_silent(const struct core_request *q)
 {
     const bool dry = (q->command == CORE_POLICY_CORE || q->command == CORE_POLICY_KEYRING) &&
@@ -227,7 +225,7 @@ void keymgr_act_begin(struct keymgr *k, const struct core_request *q, struct key
     out->silent = starts_silent(q);
     r->class = act != NULL ? act->class : AUDIT_ACCESS;
     if (q->command == CORE_POLICY_CORE || q->command == CORE_ZEROIZE) {
-        r->priority = AUDIT_ATTEMPT; /* a full log does not stop them */
+        r->priority = AUDIT_ATTEMPT; /* these run even when the log is full */
     }
     r->what = act != NULL ? act->text : row != NULL ? row->name : "no such verb";
     r->operation = q->origin.operation;
@@ -251,7 +249,7 @@ enum err keymgr_act_may(const struct keymgr *k, unsigned class)
                                                                             : ERR_OK;
 }
 
-/* Equal ones within a second are told together. */
+/* Counts a refusal, so that identical refusals within a second share one record. */
 static enum err count_refusal(struct keymgr *k, const struct keymgr_act *act, enum err e)
 {
     const struct audit_record *r = &act->record;
@@ -291,7 +289,7 @@ enum err keymgr_act_end(struct keymgr *k, struct keymgr_act *act, enum err e)
         return e;
     }
     r->time_s = keymgr_now_s(k);
-    /* A guess, and what a person did, stand for themselves. */
+    /* Refusals are aggregated, except for wrong passwords and administrators' requests. */
     if (e != ERR_OK && e != ERR_PIN_INCORRECT && r->account[0] == 0) {
         (void)count_refusal(k, act, e);
         return e;
@@ -335,8 +333,7 @@ enum err keymgr_events_share(struct keymgr *k, const struct audit_record *r)
     return k->acts.note[at].count++ < LIMIT_AUDIT_NOTES ? ERR_OK : ERR_BUSY;
 }
 
-/* -- uses
- * ------------------------------------------------------------------------------------------ */
+/* key uses */
 
 static void hear_worker(struct keymgr *k, uint64_t run, bool holds)
 {
@@ -351,7 +348,7 @@ static void hear_worker(struct keymgr *k, uint64_t run, bool holds)
     k->acts.worker[at].heard_ms = clock_boot_ms(k->clock);
 }
 
-/* Another worker may have seen this login use this key before. */
+/* Remembers this login's first use of a key. True if a worker has already reported it. */
 static bool is_known(struct keymgr *k, const struct audit_use *use)
 {
     const uint64_t sum = audit_first_sum(use);

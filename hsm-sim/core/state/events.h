@@ -16,40 +16,40 @@ struct keymgr;
  * end the login or wipe the core. */
 struct keymgr_act {
     unsigned command;
-    bool silent; /* it changes nothing, such as a dry run */
+    bool silent; /* write no record, as for a dry run */
     struct audit_record record;
 };
 
 struct keymgr_events {
     struct audit_log *log;
     int fd;
-    uint64_t since_ms; /* when the oldest record that waits was added; boot clock */
+    uint64_t since_ms; /* when the oldest uncommitted record was added; boot clock */
     struct audit_uses refused;
     struct keymgr_commands commands;
     /* Workers that hold unreported uses, and when each last reported. */
     struct {
         uint64_t run, heard_ms;
     } worker[LIMIT_WORKERS];
-    /* Messages per second, by client. */
+    /* Per-client counters that rate-limit external audit messages. */
     struct {
         uint64_t client, second;
         unsigned count;
     } note[64];
-    uint64_t first[AUDIT_FIRSTS]; /* uses that were seen, of any worker */
+    uint64_t first[AUDIT_FIRSTS]; /* hashes of the first uses already recorded, across all workers */
 };
 
-/* Opens the log, or begins one where it is not this core's. */
+/* Opens the audit log, and starts a new one if the file does not belong to this core. */
 enum err keymgr_events_open(struct keymgr *k, int fd, size_t size) MUST_USE;
 void keymgr_events_close(struct keymgr *k);
 /* Call before and after a reset: end writes the old core's last record, and begin starts the new
  * core's log. */
 enum err keymgr_events_end(struct keymgr *k) MUST_USE;
 enum err keymgr_events_begin(struct keymgr *k) MUST_USE;
-/* Forgets what the log knows of the cluster that the core has left. */
+/* Clears the cluster-wide audit settings after the core has left its cluster. */
 enum err keymgr_events_leave(struct keymgr *k) MUST_USE;
 /* Commits records that have waited long enough. */
 void keymgr_events_tick(struct keymgr *k);
-/* The time until the next tick is due. */
+/* Returns the time until the next tick is due, at most max_ms. */
 unsigned keymgr_events_patience_ms(const struct keymgr *k, unsigned most);
 
 void keymgr_act_begin(struct keymgr *k, const struct core_request *q, struct keymgr_act *out);
@@ -58,9 +58,9 @@ void keymgr_act_begin(struct keymgr *k, const struct core_request *q, struct key
 enum err keymgr_act_may(const struct keymgr *k, unsigned class) MUST_USE;
 /* Returns the result for the reply: e, or the error that prevented writing the record. */
 enum err keymgr_act_end(struct keymgr *k, struct keymgr_act *act, enum err e) MUST_USE;
-/* Whether the auditor has chosen this class and this result. */
+/* Whether the Auditor has selected this class and this result for logging. */
 bool keymgr_events_chosen(const struct keymgr *k, unsigned class, enum err result);
-/* Adds a record to the next commit, whatever was chosen. */
+/* Adds a record to the next commit, regardless of the selected classes. */
 enum err keymgr_events_add(struct keymgr *k, const struct audit_record *r) MUST_USE;
 /* Records an event that the core initiated. It is on disk on return. */
 enum err keymgr_act_own(struct keymgr *k, unsigned class, const char *what) MUST_USE;
@@ -70,9 +70,9 @@ enum err keymgr_events_restart(struct keymgr *k) MUST_USE;
 enum err keymgr_events_share(struct keymgr *k, const struct audit_record *r) MUST_USE;
 /* Commits all pending records. After ERR_IO the key manager is permanently broken. */
 enum err keymgr_events_commit(struct keymgr *k) MUST_USE;
-/* Applies the same failure handling to the result of any other log write. Returns e. */
+/* Marks the key manager as broken if e is a system error from a log write. Returns e. */
 enum err keymgr_events_written(struct keymgr *k, enum err e) MUST_USE;
-/* Records a worker's rows. run: identifies the worker process. holds: it is still counting. */
+/* Records a worker's key uses. `run` identifies the process; has_pending means more will follow. */
 enum err keymgr_events_uses(struct keymgr *k,
                             struct bytes rows,
                             const struct audit_event *event,

@@ -11,8 +11,8 @@
 #include "hsm-sim/core/state/share.h"
 #include "proto/core.h"
 
-#define MARK 6u          /* bytes of core_id in an id */
-#define RANDOMNESS_AT 8u /* u16 place, mark, 8 random bytes */
+#define MARK 6u          /* bytes of the core's id within an authorization id */
+#define RANDOMNESS_AT 8u /* an id is u16 slot, core id prefix, 8 random bytes */
 #define GRANT_MS (UINT64_C(1000) * LIMIT_GRANT_S)
 #define GRANT_ONCE_MS (UINT64_C(1000) * LIMIT_GRANT_ONCE_S)
 
@@ -25,8 +25,8 @@ _Static_assert(LIMIT_KEY_ATTEMPTS > LIMIT_KEYRINGS, "a full table has a keyring 
 struct grant {
     uint8_t id[KEYMGR_GRANT_ID];
     uint8_t keyring_id[ID_SIZE], family[ID_SIZE], object_id[ID_SIZE];
-    unsigned kind;           /* 0: free */
-    uint64_t until_ms, made; /* made: their order */
+    unsigned kind;           /* 0 if the slot is free */
+    uint64_t until_ms, made; /* `made` is the creation order */
 };
 /* Failed attempts on one key, or on all of the keyring's keys that have no row (object_id zero). */
 struct attempts {
@@ -59,7 +59,7 @@ void keymgr_grants_close(struct keymgr_grants *g)
     }
 }
 
-/* Keyring ids are random. */
+/* Keyring ids are random, so their first 8 bytes identify the owner. */
 static uint64_t owner_of(const uint8_t keyring_id[ID_SIZE])
 {
     return get_u64(keyring_id);
@@ -67,7 +67,7 @@ static uint64_t owner_of(const uint8_t keyring_id[ID_SIZE])
 
 /* -- authorizations ------------------------------------------------------------------ */
 
-/* Where none is free a keyring gives one up that has the most. */
+/* Returns a free or expired slot, or else the oldest slot of the keyring that has the most. */
 static unsigned place_for(const struct keymgr_grants *g, uint64_t now_ms)
 {
     struct keymgr_share share[LIMIT_GRANTS];
@@ -107,7 +107,7 @@ static bool same(const uint8_t *a, const uint8_t *b, size_t size)
     return bytes_equal(bytes_of(a, size), bytes_of(b, size));
 }
 
-/* NULL: not here, or of another login. */
+/* Returns the authorization, or NULL if it does not exist or belongs to another login. */
 static struct grant *find(struct keymgr_grants *g,
                           const struct keymgr_grant_of *of,
                           const uint8_t id[KEYMGR_GRANT_ID])
@@ -166,7 +166,7 @@ static bool is_free(const struct attempts *t, uint64_t now_ms)
     return t->count == 0 || now_ms - t->last_ms > GRANT_MS;
 }
 
-/* NULL: none that still counts. */
+/* Returns the key's unexpired row of failed attempts, or NULL. */
 static struct attempts *find_attempts(struct keymgr_grants *g,
                                       const uint8_t keyring_id[ID_SIZE],
                                       const uint8_t object_id[ID_SIZE],
@@ -182,7 +182,7 @@ static struct attempts *find_attempts(struct keymgr_grants *g,
     return NULL;
 }
 
-/* The oldest row of the keyring that has the most; what stands for all others of it last. */
+/* Returns the oldest row of the keyring with the most rows. Its shared row is chosen last. */
 static struct attempts *greediest(struct keymgr_grants *g)
 {
     struct keymgr_share share[LIMIT_KEY_ATTEMPTS];
@@ -195,7 +195,7 @@ static struct attempts *greediest(struct keymgr_grants *g)
     return &g->attempts[keymgr_share_victim(share, LIMIT_KEY_ATTEMPTS)];
 }
 
-/* No count is lost: those of a keyring with many go together, and the highest stands for all. */
+/* Frees a row without losing its count: the keyring's shared row takes the higher of the two. */
 static struct attempts *merge_attempts(struct keymgr_grants *g, uint64_t now_ms)
 {
     struct attempts *t = greediest(g);
@@ -206,7 +206,7 @@ static struct attempts *merge_attempts(struct keymgr_grants *g, uint64_t now_ms)
         t = greediest(g);
     }
     if (t == others) {
-        return t; /* one row for each of more keyrings than there can be */
+        return t; /* only with more keyrings than LIMIT_KEYRINGS allows */
     }
     others->count = t->count > others->count ? t->count : others->count;
     others->last_ms = t->last_ms > others->last_ms ? t->last_ms : others->last_ms;
@@ -228,7 +228,7 @@ static struct attempts *take_attempts(struct keymgr_grants *g,
     return t;
 }
 
-/* The key's own row, else the one that stands for it. */
+/* Returns the key's own row, or else the keyring's shared row, or NULL. */
 static struct attempts *attempts_of(struct keymgr_grants *g,
                                     const struct keymgr_grant_of *of,
                                     uint64_t now_ms)
@@ -258,6 +258,6 @@ void keymgr_grants_right(struct keymgr_grants *g, const struct keymgr_grant_of *
     if (t != NULL && same(t->object_id, of->object_id, ID_SIZE)) {
         memset(t, 0, sizeof *t);
     } else if (t != NULL) {
-        t->count--; /* its own; the others' stay */
+        t->count--; /* a shared row: undo only this attempt */
     }
 }

@@ -13,14 +13,14 @@
 
 #define KEYMGR_GRANT_ID ID_SIZE
 
-/* Whom and what an authorization is for. */
+/* The login and the key to which an authorization applies. */
 struct keymgr_grant_of {
     unsigned kind; /* enum keymgr_grant */
     const uint8_t *core_id, *keyring_id, *family, *object_id;
 };
 struct keymgr_grants;
 enum err keymgr_grants_open(struct keymgr_grants **out) MUST_USE;
-void keymgr_grants_close(struct keymgr_grants *g); /* wipes; NULL is fine */
+void keymgr_grants_close(struct keymgr_grants *g); /* wipes the tables; accepts NULL */
 void keymgr_grants_clear(struct keymgr_grants *g);
 enum err keymgr_grants_make(struct keymgr_grants *g,
                             const struct keymgr_grant_of *of,

@@ -121,7 +121,7 @@ void keymgr_handles_drop(struct keymgr_handles *h, struct keymgr_handle *handle)
     unsigned hole = place_of(h, handle->id);
     assert(h->place[hole] == handle);
     h->place[hole] = NULL;
-    /* Moves up what had to step over the hole. */
+    /* Shifts back the entries whose probe sequence passes through the hole. */
     for (unsigned at = (hole + 1) & (PLACES - 1); h->place[at] != NULL;
          at = (at + 1) & (PLACES - 1)) {
         unsigned home = home_of(h->place[at]->id);

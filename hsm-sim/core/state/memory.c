@@ -16,8 +16,8 @@
 #ifdef RINGKEEP_TEST_HOOKS
 #include <stddef.h>
 
-/* Stands right before the SMK set, so that root can tell the canary test
- * (tests/e2e/secret_leaks.sh) what to look for elsewhere. */
+/* Directly precedes the SMK set in memory, so that the leak test (tests/e2e/secret_leaks.sh) can
+ * find the keys and search for them elsewhere. */
 static const char marker[KEYMGR_MARKER + 1] = "RINGKEEP-TEST-SMK-MARKER-0123456";
 _Static_assert(offsetof(struct keymgr, marker) + KEYMGR_MARKER == offsetof(struct keymgr, set),
                "the set follows its marker at once");
@@ -174,7 +174,7 @@ enum err keymgr_authorize(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], const 
     for (unsigned use = 0; use < SMK_USES; use++) {
         TRY(smk_opener_make(set, (enum smk_use)use, k->state.cluster_id, &k->opener[use]));
     }
-    /* Whoever has the previous SMK must not be able to name members or officers with it. */
+    /* The previous SMK opens only keyring records, so its holder cannot add members or officers. */
     for (unsigned use = 0; use < SMK_USES && smk_set_phase(set) == ROLLOVER_RESEAL; use++) {
         k->opener[use].count = use == SMK_RECORD ? 2 : 1;
     }
@@ -205,7 +205,7 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
     struct keymgr_state *s = &k->state;
     uint8_t sealed[SMK_SET_SEALED];
     if (k->authorized && !keymgr_ticket_key_continues(k, m->set)) {
-        end_logins(k); /* another member has ended them */
+        end_logins(k); /* another member has replaced the ticket key */
     }
     TRY(k->authorized ? keymgr_shares_follow(k, m->set) : ERR_OK);
     TRY(smk_set_seal(m->set, m->cuk, m->cluster_id, sealed));
@@ -225,7 +225,7 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
     return keymgr_authorize(k, m->cuk, m->set);
 }
 
-/* -- life ------------------------------------------------------------------- */
+/* -- opening and closing -- */
 
 enum err keymgr_memory_open(struct keymgr *k)
 {

@@ -115,7 +115,7 @@ static enum err write_first(struct record *r)
     return ERR_OK;
 }
 
-/* A keyring begins no looser than the core that makes it, at every member. */
+/* Stores this core's HSM policy limits in a new record, so that they apply on every member. */
 static enum err write_bounds(const struct keymgr_changes *c, struct record *r)
 {
     size_t count = 0;

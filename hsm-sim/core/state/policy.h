@@ -13,12 +13,12 @@ void keymgr_policies_of(const struct record *r, struct policy_set *out);
 /* The policy bits for a handle. The HSM policies restrict them when a worker requests the keys
  * (KEYS). */
 uint64_t keymgr_policies_bits(const struct record *r);
-/* For the daemon, which reserves logins: see CORE_DELAYS. */
+/* Packs the policies that the daemon enforces into one reply number (see CORE_DELAYS). */
 uint64_t keymgr_policies_counting(const struct policy_set *set);
 /* True if the keyring accepts, for this envelope command, release 1 password envelopes, which do
  * not name their purpose. */
 bool keymgr_policies_unnamed(const struct record *r, unsigned command);
-/* A summary of the core's policies, for comparing members. */
+/* Returns a nonzero hash of the HSM policies, by which members are compared. */
 uint64_t keymgr_policies_number(const struct keymgr *k);
 /* Checks that the SMK may be cloned in or out: HSM policies 7 (cloning) and 16 (network
  * replication). ERR_POLICY. */
@@ -27,20 +27,20 @@ enum err keymgr_policies_clone(struct keymgr *k) MUST_USE;
 /* Policy changes for one core or record. The caller fills in the fields up to `now`. */
 struct keymgr_changes {
     enum policy_scope scope;
-    const struct policy_set *hsm; /* NULL: the core's own */
+    const struct policy_set *hsm; /* limits keyring policies; NULL when changing HSM policies */
     struct policy_set now, after;
     struct policy_changes changes;
     struct policy_verdicts verdicts;
-    enum err error; /* of the first change that is not allowed */
+    enum err error; /* why the first refused change is not allowed */
 };
-/* ERR_MALFORMED. */
+/* Decodes and evaluates the changes, and leaves the verdict in c->error. ERR_MALFORMED. */
 enum err keymgr_changes_evaluate(struct keymgr_changes *c, struct bytes changes) MUST_USE;
 enum err keymgr_changes_write(const struct keymgr_changes *c, struct record *r) MUST_USE;
-/* What the core's policies become at its initialisation. ERR_MALFORMED, ERR_POLICY. */
+/* Computes the HSM policies for a core that is being initialized. ERR_MALFORMED, ERR_POLICY. */
 enum err keymgr_changes_initial(const struct keymgr *k,
                                 struct bytes changes,
                                 struct policy_set *out) MUST_USE;
-/* Writes changes into a record that is being made. ERR_MALFORMED, ERR_POLICY. */
+/* Writes the default policies and the changes into a new record. ERR_MALFORMED, ERR_POLICY. */
 enum err keymgr_changes_record(const struct keymgr *k,
                                struct bytes changes,
                                struct record *r) MUST_USE;

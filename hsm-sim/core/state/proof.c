@@ -11,7 +11,7 @@
 #define PROOF 32u
 
 struct proof {
-    uint64_t until_ms; /* boot clock; 0: free */
+    uint64_t until_ms; /* expiry on the boot clock; 0 if the entry is free */
     uint64_t version;
     uint8_t keyring_id[ID_SIZE], role;
     uint8_t salt[sizeof((struct record_row *)0)->salt];
@@ -19,7 +19,7 @@ struct proof {
     uint8_t kk[CRYPT_KEY];
 };
 struct keymgr_proofs {
-    struct secret memory; /* this struct */
+    struct secret memory; /* the allocation that holds this struct */
     uint8_t key[CRYPT_KEY];
     struct proof proof[LIMIT_PROOFS];
 };
@@ -52,7 +52,7 @@ void keymgr_proofs_clear(struct keymgr_proofs *p)
     bytes_wipe(p->proof, sizeof p->proof);
 }
 
-/* HMAC under the process's key: whoever has the digest alone can try no password. */
+/* The digest is keyed per process, so a leaked digest alone does not allow password guessing. */
 static enum err digest_of(const struct keymgr_proofs *p,
                           const struct record_row *row,
                           struct bytes password,
@@ -68,7 +68,7 @@ static bool is_of(const struct proof *x, const struct keymgr_proof_of *of)
            keymgr_same_id(x->keyring_id, of->record->owner_id);
 }
 
-/* The one of before, else the one that ends first: it costs its role one scrypt. */
+/* Returns the role's entry, or else the first to expire. Eviction costs only one more scrypt. */
 static struct proof *place_for(struct keymgr_proofs *p, const struct keymgr_proof_of *of)
 {
     struct proof *first = &p->proof[0];
@@ -90,7 +90,7 @@ void keymgr_proofs_keep(struct keymgr_proofs *p,
     struct proof *x = place_for(p, of);
     bytes_wipe(x, sizeof *x);
     if (digest_of(p, of->row, of->password, x->digest) != ERR_OK) {
-        return; /* the next login is compared as usual */
+        return; /* not cached, so the next login runs scrypt */
     }
     x->until_ms = now_ms + LIMIT_PROOF_MS;
     x->version = of->record->version;

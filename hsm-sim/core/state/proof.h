@@ -8,7 +8,7 @@
 
 #include "sks/record.h"
 
-/* Whose password, and which. All borrowed. */
+/* A password, and the record and role to which it belongs. All are borrowed. */
 struct keymgr_proof_of {
     const struct record *record;
     const struct record_row *row;
@@ -16,7 +16,7 @@ struct keymgr_proof_of {
 };
 struct keymgr_proofs;
 enum err keymgr_proofs_open(struct keymgr_proofs **out) MUST_USE;
-void keymgr_proofs_close(struct keymgr_proofs *p); /* wipes; NULL is fine */
+void keymgr_proofs_close(struct keymgr_proofs *p); /* wipes the cache; accepts NULL */
 void keymgr_proofs_clear(struct keymgr_proofs *p);
 /* Records that this exact password was correct and unwrapped kk. */
 void keymgr_proofs_keep(struct keymgr_proofs *p,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Wipes clone handshakes when they end or expire. */
+/* Wipes the state of multi-step operations when they end or expire. */
 #include "hsm-sim/core/state/runs.h"
 #include "hsm-sim/limits.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The clone handshakes in progress, as donor of the SMK and as joiner. Each is wiped when it ends
- * or its next message times out. Key manager thread. */
+/* The state of multi-step operations: SMK clone handshakes, restores, migrations and rollover
+ * starts. Each is wiped when it ends or times out. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_CORE_STATE_RUNS_H
 #define RINGKEEP_HSM_SIM_CORE_STATE_RUNS_H
 
@@ -13,21 +13,21 @@
 
 #define KEYMGR_CLONE_MS (UINT64_C(1000) * LIMIT_CLONE_S)
 
-/* Donor's side. */
+/* A clone handshake in which this core sends the SMK. */
 struct keymgr_donor {
-    uint64_t id; /* 0: free */
+    uint64_t id; /* 0 if the entry is free */
     uint64_t until_ms;
     struct clone_donor donor;
     struct clone_params params;
-    struct invite invite;        /* join */
+    struct invite invite;        /* only for a join */
     uint64_t signed_heartbeat_s; /* unseal from a peer: the joiner's last signed heartbeat */
-    bool checked;                /* M2 was right; a join's invite is spent on disk */
+    bool checked;                /* message M2 is verified, and any invite is marked spent */
 };
 
-/* Joiner's side: one at a time. */
+/* The clone handshake in which this core receives the SMK. Only one runs at a time. */
 struct keymgr_joiner {
-    uint64_t until_ms; /* 0: none */
-    bool begun;        /* M2 was sent */
+    uint64_t until_ms; /* expiry; 0 if no handshake is running */
+    bool begun;        /* message M2 was sent */
     struct clone_own own;
     struct envelope_identities donors; /* who may unseal this core; unused in a join */
     uint8_t dk[CRYPT_KEY], invite_secret[32];
@@ -37,27 +37,27 @@ struct keymgr_joiner {
 /* A backup that was opened with its shares, and the state that this core would take from it. One at
  * a time. */
 struct keymgr_restore {
-    uint64_t id; /* 0: none */
+    uint64_t id; /* 0 if no backup is open */
     uint64_t until_ms;
     uint8_t cluster_id[ID_SIZE];
     struct recovery_box box;
-    struct smk_set set; /* with a TK and LK of its own */
+    struct smk_set set; /* the backup's SMK, with new ticket and login keys */
     size_t membership_size;
     uint8_t membership[LIMIT_MEMBERSHIP];
 };
 
-/* A keyring of another cluster that was opened: one at a time. */
+/* A keyring that is being imported from another cluster. Only one is open at a time. */
 struct keymgr_migration {
-    uint64_t id; /* 0: none */
+    uint64_t id; /* 0 if no import is running */
     uint64_t until_ms;
     uint8_t request_id[ID_SIZE];
-    uint64_t request_until; /* Unix s */
-    struct record record;   /* with the share of the SMK there */
+    uint64_t request_until; /* the request's expiry, in Unix seconds */
+    struct record record;   /* includes the keyring's share of the source SMK */
 };
 
 /* The next SMK, until the start of its rollover is committed. */
 struct keymgr_draft {
-    uint64_t until_ms; /* 0: none */
+    uint64_t until_ms; /* expiry; 0 if there is no draft */
     uint8_t smk[CRYPT_KEY], smk_id[ID_SIZE];
     uint32_t generation;
     uint8_t absent;
@@ -66,7 +66,7 @@ struct keymgr_draft {
 
 /* The SMKs of a backup until one keyring is chosen from it, and then that keyring's shares. */
 struct keymgr_backup {
-    uint64_t until_ms; /* 0: none */
+    uint64_t until_ms; /* expiry; 0 if no backup is open */
     struct smk_set set;
     uint8_t keyring_id[ID_SIZE];
     struct smk_shares shares;
@@ -82,7 +82,7 @@ struct keymgr_runs {
 };
 void keymgr_runs_end_donor(struct keymgr_donor *d);
 void keymgr_runs_end_joiner(struct keymgr_joiner *j);
-/* Wipes the expired ones. */
+/* Wipes the operations that have expired. */
 void keymgr_runs_sweep(struct keymgr_runs *r, uint64_t now_ms);
 void keymgr_runs_clear(struct keymgr_runs *r);
 

@@ -13,7 +13,7 @@
 #include "hsm-sim/core/state/ticket_keys.h"
 #include "hsm-sim/core/state/stc_identities.h"
 
-/* The floor is of this version and this content, or does not know its content. */
+/* False only if the floor knows a different digest for the record's version. */
 static bool fits_digest(const struct keymgr_floor *f,
                         const struct record *r,
                         const uint8_t digest[DIGEST_SIZE])
@@ -49,8 +49,7 @@ static enum err open_record(struct keymgr *k,
     digest_sha256(&sealed, 1, digest);
     bool fits = f == NULL || fits_digest(f, out, digest);
     if (k->set.generation != 0) {
-        /* A floor from before the first rollover cannot recognize its record once that is resealed.
-         */
+        /* A digest from before the first rollover no longer matches once the record is resealed. */
         TRY(record_content_digest(out, digest));
         fits = fits || fits_digest(f, out, digest) ||
                (!record_is_content_digest(f->digest) && may_be_resealed(k, out));
@@ -69,7 +68,7 @@ enum err keymgr_record_open(struct keymgr *k, struct bytes sealed, struct record
     return open_record(k, sealed, digest, out);
 }
 
-/* A ticket whose role or key the record no longer has opens nothing. */
+/* A handle stays valid only while the record has its role, its key and any STC identity. */
 static bool still_stands(const void *arg, const struct keymgr_handle *h)
 {
     const struct record *r = arg;
@@ -81,8 +80,8 @@ static bool still_stands(const void *arg, const struct keymgr_handle *h)
            ((h->ticket.flags & TICKET_NO_KK) != 0 || keymgr_same_id(h->ticket.kk_id, r->kk_id));
 }
 
-/* Wrong passwords count against a password: a role's go with its salt, and with no other change
- * of the record. Where the salt is not known, a newer record may have another one. */
+/* Resets a role's failure count when its password has changed, as a new salt shows. If the old salt
+ * is unknown, any newer record counts as a change. */
 static void settle_counts(struct keymgr_floor *f, const struct record *r)
 {
     for (unsigned i = 0; i < r->row_count; i++) {
@@ -187,7 +186,7 @@ enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer)
         return ERR_OK;
     }
     if (keymgr_is_second(k, ROLLOVER_DISTRIBUTE, blob_smk_id(sealed))) {
-        return ERR_LAGGING; /* it takes effect with the switch */
+        return ERR_LAGGING; /* this record takes effect with the SMK switch */
     }
     enum err e = record_open(sealed, BLOB_CLUSTER_RECORD, k->state.cluster_id,
                              &k->opener[SMK_CLUSTER_RECORD], &r);
@@ -241,8 +240,8 @@ enum err keymgr_home_seen(struct keymgr_call *call, struct keymgr_out *out)
     return keymgr_ticket_keys_settle(call->k);
 }
 
-/* Only a core with the PO logged in can make a membership list that removes a member. The member's
- * row may have been deleted since. A joiner is not in any list yet. */
+/* Erases the cluster's keys if the list removes this core; only the PO can have such a list made. A
+ * missing row counts as removal too, except for a joiner, which no list has named yet. */
 static enum err leave_where_removed(struct keymgr *k,
                                     const struct membership *before,
                                     const struct membership *seen)

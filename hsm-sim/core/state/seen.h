@@ -12,9 +12,9 @@
 #include "sks/record.h"
 #include "sks/membership/membership.h"
 
-/* Opens a keyring record; its version and epoch are not below the floor. */
+/* Opens a keyring record, and refuses one older than the newest seen (the keyring's floor). */
 enum err keymgr_record_open(struct keymgr *k, struct bytes sealed, struct record *out) MUST_USE;
-/* The same, and raises the floor on disk, ends handles of an older epoch. */
+/* Like keymgr_record_open, but also raises the floor on disk and drops outdated handles. */
 enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record *out) MUST_USE;
 /* Checks that a record seen before a password comparison is still the newest. ERR_SEALED,
  * ERR_LAGGING. */
@@ -25,11 +25,12 @@ enum err keymgr_record_give(struct keymgr *k, struct record *r, struct keymgr_ou
 /* Adopts the replicated cluster record if it is newer than the core's own copy. The core must be
  * authorized. `sealed` may be empty. */
 enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer) MUST_USE;
-/* The same, and copies the newest cluster record for editing. The caller wipes *out. */
+/* Adopts a newer cluster record, and copies the newest for editing. The caller wipes *out. */
 enum err keymgr_home_edit(struct keymgr *k, struct bytes sealed, struct record *out) MUST_USE;
-/* Replies with the cluster record's next version, which takes effect once it is seen. */
+/* Replies with the cluster record's next version. The core adopts it only when it is shown
+ * again. */
 enum err keymgr_home_give(struct keymgr *k, struct record *r, struct keymgr_out *out) MUST_USE;
-/* Before a newer cluster record is adopted: ends the logins and counts that it outdates. */
+/* Ends the officer logins and resets the failure counts that a newer cluster record outdates. */
 void keymgr_home_follow(struct keymgr *k, const struct record *r);
 /* Verifies a membership list, refuses one older than the highest seen, and stores a newer one.
  * ERR_SEALED: the list removes this core, whose keys have been erased. */

@@ -9,7 +9,7 @@
 
 _Static_assert((PLACES & (PLACES - 1)) == 0, "places are masked");
 
-/* Index of the owner's first entry; table: indexes + 1, 0 is free. */
+/* Returns the index of the first entry with entry i's owner. `table` holds indexes plus 1. */
 static unsigned first_of(const struct keymgr_share *entry, unsigned i, uint16_t table[PLACES])
 {
     unsigned at = (unsigned)((entry[i].owner ^ entry[i].owner >> 32) & (PLACES - 1));

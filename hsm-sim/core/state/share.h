@@ -10,10 +10,10 @@
 #define KEYMGR_SHARE_MOST 4096u
 
 struct keymgr_share {
-    uint64_t owner; /* of a random id or a hash: equal for equal owners */
+    uint64_t owner; /* identifies the owner; taken from a random id or a hash */
     uint64_t age;   /* the lowest is the oldest */
 };
-/* Returns the oldest entry of the owner with the most entries. count: 1..KEYMGR_SHARE_MOST. */
+/* Returns the oldest entry of the owner with the most entries. count is 1..KEYMGR_SHARE_MAX. */
 unsigned keymgr_share_victim(const struct keymgr_share *entry, unsigned count);
 
 #endif

@@ -32,7 +32,7 @@ enum err keymgr_shares_carry(struct keymgr *k, struct record *r)
     return smk_shares_store(&shares, k->smk_id, r);
 }
 
-/* No application has a login without a client key. */
+/* Whether this is a restore's KRCO login. Unlike an application's, it has no client key. */
 static bool restores(const struct keymgr_backup *b, const struct keymgr_handle *h)
 {
     return b->shares.count > 0 && h->role == RECORD_KRCO &&
@@ -55,7 +55,7 @@ enum err keymgr_shares_of_session(struct keymgr *k,
     if (e == ERR_OK && f != NULL) {
         e = smk_shares_add(out, f->share, f->share_count, k->smk_id);
     }
-    return e == ERR_SMK_SHARES ? ERR_OK : e; /* only in a restore, which needs just the backup's */
+    return e == ERR_SMK_SHARES ? ERR_OK : e; /* overflows only in a restore, harmlessly */
 }
 
 enum err keymgr_shares_of_backup(struct keymgr *k,
@@ -84,7 +84,7 @@ static bool holds(const struct smk_set *s, const uint8_t smk[CRYPT_KEY])
            secret_equal(bytes_of(s->rollover, CRYPT_KEY), bytes_of(smk, CRYPT_KEY));
 }
 
-/* For a keyring whose resealed record has not been shown to this core yet. */
+/* Keeps the previous SMK's share for a keyring whose resealed record this core has not seen yet. */
 static enum err keep_previous(struct keymgr *k, struct keymgr_floor *f)
 {
     SMK_SHARES_SCOPED shares = { 0 };
@@ -99,7 +99,7 @@ static enum err keep_previous(struct keymgr *k, struct keymgr_floor *f)
     return ERR_OK;
 }
 
-/* A client whose handle has ended opens another with its ticket, which shows the newest record. */
+/* Dropping handles is safe: clients reopen them with their tickets and the newest record. */
 enum err keymgr_shares_follow(struct keymgr *k, const struct smk_set *next)
 {
     if (!holds(next, k->set.primary)) {

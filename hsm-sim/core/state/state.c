@@ -11,15 +11,15 @@
  *   HSM SO row 112 (zero while uninitialized), Auditor's row 112 (zero: none),
  *   u32 HSM policies {number u8, value u32}, failures of roles 1..4 (4), their
  *   wait_until u64 (4), lk_version u64, latest time u64, uses u64,
- *   as member: cluster id 16, domain id 16, DK 32, set, home record, u32 size of the
+ *   as member: cluster id 16, domain id 16, DK 32, set, cluster record, u32 size of the
  *   membership list, the list, id of the member whose removal renews the keys 16;
  *   u32 invites {id 16, expiry u64, spent u8, failures u8},
  *   u32 floors {keyring 16, version u64, epoch u64, used u64, failures 4,
  *   wait_until u64 (4), SHA-256 of the sealed record 32, salts 8 (4)}
  *   in version 5: u32 sections (at least 1) {number u8, ascending; u32 size, not 0; content}
- * Home record:
+ * Cluster record:
  *   version u64, epoch u64, cuk_id 16, state u8, mode u8, policies u8
- *   {number u8, value u32}, rows u8 {112}; with HOME_HAS_ANNEX in that count, u32 size and the
+ *   {number u8, value u32}, rows u8 {112}; with HAS_ANNEX in that count, u32 size and the
  * annex */
 #include "hsm-sim/core/state/state.h"
 
@@ -176,7 +176,7 @@ static void read_auditor(struct byte_reader *r, struct keymgr_state *out)
     }
 }
 
-/* Only what differs from a new core's. */
+/* Writes only the policies that differ from their defaults. */
 static void write_policies(struct byte_writer *w, const struct policy_set *set)
 {
     struct policy_set initial;
@@ -371,7 +371,7 @@ static void read_lists(struct byte_reader *r, struct keymgr_state *out)
     }
 }
 
-/* Locked memory is taken and wiped for what there is, not for the most there can be. */
+/* Bounds the size of this state's body, so that no more memory is locked and wiped than needed. */
 static size_t body_bound(const struct keymgr_state *s)
 {
     size_t size = BODY_FIXED;
@@ -487,7 +487,7 @@ static enum err write_file(int fd, struct bytes data)
     return good ? ERR_OK : syserr("write core/state.*");
 }
 
-/* Opens one slot file; *empty where there is nothing in it. */
+/* Reads and unseals one slot file. Sets *empty if the file has no content. */
 static enum err open_slot(const struct keymgr_slots *slots,
                           unsigned file,
                           bool *empty,
@@ -579,8 +579,8 @@ static bool reports_more(const struct keymgr_floor *f)
     return f->share_count != 0 || !bytes_all_zero(bytes_of(f->failures, sizeof f->failures));
 }
 
-/* First those without wrong passwords or shares: there are more floors than keyrings, so these go
- * with a deleted keyring's floor alone. */
+/* Floors without failed logins or shares are evicted first, then the least recently used. There are
+ * more floors than keyrings, so eviction happens only after keyrings have been deleted. */
 static bool goes_before(const struct keymgr_floor *a, const struct keymgr_floor *b)
 {
     const bool more_a = reports_more(a), more_b = reports_more(b);

@@ -14,11 +14,11 @@
 #include "sks/membership/membership.h"
 #include "sks/smk/smk.h"
 
-#define KEYMGR_INVITES 256u /* invites that this donor has seen; each until it expires */
+#define KEYMGR_INVITES 256u /* invites that a donor can remember until they expire */
 #define KEYMGR_KEYRING_ROLES 4u
 #define KEYMGR_SALT 8u
 
-/* Ids and public keys; never secrets. */
+/* These compare ids and public keys. Never use them for secrets. */
 static inline bool keymgr_same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
 {
     return bytes_equal(bytes_of(a, ID_SIZE), bytes_of(b, ID_SIZE));
@@ -28,19 +28,19 @@ static inline bool keymgr_same_key(const uint8_t a[32], const uint8_t b[32])
     return bytes_equal(bytes_of(a, 32), bytes_of(b, 32));
 }
 
-/* What this core knows of a keyring that it has served. */
+/* A keyring's floor: the newest record version that this core has seen, and its failure counts. */
 struct keymgr_floor {
     uint8_t keyring_id[ID_SIZE];
     uint64_t version, epoch;
-    uint8_t digest[32]; /* SHA-256 of the sealed record of that version; zero: not known */
-    uint64_t used;      /* order of use; 0: free entry */
-    uint8_t failures[KEYMGR_KEYRING_ROLES];    /* of KRSO, KRCO, LCO, CU, here */
-    uint8_t in_flight[KEYMGR_KEYRING_ROLES];   /* comparisons under way; not on disk */
-    uint64_t wait_until[KEYMGR_KEYRING_ROLES]; /* where a full counter delays; Unix s */
+    uint8_t digest[32]; /* hash of that version of the record; zero if unknown */
+    uint64_t used;      /* sequence number of the last use; 0 if the entry is free */
+    uint8_t failures[KEYMGR_KEYRING_ROLES];    /* failed logins of KRSO, KRCO, LCO and CU */
+    uint8_t in_flight[KEYMGR_KEYRING_ROLES];   /* password checks in progress; not on disk */
+    uint64_t wait_until[KEYMGR_KEYRING_ROLES]; /* end of the lockout delay, in Unix seconds */
     /* The first bytes of each row's salt, which tie the failures to a password; zero: unknown. */
     uint8_t salt[KEYMGR_KEYRING_ROLES][KEYMGR_SALT];
-    /* Shares of other SMKs that seal some of its objects, from its record; not on disk. */
-    uint8_t smk_id[ID_SIZE]; /* that sealed this record */
+    /* The record's shares of other SMKs, which still seal some objects. Not on disk. */
+    uint8_t smk_id[ID_SIZE]; /* the SMK that sealed the record */
     uint8_t share_count;
     struct record_share share[SMK_SHARES];
 };
@@ -73,60 +73,59 @@ struct keymgr_sections {
 };
 
 struct keymgr_state {
-    uint8_t form;  /* enum keymgr_form without sections; zero: KEYMGR_FORM_2 */
-    uint8_t state; /* enum core_state; never AUTHORIZED: that is in memory alone */
+    uint8_t form;  /* enum keymgr_form to write if there are no sections; 0 means FORM_2 */
+    uint8_t state; /* enum core_state, except AUTHORIZED, which is never stored */
     uint8_t core_id[ID_SIZE], id_private[32], ak_private[32];
     uint8_t label_size;
     uint8_t label[LIMIT_LABEL];
-    struct record_row so;      /* HSM SO */
-    struct record_row auditor; /* role 0: there is none yet */
-    struct policy_set policy;  /* of the HSM */
-    uint8_t failures[5];       /* by role 1..4 */
+    struct record_row so;      /* the HSM SO's password row */
+    struct record_row auditor; /* its role is 0 until an Auditor exists */
+    struct policy_set policy;  /* the HSM policies */
+    uint8_t failures[5];       /* failed logins, indexed by role 1..4 */
     uint64_t wait_until[5];    /* no attempt before this time; Unix s */
-    uint8_t in_flight[5];      /* not on disk */
-    /* from MEMBER on */
+    uint8_t in_flight[5];      /* password checks in progress; not on disk */
+    /* The following cluster data is set only while the core is a member. */
     uint8_t cluster_id[ID_SIZE], domain_id[ID_SIZE], dk[CRYPT_KEY];
     size_t membership_size;
     uint8_t membership[LIMIT_MEMBERSHIP]; /* sealed; its version is the highest seen */
-    uint8_t set[SMK_SET_SEALED];          /* under CUK */
+    uint8_t set[SMK_SET_SEALED];          /* the SMK set, sealed under CUK */
     uint8_t renew_for[ID_SIZE]; /* the member whose removal renews TK and LK; zero: none */
-    struct record home;         /* the cluster record */
-    uint64_t lk_version;        /* highest seen */
+    struct record home;
+    uint64_t lk_version;        /* highest login key version seen */
     uint64_t latest_s;          /* latest time seen */
-    uint64_t uses;              /* order of use of floors */
+    uint64_t uses;              /* the counter behind keymgr_floor.used */
     struct keymgr_invite invite[KEYMGR_INVITES];
     struct keymgr_floor floor[LIMIT_KEYRING_FLOORS];
     struct keymgr_sections sections;
 };
 
-/* Empty if absent. Valid until the section is set again. */
+/* Returns the section, or no bytes if it is absent. Valid until the section is set again. */
 struct bytes keymgr_section_get(const struct keymgr_state *s, enum keymgr_section which);
 /* Changes memory only. The content must fit sections.def; empty content removes the section. */
 void keymgr_section_set(struct keymgr_state *s, enum keymgr_section which, struct bytes content);
 /* Removes the sections that belong to the cluster. */
 void keymgr_sections_leave(struct keymgr_state *s);
 
-/* The body. decode: ERR_CORRUPT for anything that encode would not write. */
+/* Encode and decode the body. Decoding gives ERR_CORRUPT for an invalid encoding. */
 enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out) MUST_USE;
 enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out) MUST_USE;
 
 struct keymgr_slots {
-    int fd[2]; /* borrowed */
+    int fd[2]; /* the two slot files; borrowed */
     uint64_t sequence;
     uint8_t mtk[CRYPT_KEY];
 };
-/* The valid slot of higher sequence. ERR_NOTFOUND: both files are empty.
- * ERR_CORRUPT: something is there and no slot opens (also under another MTK). */
+/* Loads the valid slot with the higher sequence number. ERR_NOTFOUND if both files are empty;
+ * ERR_CORRUPT if neither opens, as happens under the wrong MTK. */
 enum err keymgr_slots_load(struct keymgr_slots *slots, struct keymgr_state *out) MUST_USE;
 /* Writes the next slot and waits until it is on disk. */
 enum err keymgr_slots_store(struct keymgr_slots *slots, const struct keymgr_state *s) MUST_USE;
 
-/* Floors and invites of a state. */
 struct keymgr_floor *keymgr_floor_find(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE]);
-/* Finds or makes; drops the oldest one without comparisons under way when full. */
+/* Finds or creates the keyring's floor. A full table evicts an idle, least recently used floor. */
 struct keymgr_floor *keymgr_floor_use(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE]);
 struct keymgr_invite *keymgr_invite_find(struct keymgr_state *s, const uint8_t invite_id[ID_SIZE]);
-/* Finds or makes, forgetting expired ones. NULL: full. */
+/* Finds or adds the invite, reusing an expired entry. Returns NULL if the table is full. */
 struct keymgr_invite *keymgr_invite_use(struct keymgr_state *s,
                                         const uint8_t invite_id[ID_SIZE],
                                         uint64_t expiry,

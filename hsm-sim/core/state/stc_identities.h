@@ -6,9 +6,9 @@
 
 #include "sks/record.h"
 
-/* The KRSO needs no registration: that role makes the first one, and replaces lost ones. */
+/* Whether the client is registered. The KRSO is exempt, to register the first or a new client. */
 bool stc_identities_allow(const struct record *r, unsigned role, const uint8_t client[32]);
-/* Gives the record the section, so that a release without STC refuses it. */
+/* Adds an empty identity section if there is none, so that pre-STC releases refuse the record. */
 enum err stc_identities_begin(struct record *r) MUST_USE;
 enum err stc_identities_list(const struct record *r, struct bytes *out) MUST_USE;
 /* Adds or renames an identity; an empty name removes it. ERR_NOTFOUND, ERR_EXISTS (the name),

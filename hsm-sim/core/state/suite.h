@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cluster's suite as this core has seen it (docs/internals/hybrid.md). Key manager thread. */
+/* The cluster's cipher suite, classical or hybrid (docs/internals/hybrid.md). Key manager
+ * thread. */
 #ifndef RINGKEEP_HSM_SIM_CORE_STATE_SUITE_H
 #define RINGKEEP_HSM_SIM_CORE_STATE_SUITE_H
 
@@ -15,9 +16,9 @@ struct suite_section {
 enum suite_level keymgr_suite(const struct keymgr *k);
 /* Whether ML-KEM passed this core's self-test. */
 bool keymgr_suite_able(const struct keymgr *k);
-/* Decides on a message of either suite. ERR_SUITE. */
+/* ERR_SUITE for a hybrid message without ML-KEM, or a classical one where hybrid is required. */
 enum err keymgr_suite_allow(const struct keymgr *k, bool hybrid) MUST_USE;
-/* Tagged for a client's probe, or signed if that is NULL. */
+/* Writes this core's ML-KEM key offer, with a MAC for a client's probe or else a signature. */
 enum err keymgr_suite_offer(const struct keymgr *k,
                             const uint8_t *probe,
                             uint8_t out[LIMIT_KEM_OFFER]) MUST_USE;

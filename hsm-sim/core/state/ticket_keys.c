@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every core derives the next keys from its own and the cluster record, so none is transferred. */
+/* Rotates the ticket and login keys. Every core derives the next keys from its current keys and the
+ * cluster record, so no key is transferred. */
 #include "hsm-sim/core/state/ticket_keys.h"
 
 #include <string.h>
@@ -16,7 +17,7 @@ enum err keymgr_rotation(const struct keymgr *k, struct ca_rotation *out)
     return ca_rotation_decode(annex_get(&k->state.home.annex, ANNEX_CA), out);
 }
 
-/* False once LK has been replaced, by this rotation or by anything else. */
+/* Whether a rotation has started and the login key from which it started is still in use. */
 static bool is_pending(const struct keymgr *k, struct ca_rotation *r)
 {
     return keymgr_rotation(k, r) == ERR_OK && get_u32(r->generation) != 0 &&
@@ -99,7 +100,7 @@ enum err keymgr_ticket_keys_settle(struct keymgr *k)
     TRY(keymgr_become_member(k, &m));
     k->rotation.in_flight_ms = clock_boot_ms(k->clock) + LIMIT_REQUEST_MS;
     keymgr_note(k, "rollover", "previous ticket and login keys erased", ERR_OK);
-    return keymgr_store(k); /* the other slot has them too */
+    return keymgr_store(k); /* overwrites the old keys in the other slot */
 }
 
 bool keymgr_login_key_is_new(const struct keymgr *k)

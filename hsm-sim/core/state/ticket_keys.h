@@ -13,7 +13,7 @@ const uint8_t *keymgr_ticket_key(struct keymgr *k);
 const uint8_t *keymgr_ticket_key_of(struct keymgr *k, struct bytes sealed);
 /* An id that changes with the ticket key, except in a routine rotation. */
 enum err keymgr_first_tk_id(const struct keymgr *k, uint8_t out[ID_SIZE]) MUST_USE;
-/* Whether logins outlast a change to this set. */
+/* Whether existing logins stay valid when the core adopts this SMK set. */
 bool keymgr_ticket_key_continues(struct keymgr *k, const struct smk_set *set);
 enum err keymgr_ticket_keys_settle(struct keymgr *k) MUST_USE;
 /* Whether an envelope that does not open may have been in flight when LK was replaced. */

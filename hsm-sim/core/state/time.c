@@ -13,8 +13,8 @@ void keymgr_time_begin(struct keymgr *k, uint64_t now_s)
     k->ahead_ms = clock_boot_ms(k->clock);
 }
 
-/* While the wall clock is behind, boot time counts on; a thousandth slower, which is more than
- * an honest clock errs, so that one that is set back a little now and then catches up. */
+/* While the wall clock is behind, time advances by the boot clock, slowed by 0.1 %. That exceeds
+ * normal drift, so a wall clock that is occasionally stepped back catches up. */
 uint64_t keymgr_now_s(struct keymgr *k)
 {
     const uint64_t wall = clock_wall_s(k->clock);
@@ -45,7 +45,7 @@ enum err keymgr_clock_check(struct keymgr *k)
 
 /* -- CLOCK_ACCEPT ------------------------------------------------------------ */
 
-/* A pause keeps what is left of it. */
+/* Shifts lockout deadlines to the new time, and keeps their remaining duration. */
 static void move(uint64_t *until, unsigned count, uint64_t from, uint64_t to)
 {
     for (unsigned i = 0; i < count; i++) {
@@ -53,8 +53,8 @@ static void move(uint64_t *until, unsigned count, uint64_t from, uint64_t to)
     }
 }
 
-/* After a jump into the future: without this the core would take no login until real time has
- * come as far. What had expired in between is valid again, so that it is the HSM SO's to say. */
+/* Sets the core's time back to the host's. After a clock jump into the future, the core would
+ * otherwise refuse logins. This revives expired tickets, so it needs the HSM SO. */
 enum err keymgr_time_accept(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
@@ -68,7 +68,7 @@ enum err keymgr_time_accept(struct keymgr_call *call, struct keymgr_out *out)
     /* Keyrings without auto-activation refuse tickets from before the start. */
     k->started_s = k->started_s < to ? k->started_s : to;
     k->abandoned_s = from > k->abandoned_s ? from : k->abandoned_s;
-    k->login_key_s = 0; /* signed with a time that is none */
+    k->login_key_s = 0; /* its signature carries the abandoned time */
     out->number = from - to;
     keymgr_note(k, "clock", "the HSM SO accepts the present time of the host", ERR_OK);
     return keymgr_store(k);

@@ -18,7 +18,7 @@ uint64_t keymgr_now_s(struct keymgr *k);
 void keymgr_time_begin(struct keymgr *k, uint64_t now_s);
 /* ERR_CLOCK: the wall clock is more than five minutes behind. */
 enum err keymgr_clock_check(struct keymgr *k) MUST_USE;
-/* How far the core's time is ahead of the host's where that check fails; else 0. */
+/* Returns how far the core is ahead of the wall clock, or 0 if that is within the tolerance. */
 uint64_t keymgr_clock_ahead_s(struct keymgr *k);
 
 #endif

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The operations that a daemon may start by itself in a protected session. All others are refused.
- */
+/* Decides which operations a daemon may start by itself in a session that requires STC. */
 #include "hsm-sim/core/stc/gate.h"
 
 #include "proto/policy.h"

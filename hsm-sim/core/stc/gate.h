@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the key manager and the workers share about Secure Trusted Channels: a channel's state, and
- * what a daemon may ask outside of it. */
+/* Secure Trusted Channel (STC) code shared by the key manager and the workers: a channel's state,
+ * and the check on requests that arrive outside the channel. */
 #ifndef RINGKEEP_HSM_SIM_CORE_STC_GATE_H
 #define RINGKEEP_HSM_SIM_CORE_STC_GATE_H
 
@@ -10,15 +10,15 @@
 struct stc_channel {
     struct stc_keys keys;
     uint64_t expires;         /* Unix s; 0: the session has no channel */
-    struct stc_window window; /* each process has its own */
+    struct stc_window window; /* replay window; each process has its own */
 };
-#define STC_CHANNEL_SIZE (sizeof(struct stc_keys) + 8u) /* in the reply to KEYS: keys, expires */
+#define STC_CHANNEL_SIZE (sizeof(struct stc_keys) + 8u) /* encoded size of keys and expires */
 
 struct stc_session {
     bool has_channel;
     uint64_t policies;
     unsigned role;
-    const uint8_t *client; /* its key hash; zero at the admin socket */
+    const uint8_t *client; /* the client's key hash; zero at the admin socket */
 };
 /* Decides on a request that did not come through a channel. ERR_STC_REQUIRED: the session has one.
  * ERR_POLICY: keyring policy 37 (force_stc). */

@@ -29,12 +29,12 @@ static enum err store_event(struct keymgr *k, bool locked, uint64_t time_s, cons
     put_u64(event + 1, time_s);
     memcpy(event + HEAD, reason, size);
     keymgr_section_set(&k->state, KEYMGR_SECTION_TAMPER, bytes_of(event, HEAD + size));
-    /* Both slots: otherwise damage to the newer one would undo the event. */
+    /* Writes both slots, since otherwise damage to the newer one would undo the event. */
     TRY(keymgr_store(k));
     return keymgr_store(k);
 }
 
-/* Recorded whichever classes the Auditor has chosen. */
+/* Writes an audit record regardless of the classes that the Auditor has selected. */
 static enum err audit(struct keymgr *k, const char *what, const char *note, enum err result)
 {
     struct audit_record r = { .class = AUDIT_MANAGE,
@@ -90,7 +90,7 @@ bool tamper_is_only_copy(const struct keymgr *k)
 
 /* -- the launcher's requests ------------------------------------------------------------------ */
 
-/* An uninitialized core has no keys, and no HSM SO who could clear it. */
+/* Wipes the keys and locks the core, unless it is uninitialized and has no HSM SO to clear it. */
 static enum err lock(struct keymgr *k, uint64_t time_s, const char *reason)
 {
     keymgr_drop_keys(k);
@@ -100,8 +100,8 @@ static enum err lock(struct keymgr *k, uint64_t time_s, const char *reason)
     return store_event(k, true, time_s != 0 ? time_s : 1, reason);
 }
 
-/* No failed write may keep the keys alive. The launcher erases the state's files and the MTK next,
- * and reports its own failures. */
+/* Erases the core even if writes fail. The launcher then erases the state files and the MTK, and
+ * reports its own failures. */
 static void decommission(struct keymgr *k, const char *note)
 {
     if (k->broken || audit(k, "decommission", note, ERR_OK) != ERR_OK) {

@@ -19,7 +19,7 @@ void tamper_put_status(const struct keymgr *k, struct core_status *s);
 bool tamper_is_only_copy(const struct keymgr *k);
 /* Carries out the launcher's request and turns it into the reply. */
 void tamper_answer(struct keymgr *k, struct control *m);
-/* After the whole member was started: clears the event unless HSM policy 48 is on. */
+/* Called when the entire member has restarted. Clears the event unless HSM policy 48 is on. */
 enum err tamper_member_started(struct keymgr *k) MUST_USE;
 enum err tamper_audit_recovery(struct keymgr *k, const char *verification) MUST_USE;
 /* Forgets a cleared event once the core is authorized again. */
@@ -27,7 +27,7 @@ void tamper_tick(struct keymgr *k);
 
 /* -- transport.c. Both replace the transport string in m by the verification string. -- */
 
-/* Seals both slots under the string. The key manager is unusable afterwards. */
+/* Reseals both state slots under the transport string. The key manager is unusable afterwards. */
 enum err transport_seal(struct keymgr *k, struct control *m) MUST_USE;
 /* Seals both slots under the MTK again. ERR_PIN_INCORRECT: neither opens. ERR_WRONG_STATE: the
  * state opens without the string. */

@@ -17,7 +17,7 @@
 #define EMPTY NULL
 static const struct key_use_row {
     unsigned command;
-    const char *text; /* NULL: free */
+    const char *text; /* NULL if the use needs no approval */
     const char *section[CORE_SECTIONS];
 } uses[] = {
 #define USE(command, text, ...) { CORE_##command, text, { ANY, __VA_ARGS__ } },
@@ -41,8 +41,8 @@ static const struct key_use_row *find_use(unsigned command)
     return NULL;
 }
 
-/* Every member stores the request, so it shows only hashes of the data. False: this request cannot
- * be approved. */
+/* Describes a key use to the approvers. Every member stores the text, so data appears only as
+ * hashes. Returns false if the request cannot be approved. */
 static bool describe(const struct key_use_row *row,
                      const struct core_request *r,
                      struct approval_text *t)
@@ -50,7 +50,7 @@ static bool describe(const struct key_use_row *row,
     const struct mechanism_row *mechanism = mechanism_find(r->mechanism);
     approval_text_line(t, "Operation: %s", row->text);
     if (r->command == CORE_KEY_AUTH) {
-        return true; /* the data is secret, and the numbers are no mechanism or kind */
+        return true; /* its data is secret, and its numeric fields have other meanings */
     }
     if (r->mechanism != 0) {
         approval_text_line(t, "Mechanism: %s (0x%" PRIx64 ")",
@@ -80,8 +80,8 @@ static bool describe(const struct key_use_row *row,
 
 struct question {
     struct approval_target target;
-    struct approval_text details; /* empty: the key manager refuses whatever a rule covers */
-    uint8_t scope[DIGEST_SIZE];   /* zero: no grant covers the request */
+    struct approval_text details; /* if empty, any use that a rule covers is refused */
+    uint8_t scope[DIGEST_SIZE];   /* zero if no grant can cover the request */
     struct bytes ids;
 };
 
@@ -104,14 +104,14 @@ static enum err ask(struct worker *w, uint64_t handle, const struct question *x)
         return e;
     }
     if (w->approval != 0) {
-        return ERR_KEY_GUARDED; /* one approval, one use */
+        return ERR_KEY_GUARDED; /* a request can spend only one approval */
     }
     w->approval = reply.number;
-    worker_multibuf_end(w); /* a batch's results leave without passing worker_approval_spend */
+    worker_multibuf_end(w); /* batched results would bypass worker_approval_spend */
     return ERR_OK;
 }
 
-/* Presenting authorization data is free. Setting it is not: that can lock the key for good. */
+/* Presenting authorization data needs no approval. Setting it does, as that can lock the key. */
 static bool is_free(const struct key_use_row *row, const struct core_request *r, bool is_private)
 {
     return row->text == NULL || (r->command == CORE_VERIFY && is_private) ||
@@ -126,7 +126,8 @@ enum err worker_approval_rules(struct worker *w, uint64_t handle, struct buf *ou
     return buf_append(out, reply.section[CORE_OUT(APPROVAL_GUARDS, rules)], LIMIT_ANNEX_SECTION);
 }
 
-/* Approvers see only a hash of the template, so a new label must not take a key from its rule. */
+/* Refuses a new label that would move the key out of its rule. Approvers could not notice that,
+ * because they see only a hash of the template. */
 static enum err check_relabel(const struct key_use *u,
                               struct approval_target target,
                               struct bytes template)
@@ -153,7 +154,7 @@ static enum err check_relabel(const struct key_use *u,
                : ERR_KEY_GUARDED;
 }
 
-/* The counterpart of the actions in grant.c. */
+/* Computes the request's scope in the same way as the actions in grant.c. */
 static void set_scope(const struct core_request *r, uint8_t scope[DIGEST_SIZE])
 {
     if (r->command == CORE_DESTROY_CHECK) {
@@ -193,7 +194,7 @@ enum err worker_approval_key(const struct key_use *u, struct bytes blob)
     return ask(u->worker, u->keys->handle, &x);
 }
 
-/* The headers are authenticated when the blobs are opened. */
+/* Collects the blobs' object ids, which are authenticated later, when the blobs are opened. */
 static enum err list_objects(struct bytes blobs, struct buf *ids)
 {
     struct bytes blob;

@@ -11,11 +11,12 @@ static inline bool worker_approval_applies(const struct session_keys *keys)
 {
     return (keys->session_info.annex & ANNEX_BIT(ANNEX_APPROVAL)) != 0;
 }
-/* The encoded rules for the session's keyring. */
+/* Fetches the encoded rules for the session's keyring from the key manager. */
 enum err worker_approval_rules(struct worker *w, uint64_t handle, struct buf *out) MUST_USE;
-/* For a blob whose key material and attributes were opened. ERR_APPROVAL, ERR_KEY_GUARDED. */
+/* Checks the use of a key whose material and attributes are unsealed. Returns ERR_APPROVAL if it
+ * needs approval, or ERR_KEY_GUARDED if it cannot be approved. */
 enum err worker_approval_key(const struct key_use *u, struct bytes blob) MUST_USE;
-/* Before a list of blobs (proto/key/container.h) is extracted or cloned. ERR_APPROVAL. */
+/* Returns ERR_APPROVAL if extracting or cloning the blobs (proto/key/container.h) is unapproved. */
 enum err worker_approval_transfer(struct worker *w,
                                   const struct core_request *r,
                                   struct bytes blobs) MUST_USE;

@@ -14,7 +14,7 @@
 #include "proto/key/template.h"
 #include "sks/attributes.h"
 
-/* What kind of authorization a key takes; 0: none. */
+/* Returns the kind of authorization that the key requires, or 0 if it requires none. */
 static unsigned grant_of(const struct key_info *k)
 {
     const bool each = (k->flags & SEAL_ALWAYS_AUTHENTICATE) != 0;
@@ -24,9 +24,9 @@ static unsigned grant_of(const struct key_info *k)
     return each ? KEYMGR_GRANT_LOGIN_ONCE : 0;
 }
 
-/* Clients choose object ids, and the id of a key that exists only in a blob is free. An owner's
- * authorizations and failures therefore belong to the key's value as well, or a key made under the
- * same id could earn the one and clear the other. */
+/* Computes the id under which a key's authorizations and failures are kept. For an assigned key it
+ * covers the key's value too. Clients choose object ids, so another key with the same id could
+ * otherwise obtain this key's authorization or reset its failure count. */
 static void subject_of(const struct key_use *u, uint8_t out[DIGEST_SIZE])
 {
     const struct bytes parts[] = { bytes_of(u->opened.header.object_id, ID_SIZE),
@@ -73,9 +73,9 @@ enum err worker_auth_owner(struct key_use *u, struct bytes authorization)
     return use_grant(u, grant_of(u->info), authorization);
 }
 
-/* -- the data ------------------------------------------------------------------------ */
+/* -- checking authorization data -- */
 
-/* *out: in w->material. */
+/* Opens the envelope with the authorization data. *out points into w->material. */
 static enum err open_data(struct key_use *u,
                           const struct core_request *r,
                           unsigned purpose,
@@ -100,14 +100,14 @@ static enum err note_try(struct key_use *u, unsigned what)
     return ask(u, &q, &reply);
 }
 
-/* This core counts too, before it compares: a daemon that proposes nothing guesses no
- * more often than the limit. */
+/* Checks the data against the key's verifier. The core counts the attempt first, so the limit holds
+ * even if the daemon does not log attempts in the cluster. */
 static enum err compare(struct key_use *u, struct bytes data)
 {
     PASSWORD_FORMS_SCOPED forms;
     enum err e = ERR_PIN_INCORRECT;
     TRY(note_try(u, KEYMGR_TRY_BEGIN));
-    password_forms(data, &forms); /* one try, with or without a file's line end */
+    password_forms(data, &forms); /* with and without a trailing newline, as one attempt */
     for (unsigned i = 0; i < forms.count && e != ERR_OK; i++) {
         e = seal_pka_check(forms.form[i], u->info->pka);
     }
@@ -122,7 +122,7 @@ static enum err authorize(struct key_use *u, const struct core_request *r, struc
     struct bytes data;
     enum err e;
     if ((u->info->flags & SEAL_PKA_ASSIGNED) == 0) {
-        return ERR_REFUSED; /* nobody owns it */
+        return ERR_REFUSED; /* the key has no authorization data */
     }
     if (r->mechanism >= u->info->pka_fail_limit) {
         return ERR_PIN_LOCKED;
@@ -172,7 +172,7 @@ static enum err set_data(struct key_info *k, struct bytes data)
     return ERR_OK;
 }
 
-/* To an owner, to other data of its owner, or (empty data) back to the pool. */
+/* Sets or replaces the key's authorization data. Empty data makes the key unassigned again. */
 static enum err assign(struct key_use *u, const struct core_request *r, struct answer *a)
 {
     BUF_SCOPED changed = { 0 };

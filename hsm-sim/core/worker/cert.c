@@ -49,7 +49,7 @@ static void free_params(OSSL_PARAM **p)
 
 /* -- keys ------------------------------------------------------------------------------ */
 
-/* Hashes of the CA's key and the earlier ones. All zero until the first rotation. */
+/* Hashes of the current and earlier CA keys, newest first. All zero until the first rotation. */
 struct lineage {
     uint8_t key[1 + LIMIT_CA_EARLIER][CA_KEY_HASH];
 };
@@ -74,7 +74,7 @@ static bool is_among_newest(const struct lineage *l, size_t count, const EVP_PKE
            memmem(l->key, count * sizeof hash, hash, sizeof hash) != NULL;
 }
 
-/* The key manager decides whether this handle may have the key for this purpose. */
+/* Fetches the key that seals the CA key. The key manager checks the handle and the purpose. */
 static enum err system_ring(struct worker *w,
                             uint64_t handle,
                             enum keymgr_sys what,
@@ -106,7 +106,7 @@ static enum err system_ring(struct worker *w,
     return e;
 }
 
-/* scalar || 04 X Y as an EVP key. */
+/* Builds an EVP key from P-256 material, which is scalar || 04 || X || Y. */
 static enum err load_ca_key(const uint8_t *material, EVP_PKEY **out)
 {
     BUILD_SCOPED *build = OSSL_PARAM_BLD_new();
@@ -129,7 +129,7 @@ static enum err load_ca_key(const uint8_t *material, EVP_PKEY **out)
     return ERR_OK;
 }
 
-/* ERR_LAGGING: the cluster record that this core has seen names another CA. */
+/* Unseals the CA key. ERR_LAGGING if this core's cluster record names a different one. */
 static enum err open_ca_key(struct worker *w,
                             const struct core_request *r,
                             enum keymgr_sys what,
@@ -162,9 +162,9 @@ static enum err open_ca_key(struct worker *w,
 
 /* -- certificates ------------------------------------------------------------------------- */
 
-/* A wrong clock must not make a certificate useless that nobody renews by itself. So the CA's is
- * valid from 1970 on, and the life of the CA's and of a client's starts no earlier than
- * LIMIT_CLOCK_EARLIEST_S. */
+/* Sets the validity period so that a wrong clock cannot ruin a long-lived certificate. The CA's is
+ * valid from 1970, and CA and client lifetimes count from LIMIT_CLOCK_EARLIEST_S at the
+ * earliest. */
 static bool set_dates(X509 *x, enum keymgr_sys what, uint64_t now)
 {
     static const unsigned days[] = {
@@ -203,7 +203,7 @@ static bool add_name(X509_NAME *name, const char *field, struct bytes text)
                                       0) == 1;
 }
 
-/* Constant texts only: what a request says never comes here. */
+/* `value` is parsed as OpenSSL configuration, so it must be a constant and never request data. */
 static bool add_extension(X509 *x, X509 *issuer, int nid, const char *value)
 {
     X509V3_CTX ctx;
@@ -246,7 +246,7 @@ static bool printable(struct bytes text, const char *more)
 #define NAME_CHARACTERS " .,-_@:/+()"
 #define ALT_CHARACTERS ".-:*_"
 
-/* Completes x, which has its subject. */
+/* Self-signs x as a CA certificate and adds it to the reply. The caller has set its subject. */
 static enum err make_ca(struct worker *w, EVP_PKEY *key, X509 *x, struct answer *a)
 {
     if (!set_basics(w, x, KEYMGR_SYS_CA) ||
@@ -317,7 +317,7 @@ static bool after_prefix(struct bytes item, const char *prefix, struct bytes *re
     return true;
 }
 
-/* One "DNS:name" or "IP:address". */
+/* Adds one subject alternative name, given as "DNS:name" or "IP:address". */
 static enum err add_alternative(GENERAL_NAMES *names, struct bytes item)
 {
     char text[LIMIT_NAME * 4u];
@@ -366,7 +366,7 @@ static enum err add_alternatives(X509 *x, struct bytes list)
                : ERR_CRYPTO;
 }
 
-/* P-256, P-384 or Ed25519, or RSA from 2048 bits on. */
+/* Parses a public key, which must be EC, RSA or Ed25519 with at least 112 bits of security. */
 static enum err parse_spki(struct bytes der, EVP_PKEY **out)
 {
     const uint8_t *at = der.data;
@@ -398,9 +398,9 @@ static enum err parse_ca(struct bytes der, EVP_PKEY *key, X509 **out)
     return ERR_OK;
 }
 
-/* A client's certificate, as long as it lasts, is right enough for another one of its key and name.
- * Of a server's it would not be: those any daemon gets. One that is not valid yet was issued while
- * the clock was ahead, and renewing it is the remedy. */
+/* Verifies a certificate for renewal. It must be an unexpired client certificate, because any
+ * daemon can obtain a server certificate. One that is not yet valid is accepted: it was issued
+ * while the clock was ahead, and renewal is the remedy. */
 static enum err parse_old(struct bytes der, EVP_PKEY *ca_key, uint64_t now_s, X509 **out)
 {
     const uint8_t *at = der.data;
@@ -430,7 +430,7 @@ static enum err find_issuer(struct bytes der, const struct lineage *lineage, EVP
                                                                                  : ERR_REFUSED;
 }
 
-/* Whose certificate it is to be: of a key and a name, or of the old one. */
+/* Sets the subject and public key, from the request or from the certificate being renewed. */
 static enum err set_owner(struct worker *w, const struct core_request *r, EVP_PKEY *ca_key, X509 *x)
 {
     PKEY_SCOPED *key = NULL;
@@ -449,8 +449,8 @@ static enum err set_owner(struct worker *w, const struct core_request *r, EVP_PK
                : ERR_CRYPTO;
 }
 
-/* Signs the CA's own certificate again with present dates, only where a wrong clock made it
- * invalid. Key, subject and extensions stay, so all that it has issued remains valid. */
+/* Re-signs the CA certificate with current dates, but only if a wrong clock made it invalid. Key,
+ * subject and extensions are kept, so all issued certificates remain valid. */
 static enum err redate_ca(struct worker *w, const struct core_request *r, struct answer *a)
 {
     PKEY_SCOPED *key = NULL;
@@ -538,7 +538,8 @@ static enum err add_record(
     return answer_copy(a, reply.section[CORE_OUT(CA_RECORD, cluster_record)]);
 }
 
-/* The subject stays, so the link is self-issued and exempt from pathlen:0 (RFC 5280 6.1.4). */
+/* Creates a new CA and, for an overlap, a link certificate signed by the old key. The subject is
+ * kept, so the link is self-issued and exempt from pathlen:0 (RFC 5280 6.1.4). */
 enum err worker_ca_replace(struct worker *w, const struct core_request *r, struct answer *a)
 {
     PKEY_SCOPED *old_key = NULL;

@@ -22,8 +22,8 @@
 
 #define CHUNK_STEP 16u
 #define SAID_TOTAL 8u
-#define SAID_SPLIT 16u  /* the total, and the size of a segment */
-#define ROOM_BEHIND 32u /* a tag and an IV */
+#define SAID_SPLIT 16u  /* u64 total size, u64 segment size */
+#define ROOM_BEHIND 32u /* space for a tag and an IV after the output */
 
 /* The continuation's state: u8 tag, u8 own iv, 6 zero, iv 12, 4 zero, first counter 16, hash 16,
  * u64 additional, done, total, digest so far 32, declared digest or chunk key 32, the key's
@@ -58,16 +58,16 @@ static const struct mode gcm = { mech_gcm_stream_begin, mech_gcm_stream_chunk,
 static const struct mode ccm = { mech_ccm_stream_begin, mech_ccm_stream_chunk,
                                  mech_ccm_stream_tag };
 
-/* One request. */
+/* The context of one request. */
 struct step {
     struct key_use *use;
     struct mech *mech;
     const struct mode *mode;
     struct mech_call call;
-    struct bytes said; /* the stream section */
+    struct bytes said; /* the request's stream section: sizes, digest, tag or offset */
     bool decrypts, segmented;
     struct continuation binding;
-    uint8_t key[ID_SIZE]; /* its fingerprint */
+    uint8_t key[ID_SIZE]; /* the key's fingerprint */
 };
 
 struct state {
@@ -190,7 +190,7 @@ static enum err end_encryption(struct step *x, const struct state *s)
     return ERR_OK;
 }
 
-/* If the tag is valid, releases the key of all chunks. */
+/* Verifies the tag, and only then releases the key that decrypts the returned chunks. */
 static enum err end_decryption(const struct step *x, const struct state *s, uint8_t *out)
 {
     uint8_t right[16];
@@ -264,7 +264,7 @@ static enum err join_next(const struct step *x, struct bytes sealed, struct stat
     return mech_gcm_stream_join(x->mech, &x->call, &s->whole, &next.whole);
 }
 
-/* The policies may have changed since the split. They do not depend on the IV's value. */
+/* Rechecks that the policies allow a caller's IV, since they may have changed since the split. */
 static enum err may_choose_iv(const struct step *x, const struct state *s)
 {
     BUF_SCOPED parameter = { 0 };
@@ -278,7 +278,7 @@ static enum err may_choose_iv(const struct step *x, const struct state *s)
     return key_use_rules(x->use, &act);
 }
 
-/* s is the finished first segment, and the data are the continuations of the others, in order. */
+/* Combines the segments for the tag. s is the first; the data holds the others' continuations. */
 static enum err join(struct step *x, struct state *s, struct answer *a)
 {
     const struct bytes others = x->call.data;

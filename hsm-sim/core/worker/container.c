@@ -52,7 +52,7 @@ static enum err audit(const struct container_job *job)
                                  bytes_of(job->ids, (size_t)job->count * ID_SIZE));
 }
 
-/* -- leaving -- */
+/* -- packing -- */
 
 static enum err may_leave(const struct container_job *job, const struct key_use *use)
 {
@@ -122,7 +122,7 @@ enum err worker_container_seal(struct container_job *job,
     return ERR_OK;
 }
 
-/* -- entering -- */
+/* -- unpacking -- */
 
 enum err worker_container_key(struct bytes body, struct seal_opened *out)
 {
@@ -142,15 +142,15 @@ enum err worker_container_key(struct bytes body, struct seal_opened *out)
     return is_key(out) ? ERR_OK : container_next(&found, out);
 }
 
-/* Inserting a session object from a blob is how such a key is used, so a Crypto User may do it, and
- * policy 28 does not apply. */
+/* Checks whether the object may enter the keyring. Inserting a session object from a blob is just a
+ * key use, so a Crypto User may do it, and policy 28 (key management) does not apply. */
 static enum err may_enter(const struct container_job *job,
                           const struct session_keys *keys,
                           const struct key_info *info)
 {
     uint64_t policies = keys->session_info.policies;
     unsigned curve = 0;
-    /* No core packs these, but whoever knows a domain's secret can. */
+    /* No core exports module objects, but a holder of the domain secret could forge them. */
     if ((info->flags & SEAL_MODULE) != 0 || module_owns_id(job->object.header.object_id)) {
         return ERR_BLOB_INVALID;
     }

@@ -16,15 +16,14 @@ enum err worker_container_gate(struct worker *w,
                                struct container_gate gate,
                                unsigned class) MUST_USE;
 
-/* One operation. The caller sets the first four fields; the rest is wiped at the end of the scope.
- */
+/* One pack or unpack operation. The caller sets the first four fields. */
 struct container_job {
     struct worker *w;
     const struct core_request *request;
     struct container_gate gate;
     bool key_only; /* unpack only the container's one key, as a session object */
     struct container_header header;
-    size_t size; /* of the body in w->container */
+    size_t size; /* size of the body in w->container */
     struct seal_opened object;
     unsigned count;
     uint8_t ids[LIMIT_CONTAINER_OBJECTS * ID_SIZE];
@@ -32,7 +31,7 @@ struct container_job {
 void worker_container_end(struct container_job *job);
 #define CONTAINER_JOB_SCOPED __attribute__((cleanup(worker_container_end))) struct container_job
 
-/* Opens a list of sealed objects into the body. */
+/* Unseals a list of objects and appends them to the container's body. */
 enum err worker_container_pack(struct container_job *job, struct bytes blobs) MUST_USE;
 /* Seals the body, and answers with `head` and the container in one section. */
 enum err worker_container_seal(struct container_job *job,

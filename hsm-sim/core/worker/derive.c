@@ -16,7 +16,7 @@
 
 /* -- derive --------------------------------------------------------------------------- */
 
-/* What the template and that of the base key say together. */
+/* Merges the requested template with the one that the base key carries for this operation. */
 static enum err derived_template(const struct key_use *use,
                                  enum mech_op op,
                                  struct bytes asked,
@@ -47,7 +47,7 @@ static enum err check_class(struct bytes asked)
     return (e == ERR_OK || e == ERR_NOTFOUND) && class == SEAL_CLASS_SECRET ? ERR_OK : ERR_TEMPLATE;
 }
 
-/* A result shorter than 16 bytes can be searched for, one byte at a time. */
+/* Reads CKA_VALUE_LEN. Very short keys are refused: they could be brute-forced byte by byte. */
 static enum err wanted_size(const struct object *o, size_t *out)
 {
     uint64_t size = 0;
@@ -62,7 +62,7 @@ static enum err wanted_size(const struct object *o, size_t *out)
     return size < MECH_DERIVE_MIN ? ERR_KEY_SIZE : ERR_OK;
 }
 
-/* What goes to the other side of an encapsulation. */
+/* The ciphertext of an encapsulation. */
 struct sent {
     size_t size;
     uint8_t bytes[PQC_SENT_MAX];
@@ -103,7 +103,7 @@ static enum err begin_derived(struct key_use *use,
     if (use->keys->session_info.role == ROLE_CU && o->kind != BLOB_SESSION) {
         return ERR_ROLE;
     }
-    /* A public key says nothing of secrets: they are as if of a sensitive one. */
+    /* A public key has no secrecy flags to inherit, so it counts as a sensitive base key. */
     o->base_flags =
         use->info->class == SEAL_CLASS_PUBLIC ? (uint32_t)SEAL_SENSITIVE : use->info->flags;
     if (op == MECH_DECAPSULATE) { /* the sender knows the secret, too */
@@ -152,8 +152,8 @@ enum err worker_derive(struct worker *w, const struct core_request *r, struct an
     return derive(w, r, MECH_DERIVE, a);
 }
 
-/* Tried again it would send something else, and a stored secret would be the first one's: so it
- * is of the session, and the client stores a copy. */
+/* Creates only session objects, which the client may copy. A retry gives a new ciphertext, which
+ * would not match a secret that the first attempt had stored. */
 enum err worker_encapsulate(struct worker *w, const struct core_request *r, struct answer *a)
 {
     return r->number == BLOB_SESSION ? derive(w, r, MECH_ENCAPSULATE, a) : ERR_USAGE;
@@ -178,7 +178,7 @@ static enum err seal_copy(struct key_use *use,
     if (from->has_info) {
         draft.info = &from->info;
     } else if (r->number == BLOB_SESSION) {
-        answer_add(a, 0); /* a public object of the session stays with the client */
+        answer_add(a, 0); /* a public session object has no blob */
         return ERR_OK;
     } else {
         draft.kind = BLOB_PUBLIC;
@@ -202,7 +202,7 @@ static enum err may_copy(struct key_use *use)
         .other = use->info,
     };
     if ((use->info->flags & SEAL_PKA_ASSIGNED) != 0) {
-        return ERR_PROHIBITED; /* its owner authorizes one key */
+        return ERR_PROHIBITED; /* the owner's authorization covers only the original */
     }
     return worker_policy_check(use->keys->session_info.policies, &asked,
                                worker_now_s(use->worker, use->keys), &use->worker->denial);
@@ -254,7 +254,7 @@ static enum err may_reveal(struct key_use *use)
     return ERR_OK;
 }
 
-/* Of a public object it is an attribute: lists leave out what is too long for them. */
+/* Returns the object's value. A public object stores it as its CKA_VALUE attribute. */
 static struct bytes value_of(const struct key_use *use)
 {
     struct bytes value = { 0 };
@@ -299,9 +299,9 @@ enum err worker_reveal(struct worker *w, const struct core_request *r, struct an
 
 /* -- destroy -------------------------------------------------------------------------------- */
 
-/* The daemon proposes the destruction and could do so without asking: what holds against
- * it is nothing. Against a client this is the rule. An LCO destroys a key only as its
- * owner; a KRCO also what no core can open. */
+/* Checks whether the login may destroy the object. This restrains only clients, since a daemon can
+ * delete without asking. An LCO needs a key's authorization, while a KRCO may even destroy an
+ * object that no longer unseals. */
 enum err worker_destroy_check(struct worker *w, const struct core_request *r, struct answer *a)
 {
     KEY_USE_SCOPED use = { 0 };
@@ -314,7 +314,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
         return ERR_OK;
     }
     TRY(e);
-    assert(use.keys != NULL); /* a blob opened by them */
+    assert(use.keys != NULL); /* key_use_open has succeeded */
     worker_event_destroyed(&use);
     (void)attributes_find_bool(use.opened.a, CKA_DESTROYABLE, &destroyable);
     if (!destroyable) {

@@ -8,7 +8,7 @@ static bool subject_of(const struct key_use *u, struct audit_subject *out)
            audit_subject_of(u->opened.header.object_id, u->opened.a, u->info->material, out);
 }
 
-/* The daemon reads the log, and a Secure Trusted Channel hides names from it. */
+/* Describes the change. STC sessions omit the name, because the daemon can read the log. */
 static void describe(struct worker *w, const struct audit_subject *s, enum audit_change change)
 {
     const struct session_keys *keys = worker_keys_known(w, w->request->handle);
@@ -19,7 +19,7 @@ static void describe(struct worker *w, const struct audit_subject *s, enum audit
     }
 }
 
-/* Includes the session copy that the preview of a blob or archive returns. */
+/* Reading a record is not audited, nor is reading its session copy from a preview. */
 void worker_event_read(const struct key_use *u)
 {
     struct audit_subject s;
@@ -37,7 +37,7 @@ void worker_event_destroyed(const struct key_use *u)
     u->worker->audit.noted = replaces; /* IMPORT has recorded the change */
 }
 
-/* The daemon supplies the replaced blob, so it can affect the verb, but not hide the write. */
+/* The daemon supplies the replaced blob, so it can mislabel the change but cannot hide it. */
 void worker_event_imported(struct worker *w, const struct object *o, struct bytes value)
 {
     KEY_USE_SCOPED use = { 0 };

@@ -11,7 +11,7 @@ void worker_event_read(const struct key_use *u);
 void worker_event_destroyed(const struct key_use *u);
 void worker_event_imported(struct worker *w, const struct object *o, struct bytes value);
 
-/* Names the object, by its id or blob, that a refusal from now on concerns. */
+/* Sets the object, given by id or blob, that the audit record names if the request is refused. */
 void worker_event_object(struct worker *w, struct bytes object);
 
 #endif

@@ -13,11 +13,11 @@
 
 struct gather {
     struct held held[GATHER_MOST];
-    struct held *order[GATHER_MOST]; /* the held ones first, the oldest at 0; then the free ones */
+    struct held *order[GATHER_MOST]; /* queued entries, oldest first, then free entries */
     unsigned count, most;
     struct worker *worker;
-    struct secret taken; /* LIMIT_RING_LARGE; a large request stays there */
-    struct secret small; /* GATHER_MOST of LIMIT_RING_SMALL */
+    struct secret taken; /* receives each request from the ring; a large one stays here */
+    struct secret small; /* GATHER_MAX buffers of LIMIT_RING_SMALL bytes */
 };
 
 /* -- families --------------------------------------------------------------------------- */
@@ -28,7 +28,7 @@ static unsigned family_of(const struct core_request *r)
 {
     const struct mech_row *row = mech_find(r->mechanism);
     if (!core_deaths_may_repeat(r)) {
-        return 0; /* it is run twice */
+        return 0; /* a batched request runs twice, so it must be repeatable */
     }
     if (r->command == CORE_GENERATE_PAIR && r->mechanism == CKM_EC_KEY_PAIR_GEN) {
         return CORE_GENERATE_PAIR << 8 | 1;
@@ -42,7 +42,7 @@ static unsigned family_of(const struct core_request *r)
     return r->command << 8 | (row->key_type[0] + 1u);
 }
 
-/* -- taking ------------------------------------------------------------------------------ */
+/* -- filling the queue -- */
 
 static bool holds_large(const struct gather *g)
 {
@@ -82,7 +82,7 @@ enum err gather_fill(struct gather *g, struct ring *ring)
     return g->count > 0 ? ERR_OK : ERR_NOTFOUND;
 }
 
-/* -- giving out --------------------------------------------------------------------------- */
+/* -- forming batches -- */
 
 unsigned gather_next(struct gather *g, struct held *out[MULTIBUF_WIDTH])
 {
@@ -113,7 +113,7 @@ void gather_done(struct held *const done[MULTIBUF_WIDTH], unsigned count)
     }
 }
 
-/* -- life --------------------------------------------------------------------------------- */
+/* -- opening and closing -- */
 
 void gather_use_worker(struct gather *g, struct worker *w)
 {

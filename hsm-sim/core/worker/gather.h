@@ -11,9 +11,9 @@
 #include "proto/core.h"
 
 struct held {
-    unsigned slot;   /* the ring's token */
-    unsigned family; /* 0: none */
-    uint8_t *room;   /* the frame as it came */
+    unsigned slot;   /* the ring slot to reply to */
+    unsigned family; /* equal for requests that can share a batch; 0 if it cannot */
+    uint8_t *room;   /* private copy of the encoded request */
     size_t size;
     enum err decoded;
     struct core_request request; /* valid if `decoded` is ERR_OK */
@@ -22,18 +22,18 @@ struct held {
 
 struct gather;
 enum err gather_open(struct gather **out) MUST_USE;
-void gather_close(struct gather *g); /* wipes; NULL is fine */
-/* This worker opens sealed requests as they are taken, because batches depend on the mechanism. */
+void gather_close(struct gather *g); /* wipes the queue; accepts NULL */
+/* Sets the worker that unseals STC requests on arrival, because batching needs the mechanism. */
 void gather_use_worker(struct gather *g, struct worker *w);
-/* Sets how many requests are read ahead: 1 or GATHER_MOST. */
+/* gather_ahead sets how many requests are read ahead: 1 or GATHER_MAX. */
 #define GATHER_MOST 16u
 void gather_ahead(struct gather *g, unsigned count);
-/* Takes waiting requests from the ring while there is space. ERR_NOTFOUND: none is held.
- * ERR_PROTOCOL: as for ring_take. */
+/* Takes waiting requests from the ring while there is space. ERR_NOTFOUND if the queue is still
+ * empty; ERR_PROTOCOL as for ring_take. */
 enum err gather_fill(struct gather *g, struct ring *ring) MUST_USE;
 /* Returns the oldest request and those batched with it, and their count. Release them with
  * gather_done. */
 unsigned gather_next(struct gather *g, struct held *out[MULTIBUF_WIDTH]);
-void gather_done(struct held *const done[MULTIBUF_WIDTH], unsigned count); /* wipes them */
+void gather_done(struct held *const done[MULTIBUF_WIDTH], unsigned count); /* wipes the requests */
 
 #endif

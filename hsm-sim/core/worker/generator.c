@@ -24,17 +24,17 @@ enum step { IDLE, WANTED, DONE };
 struct worker_generator {
     const struct clock *clock;
     pthread_t thread;
-    bool started, began, claimed; /* the last two: the worker's */
+    bool started, began, claimed; /* only the worker's thread uses these */
     pthread_mutex_t lock;
     pthread_cond_t wake;
-    enum step step; /* under lock, as what follows */
+    enum step step; /* `lock` protects this field and the job's fields below */
     unsigned bits;
     size_t imported; /* the size of the key to validate; 0: generate one */
     uint64_t e, until_ms, allowed_ms;
     enum err error;
     atomic_bool stop;
     int event;
-    struct secret key; /* FASTKEY_RSA_MATERIAL; the thread's while WANTED */
+    struct secret key; /* key material; the generator thread owns it while WANTED */
 };
 
 static bool is_in_time(void *arg)
@@ -162,7 +162,7 @@ void worker_generator_deadline(struct worker_generator *m, uint64_t ms)
     m->allowed_ms = ms;
 }
 
-/* -- life ------------------------------------------------------------------------------ */
+/* -- opening and closing -- */
 
 /* The thread takes no signals: they belong to the worker's loop. */
 static enum err start(struct worker_generator *m)

@@ -14,11 +14,11 @@
 
 struct worker_generator;
 
-/* Starts the thread, which takes no signals: before the sandbox is sealed. */
+/* Starts the thread with all signals blocked. Call it before the sandbox is sealed. */
 enum err worker_generator_open(const struct clock *clock, struct worker_generator **out) MUST_USE;
 void worker_generator_close(
-    struct worker_generator *m); /* aborts the generation, wipes; NULL is fine */
-/* Readable once a key is done, until worker_generator_forget. */
+    struct worker_generator *m); /* aborts and wipes; accepts NULL */
+/* Returns a descriptor that is readable from a key's completion until worker_generator_forget. */
 int worker_generator_fd(const struct worker_generator *m);
 /* Starts generating a key and returns ERR_BUSY, as do all calls until worker_generator_forget.
  * After worker_generator_claim, returns the generated key, ERR_TIMEOUT or ERR_CRYPTO. out: as for
@@ -27,16 +27,16 @@ enum err worker_generator_rsa(struct worker_generator *m,
                               unsigned bits,
                               uint64_t e,
                               uint8_t *out) MUST_USE;
-/* The same for mech_rsa_validate, which works on a copy. After worker_generator_claim, returns its
- * result, and replaces the material with the validated copy. */
+/* Like worker_generator_rsa, but runs mech_rsa_validate on a copy of the material. After
+ * worker_generator_claim, returns the result and copies the validated material back. */
 enum err worker_generator_validate(struct worker_generator *m,
                                    unsigned bits,
                                    uint8_t *material,
                                    size_t size) MUST_USE;
-/* Returns that copy while it is claimed, valid or not; otherwise, or if m is NULL, no bytes. The
- * current request then runs for the second time, and has spent its challenge or authorization. */
+/* Returns the claimed key from a validation, valid or not; otherwise no bytes. m may be NULL. A key
+ * means that the request is being rerun, and has already spent its challenge or authorization. */
 struct bytes worker_generator_resumed(const struct worker_generator *m);
-/* True once after a call of _rsa or _validate that began one. */
+/* Returns true once after a call has started a generation or validation. */
 bool worker_generator_began(struct worker_generator *m);
 bool worker_generator_done(struct worker_generator *m);
 /* Declares that the next call is for the request that started the finished key. No other
@@ -44,7 +44,7 @@ bool worker_generator_done(struct worker_generator *m);
 void worker_generator_claim(struct worker_generator *m);
 /* Wipes the generated key and frees the thread for the next one. */
 void worker_generator_forget(struct worker_generator *m);
-/* For tests: another deadline, ms. */
+/* Overrides the time limit per key. For tests. */
 void worker_generator_deadline(struct worker_generator *m, uint64_t ms);
 
 #endif

@@ -10,7 +10,7 @@
 #include "hsm-sim/core/state/share.h"
 #include "hsm-sim/core/worker/internal.h"
 
-/* NULL: it never failed here. */
+/* Returns the login's failure counter, or NULL if this worker has none for it. */
 static struct guesses *find_guesses(struct worker *w, const uint8_t family[ID_SIZE])
 {
     for (unsigned i = 0; i < WORKER_GUESSERS; i++) {
@@ -23,7 +23,7 @@ static struct guesses *find_guesses(struct worker *w, const uint8_t family[ID_SI
     return NULL;
 }
 
-/* Where all are taken, the keyring with the most logins among them gives one up. */
+/* Finds or adds the login's counter. A full table evicts from the keyring that has the most. */
 static struct guesses *take_guesses(const struct key_use *u, uint64_t now)
 {
     struct worker *w = u->worker;

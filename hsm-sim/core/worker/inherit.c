@@ -13,11 +13,11 @@
 struct inheritance {
     struct worker *w;
     const struct core_request *r;
-    struct buf record; /* its value */
+    struct buf record; /* the value of the named key's state record */
     struct key_state state;
     char label[KEY_LABEL_SIZE];
     uint8_t source_id[ID_SIZE];
-    struct buf source; /* its attributes; empty if it was destroyed */
+    struct buf source; /* the source key's attributes; empty if it was destroyed */
 };
 static void inheritance_drop(struct inheritance *x)
 {
@@ -34,8 +34,8 @@ static bool is_part(const struct key_state *k,
     return key_part_id(k, version, part, expected) && blob_id_order(expected, id) == 0;
 }
 
-/* A key inherits from its predecessor, and an HMAC secret from its key. ERR_NOTFOUND: the object
- * is not one that the record is waiting for. */
+/* Finds the source: a key inherits from its predecessor, and an HMAC secret from its key.
+ * ERR_NOTFOUND if the object is not the named key's next version or HMAC secret. */
 static enum err find_source(struct inheritance *x, const uint8_t id[ID_SIZE])
 {
     KEY_USE_SCOPED use = { 0 };
@@ -94,7 +94,7 @@ static enum err inherit_rule(const struct inheritance *x, struct buf *attributes
     struct bytes label;
     if (template_get(buf_bytes(attributes), CKA_LABEL, &label) != ERR_OK ||
         !bytes_equal(label, bytes_of_text(x->label))) {
-        return ERR_KEY_GUARDED; /* a rule for the name would miss it */
+        return ERR_KEY_GUARDED; /* another label would evade rules for the key's name */
     }
     approval_aliases_of(buf_bytes(&x->source), &source);
     TRY(worker_approval_rules(x->w, x->r->handle, &rules));
@@ -110,7 +110,7 @@ static enum err inherit_rule(const struct inheritance *x, struct buf *attributes
     return ERR_OK;
 }
 
-/* The object is not stored yet, so it keeps generation 1. */
+/* Reseals the object with the inherited guards. It is not stored yet, so it keeps generation 1. */
 static enum err reseal(const struct inheritance *x, struct answer *a)
 {
     KEY_USE_SCOPED use = { 0 };

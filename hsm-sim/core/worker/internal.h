@@ -19,19 +19,19 @@
 
 /* One handle's keys as AES schedules. Wiped when it leaves the cache. */
 struct session_keys {
-    uint64_t handle; /* 0: free */
+    uint64_t handle; /* 0 if the entry is free */
     uint64_t checked_ms, used;
     uint64_t request_s;              /* worker_now_s at the last worker_keys_get */
-    struct keymgr_keys session_info; /* bk, pub and ck are zero here */
+    struct keymgr_keys session_info; /* its keys bk, pub and ck are wiped */
     struct seal_ring ring;
-    struct xaes *ck; /* owned */
+    struct xaes *ck; /* seals continuations; owned */
     struct stc_channel channel;
     struct container_key masking[MASKING_KEYS]; /* fetched on first use; the current one first */
     unsigned past_count;
     struct {
         uint8_t smk_id[ID_SIZE];
         uint64_t retired;
-        struct xaes *ck; /* owned */
+        struct xaes *ck; /* continuation key under that SMK; owned */
     } past[SMK_SHARES + 1];
 };
 
@@ -39,23 +39,23 @@ struct session_keys {
 #define WORKER_GUESSERS 64u
 struct guesses {
     uint8_t family[ID_SIZE];
-    uint64_t owner; /* of the keyring's id */
+    uint64_t owner; /* the first 8 bytes of the keyring's id */
     unsigned count;
     uint64_t last_ms, wait_until_ms;
 };
 
 /* Audit data not yet reported to the key manager (uses.c). */
 struct worker_audit {
-    struct audit_uses *uses; /* owned */
-    uint64_t *first;         /* owned: uses that were seen */
-    uint64_t run;            /* random, chosen at startup */
+    struct audit_uses *uses; /* counted uses; owned */
+    uint64_t *first;         /* hashes of the first uses already seen; owned */
+    uint64_t run;            /* random id of this worker process */
     uint64_t reported_ns;
-    struct audit_event event; /* of the current request (events.h) */
-    uint8_t object[ID_SIZE];  /* that its refusal concerns; zero: the one in audit.def */
-    bool noted;               /* its success needs no further record */
+    struct audit_event event; /* details of the current request (events.h) */
+    uint8_t object[ID_SIZE];  /* the object to name in a refusal; if zero, see audit.def */
+    bool noted;               /* the request needs no further record if it succeeds */
     bool holds;               /* the key manager knows that uses may be pending */
     bool defers; /* key management events wait for worker_uses_flush, and so do their replies */
-    bool owes;   /* there is such an event */
+    bool owes;   /* a key management event is waiting for that flush */
 };
 
 /* A request of the current multi-buffer batch (multibuf.c). */
@@ -72,35 +72,35 @@ struct worker {
     struct keymgr_link link;
     struct mech mech;
     struct stc_tunnel stc;
-    struct worker_generator *generator; /* borrowed; NULL: keys are generated inline */
-    struct module_pool *modules;        /* borrowed; NULL: there is no launcher */
+    struct worker_generator *generator; /* borrowed; if NULL, keys are generated inline */
+    struct module_pool *modules;        /* borrowed; NULL if there is no launcher */
     struct multibuf *multibuf;          /* borrowed */
-    struct job *job;                    /* of the current request; NULL: not batched */
+    struct job *job;                    /* the current request's batch job, or NULL */
     bool unhealthy;                     /* the self-test failed: all operations are refused */
-    struct session_keys *cache;         /* LIMIT_KEY_CACHE */
+    struct session_keys *cache;         /* LIMIT_KEY_CACHE entries */
     unsigned latest;                    /* the most recently used entry */
     uint64_t uses;
-    struct core_origin origin; /* of the current request */
-    uint64_t log_s;            /* second of the refusals counted in log_lines */
+    struct core_origin origin; /* who sent the current request */
+    uint64_t log_s;            /* the second for which log_lines counts refusals */
     unsigned log_lines;
-    const struct core_request *request; /* while its handler runs */
-    uint64_t approval;   /* the draft that it must spend (hsm-sim/core/worker/approval.h), or 0 */
+    const struct core_request *request; /* set while the request's handler runs */
+    uint64_t approval;   /* approval draft that the request must spend, or 0 */
     uint64_t denial;     /* policy_denial() of the current request, or 0 */
     struct secret plain; /* LIMIT_BLOB: sections of the blob in use */
     struct secret material; /* a key being made or imported */
     struct secret scratch;  /* LIMIT_KEYMGR_FRAME: key manager replies; a key being unwrapped */
-    /* LIMIT_BLOB: a body being packed or unpacked */
+    /* A container body being packed or unpacked; LIMIT_BLOB bytes. */
     struct secret container;
     struct worker_batched batched[MULTIBUF_WIDTH];
-    unsigned job_index;          /* of `job` */
-    struct secret batch_replies; /* WORKER_BATCH_REPLY for each job */
+    unsigned job_index;          /* index of `job` in the batch */
+    struct secret batch_replies; /* WORKER_BATCH_REPLY bytes for each job */
     struct guesses guesses[WORKER_GUESSERS];
-    /* Keys with a result that failed its own check: not used again by this worker. */
+    /* Ids of the keys whose result failed verification. This worker does not use them again. */
     uint8_t faulty[LIMIT_FAULTY_KEYS][ID_SIZE];
     unsigned faulty_count; /* total so far; the oldest entry is replaced */
 };
 
-/* Where a reply is put together. Sections are added in order. */
+/* A reply under construction. Sections are added in order. */
 struct answer {
     struct core_reply *reply;
     uint8_t *at;
@@ -111,10 +111,10 @@ struct answer {
 void answer_add(struct answer *a, size_t size);
 enum err answer_copy(struct answer *a, struct bytes b) MUST_USE;
 
-/* hsm-sim/core/worker/keys.c */
+/* hsm-sim/core/worker/keys.c: returns the handle's keys, and fetches them if missing or stale. */
 enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys **out) MUST_USE;
 void worker_keys_drop(struct worker *w);
-/* continuation_open under whichever of the session's SMKs the continuation names. */
+/* Opens a continuation under whichever of the session's SMKs it names. */
 enum err worker_keys_resume(const struct session_keys *k,
                             const struct continuation *wanted,
                             struct bytes sealed,
@@ -129,7 +129,7 @@ void worker_scratch_wipe(struct worker *w);
 /* Writes a security log line about the current request. */
 void worker_note(
     const struct worker *w, const char *class_name, const char *who, const char *what, enum err e);
-/* The row's roles against the handle's: ERR_LOGIN_REQUIRED, ERR_ROLE. */
+/* Checks that the handle's role may run the operation. ERR_LOGIN_REQUIRED, ERR_ROLE. */
 enum err worker_keys_may(struct worker *w,
                          const struct core_command_row *row,
                          uint64_t handle) MUST_USE;
@@ -139,14 +139,13 @@ enum err worker_may_make(const struct session_keys *keys) MUST_USE;
 /* Returns a handle's cached keys, or NULL. */
 struct session_keys *worker_keys_known(struct worker *w, uint64_t handle);
 
-/* hsm-sim/core/worker/uses.c: call once before each reply. If it fails, its error becomes the
- * reply. */
+/* hsm-sim/core/worker/uses.c: audits the request. Call once per reply; an error replaces a success. */
 enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e) MUST_USE;
-/* For a handler that succeeds with several objects: one record for each of the ids. */
+/* Writes one audit record for each id, for a handler that succeeds with several objects. */
 enum err worker_uses_note_each(struct worker *w,
                                const struct core_request *r,
                                struct bytes ids) MUST_USE;
-/* Ends audit.defers. If this fails, no deferred operation may succeed. */
+/* Reports the deferred key management events. If this fails, their operations must fail too. */
 enum err worker_uses_flush(struct worker *w) MUST_USE;
 enum err worker_uses_open(struct worker *w) MUST_USE;
 void worker_uses_close(struct worker *w);
@@ -170,8 +169,8 @@ enum err key_use_open(struct key_use *u,
                       uint64_t handle,
                       struct bytes blob,
                       unsigned sections) MUST_USE;
-/* The same for one operation. Verification and encryption also take an inline public key
- * (proto/key/inline_key.h). */
+/* Opens the request's key for an operation. Also accepts a masked blob and, for verification and
+ * encryption, an inline public key (proto/key/inline_key.h). */
 enum err key_use_open_for(struct key_use *u,
                           struct worker *w,
                           const struct core_request *r,
@@ -183,7 +182,7 @@ enum err key_use_run(struct key_use *u, enum mech_op op, struct mech_call *c) MU
 /* Maps every fault in a blob or an envelope to one error. */
 enum err worker_blob_error(enum err e);
 
-/* The handlers of all rows that workers answer. */
+/* Declares the handlers of all operations that workers answer. */
 typedef enum err (*worker_handler)(struct worker *w,
                                    const struct core_request *r,
                                    struct answer *a);
@@ -202,7 +201,7 @@ typedef enum err (*worker_handler)(struct worker *w,
  * objects. */
 enum err worker_tags_add(struct worker *w, const struct core_request *r, struct answer *a) MUST_USE;
 
-/* The tags of one object that was just sealed. Writes nothing for a session object. */
+/* Computes the search tags of a newly sealed object. Writes nothing for a session object. */
 enum err worker_tags_of(const struct session_keys *keys,
                         struct bytes blob,
                         struct bytes attributes,
@@ -230,30 +229,30 @@ enum err worker_cipher_stream(struct worker *w,
                               enum mech_op op,
                               struct answer *a) MUST_USE;
 
-/* hsm-sim/core/worker/make.c: seals an object with this material (none: kind 4) and adds the
- * blob to the answer. bind: the family, used for kind 2 alone. */
+/* hsm-sim/core/worker/make.c: seals the object and adds its blob to the reply. `info` is NULL for a
+ * public object. `bind` is the ticket family to which a session object is bound. */
 enum err worker_seal(const struct seal_ring *ring,
                      const struct object *o,
                      const uint8_t *bind,
                      const struct key_info *info,
                      struct answer *a) MUST_USE;
 
-/* What one key is asked to do with another, or with data. */
+/* A requested use of a key. */
 struct key_act {
     enum mech_op op;
     uint64_t mechanism;
     const struct mech_row *row;
     struct bytes parameter;
     struct bytes authorization;   /* 16 bytes from the key manager, or empty */
-    const struct key_info *other; /* wrapped, unwrapped, derived; may be NULL */
+    const struct key_info *other; /* the key being wrapped, unwrapped or derived, or NULL */
 };
-/* hsm-sim/core/worker/use.c: class, usage, mechanisms, policies, and the key's own authorization,
- * which is spent where it is good for one use. */
+/* hsm-sim/core/worker/use.c: checks the key's class, usage, mechanisms, the policies and the per-key
+ * authorization. A single-use authorization is consumed. */
 enum err key_use_check(struct key_use *u, const struct key_act *act) MUST_USE;
-/* The same without the authorization, for the start of a multi-part operation. */
+/* Like key_use_check, but without the authorization, as at the start of a multi-part operation. */
 enum err key_use_rules(struct key_use *u, const struct key_act *act) MUST_USE;
-bool key_use_takes(const struct key_info *k, uint64_t mechanism); /* CKA_ALLOWED_MECHANISMS */
-/* For mech_run. */
+bool key_use_takes(const struct key_info *k, uint64_t mechanism);
+/* Fills in the key, mechanism and parameter of a call to mech_run. */
 void key_use_call(const struct key_use *u, const struct key_act *act, struct mech_call *call);
 
 /* hsm-sim/core/worker/part.c: restores the hash state of earlier PART calls into the mechanism's
@@ -263,30 +262,30 @@ enum err worker_part_resume(const struct key_use *u,
                             struct bytes continuation,
                             struct mech_call *call) MUST_USE;
 
-/* hsm-sim/core/worker/auth.c. For uses: ERR_KEY_AUTH, ERR_KEY_AUTH_ELSEWHERE. */
+/* hsm-sim/core/worker/auth.c: checks a use's authorization. ERR_KEY_AUTH, ERR_KEY_AUTH_ELSEWHERE. */
 enum err worker_auth_use(struct key_use *u, struct bytes authorization) MUST_USE;
-/* For changes and destruction of an assigned key. */
+/* Requires the owner's authorization to change or destroy an assigned key. */
 enum err worker_auth_owner(struct key_use *u, struct bytes authorization) MUST_USE;
 
 /* hsm-sim/core/worker/guess.c: throttles a login that may be using errors as an oracle.
  * ERR_THROTTLED. */
 enum err worker_guess_may(const struct key_use *u) MUST_USE;
-enum err worker_guess_failed(const struct key_use *u, enum err e) MUST_USE; /* gives e */
+enum err worker_guess_failed(const struct key_use *u, enum err e) MUST_USE; /* returns e */
 
 /* hsm-sim/core/worker/make.c: steps of object creation, for operations that create one object from
  * another. The material is in w->material and is wiped at the end of the scope. */
 void worker_material_wipe(struct worker **w);
 #define MATERIAL_SCOPED __attribute__((cleanup(worker_material_wipe), unused)) struct worker
 enum err worker_kind_of(const struct core_request *r, unsigned *kind) MUST_USE;
-/* Sizes in bytes of a secret key of this type. ERR_KEY_SIZE, ERR_TEMPLATE: no such type. */
+/* Checks a secret key's size in bytes. ERR_KEY_SIZE, or ERR_TEMPLATE for an unknown type. */
 enum err worker_secret_size(uint64_t type, uint64_t size) MUST_USE;
-/* Sets class and type by the template; ERR_TEMPLATE for what cannot be made from bytes. */
+/* Sets class and type from the template. ERR_TEMPLATE if such an object cannot be imported. */
 enum err worker_make_kind(struct object *o) MUST_USE;
 /* True if keyring policy 43 (non-FIPS algorithms) is off and FIPS does not approve this kind of
  * key. */
 bool worker_not_approved(const struct session_keys *keys, const struct object *o);
-/* From `size` bytes of w->material, laid out as for IMPORT, after object_begin: checks the
- * key, seals, answers [blob][attributes]. */
+/* Validates `size` bytes of w->material, laid out as for IMPORT, seals the object, and replies with
+ * its blob and attributes. Call it after object_begin. */
 enum err worker_make_from(struct worker *w,
                           struct session_keys *keys,
                           struct object *o,

@@ -47,11 +47,11 @@ static void wipe_keys(struct keymgr_keys *k)
 }
 #define KEYMGR_KEYS_SCOPED __attribute__((cleanup(wipe_keys))) struct keymgr_keys
 
-/* Keys under other SMKs, and those of a channel, as KEYS answers them. */
+/* The keys under other SMKs and the channel's keys, as encoded in the reply to KEYS. */
 struct past_keys {
     size_t size;
     uint8_t data[(SMK_SHARES + 1) * KEYMGR_PREVIOUS_KEYS];
-    uint8_t channel[STC_CHANNEL_SIZE]; /* zero: none */
+    uint8_t channel[STC_CHANNEL_SIZE]; /* all zero without a channel */
 };
 static void wipe_past(struct past_keys *p)
 {
@@ -90,7 +90,7 @@ static bool same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
     return bytes_equal(bytes_of(a, ID_SIZE), bytes_of(b, ID_SIZE));
 }
 
-/* The ids follow from the keys: same ids, same keys. */
+/* Key ids are derived from the keys, so equal ids imply equal keys. */
 static bool same_keys(const struct keymgr_keys *a, const struct keymgr_keys *b)
 {
     return same_id(a->keyring_id, b->keyring_id) && same_id(a->smk_id, b->smk_id) &&
@@ -152,7 +152,7 @@ static enum err fill_ring(struct session_keys *k,
     return add_past(k, keys, past);
 }
 
-/* A request asks several times, and its like follow each other. */
+/* Tries the last hit first, because consecutive lookups are usually for the same handle. */
 static struct session_keys *find(struct worker *w, uint64_t handle)
 {
     for (unsigned i = 0; i < LIMIT_KEY_CACHE && w->cache[w->latest].handle != handle; i++) {

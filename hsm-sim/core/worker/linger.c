@@ -6,8 +6,8 @@
 
 #define LINGER_NS (UINT64_C(1000) * LIMIT_RING_LINGER_US)
 #define SLICE_NS UINT64_C(1000000) /* a longer delay means that a time slice was lost */
-#define QUIET_NS (50 * SLICE_NS)   /* after so long without a loss, the next one is isolated */
-#define CROWDED_TIMES 50u          /* so repeated losses cost at most a fiftieth of the time */
+#define QUIET_NS (50 * SLICE_NS)   /* losses further apart count as isolated */
+#define CROWDED_TIMES 50u          /* backoff: repeated losses cost at most 2 % of the time */
 
 void linger_count(struct lingering *l, unsigned calls, uint64_t now_ns)
 {

@@ -9,12 +9,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* All zero at first. */
+/* The polling state. Initialize it to zero. */
 struct lingering {
-    unsigned calls;      /* since the worker last had nothing to do */
-    bool soon;           /* the first of them came soon after that */
+    unsigned calls;      /* requests since the worker was last idle */
+    bool soon;           /* the first of those arrived within the polling time */
     uint64_t idle_ns;    /* start of the current or last idle period */
-    uint64_t crowded_ns; /* until then other processes need the processor */
+    uint64_t crowded_ns; /* no polling until then, because the processor is contended */
 };
 
 void linger_count(struct lingering *l, unsigned calls, uint64_t now_ns);

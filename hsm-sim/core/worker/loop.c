@@ -27,52 +27,52 @@
 #define PENDING (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
 #define ASK_MS LIMIT_REQUEST_MS
 #define RELAY_MS LIMIT_ADMIN_MS
-#define OWN_FDS 3u /* that an idle worker polls */
+#define OWN_FDS 3u /* polled when idle: ring, key manager and generator */
 #define CPU_READ_NS 500000u
 #define HEAD CORE_FRAME_HEAD
 
 /* An operation that was relayed to the key manager. */
 struct pending {
     bool used;
-    unsigned slot; /* the ring's token */
+    unsigned slot; /* the ring slot to reply to */
     uint64_t sequence, deadline_ms;
     struct stc_exchange exchange;
 };
 
-/* A request that is answered when the maker has its key: as it came. */
+/* A request that is parked until the generator thread has finished its RSA key. */
 struct kept {
     unsigned slot;
-    size_t size;           /* 0: none */
-    struct secret request; /* LIMIT_RING_LARGE */
+    size_t size;           /* 0 if no request is parked */
+    struct secret request; /* the encoded request; LIMIT_RING_LARGE bytes */
     struct stc_exchange exchange;
 };
 
 struct worker_loop {
     const struct clock *clock;
     struct ring *ring;
-    int keymgr; /* owned */
+    int keymgr; /* socket to the key manager; owned */
     struct worker *worker;
     struct worker_generator *generator;
     struct kept kept;
-    struct multibuf *multibuf; /* NULL: every request is computed alone */
-    uint64_t alone_until_ns;   /* so is it for a while after a worker that crashed */
+    struct multibuf *multibuf; /* NULL if batching is unavailable */
+    uint64_t alone_until_ns;   /* no batching until then, after a worker's crash */
     struct gather *gather;
     struct module_pool *modules;
-    uint64_t modules_due_ns; /* of their next round while the ring is busy */
+    uint64_t modules_due_ns; /* when modules next run while the ring is busy */
     struct lingering linger;
     uint64_t sequence;
     struct pending pending[PENDING];
     unsigned pending_count;
-    uint64_t began_ns;            /* the work of now: when the last was done, or a wait was over */
-    uint32_t share_ns;            /* of what was done for several at once */
-    uint64_t deferred_ns;         /* when the oldest reply that waits for a wake-up was begun */
+    uint64_t began_ns;            /* start of the current request's time (see lap) */
+    uint32_t share_ns;            /* each request's share of its batch's computation */
+    uint64_t deferred_ns;         /* start time of the oldest reply whose wakeup is deferred */
     uint64_t cpu_ns, cpu_read_ns; /* CPU time so far, and when it was read */
     bool keymgr_gone;
     atomic_bool stop;
-    struct secret reply, frame; /* LIMIT_RING_LARGE, LIMIT_KEYMGR_FRAME */
+    struct secret reply, frame; /* buffers for ring replies and key manager frames */
 };
 
-/* -- answers into the ring ---------------------------------------------------------- */
+/* -- replies into the ring -- */
 
 static void reply_error(struct worker_loop *l, unsigned slot, enum err e)
 {
@@ -132,7 +132,7 @@ static enum err send_frame(struct worker_loop *l,
     return e;
 }
 
-/* Next packet into l->frame; ERR_NOTFOUND when there is none now. */
+/* Receives the key manager's next frame into l->frame. ERR_NOTFOUND if none is waiting. */
 static enum err receive_frame(struct worker_loop *l, uint64_t *sequence, struct bytes *body)
 {
     ssize_t n = recv(l->keymgr, l->frame.data, l->frame.size, MSG_DONTWAIT);
@@ -226,7 +226,7 @@ static enum err wait_keymgr(struct worker_loop *l, uint64_t deadline_ms)
     return ERR_OK;
 }
 
-/* keymgr_link: one question of the worker, other answers go where they belong. */
+/* Implements keymgr_link.ask. While it waits, it delivers the replies to relayed operations. */
 static enum err loop_ask(void *impl,
                          const struct core_request *request,
                          bool internal,
@@ -238,7 +238,7 @@ static enum err loop_ask(void *impl,
     uint64_t sequence = next_sequence(l);
     uint64_t deadline_ms = clock_mono_ms(l->clock) + ASK_MS;
     struct bytes body = { 0 };
-    ring_kick(l->ring); /* this may take a while */
+    ring_kick(l->ring); /* announce deferred replies before blocking */
     enum err e = send_frame(l, sequence, internal ? CORE_FRAME_INTERNAL : 0, request);
     while (e == ERR_OK) {
         e = drain_keymgr(l, sequence, &body);
@@ -298,7 +298,7 @@ static void expire_pending(struct worker_loop *l)
 
 /* -- the ring ---------------------------------------------------------------------------- */
 
-/* From here on time is the next request's. Returns what the last took. Time lost to other processes
+/* Returns the time spent since the last call, and restarts the timer. Time lost to other processes
  * must not count, or calls would seem too expensive to batch. CPU time is slow to read, so it only
  * caps the elapsed time. */
 static uint32_t lap(struct worker_loop *l)
@@ -315,8 +315,8 @@ static uint32_t lap(struct worker_loop *l)
     return took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;
 }
 
-/* Uses of keys are short; while more of them wait, their replies share a wake-up: one
- * costs both sides as much as a tenth of a signature. */
+/* Whether the request is quick enough for its reply to share a wakeup with later ones. A wakeup
+ * costs both sides about a tenth of a signature. */
 static bool is_short(const struct core_request *request)
 {
     return request->command == CORE_SIGN || request->command == CORE_VERIFY ||
@@ -355,7 +355,7 @@ static void keep(struct worker_loop *l, unsigned slot, const struct core_request
     ring_mark(l->ring, slot, RING_SET_ASIDE);
 }
 
-/* The reply is put together behind its head, in l->reply. */
+/* Runs one request and replies, unless it must wait for the generator, a batch or a module. */
 static void work(struct worker_loop *l, unsigned slot, const struct core_request *request)
 {
     struct core_reply reply;
@@ -384,7 +384,7 @@ static void work(struct worker_loop *l, unsigned slot, const struct core_request
     bytes_wipe(at, size);
 }
 
-/* Every check is made once more: the login may have ended meanwhile. */
+/* Reruns the parked request once its key is ready, with all checks: the login may have ended. */
 static void answer_kept(struct worker_loop *l)
 {
     struct core_request request;
@@ -393,7 +393,7 @@ static void answer_kept(struct worker_loop *l)
     }
     const struct bytes frame = bytes_of(l->kept.request.data, l->kept.size);
     const enum err e = core_request_decode(frame, &request);
-    assert(e == ERR_OK); /* as it was when it came */
+    assert(e == ERR_OK); /* this worker encoded it */
     l->kept.size = 0;
     worker_generator_claim(l->generator);
     request.exchange = l->kept.exchange.head.sequence != 0 ? &l->kept.exchange : NULL;
@@ -403,7 +403,7 @@ static void answer_kept(struct worker_loop *l)
     worker_generator_forget(l->generator);
 }
 
-/* False: the frame is broken, the daemon is at fault, the worker ends. */
+/* Runs or relays a request. False means a protocol error by the daemon, which ends the worker. */
 static bool handle(struct worker_loop *l, const struct held *h)
 {
     const struct core_request *request = &h->request;
@@ -432,7 +432,7 @@ static bool handle(struct worker_loop *l, const struct held *h)
     return true;
 }
 
-/* Each pays its part of what was done for all. */
+/* Computes the batch, and divides its cost equally among its requests. */
 static void compute_together(struct worker_loop *l, unsigned count)
 {
     if (count > 0) {
@@ -441,7 +441,7 @@ static void compute_together(struct worker_loop *l, unsigned count)
     }
 }
 
-/* Those whose arithmetic is done at once are run up to there, and once more with its results. */
+/* Runs each request up to its arithmetic, computes the batch, and reruns each with its result. */
 static void handle_together(struct worker_loop *l,
                             struct held *const held[MULTIBUF_WIDTH],
                             unsigned count)
@@ -467,7 +467,7 @@ static void handle_together(struct worker_loop *l,
     kick_in_time(l);
 }
 
-/* The key manager may have answered a relayed operation meanwhile. */
+/* Delivers any replies to relayed operations, without waiting. */
 static enum err glance_at_keymgr(struct worker_loop *l)
 {
     struct bytes ignored;
@@ -500,7 +500,7 @@ enum err worker_loop_use_modules(struct worker_loop *l, int launcher)
                             &l->modules);
 }
 
-/* Modules get at most half of the time while other requests wait. True: they have more to do. */
+/* Runs modules for one round, using at most half of a busy worker's time. True if work remains. */
 static bool serve_modules(struct worker_loop *l)
 {
     const uint64_t least_ns = UINT64_C(1000) * LIMIT_MODULE_PAUSE_US;
@@ -544,7 +544,7 @@ static enum err take_all(struct worker_loop *l)
     return ERR_NOTFOUND;
 }
 
-/* Nothing waits for a wake-up when this returns. */
+/* Serves requests and modules until idle, then sends any deferred wakeup. */
 static enum err drain_ring(struct worker_loop *l)
 {
     enum err e = take_all(l);
@@ -556,7 +556,7 @@ static enum err drain_ring(struct worker_loop *l)
     return e;
 }
 
-/* Do not poll while a key manager reply is outstanding, because polling would not see it. */
+/* Spins briefly on the ring, unless a key manager or module reply is due, which it would miss. */
 static void stay_awake(struct worker_loop *l)
 {
     bool stays = linger_begin(&l->linger, l->began_ns) && l->pending_count == 0 &&
@@ -567,7 +567,7 @@ static void stay_awake(struct worker_loop *l)
     }
 }
 
-/* Returns true if the key manager may have sent something. */
+/* Sleeps until there is work or a timeout. True if the key manager may have sent something. */
 static bool sleep_a_while(struct worker_loop *l)
 {
     struct pollfd p[OWN_FDS + LIMIT_MODULE_PROCESSES] = {
@@ -612,7 +612,7 @@ int worker_loop_run(struct worker_loop *l)
         if ((read_only && drain_keymgr(l, 0, &ignored) != ERR_NOTFOUND) || l->keymgr_gone) {
             return HSM_RESTART;
         }
-        (void)lap(l); /* nobody's work until here */
+        (void)lap(l); /* idle time is not charged to a request */
         answer_kept(l);
         worker_tick(l->worker, l->began_ns);
         expire_pending(l);
@@ -625,7 +625,7 @@ void worker_loop_stop(struct worker_loop *l)
     atomic_store(&l->stop, true);
 }
 
-/* -- life ----------------------------------------------------------------------------------- */
+/* -- opening and closing -- */
 
 static enum err open_parts(struct worker_loop *l, const struct clock *clock, const int ring_fds[3])
 {

@@ -14,8 +14,8 @@
 #include "base/bytes.h"
 
 struct worker_loop;
-/* Takes over the four descriptors (also on failure). Everything lazy in OpenSSL and
- * libc has happened when this returns: seal the sandbox after it. */
+/* Takes ownership of the four descriptors, even on failure. Triggers all lazy initialization in
+ * OpenSSL and libc, so seal the sandbox afterwards. */
 enum err worker_loop_open(const struct clock *clock,
                           const int ring_fds[3],
                           int keymgr_fd,
@@ -25,7 +25,7 @@ enum err worker_loop_open(const struct clock *clock,
 bool worker_loop_use_multibuf(struct worker_loop *l, int library);
 /* Enables functionality modules. launcher: the socket of hsm-sim/launcher/run_modules.h. */
 enum err worker_loop_use_modules(struct worker_loop *l, int launcher) MUST_USE;
-/* Announces itself on the ring and works. Returns enum hsm_exit. */
+/* Marks the worker as started on its ring, and serves requests. Returns an enum hsm_exit. */
 int worker_loop_run(struct worker_loop *l);
 /* Safe in a signal handler: the loop returns HSM_STOP within LIMIT_RING_WAIT_MS. */
 void worker_loop_stop(struct worker_loop *l);

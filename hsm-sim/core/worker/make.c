@@ -66,7 +66,7 @@ bool worker_not_approved(const struct session_keys *keys, const struct object *o
     return !mech_approved_key(o->type, curve);
 }
 
-/* Asked once the template is understood, before there is any key material. */
+/* Checks the policies for a new object, after object_begin and before key material exists. */
 static enum err may_make(struct worker *w, const struct session_keys *keys, const struct object *o)
 {
     struct key_info info;
@@ -81,7 +81,7 @@ static enum err may_make(struct worker *w, const struct session_keys *keys, cons
                                &w->denial);
 }
 
-/* Seals and answers [blob][attributes]. */
+/* Seals the object, and replies with its blob and its attributes. */
 enum err worker_finish(struct session_keys *keys,
                        const struct object *o,
                        unsigned bits,
@@ -95,7 +95,7 @@ enum err worker_finish(struct session_keys *keys,
     return answer_copy(a, buf_bytes(&o->a));
 }
 
-/* The curve that the template names, which must be one for this type of key. */
+/* Reads the template's curve, and checks that it suits the key type. */
 static enum err curve_for(const struct object *o, unsigned *curve)
 {
     TRY(object_curve_of(o->template, curve));
@@ -138,7 +138,7 @@ static enum err put_secret(struct worker *w, struct object *o, size_t size)
     return object_put_secret(o, size, bytes_of(check_value, sizeof check_value));
 }
 
-/* A template may ask for a key of a more special type of the same family. */
+/* Returns the template's key type if it is in the mechanism's family, and otherwise `type`. */
 static uint16_t generated_type(uint16_t type, struct bytes template)
 {
     uint64_t named = type;
@@ -183,9 +183,9 @@ enum err worker_generate_key(struct worker *w, const struct core_request *r, str
 
 struct pair {
     struct object public, private;
-    unsigned bits;         /* as K has them */
-    struct bytes material; /* of the private key, in w->material */
-    struct bytes shown;    /* of the public one, there, too */
+    unsigned bits;         /* key size, curve or parameter set */
+    struct bytes material; /* the private key, in w->material */
+    struct bytes shown;    /* the public key, in w->material */
 };
 static void pair_drop(struct pair *p)
 {
@@ -221,8 +221,7 @@ static bool is_in_time(void *arg)
     return clock_mono_ms(d->clock) < d->at_ms;
 }
 
-/* A long one is made on a thread of its own (hsm-sim/core/worker/generator.c) where there is one.
- */
+/* Generates an RSA key. A large one goes to the generator thread, if the worker has one. */
 static enum err rsa_numbers(struct worker *w, unsigned bits, uint64_t e, uint8_t *out)
 {
     struct deadline d = { w->clock, clock_mono_ms(w->clock) + LIMIT_KEYGEN_MS };
@@ -232,7 +231,7 @@ static enum err rsa_numbers(struct worker *w, unsigned bits, uint64_t e, uint8_t
                : fastkey_rsa_generate(bits, e, &patience, out);
 }
 
-/* Bytes of the private key of a modulus of k bytes. */
+/* Returns the size of an RSA private key's material for a modulus of k bytes. */
 static size_t rsa_material(size_t k)
 {
     return 2 * k + 8 + 5 * ((k + 1) / 2);
@@ -259,7 +258,7 @@ static enum err make_rsa(struct worker *w, struct pair *p)
     return object_put_rsa(&p->private, bytes_of(at, k), bytes_of(at + k, 8));
 }
 
-/* Of all three families of curves. */
+/* Generates a key pair on a Weierstrass, Edwards or Montgomery curve. */
 static enum err make_ec(struct worker *w, struct pair *p)
 {
     uint8_t *at = w->material.data;
@@ -298,11 +297,11 @@ static const struct {
 } pairs[] = {
 #define PAIR(name, makes, type, ...) { name, type, make_##makes },
 #include "proto/table/mechanism.def"
-    { CKM_EDDSA, SEAL_KEY_EDWARDS, make_ec }, /* what GnuTLS 3.7 asks for */
+    { CKM_EDDSA, SEAL_KEY_EDWARDS, make_ec }, /* GnuTLS 3.7 generates keys with this */
 };
 #define PAIRS (sizeof pairs / sizeof pairs[0])
 
-/* A public session object has no blob: it stays with the client, in clear. */
+/* Returns the public key's id. In a session pair it defaults to the private key's id. */
 static enum err public_id(const struct core_request *r, const struct pair *p, struct bytes *out)
 {
     *out = r->section[CORE_IN(GENERATE_PAIR, public_id)];
@@ -336,8 +335,8 @@ static enum err pair_begin(struct pair *p, const struct core_request *r, unsigne
     return object_begin(&p->private, r->section[CORE_IN(GENERATE_PAIR, private_id)]);
 }
 
-/* The public key of a pair: in clear but for the SMK, or private under the keyring's own
- * key, or of the session and then nowhere but at the client. */
+/* Seals a pair's public key: under the keyring's key if CKA_PRIVATE is set, otherwise under the SMK
+ * alone. A public session object gets no blob, because the client keeps it. */
 static enum err seal_public(const struct session_keys *keys, const struct pair *p, struct answer *a)
 {
     struct key_info info;
@@ -380,7 +379,7 @@ enum err worker_generate_pair(struct worker *w, const struct core_request *r, st
     return answer_copy(a, buf_bytes(&p.private.a));
 }
 
-/* -- the numbers of public objects, from the template -------------------------------------- */
+/* -- reading public values from the template -- */
 
 static enum err create_value(struct worker *w, struct object *o)
 {
@@ -449,7 +448,7 @@ static enum err create_pqc(struct worker *w, struct object *o)
 
 /* -- import ------------------------------------------------------------------------------- */
 
-/* The context ends with the template's hash. */
+/* Checks the reply's sizes, and that its context ends with this template's hash. */
 static bool import_reply_fits(const struct core_reply *reply, const uint8_t hash[DIGEST_SIZE])
 {
     struct bytes context = reply->section[CORE_OUT(IMPORT_KEY, context)];
@@ -503,7 +502,7 @@ struct imported {
     unsigned bits;
     struct bytes material;
 };
-/* Of the number that begins there, if its first byte is not zero. */
+/* Returns the bit length of a big-endian integer whose first byte is not zero. */
 static unsigned bits_of(const uint8_t *at, size_t size)
 {
     unsigned bits = (unsigned)(8 * size);
@@ -536,7 +535,7 @@ static enum err import_rsa(struct worker *w, struct imported *i)
                           bytes_of(i->material.data + k, 8));
 }
 
-/* The scalar alone, or with its point: which then must be the right one. */
+/* Imports a private scalar. If the public point follows it, the two must match. */
 static enum err import_ec(struct worker *w, struct imported *i)
 {
     uint8_t *at = w->material.data;
@@ -559,7 +558,7 @@ static enum err import_ec(struct worker *w, struct imported *i)
     return object_put_ec(&i->object, i->bits, bytes_of(point, m));
 }
 
-/* What the key is made from, alone or with its public key: which then must be the right one. */
+/* Imports a post-quantum private key or seed. If the public key follows it, the two must match. */
 static enum err import_pqc(struct worker *w, struct imported *i)
 {
     uint8_t *at = w->material.data;
@@ -594,7 +593,7 @@ static enum err import_value(struct worker *w, struct imported *i)
                                                                               : ERR_OK;
 }
 
-/* Public numbers are the template's; the envelope is empty. */
+/* Imports a CKA_PRIVATE public key. Its values are in the template; the envelope must be empty. */
 static enum err import_public_rsa(struct worker *w, struct imported *i)
 {
     uint8_t *at = w->material.data;
@@ -688,11 +687,11 @@ enum err worker_make_from(
     i.material = bytes_of(w->material.data, size);
     e = e == ERR_OK ? imports[row].import(w, &i) : e;
     e = e == ERR_OK ? worker_finish(keys, &i.object, i.bits, i.material, a) : e;
-    *o = i.object; /* it owns A, which may have moved */
+    *o = i.object; /* the attribute buffer may have been reallocated */
     return e;
 }
 
-/* What the template asks for; only keys have a type. */
+/* Reads the template's class and, for a key, its type. */
 static enum err kind_asked(struct bytes template, uint64_t *class, uint64_t *type)
 {
     *type = SEAL_KEY_NONE;
@@ -739,7 +738,7 @@ enum err worker_import(struct worker *w, const struct core_request *r, struct an
     return ERR_OK;
 }
 
-/* -- public objects, stored in clear but for the SMK -------------------------------------- */
+/* -- public objects, sealed under the SMK alone -- */
 
 static const struct {
     uint8_t class;
@@ -777,7 +776,7 @@ enum err worker_make_public(struct worker *w,
     o->class = (uint8_t) class;
     o->type = (uint16_t)type;
     TRY(object_begin(o, id));
-    TRY(o->private ? ERR_TEMPLATE : ERR_OK); /* its value comes in an envelope: IMPORT */
+    TRY(o->private ? ERR_TEMPLATE : ERR_OK); /* private objects must use IMPORT */
     TRY(may_make(w, keys, o));
     return creates[row].create(w, o);
 }

@@ -43,7 +43,7 @@ static const struct container_key *cached(const struct session_keys *keys, const
     return NULL;
 }
 
-/* *out is valid until the next worker_keys_get. */
+/* Parses the blob and finds its masking key. *out is valid until the next worker_keys_get. */
 static enum err find_key(struct worker *w,
                          struct session_keys *keys,
                          struct bytes blob,
@@ -82,7 +82,7 @@ enum err key_use_open_masked(struct key_use *u,
     return worker_approval_applies(u->keys) ? worker_approval_key(u, blob) : ERR_OK;
 }
 
-/* *out points into w->material. Without an envelope there are no passwords. */
+/* Opens the envelope with the blob's passwords, if there is one. *out points into w->material. */
 static enum err open_passwords(const struct container_job *job,
                                unsigned purpose,
                                struct container_passwords *out)

@@ -5,9 +5,10 @@
 
 #include "hsm-sim/core/worker/internal.h"
 
-/* Whether the current request may go on with this opened blob. ERR_KEY_BOUND, ERR_PROHIBITED. */
+/* Checks access to an opened blob. Returns ERR_KEY_BOUND for a bound key used outside its module,
+ * and ERR_PROHIBITED for a module's code or state. */
 enum err module_binding_gate(const struct key_use *u) MUST_USE;
-/* For an object that was just sealed: a binding needs a stored key and a loaded module. */
+/* Checks a newly sealed object: only a token object can be bound, and only to a loaded module. */
 enum err module_binding_check(struct worker *w,
                               struct bytes blob,
                               struct bytes attributes) MUST_USE;

@@ -107,7 +107,7 @@ enum err worker_module_call(struct worker *w, const struct core_request *r, stru
         return e;
     }
     pool->taken = c;
-    w->audit.noted = true; /* with its result, in finish() */
+    w->audit.noted = true; /* finish() audits the call once its result is known */
     return ERR_OK;
 }
 
@@ -196,7 +196,7 @@ static struct core_request request_of(const struct module_call *c, const struct 
     if (m->kind == MODULE_VERIFY) {
         q.section[CORE_IN(VERIFY, signature)] = m->extra;
     }
-    if (m->key == 0) { /* at another handle, a bound key would be used without its own state */
+    if (m->key == 0) { /* only key 0 may be bound, because only its module state is loaded */
         q.module = module_name(&c->tenant.manifest);
         q.section[CORE_IN(VERIFY, authorization)] =
             c->request.section[CORE_IN(MODULE_CALL, authorization)];
@@ -224,7 +224,7 @@ struct module_message module_call_serve(struct module_pool *pool,
     } else if (c->error == ERR_OK) {
         const struct core_request q = request_of(c, m);
         run(pool, &q, &reply);
-        /* The client must see these: it retries, logs in again or waits for approvers. */
+        /* These errors override the module's result, so the client can retry, log in or wait. */
         if (reply.error == ERR_APPROVAL ||
             (reply.error != ERR_OK && err_class_of(reply.error) != ERR_CLASS_CALLER)) {
             c->error = reply.error;
@@ -238,7 +238,8 @@ struct module_message module_call_serve(struct module_pool *pool,
 
 /* -- replies -- */
 
-/* A channel's request may be replayed at another worker only while it changes nothing. */
+/* Seals the new module state. An STC request first spends its sequence number at the key manager,
+ * so that it cannot be replayed at another worker. */
 static enum err write_state(struct worker *w, const struct module_call *c, struct answer *a)
 {
     const struct core_request q = { .command = CORE_STC_SPEND,
@@ -252,7 +253,7 @@ static enum err write_state(struct worker *w, const struct module_call *c, struc
     return module_state_seal(keys, c, a);
 }
 
-/* A refusal or failure travels in a section, which a channel can hide from the daemon. */
+/* Builds the reply. A refusal or failure goes in a section, which STC hides from the daemon. */
 static enum err build(struct worker *w,
                       const struct module_call *c,
                       enum err verdict,
@@ -294,7 +295,7 @@ static void finish(struct module_pool *pool, struct module_call *c, struct bytes
     module_call_free(pool, c);
 }
 
-/* False: the signature waits for worker_multibuf_compute. */
+/* Signs and replies. Returns false if the signature must wait for worker_multibuf_compute. */
 static bool sign(struct module_pool *pool, struct module_call *c, const struct core_request *q)
 {
     const uint64_t began_ns = module_now_ns(pool);

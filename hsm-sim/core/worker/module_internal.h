@@ -11,7 +11,7 @@
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/module.h"
 
-/* What a process serves. */
+/* The keyring and module that a process serves. */
 struct module_tenant {
     uint8_t keyring_id[ID_SIZE];
     struct module_manifest manifest;
@@ -24,7 +24,7 @@ struct module_call {
     struct stc_exchange exchange;
     uint64_t client, time_s, deadline_ms, cost_ns;
     unsigned slot, requests;
-    bool alone;     /* it was in a batch whose process died */
+    bool alone;     /* run it unbatched, because its batch's process died */
     bool spent;     /* the channel has spent its sequence number at the key manager */
     enum err error; /* replaces the module's result */
     uint64_t denial;
@@ -39,9 +39,9 @@ struct module_process {
     int fd; /* -1: the slot is free */
     bool loading;
     struct module_tenant tenant;
-    struct module_calls batch; /* empty: idle */
-    uint64_t began_ms;         /* of its latest batch */
-    uint64_t sent_ns;          /* of its latest packet */
+    struct module_calls batch; /* calls in progress; empty if the process is idle */
+    uint64_t began_ms;         /* when the latest batch started */
+    uint64_t sent_ns;          /* when the latest packet was sent */
 };
 
 struct module_pool {
@@ -50,8 +50,8 @@ struct module_pool {
     struct module_replies replies;
     struct module_process process[LIMIT_MODULE_PROCESSES];
     struct module_calls waiting, ready;
-    struct module_call *taken; /* until module_pool_took */
-    unsigned calls, running;   /* in all lists; processes */
+    struct module_call *taken; /* just accepted; module_pool_took queues it */
+    unsigned calls, running;   /* calls in all lists; running processes */
     struct module_lookup {
         uint64_t handle, until_ms;
         struct module_manifest manifest;

@@ -42,7 +42,7 @@ static enum err open_data(struct worker *w,
 
 /* -- state -- */
 
-/* The key's header is authenticated when the module uses the key. */
+/* Computes the state's id. The key's header is authenticated later, when the module uses it. */
 static enum err state_id(const struct module_call *c, uint8_t out[ID_SIZE])
 {
     const struct bytes key = c->request.section[CORE_IN(MODULE_CALL, key)];

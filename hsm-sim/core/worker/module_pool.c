@@ -49,7 +49,7 @@ static void stop(struct module_pool *pool, struct module_process *p)
     p->began_ms = 0;
 }
 
-/* Of several calls, any may have ended the process, so each runs again by itself. */
+/* Stops a failed process. A single call fails; several are each retried alone to find the cause. */
 static void abandon(struct module_pool *pool, struct module_process *p, const char *why)
 {
     struct module_call *c = TAILQ_FIRST(&p->batch);
@@ -100,7 +100,7 @@ static bool start(struct module_pool *pool,
     return p->fd >= 0;
 }
 
-/* False: nothing has arrived. The packet is empty if the process has ended. */
+/* Returns false if nothing has arrived. The packet is empty if the process has ended. */
 static bool receive_packet(struct module_pool *pool,
                            const struct module_process *p,
                            struct bytes *out)
@@ -142,8 +142,8 @@ static bool same_tenant(const struct module_tenant *a, const struct module_tenan
     return bytes_equal(bytes_of(a, sizeof *a), bytes_of(b, sizeof *b));
 }
 
-/* An idle process of the call's module, or else the slot that has been unused longest. NULL: the
- * client has a process already, or all are busy. */
+/* Picks an idle process for the call's module, or else the least recently used idle slot. Returns
+ * NULL if the client already has a process, or if all are busy. */
 static struct module_process *choose(struct module_pool *pool, const struct module_call *c)
 {
     struct module_process *own = NULL, *oldest = NULL;
@@ -194,7 +194,7 @@ static void send_batch(struct module_pool *pool,
         }
     }
     p->began_ms = clock_mono_ms(pool->worker->clock);
-    if (!send_packet(pool, p)) { /* it died while idle, so no call is to blame */
+    if (!send_packet(pool, p)) { /* the process died while idle, so no call is to blame */
         move_all(&p->batch, &pool->waiting);
         stop(pool, p);
     }
@@ -248,7 +248,7 @@ static bool answer_request(struct module_pool *pool,
     return send_packet(pool, p);
 }
 
-/* False: the process must be stopped. */
+/* Handles a packet of results and requests. Returns false if the process must be stopped. */
 static bool take_packet(struct module_pool *pool, struct module_process *p, struct bytes rest)
 {
     struct module_call *c = NULL;
@@ -271,7 +271,7 @@ static bool take_packet(struct module_pool *pool, struct module_process *p, stru
         }
     } while (rest.size > 0);
     c->cost_ns += module_now_ns(pool) - p->sent_ns; /* the entire batch has one client */
-    if (p->loading) { /* its call goes first, or another could evict the process unused */
+    if (p->loading) { /* queue this call first, so that no other evicts its new process */
         move_all(&pool->waiting, &p->batch);
     }
     move_all(&p->batch, &pool->waiting);

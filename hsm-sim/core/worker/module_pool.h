@@ -25,7 +25,7 @@ enum err module_pool_open(struct worker *w,
                           int launcher,
                           struct module_replies replies,
                           struct module_pool **out) MUST_USE;
-/* The rest accept a NULL pool. */
+/* This function and those below accept a NULL pool. */
 void module_pool_close(struct module_pool *pool);
 /* After worker_answer: true if the pool has kept the request, and will reply to this slot. */
 bool module_pool_took(struct module_pool *pool, unsigned slot);

@@ -40,7 +40,7 @@ static uint8_t *reply_space(const struct worker *w, unsigned job)
     return w->batch_replies.data + job * WORKER_BATCH_REPLY;
 }
 
-/* The reply holds each template twice, and less than LIMIT_RING_SMALL besides. */
+/* Whether this is a pair whose reply, which has each template twice, fits WORKER_BATCH_REPLY. */
 static bool is_small_pair(const struct core_request *r)
 {
     return r->command == CORE_GENERATE_PAIR && core_request_size(r) <= LIMIT_RING_SMALL;

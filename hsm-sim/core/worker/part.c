@@ -31,7 +31,7 @@ static void bind(const struct session_keys *keys,
     memcpy(out->keyring_id, keys->session_info.keyring_id, ID_SIZE);
 }
 
-/* One error for whatever is wrong with it. */
+/* Restores the hash state from a continuation. Every failure becomes ERR_CONTINUATION. */
 static enum err resume(struct worker *w,
                        const struct session_keys *keys,
                        const struct continuation *wanted,
@@ -159,7 +159,7 @@ enum err worker_part_resume(const struct key_use *u,
     return resume(u->worker, u->keys, &wanted, hash_row(act->row->hash)->size, continuation);
 }
 
-/* Opens the key once, to refuse what the end would refuse. */
+/* Starts the hash. Checks the key now, so that a forbidden operation fails at its first part. */
 static enum err begin(struct worker *w,
                       const struct core_request *r,
                       const struct mech_row *row,
@@ -180,7 +180,7 @@ static enum err begin(struct worker *w,
     return mech_begin(&w->mech, row, use.info);
 }
 
-/* The key is the one that the continuation names: the end compares it with the key's own. */
+/* Resumes the hash without opening the key. The last call checks the continuation's object id. */
 static enum err go_on(struct worker *w,
                       const struct core_request *r,
                       const struct session_keys *keys,
@@ -220,7 +220,7 @@ enum err worker_part(struct worker *w, const struct core_request *r, struct answ
 
 /* -- digest ------------------------------------------------------------------------ */
 
-/* A secret key, but none that wraps: it takes wrapping mechanisms alone, for ever. */
+/* Only secret keys may be digested, and never wrapping keys, which are limited to wrapping. */
 static enum err may_digest(struct key_use *u, const struct core_request *r)
 {
     const struct worker_asked asked = { .act = WORKER_DIGEST,
@@ -237,7 +237,7 @@ static enum err may_digest(struct key_use *u, const struct core_request *r)
     return worker_auth_use(u, r->section[CORE_IN(DIGEST, authorization)]);
 }
 
-/* SHA-3 has no state to keep: all at once, or not at all. */
+/* Hashes everything in one call, for hashes such as SHA-3 whose state cannot be exported. */
 static enum err whole(
     struct worker *w, unsigned hash, struct bytes data, struct bytes key, struct answer *a)
 {

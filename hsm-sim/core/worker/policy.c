@@ -42,7 +42,7 @@ static bool any_key(const struct worker_asked *a, uint64_t now_s)
     return is_key(a->other);
 }
 
-/* More than one of the four purposes of a key. */
+/* Whether the new key has more than one purpose: signing, encryption, wrapping or derivation. */
 static bool several_purposes(const struct worker_asked *a, uint64_t now_s)
 {
     static const uint32_t purposes[] = {
@@ -59,7 +59,7 @@ static bool several_purposes(const struct worker_asked *a, uint64_t now_s)
     return count > 1;
 }
 
-/* A key of the pool may be made, and waits for its owner. */
+/* Whether the key in use lacks authorization data. Such a key may be created, but not yet used. */
 static bool without_authorization(const struct worker_asked *a, uint64_t now_s)
 {
     (void)now_s;
@@ -73,7 +73,7 @@ static bool made_elsewhere(const struct worker_asked *a, uint64_t now_s)
     return a->key != NULL && (a->key->flags & SEAL_LOCAL) == 0;
 }
 
-/* One of the mechanisms that have this policy in proto/table/mechanism.def. */
+/* Whether proto/table/mechanism.def puts this mechanism under this policy. */
 static inline bool is_gated(enum policy policy, uint64_t mechanism)
 {
     bool found = false;

@@ -35,7 +35,7 @@ static int try_open(void)
 
 static int try_execve(void)
 {
-    static char path[] = "/nonexistent"; /* allowed: ENOENT */
+    static char path[] = "/nonexistent"; /* gives ENOENT if the sandbox allows the call */
     char *argv[] = { path, NULL };
     char *environment[] = { NULL };
     return execve(path, argv, environment);
@@ -60,7 +60,7 @@ static int try_connect(void)
     struct sockaddr_in to = { .sin_family = AF_INET };
     struct sockaddr any;
     memcpy(&any, &to, sizeof any);
-    return connect(-1, &any, sizeof any); /* allowed: EBADF */
+    return connect(-1, &any, sizeof any); /* gives EBADF if the sandbox allows the call */
 }
 
 static const struct {

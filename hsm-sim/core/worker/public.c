@@ -7,7 +7,7 @@
 #include "proto/key/template.h"
 #include "proto/stored/key_state.h"
 
-/* Refuses a public key with the label of a version, and an object that no officer could destroy. */
+/* Refuses a public key labeled like a named key's version, and any indestructible object. */
 static enum err check_crypto_user(const struct object *o)
 {
     struct stored_name name;
@@ -43,7 +43,7 @@ static bool share(struct bytes a, struct bytes b, uint32_t type)
            x.size > 0 && bytes_equal(x, y);
 }
 
-/* A post-quantum private key shows nothing to compare. */
+/* Whether both have the same public key. Post-quantum private keys store none, so never match. */
 static bool is_pair(struct bytes a, struct bytes b)
 {
     return share(a, b, CKA_KEY_TYPE) &&
@@ -67,7 +67,7 @@ static enum err compare(struct worker *w, const struct core_request *r, struct b
                                                                               : ERR_OK;
 }
 
-/* Leaves *out empty for anything but a public key. */
+/* Reads the attributes of a stored public key. Leaves *out empty for any other object. */
 static enum err read_public_key(struct worker *w, const struct core_request *r, struct buf *out)
 {
     KEY_USE_SCOPED use = { 0 };

@@ -9,7 +9,7 @@
 #include "proto/key/template.h"
 #include "proto/stored/inventory.h"
 
-/* In microseconds, because an object can leave and return several times in a second. */
+/* Uses the time in microseconds, because an object can leave and return within a second. */
 uint64_t worker_later_generation(const struct worker *w, const struct session_keys *keys)
 {
     struct timespec t = { 0 };
@@ -37,7 +37,7 @@ static enum err open_stored(struct worker *w, const struct core_request *r, stru
                      SEAL_A | SEAL_K));
     TRY(worker_may_make(use->keys));
     const struct keymgr_keys *session = &use->keys->session_info;
-    /* An application's session is no consent of the officer. */
+    /* Requires a login at the admin socket: an application's session does not show consent. */
     const bool consents =
         bytes_all_zero(bytes_of(session->client_spki, sizeof session->client_spki));
     return consents && (h->kind == BLOB_TOKEN || h->kind == BLOB_PUBLIC) ? ERR_OK : ERR_REFUSED;
@@ -48,7 +48,7 @@ static enum stored_kind kind_of(const struct key_use *use)
     return stored_kind_of(use->opened.header.object_id, use->opened.a, NULL);
 }
 
-/* A record gets generation 1, like the value that it replaces and the one that will replace it. */
+/* Reseals the object with a later generation. Records are the exception: theirs is always 1. */
 static enum err reseal(const struct key_use *use,
                        const struct session_keys *target,
                        struct answer *a)
@@ -71,13 +71,13 @@ enum err worker_restore_object(struct worker *w, const struct core_request *r, s
     TRY(open_stored(w, r, &use));
     struct session_keys *target = use.keys;
     if (r->number == 0 && stored_row(kind_of(&use))->action[STORED_RESTORE] == STORED_DO_REPORT) {
-        return ERR_PROHIBITED; /* a live keyring lacks a credential because it was revoked */
+        return ERR_PROHIBITED; /* a revoked credential must not return to a live keyring */
     }
     TRY(r->number != 0 ? find_copy(&use, r->number, &target) : ERR_OK);
     return reseal(&use, target, a);
 }
 
-/* Keyed, so that nobody can test guesses of a short secret offline. */
+/* Fingerprints the value. A secret's tag is keyed, so that it cannot be guessed offline. */
 static enum err value_tag(const struct key_use *use, uint8_t out[SEAL_TAG])
 {
     const struct seal_ring *ring = &use->keys->ring;

@@ -6,7 +6,7 @@
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/key/search.h"
 
-/* Writes blob.size bytes, then the tags. */
+/* Writes the resealed blob, which keeps its size, followed by its search tags. */
 static enum err reseal(struct worker *w,
                        const struct session_keys *keys,
                        struct bytes blob,

@@ -62,7 +62,7 @@ static enum err spend(struct worker *w, uint64_t handle, struct stc_head head)
     return worker_ask(w, &q, &reply);
 }
 
-/* Other workers notice within LIMIT_KEY_CHECK_MS. */
+/* Closes the channel here and in the key manager. Other workers notice in LIMIT_KEY_CHECK_MS. */
 static enum err close_channel(struct worker *w, struct session_keys *k)
 {
     k->channel.expires = 1;
@@ -70,7 +70,7 @@ static enum err close_channel(struct worker *w, struct session_keys *k)
     return ERR_STC_CHANNEL;
 }
 
-/* The handler authenticates this header when it unseals the blob. */
+/* Checks that the blob is the object that the client named. Unsealing authenticates it later. */
 static enum err check_object(struct bytes wanted, struct bytes blob)
 {
     struct blob_header h;
@@ -112,11 +112,11 @@ static enum err take_request(const struct session_keys *k,
         return ERR_STC_CHANNEL;
     }
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
-        /* No client knows this blob, which only selects the verb of an audit record. */
+        /* The client cannot know the replaced blob, which affects only the audit record's text. */
         const bool is_hint = r->command == CORE_IMPORT && i == CORE_IN(IMPORT, replaced);
         TRY(is_hint ? ERR_OK : take_section(k, &asked->in, i, &r->section[i]));
     }
-    if (r->command != CORE_KEY_AUTH) { /* there it is the cluster's count of failed attempts */
+    if (r->command != CORE_KEY_AUTH) { /* KEY_AUTH carries the cluster's failure count here */
         r->mechanism = asked->mechanism;
     }
     r->number = asked->number;
@@ -155,7 +155,7 @@ enum err worker_stc_open(struct worker *w,
     if (!stc_window_take(&k->channel.window, asked.head.slot, asked.head.sequence)) {
         return ERR_STC_CHANNEL;
     }
-    /* A use that an approval counts is a change. */
+    /* Approval rules count key uses, so such a keyring's requests must never be replayed. */
     const bool counted = (k->session_info.annex & ANNEX_BIT(ANNEX_APPROVAL)) != 0;
     TRY(is_replayable(r->command) && !counted ? ERR_OK : spend(w, r->handle, asked.head));
     x->head = asked.head;
@@ -208,7 +208,8 @@ enum err worker_stc_attributes(struct worker *w, const struct key_use *use, stru
     return add_object(w, &use->opened.header, use->opened.a, a);
 }
 
-/* The daemon acts on transient errors, ended logins, counted attempts and missing approvals. */
+/* Whether to hide the error from the daemon. It must see transient errors, ended logins, failed key
+ * authorizations and missing approvals, because it acts on them. */
 static bool is_private_error(unsigned command, enum err e)
 {
     const struct core_command_row *row = core_command_find(command);

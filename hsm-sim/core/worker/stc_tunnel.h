@@ -14,32 +14,31 @@ struct key_use;
 /* A worker's state for all channels. */
 struct stc_tunnel {
     struct aead *requests, *replies;
-    struct secret reply; /* LIMIT_RING_LARGE, from the first sealed request on */
+    struct secret reply; /* reply buffer, allocated at the first sealed request */
     uint8_t nonce[AEAD_NONCE];
-    uint64_t nonce_s; /* when it was last generated */
+    uint64_t nonce_s; /* when the nonce was last randomized */
 };
 enum err stc_tunnel_open(struct stc_tunnel *t) MUST_USE;
 void stc_tunnel_close(struct stc_tunnel *t);
 
-/* What is needed to seal one reply, even after the session has ended. Wipe it. */
+/* The state needed to seal one reply, even after the session has ended. Wipe it after use. */
 struct stc_exchange {
-    struct stc_head head; /* sequence 0: not a channel's request */
+    struct stc_head head; /* its sequence is 0 for a request outside a channel */
     uint8_t shown, objects;
     uint8_t key[CRYPT_KEY];
 };
-/* Replaces *r with what the client asked for, and points r->exchange to x. `frame` is the private
- * memory from which r was decoded. */
+/* Unseals the client's request into *r, and points r->exchange to x. `frame` is the private memory
+ * from which r was decoded. */
 enum err worker_stc_open(struct worker *w,
                          uint8_t *frame,
                          struct core_request *r,
                          struct stc_exchange *x) MUST_USE;
-/* Encodes the reply for the daemon; *out is valid until the next call. Never asks the key manager.
- */
+/* Seals the reply; *out is valid until the next call. Never calls the key manager. */
 enum err worker_stc_seal(struct worker *w,
                          const struct stc_exchange *x,
                          const struct core_reply *reply,
                          struct bytes *out) MUST_USE;
-/* stc_gate for the request's handle, after worker_keys_may. */
+/* Applies stc_gate to the session of the request's handle. Call it after worker_keys_may. */
 enum err worker_stc_gate(struct worker *w,
                          const struct core_command_row *row,
                          const struct core_request *r) MUST_USE;

@@ -17,8 +17,8 @@
 
 #define CLASS(c) (1u << (c))
 
-/* Per operation: classes of key, and the usage that the key must have. A private
- * key carries its public part: what may sign may also verify. */
+/* The key classes and the usage that each operation requires. A private key includes its public
+ * part, so one that may sign may also verify. */
 static const struct {
     enum worker_act act;
     unsigned classes;
@@ -106,7 +106,7 @@ static enum err public_pqc(struct key_use *u, struct bytes a)
     return ERR_OK;
 }
 
-/* Kind 4 has no K: the same words, from A. */
+/* A public object has no sealed key section, so its key info comes from its attributes. */
 static enum err public_info(struct key_use *u)
 {
     struct bytes a = u->opened.a;
@@ -162,7 +162,7 @@ enum err key_use_open(
         return ERR_LOGIN_REQUIRED;
     }
     if (session_info->role == ROLE_KRSO && header.kind != BLOB_PUBLIC) {
-        return ERR_REFUSED; /* a security officer sees no private object */
+        return ERR_REFUSED; /* the KRSO may not access private objects */
     }
     source.from_client = header.kind == BLOB_SESSION || header.kind == BLOB_OFFBOARD;
     memcpy(source.family, session_info->family, ID_SIZE);
@@ -170,7 +170,7 @@ enum err key_use_open(
     if ((sections & SEAL_K) != 0 && is_faulty(w, header.object_id)) {
         return ERR_FAULT;
     }
-    sections |= worker_approval_applies(u->keys) ? (unsigned)SEAL_A : 0u; /* rules match labels */
+    sections |= worker_approval_applies(u->keys) ? (unsigned)SEAL_A : 0u; /* approvals match labels */
     sections = header.kind == BLOB_PUBLIC ? (unsigned)SEAL_A : sections;
     e = seal_open(blob, &u->keys->ring, &source, sections, w->plain.data, w->plain.size,
                   &u->opened);
@@ -187,7 +187,7 @@ enum err key_use_open(
 
 static enum err open_inline(struct key_use *u, struct worker *w, const struct core_request *r)
 {
-    static const uint8_t id[ID_SIZE] = { 1 }; /* of all inline keys; nothing is stored under it */
+    static const uint8_t id[ID_SIZE] = { 1 }; /* a dummy id, shared by all inline keys */
     OBJECT_SCOPED o = { .kind = BLOB_SESSION,
                         .template = inline_key_template(r->section[CORE_IN(VERIFY, blob)]) };
     TRY(worker_keys_get(w, r->handle, &u->keys));
@@ -230,7 +230,7 @@ bool key_use_takes(const struct key_info *k, uint64_t mechanism)
     return k->mech_count == 0;
 }
 
-/* A signature with recovery is the same computation as one without. */
+/* Returns the key's usages. SIGN_RECOVER allows raw RSA signing, which is the same computation. */
 static uint32_t usage_of(const struct key_info *k, const struct key_act *act)
 {
     const bool recovers =
@@ -254,7 +254,7 @@ static enum err use_allowed(const struct key_info *k, const struct key_act *act)
     return key_use_takes(k, act->mechanism) ? ERR_OK : ERR_MECHANISM;
 }
 
-/* The public part of a private key asks nobody. */
+/* Operations that use only a public key, or a private key's public part, need no authorization. */
 static bool wants_authorization(const struct key_info *k, enum mech_op op)
 {
     const bool public_part = op == MECH_VERIFY || op == MECH_ENCRYPT;
@@ -382,7 +382,7 @@ static enum err may_change(const struct key_use *use, uint64_t now_s)
                                &use->worker->denial);
 }
 
-/* Only a keyring that allows cloning can be in an HA group. */
+/* Records attribute change times for HA groups. Only keyrings that allow cloning need them. */
 static enum err note_changes(const struct key_use *use, struct buf *changed)
 {
     const struct seal_opened *o = &use->opened;

@@ -66,7 +66,7 @@ static void fill(const struct core_request *r,
     }
 }
 
-/* What the Auditor chose of this; a first use is told where only those are. */
+/* Whether the Auditor's selection covers this use, either by its class or as a key's first use. */
 static bool is_chosen(struct worker *w, unsigned choice, unsigned class, struct audit_use *use)
 {
     const unsigned result = use->result == ERR_OK ? AUDIT_SUCCESS : AUDIT_FAILURE;
@@ -98,7 +98,7 @@ static unsigned event_flags(const struct worker *w)
     return AUDIT_REPORT_EVENTS | (w->audit.holds ? AUDIT_REPORT_HOLDS : 0u);
 }
 
-/* Reports the current request's event for each of the ids, apart from the counted uses. */
+/* Reports the current request's event for each id, separately from the counted uses. */
 static enum err report_event(struct worker *w, struct audit_use use, struct bytes ids)
 {
     uint8_t rows[LIMIT_AUDIT_BATCH * AUDIT_USE];
@@ -169,7 +169,7 @@ enum err worker_uses_flush(struct worker *w)
 {
     const enum err e = w->audit.owes ? report(w, event_flags(w)) : ERR_OK;
     w->audit.defers = w->audit.owes = false;
-    /* Their operations now fail, so the next report must not present them as successes. */
+    /* If the report failed, these operations fail too, so they must not be logged as successes. */
     for (unsigned i = 0; e != ERR_OK && i < w->audit.uses->count; i++) {
         struct audit_use *use = &w->audit.uses->row[i];
         if (use->result == ERR_OK && audit_act_of(use->command)->class == AUDIT_KEYMANAGE) {

@@ -61,7 +61,7 @@ enum err answer_copy(struct answer *a, struct bytes b)
     return ERR_OK;
 }
 
-/* What OpenSSL and libc do at their first use is done here, before a sandbox. */
+/* Triggers the lazy initialization in OpenSSL and libc, which the sandbox would block later. */
 static enum err warm_up(struct worker *w)
 {
     uint8_t material[FASTKEY_EC_MATERIAL], signature[2 * FASTKEY_EC_PRIVATE], digest[32];
@@ -142,7 +142,7 @@ void worker_close(struct worker *w)
     free(w);
 }
 
-/* What a failed operation may have left where replies are made. */
+/* Wipes any partial output that a failed operation has left in the reply buffer. */
 static void wipe_partial(const struct core_request *r, uint8_t *out, size_t out_size)
 {
     size_t size = r->section[CORE_IN(DECRYPT, data)].size + FASTKEY_RSA_BYTES;
@@ -159,7 +159,7 @@ void worker_note(
                                    .code = err_name(e) });
 }
 
-/* One client cannot fill the log: so many lines a second, the rest unsaid. */
+/* Logs a refusal. Rate-limited, so that one client cannot flood the log. */
 static void note_refusal(struct worker *w, const struct core_command_row *row, enum err e)
 {
     const uint64_t second = clock_mono_ms(w->clock) / 1000;

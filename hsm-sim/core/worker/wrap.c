@@ -17,22 +17,22 @@
 #include "proto/key/template.h"
 #include "sks/attributes.h"
 
-/* The row that does it; NULL: does not wrap. */
+/* Returns the mechanism's row, or NULL if the mechanism does not support this operation. */
 static const struct mech_row *find_row(uint64_t mechanism, enum mech_op op)
 {
     const struct mech_row *row = mech_find(mechanism);
     return row != NULL && row->op[op] != NULL ? row : NULL;
 }
 
-/* What a secret of this type is used for, where nothing says otherwise. */
+/* Returns the default usages of a secret key of this type. */
 static uint32_t plain_usage(unsigned type)
 {
     return mech_key_family(type) == SEAL_KEY_GENERIC ? (uint32_t)(SEAL_SIGN | SEAL_VERIFY)
                                                      : (uint32_t)(SEAL_ENCRYPT | SEAL_DECRYPT);
 }
 
-/* A wrapped secret is bytes without a type: one wrapping key wraps one type, AES unless its
- * template names another. */
+/* A wrapped secret carries no type, so each wrapping key is limited to one key type. That is AES,
+ * unless its template names another. */
 static bool is_type_of(const struct key_use *use, uint32_t list_type, unsigned type)
 {
     struct bytes list;
@@ -44,12 +44,12 @@ static bool is_type_of(const struct key_use *use, uint32_t list_type, unsigned t
     return named == type;
 }
 
-/* -- wrap: the key that leaves ------------------------------------------------------------ */
+/* -- wrap: the key to be wrapped -- */
 
 struct leaving {
     struct key_info info; /* without material */
     struct buf a;
-    size_t size; /* of its encoding in w->material */
+    size_t size; /* size of the encoded key in w->material */
 };
 static void leaving_drop(struct leaving *l)
 {
@@ -96,7 +96,7 @@ static enum err take_leaving(struct worker *w, const struct core_request *r, str
                                                              w->material.size, &l->size);
 }
 
-/* -- wrap: the key that wraps --------------------------------------------------------------- */
+/* -- wrap: the wrapping key -- */
 
 static enum err check_trusted(struct key_use *use, const struct core_request *r)
 {
@@ -111,7 +111,7 @@ static enum err check_trusted(struct key_use *use, const struct core_request *r)
     return reply.number == 1 ? ERR_OK : ERR_NOT_WRAPPABLE;
 }
 
-/* The AES key between the two is one that wraps, too. */
+/* Returns the wrapping strength. In RSA-AES wrapping, the temporary AES key limits it too. */
 static unsigned strength_of(const struct key_info *k, const struct core_request *r)
 {
     const unsigned own = object_bounds_strength(k->type, k->bits);
@@ -177,8 +177,8 @@ enum err worker_wrap(struct worker *w, const struct core_request *r, struct answ
 
 struct arriving {
     struct object object;
-    struct buf template; /* what was asked, with what the key itself and its wrapper say */
-    size_t size;         /* of its material */
+    struct buf template; /* the request's template, plus the limits from both keys */
+    size_t size;         /* size of the key in w->material */
 };
 static void arriving_drop(struct arriving *v)
 {
@@ -187,8 +187,8 @@ static void arriving_drop(struct arriving *v)
 }
 #define ARRIVING_SCOPED __attribute__((cleanup(arriving_drop))) struct arriving
 
-/* A template that asks for a usage asks for one that the key has; one that asks for none
- * gets what the key has. */
+/* Refuses a template that enables a usage outside `usage`. A template that enables none gets all of
+ * those that it has not disabled. */
 static enum err bound_usage(struct buf *template, unsigned class, uint32_t usage)
 {
     const uint32_t possible = object_bounds_possible(class);
@@ -210,7 +210,7 @@ static enum err bound_usage(struct buf *template, unsigned class, uint32_t usage
     return ERR_OK;
 }
 
-/* The parameter set or curve is in the key; a template may name it too, and then the same. */
+/* Adds the key's parameter set to the template. A set that is already there must be the same. */
 static enum err bound_set(struct buf *template, unsigned set)
 {
     uint64_t named = set;
@@ -229,7 +229,7 @@ static enum err bound_curve(struct buf *template, unsigned type, unsigned curve)
     unsigned named = curve;
     struct bytes there;
     if (row == NULL) {
-        return ERR_OK; /* RSA */
+        return ERR_OK; /* RSA has no curve */
     }
     if (template_get(buf_bytes(template), CKA_EC_PARAMS, &there) != ERR_OK) {
         return template_put(template, CKA_EC_PARAMS, bytes_of(params, curve_params(row, params)));
@@ -238,7 +238,7 @@ static enum err bound_curve(struct buf *template, unsigned type, unsigned curve)
     return named == curve ? ERR_OK : ERR_TEMPLATE;
 }
 
-/* No key that comes from outside wraps, and none is used for what its kind is not. */
+/* Accepts a raw secret key. It is limited to its type's default usages, so it can never wrap. */
 static enum err decode_secret(struct worker *w,
                               const struct key_use *use,
                               struct bytes plain,
@@ -266,7 +266,7 @@ static enum err decode_private(struct worker *w, struct bytes plain, struct arri
     return found.has_usage ? bound_usage(&v->template, v->object.class, found.usage) : ERR_OK;
 }
 
-/* All that K said when it left says so again. */
+/* Turns the key's mechanisms, dates and ALWAYS_AUTHENTICATE into a template, to preserve them. */
 static enum err list_of(const struct key_info *k, struct buf *list)
 {
     uint8_t mechanisms[8 * SEAL_MECHANISMS], digits[8];
@@ -314,7 +314,7 @@ static enum err decode_whole(struct worker *w, struct bytes plain, struct arrivi
     return bound_usage(&v->template, k.class, k.usage);
 }
 
-/* The plaintext is in w->scratch only from mech_run until here. */
+/* Decrypts and decodes the key. The plaintext in w->scratch is wiped before this returns. */
 static enum err unwrap_bytes(struct key_use *use,
                              const struct key_act *act,
                              struct bytes wrapped,
@@ -334,7 +334,7 @@ static enum err unwrap_bytes(struct key_use *use,
     }
     plain = bytes_of(w->scratch.data, call.size);
     if (e != ERR_OK) {
-        /* nothing to read */
+        /* there is no plaintext to decode */
     } else if (act->mechanism == CKM_RINGKEEP_KEY_WRAP) {
         e = decode_whole(w, plain, v);
     } else if (v->object.class == SEAL_CLASS_SECRET) {
@@ -361,7 +361,7 @@ static enum err begin_arriving(struct key_use *use,
                                                  : ERR_TEMPLATE;
 }
 
-/* What it came out as, usages and all. */
+/* Checks the policies again, now that the unwrapped key's final attributes are known. */
 static enum err may_arrive(struct worker *w, const struct key_use *use, const struct object *o)
 {
     struct key_info made;

@@ -8,12 +8,12 @@
 
 static uint8_t guard[ID_SIZE];
 static Ringkeep__ObjectCondition condition = RINGKEEP__OBJECT_CONDITION__INIT;
-static enum takes takes;
+static enum revocation_scope takes;
 
 static void guard_create(void *op)
 {
     ((Ringkeep__ObjectsCreate *)op)->condition = &condition;
-    takes = revocation_note(RINGKEEP__COMMAND__OP_OBJECTS_CREATE, op).takes;
+    takes = revocation_note(RINGKEEP__COMMAND__OP_OBJECTS_CREATE, op).scope;
 }
 
 static void guard_destroy(void *op)
@@ -49,7 +49,7 @@ Test(conditions, a_write_requires_the_current_handle, .timeout = 60)
     condition.object_id.len = ID_SIZE;
     cr_assert_eq(write_if(&f, 0, 1, 1), ERR_OK);
     const uint64_t first = f.last.number;
-    cr_expect_eq(takes, TAKES_NOTHING);
+    cr_expect_eq(takes, REVOKES_NOTHING);
     cr_expect_eq(write_if(&f, 0, 1, 1), ERR_CONFLICT);
     cr_expect_eq(write_if(&f, first, 1, 2), ERR_EXISTS, "a pair replaces nothing");
     cr_expect_eq(write_if(&f, first, 2, 2), ERR_OK);

@@ -54,7 +54,7 @@ const isDeleted = (row) => row.state.startsWith("deleted");
 /** @param {Json} row */
 export function keyringActions(row, deletion = "keyring delete") {
   const { label } = row;
-  if (isDeleted(row)) { // by ID: another keyring may have the same label
+  if (isDeleted(row)) { // address it by ID, because another keyring may have the same label
     return [
       rowButton({ title: `Undelete ${label}`, label: "Undelete", command: "keyring undelete", args: { keyring: row.keyring },
         fields: [{ ...LABEL, value: label }] }),

@@ -70,7 +70,7 @@ const create = (keys) => ({
 });
 
 /**
- * The request names the version that it follows, so repeating it adds nothing.
+ * Opens the rotation form. The request names the current version, so a retry does not rotate twice.
  * @param {Keys} keys @param {string} name
  */
 async function rotate(keys, name) {

@@ -19,11 +19,11 @@ const valueText = (policy, value) => (isSwitch(policy) ? ["off", "on"][Number(va
 
 /** @param {Json} policy @returns {Field} */
 function valueField(policy) {
-  const { least, most } = policy;
+  const { least: min, most: max } = policy;
   const field = { name: "value", label: "Value", value: String(policy.value), errors: ["POLICY"] };
   if (isSwitch(policy)) return { ...field, choices: { 0: "off", 1: "on" } };
-  return { ...field, type: "number", hint: `From ${least} to ${most}.`,
-    check: (value) => (Number(value) < least || Number(value) > most) && `Enter a number from ${least} to ${most}.` };
+  return { ...field, type: "number", hint: `From ${min} to ${max}.`,
+    check: (value) => (Number(value) < min || Number(value) > max) && `Enter a number from ${min} to ${max}.` };
 }
 
 /** @param {Json} request @param {Seal} seal */

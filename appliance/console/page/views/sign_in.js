@@ -7,7 +7,7 @@ import { button, copyable, notice } from "../widgets.js";
 
 const FLOW = "ringkeep.flow";
 
-/** Uses a link's secret or a provider's reply, if the address has one, and removes it from the address. */
+/** Signs in with the link secret or OpenID response in the URL, if any, and clears the URL. */
 export async function signInFromAddress() {
   const link = new URLSearchParams(location.hash.slice(1)).get("link");
   const query = new URLSearchParams(location.search);
