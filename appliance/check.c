@@ -127,7 +127,7 @@ static void show_rows(struct report *r, const struct scrub *g)
     }
 }
 
-static void say_scan(struct report *r, const struct store_scan *s)
+static void print_scan(struct report *r, const struct store_scan *s)
 {
     char hex[2 * DIGEST_SIZE + 1];
     number(r, "applied", s->index);
@@ -152,7 +152,7 @@ static void say_scan(struct report *r, const struct store_scan *s)
 }
 
 /* Scans the store in a child process. Returns false if the child died or could not start. */
-static bool scan_apart(const char *dir, struct store_result *out)
+static bool scan_in_child(const char *dir, struct store_result *out)
 {
     int fd[2], status = 0;
     if (pipe2(fd, O_CLOEXEC) != 0) {
@@ -179,7 +179,7 @@ static bool scan_apart(const char *dir, struct store_result *out)
 static void check_store(struct report *r, const char *path)
 {
     static struct store_result s;
-    if (!scan_apart(path, &s)) {
+    if (!scan_in_child(path, &s)) {
         damage(r, "store: its page structure is corrupt: the process that read it crashed");
     } else if (s.error == ERR_NOTFOUND) {
         unreadable(r, ABSENT, "store: %s contains no store", path);
@@ -190,7 +190,7 @@ static void check_store(struct report *r, const char *path)
     } else if (s.scan.in_use) {
         unreadable(r, UNREADABLE, "store: in use by another process: stop the member first");
     } else {
-        say_scan(r, &s.scan);
+        print_scan(r, &s.scan);
     }
 }
 
@@ -270,10 +270,10 @@ bool check_is_world_writable(const char *path)
 /* Resolves a relative path from the configuration against dir, where the daemon would run. */
 static void resolve(const char *dir, char path[SETTINGS_PATH])
 {
-    char whole[SETTINGS_PATH];
+    char joined[SETTINGS_PATH];
     if (path[0] != '\0' && path[0] != '/' &&
-        snprintf(whole, sizeof whole, "%s/%s", dir, path) < (int)sizeof whole) {
-        memcpy(path, whole, sizeof whole);
+        snprintf(joined, sizeof joined, "%s/%s", dir, path) < (int)sizeof joined) {
+        memcpy(path, joined, sizeof joined);
     }
 }
 

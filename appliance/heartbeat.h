@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tells the launcher that both event loops are running, by writing one byte per interval to a pipe.
- * The launcher turns that into the service manager's READY=1 and WATCHDOG=1 (hsm-sim/launcher/run_notify.h),
- * and sets RINGKEEP_HEARTBEAT=FD:MILLISECONDS only under a manager. */
+ * The launcher turns that into the service manager's READY=1 and WATCHDOG=1
+ * (hsm-sim/launcher/run_notify.h), and sets RINGKEEP_HEARTBEAT=FD:MILLISECONDS only under a
+ * manager. */
 #ifndef RINGKEEP_APPLIANCE_HEARTBEAT_H
 #define RINGKEEP_APPLIANCE_HEARTBEAT_H
 

@@ -8,7 +8,7 @@
 /* Operations, names and accounts */
 #define LIMIT_SSH_USERS_FILE 12582912u /* bytes in the file of accounts and their SSH keys */
 #define LIMIT_SSH_USERS_ROUNDS 1000u   /* changes of that file per run of ringkeep-people */
-#define LIMIT_ENDING_DAYS 30u          /* days of warning before a certificate expires */
+#define LIMIT_EXPIRING_DAYS 30u        /* days of warning before a certificate expires */
 
 /* The cluster */
 #define LIMIT_PARTITION_BURST_MS 50u  /* how early a rate-limited operation may start */
@@ -23,7 +23,7 @@
 #define LIMIT_ADMIN_SHARE 8u        /* admin connections per account */
 #define LIMIT_TURN_REQUESTS 512u    /* requests that a listener reads per loop iteration */
 #define LIMIT_TURN_SHARE 64u        /* maximum requests per client and iteration */
-#define LIMIT_TURN_LEAST 4u         /* minimum share, however many clients there are */
+#define LIMIT_TURN_MIN_SHARE 4u     /* minimum share, however many clients there are */
 #define LIMIT_SEND_QUEUE (4u * 1024u * 1024u)  /* bytes waiting on one connection */
 #define LIMIT_FIND_ROWS 64u                    /* rows in one FIND reply */
 #define LIMIT_CATALOGUE (256u * 1024u * 1024u) /* bytes in a member's attribute cache */
@@ -54,7 +54,7 @@
 
 /* Quorum approval (docs/operations/approvals.md) */
 #define LIMIT_RELATED_STEPS 4096u /* search steps for keys with a CU public key's label or id */
-#define LIMIT_APPROVAL_USUAL_S 86400u
+#define LIMIT_APPROVAL_DEFAULT_S 86400u
 
 /* The audit log (docs/operations/audit.md) */
 #define LIMIT_AUDIT_RETRY_MS 200u    /* between attempts to record an outcome */
@@ -97,7 +97,7 @@
 #define LIMIT_METRICS_MS 250u      /* how long a response is cached */
 #define LIMIT_LIVE_MS 10000u       /* a loop stalled this long fails the liveness check */
 #define LIMIT_READY_STALE_S 300u   /* a member cut off for longer is not ready */
-#define LIMIT_ENDING_ROWS 256u     /* expiring certificates examined per response */
+#define LIMIT_EXPIRING_ROWS 256u   /* expiring certificates examined per response */
 
 /* The web console (docs/operations/console.md) */
 #define LIMIT_CONSOLE_SESSIONS 256u       /* per member, including unused sign-in links */

@@ -27,9 +27,9 @@
 #include <command.pb-c.h>
 
 enum { DONE = 0, REFUSED = 1, FAILED = 70 };
-#define WORD_SIZE 17u /* 16 hex digits and a NUL */
+#define CONFIRM_CODE_SIZE 17u /* 16 hex digits and a NUL */
 
-__attribute__((format(printf, 1, 2))) static void say(const char *format, ...)
+__attribute__((format(printf, 1, 2))) static void print(const char *format, ...)
 {
     va_list list;
     va_start(list, format);
@@ -52,7 +52,7 @@ _Noreturn static void give_up(int code, const char *text)
 /* -- detecting running members -- */
 
 /* Whether a connection to the address succeeds within LIMIT_CONNECT_MS. */
-static bool takes(int family, const struct sockaddr *address, socklen_t size)
+static bool can_connect(int family, const struct sockaddr *address, socklen_t size)
 {
     int error = 0;
     socklen_t error_size = sizeof error;
@@ -60,14 +60,14 @@ static bool takes(int family, const struct sockaddr *address, socklen_t size)
     if (fd < 0) {
         return false;
     }
-    bool taken = connect(fd, address, size) == 0;
-    if (!taken && errno == EINPROGRESS) {
+    bool connected = connect(fd, address, size) == 0;
+    if (!connected && errno == EINPROGRESS) {
         struct pollfd p = { .fd = fd, .events = POLLOUT };
-        taken = poll(&p, 1, (int)LIMIT_CONNECT_MS) == 1 &&
-                getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &error_size) == 0 && error == 0;
+        connected = poll(&p, 1, (int)LIMIT_CONNECT_MS) == 1 &&
+                    getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &error_size) == 0 && error == 0;
     }
     (void)close(fd);
-    return taken;
+    return connected;
 }
 
 static bool answers(const char *address)
@@ -83,21 +83,21 @@ static bool answers(const char *address)
     if (getaddrinfo(host, port, &hints, &found) != 0) {
         return false;
     }
-    bool taken = false;
-    for (const struct addrinfo *a = found; a != NULL && !taken; a = a->ai_next) {
-        taken = takes(a->ai_family, a->ai_addr, a->ai_addrlen);
+    bool connected = false;
+    for (const struct addrinfo *a = found; a != NULL && !connected; a = a->ai_next) {
+        connected = can_connect(a->ai_family, a->ai_addr, a->ai_addrlen);
     }
     freeaddrinfo(found);
-    return taken;
+    return connected;
 }
 
-static bool runs(const struct settings *s, const struct cluster_remains *r)
+static bool is_running(const struct settings *s, const struct cluster_survivor *r)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     const size_t length = strlen(s->socket);
     if (length < sizeof address.sun_path) {
         memcpy(address.sun_path, s->socket, length);
-        if (takes(AF_UNIX, (const struct sockaddr *)&address, sizeof address)) {
+        if (can_connect(AF_UNIX, (const struct sockaddr *)&address, sizeof address)) {
             return true;
         }
     }
@@ -105,10 +105,10 @@ static bool runs(const struct settings *s, const struct cluster_remains *r)
 }
 
 /* Refuses recovery while any member is running, since it would continue the old cluster. */
-static void check_silence(const struct settings *s, const struct cluster_remains *r)
+static void require_all_stopped(const struct settings *s, const struct cluster_survivor *r)
 {
     char text[256];
-    if (runs(s, r)) {
+    if (is_running(s, r)) {
         give_up(REFUSED, "this member is running: stop it first");
     }
     for (unsigned i = 0; i < r->others; i++) {
@@ -126,7 +126,7 @@ static void check_silence(const struct settings *s, const struct cluster_remains
 /* -- what may be lost ---------------------------------------------------------------------- */
 
 /* Derives the code from the cluster, epoch and last log entry, so that an outdated code fails. */
-static void make_confirm_code(const struct cluster_remains *r, char out[WORD_SIZE])
+static void make_confirm_code(const struct cluster_survivor *r, char out[CONFIRM_CODE_SIZE])
 {
     uint8_t last[16], sum[DIGEST_SIZE];
     char hex[2 * DIGEST_SIZE + 1];
@@ -136,7 +136,8 @@ static void make_confirm_code(const struct cluster_remains *r, char out[WORD_SIZ
                                     bytes_of(r->recovery_epoch, ID_SIZE),
                                     bytes_of(last, sizeof last) };
     digest_sha256(chunks, 3, sum);
-    (void)snprintf(out, WORD_SIZE, "%s", hex_from(bytes_of(sum, WORD_SIZE / 2), hex));
+    (void)snprintf(out, CONFIRM_CODE_SIZE, "%s",
+                   hex_from(bytes_of(sum, CONFIRM_CODE_SIZE / 2), hex));
 }
 
 static void show_time(const char *path)
@@ -146,40 +147,41 @@ static void show_time(const char *path)
     if (stat(path, &st) == 0) {
         (void)utc_format((uint64_t)st.st_mtime, "%Y-%m-%d %H:%M:%S UTC", text, sizeof text);
     }
-    say("last known state of the other members, recorded at %s:\n", text);
+    print("last known state of the other members, recorded at %s:\n", text);
 }
 
-static void show_other(const struct cluster_remains *r, const struct cluster_other *o)
+static void show_other(const struct cluster_survivor *r, const struct cluster_other *o)
 {
     if (!o->known || o->stored.index == 0) {
-        say("  %-12s log position unknown\n", o->name);
+        print("  %-12s log position unknown\n", o->name);
         return;
     }
     const bool more = recover_has_more(o->stored, r->last);
-    say("  %-12s last entry %llu of term %llu%s\n", o->name, (unsigned long long)o->stored.index,
-        (unsigned long long)o->stored.term,
-        more ? ": AHEAD OF THIS MEMBER; its extra entries are lost if you continue" : "");
+    print("  %-12s last entry %llu of term %llu%s\n", o->name, (unsigned long long)o->stored.index,
+          (unsigned long long)o->stored.term,
+          more ? ": AHEAD OF THIS MEMBER; its extra entries are lost if you continue" : "");
 }
 
-static void show(const struct cluster_remains *r)
+static void show(const struct cluster_survivor *r)
 {
     bool more = false;
-    say("member %s, last entry %llu of term %llu, applied up to %llu\n", r->name,
-        (unsigned long long)r->last.index, (unsigned long long)r->last.term,
-        (unsigned long long)r->applied_index);
-    show_time(r->past_path);
+    print("member %s, last entry %llu of term %llu, applied up to %llu\n", r->name,
+          (unsigned long long)r->last.index, (unsigned long long)r->last.term,
+          (unsigned long long)r->applied_index);
+    show_time(r->rollback_path);
     for (unsigned i = 0; i < r->others; i++) {
         show_other(r, &r->other[i]);
         more = more || recover_has_more(r->other[i].stored, r->last);
     }
-    say("%s. Writes that the others acknowledged after their last contact with this member are "
-        "lost.\n",
-        more ? "acknowledged writes after this member's last entry may be lost"
-             : "this member has every entry that it knows of");
+    print("%s. Writes that the others acknowledged after their last contact with this member are "
+          "lost.\n",
+          more ? "acknowledged writes after this member's last entry may be lost"
+               : "this member has every entry that it knows of");
     if (r->pending) {
-        say("this member was already recovered and has not been leader since.\n");
+        print("this member was already recovered and has not been leader since.\n");
     }
-    say("Compare all surviving members, and recover the one whose last entry has the highest term "
+    print(
+        "Compare all surviving members, and recover the one whose last entry has the highest term "
         "and,\n"
         "among those, the highest index. All other members must join again under new ids; never "
         "start\n"
@@ -196,7 +198,8 @@ static void show_smk(const struct settings *s, struct store *store)
     }
     const enum err e = rollover_check_held(s, c);
     if (e == ERR_WRONG_KEY || (e != ERR_OK && rollover_of(c)->has_previous)) {
-        say("WARNING: after an SMK rollover, this member's core %s the SMK of its data.\n"
+        print(
+            "WARNING: after an SMK rollover, this member's core %s the SMK of its data.\n"
             "Without it, the recovered cluster can use NO KEY. Recover another member, or restore "
             "a backup.\n"
             "If you continue, erase no other member until ringkeep status shows that this one "
@@ -220,28 +223,28 @@ static void become_owner(const char *directory)
 }
 
 /* Returns only if the code matches. If none was given, prints the expected code and exits. */
-static void check_confirm_code(const char *word, const char *wanted)
+static void check_confirm_code(const char *confirm_code, const char *wanted)
 {
-    if (word != NULL && strcmp(word, wanted) == 0) {
+    if (confirm_code != NULL && strcmp(confirm_code, wanted) == 0) {
         return;
     }
-    if (word != NULL) {
+    if (confirm_code != NULL) {
         give_up(REFUSED, "the confirmation code does not match this state: run the command without "
                          "a code first");
     }
-    say("Nothing was changed. To continue, repeat the command with the confirmation code %s\n",
-        wanted);
+    print("Nothing was changed. To continue, repeat the command with the confirmation code %s\n",
+          wanted);
     end(DONE);
 }
 
-_Noreturn void recover_main(const struct settings *s, const char *word)
+_Noreturn void recover_main(const struct settings *s, const char *confirm_code)
 {
-    static struct cluster_remains remains; /* 6 KiB, kept off the stack */
+    static struct cluster_survivor remains; /* 6 KiB, kept off the stack */
     struct store *store = NULL;
-    char text[512] = "", wanted[WORD_SIZE];
+    char text[512] = "", wanted[CONFIRM_CODE_SIZE];
     uint8_t recovery_epoch[ID_SIZE];
     become_owner(s->raft);
-    if (runs(s, NULL)) {
+    if (is_running(s, NULL)) {
         give_up(REFUSED, "this member is running: stop it first");
     }
     const enum err opened = store_open(s->store, &store);
@@ -249,19 +252,20 @@ _Noreturn void recover_main(const struct settings *s, const char *word)
         (void)snprintf(text, sizeof text, "the store cannot be opened: %s", syserr_text(opened));
         give_up(FAILED, text);
     }
-    if (cluster_check(store, s->raft, &remains, text, sizeof text) != ERR_OK) {
+    if (cluster_inspect(store, s->raft, &remains, text, sizeof text) != ERR_OK) {
         give_up(REFUSED, text);
     }
     show(&remains);
     show_smk(s, store);
-    check_silence(s, &remains);
+    require_all_stopped(s, &remains);
     make_confirm_code(&remains, wanted);
-    check_confirm_code(word, wanted);
+    check_confirm_code(confirm_code, wanted);
     random_fill(random_system(), recovery_epoch, sizeof recovery_epoch);
     if (cluster_recover(store, s->raft, recovery_epoch, text, sizeof text) != ERR_OK) {
         give_up(FAILED, text);
     }
-    say("Done: a new recovery epoch with %s as its only voter. Start it and run ringkeep cluster "
+    print(
+        "Done: a new recovery epoch with %s as its only voter. Start it and run ringkeep cluster "
         "authorize.\n"
         "Then run ringkeep member delete for each lost member, and join them again with empty "
         "cores and directories.\n"

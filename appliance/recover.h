@@ -9,6 +9,6 @@
 
 /* The working directory must be that of the configuration file. confirm_code may be NULL. Exits
  * with 0, 1 (refused) or 70 (failed). */
-_Noreturn void recover_main(const struct settings *settings, const char *word);
+_Noreturn void recover_main(const struct settings *settings, const char *confirm_code);
 
 #endif

@@ -14,7 +14,7 @@ struct changes {
     bool monitoring;
 };
 
-static void note(void *arg, const char *section, const char *key)
+static void on_changed_setting(void *arg, const char *section, const char *key)
 {
     struct changes *c = arg;
     if (strcmp(section, "monitoring") == 0 || strcmp(section, "rest") == 0 ||
@@ -25,7 +25,9 @@ static void note(void *arg, const char *section, const char *key)
     }
 }
 
-static void take_watch(struct appliance *a, struct settings *now, const struct settings *next)
+static void apply_web_settings(struct appliance *a,
+                               struct settings *now,
+                               const struct settings *next)
 {
     char text[512] = "";
     web_close(a->web); /* stop its thread first, because it reads the settings */
@@ -61,12 +63,12 @@ void reload_settings(struct appliance *a, struct settings *now, const char *path
         log_error("configuration: %s; keeping the previous settings", text);
         return;
     }
-    settings_compare(now, &next, note, &c);
+    settings_compare(now, &next, on_changed_setting, &c);
     memcpy(now->level, next.level, sizeof now->level);
     (void)log_level_find(now->level, &level);
     log_set_level(level);
     if (c.monitoring) {
-        take_watch(a, now, &next);
+        apply_web_settings(a, now, &next);
     } else {
         web_renew(a->web);
     }

@@ -210,7 +210,7 @@ static int parse_arguments(int argc, char **argv, struct daemon *d)
 }
 
 /* Raises the descriptor limit to the hard limit; the usual soft limit is only 1,024. */
-static void raise_files(void)
+static void raise_file_limit(void)
 {
     struct rlimit files;
     if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < files.rlim_max) {
@@ -224,7 +224,7 @@ static void harden(void)
     const struct rlimit none = { 0, 0 };
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
     (void)setrlimit(RLIMIT_CORE, &none);
-    raise_files();
+    raise_file_limit();
     (void)signal(SIGPIPE, SIG_IGN);
     (void)umask(0077);
     (void)setenv("UV_THREADPOOL_SIZE", "16", 1); /* Raft's disk writes share this pool */
@@ -412,7 +412,7 @@ static enum err open_parts(struct daemon *d)
     TRY(logins_open(&a->logins));
     TRY(uses_open(a->random, &a->uses));
     TRY(open_cluster(d));
-    core_port_hold(a->port, cluster_renews(a->cluster));
+    core_port_hold(a->port, cluster_needs_renewal(a->cluster));
     TRY(client_listener_open(a, &a->clients));
     TRY(backups_open(a, &a->backups));
     TRY(admin_listener_open(a, d->settings.socket, &a->admins));
@@ -432,10 +432,10 @@ static int start_cluster(struct daemon *d)
     if (began != ERR_OK) {
         return fail(EXIT_RESTART, "timers", began, NULL);
     }
-    const enum err watched = web_open(&d->a, &d->a.web, text, sizeof text);
-    return watched == ERR_OK
-               ? 0
-               : fail(watched == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch", watched, text);
+    const enum err web_error = web_open(&d->a, &d->a.web, text, sizeof text);
+    return web_error == ERR_OK ? 0
+                               : fail(web_error == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch",
+                                      web_error, text);
 }
 
 static int watch_signals(struct daemon *d)
@@ -470,7 +470,7 @@ static int start(struct daemon *d, uv_loop_t *loop)
     d->a.clock = clock_system();
     d->a.random = random_system();
     d->a.settings = &d->settings;
-    d->a.find_at = cluster_find_at;
+    d->a.find_at = cluster_override_address;
     d->a.fetch_keys = cluster_fetch_keys;
     d->a.restart = fatal;
     if (uv_loop_init(loop) != 0 || uv_loop_init(&d->consensus) != 0) {

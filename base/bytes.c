@@ -208,8 +208,8 @@ static bool refill(uint32_t index)
         return false;
     }
     for (size_t at = chunk; at > 0; at -= block) {
-        void *place = pages + at - block;
-        struct free_block *f = place;
+        void *start = pages + at - block;
+        struct free_block *f = start;
         f->next = pool_free[index];
         pool_free[index] = f;
     }

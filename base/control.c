@@ -23,9 +23,9 @@ static bool is_printable(uint8_t c)
     return c >= ' ' && c != 0x7f;
 }
 
-void control_set_text(struct control *m, const char *text, size_t most)
+void control_set_text(struct control *m, const char *text, size_t max_size)
 {
-    size_t size = strnlen(text, most < LIMIT_CONTROL_TEXT ? most : LIMIT_CONTROL_TEXT);
+    size_t size = strnlen(text, max_size < LIMIT_CONTROL_TEXT ? max_size : LIMIT_CONTROL_TEXT);
     while (size > 0 && ((uint8_t)text[size] & 0xc0u) == 0x80u) {
         size--;
     }

@@ -37,7 +37,7 @@ void control_wipe(struct control *m);
 #define CONTROL_SCOPED __attribute__((cleanup(control_wipe))) struct control
 
 /* Sets the text, cut to max_size bytes at a UTF-8 boundary, with control characters blanked. */
-void control_set_text(struct control *m, const char *text, size_t most);
+void control_set_text(struct control *m, const char *text, size_t max_size);
 size_t control_encode(const struct control *m, uint8_t out[CONTROL_MAX]);
 enum err control_decode(struct bytes b, struct control *out) MUST_USE;
 

@@ -66,7 +66,7 @@ static struct item *pop(struct list *l)
 }
 
 /* Frees a finished job and runs its completion, on the loop thread. */
-static void open_item(struct message *l)
+static void run_completion(struct message *l)
 {
     struct item *i = (struct item *)(void *)l;
     executor_done_cb done = i->done;
@@ -79,7 +79,8 @@ static struct item *new_item(executor_work_cb work, executor_done_cb done, void 
 {
     struct item *i = malloc(sizeof(*i));
     if (i != NULL) {
-        *i = (struct item){ .message.open = open_item, .work = work, .done = done, .arg = arg };
+        *i =
+            (struct item){ .message.open = run_completion, .work = work, .done = done, .arg = arg };
     }
     return i;
 }

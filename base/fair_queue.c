@@ -19,9 +19,9 @@ struct fair_queue_client {
     uint64_t served_ns; /* total cost served */
     uint64_t slow_turn; /* sequence number of its last SLOW call */
     struct fair_queue_call *first[FAIR_QUEUE_KINDS], **last[FAIR_QUEUE_KINDS];
-    size_t place[FAIR_QUEUE_KINDS]; /* position in each heap, from 1; 0 if absent */
+    size_t position[FAIR_QUEUE_KINDS]; /* position in each heap, from 1; 0 if absent */
     unsigned waiting, slow_waiting, working, working_of[FAIR_QUEUE_KINDS];
-    bool lately; /* it had a call since the last sweep */
+    bool recently_active; /* it had a call since the last sweep */
 };
 
 struct heap {
@@ -59,39 +59,39 @@ static bool goes_before(enum fair_queue_kind kind,
 
 static void heap_set(struct fair_queue *t,
                      enum fair_queue_kind kind,
-                     size_t place,
+                     size_t position,
                      struct fair_queue_client *c)
 {
-    t->heap[kind].at[place - 1] = c;
-    c->place[kind] = place;
+    t->heap[kind].at[position - 1] = c;
+    c->position[kind] = position;
 }
 
 static void heap_up(struct fair_queue *t, enum fair_queue_kind kind, struct fair_queue_client *c)
 {
-    size_t place = c->place[kind];
-    while (place > 1 && goes_before(kind, c, t->heap[kind].at[place / 2 - 1])) {
-        heap_set(t, kind, place, t->heap[kind].at[place / 2 - 1]);
-        place /= 2;
+    size_t position = c->position[kind];
+    while (position > 1 && goes_before(kind, c, t->heap[kind].at[position / 2 - 1])) {
+        heap_set(t, kind, position, t->heap[kind].at[position / 2 - 1]);
+        position /= 2;
     }
-    heap_set(t, kind, place, c);
+    heap_set(t, kind, position, c);
 }
 
 static void heap_down(struct fair_queue *t, enum fair_queue_kind kind, struct fair_queue_client *c)
 {
     const struct heap *h = &t->heap[kind];
-    size_t place = c->place[kind];
+    size_t position = c->position[kind];
     for (;;) {
-        size_t below = 2 * place;
-        if (below < h->count && goes_before(kind, h->at[below], h->at[below - 1])) {
-            below++;
+        size_t child = 2 * position;
+        if (child < h->count && goes_before(kind, h->at[child], h->at[child - 1])) {
+            child++;
         }
-        if (below > h->count || !goes_before(kind, h->at[below - 1], c)) {
+        if (child > h->count || !goes_before(kind, h->at[child - 1], c)) {
             break;
         }
-        heap_set(t, kind, place, h->at[below - 1]);
-        place = below;
+        heap_set(t, kind, position, h->at[child - 1]);
+        position = child;
     }
-    heap_set(t, kind, place, c);
+    heap_set(t, kind, position, c);
 }
 
 static void heap_add(struct fair_queue *t, enum fair_queue_kind kind, struct fair_queue_client *c)
@@ -105,21 +105,21 @@ static void heap_remove(struct fair_queue *t,
                         struct fair_queue_client *c)
 {
     struct heap *h = &t->heap[kind];
-    const size_t place = c->place[kind];
+    const size_t position = c->position[kind];
     struct fair_queue_client *last = h->at[--h->count];
-    c->place[kind] = 0;
+    c->position[kind] = 0;
     if (last != c) {
-        heap_set(t, kind, place, last);
+        heap_set(t, kind, position, last);
         heap_up(t, kind, last);
         heap_down(t, kind, last);
     }
 }
 
 /* Restores the heap order after the client's priority has changed. */
-static void replace(struct fair_queue *t, struct fair_queue_client *c)
+static void reorder(struct fair_queue *t, struct fair_queue_client *c)
 {
     for (unsigned kind = 0; kind < FAIR_QUEUE_KINDS; kind++) {
-        if (c->place[kind] != 0) {
+        if (c->position[kind] != 0) {
             heap_up(t, kind, c);
             heap_down(t, kind, c);
         }
@@ -187,10 +187,10 @@ void fair_queue_sweep(struct fair_queue *t, bool all)
         struct fair_queue_client **at = &t->bucket[i];
         while (*at != NULL) {
             struct fair_queue_client *c = *at;
-            const bool lately = c->lately;
-            c->lately = false;
+            const bool recently_active = c->recently_active;
+            c->recently_active = false;
             if (is_idle(c) && c->share != FAIR_QUEUE_OWN &&
-                (all || (!lately && c->served_ns + CREDIT_NS <= t->now_ns))) {
+                (all || (!recently_active && c->served_ns + CREDIT_NS <= t->now_ns))) {
                 *at = c->chain;
                 free(c);
                 t->clients--;
@@ -285,12 +285,12 @@ enum err fair_queue_put(struct fair_queue *t, uint64_t share, struct fair_queue_
     if (c->waiting == 0 && c->served_ns + CREDIT_NS < t->now_ns) {
         c->served_ns = t->now_ns - CREDIT_NS;
     }
-    c->lately = true;
+    c->recently_active = true;
     call->client = c;
     call->next = NULL;
     *c->last[kind] = call;
     c->last[kind] = &call->next;
-    if (c->place[kind] == 0) {
+    if (c->position[kind] == 0) {
         heap_add(t, kind, c);
     }
     note_wait(t, c, kind);
@@ -326,7 +326,7 @@ void fair_queue_take(struct fair_queue *t, struct fair_queue_call *call)
         t->now_ns = c->served_ns > t->now_ns ? c->served_ns : t->now_ns;
         c->served_ns += call->cost_ns;
     }
-    replace(t, c);
+    reorder(t, c);
 }
 
 void fair_queue_end(struct fair_queue *t, struct fair_queue_call *call, uint32_t cost_ns)
@@ -338,7 +338,7 @@ void fair_queue_end(struct fair_queue *t, struct fair_queue_call *call, uint32_t
     if (c->share != FAIR_QUEUE_OWN) {
         c->served_ns += cost_ns;
         c->served_ns -= call->cost_ns < c->served_ns ? call->cost_ns : c->served_ns;
-        replace(t, c);
+        reorder(t, c);
     }
 }
 

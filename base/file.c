@@ -15,11 +15,11 @@
 
 void file_close(const int *fd)
 {
-    const int why = errno;
+    const int saved_errno = errno;
     if (*fd >= 0) {
         (void)close(*fd);
     }
-    errno = why;
+    errno = saved_errno;
 }
 
 bool file_is_private(const struct stat *st)
@@ -112,9 +112,9 @@ enum err file_make_directory(const char *path, mode_t mode, bool *created)
     (void)snprintf(parent, sizeof parent, "%s/../", path); /* the path may end in a slash */
     FD_SCOPED fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || !sync_entry(fd, parent)) {
-        const int why = errno;
+        const int saved_errno = errno;
         (void)rmdir(path); /* otherwise the next attempt would skip the sync */
-        return syserr_code(why, "create %s", path);
+        return syserr_code(saved_errno, "create %s", path);
     }
     return ERR_OK;
 }
@@ -220,14 +220,14 @@ enum err file_writer_commit(struct file_writer *w)
 
 void file_writer_drop(struct file_writer *w)
 {
-    const int why = errno;
+    const int saved_errno = errno;
     file_close(&w->fd);
     if (w->temporary[0] != '\0') {
         (void)unlink(w->temporary);
     }
     w->fd = -1;
     w->temporary[0] = '\0';
-    errno = why;
+    errno = saved_errno;
 }
 
 enum err file_save(const char *path, struct bytes data, mode_t mode, unsigned options)

@@ -61,7 +61,7 @@
 #define LIMIT_AFFINITY_GROUPS 64u
 #define LIMIT_VOTERS 9u
 #define LIMIT_KEYRINGS 3500u
-#define LIMIT_PARTITION_LEAST 1024u
+#define LIMIT_PARTITION_MIN 1024u
 #define LIMIT_PARTITION 268435456u    /* bytes of a quota */
 #define LIMIT_PARTITION_RATE 1000000u /* operations per second */
 #define LIMIT_ARCHIVE 335544320u      /* bytes of a partition archive */
@@ -120,7 +120,7 @@
 #define LIMIT_MAX_STALE_H 24u    /* default of keyring policy 53 (staleness), in hours */
 #define LIMIT_STALE_FOR_EVER 255u
 #define LIMIT_GRACE_DAYS 7u /* default of keyring policy 62 (grace period) */
-#define LIMIT_GRACE_MOST 90u
+#define LIMIT_GRACE_DAYS_MAX 90u
 #define LIMIT_KEY_CHECK_MS 1000u /* how long a worker caches a login's keys */
 #define LIMIT_SCRYPT_THREADS 2u
 #define LIMIT_KEYMGR_FRAME 40960u
@@ -156,7 +156,7 @@
 #define LIMIT_SSH_SIGNATURE 2304u        /* with its key; enough for RSA-8192 */
 #define LIMIT_APPROVAL_SIGNATURES 36896u /* one from each approver, each with a u16 size */
 #define LIMIT_APPROVAL_S 604800u         /* longest lifetime of a request */
-#define LIMIT_APPROVAL_LEAST_S 60u
+#define LIMIT_APPROVAL_MIN_S 60u
 #define LIMIT_APPROVAL_USED_S 600u /* how long a used request is kept */
 
 /* Multifactor quorum authentication. */
@@ -172,7 +172,7 @@
 #define LIMIT_AUDIT_BATCH 128u /* records under one seal */
 #define LIMIT_AUDIT_TEXT 256u  /* an application's message, before escaping */
 #define LIMIT_AUDIT_MIB 16u    /* kept by a core until exported (HSM policy 60) */
-#define LIMIT_AUDIT_MIB_MOST 1024u
+#define LIMIT_AUDIT_MIB_MAX 1024u
 #define LIMIT_AUDIT_KEPT 128u                    /* heads of removed members and of earlier logs */
 #define LIMIT_AUDIT_RUNS 16384u                  /* log ranges that a reader accepts out of order */
 #define LIMIT_AUDIT_PENDING ((size_t)512 << 20)  /* bytes of lines that wait for earlier ones */
@@ -185,8 +185,8 @@
 #define LIMIT_MODULE_CODE 122880u
 #define LIMIT_MODULE_CHUNK 30720u /* bytes of code per stored object */
 #define LIMIT_MODULE_FILE 129024u /* a module's code, signed or sealed */
-#define LIMIT_MODULE_FUEL_MOST 100000000u
-#define LIMIT_MODULE_MIB_MOST 32u
+#define LIMIT_MODULE_FUEL_MAX 100000000u
+#define LIMIT_MODULE_MIB_MAX 32u
 #define LIMIT_MODULE_DATA 16384u      /* input, output, or an argument of an import */
 #define LIMIT_MODULE_SMALL 2048u      /* output that fits a small ring slot */
 #define LIMIT_MODULE_STATE_BLOB 1536u /* a module's state, with its seal and tags */

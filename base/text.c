@@ -97,7 +97,7 @@ static enum err from_utf16(struct buf *text, size_t mark, bool big, size_t limit
 }
 
 /* Removes \r before \n. A lone \r ends a line only in a file that has no \n. */
-static void turn_line_ends(struct buf *text)
+static void normalize_line_ends(struct buf *text)
 {
     const bool old_mac = text->size > 0 && memchr(text->data, '\n', text->size) == NULL;
     size_t kept = text->size;
@@ -129,7 +129,7 @@ enum err text_clean(struct buf *text, size_t limit, const char **why)
         *why = "starts as UTF-16 but is not valid UTF-16: save it as UTF-8";
     }
     TRY(e);
-    turn_line_ends(text);
+    normalize_line_ends(text);
     TRY(buf_reserve(text, 1, limit + 1, &end));
     *end = '\0';
     return ERR_OK;
@@ -139,15 +139,15 @@ enum err text_clean(struct buf *text, size_t limit, const char **why)
 
 char *text_trim(char *text)
 {
-    static const char fixed[] = "\xc2\xa0";
+    static const char nbsp[] = "\xc2\xa0";
     size_t size = strlen(text), before = 0;
     while (size != before) {
         before = size;
         size -= size > 0 && text_is_blank(text[size - 1]) ? 1 : 0;
-        size -= size > 1 && memcmp(text + size - 2, fixed, 2) == 0 ? 2 : 0;
+        size -= size > 1 && memcmp(text + size - 2, nbsp, 2) == 0 ? 2 : 0;
     }
     text[size] = '\0';
-    while (text_is_blank(*text) || strncmp(text, fixed, 2) == 0) {
+    while (text_is_blank(*text) || strncmp(text, nbsp, 2) == 0) {
         text += text_is_blank(*text) ? 1 : 2;
     }
     return text;

@@ -141,7 +141,7 @@ static enum err run(
                        : syserr_code(0, "%s TPM index %s: %s", doing, t->index, explain(output));
 }
 
-bool tpm_failure_may_pass(void)
+bool tpm_failure_is_transient(void)
 {
     return last_cause != CAUSE_NO_INDEX && last_cause != CAUSE_LASTING;
 }

@@ -43,7 +43,7 @@ enum err tpm_fill(const struct tpm_index *t, struct bytes key) MUST_USE;
 enum err tpm_fetch(const struct tpm_index *t, int *fd) MUST_USE;
 enum err tpm_erase(const struct tpm_index *t) MUST_USE;
 /* After a failure: whether the same call may succeed later without an administrator's help. */
-bool tpm_failure_may_pass(void);
+bool tpm_failure_is_transient(void);
 
 /* Whether an unfinished move in this member's directory may have left the MTK in an index. */
 bool tpm_has_leftovers(const char *directory);

@@ -16,28 +16,28 @@ static double seconds_of(const char *text)
     return s;
 }
 
-int main(int count, char **words)
+int main(int count, char **arguments)
 {
     struct bench_options o = { 0 };
-    if (count == 4 && strcmp(words[1], "fdatasync") == 0) {
-        bench_fdatasync(words[2], seconds_of(words[3]));
+    if (count == 4 && strcmp(arguments[1], "fdatasync") == 0) {
+        bench_fdatasync(arguments[2], seconds_of(arguments[3]));
         return 0;
     }
     if (count != 10) {
         bench_fail("see the head of bench/bench_main.c");
     }
-    o.work = words[1];
-    o.conf = words[2];
-    o.keyring = words[3];
-    o.pin_file = words[4];
-    o.seconds = seconds_of(words[5]);
-    o.depth = (unsigned)strtoul(words[6], NULL, 10);
-    o.members = (unsigned)strtoul(words[7], NULL, 10);
+    o.work = arguments[1];
+    o.conf = arguments[2];
+    o.keyring = arguments[3];
+    o.pin_file = arguments[4];
+    o.seconds = seconds_of(arguments[5]);
+    o.depth = (unsigned)strtoul(arguments[6], NULL, 10);
+    o.members = (unsigned)strtoul(arguments[7], NULL, 10);
     if (o.depth == 0 || o.depth > BENCH_DEPTH_MAX) {
-        bench_fail("1 to %u calls in flight, not '%s'", BENCH_DEPTH_MAX, words[6]);
+        bench_fail("1 to %u calls in flight, not '%s'", BENCH_DEPTH_MAX, arguments[6]);
     }
-    bench_pids_read(words[8], o.pids.daemon, &o.pids.daemons);
-    bench_pids_read(words[9], o.pids.core, &o.pids.cores);
+    bench_pids_read(arguments[8], o.pids.daemon, &o.pids.daemons);
+    bench_pids_read(arguments[9], o.pids.core, &o.pids.cores);
     bench_work_run(&o);
     return 0;
 }

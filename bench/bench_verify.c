@@ -164,14 +164,14 @@ bool bench_encrypt_oaep(const struct bench_public *p,
            EVP_PKEY_encrypt(ctx, out, size, data, 32) == 1;
 }
 
-static EVP_PKEY *own; /* our side of the ECDH workload */
+static EVP_PKEY *ecdh_key; /* our side of the ECDH workload */
 
 bool bench_ecdh_point(uint8_t point[65])
 {
     size_t size = 0;
-    own = EVP_EC_gen("P-256");
-    return own != NULL &&
-           EVP_PKEY_get_octet_string_param(own, OSSL_PKEY_PARAM_PUB_KEY, point, POINT_P256,
+    ecdh_key = EVP_EC_gen("P-256");
+    return ecdh_key != NULL &&
+           EVP_PKEY_get_octet_string_param(ecdh_key, OSSL_PKEY_PARAM_PUB_KEY, point, POINT_P256,
                                            &size) == 1 &&
            size == POINT_P256;
 }
@@ -180,7 +180,7 @@ static bool agree(const struct bench_public *p, uint8_t secret[32])
 {
     size_t size = 32;
     PKEY_SCOPED *key = make_ec(p);
-    CONTEXT_SCOPED *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, own, NULL);
+    CONTEXT_SCOPED *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, ecdh_key, NULL);
     return key != NULL && ctx != NULL && EVP_PKEY_derive_init(ctx) == 1 &&
            EVP_PKEY_derive_set_peer(ctx, key) == 1 && EVP_PKEY_derive(ctx, secret, &size) == 1 &&
            size == 32;

@@ -335,10 +335,10 @@ static int submit(struct run *r, struct slot *s)
     const struct work *w = r->work;
     s->began_us = bench_now_us();
     if (creates(r)) {
-        const struct ringkeep_keygen_params recipe = { w->mechanism,         r->private_list.data,
+        const struct ringkeep_keygen_params params = { w->mechanism,         r->private_list.data,
                                                        r->private_list.size, r->public_list.data,
                                                        r->public_list.size,  true };
-        return ringkeep_queue_generate(r->queue, &recipe, on_done, s);
+        return ringkeep_queue_generate(r->queue, &params, on_done, s);
     }
     s->key = (unsigned)(r->submitted % w->keys);
     if (derives(w)) {
@@ -529,8 +529,8 @@ static void set_up(struct run *r)
  * computed as a header, the attributes and two tags (sks/blob.h). */
 static bool add_size(void *arg, const struct ringkeep_object *o)
 {
-    enum { AROUND = 128 + 2 * 16 };
-    *(size_t *)arg += o->blob_size > 0 ? o->blob_size : AROUND + o->attributes_size;
+    enum { OVERHEAD = 128 + 2 * 16 };
+    *(size_t *)arg += o->blob_size > 0 ? o->blob_size : OVERHEAD + o->attributes_size;
     return true;
 }
 

@@ -17,14 +17,14 @@
 
 #include "base/clock.h"
 
-#define MOST 64 /* limit on threads and on slots */
+#define MAX_COUNT 64 /* limit on threads and on slots */
 #define PIN 256
-#define TIMES 100000u /* number of most recent latencies kept per thread */
+#define LATENCIES 100000u /* number of most recent latencies kept per thread */
 
 static CK_FUNCTION_LIST_PTR f;
 static CK_SLOT_ID slot;
 static CK_OBJECT_HANDLE public_key, private_key;
-static atomic_bool over;
+static atomic_bool stopping;
 static atomic_ulong done, failed;
 
 struct looper {
@@ -45,12 +45,12 @@ static void *loop(void *arg)
     CK_BYTE digest[32] = { 1 }, signature[64];
     CK_MECHANISM m = { CKM_ECDSA, NULL, 0 };
     failed += f->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &s) != CKR_OK;
-    while (!over && failed == 0) {
+    while (!stopping && failed == 0) {
         CK_ULONG size = sizeof(signature);
         const uint64_t before = now_us();
         const bool good = f->C_SignInit(s, &m, private_key) == CKR_OK &&
                           f->C_Sign(s, digest, sizeof(digest), signature, &size) == CKR_OK;
-        l->us[l->count++ % TIMES] = (uint32_t)(now_us() - before);
+        l->us[l->count++ % LATENCIES] = (uint32_t)(now_us() - before);
         done += good;
         failed += !good;
     }
@@ -70,8 +70,8 @@ static bool load(const char *path)
 
 static bool find_slot(const char *label)
 {
-    CK_SLOT_ID all[MOST];
-    CK_ULONG count = MOST;
+    CK_SLOT_ID all[MAX_COUNT];
+    CK_ULONG count = MAX_COUNT;
     CK_TOKEN_INFO info;
     if (f->C_GetSlotList(CK_TRUE, all, &count) != CKR_OK) {
         return false;
@@ -119,9 +119,9 @@ static int by_size(const void *a, const void *b)
 static void print_times(struct looper *l, unsigned threads)
 {
     size_t count = 0;
-    uint32_t *all = calloc((size_t)threads * TIMES + 1, sizeof(*all));
+    uint32_t *all = calloc((size_t)threads * LATENCIES + 1, sizeof(*all));
     for (unsigned i = 0; i < threads && all != NULL; i++) {
-        const size_t kept = l[i].count < TIMES ? l[i].count : TIMES;
+        const size_t kept = l[i].count < LATENCIES ? l[i].count : LATENCIES;
         memcpy(&all[count], l[i].us, kept * sizeof(*all));
         count += kept;
     }
@@ -134,10 +134,11 @@ static void print_times(struct looper *l, unsigned threads)
 
 static void measure(unsigned threads, unsigned seconds)
 {
-    static struct looper looper[MOST];
+    static struct looper looper[MAX_COUNT];
     unsigned started = 0;
     const uint64_t from = clock_mono_ms(clock_system());
-    while (started < threads && (looper[started].us = calloc(TIMES, sizeof(uint32_t))) != NULL &&
+    while (started < threads &&
+           (looper[started].us = calloc(LATENCIES, sizeof(uint32_t))) != NULL &&
            pthread_create(&looper[started].thread, NULL, loop, &looper[started]) == 0) {
         started++;
     }
@@ -145,7 +146,7 @@ static void measure(unsigned threads, unsigned seconds)
         struct timespec pause = { 0, 20000000 };
         (void)nanosleep(&pause, NULL);
     }
-    over = true;
+    stopping = true;
     for (unsigned i = 0; i < started; i++) {
         (void)pthread_join(looper[i].thread, NULL);
     }
@@ -162,7 +163,7 @@ int main(int argc, char **argv)
     CK_SESSION_HANDLE s = 0;
     const unsigned threads = argc == 6 ? (unsigned)strtoul(argv[4], NULL, 10) : 0;
     const unsigned seconds = argc == 6 ? (unsigned)strtoul(argv[5], NULL, 10) : 0;
-    if (threads == 0 || threads > MOST || seconds == 0 || seconds > 60) {
+    if (threads == 0 || threads > MAX_COUNT || seconds == 0 || seconds > 60) {
         (void)fprintf(stderr, "usage: ringkeep-bench-p11 MODULE LABEL PIN_FILE THREADS SECONDS\n");
         return 2;
     }

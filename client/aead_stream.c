@@ -15,7 +15,7 @@
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 
-#define TOTAL 8u
+#define LENGTH_FIELD 8u
 #define CORE_IV 12u
 #define SEGMENTS LIMIT_STREAM_SEGMENTS
 
@@ -31,12 +31,12 @@ struct stream {
     const struct ringkeep_use *use;
     bool encrypts, core_iv;
     struct bytes parameter, data, tag; /* `tag` is set only for decryption */
-    size_t behind;                     /* bytes of tag and IV after the ciphertext */
+    size_t trailer_size;               /* bytes of tag and IV after the ciphertext */
     uint8_t *out;
     unsigned count; /* number of segments; a single one needs no split and join requests */
     struct segment segment[SEGMENTS];
     uint8_t state[SEGMENTS * LIMIT_CONTINUATION];
-    uint8_t said[TOTAL + DIGEST_SIZE];
+    uint8_t header[LENGTH_FIELD + DIGEST_SIZE];
     uint8_t chunk_key[CRYPT_KEY], *chunk_tags; /* unseal the chunks of a decryption */
 };
 
@@ -56,8 +56,8 @@ static size_t chunk_count(const struct stream *x)
 
 static struct bytes chunk_at(const struct stream *x, size_t at)
 {
-    const size_t left = x->data.size - at, most = chunk_size(x);
-    return bytes_of(x->data.data + at, left < most ? left : most);
+    const size_t left = x->data.size - at, max_size = chunk_size(x);
+    return bytes_of(x->data.data + at, left < max_size ? left : max_size);
 }
 
 static uint8_t *chunk_tag_at(const struct stream *x, size_t at)
@@ -65,9 +65,10 @@ static uint8_t *chunk_tag_at(const struct stream *x, size_t at)
     return x->chunk_tags + at / chunk_size(x) * CRYPT_TAG;
 }
 
-static void divide(struct stream *x, unsigned most)
+static void divide(struct stream *x, unsigned max_segments)
 {
-    const size_t each = (chunk_count(x) + most - 1) / most * chunk_size(x), size = x->data.size;
+    const size_t each = (chunk_count(x) + max_segments - 1) / max_segments * chunk_size(x),
+                 size = x->data.size;
     x->count = 0;
     for (size_t at = 0; at < size; at += each) {
         x->segment[x->count++] =
@@ -100,7 +101,7 @@ static enum err build(const struct stream *x,
                       struct segment *s,
                       const uint8_t *state,
                       struct bytes data,
-                      struct bytes said,
+                      struct bytes extra,
                       struct client_request *r)
 {
     struct ringkeep_use use = *x->use;
@@ -110,8 +111,8 @@ static enum err build(const struct stream *x,
     use.parameter_size = state == NULL ? x->parameter.size : 0;
     *r = (struct client_request){ .keyring_id = x->keyring_id };
     TRY(client_ops_operate(&use, &s->key, &s->message, r));
-    s->message.has_signature = said.size > 0;
-    s->message.signature = client_pb_of(said.data, said.size);
+    s->message.has_signature = extra.size > 0;
+    s->message.signature = client_pb_of(extra.data, extra.size);
     s->message.has_continuation = state != NULL;
     s->message.continuation = client_pb_of(state, state == NULL ? 0 : LIMIT_CONTINUATION);
     return ERR_OK;
@@ -129,7 +130,7 @@ static enum err take_chunk(struct stream *x, struct segment *s, uint8_t *state, 
     const bool last = ends_message(x, s);
     const size_t size = chunk_at(x, s->done).size;
     const size_t head = !last ? LIMIT_CONTINUATION : x->encrypts ? 0 : CRYPT_KEY;
-    const size_t tail = !x->encrypts ? CRYPT_TAG : last ? x->behind : 0;
+    const size_t tail = !x->encrypts ? CRYPT_TAG : last ? x->trailer_size : 0;
     if (answer.size != head + size + tail) {
         return ERR_PROTOCOL;
     }
@@ -155,7 +156,7 @@ static enum err next_chunk(void *arg,
     }
     if (x->count == 1 && s->done == 0) {
         return build(x, s, NULL, chunk_at(x, 0),
-                     bytes_of(x->said, x->encrypts ? sizeof x->said : TOTAL), r);
+                     bytes_of(x->header, x->encrypts ? sizeof x->header : LENGTH_FIELD), r);
     }
     return build(x, s, state, chunk_at(x, s->done), ends_message(x, s) ? x->tag : none, r);
 }
@@ -180,29 +181,30 @@ static enum err send_segments(struct stream *x)
         digest_chunks(x, digest);
     }
     const size_t states = (size_t)x->count * LIMIT_CONTINUATION;
-    put_u64(x->said + TOTAL, x->segment[0].end);
+    put_u64(x->header + LENGTH_FIELD, x->segment[0].end);
     TRY(build(x, x->segment, NULL, bytes_of(digest, commits ? sizeof digest : 0),
-              bytes_of(x->said, TOTAL + sizeof(uint64_t)), &r));
+              bytes_of(x->header, LENGTH_FIELD + sizeof(uint64_t)), &r));
     TRY(fetch_exactly(x, &r, x->state, states));
     TRY(client_chains_run(x->client, x->count, next_chunk, x));
     TRY(build(x, x->segment, x->state,
               bytes_of(x->state + LIMIT_CONTINUATION, states - LIMIT_CONTINUATION), x->tag, &r));
-    return x->encrypts ? fetch_exactly(x, &r, x->out + x->data.size, x->behind)
+    return x->encrypts ? fetch_exactly(x, &r, x->out + x->data.size, x->trailer_size)
                        : fetch_exactly(x, &r, x->chunk_key, sizeof x->chunk_key);
 }
 
 static enum err send_all(struct stream *x)
 {
-    put_u64(x->said, x->data.size);
+    put_u64(x->header, x->data.size);
     if (x->use->mechanism == CKM_AES_GCM && chunk_count(x) >= SEGMENTS) {
         const enum err e = send_segments(x);
-        if (e != ERR_USAGE && e != ERR_CONTINUATION) { /* older members refuse segments with these */
+        if (e != ERR_USAGE &&
+            e != ERR_CONTINUATION) { /* older members refuse segments with these */
             return e;
         }
     }
     divide(x, 1);
     if (x->encrypts) {
-        digest_chunks(x, x->said + TOTAL);
+        digest_chunks(x, x->header + LENGTH_FIELD);
     }
     return client_chains_run(x->client, 1, next_chunk, x);
 }
@@ -256,7 +258,7 @@ static enum err decrypt(struct stream *x)
  * parameter again with that IV. */
 static enum err take_tag(struct stream *x, struct mechanism_gcm p, struct buf *parameter)
 {
-    x->data.size -= x->behind;
+    x->data.size -= x->trailer_size;
     x->tag = bytes_of(x->data.data + x->data.size, p.gcm_tag_bits / 8u);
     p.iv = x->core_iv ? bytes_of(x->tag.data + x->tag.size, CORE_IV) : p.iv;
     TRY(mechanism_gcm_append(parameter, &p));
@@ -285,12 +287,12 @@ enum err client_aead_stream(struct ringkeep_client *c,
         return ERR_MECHANISM_PARAM;
     }
     x.core_iv = use->mechanism == CKM_AES_GCM && p.iv.size == 0;
-    x.behind = p.gcm_tag_bits / 8u + (x.core_iv ? CORE_IV : 0);
+    x.trailer_size = p.gcm_tag_bits / 8u + (x.core_iv ? CORE_IV : 0);
     TRY(x.encrypts ? ERR_OK : take_tag(&x, p, &parameter));
     if (x.data.size > LIMIT_DATA_STREAM) {
         return ERR_DATA_LENGTH;
     }
-    *size = x.data.size + (x.encrypts ? x.behind : 0);
+    *size = x.data.size + (x.encrypts ? x.trailer_size : 0);
     if (out == NULL || capacity < *size) {
         return ERR_TOO_LARGE;
     }

@@ -10,7 +10,7 @@
 
 #define BATCH_DEPTH 256u
 #define BATCH_POLL_MS 1000u
-#define BATCHES_KEPT 16u
+#define MAX_CACHED_BATCHES 16u
 
 struct client_batch {
     struct ringkeep_queue *queue;
@@ -50,7 +50,8 @@ void client_batches_close_descriptors(struct ringkeep_client *c)
     }
 }
 
-static struct client_batch *take_kept(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+static struct client_batch *take_cached(struct ringkeep_client *c,
+                                        const uint8_t keyring_id[ID_SIZE])
 {
     client_lock(c);
     struct client_batch **at = &c->batches;
@@ -66,14 +67,14 @@ static struct client_batch *take_kept(struct ringkeep_client *c, const uint8_t k
 }
 
 /* Caches the queue for reuse. If the cache is full, the least recently used queue is closed. */
-static void keep(struct ringkeep_client *c, struct client_batch *b)
+static void cache_batch(struct ringkeep_client *c, struct client_batch *b)
 {
     unsigned count = 1;
     client_lock(c);
     b->next = c->batches;
     c->batches = b;
     struct client_batch **at = &b->next;
-    while (*at != NULL && count < BATCHES_KEPT) {
+    while (*at != NULL && count < MAX_CACHED_BATCHES) {
         at = &(*at)->next;
         count++;
     }
@@ -89,7 +90,7 @@ static enum err open_batch(struct ringkeep_client *c,
                            const uint8_t keyring_id[ID_SIZE],
                            struct client_batch **out)
 {
-    struct client_batch *b = take_kept(c, keyring_id);
+    struct client_batch *b = take_cached(c, keyring_id);
     if (b != NULL) {
         *out = b;
         return ERR_OK;
@@ -167,7 +168,7 @@ int ringkeep_operate_many(struct ringkeep_client *c,
     if (client_is_virtual(c, keyring_id)) {
         end_batch(b, ringkeep_queue_close); /* an idle queue would count as load on its member */
     } else {
-        keep(c, b);
+        cache_batch(c, b);
     }
     return first_error(items, count);
 }

@@ -37,7 +37,9 @@ int ringkeep_blob_info(const void *blob, size_t size, struct ringkeep_blob_info 
 
 /* Runs a step that changes the masking key. Retries after ERR_REFUSED, which means that a
  * concurrent change of the keyring's record won. */
-static enum err edit(struct ringkeep_client *c, const uint8_t *keyring_id, enum container_step step)
+static enum err change_masking_key(struct ringkeep_client *c,
+                                   const uint8_t *keyring_id,
+                                   enum container_step step)
 {
     CLIENT_TRANSFER_SCOPED t = { 0 };
     enum err e = ERR_REFUSED;
@@ -51,9 +53,9 @@ static enum err edit(struct ringkeep_client *c, const uint8_t *keyring_id, enum 
 
 int ringkeep_masking_rollover(struct ringkeep_client *c, const uint8_t keyring_id[16], bool start)
 {
-    TRY(start ? edit(c, keyring_id, CONTAINER_KEY_CREATE) : ERR_OK);
-    const enum err e =
-        edit(c, keyring_id, start ? CONTAINER_ROLLOVER_START : CONTAINER_ROLLOVER_END);
+    TRY(start ? change_masking_key(c, keyring_id, CONTAINER_KEY_CREATE) : ERR_OK);
+    const enum err e = change_masking_key(
+        c, keyring_id, start ? CONTAINER_ROLLOVER_START : CONTAINER_ROLLOVER_END);
     if (e == ERR_MASKING_STATE) {
         client_text_set("%s", start ? "a rollover is already in progress: insert and extract every "
                                       "blob again, then end it"
@@ -64,7 +66,7 @@ int ringkeep_masking_rollover(struct ringkeep_client *c, const uint8_t keyring_i
 
 int ringkeep_masking_create(struct ringkeep_client *c, const uint8_t keyring_id[16])
 {
-    return (int)edit(c, keyring_id, CONTAINER_KEY_CREATE);
+    return (int)change_masking_key(c, keyring_id, CONTAINER_KEY_CREATE);
 }
 
 int ringkeep_masking_status(struct ringkeep_client *c,
@@ -107,10 +109,10 @@ static enum err take_passwords(const struct ringkeep_password *given,
     return ERR_OK;
 }
 
-static enum err run_with(struct client_transfer *t,
-                         const struct container_passwords *p,
-                         unsigned purpose,
-                         const uint8_t id[ID_SIZE])
+static enum err run_with_passwords(struct client_transfer *t,
+                                   const struct container_passwords *p,
+                                   unsigned purpose,
+                                   const uint8_t id[ID_SIZE])
 {
     SECRET_SCOPED encoded = { 0 };
     uint8_t list[ENVELOPE_KEY_PURPOSE];
@@ -150,13 +152,13 @@ static enum err extract(struct ringkeep_client *c,
                         LIMIT_CONTAINER_OBJECTS, with->count == 0 ? "at least one" : "fewer");
         return with->count == 0 ? ERR_USAGE : ERR_BLOB_SIZE;
     }
-    TRY(run_with(&t, &p, CONTAINER_PASSWORDS_SET, no_id));
+    TRY(run_with_passwords(&t, &p, CONTAINER_PASSWORDS_SET, no_id));
     if (container_parse(client_transfer_result(&t), &h) != ERR_OK || h.count != with->count ||
         h.needed != p.needed || h.shares != p.count) {
         client_text_set("a member returned a blob that does not match the request");
         return ERR_PROTOCOL;
     }
-    return client_ops_give(t.request.reply, out, out_size);
+    return client_ops_copy_data(t.request.reply, out, out_size);
 }
 
 int ringkeep_extract(struct ringkeep_client *c,
@@ -169,7 +171,7 @@ int ringkeep_extract(struct ringkeep_client *c,
     if (e != ERR_MASKING_STATE) {
         return (int)e;
     }
-    TRY(edit(c, keyring_id, CONTAINER_KEY_CREATE));
+    TRY(change_masking_key(c, keyring_id, CONTAINER_KEY_CREATE));
     return (int)extract(c, keyring_id, with, out, out_size);
 }
 
@@ -198,13 +200,13 @@ enum err client_insert(struct ringkeep_client *c,
     if (!how->preview && (with->flags & (RINGKEEP_SESSION_KEY | RINGKEEP_READ_ONLY)) == 0) {
         client_transfer_writes(&t);
     }
-    const enum err e = run_with(&t, &p, CONTAINER_PASSWORDS_OPEN, h.nonce);
+    const enum err e = run_with_passwords(&t, &p, CONTAINER_PASSWORDS_OPEN, h.nonce);
     if (e == ERR_THROTTLED) {
         client_text_set("too many wrong blob passwords in this login: try again in ten seconds");
     }
     TRY(e);
     ringkeep_object_cb cb = how->cb;
-    return client_transfer_show(&t, key_only ? 1 : h.count, &cb, how->arg);
+    return client_transfer_deliver(&t, key_only ? 1 : h.count, &cb, how->arg);
 }
 
 int ringkeep_insert(struct ringkeep_client *c,

@@ -33,7 +33,7 @@ static enum err begin_next(struct run *r, unsigned i)
     x->ended = e != ERR_OK || next.message == NULL;
     x->in_flight = !x->ended;
     if (x->in_flight) {
-        client_check_clock(r->client);
+        client_update_clock(r->client);
         client_call_probe_members(r->client);
         x->call.waiter.sleeper = &r->sleeper;
         client_call_begin(&x->call, r->client, &x->request);
@@ -51,7 +51,7 @@ static enum err step(struct chain *x)
 /* Advances each chain until it waits or ends, and lowers *wake_ms to the earliest timer. */
 static enum err advance(struct run *r, uint64_t *wake_ms)
 {
-    r->sleeper.short_of = false;
+    r->sleeper.starved = false;
     for (unsigned i = 0; i < r->count; i++) {
         struct chain *x = &r->chains[i];
         enum err e = ERR_OK;

@@ -36,9 +36,9 @@ static void round_drop(struct round *x)
 static void describe(enum err e, char out[LIMIT_ERROR_TEXT])
 {
     const char *text = client_text_get();
-    const bool whole = client_text_states_cause(e);
-    (void)snprintf(out, LIMIT_ERROR_TEXT, "%.180s%s%.200s", whole ? "" : err_text(e),
-                   whole || text[0] == '\0' ? "" : "; ", text);
+    const bool has_cause = client_text_states_cause(e);
+    (void)snprintf(out, LIMIT_ERROR_TEXT, "%.180s%s%.200s", has_cause ? "" : err_text(e),
+                   has_cause || text[0] == '\0' ? "" : "; ", text);
 }
 
 static enum err ask_source(struct round *x)
@@ -98,7 +98,7 @@ static bool read_policies(const struct ringkeep_keyring *k, uint64_t *bits)
     return true;
 }
 
-static void name_looser(const struct round *x)
+static void explain_looser_policy(const struct round *x)
 {
     uint64_t from = 0, to = 0;
     char name[LIMIT_NAME];
@@ -137,7 +137,7 @@ static enum err run(struct round *x)
         client_text_set("source keyring: %s", x->source_text);
     }
     if (e == ERR_CLONE_LOOSER) {
-        name_looser(x);
+        explain_looser_policy(x);
     }
     return e;
 }
@@ -155,7 +155,7 @@ int ringkeep_clone(const struct ringkeep_keyring *from,
     }
     for (; x.count > 0; x.objects += x.sent, x.count -= x.sent) {
         TRY(run(&x));
-        TRY(client_transfer_show(&x.target, x.sent, &cb, arg));
+        TRY(client_transfer_deliver(&x.target, x.sent, &cb, arg));
     }
     return ERR_OK;
 }
@@ -171,7 +171,7 @@ enum err client_clone_renamed(const struct ringkeep_keyring *from,
     for (; count > 0; x.objects += x.sent, x.renames += x.sent, count -= x.sent) {
         x.count = count < CONTAINER_RENAMES ? count : CONTAINER_RENAMES;
         TRY(run(&x));
-        TRY(client_transfer_show(&x.target, x.sent, &none, NULL));
+        TRY(client_transfer_deliver(&x.target, x.sent, &none, NULL));
     }
     return ERR_OK;
 }

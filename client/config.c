@@ -37,7 +37,7 @@ static bool readable_in(const char *directory, const char *name, char out[CLIENT
 /* Makes a relative path absolute, so that the files beside it are still found after chdir. `start`
  * is tried if the working directory has no such file. A path that is readable only as given, below
  * a directory that this user cannot enter, stays relative. */
-static const char *anchor(const char *path, const char *start, char out[CLIENT_PATH])
+static const char *make_absolute(const char *path, const char *start, char out[CLIENT_PATH])
 {
     char here[CLIENT_PATH];
     if (path[0] == '/' || path[0] == '\0') {
@@ -50,15 +50,15 @@ static const char *anchor(const char *path, const char *start, char out[CLIENT_P
 enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error, size_t error_size)
 {
     const char *named = path != NULL ? path : secure_getenv("RINGKEEP_CONF");
-    const char *home = secure_getenv("HOME");
+    const char *user_directory = secure_getenv("HOME");
     char candidate[CLIENT_PATH];
     if (named != NULL) {
         /* chdir() leaves PWD as it was in the shell that set RINGKEEP_CONF. */
         const char *start = path == NULL ? secure_getenv("PWD") : NULL;
-        return take_path(anchor(named, start, candidate), out, error, error_size);
+        return take_path(make_absolute(named, start, candidate), out, error, error_size);
     }
-    if (home != NULL) {
-        const int n = snprintf(candidate, sizeof(candidate), "%s/%s", home, user_path);
+    if (user_directory != NULL) {
+        const int n = snprintf(candidate, sizeof(candidate), "%s/%s", user_directory, user_path);
         if (n > 0 && (size_t)n < sizeof(candidate) && access(candidate, F_OK) == 0) {
             return take_path(candidate, out, error, error_size);
         }
@@ -79,9 +79,9 @@ static size_t directory_size(const char *path)
 }
 
 /* Resolves *value, as read from the file, against the file's directory. */
-static enum err settle_path(const char *config, char value[CLIENT_PATH])
+static enum err resolve_path(const char *config, char value[CLIENT_PATH])
 {
-    char whole[CLIENT_PATH];
+    char resolved[CLIENT_PATH];
     const size_t directory = directory_size(config);
     if (value[0] == '/' || directory == 0) {
         return ERR_OK;
@@ -89,18 +89,18 @@ static enum err settle_path(const char *config, char value[CLIENT_PATH])
     if (directory + strlen(value) >= CLIENT_PATH) {
         return ERR_CONFIG;
     }
-    memcpy(whole, config, directory);
-    memcpy(whole + directory, value, strlen(value) + 1);
-    memcpy(value, whole, strlen(whole) + 1);
+    memcpy(resolved, config, directory);
+    memcpy(resolved + directory, value, strlen(value) + 1);
+    memcpy(value, resolved, strlen(resolved) + 1);
     return ERR_OK;
 }
 
-static enum err settle_all(struct client_config *c)
+static enum err resolve_paths(struct client_config *c)
 {
-    TRY(settle_path(c->path, c->certificate));
-    TRY(settle_path(c->path, c->key));
-    TRY(settle_path(c->path, c->ca));
-    return settle_path(c->path, c->state);
+    TRY(resolve_path(c->path, c->certificate));
+    TRY(resolve_path(c->path, c->key));
+    TRY(resolve_path(c->path, c->ca));
+    return resolve_path(c->path, c->state);
 }
 
 static bool address_ok(const char *address)
@@ -209,7 +209,7 @@ static enum err set_defaults(struct section *s)
     TRY(set_default(c->key, s->directory, "client.key"));
     TRY(set_default(c->ca, s->directory, "ca.crt"));
     TRY(set_default(c->state, s->directory, "login.state"));
-    TRY(settle_all(c));
+    TRY(resolve_paths(c));
     (void)snprintf(c->members_file, sizeof(c->members_file), "%s.members", c->state);
     return ERR_OK;
 }
@@ -227,7 +227,7 @@ static enum err read_file(const char *path, struct file *f, char *error, size_t 
 }
 
 /* Returns true if the file configures this cluster. Cluster 0 is mandatory, so it always counts. */
-static bool is_there(const struct section *s, unsigned index)
+static bool is_configured(const struct section *s, unsigned index)
 {
     return index == 0 || s->id[0] != '\0' || s->config.member_count > 0 || s->directory[0] != '\0';
 }
@@ -256,14 +256,14 @@ static enum err find_section(struct file *f,
 {
     TRY(read_file(path, f, error, error_size));
     struct section *s = &f->cluster[index];
-    if (!is_there(s, index)) {
+    if (!is_configured(s, index)) {
         (void)snprintf(error, error_size, "%s: section [%s] is missing", path, s->config.section);
         return ERR_NOTFOUND;
     }
     TRY(take_section(s, path, error, error_size));
     *out = s->config;
     for (unsigned i = 0; i < LIMIT_CLUSTERS; i++) {
-        out->clusters |= is_there(&f->cluster[i], i) ? 1u << i : 0;
+        out->clusters |= is_configured(&f->cluster[i], i) ? 1u << i : 0;
     }
     return ERR_OK;
 }

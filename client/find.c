@@ -19,11 +19,11 @@
 struct finding {
     const uint8_t *keyring_id;
     bool linearizable;
-    uint64_t page_ms;              /* timeout of each page */
-    struct client_catalogue *have; /* a reference to the cached list, or NULL */
+    uint64_t page_ms;                /* timeout of each page */
+    struct client_catalogue *cached; /* a reference to the cached list, or NULL */
     struct client_catalogue *fresh;
     struct client_changes changes; /* the changes to `cached` received so far */
-    bool by_change, unchanged;
+    bool incremental, unchanged;
     uint64_t until; /* log index up to which `changes` is complete */
 };
 
@@ -32,8 +32,8 @@ static enum err take_objects(const Ringkeep__Reply *reply, struct finding *f)
     for (size_t i = 0; i < reply->n_objects; i++) {
         struct ringkeep_object o;
         TRY(client_catalogue_object(reply->objects[i], &o));
-        TRY(f->by_change ? client_changes_put(&f->changes, &o)
-                         : client_catalogue_add(f->fresh, &o));
+        TRY(f->incremental ? client_changes_put(&f->changes, &o)
+                           : client_catalogue_add(f->fresh, &o));
     }
     return ERR_OK;
 }
@@ -43,49 +43,48 @@ static enum err take_objects(const Ringkeep__Reply *reply, struct finding *f)
 static enum err take_page(const Ringkeep__Reply *reply, struct finding *f, bool *more)
 {
     *more = reply->has_more && reply->more;
-    if (f->by_change && !reply->has_changes_until) {
+    if (f->incremental && !reply->has_changes_until) {
         client_changes_drop(&f->changes);
-        f->by_change = false;
+        f->incremental = false;
     }
-    if (!f->by_change && f->fresh->count == 0) {
+    if (!f->incremental && f->fresh->count == 0) {
         f->fresh->index = reply->has_index ? reply->index : 0;
         f->fresh->record = reply->has_record_version ? reply->record_version : 0;
     }
     TRY(take_objects(reply, f));
-    if (!f->by_change) {
+    if (!f->incremental) {
         return *more && reply->n_objects == 0 ? ERR_PROTOCOL : ERR_OK;
     }
     for (size_t i = 0; i < reply->n_gone; i++) {
         TRY(client_changes_gone(&f->changes, reply->gone[i]));
     }
-    const bool stands = *more && reply->changes_until <= f->until;
+    const bool stalled = *more && reply->changes_until <= f->until;
     f->until = reply->changes_until;
-    return stands ? ERR_PROTOCOL : ERR_OK;
+    return stalled ? ERR_PROTOCOL : ERR_OK;
 }
 
 /* Fills in the request for the next page, from the cached list and the pages received so far. */
-static void aim(const struct finding *f, Ringkeep__Find *m)
+static void fill_request(const struct finding *f, Ringkeep__Find *m)
 {
     const bool begins = f->fresh->count == 0 && f->changes.count == 0;
-    m->has_known_index = begins && f->have != NULL;
-    m->known_index = m->has_known_index ? f->have->index : 0;
+    m->has_known_index = begins && f->cached != NULL;
+    m->known_index = m->has_known_index ? f->cached->index : 0;
     m->has_known_record =
-        f->have != NULL && (m->has_known_index || f->by_change) && f->have->record != 0;
-    m->known_record = m->has_known_record ? f->have->record : 0;
-    m->has_changes_after = f->by_change;
-    m->changes_after = f->by_change ? f->until : 0;
+        f->cached != NULL && (m->has_known_index || f->incremental) && f->cached->record != 0;
+    m->known_record = m->has_known_record ? f->cached->record : 0;
+    m->has_changes_after = f->incremental;
+    m->changes_after = f->incremental ? f->until : 0;
     m->has_after_handle = f->fresh->count > 0;
     m->after_handle = f->fresh->last;
-    m->has_linearizable =
-        begins && f->linearizable; /* later pages are at least as new */
+    m->has_linearizable = begins && f->linearizable; /* later pages are at least as new */
     m->linearizable = m->has_linearizable;
 }
 
-static void restart(struct finding *f, bool by_change)
+static void restart(struct finding *f, bool incremental)
 {
     client_changes_drop(&f->changes);
-    f->by_change = by_change && f->have != NULL && f->have->record != 0;
-    f->until = f->by_change ? f->have->index : 0;
+    f->incremental = incremental && f->cached != NULL && f->cached->record != 0;
+    f->until = f->incremental ? f->cached->index : 0;
 }
 
 static enum err make_fresh(struct finding *f, uint64_t serial)
@@ -101,10 +100,10 @@ static enum err make_fresh(struct finding *f, uint64_t serial)
 
 /* Returns true if the login or the recovery epoch has changed, which invalidates the objects read
  * so far. */
-static bool is_other(const struct finding *f, const struct client_request *r)
+static bool is_invalidated(const struct finding *f, const struct client_request *r)
 {
     const Ringkeep__Reply *reply = r->reply;
-    const struct client_catalogue *known = f->fresh->count > 0 ? f->fresh : f->have;
+    const struct client_catalogue *known = f->fresh->count > 0 ? f->fresh : f->cached;
     return r->serial != f->fresh->serial ||
            (known != NULL && reply->has_recovery_epoch &&
             !bytes_equal(client_pb_bytes(reply->recovery_epoch),
@@ -117,11 +116,11 @@ static enum err read_page(struct client_call *call,
                           struct finding *f,
                           bool *more)
 {
-    aim(f, m);
+    fill_request(f, m);
     TRY(client_call_ask(call, r));
-    if (is_other(f, r)) {
-        client_catalogue_drop(f->have);
-        f->have = NULL;
+    if (is_invalidated(f, r)) {
+        client_catalogue_drop(f->cached);
+        f->cached = NULL;
         restart(f, false);
         *more = true;
         return make_fresh(f, r->serial);
@@ -155,12 +154,12 @@ static enum err read_pages(struct client_call *call,
         TRY(read_page(call, r, m, f, &more));
         call->deadline_ms = client_now_ms() + f->page_ms;
     }
-    if (f->unchanged || !f->by_change) {
+    if (f->unchanged || !f->incremental) {
         return ERR_OK;
     }
     f->fresh->index = f->until;
-    f->fresh->record = f->have->record;
-    return client_catalogue_apply(f->have, &f->changes, f->fresh);
+    f->fresh->record = f->cached->record;
+    return client_catalogue_apply(f->cached, &f->changes, f->fresh);
 }
 
 /* Runs the search at one member. After a failover the search resumes, unless the login has changed
@@ -171,13 +170,13 @@ static enum err attempt_find(struct client_call *call, void *arg)
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(f->keyring_id, FIND, m) };
     const uint64_t serial = client_session_serial(call->client, f->keyring_id);
-    const bool knows = call->first.conn->minor >= MINOR_OF_CHANGES;
-    if (f->have != NULL && f->have->serial != serial) {
-        client_catalogue_drop(f->have);
-        f->have = NULL;
+    const bool sends_changes = call->first.conn->minor >= MINOR_OF_CHANGES;
+    if (f->cached != NULL && f->cached->serial != serial) {
+        client_catalogue_drop(f->cached);
+        f->cached = NULL;
     }
-    if (f->fresh == NULL || f->fresh->serial != serial || (f->by_change && !knows)) {
-        restart(f, knows);
+    if (f->fresh == NULL || f->fresh->serial != serial || (f->incremental && !sends_changes)) {
+        restart(f, sends_changes);
         TRY(make_fresh(f, serial));
     }
     const enum err e = read_pages(call, &r, &m, f);
@@ -185,14 +184,14 @@ static enum err attempt_find(struct client_call *call, void *arg)
     return e;
 }
 
-static struct client_catalogue *reference(struct ringkeep_client *c,
-                                          const uint8_t keyring_id[ID_SIZE])
+static struct client_catalogue *share_cached(struct ringkeep_client *c,
+                                             const uint8_t keyring_id[ID_SIZE])
 {
     client_lock(c);
     const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-    struct client_catalogue *have = k == NULL ? NULL : client_catalogue_share(k->catalogue);
+    struct client_catalogue *cached = k == NULL ? NULL : client_catalogue_share(k->catalogue);
     client_unlock(c);
-    return have;
+    return cached;
 }
 
 /* Caches the new list for the keyring, unless it has no log index or its login has ended. */
@@ -222,14 +221,14 @@ static enum err find(struct ringkeep_client *c,
     client_lock(c);
     f.page_ms = c->call_ms;
     client_unlock(c);
-    f.have = reference(c, keyring_id);
+    f.cached = share_cached(c, keyring_id);
     const enum err e = client_call_run(c, &r);
     if (e == ERR_OK && !f.unchanged) {
         keep_catalogue(c, keyring_id, f.fresh);
     }
-    *out = e == ERR_OK ? client_catalogue_share(f.unchanged ? f.have : f.fresh) : NULL;
+    *out = e == ERR_OK ? client_catalogue_share(f.unchanged ? f.cached : f.fresh) : NULL;
     client_changes_drop(&f.changes);
-    client_catalogue_drop(f.have);
+    client_catalogue_drop(f.cached);
     client_catalogue_drop(f.fresh);
     return e;
 }
@@ -244,11 +243,11 @@ int client_find_all(struct ringkeep_client *c,
     return (int)find(client_route(c, keyring_id), keyring_id, linearizable, out);
 }
 
-static enum err show(struct ringkeep_client *c,
-                     const uint8_t *keyring_id,
-                     bool linearizable,
-                     ringkeep_object_cb cb,
-                     void *arg)
+static enum err visit_all(struct ringkeep_client *c,
+                          const uint8_t *keyring_id,
+                          bool linearizable,
+                          ringkeep_object_cb cb,
+                          void *arg)
 {
     struct client_catalogue *k = NULL;
     TRY((enum err)client_find_all(c, keyring_id, linearizable, &k));
@@ -262,7 +261,7 @@ int ringkeep_find(struct ringkeep_client *c,
                   ringkeep_object_cb cb,
                   void *arg)
 {
-    return (int)show(c, keyring_id, false, cb, arg);
+    return (int)visit_all(c, keyring_id, false, cb, arg);
 }
 
 int ringkeep_find_linearizable(struct ringkeep_client *c,
@@ -270,7 +269,7 @@ int ringkeep_find_linearizable(struct ringkeep_client *c,
                                ringkeep_object_cb cb,
                                void *arg)
 {
-    return (int)show(c, keyring_id, true, cb, arg);
+    return (int)visit_all(c, keyring_id, true, cb, arg);
 }
 
 int ringkeep_check(struct ringkeep_client *c,

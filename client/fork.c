@@ -77,7 +77,7 @@ static void on_fork_end_in_child(void)
 
 static void watch_forks(void)
 {
-    crypt_gate_watch();
+    crypt_gate_enable();
     (void)pthread_atfork(on_fork_begin, on_fork_end_in_parent, on_fork_end_in_child);
 }
 

@@ -215,7 +215,7 @@ static enum err ask_rule(struct plan *p, const struct entry **next, const struct
     p->ids = buf_bytes(&ids);
     m.head = client_pb_of(&p->head, sizeof p->head);
     m.data = client_pb_of(p->intent->argument.data, p->intent->argument.size);
-    const enum err e = client_call_report(p->client, &r);
+    const enum err e = client_call_run_discard(p->client, &r);
     if (e == ERR_OK || e == ERR_APPROVAL) {
         p->grant->client = p->client;
         client_approval_pin(p->grant->keyring_id, p->member);
@@ -290,7 +290,7 @@ static void end_one(struct client_grant *g)
 {
     Ringkeep__ApprovalGrant m = RINGKEEP__APPROVAL_GRANT__INIT;
     struct client_request r = { CLIENT_REQUEST(g->keyring_id, APPROVAL_GRANT, m),
-                                .most_ms = LIMIT_REQUEST_MS };
+                                .timeout_ms = LIMIT_REQUEST_MS };
     struct approval_grant_head head = { .step = APPROVAL_STEP_END };
     char text[TEXT_SIZE];
     if (g->client == NULL) {
@@ -300,7 +300,7 @@ static void end_one(struct client_grant *g)
     (void)snprintf(text, sizeof text, "%s", client_text_get());
     put_u64(head.number, g->number);
     m.head = client_pb_of(&head, sizeof head);
-    (void)!client_call_report(g->client, &r); /* if this fails, the grant expires */
+    (void)!client_call_run_discard(g->client, &r); /* if this fails, the grant expires */
     client_approval_unpin(g->keyring_id);
     g->client = NULL;
     if (own) {

@@ -30,14 +30,14 @@ static enum err check_member(struct client_call *call, void *arg)
 /* -- encapsulate ------------------------------------------------------------------------------ */
 
 /* The shared secret as a sealed session object, before it is stored. */
-struct made {
+struct session_secret {
     struct buf blob;
     enum err error;
 };
 
-static bool on_made(void *arg, const struct ringkeep_object *o)
+static bool on_secret(void *arg, const struct ringkeep_object *o)
 {
-    struct made *m = arg;
+    struct session_secret *m = arg;
     m->error = buf_append(&m->blob, bytes_of(o->blob, o->blob_size), LIMIT_BLOB);
     return m->error == ERR_OK;
 }
@@ -66,9 +66,9 @@ static enum err encapsulate(struct ringkeep_client *c,
     m.template_ = client_pb_of(list.data, list.size);
     m.object_id = client_pb_of(ids.object, ID_SIZE);
     enum err e = client_call_run(c, &r);
-    e = e == ERR_OK ? client_ops_give(r.reply, out, out_size) : e;
+    e = e == ERR_OK ? client_ops_copy_data(r.reply, out, out_size) : e;
     e = e == ERR_OK && *out_size == 0 ? ERR_PROTOCOL : e;
-    e = e == ERR_OK ? client_ops_show_made(r.reply, 1, ids.object, cb, arg) : e;
+    e = e == ERR_OK ? client_ops_deliver_objects(r.reply, 1, ids.object, cb, arg) : e;
     message_drop(&r.arena);
     return e;
 }
@@ -85,8 +85,8 @@ static enum err encapsulate_stored(struct ringkeep_client *c,
                                    void *arg)
 {
     BUF_SCOPED changes = { 0 };
-    struct made m = { .error = ERR_OK };
-    enum err e = encapsulate(c, keyring_id, with, list, out, out_size, on_made, &m);
+    struct session_secret m = { .error = ERR_OK };
+    enum err e = encapsulate(c, keyring_id, with, list, out, out_size, on_secret, &m);
     e = e == ERR_OK ? m.error : e;
     e = e == ERR_OK ? template_put_bool(&changes, CKA_TOKEN, true) : e;
     if (e == ERR_OK) {

@@ -63,16 +63,16 @@ int ringkeep_wrap(struct ringkeep_client *c,
 
 /* -- unwrap, derive and copy -- */
 
-struct making {
+struct creation {
     struct client_ids ids;
     Ringkeep__Write write;
     Ringkeep__KeyRef key;
 };
 
-static enum err begin_making(struct ringkeep_client *c,
-                             const struct ringkeep_key *key,
-                             size_t template_size,
-                             struct making *out)
+static enum err begin_creation(struct ringkeep_client *c,
+                               const struct ringkeep_key *key,
+                               size_t template_size,
+                               struct creation *out)
 {
     if (template_size > LIMIT_TEMPLATE) {
         return ERR_TOO_LARGE;
@@ -91,10 +91,10 @@ int ringkeep_unwrap_with(struct ringkeep_client *c,
                       .token = with->token, .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Unwrap m = RINGKEEP__UNWRAP__INIT;
-    struct making k = { 0 };
+    struct creation k = { 0 };
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, UNWRAP, m),
                                 .write = with->token ? &k.write : NULL };
-    TRY(begin_making(c, &with->by, with->template_size, &k));
+    TRY(begin_creation(c, &with->by, with->template_size, &k));
     if (with->wrapped_size > LIMIT_WRAPPED) {
         return ERR_WRAPPED_KEY;
     }
@@ -104,7 +104,7 @@ int ringkeep_unwrap_with(struct ringkeep_client *c,
     m.parameter = client_pb_of(with->parameter, with->parameter_size);
     m.wrapped = client_pb_of(with->wrapped, with->wrapped_size);
     if (slow_unwrap(bytes_of(with->template_tlv, with->template_size), with->wrapped_size)) {
-        r.whole_ms = LIMIT_KEYGEN_TOTAL_MS;
+        r.min_timeout_ms = LIMIT_KEYGEN_TOTAL_MS;
     }
     m.template_ = client_pb_of(with->template_tlv, with->template_size);
     m.object_id = client_pb_of(k.ids.object, ID_SIZE);
@@ -175,7 +175,7 @@ int ringkeep_derive_with(struct ringkeep_client *c,
                       .token = with->token, .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Derive m;
-    struct making k = { 0 };
+    struct creation k = { 0 };
     struct client_request r = { .keyring_id = keyring_id };
     client_ops_begin_write(c, &k.ids, &k.write);
     TRY(client_ops_derive(with, &k.ids, &k.key, &k.write, &m, &r));
@@ -215,10 +215,10 @@ int ringkeep_copy(struct ringkeep_client *c,
                       .data = bytes_of(template_tlv, template_size), .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Copy m = RINGKEEP__COPY__INIT;
-    struct making k = { 0 };
+    struct creation k = { 0 };
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, COPY, m),
                                 .write = token ? &k.write : NULL };
-    TRY(begin_making(c, object, template_size, &k));
+    TRY(begin_creation(c, object, template_size, &k));
     m.key = &k.key;
     m.template_ = client_pb_of(template_tlv, template_size);
     m.object_id = client_pb_of(k.ids.object, ID_SIZE);
@@ -230,10 +230,10 @@ int ringkeep_copy(struct ringkeep_client *c,
 /* -- reveal ------------------------------------------------------------------------------ */
 
 /* Copies the ticket's secret. Fails if the login with this serial number has ended. */
-static enum err copy_ts(struct ringkeep_client *c,
-                        const uint8_t keyring_id[ID_SIZE],
-                        uint64_t serial,
-                        uint8_t ts[ENVELOPE_TS])
+static enum err copy_ticket_secret(struct ringkeep_client *c,
+                                   const uint8_t keyring_id[ID_SIZE],
+                                   uint64_t serial,
+                                   uint8_t ts[ENVELOPE_TS])
 {
     enum err e = ERR_LOGIN_REQUIRED;
     client_lock(c);
@@ -263,7 +263,7 @@ static enum err open_value(struct ringkeep_client *c,
     if (!fits) {
         return ERR_TOO_LARGE;
     }
-    TRY(copy_ts(c, r->keyring_id, r->serial, ts));
+    TRY(copy_ticket_secret(c, r->keyring_id, r->serial, ts));
     const enum err e = envelope_reveal_open(sealed, ts, request_id, out);
     bytes_wipe(ts, sizeof(ts));
     return e == ERR_OK ? ERR_OK : ERR_IDENTITY;
@@ -306,7 +306,7 @@ int ringkeep_trust(struct ringkeep_client *c,
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, TRUST, m) };
     m.object_id = client_pb_of(object_id, ID_SIZE);
     m.trusted = trusted;
-    return (int)client_call_report(c, &r);
+    return (int)client_call_run_discard(c, &r);
 }
 
 /* -- per-key authorization data -- */
@@ -355,7 +355,7 @@ int ringkeep_key_assign(struct ringkeep_client *c,
     m.object_id = client_pb_of(key->object_id, ID_SIZE);
     m.authorization = authorization_of(key, &m.has_authorization);
     m.write = &write;
-    const enum err e = client_call_report(c, &r);
+    const enum err e = client_call_run_discard(c, &r);
     buf_drop(&s.envelope);
     return (int)e;
 }
@@ -403,7 +403,7 @@ int ringkeep_key_release(struct ringkeep_client *c,
     struct client_request r = { CLIENT_REQUEST(keyring_id, KEY_RELEASE, m),
                                 .request_ms = LIMIT_REQUEST_MS };
     m.authorization = client_pb_of(authorization, ID_SIZE);
-    return (int)client_call_report(c, &r);
+    return (int)client_call_run_discard(c, &r);
 }
 
 int ringkeep_audit_note(struct ringkeep_client *c,
@@ -420,5 +420,5 @@ int ringkeep_audit_note(struct ringkeep_client *c,
         return ERR_DATA_LENGTH;
     }
     m.text = client_pb_of(text, size);
-    return (int)client_call_report(c, &r);
+    return (int)client_call_run_discard(c, &r);
 }

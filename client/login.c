@@ -30,13 +30,13 @@
  * may have updated the file. */
 static enum err get_pins(struct ringkeep_client *c, struct envelope_pinned *out)
 {
-    struct envelope_pinned there;
-    const enum err e = client_pins_load(c->config.state, &there);
+    struct envelope_pinned saved;
+    const enum err e = client_pins_load(c->config.state, &saved);
     client_lock(c);
-    client_pins_raise(&c->pins, there.suite);
-    client_pins_raise(&there, c->pins.suite);
-    if (e == ERR_OK && (!c->have_pins || client_pins_older(&c->pins, &there))) {
-        c->pins = there;
+    client_pins_raise(&c->pins, saved.suite);
+    client_pins_raise(&saved, c->pins.suite);
+    if (e == ERR_OK && (!c->have_pins || client_pins_older(&c->pins, &saved))) {
+        c->pins = saved;
         c->have_pins = true;
     }
     const bool have = c->have_pins;
@@ -63,19 +63,19 @@ static void set_pins(struct ringkeep_client *c,
     client_lock(c);
     p->suite = c->pins.suite;
     client_pins_raise(p, ch->offer.level);
-    if (!ch->list_counts) {
+    if (!ch->list_trusted) {
         p->identities = c->pins.identities;
     }
     const size_t old_size = client_pins_encode(&c->pins, before);
     const size_t new_size = client_pins_encode(p, after);
     const bool same = old_size == new_size && memcmp(before, after, new_size) == 0;
-    const bool news = !same && !client_pins_older(p, &c->pins);
-    if (news) {
+    const bool changed = !same && !client_pins_older(p, &c->pins);
+    if (changed) {
         c->pins = *p;
     }
     c->pins.suite = p->suite;
     client_unlock(c);
-    if (news && client_pins_save(c->config.state, p) != ERR_OK) {
+    if (changed && client_pins_save(c->config.state, p) != ERR_OK) {
         client_debug("%s: cannot be written: %s", c->config.state, syserr_text(ERR_IO));
     }
 }
@@ -144,11 +144,11 @@ static enum err ask_second(struct client_call *call,
 
 /* Returns true if the member that signed the reply's login key is pinned and has also signed the
  * member list `i`. */
-static bool signs(const struct client_call *call,
-                  const struct envelope_pinned *pins,
-                  const struct Ringkeep__Reply *reply,
-                  struct bytes i,
-                  struct envelope_login_key *signer)
+static bool has_signed_list(const struct client_call *call,
+                            const struct envelope_pinned *pins,
+                            const struct Ringkeep__Reply *reply,
+                            struct bytes i,
+                            struct envelope_login_key *signer)
 {
     return reply->has_data &&
            envelope_login_key_parse(client_pb_bytes(reply->login_key), signer) == ERR_OK &&
@@ -163,10 +163,10 @@ static bool is_pinned_list(const struct envelope_pinned *pins, struct bytes i)
 }
 
 /* Like a login key, a changed list is accepted only if previously known members signed it. */
-static bool list_counts(struct client_call *call,
-                        const uint8_t keyring_id[ID_SIZE],
-                        const struct envelope_pinned *pins,
-                        const struct Ringkeep__Reply *reply)
+static bool list_is_trusted(struct client_call *call,
+                            const uint8_t keyring_id[ID_SIZE],
+                            const struct envelope_pinned *pins,
+                            const struct Ringkeep__Reply *reply)
 {
     struct envelope_login_key first, second;
     const struct bytes i = client_pb_bytes(reply->identities);
@@ -174,18 +174,20 @@ static bool list_counts(struct client_call *call,
     if (is_pinned_list(pins, i)) {
         return true;
     }
-    bool counts = signs(call, pins, reply, i, &first) && !envelope_wants_two(pins);
-    for (unsigned n = 0; n < OTHERS_ASKED && !counts && signs(call, pins, reply, i, &first); n++) {
+    bool trusted =
+        has_signed_list(call, pins, reply, i, &first) && !envelope_needs_two_signers(pins);
+    for (unsigned n = 0;
+         n < OTHERS_ASKED && !trusted && has_signed_list(call, pins, reply, i, &first); n++) {
         MESSAGE_SCOPED *arena = NULL;
         Ringkeep__Reply *other = NULL;
         const enum err e = ask_other(call, keyring_id, &tried, &arena, &other);
         if (e == ERR_NOTFOUND) {
             return false;
         }
-        counts = e == ERR_OK && signs(call, pins, other, i, &second) &&
-                 memcmp(first.member_id, second.member_id, ID_SIZE) != 0;
+        trusted = e == ERR_OK && has_signed_list(call, pins, other, i, &second) &&
+                  memcmp(first.member_id, second.member_id, ID_SIZE) != 0;
     }
-    return counts;
+    return trusted;
 }
 
 /* Verifies the reply's login key against the pins. If it needs a second signer, the statements in
@@ -254,8 +256,8 @@ static enum err follow_to_key(struct client_call *call,
     }
     if (choose_key(call, keyring_id, pins, true, reply, published, out) != ERR_OK) {
         /* Members switch keys moments apart, so a second signer may be there in the next round. */
-        call->may_pass = call->may_pass ||
-                         (fetched == ERR_OK && client_lineage_holds(call->client, hello, true));
+        call->retryable = call->retryable ||
+                          (fetched == ERR_OK && client_lineage_holds(call->client, hello, true));
         client_text_set("too few members that this client knows have signed the cluster's new "
                         "login key: " CLIENT_TRUST_ADVICE ", or register this client again");
         return ERR_IDENTITY;
@@ -329,7 +331,7 @@ enum err client_login_challenge(struct client_call *call,
         return ERR_LOGIN_REQUIRED;
     }
     TRY(choose_suite(pins.suite, probe_private.data, client_pb_bytes(reply->suite_offer), out));
-    out->list_counts = login && list_counts(call, keyring_id, &pins, reply);
+    out->list_trusted = login && list_is_trusted(call, keyring_id, &pins, reply);
     /* With STC, never send an unnamed purpose: a daemon could relay it as a login without STC. */
     out->has_purposes = call->client->config.stc ||
                         (reply->has_data && reply->data.len == ENVELOPE_IDENTITIES_SIGNATURE);
@@ -348,9 +350,9 @@ struct attempt {
     const uint8_t *object_id; /* the key to authorize, or NULL for a login */
     bool change;
     bool end_sessions;
-    bool hybrid;     /* result of client_login_probe */
-    bool divergence; /* an earlier attempt may have changed the password */
-    bool logged_out; /* the change ended the existing logins */
+    bool hybrid;          /* result of client_login_probe */
+    bool outcome_unknown; /* an earlier attempt may have changed the password */
+    bool logged_out;      /* the change ended the existing logins */
 };
 
 /* The secrets and buffers of one password exchange, grouped so that they are wiped together. */
@@ -539,10 +541,10 @@ static enum err attempt_change(struct client_call *call, void *arg)
     struct attempt *a = arg;
     enum err e = exchange_password(call, a);
     if (e == ERR_IDENTITY) { /* see attempt_login */
-        a->divergence = true;
+        a->outcome_unknown = true;
         e = exchange_password(call, a);
     }
-    if (e == ERR_PIN_INCORRECT && a->divergence) {
+    if (e == ERR_PIN_INCORRECT && a->outcome_unknown) {
         struct attempt check = *a;
         check.change = false;
         check.password = a->new_password;
@@ -550,8 +552,8 @@ static enum err attempt_change(struct client_call *call, void *arg)
         return exchange_password(call, &check);
     }
     const bool lost = call->lost;
-    a->divergence =
-        a->divergence || lost || e == ERR_UNKNOWN_OUTCOME || e == ERR_TIMEOUT || e == ERR_IDENTITY;
+    a->outcome_unknown = a->outcome_unknown || lost || e == ERR_UNKNOWN_OUTCOME ||
+                         e == ERR_TIMEOUT || e == ERR_IDENTITY;
     return e;
 }
 
@@ -724,7 +726,8 @@ int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
         client_login_forget(&k->login);
         client_catalogue_drop(k->catalogue);
         k->catalogue = NULL;
-        client_mux_retire(c, CLIENT_NO_MEMBER, keyring_id); /* closing the connections ends the sessions */
+        client_mux_retire(c, CLIENT_NO_MEMBER,
+                          keyring_id); /* closing the connections ends the sessions */
     }
     client_unlock(c);
     return was ? ERR_OK : ERR_LOGIN_REQUIRED;
@@ -750,9 +753,9 @@ bool ringkeep_logged_in(struct ringkeep_client *c, const uint8_t keyring_id[16])
     client_lock(c);
     struct client_keyring *k = client_keyring_find(c, keyring_id, false);
     bool in = k != NULL && k->login.serial != 0;
-    const uint64_t most_ms =
-        (uint64_t)3600000 * policy_find(POLICY_OF_KEYRING, POLICY_TICKET_HOURS)->most;
-    if (in && clock_boot_ms(clock_system()) - k->login.got_ms >= most_ms) {
+    const uint64_t max_age_ms =
+        (uint64_t)3600000 * policy_find(POLICY_OF_KEYRING, POLICY_TICKET_HOURS)->max;
+    if (in && clock_boot_ms(clock_system()) - k->login.got_ms >= max_age_ms) {
         client_login_forget(&k->login);
         in = false;
     }

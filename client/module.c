@@ -68,7 +68,7 @@ int ringkeep_module_call(struct ringkeep_client *c,
     m.output_max = size < m.output_max ? (uint32_t)size : m.output_max;
     enum err e = client_call_run(client_route(c, keyring_id), &r);
     e = e == ERR_OK ? client_module_verdict(r.reply) : e;
-    e = e == ERR_OK ? client_ops_give(r.reply, out, &size) : e;
+    e = e == ERR_OK ? client_ops_copy_data(r.reply, out, &size) : e;
     if (e == ERR_OK && out_size != NULL) {
         *out_size = size;
     }

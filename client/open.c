@@ -92,7 +92,7 @@ static bool open_mutex(pthread_mutex_t *mutex)
 }
 
 /* Creates the client for cluster `index` of the configuration file. */
-enum err client_open_cluster(const char *where, unsigned index, struct ringkeep_client **out)
+enum err client_open_cluster(const char *config_path, unsigned index, struct ringkeep_client **out)
 {
     struct ringkeep_client *c = calloc(1, sizeof(*c));
     if (c == NULL || !open_mutex(&c->mutex)) {
@@ -103,11 +103,12 @@ enum err client_open_cluster(const char *where, unsigned index, struct ringkeep_
     c->call_ms = LIMIT_CALL_MS;
     c->index_of_cluster = index;
     c->debugs = client_debugs();
-    client_check_clock(c);
+    client_update_clock(c);
     client_budget_init(&c->budget, c->now_ms);
     enum err e = client_mux_init(c);
-    e = e == ERR_OK ? client_config_read(where, index, &c->config, open_text, sizeof(open_text))
-                    : e;
+    e = e == ERR_OK
+            ? client_config_read(config_path, index, &c->config, open_text, sizeof(open_text))
+            : e;
     e = e == ERR_OK ? load_identity(c) : e;
     if (e != ERR_OK) {
         client_state_free(c);
@@ -121,12 +122,13 @@ enum err client_open_cluster(const char *where, unsigned index, struct ringkeep_
 
 /* Opens the file's other clusters and its HA groups, and links them to the first cluster's client
  * `c`. */
-static enum err open_more(const char *where, struct ringkeep_client *c)
+static enum err open_other_clusters(const char *config_path, struct ringkeep_client *c)
 {
     struct ringkeep_client **at = &c->more;
     for (unsigned i = 1; i < LIMIT_CLUSTERS; i++) {
-        const enum err e =
-            (c->config.clusters >> i & 1) != 0 ? client_open_cluster(where, i, at) : ERR_NOTFOUND;
+        const enum err e = (c->config.clusters >> i & 1) != 0
+                               ? client_open_cluster(config_path, i, at)
+                               : ERR_NOTFOUND;
         if (e != ERR_OK && e != ERR_NOTFOUND) {
             return e;
         }
@@ -139,11 +141,11 @@ static enum err open_more(const char *where, struct ringkeep_client *c)
 
 static enum err open_all(const char *path, struct ringkeep_client **out)
 {
-    char where[CLIENT_PATH];
+    char config_path[CLIENT_PATH];
     struct ringkeep_client *c = NULL;
-    TRY(client_config_find(path, where, open_text, sizeof(open_text)));
-    TRY(client_open_cluster(where, 0, &c));
-    const enum err e = open_more(where, c);
+    TRY(client_config_find(path, config_path, open_text, sizeof(open_text)));
+    TRY(client_open_cluster(config_path, 0, &c));
+    const enum err e = open_other_clusters(config_path, c);
     if (e != ERR_OK) {
         ringkeep_close(c);
         return e;

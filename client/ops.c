@@ -24,7 +24,7 @@
 /* Members store rows in id order and write whole pages. A client's consecutive writes therefore
  * share an id prefix, so that they land on few pages. 112 bits remain random. The caller holds the
  * lock. */
-static void keep_together(struct ringkeep_client *c, struct client_ids *ids)
+static void share_id_prefix(struct ringkeep_client *c, struct client_ids *ids)
 {
     if (c->writes++ % LIMIT_IDS_TOGETHER == 0) {
         memcpy(c->id_start, ids->object, sizeof(c->id_start));
@@ -43,15 +43,15 @@ void client_ops_begin_write(struct ringkeep_client *c,
     *out = empty;
     out->request_id = client_pb_of(ids->request, ID_SIZE);
     client_lock(c);
-    keep_together(c, ids);
+    share_id_prefix(c, ids);
     out->base_index = c->index;
     client_unlock(c);
 }
 
-static bool show_object(const Ringkeep__ObjectInfo *o,
-                        struct bytes blob,
-                        ringkeep_object_cb cb,
-                        void *arg)
+static bool deliver_object(const Ringkeep__ObjectInfo *o,
+                           struct bytes blob,
+                           ringkeep_object_cb cb,
+                           void *arg)
 {
     struct ringkeep_object out = { 0 };
     memcpy(out.object_id, o->object_id.data, ID_SIZE);
@@ -73,25 +73,25 @@ static bool objects_ok(const struct Ringkeep__Reply *r, size_t wanted)
     return ok;
 }
 
-enum err client_ops_show_made(const struct Ringkeep__Reply *r,
-                              size_t wanted,
-                              const uint8_t first_id[ID_SIZE],
-                              ringkeep_object_cb cb,
-                              void *arg)
+enum err client_ops_deliver_objects(const struct Ringkeep__Reply *r,
+                                    size_t wanted,
+                                    const uint8_t first_id[ID_SIZE],
+                                    ringkeep_object_cb cb,
+                                    void *arg)
 {
     if (!objects_ok(r, wanted)) {
         client_text_set(
             "a member returned a malformed reply about the new object; check whether it exists");
         return ERR_PROTOCOL;
     }
-    const bool turned =
+    const bool swapped =
         wanted == 2 && memcmp(r->objects[1]->object_id.data, first_id, ID_SIZE) == 0;
     bool going = cb != NULL;
     for (size_t n = 0; n < wanted && going; n++) {
-        const size_t i = turned ? wanted - 1 - n : n;
+        const size_t i = swapped ? wanted - 1 - n : n;
         const struct bytes none = { NULL, 0 };
-        going = show_object(r->objects[i], r->n_blobs == 0 ? none : client_pb_bytes(r->blobs[i]),
-                            cb, arg);
+        going = deliver_object(r->objects[i], r->n_blobs == 0 ? none : client_pb_bytes(r->blobs[i]),
+                               cb, arg);
     }
     return ERR_OK;
 }
@@ -104,35 +104,35 @@ enum err client_ops_make(struct ringkeep_client *c,
                          void *arg)
 {
     enum err e = client_call_run(c, r);
-    e = e == ERR_OK ? client_ops_show_made(r->reply, wanted, first_id, cb, arg) : e;
+    e = e == ERR_OK ? client_ops_deliver_objects(r->reply, wanted, first_id, cb, arg) : e;
     message_drop(&r->arena);
     return e;
 }
 
-enum err client_ops_generate(const struct ringkeep_keygen_params *recipe,
+enum err client_ops_generate(const struct ringkeep_keygen_params *params,
                              const struct client_ids *ids,
                              struct Ringkeep__Write *write,
                              struct Ringkeep__Generate *m,
                              struct client_request *r)
 {
-    if (recipe->template_size > LIMIT_TEMPLATE || recipe->public_template_size > LIMIT_TEMPLATE) {
+    if (params->template_size > LIMIT_TEMPLATE || params->public_template_size > LIMIT_TEMPLATE) {
         return ERR_TOO_LARGE;
     }
     ringkeep__generate__init(m);
-    m->mechanism = recipe->mechanism;
-    m->has_template_ = recipe->template_tlv != NULL;
-    m->template_ = client_pb_of(recipe->template_tlv, recipe->template_size);
-    m->has_public_template = recipe->public_template_tlv != NULL;
-    m->public_template = client_pb_of(recipe->public_template_tlv, recipe->public_template_size);
+    m->mechanism = params->mechanism;
+    m->has_template_ = params->template_tlv != NULL;
+    m->template_ = client_pb_of(params->template_tlv, params->template_size);
+    m->has_public_template = params->public_template_tlv != NULL;
+    m->public_template = client_pb_of(params->public_template_tlv, params->public_template_size);
     m->object_id = client_pb_of(ids->object, ID_SIZE);
     m->has_public_object_id = m->has_public_template;
     m->public_object_id = client_pb_of(ids->public_object, ID_SIZE);
-    m->token = recipe->token;
-    m->write = recipe->token ? write : NULL;
+    m->token = params->token;
+    m->write = params->token ? write : NULL;
     const bool is_long = mechanism_is_long(
-        recipe->mechanism, bytes_of(recipe->public_template_tlv, recipe->public_template_size));
-    r->whole_ms = is_long ? LIMIT_KEYGEN_TOTAL_MS : 0;
-    r->write = recipe->token ? write : NULL;
+        params->mechanism, bytes_of(params->public_template_tlv, params->public_template_size));
+    r->min_timeout_ms = is_long ? LIMIT_KEYGEN_TOTAL_MS : 0;
+    r->write = params->token ? write : NULL;
     r->type = FRAME_GENERATE;
     r->message = m;
     r->session = &m->session;
@@ -248,7 +248,7 @@ int ringkeep_import_with(struct ringkeep_client *c,
     m.object_id = client_pb_of(ids.object, ID_SIZE);
     m.token = with->token;
     m.write = r.write;
-    r.whole_ms = slow_import(im.template_list, im.material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
+    r.min_timeout_ms = slow_import(im.template_list, im.material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
     const enum err e = client_ops_make(c, &r, 1, ids.object, cb, arg);
     buf_drop(&im.envelope);
     return (int)e;
@@ -340,7 +340,7 @@ int ringkeep_change(struct ringkeep_client *c,
     m.write = r.write;
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK && r.reply->n_objects > 0) {
-        e = client_ops_show_made(r.reply, 1, key->object_id, cb, arg);
+        e = client_ops_deliver_objects(r.reply, 1, key->object_id, cb, arg);
     }
     message_drop(&r.arena);
     return (int)e;
@@ -371,7 +371,7 @@ int ringkeep_destroy_key(struct ringkeep_client *c,
     m.authorization = client_pb_of(key->authorization, m.has_authorization ? ID_SIZE : 0);
     m.write = &write;
     return (int)(root->groups != NULL ? root->groups->destroy(root, &r, key->object_id)
-                                      : client_call_report(c, &r));
+                                      : client_call_run_discard(c, &r));
 }
 
 /* -- use ---------------------------------------------------------------------------------- */
@@ -387,7 +387,7 @@ static unsigned operation_frame(enum ringkeep_operation operation)
     }
 }
 
-enum err client_ops_give(const struct Ringkeep__Reply *reply, void *out, size_t *out_size)
+enum err client_ops_copy_data(const struct Ringkeep__Reply *reply, void *out, size_t *out_size)
 {
     const size_t size = reply->has_data ? reply->data.len : 0;
     const bool fits = size <= *out_size && (out != NULL || size == 0);
@@ -407,7 +407,7 @@ enum err client_ops_fetch(struct ringkeep_client *c,
                           size_t *out_size)
 {
     enum err e = client_call_run(c, r);
-    e = e == ERR_OK ? client_ops_give(r->reply, out, out_size) : e;
+    e = e == ERR_OK ? client_ops_copy_data(r->reply, out, out_size) : e;
     message_drop(&r->arena);
     return e;
 }
@@ -444,7 +444,7 @@ enum err client_ops_operate(const struct ringkeep_use *use,
     if (r->type == 0) {
         return ERR_USAGE;
     }
-    if (use->data_size > mechanism_data_most(use->mechanism, r->type == FRAME_DECRYPT)) {
+    if (use->data_size > mechanism_max_input(use->mechanism, r->type == FRAME_DECRYPT)) {
         return ERR_DATA_LENGTH;
     }
     ringkeep__operate__init(m);

@@ -30,7 +30,7 @@ enum err client_ops_operate(const struct ringkeep_use *use,
                             struct client_request *r) MUST_USE;
 /* Builds a key generation request. `r` points to `m`, which points to `ids` and `write`. Returns
  * ERR_TOO_LARGE for an oversized template. */
-enum err client_ops_generate(const struct ringkeep_keygen_params *recipe,
+enum err client_ops_generate(const struct ringkeep_keygen_params *params,
                              const struct client_ids *ids,
                              struct Ringkeep__Write *write,
                              struct Ringkeep__Generate *m,
@@ -56,7 +56,9 @@ enum err client_ops_envelope(struct client_call *call,
                              struct buf *envelope) MUST_USE;
 /* Copies the reply's data to `out`. *size is the capacity on entry and the data's length on return,
  * also with ERR_TOO_LARGE. */
-enum err client_ops_give(const struct Ringkeep__Reply *reply, void *out, size_t *size) MUST_USE;
+enum err client_ops_copy_data(const struct Ringkeep__Reply *reply,
+                              void *out,
+                              size_t *size) MUST_USE;
 /* Runs the request, and returns the reply's data as client_ops_copy_data does. */
 enum err client_ops_fetch(struct ringkeep_client *c,
                           struct client_request *r,
@@ -64,11 +66,11 @@ enum err client_ops_fetch(struct ringkeep_client *c,
                           size_t *size) MUST_USE;
 /* Passes the reply's new objects to `cb`, beginning with first_id, so that the public key of a pair
  * comes last. Returns ERR_PROTOCOL unless there are `wanted` well-formed objects. */
-enum err client_ops_show_made(const struct Ringkeep__Reply *reply,
-                              size_t wanted,
-                              const uint8_t first_id[ID_SIZE],
-                              ringkeep_object_cb cb,
-                              void *arg) MUST_USE;
+enum err client_ops_deliver_objects(const struct Ringkeep__Reply *reply,
+                                    size_t wanted,
+                                    const uint8_t first_id[ID_SIZE],
+                                    ringkeep_object_cb cb,
+                                    void *arg) MUST_USE;
 /* Runs a request that creates objects, and passes them to `cb` as client_ops_deliver_objects
  * does. */
 enum err client_ops_make(struct ringkeep_client *c,

@@ -38,13 +38,13 @@ int ringkeep_policies_within(struct ringkeep_client *c,
                              const uint8_t keyring_id[16],
                              struct ringkeep_policies *out,
                              uint32_t *abilities,
-                             uint64_t most_ms)
+                             uint64_t timeout_ms)
 {
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_POLICIES, .out = out, .second_out = abilities);
     c = client_route(c, keyring_id);
     Ringkeep__PolicyList m = RINGKEEP__POLICY_LIST__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, POLICY_LIST, m),
-                                .request_ms = LIMIT_REQUEST_MS, .most_ms = most_ms };
+                                .request_ms = LIMIT_REQUEST_MS, .timeout_ms = timeout_ms };
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK) {
         e = take_values(client_pb_bytes(r.reply->policies), out);
@@ -87,7 +87,7 @@ int ringkeep_set_policies(struct ringkeep_client *c,
                           const uint8_t keyring_id[16],
                           const struct ringkeep_policy *changes,
                           size_t count,
-                          const char *word,
+                          const char *confirmation_code,
                           bool dry_run,
                           struct ringkeep_policy_judgement *out)
 {
@@ -104,8 +104,9 @@ int ringkeep_set_policies(struct ringkeep_client *c,
     }
     client_ops_begin_write(c, &ids, &write);
     m.changes = client_pb_of(encoded, policy_change_encode(&list, encoded));
-    m.has_word = word != NULL;
-    m.word = client_pb_of(word, word == NULL ? 0 : strlen(word));
+    m.has_word = confirmation_code != NULL;
+    m.word =
+        client_pb_of(confirmation_code, confirmation_code == NULL ? 0 : strlen(confirmation_code));
     m.dry_run = dry_run;
     m.write = r.write;
     enum err e = client_call_run(c, &r);

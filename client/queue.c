@@ -20,9 +20,9 @@
 #define POLL_MS LIMIT_HEDGE_MS /* interval for checking deadlines and probing members */
 
 /* One call, from its submission to its callback. */
-struct place {
+struct queue_entry {
     struct client_call call; /* must be first: the call's waiter is cast to this struct */
-    struct place *next;
+    struct queue_entry *next;
     ringkeep_done_cb cb;
     void *arg;
     bool begun;
@@ -39,8 +39,8 @@ struct place {
     size_t made_count;
 };
 
-struct line {
-    struct place *first, *last;
+struct entry_list {
+    struct queue_entry *first, *last;
 };
 
 struct ringkeep_queue {
@@ -52,22 +52,22 @@ struct ringkeep_queue {
         event; /* `epoll` is ringkeep_queue_fd; `event` signals replies read by other threads */
     struct client_sleeper sleeper;
     uint64_t check_at_ms;
-    struct place *places, *free;
-    struct line fresh, ended; /* calls waiting to start, and waiting for their callback */
-    struct place *newest;     /* the most recently started call */
-    bool inside, closing;
+    struct queue_entry *entries, *free;
+    struct entry_list fresh, ended; /* calls waiting to start, and waiting for their callback */
+    struct queue_entry *newest;     /* the most recently started call */
+    bool polling, closing;
 };
 
-static void put(struct line *l, struct place *p)
+static void put(struct entry_list *l, struct queue_entry *p)
 {
     p->next = NULL;
     *(l->first == NULL ? &l->first : &l->last->next) = p;
     l->last = p;
 }
 
-static struct place *take(struct line *l)
+static struct queue_entry *take(struct entry_list *l)
 {
-    struct place *p = l->first;
+    struct queue_entry *p = l->first;
     l->first = p->next;
     return p;
 }
@@ -76,13 +76,13 @@ static struct place *take(struct line *l)
 
 static bool keep_object(void *arg, const struct ringkeep_object *object)
 {
-    struct place *p = arg;
+    struct queue_entry *p = arg;
     assert(p->made_count < LIMIT_OBJECTS_PER_COMMAND);
     p->made[p->made_count++] = *object;
     return true;
 }
 
-static enum err read_reply(struct place *p, struct ringkeep_result *out)
+static enum err read_reply(struct queue_entry *p, struct ringkeep_result *out)
 {
     const struct Ringkeep__Reply *reply = p->request.reply;
     const bool generates = p->request.type == FRAME_GENERATE;
@@ -90,7 +90,7 @@ static enum err read_reply(struct place *p, struct ringkeep_result *out)
     if (generates || p->request.type == FRAME_DERIVE) {
         const size_t wanted = generates && p->generate.has_public_template ? 2 : 1;
         p->made_count = 0;
-        TRY(client_ops_show_made(reply, wanted, p->ids.object, keep_object, p));
+        TRY(client_ops_deliver_objects(reply, wanted, p->ids.object, keep_object, p));
         out->objects = p->made;
         out->object_count = p->made_count;
     } else if (reply->has_data) {
@@ -102,7 +102,7 @@ static enum err read_reply(struct place *p, struct ringkeep_result *out)
 
 /* Runs the callback of an ended call. The entry is released first, so that the callback can submit
  * another call. */
-static void finish(struct ringkeep_queue *q, struct place *p)
+static void finish(struct ringkeep_queue *q, struct queue_entry *p)
 {
     struct ringkeep_result result = { 0 };
     struct message_arena *arena = p->request.arena;
@@ -120,7 +120,7 @@ static void finish(struct ringkeep_queue *q, struct place *p)
 /* -- submitting ------------------------------------------------------------------------- */
 
 /* Prepares the next free entry, which submit then claims. Returns ERR_BUSY if the queue is full. */
-static enum err take_place(struct ringkeep_queue *q, struct place **out)
+static enum err prepare_entry(struct ringkeep_queue *q, struct queue_entry **out)
 {
     if (q->closing) {
         return ERR_CANCELLED;
@@ -134,7 +134,7 @@ static enum err take_place(struct ringkeep_queue *q, struct place **out)
 }
 
 static int submit(
-    struct ringkeep_queue *q, struct place *p, ringkeep_done_cb cb, void *arg, enum err built)
+    struct ringkeep_queue *q, struct queue_entry *p, ringkeep_done_cb cb, void *arg, enum err built)
 {
     if (built == ERR_OK) {
         q->free = p->next;
@@ -154,8 +154,8 @@ int ringkeep_queue_operate(struct ringkeep_queue *q,
     if (q->group != NULL) {
         return (int)q->client->groups->queue_submit(q->group, VIRTUAL_OPERATE, use, cb, arg);
     }
-    struct place *p = NULL;
-    TRY(take_place(q, &p));
+    struct queue_entry *p = NULL;
+    TRY(prepare_entry(q, &p));
     return submit(q, p, cb, arg, client_ops_operate(use, &p->key, &p->operate, &p->request));
 }
 
@@ -164,24 +164,24 @@ int ringkeep_queue_module_call(struct ringkeep_queue *q,
                                ringkeep_done_cb cb,
                                void *arg)
 {
-    struct place *p = NULL;
-    TRY(take_place(q, &p));
+    struct queue_entry *p = NULL;
+    TRY(prepare_entry(q, &p));
     return submit(q, p, cb, arg, client_module_request(request, &p->module, &p->request));
 }
 
 int ringkeep_queue_generate(struct ringkeep_queue *q,
-                            const struct ringkeep_keygen_params *recipe,
+                            const struct ringkeep_keygen_params *params,
                             ringkeep_done_cb cb,
                             void *arg)
 {
     if (q->group != NULL) {
-        return (int)q->client->groups->queue_submit(q->group, VIRTUAL_GENERATE, recipe, cb, arg);
+        return (int)q->client->groups->queue_submit(q->group, VIRTUAL_GENERATE, params, cb, arg);
     }
-    struct place *p = NULL;
-    TRY(take_place(q, &p));
+    struct queue_entry *p = NULL;
+    TRY(prepare_entry(q, &p));
     client_ops_begin_write(q->client, &p->ids, &p->write);
     return submit(q, p, cb, arg,
-                  client_ops_generate(recipe, &p->ids, &p->write, &p->generate, &p->request));
+                  client_ops_generate(params, &p->ids, &p->write, &p->generate, &p->request));
 }
 
 int ringkeep_queue_derive(struct ringkeep_queue *q,
@@ -192,8 +192,8 @@ int ringkeep_queue_derive(struct ringkeep_queue *q,
     if (q->group != NULL) {
         return (int)q->client->groups->queue_submit(q->group, VIRTUAL_DERIVE, with, cb, arg);
     }
-    struct place *p = NULL;
-    TRY(take_place(q, &p));
+    struct queue_entry *p = NULL;
+    TRY(prepare_entry(q, &p));
     client_ops_begin_write(q->client, &p->ids, &p->write);
     return submit(q, p, cb, arg,
                   client_ops_derive(with, &p->ids, &p->key, &p->write, &p->derive, &p->request));
@@ -201,7 +201,7 @@ int ringkeep_queue_derive(struct ringkeep_queue *q,
 
 /* -- polling, under the client's lock -- */
 
-static void step(struct ringkeep_queue *q, struct place *p)
+static void step(struct ringkeep_queue *q, struct queue_entry *p)
 {
     p->error = client_call_poll(&p->call);
     if (p->error != CLIENT_WAITS) {
@@ -216,11 +216,11 @@ static void begin_fresh(struct ringkeep_queue *q)
     const uint64_t avoid =
         q->members < CLIENT_MEMBERS ? client_pool_beyond(q->client, q->members) : 0;
     while (q->fresh.first != NULL) {
-        if (q->newest != NULL && q->newest->begun && q->newest->call.waiter.short_of &&
+        if (q->newest != NULL && q->newest->begun && q->newest->call.waiter.starved &&
             q->newest->call.first.conn == NULL) {
             return;
         }
-        struct place *p = take(&q->fresh);
+        struct queue_entry *p = take(&q->fresh);
         p->begun = true;
         q->newest = p;
         client_call_begin(&p->call, q->client, &p->request);
@@ -230,19 +230,19 @@ static void begin_fresh(struct ringkeep_queue *q)
     }
 }
 
-static void go_on_reported(struct ringkeep_queue *q)
+static void advance_notified(struct ringkeep_queue *q)
 {
-    while (q->sleeper.reported != NULL) {
-        step(q, (struct place *)q->sleeper.reported);
+    while (q->sleeper.notified != NULL) {
+        step(q, (struct queue_entry *)q->sleeper.notified);
     }
 }
 
 /* Advances the calls whose timer has expired or that wait for a connection. Also probes the members
  * every POLL_MS. */
-static void go_on_due(struct ringkeep_queue *q)
+static void advance_due(struct ringkeep_queue *q)
 {
     struct ringkeep_client *c = q->client;
-    if (c->now_ms < q->check_at_ms && !q->sleeper.short_of) {
+    if (c->now_ms < q->check_at_ms && !q->sleeper.starved) {
         return;
     }
     if (c->now_ms >= q->check_at_ms) {
@@ -250,10 +250,10 @@ static void go_on_due(struct ringkeep_queue *q)
         client_pool_save(c);
         client_call_probe_members(c);
     }
-    q->sleeper.short_of = false;
+    q->sleeper.starved = false;
     for (unsigned i = 0; i < q->depth; i++) {
-        struct place *p = &q->places[i];
-        if (p->begun && (p->call.waiter.short_of || p->call.wake_ms <= c->now_ms)) {
+        struct queue_entry *p = &q->entries[i];
+        if (p->begun && (p->call.waiter.starved || p->call.wake_ms <= c->now_ms)) {
             step(q, p);
         }
     }
@@ -263,7 +263,7 @@ static void enter(struct ringkeep_queue *q)
 {
     uint64_t reported = 0;
     client_lock(q->client);
-    client_check_clock(q->client);
+    client_update_clock(q->client);
     q->sleeper.event = -1;
     if (q->sleeper.woken) {
         (void)!read(q->event, &reported, sizeof(reported));
@@ -297,8 +297,8 @@ unsigned ringkeep_queue_poll(struct ringkeep_queue *q, unsigned timeout_ms)
         return q->client->groups->queue_poll(q->group, timeout_ms);
     }
     struct ringkeep_client *c = q->client;
-    assert(!q->inside);
-    q->inside = true;
+    assert(!q->polling);
+    q->polling = true;
     q->finished = 0;
     enter(q);
     begin_fresh(q);
@@ -306,15 +306,15 @@ unsigned ringkeep_queue_poll(struct ringkeep_queue *q, unsigned timeout_ms)
     uint64_t until_ms = c->now_ms + (waits ? (timeout_ms < POLL_MS ? timeout_ms : POLL_MS) : 0);
     do {
         client_mux_wait(c, &q->sleeper, until_ms);
-        go_on_reported(q);
+        advance_notified(q);
         call_back(q);
         until_ms = 0;
     } while (c->mux.unread);
-    go_on_due(q);
+    advance_due(q);
     call_back(q);
     begin_fresh(q);
     leave(q);
-    q->inside = false;
+    q->polling = false;
     return q->finished;
 }
 
@@ -350,17 +350,18 @@ static enum err set_up(struct ringkeep_queue *q)
         return q->client->groups->queue_open(q->client, q->keyring_id, q->depth, q->epoll,
                                              &q->group);
     }
-    struct client_request r = { .keyring_id = q->keyring_id, .most_ms = LIMIT_REQUEST_MS };
-    q->places = calloc(q->depth, sizeof(*q->places));
-    if (q->places == NULL || q->epoll < 0 || q->event < 0) {
+    struct client_request r = { .keyring_id = q->keyring_id, .timeout_ms = LIMIT_REQUEST_MS };
+    q->entries = calloc(q->depth, sizeof(*q->entries));
+    if (q->entries == NULL || q->epoll < 0 || q->event < 0) {
         return ERR_NOMEM;
     }
     for (unsigned i = q->depth; i > 0; i--) {
-        q->places[i - 1].call.waiter.sleeper = &q->sleeper;
-        q->places[i - 1].next = q->free;
-        q->free = &q->places[i - 1];
+        q->entries[i - 1].call.waiter.sleeper = &q->sleeper;
+        q->entries[i - 1].next = q->free;
+        q->free = &q->entries[i - 1];
     }
-    return client_call_report(q->client, &r); /* checks for a reachable member and a valid login */
+    return client_call_run_discard(q->client,
+                                   &r); /* checks for a reachable member and a valid login */
 }
 
 int ringkeep_queue_open(struct ringkeep_client *c,
@@ -404,7 +405,7 @@ void client_queue_close_descriptors(struct ringkeep_queue *q)
 void client_queue_forget(struct ringkeep_queue *q)
 {
     client_queue_close_descriptors(q);
-    free(q->places);
+    free(q->entries);
     free(q);
 }
 
@@ -418,18 +419,18 @@ void ringkeep_queue_close(struct ringkeep_queue *q)
         client_queue_forget(q);
         return;
     }
-    assert(!q->inside);
+    assert(!q->polling);
     q->closing = true;
     enter(q);
     for (unsigned i = 0; i < q->depth; i++) {
-        if (q->places[i].begun) {
-            client_call_cancel(&q->places[i].call);
-            put(&q->fresh, &q->places[i]);
+        if (q->entries[i].begun) {
+            client_call_cancel(&q->entries[i].call);
+            put(&q->fresh, &q->entries[i]);
         }
     }
     leave(q);
     while (q->fresh.first != NULL) {
-        struct place *p = take(&q->fresh);
+        struct queue_entry *p = take(&q->fresh);
         p->error = ERR_CANCELLED;
         finish(q, p);
     }

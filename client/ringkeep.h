@@ -458,7 +458,7 @@ RINGKEEP_API int ringkeep_set_policies(struct ringkeep_client *c,
                                        const uint8_t keyring_id[16],
                                        const struct ringkeep_policy *changes,
                                        size_t count,
-                                       const char *word,
+                                       const char *confirmation_code,
                                        bool dry_run,
                                        struct ringkeep_policy_judgement *out);
 
@@ -509,7 +509,7 @@ RINGKEEP_API int ringkeep_queue_operate(struct ringkeep_queue *q,
                                         ringkeep_done_cb cb,
                                         void *arg);
 RINGKEEP_API int ringkeep_queue_generate(struct ringkeep_queue *q,
-                                         const struct ringkeep_keygen_params *recipe,
+                                         const struct ringkeep_keygen_params *params,
                                          ringkeep_done_cb cb,
                                          void *arg);
 RINGKEEP_API int ringkeep_queue_derive(struct ringkeep_queue *q,

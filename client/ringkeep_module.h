@@ -22,7 +22,8 @@ struct ringkeep_module_request {
     const char *module;
     const void *input;
     size_t input_size;
-    const uint8_t *key_ids; /* 16-byte ids of stored keys, which the module sees as handles 0, 1... */
+    const uint8_t
+        *key_ids; /* 16-byte ids of stored keys, which the module sees as handles 0, 1... */
     size_t key_count;
     const uint8_t *authorization; /* for the first key, as in struct ringkeep_key; or NULL */
     size_t output_max;            /* 0 means 2048; a larger limit reduces concurrency */

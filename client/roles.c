@@ -14,7 +14,7 @@
 #include "proto/envelope_purpose.h"
 
 /* A password that accompanies the message, sealed again for each attempt. */
-struct setting {
+struct sealed_password {
     const uint8_t *keyring_id;
     unsigned command; /* ENVELOPE_SET (new password) or ENVELOPE_INIT_TOKEN (current one) */
     unsigned role;
@@ -24,9 +24,9 @@ struct setting {
     uint8_t envelope[LIMIT_PIN_ENVELOPE];
 };
 
-static enum err copy_ts(struct ringkeep_client *c,
-                        const uint8_t keyring_id[ID_SIZE],
-                        uint8_t ts[ENVELOPE_TS])
+static enum err copy_ticket_secret(struct ringkeep_client *c,
+                                   const uint8_t keyring_id[ID_SIZE],
+                                   uint8_t ts[ENVELOPE_TS])
 {
     client_lock(c);
     const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
@@ -39,24 +39,25 @@ static enum err copy_ts(struct ringkeep_client *c,
 }
 
 static enum err fill_pin(struct ringkeep_client *c,
-                         const struct setting *s,
+                         const struct sealed_password *s,
                          const struct client_challenge *ch,
                          struct envelope_pin *pin)
 {
     const struct bytes none = bytes_of(NULL, 0);
     uint8_t ts[ENVELOPE_TS];
     if (s->command == ENVELOPE_INIT_TOKEN) {
-        const unsigned command = ch->has_purposes ? s->command : ENVELOPE_LOGIN; /* for older cores */
+        const unsigned command =
+            ch->has_purposes ? s->command : ENVELOPE_LOGIN; /* for older cores */
         return envelope_pin_fill(command, s->password, none, NULL, pin);
     }
-    TRY(copy_ts(c, s->keyring_id, ts));
+    TRY(copy_ticket_secret(c, s->keyring_id, ts));
     const enum err e = envelope_pin_fill(ENVELOPE_SET, none, s->password, ts, pin);
     bytes_wipe(ts, sizeof(ts));
     return e;
 }
 
 static enum err seal_set(struct client_call *call,
-                         struct setting *s,
+                         struct sealed_password *s,
                          const struct client_challenge *ch)
 {
     struct envelope_context context = { .role = (uint8_t)s->role };
@@ -78,7 +79,7 @@ static enum err seal_set(struct client_call *call,
 /* Seals the password for this attempt. An envelope is valid for only one challenge of one core. */
 static enum err prepare_set(struct client_call *call, void *arg)
 {
-    struct setting *s = arg;
+    struct sealed_password *s = arg;
     CLIENT_CHALLENGE_SCOPED ch = { 0 };
     TRY(client_login_challenge(call, s->keyring_id, false, &ch));
     TRY(seal_set(call, s, &ch));
@@ -97,11 +98,11 @@ int ringkeep_set_role(struct ringkeep_client *c,
 {
     c = client_route(c, keyring_id);
     Ringkeep__RoleSet m = RINGKEEP__ROLE_SET__INIT;
-    struct setting s = { .keyring_id = keyring_id,
-                         .command = ENVELOPE_SET,
-                         .role = role,
-                         .to_challenge = &m.challenge,
-                         .to_envelope = &m.envelope };
+    struct sealed_password s = { .keyring_id = keyring_id,
+                                 .command = ENVELOPE_SET,
+                                 .role = role,
+                                 .to_challenge = &m.challenge,
+                                 .to_envelope = &m.envelope };
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ROLE_SET, m), .changes = true,
                                 .prepare = prepare_set, .arg = &s };
     NEW_PASSWORD_SCOPED fresh = { .size = 0 };
@@ -110,7 +111,7 @@ int ringkeep_set_role(struct ringkeep_client *c,
     m.role = role;
     m.has_end_sessions = (flags & RINGKEEP_END_SESSIONS) != 0;
     m.end_sessions = m.has_end_sessions;
-    return (int)client_call_report(c, &r);
+    return (int)client_call_run_discard(c, &r);
 }
 
 int ringkeep_remove_role(struct ringkeep_client *c, const uint8_t keyring_id[16], unsigned role)
@@ -119,7 +120,7 @@ int ringkeep_remove_role(struct ringkeep_client *c, const uint8_t keyring_id[16]
     Ringkeep__RoleRemove m = RINGKEEP__ROLE_REMOVE__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ROLE_REMOVE, m), .changes = true };
     m.role = role;
-    return (int)client_call_report(c, &r);
+    return (int)client_call_run_discard(c, &r);
 }
 
 int ringkeep_deactivate(struct ringkeep_client *c, const uint8_t keyring_id[16], unsigned role)
@@ -129,11 +130,11 @@ int ringkeep_deactivate(struct ringkeep_client *c, const uint8_t keyring_id[16],
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
     struct client_ids ids;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, DEACTIVATE, m), .write = &write,
-                                .whole_ms = LIMIT_CALL_MS };
+                                .min_timeout_ms = LIMIT_CALL_MS };
     client_ops_begin_write(c, &ids, &write);
     m.write = &write;
     m.role = role;
-    return (int)client_call_report(c, &r);
+    return (int)client_call_run_discard(c, &r);
 }
 
 int ringkeep_init_token(struct ringkeep_client *c,
@@ -144,12 +145,12 @@ int ringkeep_init_token(struct ringkeep_client *c,
 {
     c = client_route(c, keyring_id);
     Ringkeep__InitToken m = RINGKEEP__INIT_TOKEN__INIT;
-    struct setting s = { .keyring_id = keyring_id,
-                         .command = ENVELOPE_INIT_TOKEN,
-                         .role = RINGKEEP_ROLE_KRSO,
-                         .password = bytes_of(password, size),
-                         .to_challenge = &m.challenge,
-                         .to_envelope = &m.envelope };
+    struct sealed_password s = { .keyring_id = keyring_id,
+                                 .command = ENVELOPE_INIT_TOKEN,
+                                 .role = RINGKEEP_ROLE_KRSO,
+                                 .password = bytes_of(password, size),
+                                 .to_challenge = &m.challenge,
+                                 .to_envelope = &m.envelope };
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, INIT_TOKEN, m), .changes = true,
                                 .prepare = prepare_set, .arg = &s };
     if (size == 0 || size > LIMIT_PASSWORD) {
@@ -158,7 +159,7 @@ int ringkeep_init_token(struct ringkeep_client *c,
     m.has_challenge = 1;
     m.has_envelope = 1;
     m.label = (char *)(uintptr_t)label; /* protobuf-c only reads it */
-    return (int)client_call_report(c, &r);
+    return (int)client_call_run_discard(c, &r);
 }
 
 int ringkeep_roles(struct ringkeep_client *c,
@@ -175,10 +176,10 @@ int ringkeep_roles(struct ringkeep_client *c,
  * are invalid, or missing because the member is older. */
 static void take_bounds(const Ringkeep__Reply *reply, struct ringkeep_pin_bounds *out)
 {
-    const bool there = reply->has_pin_min && reply->has_pin_max && reply->pin_min > 0 &&
+    const bool valid = reply->has_pin_min && reply->has_pin_max && reply->pin_min > 0 &&
                        reply->pin_min <= reply->pin_max && reply->pin_max <= LIMIT_PASSWORD;
-    out->least = there ? reply->pin_min : LIMIT_PASSWORD_MIN;
-    out->greatest = there ? reply->pin_max : LIMIT_PASSWORD;
+    out->min = valid ? reply->pin_min : LIMIT_PASSWORD_MIN;
+    out->max = valid ? reply->pin_max : LIMIT_PASSWORD;
     out->quota = reply->quota;
     out->free = reply->quota > reply->used ? reply->quota - reply->used : 0;
 }
@@ -189,13 +190,13 @@ int ringkeep_roles_bounds(struct ringkeep_client *c,
                           size_t capacity,
                           size_t *count,
                           struct ringkeep_pin_bounds *bounds,
-                          uint64_t most_ms)
+                          uint64_t timeout_ms)
 {
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_ROLES, .out = out, .number = capacity,
                       .out_size = count, .second_out = bounds);
     c = client_route(c, keyring_id);
     Ringkeep__Roles m = RINGKEEP__ROLES__INIT;
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ROLES, m), .most_ms = most_ms };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ROLES, m), .timeout_ms = timeout_ms };
     const enum err e = client_call_run(c, &r);
     if (e == ERR_OK) {
         take_bounds(r.reply, bounds);

@@ -17,7 +17,7 @@
 
 /* -- one cluster ------------------------------------------------------------------------ */
 
-struct reported {
+struct slot_list {
     struct ringkeep_slot *slot; /* capacity: LIMIT_ASSIGNMENTS_PER_CLIENT */
     size_t count;
     bool more;
@@ -43,7 +43,7 @@ static void fill_slot(const struct ringkeep_client *c,
 
 static enum err take_page(struct client_call *call,
                           const Ringkeep__Reply *reply,
-                          struct reported *t)
+                          struct slot_list *t)
 {
     for (size_t i = 0; i < reply->n_slots; i++) {
         if (!slot_ok(reply->slots[i]) || t->count == LIMIT_ASSIGNMENTS_PER_CLIENT) {
@@ -60,7 +60,7 @@ static enum err take_page(struct client_call *call,
  * for the next. */
 static enum err attempt_slots(struct client_call *call, void *arg)
 {
-    struct reported *t = arg;
+    struct slot_list *t = arg;
     t->count = 0;
     t->more = true;
     while (t->more) {
@@ -78,7 +78,7 @@ static enum err attempt_slots(struct client_call *call, void *arg)
     return ERR_OK;
 }
 
-static void keep(struct ringkeep_client *c, struct reported *t)
+static void cache_slots(struct ringkeep_client *c, struct slot_list *t)
 {
     client_lock(c);
     struct ringkeep_slot *old = c->slots.slot;
@@ -89,30 +89,31 @@ static void keep(struct ringkeep_client *c, struct reported *t)
 }
 
 /* Refreshes one cluster's cached slot list. A timeout of 0 selects the usual call timeout. */
-static enum err ask_slots(struct ringkeep_client *c, uint64_t most_ms)
+static enum err refresh_slots(struct ringkeep_client *c, uint64_t timeout_ms)
 {
-    struct reported t = { .slot = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*t.slot)) };
+    struct slot_list t = { .slot = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*t.slot)) };
     if (t.slot == NULL) {
         return ERR_NOMEM;
     }
-    struct client_request r = {
-        .attempt = attempt_slots, .arg = &t, .request_ms = LIMIT_REQUEST_MS, .most_ms = most_ms
-    };
+    struct client_request r = { .attempt = attempt_slots,
+                                .arg = &t,
+                                .request_ms = LIMIT_REQUEST_MS,
+                                .timeout_ms = timeout_ms };
     const enum err e = client_call_run(c, &r);
     if (e != ERR_OK) {
         free(t.slot);
         return e;
     }
-    keep(c, &t);
+    cache_slots(c, &t);
     return ERR_OK;
 }
 
 /* -- all clusters -- */
 
-static void give_slots(struct ringkeep_client *c,
-                       struct ringkeep_slot *out,
-                       size_t capacity,
-                       size_t *count)
+static void append_slots(struct ringkeep_client *c,
+                         struct ringkeep_slot *out,
+                         size_t capacity,
+                         size_t *count)
 {
     client_lock(c);
     for (size_t i = 0; i < c->slots.count; i++) {
@@ -147,11 +148,11 @@ static int list(struct ringkeep_client *c,
     bool any = hidden;
     size_t all = 0;
     for (; c != NULL && !hidden; c = c->more) {
-        const uint64_t soon = knows_slots(c) ? LIMIT_READ_BARRIER_MS : LIMIT_CONNECT_MS;
-        const enum err one = ask_slots(c, again || several ? soon : 0);
+        const uint64_t timeout_ms = knows_slots(c) ? LIMIT_READ_BARRIER_MS : LIMIT_CONNECT_MS;
+        const enum err one = refresh_slots(c, again || several ? timeout_ms : 0);
         any = any || one == ERR_OK || (several && knows_slots(c));
         e = e == ERR_OK ? one : e;
-        give_slots(c, out, capacity, &all);
+        append_slots(c, out, capacity, &all);
     }
     if (!any) {
         return (int)e;
@@ -207,7 +208,7 @@ struct ringkeep_client *client_route(struct ringkeep_client *c, const uint8_t ke
     }
     struct ringkeep_client *found = find(c, keyring_id);
     for (struct ringkeep_client *one = c; one != NULL && found == NULL; one = one->more) {
-        if (ask_slots(one, 0) == ERR_OK) {
+        if (refresh_slots(one, 0) == ERR_OK) {
             found = find(one, keyring_id);
         }
     }

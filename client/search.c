@@ -30,14 +30,14 @@ struct pager {
     enum err verdict; /* an error that ends the search without a failover */
 };
 
-static void fill_request(const struct pager *p, bool new_member, Ringkeep__Find *m)
+static void fill_request(const struct pager *p, bool supports_filters, Ringkeep__Find *m)
 {
     const struct ringkeep_filter *f = p->filter;
     m->has_after_handle = p->last != 0;
     m->after_handle = p->last;
     m->has_linearizable = m->linearizable = p->last == 0 && p->linearizable;
     if (f == NULL) {
-        m->has_uncached = m->uncached = new_member;
+        m->has_uncached = m->uncached = supports_filters;
     } else if (f->object_id != NULL) {
         m->has_object_id = 1;
         m->object_id = client_pb_of(f->object_id, ID_SIZE);
@@ -104,16 +104,16 @@ static enum err attempt_page(struct client_call *call, void *arg)
     struct pager *p = arg;
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(p->keyring_id, FIND, m) };
-    const bool new_member = call->first.conn->minor >= MINOR_OF_FILTERS;
+    const bool supports_filters = call->first.conn->minor >= MINOR_OF_FILTERS;
     /* Before a login there is no channel, and the template would show a label to the daemon. */
     const bool exposed = call->client->config.stc && p->filter != NULL &&
                          p->filter->attributes_size > 0 &&
                          client_session_serial(call->client, p->keyring_id) == 0;
-    if ((p->filter != NULL && !new_member) || exposed) {
+    if ((p->filter != NULL && !supports_filters) || exposed) {
         p->verdict = ERR_UNSUPPORTED;
         return ERR_OK;
     }
-    fill_request(p, new_member, &m);
+    fill_request(p, supports_filters, &m);
     enum err e = client_call_ask(call, &r);
     if (e == ERR_OK && !is_valid_page(p, r.reply)) {
         client_text_set("a member returned a malformed object list");
@@ -202,7 +202,7 @@ int ringkeep_list(struct ringkeep_client *c,
 
 /* Reads all pages of a look-up. Returns ERR_UNSUPPORTED if the caller should use the cached list
  * instead, for example when pages remain after max_count objects. */
-static enum err read_matches(struct ringkeep_client *c, struct pager *p, size_t most)
+static enum err read_matches(struct ringkeep_client *c, struct pager *p, size_t max_count)
 {
     do {
         const enum err e = read_page(c, p);
@@ -212,19 +212,19 @@ static enum err read_matches(struct ringkeep_client *c, struct pager *p, size_t 
             const bool moved = p->verdict == ERR_LOGIN_REQUIRED || p->verdict == ERR_INCARNATION;
             return moved ? ERR_UNSUPPORTED : e;
         }
-    } while (p->more && p->into->count < most);
+    } while (p->more && p->into->count < max_count);
     return p->more ? ERR_UNSUPPORTED : ERR_OK;
 }
 
-int ringkeep_check_up(struct ringkeep_client *c,
-                      const uint8_t keyring_id[16],
-                      const struct ringkeep_filter *filter,
-                      struct client_catalogue **out)
+int ringkeep_look_up(struct ringkeep_client *c,
+                     const uint8_t keyring_id[16],
+                     const struct ringkeep_filter *filter,
+                     struct client_catalogue **out)
 {
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHECK, .with = filter, .out = (void *)out);
     BUF_SCOPED indexed = { 0 };
     struct ringkeep_filter sent = *filter;
-    size_t most = LIMIT_OBJECTS_PER_KEYRING;
+    size_t max_count = LIMIT_OBJECTS_PER_KEYRING;
     if (filter->object_id == NULL && filter->handle == 0) {
         enum err e = search_template(bytes_of(sent.attributes, sent.attributes_size), &indexed);
         e = e == ERR_OK && indexed.size == 0 ? ERR_UNSUPPORTED : e;
@@ -234,13 +234,13 @@ int ringkeep_check_up(struct ringkeep_client *c,
         sent.attributes = indexed.data;
         sent.attributes_size = indexed.size;
         /* Limit broad searches, because repeating them is cheaper with the cached list. */
-        most = search_names_a_key(buf_bytes(&indexed)) ? most : LIMIT_SEARCH_LOCAL;
+        max_count = search_names_a_key(buf_bytes(&indexed)) ? max_count : LIMIT_SEARCH_LOCAL;
     }
     struct pager p = { .keyring_id = keyring_id,
                        .filter = &sent,
                        .linearizable = sent.linearizable,
                        .into = client_catalogue_make() };
-    const enum err e = read_matches(c, &p, most);
+    const enum err e = read_matches(c, &p, max_count);
     *out = e == ERR_OK ? client_catalogue_share(p.into) : NULL;
     client_catalogue_drop(p.into);
     return (int)e;
@@ -249,7 +249,7 @@ int ringkeep_check_up(struct ringkeep_client *c,
 static int visit_matches(struct ringkeep_client *c, const uint8_t *keyring_id, struct visitor *v)
 {
     struct client_catalogue *found = NULL;
-    int error = ringkeep_check_up(c, keyring_id, &v->wanted, &found);
+    int error = ringkeep_look_up(c, keyring_id, &v->wanted, &found);
     if (error == (int)ERR_UNSUPPORTED && v->wanted.linearizable) {
         return ringkeep_find_linearizable(c, keyring_id, visit, v);
     }

@@ -31,13 +31,13 @@ enum err client_stc_set(struct ringkeep_client *c,
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
     struct client_ids ids;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, STC_IDENTITY, m), .write = &write,
-                                .whole_ms = LIMIT_CALL_MS };
+                                .min_timeout_ms = LIMIT_CALL_MS };
     client_ops_begin_write(c, &ids, &write);
     m.write = &write;
     m.change = name != NULL ? STC_REGISTER : STC_REVOKE;
     m.client = client_pb_of(fingerprint, STC_FINGERPRINT);
     m.name = client_pb_of(name, name != NULL ? strlen(name) : 0);
-    return client_call_report(c, &r);
+    return client_call_run_discard(c, &r);
 }
 
 enum err client_stc_list(struct ringkeep_client *c,

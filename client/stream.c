@@ -32,7 +32,7 @@ bool client_stream_takes(const struct ringkeep_use *use)
                use->data_size - LIMIT_DATA >= p.gcm_tag_bits / 8u;
     }
     return use->data_size > LIMIT_DATA &&
-           (is_cipher(use) ? mechanism_stream_most(use->mechanism, false) > LIMIT_DATA
+           (is_cipher(use) ? mechanism_max_stream(use->mechanism, false) > LIMIT_DATA
                            : mechanism_continues(use->mechanism));
 }
 
@@ -171,8 +171,7 @@ int client_stream(struct ringkeep_client *c,
     size_t nothing = 0;
     size = size == NULL ? &nothing : size;
     if (is_cipher(use) &&
-        use->data_size >
-            mechanism_stream_most(use->mechanism, use->operation == RINGKEEP_DECRYPT)) {
+        use->data_size > mechanism_max_stream(use->mechanism, use->operation == RINGKEEP_DECRYPT)) {
         return ERR_DATA_LENGTH;
     }
     /* Copy an input that the output would overwrite, because the operation may restart in another

@@ -227,10 +227,10 @@ static bool read_object(struct bytes item,
     return true;
 }
 
-enum err client_transfer_show(const struct client_transfer *t,
-                              size_t count,
-                              ringkeep_object_cb *cb,
-                              void *arg)
+enum err client_transfer_deliver(const struct client_transfer *t,
+                                 size_t count,
+                                 ringkeep_object_cb *cb,
+                                 void *arg)
 {
     const Ringkeep__Reply *reply = t->request.reply;
     struct bytes list = client_transfer_result(t), a;

@@ -44,10 +44,10 @@ struct bytes client_transfer_result(const struct client_transfer *t);
 /* Passes the reply's objects to *cb, and clears *cb once it returns false. `count` is the number of
  * objects in the container. Returns ERR_CONFLICT if the keyring has a different key under one of
  * the ids. */
-enum err client_transfer_show(const struct client_transfer *t,
-                              size_t count,
-                              ringkeep_object_cb *cb,
-                              void *arg) MUST_USE;
+enum err client_transfer_deliver(const struct client_transfer *t,
+                                 size_t count,
+                                 ringkeep_object_cb *cb,
+                                 void *arg) MUST_USE;
 
 /* Options of client_insert (blobs.c), which extends ringkeep_insert with previews and a selection
  * of objects. */

@@ -8,7 +8,9 @@
 #include "client/link/internal.h"
 #include "client/route.h"
 
-static enum err take(const struct Ringkeep__Reply *reply, ringkeep_use_count_cb cb, void *arg)
+static enum err report_rows(const struct Ringkeep__Reply *reply,
+                            ringkeep_use_count_cb cb,
+                            void *arg)
 {
     for (size_t i = 0; i < reply->n_uses; i++) {
         const Ringkeep__UsesRow *row = reply->uses[i];
@@ -22,22 +24,22 @@ static enum err take(const struct Ringkeep__Reply *reply, ringkeep_use_count_cb 
     return ERR_OK;
 }
 
-static enum err ask(struct ringkeep_client *c,
-                    const uint8_t keyring_id[16],
-                    unsigned member,
-                    ringkeep_use_count_cb cb,
-                    void *arg)
+static enum err query_member(struct ringkeep_client *c,
+                             const uint8_t keyring_id[16],
+                             unsigned member,
+                             ringkeep_use_count_cb cb,
+                             void *arg)
 {
     Ringkeep__Uses m = RINGKEEP__USES__INIT;
     do {
         struct client_request r = { CLIENT_REQUEST(keyring_id, USES, m),
-                                    .most_ms = LIMIT_READ_BARRIER_MS,
-                                    .never = ~(UINT64_C(1) << member) };
+                                    .timeout_ms = LIMIT_READ_BARRIER_MS,
+                                    .excluded = ~(UINT64_C(1) << member) };
         enum err e = client_call_run(c, &r);
         if (e == ERR_OK) {
-            e = take(r.reply, cb, arg);
-            m.has_after =
-                r.reply->has_after && r.reply->after > m.after; /* stop unless the cursor advances */
+            e = report_rows(r.reply, cb, arg);
+            m.has_after = r.reply->has_after &&
+                          r.reply->after > m.after; /* stop unless the cursor advances */
             m.after = r.reply->after;
         }
         message_drop(&r.arena);
@@ -67,7 +69,7 @@ int ringkeep_uses(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     *silent = 0;
     for (uint64_t left = all_members(c); left != 0; left &= left - 1) {
-        const enum err e = ask(c, keyring_id, (unsigned)__builtin_ctzll(left), cb, arg);
+        const enum err e = query_member(c, keyring_id, (unsigned)__builtin_ctzll(left), cb, arg);
         if (e == ERR_POLICY || e == ERR_NOMEM || err_class_of(e) == ERR_CLASS_LOGIN) {
             return (int)e;
         }

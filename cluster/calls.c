@@ -12,7 +12,7 @@
 #include "proto/policy.h"
 
 /* The limit on pending calls from the callers' loop, equal to what the cluster's loop accepts. */
-#define CALLS (LIMIT_PROPOSALS + LIMIT_INDEX_WAITERS + LIMIT_SETTLING)
+#define MAX_CALLS (LIMIT_PROPOSALS + LIMIT_INDEX_WAITERS + LIMIT_SETTLING)
 
 struct call {
     struct message message;
@@ -30,7 +30,7 @@ struct call {
 
 /* -- passing calls between the loops -- */
 
-static void open_answer(struct message *l)
+static void deliver_answer(struct message *l)
 {
     struct call *k = (struct call *)(void *)l;
     k->c->outside->calls--;
@@ -46,7 +46,7 @@ static void open_answer(struct message *l)
 static void answer(struct call *k, enum err e)
 {
     k->error = e;
-    k->message.open = open_answer;
+    k->message.open = deliver_answer;
     outside_notify(k->c, &k->message);
 }
 
@@ -66,7 +66,7 @@ static void on_index(void *arg, enum err e, uint64_t index)
     answer(k, e);
 }
 
-static void open_call(struct message *l)
+static void run_call(struct message *l)
 {
     struct call *k = (struct call *)(void *)l;
     const enum err e = k->begin(k);
@@ -79,7 +79,7 @@ static void open_call(struct message *l)
 static enum err post(struct cluster *c, const struct call *call, struct bytes command)
 {
     struct outside *o = c->outside;
-    if (o->calls >= CALLS) {
+    if (o->calls >= MAX_CALLS) {
         return ERR_BUSY;
     }
     struct call *k = malloc(sizeof *k);
@@ -88,7 +88,7 @@ static enum err post(struct cluster *c, const struct call *call, struct bytes co
     }
     *k = *call;
     k->c = c;
-    k->message.open = k->begin != NULL ? open_call : open_answer;
+    k->message.open = k->begin != NULL ? run_call : deliver_answer;
     const enum err e = buf_append(&k->command, command, LIMIT_COMMAND);
     if (e != ERR_OK) {
         free(k);
@@ -109,7 +109,7 @@ static enum err begin_propose(struct call *k)
 enum err cluster_propose(
     struct cluster *c, struct bytes command, unsigned timeout_ms, replica_outcome_cb cb, void *arg)
 {
-    if (!outside_asks(c)) {
+    if (!outside_is_caller(c)) {
         return forward_propose(c, command, timeout_ms, cb, arg);
     }
     const struct call k = {
@@ -138,8 +138,8 @@ static enum err begin_barrier(struct call *k)
 
 enum err cluster_barrier(struct cluster *c, unsigned timeout_ms, replica_index_cb cb, void *arg)
 {
-    return outside_asks(c) ? send_index(c, begin_barrier, 0, timeout_ms, cb, arg)
-                           : forward_barrier(c, timeout_ms, cb, arg);
+    return outside_is_caller(c) ? send_index(c, begin_barrier, 0, timeout_ms, cb, arg)
+                                : forward_barrier(c, timeout_ms, cb, arg);
 }
 
 static enum err begin_read(struct call *k)
@@ -149,8 +149,8 @@ static enum err begin_read(struct call *k)
 
 enum err cluster_read_index(struct cluster *c, unsigned timeout_ms, replica_index_cb cb, void *arg)
 {
-    return outside_asks(c) ? send_index(c, begin_read, 0, timeout_ms, cb, arg)
-                           : reads_index(c, timeout_ms, cb, arg);
+    return outside_is_caller(c) ? send_index(c, begin_read, 0, timeout_ms, cb, arg)
+                                : reads_index(c, timeout_ms, cb, arg);
 }
 
 static enum err begin_visible(struct call *k)
@@ -161,7 +161,7 @@ static enum err begin_visible(struct call *k)
 enum err cluster_wait_visible(
     struct cluster *c, uint64_t index, unsigned timeout_ms, replica_index_cb cb, void *arg)
 {
-    if (!outside_asks(c)) {
+    if (!outside_is_caller(c)) {
         return visible_wait(c, index, timeout_ms, cb, arg);
     }
     const uint64_t visible = known_now(c)->replica.visible_index;
@@ -176,16 +176,16 @@ static enum err begin_settle(struct call *k)
 
 enum err cluster_settle(struct cluster *c, uint64_t index, replica_index_cb cb, void *arg)
 {
-    return outside_asks(c) ? send_index(c, begin_settle, index, 0, cb, arg)
-                           : leasing_settle(c, index, cb, arg);
+    return outside_is_caller(c) ? send_index(c, begin_settle, index, 0, cb, arg)
+                                : leasing_settle(c, index, cb, arg);
 }
 
 /* -- the lease for strict keyrings -- */
 
-bool cluster_covers(struct cluster *c, unsigned strict, uint64_t shown)
+bool cluster_may_use_keys(struct cluster *c, unsigned strict, uint64_t visible_index)
 {
-    if (!outside_asks(c)) {
-        return leasing_covers(c, strict, shown);
+    if (!outside_is_caller(c)) {
+        return leasing_covers(c, strict, visible_index);
     }
     const struct known_now *n = known_now(c);
     if (strict == POLICY_STRICT_NONE) {
@@ -199,12 +199,12 @@ bool cluster_covers(struct cluster *c, unsigned strict, uint64_t shown)
         !atomic_exchange(&o->renew.pending, true)) {
         mailbox_put(&o->in, &o->renew.message);
     }
-    return use_lease_holds(&n->lease, clock_boot_ms(c->o.clock)) && n->lease.index <= shown;
+    return use_lease_holds(&n->lease, clock_boot_ms(c->o.clock)) && n->lease.index <= visible_index;
 }
 
 /* -- operations that complete with a text -- */
 
-struct reported {
+struct completion {
     struct message message;
     struct cluster *c;
     cluster_done_cb cb;
@@ -214,27 +214,27 @@ struct reported {
     char text[CLUSTER_TEXT];
 };
 
-static void open_reported(struct message *l)
+static void deliver_completion(struct message *l)
 {
-    struct reported *t = (struct reported *)(void *)l;
+    struct completion *t = (struct completion *)(void *)l;
     t->cb(t->arg, t->error, t->has_text ? t->text : NULL);
     free(t);
 }
 
 static void on_done(void *arg, enum err e, const char *text)
 {
-    struct reported *t = arg;
+    struct completion *t = arg;
     t->error = e;
     t->has_text = text != NULL;
     (void)snprintf(t->text, sizeof t->text, "%s", t->has_text ? text : "");
-    t->c->outside->whole = true;
+    t->c->outside->publish_full = true;
     outside_notify(t->c, &t->message);
 }
 
 /* The arguments of a long operation. The caller blocks until it starts, so they can be borrowed. */
-struct beginning {
-    struct reported *reported;
-    enum err (*begin)(const struct beginning *b);
+struct start_args {
+    struct completion *completion;
+    enum err (*begin)(const struct start_args *b);
     const uint8_t *member_id;
     const void *cluster_init;
     const struct cluster_joining *joining;
@@ -245,21 +245,21 @@ struct beginning {
 
 static void work(void *arg)
 {
-    struct beginning *b = arg;
+    struct start_args *b = arg;
     b->error = b->begin(b);
 }
 
-static enum err begin(struct cluster *c, struct beginning *b, cluster_done_cb cb, void *arg)
+static enum err begin(struct cluster *c, struct start_args *b, cluster_done_cb cb, void *arg)
 {
-    struct reported *t = calloc(1, sizeof *t);
+    struct completion *t = calloc(1, sizeof *t);
     if (t == NULL) {
         return ERR_NOMEM;
     }
-    t->message.open = open_reported;
+    t->message.open = deliver_completion;
     t->c = c;
     t->cb = cb;
     t->arg = arg;
-    b->reported = t;
+    b->completion = t;
     outside_run(c, work, b);
     if (b->error != ERR_OK) {
         free(t);
@@ -267,9 +267,9 @@ static enum err begin(struct cluster *c, struct beginning *b, cluster_done_cb cb
     return b->error;
 }
 
-static enum err begin_create(const struct beginning *b)
+static enum err begin_create(const struct start_args *b)
 {
-    return create_begin(b->reported->c, b->member_id, b->cluster_init, on_done, b->reported);
+    return create_begin(b->completion->c, b->member_id, b->cluster_init, on_done, b->completion);
 }
 
 enum err cluster_create(struct cluster *c,
@@ -278,16 +278,16 @@ enum err cluster_create(struct cluster *c,
                         cluster_done_cb cb,
                         void *arg)
 {
-    struct beginning b = { .begin = begin_create,
-                           .member_id = member_id,
-                           .cluster_init = cluster_init };
-    return outside_asks(c) ? begin(c, &b, cb, arg)
-                           : create_begin(c, member_id, cluster_init, cb, arg);
+    struct start_args b = { .begin = begin_create,
+                            .member_id = member_id,
+                            .cluster_init = cluster_init };
+    return outside_is_caller(c) ? begin(c, &b, cb, arg)
+                                : create_begin(c, member_id, cluster_init, cb, arg);
 }
 
-static enum err begin_join(const struct beginning *b)
+static enum err begin_join(const struct start_args *b)
 {
-    return join_begin(b->reported->c, b->joining, on_done, b->reported);
+    return join_begin(b->completion->c, b->joining, on_done, b->completion);
 }
 
 enum err cluster_join(struct cluster *c,
@@ -295,63 +295,64 @@ enum err cluster_join(struct cluster *c,
                       cluster_done_cb cb,
                       void *arg)
 {
-    struct beginning b = { .begin = begin_join, .joining = joining };
-    return outside_asks(c) ? begin(c, &b, cb, arg) : join_begin(c, joining, cb, arg);
+    struct start_args b = { .begin = begin_join, .joining = joining };
+    return outside_is_caller(c) ? begin(c, &b, cb, arg) : join_begin(c, joining, cb, arg);
 }
 
-static enum err begin_retire(const struct beginning *b)
+static enum err begin_retire(const struct start_args *b)
 {
-    return retire_ask(b->reported->c, b->raft_id, b->membership, on_done, b->reported);
+    return retire_request(b->completion->c, b->raft_id, b->membership, on_done, b->completion);
 }
 
 enum err cluster_retire(
     struct cluster *c, uint64_t raft_id, struct bytes membership, cluster_done_cb cb, void *arg)
 {
-    struct beginning b = { .begin = begin_retire, .raft_id = raft_id, .membership = membership };
-    return outside_asks(c) ? begin(c, &b, cb, arg) : retire_ask(c, raft_id, membership, cb, arg);
+    struct start_args b = { .begin = begin_retire, .raft_id = raft_id, .membership = membership };
+    return outside_is_caller(c) ? begin(c, &b, cb, arg)
+                                : retire_request(c, raft_id, membership, cb, arg);
 }
 
 /* -- synchronous calls -- */
 
-static void act(struct cluster *c, void (*what)(void *arg), void *arg)
+static void run_on_cluster(struct cluster *c, void (*fn)(void *arg), void *arg)
 {
-    if (outside_asks(c)) {
-        outside_run(c, what, arg);
+    if (outside_is_caller(c)) {
+        outside_run(c, fn, arg);
     } else {
-        what(arg);
+        fn(arg);
     }
 }
 
 void cluster_peer_unseal(struct cluster *c)
 {
-    act(c, peer_unseal_now, c);
+    run_on_cluster(c, peer_unseal_now, c);
 }
 
 void cluster_leave(struct cluster *c)
 {
-    act(c, leadership_leave, c);
+    run_on_cluster(c, leadership_leave, c);
 }
 
-struct finding {
+struct address_override {
     struct cluster *c;
     uint64_t raft_id;
     const char *peer_address;
     enum err error;
 };
 
-static void find_there(void *arg)
+static void override_address(void *arg)
 {
-    struct finding *f = arg;
-    f->error = moving_find(f->c, f->raft_id, f->peer_address);
+    struct address_override *f = arg;
+    f->error = moving_set_override(f->c, f->raft_id, f->peer_address);
 }
 
-enum err cluster_find_at(struct cluster *c, uint64_t raft_id, const char *peer_address)
+enum err cluster_override_address(struct cluster *c, uint64_t raft_id, const char *peer_address)
 {
-    struct finding f = { c, raft_id, peer_address, ERR_OK };
+    struct address_override f = { c, raft_id, peer_address, ERR_OK };
     if (!address_is_valid(peer_address)) {
         return ERR_CONFIG;
     }
-    act(c, find_there, &f);
+    run_on_cluster(c, override_address, &f);
     return f.error;
 }
 

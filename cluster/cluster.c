@@ -12,7 +12,7 @@
 #include "cluster/outside.h"
 
 /* All of a member's state, in one allocation. */
-struct whole {
+struct cluster_allocation {
     struct cluster cluster; /* must be first: on_unused frees this address */
     struct log_state log;
     struct health_state health;
@@ -25,7 +25,7 @@ struct whole {
 
 static void on_rows(struct cluster *c, struct directory *rows)
 {
-    moving_correct(c, rows);
+    moving_apply_overrides(c, rows);
     if (directory_equal(rows, &c->directory)) {
         return;
     }
@@ -130,7 +130,7 @@ static enum err open_self(struct cluster *c)
 {
     const enum err e = local_state_load(c->o.store, &c->self);
     if (e == ERR_OK) {
-        c->has_facts = true;
+        c->has_local_state = true;
         return ERR_OK;
     }
     c->self = (struct local_state){ 0 };
@@ -143,7 +143,7 @@ static enum err open_self(struct cluster *c)
 
 enum err cluster_open(const struct cluster_options *options, struct cluster **out)
 {
-    struct whole *w = calloc(1, sizeof *w);
+    struct cluster_allocation *w = calloc(1, sizeof *w);
     if (w == NULL) {
         return ERR_NOMEM;
     }
@@ -197,7 +197,7 @@ enum err cluster_start(struct cluster *c, char *text, size_t text_size)
                        c->peer_bind);
         return e;
     }
-    if (c->has_facts) {
+    if (c->has_local_state) {
         recover_start(c);
         TRY(start_replica(c, false, false, bytes_of(NULL, 0), text, text_size));
         c->phase = CLUSTER_MEMBER;
@@ -232,7 +232,7 @@ static void stop(struct cluster *c)
 
 void cluster_stop(struct cluster *c)
 {
-    if (c != NULL && outside_asks(c)) {
+    if (c != NULL && outside_is_caller(c)) {
         outside_stop(c, stop);
     } else if (c != NULL && !c->stopped) {
         stop(c);

@@ -61,7 +61,9 @@ enum err cluster_retire(struct cluster *c,
 /* Overrides a member's peer address, for when so many members have moved that the change cannot be
  * committed. The override lasts until the member's row changes or this member restarts. The
  * member's key stays pinned. ERR_CONFIG: the address is not host:port. */
-enum err cluster_find_at(struct cluster *c, uint64_t raft_id, const char *peer_address) MUST_USE;
+enum err cluster_override_address(struct cluster *c,
+                                  uint64_t raft_id,
+                                  const char *peer_address) MUST_USE;
 /* True if no join or removal is in progress, so that Raft's servers match the members. */
 bool cluster_members_settled(const struct cluster *c);
 /* Asks peers for the SMK now. A sealed member also does so every few seconds. */
@@ -71,7 +73,7 @@ void cluster_fetch_keys(struct cluster *c, uint64_t raft_id);
 
 /* -- recovery from a permanently lost majority: remains.c -- */
 /* A stopped member's data. The process must exit after cluster_inspect or cluster_recover. */
-struct cluster_remains {
+struct cluster_survivor {
     uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE];
     struct rollback_point last; /* last entry of the Raft log */
     uint64_t applied_index;     /* last index applied to the store */
@@ -83,13 +85,13 @@ struct cluster_remains {
         struct rollback_point stored; /* last known position on that member's disk */
     } other[LIMIT_MEMBERS];
     char name[LIMIT_NAME + 1], peer_address[LIMIT_ADDRESS];
-    char past_path[560]; /* rollback detection file; its mtime shows the last peer contact */
+    char rollback_path[560]; /* rollback detection file; its mtime shows the last peer contact */
 };
-enum err cluster_check(struct store *store,
-                       const char *raft_dir,
-                       struct cluster_remains *out,
-                       char *text,
-                       size_t text_size) MUST_USE;
+enum err cluster_inspect(struct store *store,
+                         const char *raft_dir,
+                         struct cluster_survivor *out,
+                         char *text,
+                         size_t text_size) MUST_USE;
 /* Starts a new recovery epoch with this member as the only voter. The epoch in the store changes
  * once the member leads. Safe to repeat after a crash. */
 enum err cluster_recover(struct store *store,
@@ -100,7 +102,7 @@ enum err cluster_recover(struct store *store,
 
 /* True if the core has not renewed its ticket key since a recovery (a CO login with KEYMGR_RENEW).
  * Until then the member must not serve clients. */
-bool cluster_renews(const struct cluster *c);
+bool cluster_needs_renewal(const struct cluster *c);
 /* Records that the ticket key was renewed. ERR_IO: the write failed, and renewal will be required
  * again. */
 enum err cluster_renewed(struct cluster *c) MUST_USE;
@@ -147,7 +149,7 @@ enum err cluster_query(struct cluster *c,
  * With strict=lease, renews the lease once half of it has elapsed, except on a non-voting member.
  * If false, the caller must confirm the use first: call cluster_read_index after the request
  * arrived, and open a view at that index. */
-bool cluster_covers(struct cluster *c, unsigned strict, uint64_t shown);
+bool cluster_may_use_keys(struct cluster *c, unsigned strict, uint64_t visible_index);
 /* Calls cb with ERR_OK once no member can still use what the command at `index` revoked in
  * strict=lease keyrings: every member has applied it, or all earlier leases have expired. Call it
  * once the command is known to be committed. May return ERR_BUSY; cb may also get ERR_CANCELLED. */
@@ -173,7 +175,7 @@ uint32_t cluster_version(const struct cluster *c);
 /* True while this member's state is damaged and being replaced. It serves no clients. */
 bool cluster_is_damaged(const struct cluster *c);
 /* True if the members' states have diverged and no majority agrees. Writes are refused. */
-bool cluster_in_divergence(const struct cluster *c);
+bool cluster_is_diverged(const struct cluster *c);
 /* Reports the store scrub in progress and the last completed one. */
 void cluster_scrub_status(const struct cluster *c, struct scrub *now, struct scrub *last);
 uint64_t cluster_map_epoch(const struct cluster *c);

@@ -10,28 +10,28 @@
 
 /* -- identifying the calling thread -- */
 
-static _Thread_local const struct cluster *here; /* set only on a cluster's own thread */
+static _Thread_local const struct cluster *thread_cluster; /* set only on a cluster's own thread */
 
 void outside_enter(const struct cluster *c)
 {
-    here = c;
+    thread_cluster = c;
 }
 
-bool outside_asks(const struct cluster *c)
+bool outside_is_caller(const struct cluster *c)
 {
-    return c->outside != NULL && c->outside->running && here != c;
+    return c->outside != NULL && c->outside->running && thread_cluster != c;
 }
 
 /* -- publishing and reading snapshots -- */
 
-static void check_now(const struct cluster *c, struct known_now *n)
+static void collect_now(const struct cluster *c, struct known_now *n)
 {
     const struct directory_row *own = directory_by_raft_id(&c->directory, c->self.raft_id);
     *n = (struct known_now){ 0 };
     n->member = c->phase == CLUSTER_MEMBER;
     n->divergence = c->health->compare.divergence;
     n->left = leadership_has_left(c);
-    if (c->has_facts) {
+    if (c->has_local_state) {
         memcpy(n->cluster_id, c->self.cluster_id, ID_SIZE);
         memcpy(n->recovery_epoch, c->self.recovery_epoch, ID_SIZE);
         memcpy(n->member_id, c->self.member_id, ID_SIZE);
@@ -43,7 +43,7 @@ static void check_now(const struct cluster *c, struct known_now *n)
     n->non_voting = own == NULL || own->non_voting;
 }
 
-static void check_at_rest(struct cluster *c, struct known_rest *r)
+static void collect_rest(struct cluster *c, struct known_rest *r)
 {
     r->has_state = c->directory.complete;
     r->settled = membership_is_settled(c);
@@ -54,15 +54,15 @@ static void check_at_rest(struct cluster *c, struct known_rest *r)
     scrubbing_status(c, &r->scrub, &r->last_scrub);
 }
 
-void known_publish(struct cluster *c, bool whole)
+void known_publish(struct cluster *c, bool full)
 {
     struct known *k = &c->outside->known;
     const uint64_t now_ms = cluster_now_ms(c);
-    const bool rest = whole || now_ms >= k->rest_ms + REST_MS;
-    check_now(c, &k->next_now);
+    const bool rest = full || now_ms >= k->rest_ms + REST_MS;
+    collect_now(c, &k->next_now);
     if (rest) {
         k->rest_ms = now_ms;
-        check_at_rest(c, &k->next_rest);
+        collect_rest(c, &k->next_rest);
     }
     (void)pthread_mutex_lock(&k->lock);
     k->now = k->next_now;
@@ -74,12 +74,12 @@ void known_publish(struct cluster *c, bool whole)
     (void)pthread_mutex_unlock(&k->lock);
 }
 
-static void catch_up(struct known *k,
-                     const _Atomic uint64_t *number,
-                     uint64_t *seen_number,
-                     const void *from,
-                     void *seen,
-                     size_t size)
+static void refresh_copy(struct known *k,
+                         const _Atomic uint64_t *number,
+                         uint64_t *seen_number,
+                         const void *from,
+                         void *seen,
+                         size_t size)
 {
     if (atomic_load(number) != *seen_number) {
         (void)pthread_mutex_lock(&k->lock);
@@ -92,24 +92,24 @@ static void catch_up(struct known *k,
 const struct known_now *known_now(const struct cluster *c)
 {
     static _Thread_local struct known_now own;
-    if (!outside_asks(c)) {
-        check_now(c, &own);
+    if (!outside_is_caller(c)) {
+        collect_now(c, &own);
         return &own;
     }
     struct known *k = &c->outside->known;
-    catch_up(k, &k->now_number, &k->seen_now_number, &k->now, &k->seen_now, sizeof k->now);
+    refresh_copy(k, &k->now_number, &k->seen_now_number, &k->now, &k->seen_now, sizeof k->now);
     return &k->seen_now;
 }
 
 const struct known_rest *known_rest(const struct cluster *c)
 {
     static _Thread_local struct known_rest own;
-    if (!outside_asks(c)) {
-        check_at_rest((struct cluster *)(uintptr_t)c, &own);
+    if (!outside_is_caller(c)) {
+        collect_rest((struct cluster *)(uintptr_t)c, &own);
         return &own;
     }
     struct known *k = &c->outside->known;
-    catch_up(k, &k->rest_number, &k->seen_rest_number, &k->rest, &k->seen_rest, sizeof k->rest);
+    refresh_copy(k, &k->rest_number, &k->seen_rest_number, &k->rest, &k->seen_rest, sizeof k->rest);
     return &k->seen_rest;
 }
 
@@ -145,7 +145,7 @@ void cluster_member_id(const struct cluster *c, uint8_t out[ID_SIZE])
     memcpy(out, known_now(c)->member_id, ID_SIZE);
 }
 
-bool cluster_renews(const struct cluster *c)
+bool cluster_needs_renewal(const struct cluster *c)
 {
     return renew_is_due(c->raft_dir, known_now(c)->recovery_epoch);
 }
@@ -193,7 +193,7 @@ bool cluster_is_damaged(const struct cluster *c)
     return store_is_damaged(c->o.store);
 }
 
-bool cluster_in_divergence(const struct cluster *c)
+bool cluster_is_diverged(const struct cluster *c)
 {
     return known_now(c)->divergence;
 }

@@ -14,10 +14,10 @@
 #define LIMIT_PEER_CONNECTIONS 128u
 #define LIMIT_SCRUB_CHUNK 262144u /* store bytes verified every LIMIT_SCRUB_MS */
 #define LIMIT_SCRUB_MS 100u
-#define LIMIT_SCRUB_EVALUATE_MS 1000u /* between checks whether a damaged member may stop */
-#define LIMIT_SCRUB_PAUSE_S 600u      /* between two scrub passes */
-#define LIMIT_DIVERGENCE_MS 3000u     /* writes stop after this long in a diverged state */
-#define LIMIT_RENEW_AGAIN_S 86400u    /* a member damaged twice in this time stays down */
+#define LIMIT_SCRUB_EVALUATE_MS 1000u  /* between checks whether a damaged member may stop */
+#define LIMIT_SCRUB_PAUSE_S 600u       /* between two scrub passes */
+#define LIMIT_DIVERGENCE_MS 3000u      /* writes stop after this long in a diverged state */
+#define LIMIT_REPEATED_DAMAGE_S 86400u /* a member damaged twice in this time stays down */
 
 /* Snapshots and state transfer (docs/internals/replication.md 5, 21) */
 #define LIMIT_TRANSFERS 2u /* concurrent transfers from one source */

@@ -16,7 +16,7 @@
 #include "peer.pb-c.h"
 
 #define BACKLOG 64
-#define STRANGERS (LIMIT_PEER_CONNECTIONS / 4u)
+#define MAX_UNAUTHENTICATED (LIMIT_PEER_CONNECTIONS / 4u)
 
 static const char *listener_class(const struct listener *d)
 {
@@ -176,8 +176,8 @@ static void on_ready(void *arg, struct link *l)
         return;
     }
     cluster_refresh(c);
-    const bool shown = link_peer_hash(l, hash) == ERR_OK;
-    const struct directory_row *row = shown ? directory_by_hash(&c->directory, hash) : NULL;
+    const bool has_key = link_peer_hash(l, hash) == ERR_OK;
+    const struct directory_row *row = has_key ? directory_by_hash(&c->directory, hash) : NULL;
     if (row == NULL || row->raft_id == c->self.raft_id) {
         link_end(l, ERR_IDENTITY, "the key belongs to no member");
         return;
@@ -195,22 +195,22 @@ static const struct link_handlers handlers = { .on_ready = on_ready,
 
 /* Unauthenticated connections must not lock members out. Only a few are allowed at a time, and the
  * oldest is evicted; a member authenticates within milliseconds. */
-static void make_space(struct listener *d)
+static void evict_unauthenticated(struct listener *d)
 {
     struct guest *oldest = NULL;
-    unsigned strangers = 0;
+    unsigned unauthenticated = 0;
     for (struct guest *g = LIST_FIRST(&d->guests); g != NULL; g = LIST_NEXT(g, listed)) {
         if (!g->known && link_is_open(g->link)) {
-            strangers++;
+            unauthenticated++;
             oldest = g;
         }
     }
-    if (!d->join && strangers > STRANGERS) {
+    if (!d->join && unauthenticated > MAX_UNAUTHENTICATED) {
         link_close(oldest->link, ERR_FULL, "too many unauthenticated connections");
     }
 }
 
-static struct guest *take(struct listener *d)
+static struct guest *accept_connection(struct listener *d)
 {
     struct cluster *c = d->c;
     struct link_options o;
@@ -237,7 +237,7 @@ static void on_connection(uv_stream_t *listener, int status)
     if (status != 0 || c->stopped) {
         return;
     }
-    struct guest *g = take(d);
+    struct guest *g = accept_connection(d);
     if (g == NULL) {
         turn_away(d->away);
         return;
@@ -245,7 +245,7 @@ static void on_connection(uv_stream_t *listener, int status)
     cluster_hold(c);
     LIST_INSERT_HEAD(&d->guests, g, listed);
     d->count++;
-    make_space(d);
+    evict_unauthenticated(d);
     if (d->count + (d->join ? 0 : c->streams.count) > limit) {
         link_close(g->link, ERR_FULL, "too many connections");
     }

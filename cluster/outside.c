@@ -15,19 +15,19 @@ void outside_notify(struct cluster *c, struct message *l)
 {
     struct outside *o = c->outside;
     l->next = NULL;
-    *o->said_end = l;
-    o->said_end = &l->next;
+    *o->outbox_end = l;
+    o->outbox_end = &l->next;
 }
 
 /* Publishes before sending, so that a caller never sees a snapshot older than its answer. */
-static void end_turn(struct cluster *c)
+static void flush_outbox(struct cluster *c)
 {
     struct outside *o = c->outside;
-    struct message *l = o->said;
-    known_publish(c, o->whole);
-    o->whole = false;
-    o->said = NULL;
-    o->said_end = &o->said;
+    struct message *l = o->outbox;
+    known_publish(c, o->publish_full);
+    o->publish_full = false;
+    o->outbox = NULL;
+    o->outbox_end = &o->outbox;
     while (l != NULL) {
         struct message *next = l->next;
         mailbox_put(&o->out, l);
@@ -36,12 +36,12 @@ static void end_turn(struct cluster *c)
 }
 
 /* Runs just before the cluster's loop polls for I/O. */
-static void on_turn(uv_prepare_t *turn)
+static void on_prepare(uv_prepare_t *prepare)
 {
-    end_turn(turn->data);
+    flush_outbox(prepare->data);
 }
 
-struct visit {
+struct sync_call {
     struct message message;
     struct cluster *c;
     void (*work)(void *arg);
@@ -49,18 +49,18 @@ struct visit {
     uv_sem_t done;
 };
 
-static void open_visit(struct message *l)
+static void run_sync_call(struct message *l)
 {
-    struct visit *v = (struct visit *)(void *)l;
+    struct sync_call *v = (struct sync_call *)(void *)l;
     v->work(v->arg);
-    v->c->outside->whole = true;
-    end_turn(v->c);
+    v->c->outside->publish_full = true;
+    flush_outbox(v->c);
     uv_sem_post(&v->done);
 }
 
 void outside_run(struct cluster *c, void (*work)(void *arg), void *arg)
 {
-    struct visit v = { .message.open = open_visit, .c = c, .work = work, .arg = arg };
+    struct sync_call v = { .message.open = run_sync_call, .c = c, .work = work, .arg = arg };
     if (uv_sem_init(&v.done, 0) != 0) {
         abort(); /* sem_init cannot fail for an initial count of 0 */
     }
@@ -71,14 +71,14 @@ void outside_run(struct cluster *c, void (*work)(void *arg), void *arg)
 
 /* -- notifications -- */
 
-static void open_news(struct message *l)
+static void deliver_notification(struct message *l)
 {
     struct notification *n = (struct notification *)(void *)l;
     atomic_store(&n->pending, false);
     n->report(n->c);
 }
 
-static void spread(struct notification *n)
+static void notify(struct notification *n)
 {
     if (!atomic_exchange(&n->pending, true)) {
         outside_notify(n->c, &n->message);
@@ -87,7 +87,7 @@ static void spread(struct notification *n)
 
 static void report_change(struct cluster *c)
 {
-    const struct cluster_options *o = &c->outside->theirs;
+    const struct cluster_options *o = &c->outside->caller_options;
     if (o->on_change != NULL) {
         o->on_change(o->arg);
     }
@@ -95,7 +95,7 @@ static void report_change(struct cluster *c)
 
 static void report_authorized(struct cluster *c)
 {
-    const struct cluster_options *o = &c->outside->theirs;
+    const struct cluster_options *o = &c->outside->caller_options;
     if (o->on_authorized != NULL) {
         o->on_authorized(o->arg);
     }
@@ -103,7 +103,7 @@ static void report_authorized(struct cluster *c)
 
 static void report_applied(struct cluster *c)
 {
-    const struct cluster_options *o = &c->outside->theirs;
+    const struct cluster_options *o = &c->outside->caller_options;
     if (o->on_applied != NULL) {
         o->on_applied(o->arg, atomic_load(&c->outside->applied));
     }
@@ -112,39 +112,39 @@ static void report_applied(struct cluster *c)
 static void on_change(void *arg)
 {
     struct cluster *c = arg;
-    c->outside->whole = true;
-    spread(&c->outside->on_change);
+    c->outside->publish_full = true;
+    notify(&c->outside->on_change);
 }
 
 static void on_authorized(void *arg)
 {
     struct cluster *c = arg;
-    spread(&c->outside->on_authorized);
+    notify(&c->outside->on_authorized);
 }
 
 static void on_applied(void *arg, uint64_t index)
 {
     struct cluster *c = arg;
     atomic_store(&c->outside->applied, index);
-    spread(&c->outside->on_applied);
+    notify(&c->outside->on_applied);
 }
 
 /* fatal and stay_down end the process, so they call the owner directly from any thread. */
 static void fatal(void *arg, const char *reason)
 {
-    const struct cluster_options *o = &((struct cluster *)arg)->outside->theirs;
+    const struct cluster_options *o = &((struct cluster *)arg)->outside->caller_options;
     o->fatal(o->arg, reason);
 }
 
 static void stay_down(void *arg, const char *reason)
 {
-    const struct cluster_options *o = &((struct cluster *)arg)->outside->theirs;
+    const struct cluster_options *o = &((struct cluster *)arg)->outside->caller_options;
     o->stay_down(o->arg, reason);
 }
 
 /* -- proxy for the core -- */
 
-struct question {
+struct proxied_request {
     struct message message;
     struct cluster *c;
     unsigned command, count;
@@ -156,7 +156,9 @@ struct question {
     void *arg;
 };
 
-static enum err take_sections(struct question *q, const struct bytes *sections, unsigned count)
+static enum err copy_sections(struct proxied_request *q,
+                              const struct bytes *sections,
+                              unsigned count)
 {
     size_t at = 0;
     buf_clear(&q->data);
@@ -171,9 +173,9 @@ static enum err take_sections(struct question *q, const struct bytes *sections, 
     return ERR_OK;
 }
 
-static void open_answer(struct message *l)
+static void deliver_answer(struct message *l)
 {
-    struct question *q = (struct question *)(void *)l;
+    struct proxied_request *q = (struct proxied_request *)(void *)l;
     q->cb(q->arg, q->error, q->number, q->section);
     buf_drop(&q->data);
     free(q);
@@ -182,23 +184,23 @@ static void open_answer(struct message *l)
 /* Passes the core's answer to the cluster's loop, or delivers it here if that loop has stopped. */
 static void on_answer(void *arg, enum err e, uint64_t number, const struct bytes *sections)
 {
-    struct question *q = arg;
-    const enum err taken = take_sections(q, sections, CORE_SECTIONS);
-    q->error = e == ERR_OK ? taken : e;
+    struct proxied_request *q = arg;
+    const enum err copied = copy_sections(q, sections, CORE_SECTIONS);
+    q->error = e == ERR_OK ? copied : e;
     q->number = number;
-    q->message.open = open_answer;
+    q->message.open = deliver_answer;
     if (q->c->outside->running) {
         mailbox_put(&q->c->outside->in, &q->message);
     } else {
-        open_answer(&q->message);
+        deliver_answer(&q->message);
     }
 }
 
-static void open_question(struct message *l)
+static void send_to_core(struct message *l)
 {
     static const struct bytes nothing[CORE_SECTIONS];
-    struct question *q = (struct question *)(void *)l;
-    const struct cluster_core *core = q->c->outside->theirs.core;
+    struct proxied_request *q = (struct proxied_request *)(void *)l;
+    const struct cluster_core *core = q->c->outside->caller_options.core;
     const enum err e =
         core->ask(core->impl, q->command, q->handle, q->number, q->section, q->count, on_answer, q);
     if (e != ERR_OK) {
@@ -216,19 +218,19 @@ static enum err ask(void *impl,
                     void *arg)
 {
     assert(count <= CORE_SECTIONS);
-    struct question *q = calloc(1, sizeof *q);
+    struct proxied_request *q = calloc(1, sizeof *q);
     if (q == NULL) {
         return ERR_NOMEM;
     }
-    *q = (struct question){ .message.open = open_question,
-                            .c = impl,
-                            .command = command,
-                            .count = count,
-                            .handle = handle,
-                            .number = number,
-                            .cb = cb,
-                            .arg = arg };
-    const enum err e = take_sections(q, sections, count);
+    *q = (struct proxied_request){ .message.open = send_to_core,
+                                   .c = impl,
+                                   .command = command,
+                                   .count = count,
+                                   .handle = handle,
+                                   .number = number,
+                                   .cb = cb,
+                                   .arg = arg };
+    const enum err e = copy_sections(q, sections, count);
     if (e != ERR_OK) {
         buf_drop(&q->data);
         free(q);
@@ -249,8 +251,8 @@ static bool healthy(void *impl)
 {
     struct cluster *c = impl;
     struct outside *o = c->outside;
-    const uint64_t turned_ms = atomic_load(&o->turned_ms), now_ms = cluster_now_ms(c);
-    return atomic_load(&o->healthy) && now_ms < turned_ms + OUTSIDE_AWAY_MS;
+    const uint64_t sampled_ms = atomic_load(&o->sampled_ms), now_ms = cluster_now_ms(c);
+    return atomic_load(&o->healthy) && now_ms < sampled_ms + OUTSIDE_STALL_MS;
 }
 
 static uint64_t policies(void *impl)
@@ -283,58 +285,60 @@ static uint32_t restarting(void *impl)
     return atomic_load(&((struct cluster *)impl)->outside->restarting);
 }
 
-static void check_at_core(struct cluster *c)
+static void sample_core(struct cluster *c)
 {
     struct outside *o = c->outside;
-    const struct cluster_core *core = o->theirs.core;
-    const bool is = core->authorized(core->impl);
+    const struct cluster_core *core = o->caller_options.core;
+    const bool is_authorized = core->authorized(core->impl);
     atomic_store(&o->service, core->service != NULL ? core->service(core->impl) : 0);
-    atomic_store(&o->authorized, is);
-    atomic_store(&o->healthy, core->healthy != NULL ? core->healthy(core->impl) : is);
+    atomic_store(&o->authorized, is_authorized);
+    atomic_store(&o->healthy, core->healthy != NULL ? core->healthy(core->impl) : is_authorized);
     atomic_store(&o->policies, core->policies != NULL ? core->policies(core->impl) : 0);
     atomic_store(&o->abilities, core->abilities != NULL ? core->abilities(core->impl) : UINT32_MAX);
     atomic_store(&o->audit_classes,
                  core->audit_classes != NULL ? core->audit_classes(core->impl) : 0);
     atomic_store(&o->audit_blocks, core->audit_blocks != NULL ? core->audit_blocks(core->impl) : 0);
     atomic_store(&o->restarting, core->restarting != NULL ? core->restarting(core->impl) : 0);
-    atomic_store(&o->turned_ms, cluster_now_ms(c));
+    atomic_store(&o->sampled_ms, cluster_now_ms(c));
 }
 
 /* Samples after I/O, so that answers delayed by a long iteration do not make the core look late. */
 static void on_check(uv_check_t *check)
 {
-    check_at_core(check->data);
+    sample_core(check->data);
 }
 
-static void on_pulse(uv_timer_t *pulse)
+static void on_wakeup(uv_timer_t *timer)
 {
-    (void)pulse; /* only wakes the loop, so that on_check runs */
+    (void)timer; /* only wakes the loop, so that on_check runs */
 }
 
 /* -- starting and stopping -- */
 
-static void set_news(struct cluster *c, struct notification *n, void (*report)(struct cluster *c))
+static void init_notification(struct cluster *c,
+                              struct notification *n,
+                              void (*report)(struct cluster *c))
 {
-    *n = (struct notification){ .message.open = open_news, .c = c, .report = report };
+    *n = (struct notification){ .message.open = deliver_notification, .c = c, .report = report };
 }
 
-static void stand_between(struct cluster *c)
+static void install_proxies(struct cluster *c)
 {
     struct outside *o = c->outside;
-    o->theirs = c->o;
+    o->caller_options = c->o;
     o->core = (struct cluster_core){ ask,       authorized,    c,          policies,     healthy,
                                      abilities, audit_classes, restarting, audit_blocks, service };
     c->o.core = &o->core;
     c->o.fatal = fatal;
-    c->o.stay_down = o->theirs.stay_down != NULL ? stay_down : NULL;
+    c->o.stay_down = o->caller_options.stay_down != NULL ? stay_down : NULL;
     c->o.on_change = on_change;
     c->o.on_authorized = on_authorized;
     c->o.on_applied = on_applied;
     c->o.arg = c;
-    set_news(c, &o->on_change, report_change);
-    set_news(c, &o->on_authorized, report_authorized);
-    set_news(c, &o->on_applied, report_applied);
-    set_news(c, &o->renew, leasing_renew);
+    init_notification(c, &o->on_change, report_change);
+    init_notification(c, &o->on_authorized, report_authorized);
+    init_notification(c, &o->on_applied, report_applied);
+    init_notification(c, &o->renew, leasing_renew);
 }
 
 enum err outside_open(struct cluster *c)
@@ -345,22 +349,22 @@ enum err outside_open(struct cluster *c)
         return ERR_NOMEM;
     }
     c->outside = o;
-    o->said_end = &o->said;
+    o->outbox_end = &o->outbox;
     pthread_mutex_init(&o->known.lock, NULL);
-    stand_between(c);
+    install_proxies(c);
     TRY(mailbox_open(&o->in, c->o.loop));
     TRY(mailbox_open(&o->out, callers));
-    int code = uv_prepare_init(c->o.loop, &o->turn);
+    int code = uv_prepare_init(c->o.loop, &o->prepare);
     code = code != 0 ? code : uv_check_init(callers, &o->check);
-    code = code != 0 ? code : uv_timer_init(callers, &o->pulse);
+    code = code != 0 ? code : uv_timer_init(callers, &o->wakeup);
     if (code != 0) {
         return syserr_code(code, "set up the cluster's event loop");
     }
-    o->turn.data = o->check.data = c;
-    (void)uv_prepare_start(&o->turn, on_turn);
+    o->prepare.data = o->check.data = c;
+    (void)uv_prepare_start(&o->prepare, on_prepare);
     (void)uv_check_start(&o->check, on_check);
-    (void)uv_timer_start(&o->pulse, on_pulse, CLUSTER_TICK_MS, CLUSTER_TICK_MS);
-    check_at_core(c);
+    (void)uv_timer_start(&o->wakeup, on_wakeup, CLUSTER_TICK_MS, CLUSTER_TICK_MS);
+    sample_core(c);
     return ERR_OK;
 }
 
@@ -386,18 +390,18 @@ enum err outside_start(struct cluster *c)
     return ERR_OK;
 }
 
-struct ending {
+struct stop_args {
     struct cluster *c;
     void (*stop)(struct cluster *c);
 };
 
 static void stop_here(void *arg)
 {
-    const struct ending *ending = arg;
-    struct cluster *c = ending->c;
+    const struct stop_args *args = arg;
+    struct cluster *c = args->c;
     cluster_hold(c); /* never released: callers may use it until the process exits */
-    ending->stop(c);
-    uv_close((uv_handle_t *)&c->outside->turn, NULL);
+    args->stop(c);
+    uv_close((uv_handle_t *)&c->outside->prepare, NULL);
     mailbox_close(&c->outside->in, NULL, NULL);
     uv_stop(c->o.loop);
 }
@@ -405,12 +409,12 @@ static void stop_here(void *arg)
 void outside_stop(struct cluster *c, void (*stop)(struct cluster *c))
 {
     struct outside *o = c->outside;
-    struct ending ending = { c, stop };
-    outside_run(c, stop_here, &ending);
+    struct stop_args args = { c, stop };
+    outside_run(c, stop_here, &args);
     (void)pthread_join(o->thread, NULL);
     o->running = false;
     mailbox_empty(&o->out);
     uv_close((uv_handle_t *)&o->check, NULL);
-    uv_close((uv_handle_t *)&o->pulse, NULL);
+    uv_close((uv_handle_t *)&o->wakeup, NULL);
     mailbox_close(&o->out, NULL, NULL);
 }

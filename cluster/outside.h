@@ -20,12 +20,12 @@
 #include "cluster/limits.h"
 
 /* If the callers' loop stalls for this long, the member counts as not serving. */
-#define OUTSIDE_AWAY_MS ((uint64_t)2 * LIMIT_CORE_AWAY_MS)
+#define OUTSIDE_STALL_MS ((uint64_t)2 * LIMIT_CORE_AWAY_MS)
 
 /* -- the calling thread and published snapshots: known.c -- */
 
 /* True if the cluster's thread is running and the caller is on another thread. */
-bool outside_asks(const struct cluster *c);
+bool outside_is_caller(const struct cluster *c);
 /* Marks the current thread as the cluster's. NULL clears the mark. */
 void outside_enter(const struct cluster *c);
 
@@ -67,7 +67,7 @@ struct known {
     uint64_t seen_now_number, seen_rest_number;
 };
 /* Call at the end of a loop iteration. With `full`, also publishes known_rest, whatever its age. */
-void known_publish(struct cluster *c, bool whole);
+void known_publish(struct cluster *c, bool full);
 /* Return the published snapshot to outside callers, and current values to others. Valid until the
  * next call. */
 const struct known_now *known_now(const struct cluster *c);
@@ -90,23 +90,23 @@ struct outside {
     struct known known;
 
     /* Owned by the cluster's thread. */
-    uv_prepare_t turn;
-    struct message *said, **said_end; /* sent together at the end of this iteration */
-    bool whole;                       /* a queued message may depend on known_rest */
+    uv_prepare_t prepare;
+    struct message *outbox, **outbox_end; /* sent together at the end of this iteration */
+    bool publish_full;                    /* a queued message may depend on known_rest */
     _Atomic uint64_t applied;
     struct notification on_change, on_authorized, on_applied;
 
     /* Owned by the callers' thread. */
-    struct cluster_options theirs; /* the options as passed to cluster_open */
+    struct cluster_options caller_options; /* the options as passed to cluster_open */
     uv_check_t check;
-    uv_timer_t pulse;
+    uv_timer_t wakeup;
     unsigned calls;
     struct notification renew;
 
     /* The state of the callers' core, as of their last loop iteration. */
     struct cluster_core core;
     atomic_bool authorized, healthy;
-    _Atomic uint64_t policies, turned_ms;
+    _Atomic uint64_t policies, sampled_ms;
     _Atomic uint32_t audit_classes, audit_blocks, restarting, service;
     _Atomic uint32_t abilities;
 };

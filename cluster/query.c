@@ -8,7 +8,7 @@
 #include "cluster/outside.h"
 #include "peer.pb-c.h"
 
-#define QUERY_FROM 5u /* first command version whose members accept PeerQuery */
+#define QUERY_SINCE 5u /* first command version whose members accept PeerQuery */
 
 struct query {
     struct message mail;
@@ -65,7 +65,7 @@ static void serve(struct message *l)
 {
     struct query *q = (struct query *)(void *)l;
     struct outside *outside = q->c->outside;
-    const struct cluster_options *o = outside != NULL ? &outside->theirs : &q->c->o;
+    const struct cluster_options *o = outside != NULL ? &outside->caller_options : &q->c->o;
     q->error = o->on_query == NULL ? ERR_UNSUPPORTED
                                    : o->on_query(o->arg, buf_bytes(&q->query), &q->answer);
     q->mail.open = send_answer;
@@ -136,9 +136,9 @@ static void on_reply(void *arg, enum err e, const void *reply)
 static enum err send_query(struct query *q)
 {
     Ringkeep__PeerQuery m = RINGKEEP__PEER_QUERY__INIT;
-    const uint32_t knows = peer_knows(q->c, q->raft_id);
-    if (knows < QUERY_FROM) { /* an older member would close the link */
-        return knows == 0 ? ERR_UNREACHABLE : ERR_RELEASE;
+    const uint32_t peer_version = peer_max_version(q->c, q->raft_id);
+    if (peer_version < QUERY_SINCE) { /* an older member would close the link */
+        return peer_version == 0 ? ERR_UNREACHABLE : ERR_RELEASE;
     }
     m.query = (ProtobufCBinaryData){ q->query.size, q->query.data };
     return peer_call(q->c, q->raft_id, FRAME_PEER_QUERY, &m, q->timeout_ms, on_reply, q);
@@ -168,7 +168,7 @@ enum err cluster_query(struct cluster *c,
     q->timeout_ms = timeout_ms;
     q->cb = cb;
     q->arg = arg;
-    q->from_outside = outside_asks(c);
+    q->from_outside = outside_is_caller(c);
     if (q->from_outside) {
         q->mail.open = send_from_outside;
         mailbox_put(&c->outside->in, &q->mail);

@@ -11,7 +11,7 @@
 #include "cluster/join/internal.h"
 #include "raft-glue/recover.h"
 
-static void add_other(struct cluster_remains *out,
+static void add_other(struct cluster_survivor *out,
                       const struct directory_row *row,
                       struct rollback *rollback)
 {
@@ -21,7 +21,7 @@ static void add_other(struct cluster_remains *out,
     (void)snprintf(o->peer_address, sizeof o->peer_address, "%s", row->peer_address);
     o->known = known != NULL;
     if (known != NULL) {
-        o->stored = known->most.stored;
+        o->stored = known->highest.stored;
     }
 }
 
@@ -30,7 +30,7 @@ static void add_other(struct cluster_remains *out,
 static enum err list_others(struct store *store,
                             const char *raft_dir,
                             const struct local_state *self,
-                            struct cluster_remains *out)
+                            struct cluster_survivor *out)
 {
     struct cluster *c = calloc(1, sizeof *c);
     struct rollback rollback = { 0 };
@@ -39,11 +39,11 @@ static enum err list_others(struct store *store,
     }
     c->self = *self;
     (void)snprintf(c->raft_dir, sizeof c->raft_dir, "%s", raft_dir);
-    const struct bytes kept = rollback_sync_load(c);
-    if (kept.size > 0 && rollback_decode(kept, &rollback) != ERR_OK) {
+    const struct bytes saved = rollback_sync_load(c);
+    if (saved.size > 0 && rollback_decode(saved, &rollback) != ERR_OK) {
         rollback = (struct rollback){ 0 };
     }
-    (void)snprintf(out->past_path, sizeof out->past_path, "%s", c->rollback_sync.path);
+    (void)snprintf(out->rollback_path, sizeof out->rollback_path, "%s", c->rollback_sync.path);
     const enum err e = directory_load(store, self->member_id, &c->directory);
     for (unsigned i = 0; e == ERR_OK && i < c->directory.count; i++) {
         const struct directory_row *row = &c->directory.row[i];
@@ -59,39 +59,40 @@ static enum err list_others(struct store *store,
     return e;
 }
 
-static enum err says(char *text, size_t text_size, enum err e, const char *sentence)
+static enum err fail_with(char *text, size_t text_size, enum err e, const char *reason)
 {
-    (void)snprintf(text, text_size, "%s", sentence);
+    (void)snprintf(text, text_size, "%s", reason);
     return e;
 }
 
-enum err cluster_check(struct store *store,
-                       const char *raft_dir,
-                       struct cluster_remains *out,
-                       char *text,
-                       size_t text_size)
+enum err cluster_inspect(struct store *store,
+                         const char *raft_dir,
+                         struct cluster_survivor *out,
+                         char *text,
+                         size_t text_size)
 {
     STORE_VIEW_SCOPED *view = NULL;
     struct local_state self;
     memset(out, 0, sizeof *out);
     enum err e = local_state_load(store, &self);
     if (e != ERR_OK) {
-        return says(text, text_size, e, "this member belongs to no cluster");
+        return fail_with(text, text_size, e, "this member belongs to no cluster");
     }
     memcpy(out->cluster_id, self.cluster_id, ID_SIZE);
-    e = recover_recovery_epoch(store, out->recovery_epoch);
+    e = recover_stored_epoch(store, out->recovery_epoch);
     if (e != ERR_OK) {
-        return says(text, text_size, e, "its store holds no cluster yet: recover another member");
+        return fail_with(text, text_size, e,
+                         "its store holds no cluster yet: recover another member");
     }
     out->pending = memcmp(out->recovery_epoch, self.recovery_epoch, ID_SIZE) != 0;
     e = list_others(store, raft_dir, &self, out);
     if (e != ERR_OK || out->name[0] == '\0') {
-        return says(text, text_size, e != ERR_OK ? e : ERR_REFUSED,
-                    "this member was removed, or has not received its own member record");
+        return fail_with(text, text_size, e != ERR_OK ? e : ERR_REFUSED,
+                         "this member was removed, or has not received its own member record");
     }
     TRY(store_view_open(store, &view));
     out->applied_index = store_view_index(view);
-    return recover_check(raft_dir, store_view_logged(view), &out->last, text, text_size);
+    return recover_inspect_log(raft_dir, store_view_logged(view), &out->last, text, text_size);
 }
 
 /* Write the renewal marker first: it names the new recovery epoch and has no effect without it.
@@ -106,7 +107,7 @@ enum err cluster_recover(struct store *store,
     struct directory *d = calloc(1, sizeof *d);
     struct local_state self;
     if (d == NULL) {
-        return says(text, text_size, ERR_NOMEM, "out of memory");
+        return fail_with(text, text_size, ERR_NOMEM, "out of memory");
     }
     enum err e = local_state_load(store, &self);
     if (e == ERR_OK) {
@@ -115,7 +116,7 @@ enum err cluster_recover(struct store *store,
     const struct directory_row *row = e == ERR_OK ? directory_by_raft_id(d, self.raft_id) : NULL;
     if (row == NULL) {
         free(d);
-        return says(text, text_size, ERR_CORRUPT, "cannot read its own member record");
+        return fail_with(text, text_size, ERR_CORRUPT, "cannot read its own member record");
     }
     memcpy(self.recovery_epoch, recovery_epoch, ID_SIZE);
     e = renew_mark(raft_dir, recovery_epoch);

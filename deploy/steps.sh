@@ -111,7 +111,7 @@ authorize_one() {
 }
 
 # Waits for the other members to unseal from a peer. Authorizes any that do not, as after two hours of downtime.
-authorize_left() {
+authorize_remaining() {
     local m since
     for m in $(members); do
         since=$SECONDS
@@ -138,7 +138,7 @@ serve() {
         esac
     done
     authorize_one
-    authorize_left
+    authorize_remaining
     make_client
 }
 

@@ -12,11 +12,11 @@ static void make_aes_key(struct ringkeep_client *c,
     error = error == RINGKEEP_OK ? ringkeep_put_flag(&template, CKA_TOKEN, true) : error;
     error = error == RINGKEEP_OK ? ringkeep_put(&template, CKA_LABEL, "records", 7) : error;
     if (error == RINGKEEP_OK) {
-        const struct ringkeep_keygen_params recipe = { .mechanism = CKM_AES_KEY_GEN,
+        const struct ringkeep_keygen_params params = { .mechanism = CKM_AES_KEY_GEN,
                                                        .template_tlv = template.data,
                                                        .template_size = template.size,
                                                        .token = true };
-        error = ringkeep_generate_with(c, keyring, &recipe, keep_id, key_id);
+        error = ringkeep_generate_with(c, keyring, &params, keep_id, key_id);
     }
     ringkeep_data_free(&template);
     if (error != RINGKEEP_OK) {

@@ -138,7 +138,7 @@ static bool take_target(struct http_message *m)
 }
 
 /* Returns a header's value, and rejects duplicates because a proxy might use the other copy. */
-static const char *single(struct http_message *m, const char *name, const char *why)
+static const char *unique_header(struct http_message *m, const char *name, const char *why)
 {
     const char *value = http_header(&m->r, name);
     if (value != NULL && http_header_next(&m->r, name, value) != NULL) {
@@ -151,28 +151,28 @@ void http_check_head(struct http_message *m)
 {
     static const char one_host[] = "the request must have one valid Host header";
     static const char chunked[] = "the only Transfer-Encoding is chunked, once, in HTTP/1.1";
-    const bool old = m->parser.http_minor == 0;
+    const bool is_http_1_0 = m->parser.http_minor == 0;
     if (m->parser.http_major != 1) {
         http_reject(m, 505, "only HTTP/1.0 and HTTP/1.1 are supported");
     }
     if (m->fields == 0 || !take_target(m)) {
         http_reject(m, 400, "malformed URL");
     }
-    const char *host = single(m, "host", one_host);
-    if (host == NULL ? !old : host[strspn(host, HOST_CHARACTERS)] != '\0') {
+    const char *host = unique_header(m, "host", one_host);
+    if (host == NULL ? !is_http_1_0 : host[strspn(host, HOST_CHARACTERS)] != '\0') {
         http_reject(m, 400, one_host);
     }
-    const char *coding = single(m, "transfer-encoding", chunked);
+    const char *coding = unique_header(m, "transfer-encoding", chunked);
     if (coding != NULL &&
-        (old || (m->parser.flags & (F_CHUNKED | F_CONTENT_LENGTH)) != F_CHUNKED)) {
+        (is_http_1_0 || (m->parser.flags & (F_CHUNKED | F_CONTENT_LENGTH)) != F_CHUNKED)) {
         http_reject(m, 400, chunked);
     } else if (coding != NULL && strcasecmp(coding, "chunked") != 0) {
         http_reject(m, 501, chunked);
     }
-    (void)single(m, "authorization", "the request has two Authorization headers");
-    const char *expect = old ? NULL : http_header(&m->r, "expect");
-    m->expects = expect != NULL && expect[0] != '\0';
-    if (m->expects && strcasecmp(expect, "100-continue") != 0) {
+    (void)unique_header(m, "authorization", "the request has two Authorization headers");
+    const char *expect = is_http_1_0 ? NULL : http_header(&m->r, "expect");
+    m->expects_continue = expect != NULL && expect[0] != '\0';
+    if (m->expects_continue && strcasecmp(expect, "100-continue") != 0) {
         http_reject(m, 417, "the only supported Expect is 100-continue");
     }
 }

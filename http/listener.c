@@ -78,12 +78,13 @@ static void identify(struct net_stream *s)
 static bool evict(struct net_listener *l)
 {
     struct net_stream *found = NULL;
-    unsigned most = 0;
+    unsigned max_count = 0;
     for (struct net_stream *s = LIST_FIRST(&l->streams); s != NULL; s = LIST_NEXT(s, link)) {
-        const unsigned has = l->of_share[s->share];
-        if (!s->paused && (found == NULL || has > most || (has == most && s->turn < found->turn))) {
+        const unsigned count = l->of_share[s->share];
+        if (!s->paused &&
+            (found == NULL || count > max_count || (count == max_count && s->turn < found->turn))) {
             found = s;
-            most = has;
+            max_count = count;
         }
     }
     if (found != NULL) {
@@ -148,8 +149,8 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 
 static void expire(struct net_stream *s, uint64_t now_ms)
 {
-    if (!s->finishing && net_unsent(s) == 0 && s->listener->o.late != NULL) {
-        s->listener->o.late(s);
+    if (!s->finishing && net_unsent(s) == 0 && s->listener->o.timed_out != NULL) {
+        s->listener->o.timed_out(s);
     }
     if (s->deadline_ms <= now_ms) {
         net_close(s);

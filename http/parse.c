@@ -7,7 +7,7 @@
 #include "http/limits.h"
 #include "http/message.h"
 
-#define HEAD_USUAL 512u
+#define INITIAL_HEAD_CAPACITY 512u
 #define FRAMING 6u /* worst-case wire bytes per body byte, with one-byte chunks */
 #define TOO_LARGE "the body exceeds the request size limit"
 #define NO_MEMORY "too many large requests are in progress: retry shortly"
@@ -183,7 +183,7 @@ static void begin_head(struct http_message *m)
     llhttp_init(&m->parser, HTTP_REQUEST, &callbacks);
     m->parser.data = m;
     (void)llhttp_execute(&m->parser, "PUT ", 4);
-    if (buf_reserve(&m->head, HEAD_USUAL, LIMIT_HTTP_HEAD, &at) != ERR_OK) {
+    if (buf_reserve(&m->head, INITIAL_HEAD_CAPACITY, LIMIT_HTTP_HEAD, &at) != ERR_OK) {
         http_reject(m, 503, NO_MEMORY);
     }
 }

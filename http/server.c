@@ -13,7 +13,7 @@
 struct http_server {
     struct http_options o;
     struct net_listener *listener;
-    unsigned holders; /* one for the listener and one per message */
+    unsigned references; /* one for the listener and one per message */
     struct http_budget budget;
     time_t date_s;
     char date[48];
@@ -30,7 +30,7 @@ struct connection {
 static void release(void *arg)
 {
     struct http_server *s = arg;
-    if (--s->holders == 0) {
+    if (--s->references == 0) {
         free(s);
     }
 }
@@ -112,7 +112,9 @@ static void add_date(struct http_server *s)
     add(s, s->date);
 }
 
-static void send_response(const struct http_message *m, const struct http_response *a, bool keeps)
+static void send_response(const struct http_message *m,
+                          const struct http_response *a,
+                          bool keep_alive)
 {
     struct http_server *s = m->server;
     const bool empty = a->status == 204 || a->status == 304;
@@ -130,8 +132,8 @@ static void send_response(const struct http_message *m, const struct http_respon
         add(s, "\r\ncontent-length: ");
         add_number(s, a->body.size);
     }
-    if (!keeps || m->parser.http_minor == 0) {
-        add(s, keeps ? "\r\nconnection: keep-alive" : "\r\nconnection: close");
+    if (!keep_alive || m->parser.http_minor == 0) {
+        add(s, keep_alive ? "\r\nconnection: keep-alive" : "\r\nconnection: close");
     }
     add(s, a->status == 429 || a->status == 503 ? "\r\nretry-after: 1\r\n" : "\r\n");
     add(s, s->o.headers);
@@ -170,13 +172,13 @@ void http_reply(struct http_request *r, const struct http_response *response)
         const struct http_options *o = &m->server->o;
         struct connection *c = net_state(stream);
         /* An unread body must never be taken for the next request. */
-        const bool keeps = m->keeps_alive && !c->last && m->status == 0 &&
-                           (m->stage == HTTP_COMPLETE || !m->has_body);
+        const bool keep_alive = m->keeps_alive && !c->last && m->status == 0 &&
+                                (m->stage == HTTP_COMPLETE || !m->has_body);
         c->message = NULL;
-        send_response(m, response, keeps);
+        send_response(m, response, keep_alive);
         const size_t unsent = net_unsent(stream);
         charge_unsent(stream, unsent);
-        if (keeps) {
+        if (keep_alive) {
             net_deadline(stream, unsent == 0 ? o->idle_ms
                                              : o->transfer_ms + unsent * 1000 / LIMIT_HTTP_RATE);
             net_resume(stream);
@@ -222,7 +224,7 @@ static struct http_message *new_message(struct net_stream *stream)
                                 .share = net_share(stream) };
     memcpy(m->r.address, net_address(stream), NET_ADDRESS);
     m->r.user = s->o.user_size == 0 ? NULL : memset(m->user, 0, s->o.user_size);
-    s->holders++;
+    s->references++;
     net_deadline(stream, s->o.transfer_ms);
     return m;
 }
@@ -230,16 +232,16 @@ static struct http_message *new_message(struct net_stream *stream)
 /* Sets the body's deadline, which limits each pause and enforces a minimum average rate. */
 static void await_body(struct http_message *m)
 {
-    const uint64_t now_ms = clock_mono_ms(clock_system()), most = m->server->o.transfer_ms;
+    const uint64_t now_ms = clock_mono_ms(clock_system()), timeout_ms = m->server->o.transfer_ms;
     if (m->body_began_ms == 0) {
         m->body_began_ms = now_ms;
-        if (m->expects) {
+        if (m->expects_continue) {
             net_send(m->stream, bytes_of_text("HTTP/1.1 100 Continue\r\n\r\n"), bytes_of(NULL, 0));
         }
     }
-    const uint64_t end_ms = m->body_began_ms + most + m->r.body_size * 1000 / LIMIT_HTTP_RATE;
+    const uint64_t end_ms = m->body_began_ms + timeout_ms + m->r.body_size * 1000 / LIMIT_HTTP_RATE;
     const uint64_t left = end_ms > now_ms ? end_ms - now_ms : 0;
-    net_deadline(m->stream, left < most ? left : most);
+    net_deadline(m->stream, left < timeout_ms ? left : timeout_ms);
 }
 
 static size_t advance(struct connection *c, struct http_message *m, struct bytes data)
@@ -287,7 +289,7 @@ static size_t on_data(struct net_stream *stream, struct bytes data)
     return blank + advance(c, c->message, bytes_of(data.data + blank, data.size - blank));
 }
 
-static void on_late(struct net_stream *stream)
+static void on_timeout(struct net_stream *stream)
 {
     struct http_message *m = ((struct connection *)net_state(stream))->message;
     if (m == NULL) {
@@ -338,7 +340,7 @@ enum err http_open(uv_loop_t *loop, const struct http_options *o, struct http_se
     s->o.transfer_ms = o->transfer_ms == 0 ? LIMIT_HTTP_MS : o->transfer_ms;
     s->o.idle_ms = o->idle_ms == 0 ? LIMIT_HTTP_IDLE_MS : o->idle_ms;
     s->budget.limit = o->memory;
-    s->holders = 1;
+    s->references = 1;
     const struct net_options net = { .fd = o->fd,
                                      .tls = o->tls == NULL ? NULL : context_of,
                                      .connections = o->connections,
@@ -346,7 +348,7 @@ enum err http_open(uv_loop_t *loop, const struct http_options *o, struct http_se
                                      .state_size = sizeof(struct connection),
                                      .arg = s,
                                      .data = on_data,
-                                     .late = on_late,
+                                     .timed_out = on_timeout,
                                      .drained = on_drained,
                                      .closed = on_closed,
                                      .ended = release };

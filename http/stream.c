@@ -82,14 +82,15 @@ static void put_pending(struct net_stream *s)
 
 static void put_plain(struct net_stream *s, struct bytes data)
 {
-    const size_t most = (size_t)4 * NET_RECORD;
+    const size_t max_chunk = (size_t)4 * NET_RECORD;
     if (s->tls == NULL) {
         put(s, data);
         return;
     }
-    for (size_t at = 0; at < data.size && !s->closing; at += most) {
+    for (size_t at = 0; at < data.size && !s->closing; at += max_chunk) {
         const size_t left = data.size - at;
-        if (tls_write(s->tls, bytes_of(data.data + at, left < most ? left : most)) != ERR_OK) {
+        if (tls_write(s->tls, bytes_of(data.data + at, left < max_chunk ? left : max_chunk)) !=
+            ERR_OK) {
             net_close(s);
         }
         put_pending(s);
@@ -152,13 +153,14 @@ static void deliver(struct net_stream *s, size_t size)
 static enum err decrypt(struct net_stream *s, size_t size)
 {
     TRY(tls_feed(s->tls, bytes_of(s->listener->input, size)));
-    if (!s->shaken) {
-        TRY(tls_handshake(s->tls, &s->shaken));
-        if (s->shaken && s->listener->o.secured != NULL) {
+    if (!s->handshake_done) {
+        TRY(tls_handshake(s->tls, &s->handshake_done));
+        if (s->handshake_done && s->listener->o.secured != NULL) {
             s->listener->o.secured(s);
         }
     }
-    while (s->shaken && size > 0 && !s->closing && !s->finishing && tls_has_part(s->tls)) {
+    while (s->handshake_done && size > 0 && !s->closing && !s->finishing &&
+           tls_has_buffered_input(s->tls)) {
         TRY(tls_read(s->tls, s->listener->input, NET_RECORD, &size, &s->ended));
         deliver(s, size);
     }

@@ -31,7 +31,7 @@ struct net_options {
     size_t (*data)(struct net_stream *s, struct bytes data);
     /* Optional; called when the deadline passes. The stream is then closed, unless the callback
      * sets a new deadline or calls net_finish. */
-    void (*late)(struct net_stream *s);
+    void (*timed_out)(struct net_stream *s);
     /* Optional; called when all buffered output has been sent. */
     void (*drained)(struct net_stream *s);
     /* The last callback of every stream, which is then freed. */

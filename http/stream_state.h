@@ -15,8 +15,8 @@ struct net_stream {
     unsigned share;
     bool paused, finishing, closing;
     bool stalled; /* input arrived while paused, so the socket is not watched */
-    bool shaken;
-    bool ended;   /* the peer sent close_notify */
+    bool handshake_done;
+    bool ended; /* the peer sent close_notify */
     struct net_listener *listener;
     struct tls_conn *tls;
     struct buf held, out; /* unconsumed plaintext input; output queued for the socket */

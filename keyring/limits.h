@@ -18,8 +18,8 @@
 #define LIMIT_CHANGES 65536u /* changes per keyring that a member keeps for searches */
 
 /* Quorum approval (docs/operations/approvals.md) */
-#define LIMIT_APPROVALS 256u       /* open requests in a cluster */
-#define LIMIT_APPROVALS_OF_ONE 32u /* open requests per client, or of all administrators */
+#define LIMIT_APPROVALS 256u          /* open requests in a cluster */
+#define LIMIT_APPROVALS_PER_OWNER 32u /* open requests per client, or of all administrators */
 
 /* The audit log (docs/operations/audit.md) */
 #define LIMIT_AUDIT_KEPT_CORE 8u /* archived audit log heads per core */

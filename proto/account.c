@@ -41,7 +41,7 @@ bool account_name_valid(const char *name)
 
 /* -- SSH keys -------------------------------------------------------------------------- */
 
-#define RSA_LEAST 256u /* a 2048-bit modulus */
+#define RSA_MIN_BYTES 256u /* a 2048-bit modulus */
 
 static const char *const types[] = {
     "ssh-ed25519",
@@ -80,10 +80,10 @@ static bool is_blob(struct bytes blob, struct bytes type)
         parts++;
     }
     const bool rsa = bytes_equal(type, bytes_of_text("ssh-rsa"));
-    return parts > 0 && (!rsa || (parts == 2 && part.size >= RSA_LEAST));
+    return parts > 0 && (!rsa || (parts == 2 && part.size >= RSA_MIN_BYTES));
 }
 
-static enum err no_key(const char *why, const char **out)
+static enum err reject_key(const char *why, const char **out)
 {
     *out = why;
     return ERR_DATA_INVALID;
@@ -99,24 +99,25 @@ enum err account_ssh_key_parse(const char *line, struct account_ssh_key *out, co
     const char *note = key + size + strspn(key + size, " \t");
     memset(out, 0, sizeof *out);
     if (strstr(line, "PRIVATE KEY") != NULL) {
-        return no_key("is a private key: give the public key, from the .pub file", why);
+        return reject_key("is a private key: give the public key, from the .pub file", why);
     }
     if (!is_type(line, type)) {
-        return no_key(strstr(line, "ssh-") != NULL || strstr(line, "ecdsa-") != NULL
-                          ? "has leading options or an unsupported type: give a line such as "
-                            "'ssh-ed25519 AAAA..'"
-                          : "is not an SSH key: give a line such as 'ssh-ed25519 AAAA..'",
-                      why);
+        return reject_key(strstr(line, "ssh-") != NULL || strstr(line, "ecdsa-") != NULL
+                              ? "has leading options or an unsupported type: give a line such as "
+                                "'ssh-ed25519 AAAA..'"
+                              : "is not an SSH key: give a line such as 'ssh-ed25519 AAAA..'",
+                          why);
     }
     if (type + 1 + size > LIMIT_ACCOUNT_KEY ||
         base64_to(key, size, &blob, LIMIT_ACCOUNT_KEY) != ERR_OK ||
         !is_blob(buf_bytes(&blob), bytes_of(line, type))) {
-        return no_key("is incomplete, or an RSA key of less than 2048 bits: copy the entire line "
-                      "of the .pub file",
-                      why);
+        return reject_key(
+            "is incomplete, or an RSA key of less than 2048 bits: copy the entire line "
+            "of the .pub file",
+            why);
     }
-    const struct bytes whole = buf_bytes(&blob);
-    digest_sha256(&whole, 1, out->id);
+    const struct bytes encoded = buf_bytes(&blob);
+    digest_sha256(&encoded, 1, out->id);
     (void)snprintf(out->text, sizeof out->text, "%.*s %.*s", (int)type, line, (int)size, key);
     (void)snprintf(out->note, sizeof out->note, "%.*s", (int)strcspn(note, "\r\n"), note);
     return ERR_OK;

@@ -106,10 +106,10 @@ static bool target_valid(const struct approval_target *t)
         return false;
     }
     if (row->scope == APPROVAL_OF_KEY) {
-        return approval_names(t->keyring_id);
+        return approval_id_is_set(t->keyring_id);
     }
-    return !approval_names(t->object_id) &&
-           (row->scope == APPROVAL_OF_KEYRING || !approval_names(t->keyring_id));
+    return !approval_id_is_set(t->object_id) &&
+           (row->scope == APPROVAL_OF_KEYRING || !approval_id_is_set(t->keyring_id));
 }
 
 /* Appends one approver, whose key and name must be new to the rule. */
@@ -145,7 +145,7 @@ enum err approval_rule_next(struct bytes *list, struct approval_rule *out)
     read_bytes(&in, out->target.object_id, ID_SIZE);
     read_bytes(&in, out->recovery, ID_SIZE);
     if (in.bad || count > LIMIT_APPROVERS || out->need > count || out->life_s > LIMIT_APPROVAL_S ||
-        (count > 0 && (out->need == 0 || out->life_s < LIMIT_APPROVAL_LEAST_S)) ||
+        (count > 0 && (out->need == 0 || out->life_s < LIMIT_APPROVAL_MIN_S)) ||
         !target_valid(&out->target)) {
         return ERR_MALFORMED;
     }
@@ -154,7 +154,7 @@ enum err approval_rule_next(struct bytes *list, struct approval_rule *out)
     }
     read_bytes(&in, out->key_name, name_size);
     if (in.bad || strlen(out->key_name) != name_size ||
-        (name_size > 0 && !approval_names(out->target.object_id))) {
+        (name_size > 0 && !approval_id_is_set(out->target.object_id))) {
         return ERR_MALFORMED;
     }
     *list = bytes_of(in.at, in.left);
@@ -168,12 +168,13 @@ enum match { MATCH_NONE, MATCH_CLUSTER, MATCH_KEYRING, MATCH_OBJECT, MATCH_NAME,
 static enum match match(const struct approval_rule *rule, const struct approval_target *t)
 {
     const uint8_t *id = rule->target.object_id;
-    const bool keyring = approval_names(rule->target.keyring_id), named = rule->key_name[0] != '\0';
+    const bool keyring = approval_id_is_set(rule->target.keyring_id),
+               named = rule->key_name[0] != '\0';
     if (rule->target.operation != t->operation ||
         (keyring && !same_id(rule->target.keyring_id, t->keyring_id))) {
         return MATCH_NONE;
     }
-    if (!approval_names(id)) {
+    if (!approval_id_is_set(id)) {
         return keyring ? MATCH_KEYRING : MATCH_CLUSTER;
     }
     if (named && same_id(id, t->aliases.name)) {

@@ -7,8 +7,7 @@
 #include "base/crypt/digest.h"
 #include "base/limits.h"
 
-#define COMMAND_WITH_KEY_GUARDS                                                                    \
-    7u /* first version with named and inherited rules */
+#define COMMAND_WITH_KEY_GUARDS 7u /* first version with named and inherited rules */
 
 /* The SSH signature namespaces for approving and for rejecting a request. */
 #define APPROVAL_APPROVE "ringkeep-approve"
@@ -52,7 +51,7 @@ struct approval_target {
     uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
     struct approval_aliases aliases; /* not stored */
 };
-static inline bool approval_names(const uint8_t id[ID_SIZE])
+static inline bool approval_id_is_set(const uint8_t id[ID_SIZE])
 {
     return !bytes_all_zero(bytes_of(id, ID_SIZE));
 }

@@ -82,7 +82,7 @@ void core_role_encode(const struct core_role *r, uint8_t out[CORE_ROLE_SIZE])
     out[0] = r->role;
     out[1] = r->flags;
     out[2] = r->failures;
-    out[3] = r->most;
+    out[3] = r->max_failures;
     put_u64(out + 8, r->wait_s);
 }
 
@@ -94,7 +94,7 @@ enum err core_role_decode(struct bytes b, struct core_role *out)
     *out = (struct core_role){ .role = b.data[0],
                                .flags = b.data[1],
                                .failures = b.data[2],
-                               .most = b.data[3],
+                               .max_failures = b.data[3],
                                .wait_s = get_u64(b.data + 8) };
     return ERR_OK;
 }

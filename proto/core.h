@@ -100,8 +100,8 @@ static inline uint32_t core_max_stale(uint64_t number)
 }
 static inline uint32_t core_grace_days(uint64_t number)
 {
-    const uint32_t said = (uint32_t)(number >> 32 & 0xff);
-    return said == 0 ? LIMIT_GRACE_DAYS : said - 1;
+    const uint32_t encoded = (uint32_t)(number >> 32 & 0xff);
+    return encoded == 0 ? LIMIT_GRACE_DAYS : encoded - 1;
 }
 /* -- values of `number` in requests and replies -- */
 /* A keyring's identity mode, passed as KEYRING_CREATE's number and fixed from then on. With SINGLE,
@@ -175,8 +175,8 @@ enum clone_request_at {
 /* Who made a request, according to the daemon. The core records this, but never bases a decision on
  * it. */
 struct core_origin {
-    uint64_t operation;  /* id in the client's, daemon's and core's logs, or 0 */
-    uint8_t address[16]; /* IPv6 or IPv4-mapped; zero for a local caller */
+    uint64_t operation;             /* id in the client's, daemon's and core's logs, or 0 */
+    uint8_t address[16];            /* IPv6 or IPv4-mapped; zero for a local caller */
     uint8_t account[LIMIT_ACCOUNT]; /* zero-padded; empty unless an administrator calls */
 };
 struct stc_exchange;
@@ -211,7 +211,7 @@ struct core_status {
     uint32_t tampered;      /* 1 if a tamper event has locked the core */
     uint64_t tamper_s;      /* time of the tamper event, kept until unsealing; or 0 */
     uint8_t suite;          /* enum suite_level */
-    uint8_t backup_suite; /* suite of new backups; 0 under suite 1 or without a recovery key */
+    uint8_t backup_suite;   /* suite of new backups; 0 under suite 1 or without a recovery key */
 };
 #define CORE_STATUS_SIZE 256u
 void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZE]);
@@ -228,8 +228,8 @@ enum core_role_flag {
 };
 struct core_role {
     uint8_t role, flags;
-    uint8_t failures, most; /* failed logins at this core, and their limit */
-    uint64_t wait_s;        /* delay until this core accepts the next attempt */
+    uint8_t failures, max_failures; /* failed logins at this core, and their limit */
+    uint64_t wait_s;                /* delay until this core accepts the next attempt */
 };
 #define CORE_ROLE_SIZE 16u
 void core_role_encode(const struct core_role *r, uint8_t out[CORE_ROLE_SIZE]);

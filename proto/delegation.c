@@ -35,6 +35,6 @@ bool delegation_from_text(struct bytes text, uint8_t out[DELEGATION_SIZE])
 
 void delegation_ts(const uint8_t delegation[DELEGATION_SIZE], uint8_t out[32])
 {
-    const struct bytes whole = bytes_of(delegation, DELEGATION_SIZE);
-    digest_sha256(&whole, 1, out);
+    const struct bytes token = bytes_of(delegation, DELEGATION_SIZE);
+    digest_sha256(&token, 1, out);
 }

@@ -10,9 +10,8 @@
 #define ENCRYPTED_WRAPPED_MAX 1024u
 #define ENCRYPTED_CHECK 32u
 #define ENCRYPTED_HEADER_MAX (ENCRYPTED_FIXED + ENCRYPTED_WRAPPED_MAX + ENCRYPTED_CHECK)
-#define ENCRYPTED_CHUNK 65536u /* plaintext bytes per chunk; the last chunk is shorter */
-#define ENCRYPTED_LABEL                                                                            \
-    "ringkeep/1/file" /* AAD or OAEP label of the wrapped secret */
+#define ENCRYPTED_CHUNK 65536u            /* plaintext bytes per chunk; the last chunk is shorter */
+#define ENCRYPTED_LABEL "ringkeep/1/file" /* AAD or OAEP label of the wrapped secret */
 
 enum encrypted_method { ENCRYPTED_AES_GCM = 1, ENCRYPTED_CHACHA, ENCRYPTED_RSA_OAEP };
 

@@ -46,10 +46,10 @@ void envelope_import_context(const struct envelope_context *c,
 /* Builds the envelope's additional authenticated data, label || context. */
 static struct bytes binding_aad(const struct hybrid_use *b, uint8_t out[AAD_MAX])
 {
-    const size_t named = strlen(b->label);
-    memcpy(out, b->label, named);
-    memcpy(out + named, b->context.data, b->context.size);
-    return bytes_of(out, named + b->context.size);
+    const size_t label_size = strlen(b->label);
+    memcpy(out, b->label, label_size);
+    memcpy(out + label_size, b->context.data, b->context.size);
+    return bytes_of(out, label_size + b->context.size);
 }
 
 /* ---- PIN envelope ---- */

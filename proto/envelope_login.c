@@ -59,13 +59,14 @@ enum err envelope_login_key_sign(const uint8_t lk_pub[32],
                                  const uint8_t id_private[32],
                                  uint8_t out[ENVELOPE_LOGIN_KEY])
 {
-    uint8_t said[L_SIGNED];
+    uint8_t signed_bytes[L_SIGNED];
     memcpy(out, lk_pub, 32);
     put_u64(out + 32, lk_version);
     put_u64(out + 40, time);
     memcpy(out + AT_MEMBER, member_id, ID_SIZE);
-    signed_text(out, cluster_id, said);
-    return ed25519_sign(id_private, bytes_of(said, sizeof(said)), out + AT_SIGNATURE);
+    signed_text(out, cluster_id, signed_bytes);
+    return ed25519_sign(id_private, bytes_of(signed_bytes, sizeof(signed_bytes)),
+                        out + AT_SIGNATURE);
 }
 
 enum err envelope_login_key_parse(struct bytes l, struct envelope_login_key *out)
@@ -85,12 +86,13 @@ enum err envelope_login_key_verify(struct bytes l,
                                    const uint8_t cluster_id[ID_SIZE],
                                    const uint8_t id_pub[32])
 {
-    uint8_t said[L_SIGNED];
+    uint8_t signed_bytes[L_SIGNED];
     if (l.size != ENVELOPE_LOGIN_KEY) {
         return ERR_MALFORMED;
     }
-    signed_text(l.data, cluster_id, said);
-    return ed25519_verify(id_pub, bytes_of(said, sizeof(said)), l.data + AT_SIGNATURE);
+    signed_text(l.data, cluster_id, signed_bytes);
+    return ed25519_verify(id_pub, bytes_of(signed_bytes, sizeof(signed_bytes)),
+                          l.data + AT_SIGNATURE);
 }
 
 /* -- Identity list (I) -- */
@@ -172,11 +174,11 @@ enum err envelope_identities_sign(struct bytes i,
                                   const uint8_t id_private[32],
                                   uint8_t out[ENVELOPE_IDENTITIES_SIGNATURE])
 {
-    uint8_t said[sizeof(I_LABEL) + ID_SIZE + ENVELOPE_IDENTITIES_MAX];
+    uint8_t signed_bytes[sizeof(I_LABEL) + ID_SIZE + ENVELOPE_IDENTITIES_MAX];
     if (i.size > ENVELOPE_IDENTITIES_MAX) {
         return ERR_MALFORMED;
     }
-    return ed25519_sign(id_private, list_text(i, cluster_id, said), out);
+    return ed25519_sign(id_private, list_text(i, cluster_id, signed_bytes), out);
 }
 
 enum err envelope_identities_signed(const struct envelope_pinned *pinned,
@@ -185,23 +187,23 @@ enum err envelope_identities_signed(const struct envelope_pinned *pinned,
                                     const uint8_t member_id[ID_SIZE],
                                     struct bytes signature)
 {
-    uint8_t said[sizeof(I_LABEL) + ID_SIZE + ENVELOPE_IDENTITIES_MAX];
+    uint8_t signed_bytes[sizeof(I_LABEL) + ID_SIZE + ENVELOPE_IDENTITIES_MAX];
     const struct envelope_identity *known =
         envelope_identities_find(&pinned->identities, member_id);
     if (known == NULL || signature.size != ENVELOPE_IDENTITIES_SIGNATURE ||
         i.size > ENVELOPE_IDENTITIES_MAX) {
         return ERR_REFUSED;
     }
-    return ed25519_verify(known->id_pub, list_text(i, cluster_id, said), signature.data);
+    return ed25519_verify(known->id_pub, list_text(i, cluster_id, signed_bytes), signature.data);
 }
 
 bool envelope_is_recovery(const uint8_t id[ID_SIZE])
 {
-    static const uint8_t named[8] = { 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe };
-    return bytes_equal(bytes_of(id, sizeof(named)), bytes_of(named, sizeof(named)));
+    static const uint8_t prefix[8] = { 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe };
+    return bytes_equal(bytes_of(id, sizeof(prefix)), bytes_of(prefix, sizeof(prefix)));
 }
 
-bool envelope_wants_two(const struct envelope_pinned *pinned)
+bool envelope_needs_two_signers(const struct envelope_pinned *pinned)
 {
     unsigned members = 0;
     for (unsigned n = 0; n < pinned->identities.count; n++) {
@@ -257,7 +259,7 @@ static bool is_pinned_key(const struct envelope_pinned *pinned, const struct env
 }
 
 /* Whether the statement is at most 48 hours old and at most 300 seconds in the future. */
-static bool times_fit(const struct envelope_login_key *l, uint64_t now)
+static bool is_fresh(const struct envelope_login_key *l, uint64_t now)
 {
     const bool ahead = l->time > now && l->time - now > ENVELOPE_LOGIN_KEY_AHEAD_S;
     const bool old = l->time < now && now - l->time > ENVELOPE_LOGIN_KEY_AGE_S;
@@ -274,7 +276,7 @@ static enum err check_new_key(const struct envelope_pinned *pinned,
     const struct envelope_identity *known =
         envelope_identities_find(&pinned->identities, l->member_id);
     const struct envelope_identity *named = envelope_identities_find(i, l->member_id);
-    if (l->lk_version <= pinned->lk_version || !times_fit(l, now)) {
+    if (l->lk_version <= pinned->lk_version || !is_fresh(l, now)) {
         return ERR_REFUSED;
     }
     if (known == NULL || named == NULL || !same_pub(known->id_pub, named->id_pub)) {
@@ -344,7 +346,7 @@ enum err envelope_accept_two(const struct envelope_pinned *pinned,
     TRY(envelope_accept(pinned, cluster_id, first, i, login, now, &chosen));
     TRY(envelope_login_key_parse(first, &l));
     const bool new_key = !is_pinned_key(pinned, &l);
-    if (new_key && envelope_wants_two(pinned)) {
+    if (new_key && envelope_needs_two_signers(pinned)) {
         TRY(check_second(pinned, cluster_id, &l, second, i, now));
     }
     *out = chosen;

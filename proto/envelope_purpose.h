@@ -32,6 +32,6 @@ enum err envelope_identities_signed(const struct envelope_pinned *pinned,
                                     struct bytes signature) MUST_USE;
 /* Whether a change needs two signers, as it does once three members are pinned. A single signer
  * could be a member that has since been removed. */
-bool envelope_wants_two(const struct envelope_pinned *pinned);
+bool envelope_needs_two_signers(const struct envelope_pinned *pinned);
 
 #endif

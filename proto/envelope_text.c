@@ -24,7 +24,7 @@ static const char consonants[] = "bdfghjklmnprstvz";
 static const char vowels[] = "aiou";
 
 /* Index of c in an alphabet of n letters, or -1. */
-static int letter(const char *alphabet, size_t n, char c)
+static int alphabet_index(const char *alphabet, size_t n, char c)
 {
     const char *at = c == '\0' ? NULL : memchr(alphabet, c, n);
     return at == NULL ? -1 : (int)(at - alphabet);
@@ -57,7 +57,7 @@ static enum err base32_decode(const char *text, uint8_t *out, size_t capacity, s
     unsigned held = 0;
     size_t n = 0;
     for (; *text != '\0'; text++) {
-        const int value = letter(base32, 32, *text);
+        const int value = alphabet_index(base32, 32, *text);
         if (value < 0) {
             return ERR_TOKEN;
         }
@@ -86,7 +86,7 @@ void envelope_token_wipe(struct envelope_token *t)
 }
 
 /* Whether text is "host:port" in printable ASCII without spaces, with a port of 1..65535. */
-static bool address_fits(const char *text, size_t size)
+static bool is_valid_address(const char *text, size_t size)
 {
     const char *colon = size == 0 ? NULL : memrchr(text, ':', size);
     unsigned port = 0;
@@ -118,7 +118,7 @@ static size_t encode_addresses(const struct envelope_token *t, uint8_t *out)
     uint8_t *at = out;
     for (unsigned i = 0; i < t->count; i++) {
         const size_t size = strnlen(t->address[i], LIMIT_ADDRESS);
-        if (!address_fits(t->address[i], size)) {
+        if (!is_valid_address(t->address[i], size)) {
             return 0;
         }
         *at++ = (uint8_t)size;
@@ -128,7 +128,7 @@ static size_t encode_addresses(const struct envelope_token *t, uint8_t *out)
     return (size_t)(at - out);
 }
 
-static bool policies_fit(const uint8_t *at, size_t size)
+static bool are_valid_policies(const uint8_t *at, size_t size)
 {
     struct policy_changes changes;
     return size <= LIMIT_POLICY_CHANGES &&
@@ -149,7 +149,7 @@ enum err envelope_token_encode(const struct envelope_token *t, char out[ENVELOPE
 {
     uint8_t plain[TOKEN_BYTES];
     if (t->count == 0 || t->count > ENVELOPE_TOKEN_ADDRESSES ||
-        !policies_fit(t->policies, t->policies_size)) {
+        !are_valid_policies(t->policies, t->policies_size)) {
         return ERR_TOKEN;
     }
     memcpy(plain, t->cluster_id, ID_SIZE);
@@ -172,7 +172,7 @@ static enum err decode_policies(const uint8_t *at, size_t left, struct envelope_
     if (!t->has_policies) {
         return left == 0 ? ERR_OK : ERR_TOKEN;
     }
-    if (left < 1 || left - 1 != at[0] * POLICY_CHANGE || !policies_fit(at + 1, left - 1)) {
+    if (left < 1 || left - 1 != at[0] * POLICY_CHANGE || !are_valid_policies(at + 1, left - 1)) {
         return ERR_TOKEN;
     }
     t->policies_size = (uint16_t)(left - 1);
@@ -187,7 +187,7 @@ static enum err decode_addresses(const uint8_t *at, size_t left, struct envelope
             return ERR_TOKEN;
         }
         const size_t size = at[0];
-        if (!address_fits((const char *)at + 1, size)) {
+        if (!is_valid_address((const char *)at + 1, size)) {
             return ERR_TOKEN;
         }
         memcpy(t->address[i], at + 1, size);
@@ -256,7 +256,7 @@ static enum err parse_word(const char *text, unsigned *out)
     unsigned bits = 0;
     for (unsigned i = 0; i < 5; i++) {
         const bool vowel = width[i] == 2;
-        const int value = letter(vowel ? vowels : consonants, vowel ? 4 : 16, text[i]);
+        const int value = alphabet_index(vowel ? vowels : consonants, vowel ? 4 : 16, text[i]);
         if (value < 0) {
             return ERR_MALFORMED;
         }

@@ -228,19 +228,19 @@ unsigned message_top_field(const void *message)
 
 static enum err unpack_into(const void *descriptor,
                             struct bytes payload,
-                            bool hears,
-                            size_t room,
+                            bool allow_unknown,
+                            size_t capacity,
                             struct message_arena **arena,
                             void **out)
 {
     struct secret memory = { 0 };
-    TRY(secret_alloc(&memory, room));
+    TRY(secret_alloc(&memory, capacity));
     struct message_arena *a = (void *)memory.data;
     *a = (struct message_arena){ .memory = memory, .used = sizeof(*a) };
     ProtobufCAllocator allocator = { arena_alloc, arena_free, a };
     ProtobufCMessage *message =
         protobuf_c_message_unpack(descriptor, &allocator, payload.size, payload.data);
-    if (message != NULL && (hears || !has_unknown(message))) {
+    if (message != NULL && (allow_unknown || !has_unknown(message))) {
         *arena = a;
         *out = message;
         return ERR_OK;
@@ -252,15 +252,15 @@ static enum err unpack_into(const void *descriptor,
 
 static enum err unpack(const void *descriptor,
                        struct bytes payload,
-                       bool hears,
+                       bool allow_unknown,
                        struct message_arena **arena,
                        void **out)
 {
     enum err e = ERR_NOMEM;
     for (size_t i = 0; e == ERR_NOMEM && i < sizeof(arena_factors) / sizeof(arena_factors[0]);
          i++) {
-        const size_t room = payload.size * arena_factors[i] + ARENA_SPARE;
-        e = unpack_into(descriptor, payload, hears, room, arena, out);
+        const size_t capacity = payload.size * arena_factors[i] + ARENA_SPARE;
+        e = unpack_into(descriptor, payload, allow_unknown, capacity, arena, out);
     }
     /* A message that does not fit the largest arena cannot be valid. */
     return e == ERR_NOMEM ? ERR_MALFORMED : e;
@@ -274,10 +274,10 @@ enum err message_unpack(const void *descriptor,
     return unpack(descriptor, payload, false, arena, out);
 }
 
-enum err message_hear(const void *descriptor,
-                      struct bytes payload,
-                      struct message_arena **arena,
-                      void **out)
+enum err message_unpack_lenient(const void *descriptor,
+                                struct bytes payload,
+                                struct message_arena **arena,
+                                void **out)
 {
     return unpack(descriptor, payload, true, arena, out);
 }

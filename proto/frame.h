@@ -54,10 +54,10 @@ enum err message_unpack(const void *descriptor,
                         void **out) MUST_USE;
 /* Unpacks an informational message: a hello, reply or status. Unknown fields are ignored, so that a
  * newer release can add some. */
-enum err message_hear(const void *descriptor,
-                      struct bytes payload,
-                      struct message_arena **arena,
-                      void **out) MUST_USE;
+enum err message_unpack_lenient(const void *descriptor,
+                                struct bytes payload,
+                                struct message_arena **arena,
+                                void **out) MUST_USE;
 void message_drop(struct message_arena **arena); /* wipes and frees; *arena may be NULL */
 /* Returns the highest field number that is set in the message or in a nested one. */
 unsigned message_top_field(const void *message);

@@ -93,7 +93,7 @@ void history_pins_for(const struct history_walk *w,
 {
     *out = w->end;
     out->two_signers =
-        w->new_key && (envelope_wants_two(&w->anchor) ||
+        w->new_key && (envelope_needs_two_signers(&w->anchor) ||
                        envelope_identities_find(&w->anchor.identities, signer) == NULL);
 }
 
@@ -108,7 +108,7 @@ static bool is_signed(const struct history_walk *w, const struct entry *e)
                                        bytes_of(id + ID_SIZE, SIGNER - ID_SIZE)) != ERR_OK) {
             continue;
         }
-        if (w->one_signer || !envelope_wants_two(&pins) ||
+        if (w->one_signer || !envelope_needs_two_signers(&pins) ||
             (first != NULL && !bytes_equal(bytes_of(first, ID_SIZE), bytes_of(id, ID_SIZE)))) {
             return true;
         }

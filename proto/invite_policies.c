@@ -8,7 +8,7 @@
 static const struct policy_row *settable(unsigned number)
 {
     const struct policy_row *row = policy_find(POLICY_OF_HSM, number);
-    return row != NULL && row->acts ? row : NULL;
+    return row != NULL && row->supported ? row : NULL;
 }
 
 void invite_policies_put(struct envelope_token *t, const struct policy_set *core)

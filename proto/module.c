@@ -45,9 +45,9 @@ void module_manifest_init(struct module_manifest *m, struct bytes name, struct b
     digest_sha256(&code, 1, m->hash);
 }
 
-static bool within(const uint8_t field[4], uint32_t most)
+static bool within(const uint8_t field[4], uint32_t max)
 {
-    return get_u32(field) > 0 && get_u32(field) <= most;
+    return get_u32(field) > 0 && get_u32(field) <= max;
 }
 
 const char *module_manifest_verify(struct bytes manifest,
@@ -66,8 +66,8 @@ const char *module_manifest_verify(struct bytes manifest,
                "supported";
     }
     const bool valid = module_is_name(module_name(m)) && get_u32(m->version) > 0 &&
-                       within(m->fuel, LIMIT_MODULE_FUEL_MOST) &&
-                       within(m->memory_mib, LIMIT_MODULE_MIB_MOST) &&
+                       within(m->fuel, LIMIT_MODULE_FUEL_MAX) &&
+                       within(m->memory_mib, LIMIT_MODULE_MIB_MAX) &&
                        within(m->size, LIMIT_MODULE_CODE);
     return valid ? NULL : "its name, version or limits are out of range";
 }

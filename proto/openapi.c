@@ -204,11 +204,11 @@ static json_t *of_object(const char *description,
     of_object(description, names, types, sizeof(types) / sizeof((types)[0]))
 
 /* Restricts a hexadecimal property to between min and max bytes. */
-static json_t *with_size(json_t *object, const char *name, size_t least, size_t most)
+static json_t *with_size(json_t *object, const char *name, size_t min, size_t max)
 {
     json_t *property = json_object_get(json_object_get(object, "properties"), name);
-    (void)json_object_set_new(property, "minLength", json_integer(2 * (json_int_t)least));
-    (void)json_object_set_new(property, "maxLength", json_integer(2 * (json_int_t)most));
+    (void)json_object_set_new(property, "minLength", json_integer(2 * (json_int_t)min));
+    (void)json_object_set_new(property, "maxLength", json_integer(2 * (json_int_t)max));
     return object;
 }
 

@@ -94,20 +94,20 @@ size_t password_text(struct bytes given, uint8_t out[LIMIT_PASSWORD])
 
 /* Whether the text starts with a control character, or with an invisible one that pasted text may
  * contain, such as a zero-width space or a direction mark. */
-static bool is_unseen(const uint8_t *at, size_t left)
+static bool is_invisible(const uint8_t *at, size_t left)
 {
-    static const char unseen[][4] = { "\xe2\x80\x8b", "\xe2\x80\x8e", "\xe2\x80\x8f",
-                                      "\xe2\x80\xa8", "\xe2\x80\xa9", "\xe2\x80\xaa",
-                                      "\xe2\x80\xab", "\xe2\x80\xac", "\xe2\x80\xad",
-                                      "\xe2\x80\xae", "\xe2\x81\xa0", "\xef\xbb\xbf" };
+    static const char invisible[][4] = { "\xe2\x80\x8b", "\xe2\x80\x8e", "\xe2\x80\x8f",
+                                         "\xe2\x80\xa8", "\xe2\x80\xa9", "\xe2\x80\xaa",
+                                         "\xe2\x80\xab", "\xe2\x80\xac", "\xe2\x80\xad",
+                                         "\xe2\x80\xae", "\xe2\x81\xa0", "\xef\xbb\xbf" };
     if (at[0] < 0x20 || at[0] == 0x7f) {
         return true;
     }
     if (at[0] == 0xc2 && left > 1 && at[1] >= 0x80 && at[1] < 0xa0) {
         return true;
     }
-    for (size_t i = 0; left >= 3 && i < sizeof unseen / sizeof unseen[0]; i++) {
-        if (memcmp(at, unseen[i], 3) == 0) {
+    for (size_t i = 0; left >= 3 && i < sizeof invisible / sizeof invisible[0]; i++) {
+        if (memcmp(at, invisible[i], 3) == 0) {
             return true;
         }
     }
@@ -117,7 +117,7 @@ static bool is_unseen(const uint8_t *at, size_t left)
 enum err password_check(struct bytes text)
 {
     for (size_t i = 0; i < text.size; i++) {
-        if (is_unseen(text.data + i, text.size - i)) {
+        if (is_invisible(text.data + i, text.size - i)) {
             return ERR_REFUSED;
         }
     }

@@ -10,8 +10,8 @@
 #define ACTS true
 #define NONE false
 static const struct policy_row rows[] = {
-#define POLICY(scope, number, name, initial, least, most, looser, destructive, support, text)      \
-    { POLICY_OF_##scope,    number, #name, text, initial, least, most, POLICY_##looser,            \
+#define POLICY(scope, number, name, initial, min, max, looser, destructive, support, text)         \
+    { POLICY_OF_##scope,    number, #name, text, initial, min, max, POLICY_##looser,               \
       POLICY_##destructive, support },
 #include "proto/table/policy.def"
 #undef POLICY
@@ -55,26 +55,27 @@ bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT])
     const unsigned number = denial & 0xff;
     const bool is_hsm = denial == policy_denial(POLICY_OF_HSM, (enum policy)number);
     const struct policy_row *row = policy_find(is_hsm ? POLICY_OF_HSM : POLICY_OF_KEYRING, number);
-    char name[LIMIT_NAME], bound[2 * LIMIT_NAME] = "";
+    char name[LIMIT_NAME], detail[2 * LIMIT_NAME] = "";
     if (row == NULL || denial != policy_denial(row->scope, (enum policy)number)) {
         return false;
     }
     if (!is_hsm && number == POLICY_FORCE_STC) {
-        (void)snprintf(bound, sizeof bound, ": log in with stc = yes, from release 0.4.0 or later");
+        (void)snprintf(detail, sizeof detail,
+                       ": log in with stc = yes, from release 0.4.0 or later");
     }
     /* Name the related HSM policies too, since a worker cannot tell which one denied it. */
     for (size_t i = 0; i < PAIRS && !is_hsm; i++) {
         if ((unsigned)pairs[i].keyring == number) {
             policy_name(policy_find(POLICY_OF_HSM, pairs[i].hsm), name);
-            const size_t used = strlen(bound);
-            (void)snprintf(bound + used, sizeof bound - used, " or HSM policy %u (%s)",
+            const size_t used = strlen(detail);
+            (void)snprintf(detail + used, sizeof detail - used, " or HSM policy %u (%s)",
                            (unsigned)pairs[i].hsm, name);
         }
     }
     policy_name(row, name);
     (void)snprintf(
         out, LIMIT_ERROR_TEXT, "denied by %s policy %u (%s)%s; see ringkeep policy list%s",
-        is_hsm ? "HSM" : "keyring", number, name, bound, is_hsm ? "" : " --keyring KEYRING");
+        is_hsm ? "HSM" : "keyring", number, name, detail, is_hsm ? "" : " --keyring KEYRING");
     return true;
 }
 
@@ -132,10 +133,10 @@ enum err policy_check(enum policy_scope scope,
     if (row == NULL) {
         return ERR_NOTFOUND;
     }
-    if (!row->acts) {
+    if (!row->supported) {
         return ERR_UNSUPPORTED;
     }
-    if (value < row->least || value > row->most) {
+    if (value < row->min || value > row->max) {
         return ERR_REFUSED;
     }
     if (scope == POLICY_OF_KEYRING && hsm != NULL && policy_effective(row, value, hsm) != value) {

@@ -10,7 +10,7 @@
 
 /* The policy numbers. The names of HSM policies begin with POLICY_HSM_. */
 enum policy {
-#define POLICY(scope, number, name, initial, least, most, looser, destructive, support, text)      \
+#define POLICY(scope, number, name, initial, min, max, looser, destructive, support, text)         \
     POLICY_##name = (number),
 #include "proto/table/policy.def"
 #undef POLICY
@@ -26,9 +26,9 @@ struct policy_row {
     enum policy_scope scope;
     uint8_t number;
     const char *name, *text;
-    uint32_t initial, least, most; /* initial also applies if a record omits the policy */
-    uint8_t looser, destructive;   /* enum policy_way */
-    bool acts;                     /* false if Ringkeep lists the policy but cannot set it */
+    uint32_t initial, min, max;  /* initial also applies if a record omits the policy */
+    uint8_t looser, destructive; /* enum policy_way */
+    bool supported;              /* false if Ringkeep lists the policy but cannot set it */
 };
 /* Writes the name that users see: lowercase, without the HSM_ prefix. */
 void policy_name(const struct policy_row *row, char out[LIMIT_NAME]);

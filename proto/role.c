@@ -34,7 +34,7 @@ void role_lockout_of(const struct policy_set *keyring, struct role_lockout *out)
     const uint32_t *value = keyring->value;
     out->delays = value[POLICY_DELAY_LOCKOUT] != 0 || value[POLICY_IGNORE_FAILED] != 0;
     /* With ignore_failed (policy 15) nothing counts toward a lockout, so delays begin at once. */
-    out->most = value[POLICY_IGNORE_FAILED] != 0 ? 1 : value[POLICY_MAX_FAILED];
+    out->max_failures = value[POLICY_IGNORE_FAILED] != 0 ? 1 : value[POLICY_MAX_FAILED];
 }
 
 uint64_t role_delay_s(uint64_t over)

@@ -38,7 +38,7 @@ enum role {
  * must wait role_delay_s(n) seconds after failure number max_failures + n. The delay doubles up to
  * LIMIT_DELAY_LAST_S. */
 struct role_lockout {
-    uint32_t most;
+    uint32_t max_failures;
     bool delays;
 };
 /* Derives the lockout from a keyring's policies ignore_failed (15), max_failed (20) and

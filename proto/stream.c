@@ -4,19 +4,19 @@
 
 #include <assert.h>
 
-static size_t bound(const struct frames *f)
+static size_t buffer_limit(const struct frames *f)
 {
     return f->limit + FRAMES_AHEAD;
 }
 
 struct bytes frames_rest(const struct frames *f)
 {
-    const struct bytes all = f->delegation.data != NULL ? f->delegation : buf_bytes(&f->kept);
+    const struct bytes all = f->borrowed.data != NULL ? f->borrowed : buf_bytes(&f->kept);
     return f->at < all.size ? bytes_of(all.data + f->at, all.size - f->at) : (struct bytes){ 0 };
 }
 
 /* Discards the consumed part of `kept`, once per chunk rather than once per frame. */
-static void forget(struct frames *f)
+static void discard_consumed(struct frames *f)
 {
     if (f->at > 0) {
         const size_t left = f->kept.size - f->at;
@@ -30,25 +30,25 @@ static void forget(struct frames *f)
     }
 }
 
-enum err frames_delegate(struct frames *f, struct bytes chunk)
+enum err frames_borrow(struct frames *f, struct bytes chunk)
 {
-    assert(f->delegation.data == NULL);
-    forget(f);
+    assert(f->borrowed.data == NULL);
+    discard_consumed(f);
     if (f->kept.size > 0) {
-        return buf_append(&f->kept, chunk, bound(f));
+        return buf_append(&f->kept, chunk, buffer_limit(f));
     }
-    f->delegation = chunk;
+    f->borrowed = chunk;
     return ERR_OK;
 }
 
 enum err frames_reserve(struct frames *f, size_t size, uint8_t **out)
 {
-    assert(f->delegation.data == NULL);
-    forget(f);
-    return buf_reserve(&f->kept, size, bound(f), out);
+    assert(f->borrowed.data == NULL);
+    discard_consumed(f);
+    return buf_reserve(&f->kept, size, buffer_limit(f), out);
 }
 
-void frames_came(struct frames *f, size_t size)
+void frames_commit(struct frames *f, size_t size)
 {
     assert(size <= f->kept.capacity - f->kept.size);
     f->kept.size += size;
@@ -75,8 +75,8 @@ size_t frames_missing(const struct frames *f)
     if (rest.size < FRAME_HEAD) {
         return FRAME_HEAD - rest.size;
     }
-    const size_t whole = 4 + (size_t)get_u32(rest.data);
-    return whole > rest.size && whole <= f->limit ? whole - rest.size : 0;
+    const size_t frame_size = 4 + (size_t)get_u32(rest.data);
+    return frame_size > rest.size && frame_size <= f->limit ? frame_size - rest.size : 0;
 }
 
 void frames_skip(struct frames *f, size_t size)
@@ -86,23 +86,23 @@ void frames_skip(struct frames *f, size_t size)
     f->last = 0;
 }
 
-enum err frames_settle(struct frames *f)
+enum err frames_compact(struct frames *f)
 {
     const struct bytes rest = frames_rest(f);
-    if (f->delegation.data == NULL) {
-        forget(f);
+    if (f->borrowed.data == NULL) {
+        discard_consumed(f);
         return ERR_OK;
     }
-    f->delegation = (struct bytes){ 0 };
+    f->borrowed = (struct bytes){ 0 };
     f->at = 0;
     f->last = 0;
-    return rest.size > 0 ? buf_append(&f->kept, rest, bound(f)) : ERR_OK;
+    return rest.size > 0 ? buf_append(&f->kept, rest, buffer_limit(f)) : ERR_OK;
 }
 
 void frames_drop(struct frames *f)
 {
     buf_drop(&f->kept);
-    f->delegation = (struct bytes){ 0 };
+    f->borrowed = (struct bytes){ 0 };
     f->at = 0;
     f->last = 0;
 }

@@ -20,18 +20,18 @@ struct frames {
     size_t limit; /* maximum frame size; may change between frames */
     size_t idle;  /* buffer capacity that may stay allocated while empty */
     struct buf kept;
-    struct bytes delegation; /* the caller's chunk; .data is NULL if there is none */
-    size_t at;               /* bytes consumed of `kept` or of the borrowed chunk */
-    size_t last;             /* size of the last frame returned, for frames_undo */
+    struct bytes borrowed; /* the caller's chunk; .data is NULL if there is none */
+    size_t at;             /* bytes consumed of `kept` or of the borrowed chunk */
+    size_t last;           /* size of the last frame returned, for frames_undo */
 };
 
 /* Borrows a chunk, which must stay unchanged, and be the only one, until frames_compact. Returns
  * ERR_TOO_LARGE if more than one frame plus FRAMES_AHEAD is pending. */
-enum err frames_delegate(struct frames *f, struct bytes chunk) MUST_USE;
+enum err frames_borrow(struct frames *f, struct bytes chunk) MUST_USE;
 /* Reserves space for `size` bytes; frames_commit then reports how many arrived. No chunk may be
  * borrowed at the time. */
 enum err frames_reserve(struct frames *f, size_t size, uint8_t **out) MUST_USE;
-void frames_came(struct frames *f, size_t size);
+void frames_commit(struct frames *f, size_t size);
 
 /* Returns the next complete frame, valid until frames_compact or frames_reserve, or ERR_NOTFOUND if
  * there is none yet. After any other error, close the connection. */
@@ -47,7 +47,7 @@ struct bytes frames_rest(const struct frames *f);
 void frames_skip(struct frames *f, size_t size);
 
 /* Discards the consumed bytes, and copies the rest of a borrowed chunk so that it can be reused. */
-enum err frames_settle(struct frames *f) MUST_USE;
+enum err frames_compact(struct frames *f) MUST_USE;
 void frames_drop(struct frames *f); /* wipes and frees; the limits stay */
 
 #endif

@@ -48,7 +48,7 @@ struct applier {
     uint64_t awaited; /* the last command whose outcome a proposer needs */
     unsigned dirty;   /* uncommitted commands after the last job */
     bool due;         /* the group commit timer has expired */
-    bool longer;      /* the deadline was extended because of heavy load */
+    bool extended;    /* the deadline was extended because of heavy load */
     bool flush;       /* the next job commits */
     bool running, kicking, stopped;
     bool held;            /* until an adoption, or permanently if a row is damaged */
@@ -86,7 +86,7 @@ static _Noreturn void die(struct applier *a, const char *what, uint64_t index, e
     abort();
 }
 
-static void drop_open(struct applier *a)
+static void abort_txn(struct applier *a)
 {
     store_abort(&a->txn);
     a->txn_count = 0;
@@ -95,12 +95,12 @@ static void drop_open(struct applier *a)
 
 /* Stops applying after a command hits a damaged row. It does not exit, since a restart would fail
  * again. The owner replaces this state if the other members could apply the command. */
-static void get_stuck(struct applier *a, const struct item *i)
+static void stop_on_damage(struct applier *a, const struct item *i)
 {
     log_error("applier: %s at index %llu read a damaged row: this member applies no more entries "
               "until it restarts or fetches another member's state",
               apply_command_name(bytes_of(i->command, i->size)), (unsigned long long)i->index);
-    drop_open(a); /* the transaction may hold part of the command */
+    abort_txn(a); /* the transaction may hold part of the command */
     a->stuck = i->index;
 }
 
@@ -114,7 +114,7 @@ static void apply_item(struct applier *a, struct item *i)
     const struct bytes command = bytes_of(i->command, i->size);
     e = apply_command(a->txn, i->index, command, &i->outcome, &skipped);
     if (e == ERR_CORRUPT) {
-        get_stuck(a, i);
+        stop_on_damage(a, i);
         return;
     }
     if (e != ERR_OK) {
@@ -184,15 +184,15 @@ static void run_visit(void *arg)
 
 static void run_abandon(void *arg)
 {
-    drop_open(arg);
+    abort_txn(arg);
 }
 
 /* -- loop thread -------------------------------------------------------------------- */
 
 /* Never lowers the index, since an adopted state may be ahead of the entries being applied. */
-static void raise_to(uint64_t *index, uint64_t at_least)
+static void raise_to(uint64_t *index, uint64_t min)
 {
-    *index = *index < at_least ? at_least : *index;
+    *index = *index < min ? min : *index;
 }
 
 static void become_visible(struct applier *a, uint64_t index)
@@ -214,7 +214,7 @@ static void drop_items(struct item *i)
 
 /* The commands since the last commit are gone from both the store and the queue, so continuing
  * would leave a gap. */
-static void hold_for_good(struct applier *a, struct job *j)
+static void hold_permanently(struct applier *a, struct job *j)
 {
     const bool first = !a->held;
     drop_items(j->items);
@@ -252,8 +252,8 @@ static void on_applied(void *arg)
 static void on_time(uv_timer_t *timer)
 {
     struct applier *a = timer->data;
-    if (a->dirty >= LIMIT_GROUP_COMMIT_MANY && !a->longer) {
-        a->longer = true;
+    if (a->dirty >= LIMIT_GROUP_COMMIT_MANY && !a->extended) {
+        a->extended = true;
         (void)uv_timer_start(timer, on_time,
                              a->awaited == a->added ? LIMIT_GROUP_COMMIT_LEADER_MS
                                                     : LIMIT_GROUP_COMMIT_FOLLOWER_MS,
@@ -275,13 +275,13 @@ static void on_done(void *arg)
         a->running = false;
     }
     if (j->stuck != 0) {
-        hold_for_good(a, j);
+        hold_permanently(a, j);
         return;
     }
     raise_to(&a->applied, j->marker);
     a->dirty = j->dirty;
     if (a->dirty == 0) {
-        a->due = a->longer = a->flush = false;
+        a->due = a->extended = a->flush = false;
         (void)uv_timer_stop(&a->timer);
     } else if (!uv_is_active((uv_handle_t *)&a->timer)) {
         (void)uv_timer_start(&a->timer, on_time, LIMIT_GROUP_COMMIT_MS, 0);
@@ -299,7 +299,7 @@ static void on_adopted(void *arg)
     a->running = false;
     a->adoption = (struct adoption){ 0 };
     a->dirty = 0;
-    a->due = a->longer = a->flush = false;
+    a->due = a->extended = a->flush = false;
     (void)uv_timer_stop(&a->timer);
     if (done.error == ERR_OK) {
         a->held = false;
@@ -341,7 +341,7 @@ static void fill(struct applier *a, struct job *j, size_t limit)
 }
 
 /* Returns a job's items to the front of the queue, after the executor refused the job. */
-static void put_back(struct applier *a, struct job *j)
+static void requeue(struct applier *a, struct job *j)
 {
     if (j->items == NULL) {
         return;
@@ -365,10 +365,10 @@ static bool is_due(const struct applier *a)
     const bool reader = a->wanted != 0 && a->wanted <= a->marker && a->dirty > 0;
     const bool late = (a->due || a->flush) && a->dirty > 0;
     /* Under load, commands that nobody waits for share a job. The commit timer is running. */
-    const bool gathers = a->dirty >= LIMIT_GROUP_COMMIT_MANY && a->awaited <= a->posted &&
-                         a->bytes < LIMIT_APPLY_JOB / 2;
+    const bool batching = a->dirty >= LIMIT_GROUP_COMMIT_MANY && a->awaited <= a->posted &&
+                          a->bytes < LIMIT_APPLY_JOB / 2;
     const bool work = a->count > 0 || a->marker > a->posted;
-    return !a->held && ((work && !gathers) || late || reader);
+    return !a->held && ((work && !batching) || late || reader);
 }
 
 /* Returns false if the executor's queue is full; the caller retries later. */
@@ -397,7 +397,7 @@ void applier_kick(struct applier *a)
         a->running = true;
         if (executor_post(a->options.executor, run, on_done, &a->job) != ERR_OK) {
             a->running = false;
-            put_back(a, &a->job);
+            requeue(a, &a->job);
             (void)uv_timer_start(&a->timer, on_time, LIMIT_GROUP_COMMIT_MS, 0);
             break;
         }

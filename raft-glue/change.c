@@ -40,13 +40,13 @@ void change_init(struct change *c)
     c->req.data = c;
 }
 
-bool change_is_free(const struct change *c, const struct raft *raft)
+bool change_is_idle(const struct change *c, const struct raft *raft)
 {
     return !c->busy && libraft_uncommitted_change(raft) == 0 && libraft_leader_promotee(raft) == 0;
 }
 
 /* Completes a change that is already in effect. The next change_step reports success. */
-static int already(struct change *c)
+static int already_done(struct change *c)
 {
     c->fired = true;
     c->status = 0;
@@ -62,7 +62,7 @@ static int begin_add(struct change *c, struct raft *raft)
     if (strcmp(s->address, c->address) != 0) {
         return RAFT_DUPLICATEID;
     }
-    return already(c); /* added earlier; change_step still promotes a spare */
+    return already_done(c); /* added earlier; change_step still promotes a spare */
 }
 
 static int begin_assign(struct change *c, struct raft *raft)
@@ -71,7 +71,8 @@ static int begin_assign(struct change *c, struct raft *raft)
     if (s == NULL) {
         return RAFT_NOTFOUND;
     }
-    return s->role == c->role ? already(c) : raft_assign(raft, &c->req, c->id, c->role, on_change);
+    return s->role == c->role ? already_done(c)
+                              : raft_assign(raft, &c->req, c->id, c->role, on_change);
 }
 
 static int begin_remove(struct change *c, struct raft *raft)
@@ -120,7 +121,7 @@ enum err change_begin(struct change *c, struct raft *raft)
 }
 
 /* Starts promoting a newly added spare to standby. Returns true if that step is now running. */
-static bool goes_on(struct change *c, struct raft *raft)
+static bool begin_promotion(struct change *c, struct raft *raft)
 {
     const struct raft_server *s = libraft_server(raft, c->id);
     if (c->kind != CHANGE_ADD || c->status != 0 || s == NULL || s->role != RAFT_SPARE) {
@@ -135,7 +136,7 @@ static bool goes_on(struct change *c, struct raft *raft)
     return false;
 }
 
-static bool is_as_wanted(const struct change *c, const struct raft *raft)
+static bool took_effect(const struct change *c, const struct raft *raft)
 {
     const struct raft_server *s = libraft_server(raft, c->id);
     switch (c->kind) {
@@ -152,11 +153,11 @@ bool change_step(struct change *c, struct raft *raft)
         c->fired = true;
         c->status = RAFT_LEADERSHIPLOST;
     }
-    if (!c->busy || !c->fired || goes_on(c, raft)) {
+    if (!c->busy || !c->fired || begin_promotion(c, raft)) {
         return false;
     }
     enum err e = error_of(c->status);
-    if (e == ERR_OK && !is_as_wanted(c, raft)) {
+    if (e == ERR_OK && !took_effect(c, raft)) {
         e = ERR_UNKNOWN_OUTCOME;
     }
     c->busy = false;

@@ -30,6 +30,6 @@ enum err change_begin(struct change *c, struct raft *raft) MUST_USE;
 /* Processes libraft's result, if there is one. Returns true if it called c->cb. */
 bool change_step(struct change *c, struct raft *raft);
 /* Whether no change of any kind is in progress. */
-bool change_is_free(const struct change *c, const struct raft *raft);
+bool change_is_idle(const struct change *c, const struct raft *raft);
 
 #endif

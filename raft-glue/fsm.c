@@ -26,7 +26,7 @@ static int apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **res
         replica_die(r, reason);
     }
     const struct raft_entry *e = workarounds_entry(&r->raft, index);
-    bool mine = e != NULL && proposals_hand(&r->proposals, index, e->term);
+    bool mine = e != NULL && proposals_committed(&r->proposals, index, e->term);
     if (mine && mutant(answer_at_commit)) {
         const struct outcome done = { .index = index };
         proposals_outcome(&r->proposals, index, &done);
@@ -52,7 +52,7 @@ static int restore(struct raft_fsm *fsm, struct raft_buffer *buf)
 {
     struct replica *r = fsm->data;
     char text[256];
-    if (!snapshots_fit(r, buf, text, sizeof(text))) {
+    if (!snapshots_match_store(r, buf, text, sizeof(text))) {
         replica_die(r, text);
     }
     raft_free(buf->base);

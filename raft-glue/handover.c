@@ -50,7 +50,7 @@ static void finish(struct handover *h, enum err e, uint64_t index)
 }
 
 /* Returns a target that has our entire log on disk, or 0 if none has yet. */
-static uint64_t level_target(const struct handover *h, const struct raft *raft, uint64_t last)
+static uint64_t caught_up_target(const struct handover *h, const struct raft *raft, uint64_t last)
 {
     for (unsigned i = 0; i < h->targets; i++) {
         if (is_target(raft, h->target[i]) && libraft_match_index(raft, h->target[i]) == last) {
@@ -60,9 +60,9 @@ static uint64_t level_target(const struct handover *h, const struct raft *raft, 
     return 0;
 }
 
-static void ask(struct handover *h, struct raft *raft, uint64_t last)
+static void request_transfer(struct handover *h, struct raft *raft, uint64_t last)
 {
-    const uint64_t id = level_target(h, raft, last);
+    const uint64_t id = caught_up_target(h, raft, last);
     if (id == 0 || libraft_is_transferring(raft)) {
         return;
     }
@@ -85,6 +85,6 @@ void handover_step(struct handover *h, struct raft *raft, bool idle, uint64_t no
     } else if (now_ms >= h->deadline_ms) {
         finish(h, ERR_TIMEOUT, 0);
     } else if (!h->asked && idle) {
-        ask(h, raft, last);
+        request_transfer(h, raft, last);
     }
 }

@@ -41,8 +41,8 @@ struct replica {
     struct change change;
     struct handover handover;
     struct snapshots snapshots;
-    uv_timer_t turn;          /* zero delay: submits what this loop iteration queued */
-    uv_timer_t alarm;         /* the readers' next deadline */
+    uv_timer_t submit_timer;  /* zero delay: submits what this loop iteration queued */
+    uv_timer_t reader_timer;  /* the readers' next deadline */
     uint32_t version;         /* lower bound of the cluster version; never decreases */
     uint64_t reported_commit; /* the last commit index for which heartbeats were sent */
     uint64_t rollback_ms;     /* earliest next save of the rollback detection state */
@@ -59,7 +59,7 @@ _Noreturn void replica_die(struct replica *r, const char *reason);
 /* Load, save and update the rollback detection state (replica_rollback.c). Called from
  * replica_open, from the libraft workarounds, and after each event, respectively. */
 void replica_load_rollback(struct replica *r);
-void replica_keep_rollback(void *replica);
+void replica_save_rollback(void *replica);
 void replica_step_rollback(struct replica *r);
 /* Initializes the replica's raft_fsm. The applier must be open before the first apply. */
 void fsm_init(struct replica *r);

@@ -17,7 +17,14 @@
 #include "raft-glue/workarounds/manifest.h"
 #include "raft-glue/workarounds/payload.h"
 
-enum { FORMAT = 1, BATCH_HEAD = 16, ENTRY_HEAD = 16, METADATA = 32, META_HEAD = 32, FILES = 4096 };
+enum {
+    FORMAT = 1,
+    BATCH_HEAD = 16,
+    ENTRY_HEAD = 16,
+    METADATA = 32,
+    META_HEAD = 32,
+    MAX_SEGMENTS = 4096
+};
 
 struct segment {
     char name[64];
@@ -36,7 +43,7 @@ struct reading {
 
 /* -- helpers -- */
 
-static void complain(struct log_check *out, const char *file, const char *what, uint64_t at)
+static void add_problem(struct log_check *out, const char *file, const char *what, uint64_t at)
 {
     if (out->problems < LIMIT_CHECK_PROBLEMS) {
         struct log_problem *t = &out->problem[out->problems];
@@ -98,9 +105,9 @@ static bool read_number(const char **at, char end, uint64_t *out)
         return false;
     }
     *out = decimal_prefix(*at, &stop);
-    const bool good = *stop == end;
-    *at = good && end != '\0' ? stop + 1 : stop;
-    return good;
+    const bool valid = *stop == end;
+    *at = valid && end != '\0' ? stop + 1 : stop;
+    return valid;
 }
 
 /* -- entries --------------------------------------------------------------------------------- */
@@ -142,7 +149,7 @@ static void check_entries(
     for (size_t e = at + BATCH_HEAD; e < at + head; e += ENTRY_HEAD) {
         const uint32_t size = get_u32(file.data + e + 12);
         if (r->next != 0 && !index_is_right(file.data[e + 8], part(file, data, size), r->next)) {
-            complain(r->out, name, "an entry contains a different index", r->next);
+            add_problem(r->out, name, "an entry contains a different index", r->next);
         }
         data += size;
         r->out->entries++;
@@ -152,7 +159,7 @@ static void check_entries(
     }
 }
 
-static bool is_empty_behind(struct bytes file, size_t at)
+static bool is_zero_from(struct bytes file, size_t at)
 {
     return bytes_all_zero(part(file, at, file.size - at));
 }
@@ -164,9 +171,9 @@ static void check_end(struct reading *r, const struct segment *s, struct bytes f
         return;
     }
     if (!s->open) {
-        complain(r->out, s->name, "data after the last batch", at);
-    } else if (!is_empty_behind(file, at)) {
-        complain(r->out, s->name, "data after an empty batch; truncated at the next start", at);
+        add_problem(r->out, s->name, "data after the last batch", at);
+    } else if (!is_zero_from(file, at)) {
+        add_problem(r->out, s->name, "data after an empty batch; truncated at the next start", at);
     }
 }
 
@@ -176,22 +183,22 @@ static void check_segment(struct reading *r, const struct segment *s, struct byt
     const bool fresh = s->open && (file.size < 8 || get_u64(file.data) == 0);
     if (fresh) {
         if (!bytes_all_zero(file)) {
-            complain(r->out, s->name, "content without a format number", 0);
+            add_problem(r->out, s->name, "content without a format number", 0);
         }
         return; /* a preallocated, unused segment */
     }
     if (file.size < 8 || get_u64(file.data) != FORMAT) {
-        complain(r->out, s->name, "not a segment of format 1", 0);
+        add_problem(r->out, s->name, "not a segment of format 1", 0);
         return;
     }
     while ((size = batch_size(file, at, &head)) != 0) {
         const uint8_t *b = file.data + at;
         if (get_u32(b) != crc_of(part(file, at + 8, head - 8), 0)) {
-            complain(r->out, s->name, "a batch header does not match its checksum", at);
+            add_problem(r->out, s->name, "a batch header does not match its checksum", at);
             return; /* the header's lengths cannot be trusted */
         }
         if (get_u32(b + 4) != crc_of(part(file, at + head, size - head), 0)) {
-            complain(r->out, s->name, "a batch's data does not match its checksum", at);
+            add_problem(r->out, s->name, "a batch's data does not match its checksum", at);
         }
         check_entries(r, s->name, file, at, head);
         at += size;
@@ -208,7 +215,7 @@ static void check_snapshot(struct reading *r, const char *meta)
     struct replica_manifest m;
     const char *at = meta + strlen("snapshot-");
     if (!read_number(&at, '-', &term) || !read_number(&at, '-', &index)) {
-        complain(r->out, meta, "invalid snapshot name", 0);
+        add_problem(r->out, meta, "invalid snapshot name", 0);
         return;
     }
     (void)snprintf(name, sizeof(name), "%.*s", (int)(strlen(meta) - strlen(".meta")), meta);
@@ -216,16 +223,16 @@ static void check_snapshot(struct reading *r, const char *meta)
     const struct bytes data = map_file(r->dir, name);
     if (head.size < META_HEAD || get_u64(head.data) != FORMAT ||
         get_u64(head.data + 8) != crc_of(part(head, 16, head.size - 16), 0)) {
-        complain(r->out, meta, "does not match its checksum", 0);
+        add_problem(r->out, meta, "does not match its checksum", 0);
     }
     if (manifest_read(data, &m) != ERR_OK || m.index != index) {
-        complain(r->out, name, "not a Ringkeep manifest", 0);
+        add_problem(r->out, name, "not a Ringkeep manifest", 0);
     } else if (r->manifest.index == 0) {
         r->manifest = m;
     } else if (memcmp(m.cluster_id, r->manifest.cluster_id, ID_SIZE) != 0 ||
                memcmp(m.recovery_epoch, r->manifest.recovery_epoch, ID_SIZE) != 0) {
-        complain(r->out, name, "its cluster or recovery epoch differs from the other snapshot's",
-                 index);
+        add_problem(r->out, name, "its cluster or recovery epoch differs from the other snapshot's",
+                    index);
     }
     r->out->snapshots++;
     r->out->snapshot = index > r->out->snapshot ? index : r->out->snapshot;
@@ -248,13 +255,13 @@ static void check_metadata(struct reading *r)
         unmap_file(file);
     }
     if (version == 0) {
-        complain(r->out, "metadata1, metadata2", "neither holds a term", 0);
+        add_problem(r->out, "metadata1, metadata2", "neither holds a term", 0);
     }
 }
 
 /* -- the directory --------------------------------------------------------------------- */
 
-static void take_file(struct reading *r, const char *name)
+static void classify_file(struct reading *r, const char *name)
 {
     struct segment s = { .open = false };
     uint64_t to = 0;
@@ -271,12 +278,12 @@ static void take_file(struct reading *r, const char *name)
     if (!known) {
         return; /* not part of the log */
     }
-    if (r->count < FILES) {
+    if (r->count < MAX_SEGMENTS) {
         r->segment[r->count++] = s;
     }
 }
 
-static int by_place(const void *a, const void *b)
+static int by_log_order(const void *a, const void *b)
 {
     const struct segment *x = a, *y = b;
     if (x->open != y->open) {
@@ -287,7 +294,7 @@ static int by_place(const void *a, const void *b)
 
 static void check_segments(struct reading *r)
 {
-    qsort(r->segment, r->count, sizeof(*r->segment), by_place);
+    qsort(r->segment, r->count, sizeof(*r->segment), by_log_order);
     /* Without a closed segment, the log begins at 1 or after the snapshot. */
     r->next = r->out->snapshot == 0 ? 1 : r->out->snapshot + 1;
     for (unsigned i = 0; i < r->count; i++) {
@@ -295,7 +302,7 @@ static void check_segments(struct reading *r)
         const struct bytes file = map_file(r->dir, s->name);
         if (!s->open) {
             if (r->out->entries > 0 && s->from != r->next) {
-                complain(r->out, s->name, "does not follow the previous segment", s->from);
+                add_problem(r->out, s->name, "does not follow the previous segment", s->from);
             }
             r->next = s->from;
         }
@@ -305,7 +312,7 @@ static void check_segments(struct reading *r)
     }
 }
 
-bool log_is_cut(const char *dir, uint64_t index)
+bool log_is_truncated(const char *dir, uint64_t index)
 {
     DIR *d = opendir(dir);
     bool cut = d != NULL;
@@ -327,7 +334,7 @@ enum err log_check(const char *dir, struct log_check *out)
     struct reading r = { .dir = dir, .out = out };
     *out = (struct log_check){ 0 };
     DIR *d = opendir(dir);
-    r.segment = calloc(FILES, sizeof(*r.segment));
+    r.segment = calloc(MAX_SEGMENTS, sizeof(*r.segment));
     if (d == NULL || r.segment == NULL) {
         if (d != NULL) {
             (void)closedir(d);
@@ -337,7 +344,7 @@ enum err log_check(const char *dir, struct log_check *out)
     }
     const struct dirent *entry = NULL;
     while ((entry = readdir(d)) != NULL) {
-        take_file(&r, entry->d_name);
+        classify_file(&r, entry->d_name);
     }
     (void)closedir(d);
     if (r.count + out->snapshots > 0) {

@@ -23,6 +23,6 @@ struct log_check {
 /* Returns ERR_OK whether or not it finds problems, and ERR_IO if the directory cannot be read. */
 enum err log_check(const char *dir, struct log_check *out) MUST_USE;
 /* For a live log: whether no closed segment reaches `index`, judging only by the file names. */
-bool log_is_cut(const char *dir, uint64_t index);
+bool log_is_truncated(const char *dir, uint64_t index);
 
 #endif

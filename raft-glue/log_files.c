@@ -92,12 +92,12 @@ unsigned __wrap_byteCrc32(const void *data, size_t size, unsigned sum)
 
 /* -- closing a file -------------------------------------------------------------------- */
 
-static atomic_uint ending;
+static atomic_uint destroy_threads;
 
-static void *end_context(void *context)
+static void *destroy_context(void *context)
 {
     (void)__real_UvOsIoDestroy((aio_context_t)(uintptr_t)context);
-    atomic_fetch_sub(&ending, 1);
+    atomic_fetch_sub(&destroy_threads, 1);
     return NULL;
 }
 
@@ -106,11 +106,11 @@ static void *end_context(void *context)
 int __wrap_UvOsIoDestroy(aio_context_t context)
 {
     pthread_t thread;
-    if (atomic_fetch_add(&ending, 1) < LIMIT_LOG_FILES_ENDING &&
-        thread_start(&thread, end_context, (void *)(uintptr_t)context) == 0) {
+    if (atomic_fetch_add(&destroy_threads, 1) < LIMIT_LOG_FILES_ENDING &&
+        thread_start(&thread, destroy_context, (void *)(uintptr_t)context) == 0) {
         (void)pthread_detach(thread);
         return 0;
     }
-    atomic_fetch_sub(&ending, 1);
+    atomic_fetch_sub(&destroy_threads, 1);
     return __real_UvOsIoDestroy(context);
 }

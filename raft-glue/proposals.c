@@ -59,8 +59,8 @@ enum err proposals_add(struct proposals *p, struct bytes command, replica_outcom
  * arrive while one is in flight are therefore batched behind it, unless it takes too long. */
 bool proposals_ready(const struct proposals *p, uint64_t now_ms)
 {
-    const bool gathers = p->batches > 0 && now_ms < p->appended_ms + LIMIT_RAFT_GATHER_MS;
-    return p->waiting > 0 && p->batches < LIMIT_RAFT_BATCHES && !gathers;
+    const bool batching = p->batches > 0 && now_ms < p->appended_ms + LIMIT_RAFT_GATHER_MS;
+    return p->waiting > 0 && p->batches < LIMIT_RAFT_BATCHES && !batching;
 }
 
 static void on_batch(struct raft_apply *req, int status, void *result)
@@ -166,7 +166,7 @@ enum err proposals_submit(struct proposals *p, struct raft *raft, uint64_t now_m
     return ERR_OK;
 }
 
-bool proposals_hand(struct proposals *p, uint64_t index, uint64_t term)
+bool proposals_committed(struct proposals *p, uint64_t index, uint64_t term)
 {
     if (p->logged == 0) {
         return false;
@@ -197,7 +197,7 @@ void proposals_fail(struct proposals *p)
     }
 }
 
-void proposals_lose(struct proposals *p)
+void proposals_fail_all(struct proposals *p)
 {
     for (unsigned left = count(p); left > 0; left--) {
         fail_last(p);

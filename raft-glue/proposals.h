@@ -38,12 +38,12 @@ bool proposals_ready(const struct proposals *p, uint64_t now_ms);
  * fatal libraft failure. */
 enum err proposals_submit(struct proposals *p, struct raft *raft, uint64_t now_ms) MUST_USE;
 /* Notes that the entry (index, term) is committed. Returns true if it is one of our proposals. */
-bool proposals_hand(struct proposals *p, uint64_t index, uint64_t term);
+bool proposals_committed(struct proposals *p, uint64_t index, uint64_t term);
 void proposals_outcome(struct proposals *p, uint64_t index, const struct outcome *outcome);
 /* Fails the pending proposals after leadership is lost. Those in the log have an unknown outcome,
  * and those still waiting were never proposed. */
 void proposals_fail(struct proposals *p);
 /* Like proposals_fail, but includes those at the applier, for when it reports no more outcomes. */
-void proposals_lose(struct proposals *p);
+void proposals_fail_all(struct proposals *p);
 
 #endif

@@ -15,16 +15,17 @@
 void reads_init(struct reads *r)
 {
     *r = (struct reads){ 0 };
-    waiters_init(&r->asking);
-    waiters_init(&r->flying);
+    waiters_init(&r->queued);
+    waiters_init(&r->in_flight);
 }
 
 enum err reads_ask(struct reads *r, replica_index_cb cb, void *arg)
 {
-    if (r->asking.count + r->flying.count >= LIMIT_INDEX_WAITERS) {
+    if (r->queued.count + r->in_flight.count >= LIMIT_INDEX_WAITERS) {
         return ERR_BUSY;
     }
-    struct waiters *round = mutant(join_round) && r->flying.count > 0 ? &r->flying : &r->asking;
+    struct waiters *round =
+        mutant(join_round) && r->in_flight.count > 0 ? &r->in_flight : &r->queued;
     return waiters_add(round, 0, UINT64_MAX, cb, arg);
 }
 
@@ -43,10 +44,10 @@ static void list_voters(struct reads *r, const struct raft *raft)
 
 bool reads_begin(struct reads *r, const struct raft *raft, uint64_t deadline_ms)
 {
-    if (r->asking.count == 0 || r->flying.count > 0) {
+    if (r->queued.count == 0 || r->in_flight.count > 0) {
         return false;
     }
-    waiters_move(&r->asking, &r->flying);
+    waiters_move(&r->queued, &r->in_flight);
     list_voters(r, raft);
     r->round++;
     r->term = libraft_term(raft);
@@ -59,7 +60,7 @@ bool reads_begin(struct reads *r, const struct raft *raft, uint64_t deadline_ms)
 
 void reads_reported(struct reads *r, raft_id voter, uint64_t round, uint64_t term)
 {
-    if ((round != r->round && !mutant(old_answer)) || r->flying.count == 0) {
+    if ((round != r->round && !mutant(old_answer)) || r->in_flight.count == 0) {
         return;
     }
     for (unsigned i = 0; i < r->voters; i++) {
@@ -89,17 +90,17 @@ static void finish(struct waiters *w, enum err e, uint64_t index)
 void reads_step(struct reads *r, const struct raft *raft, bool leads, bool settled, uint64_t now_ms)
 {
     if (!leads) {
-        finish(&r->asking, ERR_NOT_LEADER, 0);
+        finish(&r->queued, ERR_NOT_LEADER, 0);
     }
-    if (r->flying.count == 0) {
+    if (r->in_flight.count == 0) {
         return;
     }
     if (!leads || !settled || r->overruled || libraft_term(raft) != r->term) {
-        finish(&r->flying, ERR_NOT_LEADER, 0);
+        finish(&r->in_flight, ERR_NOT_LEADER, 0);
     } else if (is_confirmed(r)) {
-        finish(&r->flying, ERR_OK, r->index);
+        finish(&r->in_flight, ERR_OK, r->index);
     } else if (now_ms >= r->deadline_ms) {
-        finish(&r->flying, ERR_NO_QUORUM, 0);
+        finish(&r->in_flight, ERR_NO_QUORUM, 0);
     }
 }
 
@@ -117,16 +118,16 @@ struct barriers_shared {
 void barriers_init(struct barriers *b)
 {
     *b = (struct barriers){ 0 };
-    waiters_init(&b->asking);
+    waiters_init(&b->queued);
     b->done_end = &b->done;
 }
 
 enum err barriers_ask(struct barriers *b, replica_index_cb cb, void *arg)
 {
-    if (b->in_flight + b->asking.count >= LIMIT_INDEX_WAITERS) {
+    if (b->in_flight + b->queued.count >= LIMIT_INDEX_WAITERS) {
         return ERR_BUSY;
     }
-    return waiters_add(&b->asking, 0, UINT64_MAX, cb, arg);
+    return waiters_add(&b->queued, 0, UINT64_MAX, cb, arg);
 }
 
 static void on_barrier(struct raft_barrier *req, int status)
@@ -140,12 +141,12 @@ static void on_barrier(struct raft_barrier *req, int status)
 
 enum err barriers_submit(struct barriers *b, struct raft *raft)
 {
-    if (b->asking.count == 0) {
+    if (b->queued.count == 0) {
         return ERR_OK;
     }
     struct barriers_shared *s = calloc(1, sizeof(*s));
     if (s == NULL) {
-        waiters_finish(&b->asking, ERR_NOMEM, 0);
+        waiters_finish(&b->queued, ERR_NOMEM, 0);
         return ERR_OK;
     }
     s->req.data = s;
@@ -154,13 +155,13 @@ enum err barriers_submit(struct barriers *b, struct raft *raft)
     const int rc = raft_barrier(raft, &s->req, on_barrier);
     if (rc != 0) {
         free(s);
-        waiters_finish(&b->asking, rc == RAFT_NOTLEADER ? ERR_NOT_LEADER : ERR_NOMEM, 0);
+        waiters_finish(&b->queued, rc == RAFT_NOTLEADER ? ERR_NOT_LEADER : ERR_NOMEM, 0);
         return rc == RAFT_NOTLEADER || rc == RAFT_NOMEM ? ERR_OK : ERR_IO;
     }
     if (mutant(barrier_at_append)) {
-        waiters_finish(&b->asking, ERR_OK, s->index);
+        waiters_finish(&b->queued, ERR_OK, s->index);
     }
-    waiters_move(&b->asking, &s->readers);
+    waiters_move(&b->queued, &s->readers);
     b->in_flight += s->readers.count;
     return ERR_OK;
 }

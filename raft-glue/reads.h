@@ -16,8 +16,8 @@
  * start of the round covers everything that was committed before then. A reader that arrives during
  * a round waits for the next one. */
 struct reads {
-    struct waiters asking, flying; /* readers of the next round, and of the current one */
-    uint64_t round;                /* sequence number of the newest round */
+    struct waiters queued, in_flight; /* readers of the next round, and of the current one */
+    uint64_t round;                   /* sequence number of the newest round */
     uint64_t term, index, deadline_ms;
     raft_id voter[LIMIT_MEMBERS];
     bool reported[LIMIT_MEMBERS];
@@ -45,7 +45,7 @@ void reads_step(
 struct barriers_shared;
 
 struct barriers {
-    struct waiters asking;
+    struct waiters queued;
     struct barriers_shared *done, **done_end;
     unsigned in_flight; /* readers whose barrier has been appended */
 };

@@ -34,11 +34,11 @@ static enum err open_log(const char *raft_dir, char *text, size_t text_size)
     return ERR_OK;
 }
 
-enum err recover_check(const char *raft_dir,
-                       uint64_t logged,
-                       struct rollback_point *last,
-                       char *text,
-                       size_t text_size)
+enum err recover_inspect_log(const char *raft_dir,
+                             uint64_t logged,
+                             struct rollback_point *last,
+                             char *text,
+                             size_t text_size)
 {
     struct raft_snapshot *snapshot = NULL;
     struct raft_entry *entries = NULL;

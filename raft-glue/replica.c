@@ -32,12 +32,12 @@ _Noreturn void replica_die(struct replica *r, const char *reason)
 
 /* -- submitting queued requests -- */
 
-static void on_turn(uv_timer_t *timer);
+static void on_submit(uv_timer_t *timer);
 
-static void ask_turn(struct replica *r)
+static void schedule_submit(struct replica *r)
 {
-    if (!uv_is_active((uv_handle_t *)&r->turn)) {
-        (void)uv_timer_start(&r->turn, on_turn, 0, 0);
+    if (!uv_is_active((uv_handle_t *)&r->submit_timer)) {
+        (void)uv_timer_start(&r->submit_timer, on_submit, 0, 0);
     }
 }
 
@@ -48,8 +48,8 @@ static enum err check_leader(const struct replica *r);
 static void ask_voters(struct replica *r)
 {
     const uint64_t deadline = clock_mono_ms(r->options.clock) + r->options.election_ms;
-    if (r->reads.asking.count == 0 || check_leader(r) != ERR_OK ||
-        !change_is_free(&r->change, &r->raft) || !reads_begin(&r->reads, &r->raft, deadline)) {
+    if (r->reads.queued.count == 0 || check_leader(r) != ERR_OK ||
+        !change_is_idle(&r->change, &r->raft) || !reads_begin(&r->reads, &r->raft, deadline)) {
         return;
     }
     for (unsigned i = 0; i < r->reads.voters; i++) {
@@ -62,21 +62,21 @@ static void ask_voters(struct replica *r)
 static void step_reads(struct replica *r)
 {
     struct reads *reads = &r->reads;
-    if (reads->asking.count + reads->flying.count == 0) {
+    if (reads->queued.count + reads->in_flight.count == 0) {
         return;
     }
     const bool leads = check_leader(r) == ERR_OK;
-    const bool settled = leads && change_is_free(&r->change, &r->raft);
+    const bool settled = leads && change_is_idle(&r->change, &r->raft);
     reads_step(reads, &r->raft, leads, settled, clock_mono_ms(r->options.clock));
     /* Schedule on_submit only if it can start a round. libuv before 1.45 reruns a 0 ms timer that
      * restarts itself without ever polling for I/O. The end of a membership change is an event,
      * which leads back here. */
-    if (reads->asking.count > 0 && reads->flying.count == 0 && settled) {
-        ask_turn(r);
+    if (reads->queued.count > 0 && reads->in_flight.count == 0 && settled) {
+        schedule_submit(r);
     }
 }
 
-static void on_turn(uv_timer_t *timer)
+static void on_submit(uv_timer_t *timer)
 {
     struct replica *r = timer->data;
     if (r->stopped) {
@@ -109,14 +109,14 @@ static void follow_role(struct replica *r)
     const bool ready = role == REPLICA_LEADER && r->workarounds.leader_ready;
     const bool lost = r->role == REPLICA_LEADER &&
                       (role != REPLICA_LEADER || r->role_term != libraft_term(&r->raft));
-    const bool news = role != r->role || (ready && !r->ready);
+    const bool changed = role != r->role || (ready && !r->ready);
     r->role = role;
     r->role_term = libraft_term(&r->raft);
     r->ready = ready;
     if (lost && !mutant(answer_by_index)) {
         proposals_fail(&r->proposals);
     }
-    if (news && r->options.on_role != NULL) {
+    if (changed && r->options.on_role != NULL) {
         r->options.on_role(r->options.event_arg, role);
     }
 }
@@ -126,8 +126,8 @@ static bool is_idle(const struct replica *r)
 {
     const struct proposals *p = &r->proposals;
     return r->workarounds.leader_ready && p->handed + p->logged + p->waiting == 0 &&
-           r->barriers.in_flight + r->barriers.asking.count == 0 &&
-           change_is_free(&r->change, &r->raft) && r->workarounds.appends == NULL;
+           r->barriers.in_flight + r->barriers.queued.count == 0 &&
+           change_is_idle(&r->change, &r->raft) && r->workarounds.appends == NULL;
 }
 
 /* Sends the commit index to the followers at once, before the applier can answer any client.
@@ -138,7 +138,7 @@ static void report_commit(struct replica *r)
     if (libraft_state(&r->raft) == RAFT_LEADER && r->workarounds.leader_ready &&
         libraft_commit_index(&r->raft) > r->reported_commit) {
         r->reported_commit = libraft_commit_index(&r->raft);
-        workarounds_beat(&r->workarounds);
+        workarounds_send_heartbeats(&r->workarounds);
     }
 }
 
@@ -164,7 +164,7 @@ static void step(void *arg)
     replica_step_rollback(r);
     applier_kick(r->applier);
     if (proposals_ready(&r->proposals, clock_mono_ms(r->options.clock)) && !r->snapshots.held) {
-        ask_turn(r);
+        schedule_submit(r);
     }
 }
 
@@ -175,14 +175,14 @@ static bool is_overloaded(void *arg)
            (r->applier != NULL && applier_bytes(r->applier) > LIMIT_APPLY_QUEUE);
 }
 
-static void on_workaround(void *arg, const char *reason)
+static void on_fatal(void *arg, const char *reason)
 {
     replica_die(arg, reason);
 }
 
 /* -- readers ------------------------------------------------------------------------------ */
 
-static void on_alarm(uv_timer_t *timer);
+static void on_reader_timer(uv_timer_t *timer);
 
 /* Sets the timer to the readers' next deadline, and tells the applier their lowest index. */
 static void arm_readers(struct replica *r)
@@ -191,13 +191,13 @@ static void arm_readers(struct replica *r)
     const uint64_t now = clock_mono_ms(r->options.clock);
     applier_want(r->applier, waiters_lowest(&r->readers));
     if (next == UINT64_MAX) {
-        (void)uv_timer_stop(&r->alarm);
+        (void)uv_timer_stop(&r->reader_timer);
         return;
     }
-    (void)uv_timer_start(&r->alarm, on_alarm, next > now ? next - now : 1, 0);
+    (void)uv_timer_start(&r->reader_timer, on_reader_timer, next > now ? next - now : 1, 0);
 }
 
-static void on_alarm(uv_timer_t *timer)
+static void on_reader_timer(uv_timer_t *timer)
 {
     struct replica *r = timer->data;
     waiters_expire(&r->readers, clock_mono_ms(r->options.clock));
@@ -230,13 +230,13 @@ static void on_damage(void *arg, uint64_t index)
         return;
     }
     r->stuck_index = index; /* set first: a callback may propose again */
-    proposals_lose(&r->proposals);
+    proposals_fail_all(&r->proposals);
 }
 
 /* -- hooks for libraft ----------------------------------------------------------------- */
 
 /* raft_uv uses rand() without a seed, so all members would choose the same election timeouts. */
-static int generate(struct raft_io *io, int low, int high)
+static int io_random(struct raft_io *io, int low, int high)
 {
     const struct workarounds *f = (const struct workarounds *)(const void *)io;
     const struct replica *r = f->arg;
@@ -246,33 +246,33 @@ static int generate(struct raft_io *io, int low, int high)
     return low + (int)(random_u64(random) % span);
 }
 
-static raft_time report_time(struct raft_io *io)
+static raft_time io_time(struct raft_io *io)
 {
     const struct workarounds *f = (const struct workarounds *)(const void *)io;
     return clock_mono_ms(f->clock);
 }
 
-static bool is_cut(void *arg, uint64_t index)
+static bool is_truncated(void *arg, uint64_t index)
 {
     const struct replica *r = arg;
-    return log_is_cut(r->raft_dir, index);
+    return log_is_truncated(r->raft_dir, index);
 }
 
 static void set_workarounds(struct replica *r)
 {
     struct workarounds *f = &r->workarounds;
-    f->io.random = generate;
-    f->io.time = report_time;
+    f->io.random = io_random;
+    f->io.time = io_time;
     f->raft = &r->raft;
     f->clock = r->options.clock;
     f->step = step;
     f->overloaded = is_overloaded;
     f->due = snapshots_due;
     f->admits = snapshots_admit;
-    f->fits = snapshots_fit;
-    f->is_cut = r->options.io == NULL ? is_cut : NULL;
-    f->keep_rollback = replica_keep_rollback;
-    f->fatal = on_workaround;
+    f->matches_store = snapshots_match_store;
+    f->is_truncated = r->options.io == NULL ? is_truncated : NULL;
+    f->keep_rollback = replica_save_rollback;
+    f->fatal = on_fatal;
     f->arg = r;
     workarounds_wrap(f);
 }
@@ -336,10 +336,10 @@ enum err replica_open(const struct replica_options *options, struct replica **ou
         free(r);
         return e;
     }
-    (void)uv_timer_init(options->loop, &r->turn);
-    (void)uv_timer_init(options->loop, &r->alarm);
-    r->turn.data = r;
-    r->alarm.data = r;
+    (void)uv_timer_init(options->loop, &r->submit_timer);
+    (void)uv_timer_init(options->loop, &r->reader_timer);
+    r->submit_timer.data = r;
+    r->reader_timer.data = r;
     *out = r;
     return ERR_OK;
 }
@@ -390,7 +390,7 @@ static enum err open_applier(struct replica *r)
                                        .on_outcome = on_outcome,
                                        .on_visible = on_visible,
                                        .on_damage = on_damage,
-                                       .fatal = on_workaround,
+                                       .fatal = on_fatal,
                                        .outdated = on_outdated,
                                        .arg = r };
     return applier_open(&o, &r->applier);
@@ -405,9 +405,9 @@ enum err replica_start(struct replica *r, char *text, size_t text_size)
     }
     const int rc = raft_start(&r->raft);
     if (rc != 0) {
-        const bool switchable = r->workarounds.text[0] != '\0';
+        const bool has_reason = r->workarounds.text[0] != '\0';
         (void)snprintf(text, text_size, "%s",
-                       switchable ? r->workarounds.text : raft_errmsg(&r->raft));
+                       has_reason ? r->workarounds.text : raft_errmsg(&r->raft));
         return rc == RAFT_CORRUPT ? ERR_CORRUPT : ERR_IO;
     }
     r->started = true;
@@ -423,8 +423,8 @@ void replica_stop(struct replica *r)
     }
     applier_mark(r->applier, raft_last_applied(&r->raft));
     r->stopped = true;
-    (void)uv_timer_stop(&r->turn);
-    (void)uv_timer_stop(&r->alarm);
+    (void)uv_timer_stop(&r->submit_timer);
+    (void)uv_timer_stop(&r->reader_timer);
     proposals_fail(&r->proposals);
     applier_stop(r->applier);
 }
@@ -460,7 +460,7 @@ static enum err check_version(struct replica *r, uint32_t needed, struct bytes c
     }
     TRY(store_view_open(r->options.store, &view));
     TRY(query_version(view, &r->version));
-    return needed <= r->version || command_begins(command) ? ERR_OK : ERR_RELEASE;
+    return needed <= r->version || command_creates_cluster(command) ? ERR_OK : ERR_RELEASE;
 }
 
 static uint64_t log_entries(const struct replica *r)
@@ -489,7 +489,7 @@ enum err replica_propose(struct replica *r, struct bytes command, replica_outcom
     TRY(command_stamp(&stamped, now, &version));
     TRY(check_version(r, version, buf_bytes(&stamped)));
     TRY(proposals_add(&r->proposals, buf_bytes(&stamped), cb, arg));
-    ask_turn(r);
+    schedule_submit(r);
     return ERR_OK;
 }
 
@@ -497,18 +497,18 @@ enum err replica_barrier(struct replica *r, replica_index_cb cb, void *arg)
 {
     TRY(check_leader(r));
     TRY(barriers_ask(&r->barriers, cb, arg));
-    ask_turn(r);
+    schedule_submit(r);
     return ERR_OK;
 }
 
 enum err replica_read_index(struct replica *r, replica_index_cb cb, void *arg)
 {
     TRY(check_leader(r));
-    if (r->options.ask_term == NULL || !change_is_free(&r->change, &r->raft)) {
+    if (r->options.ask_term == NULL || !change_is_idle(&r->change, &r->raft)) {
         return replica_barrier(r, cb, arg);
     }
     TRY(reads_ask(&r->reads, cb, arg));
-    ask_turn(r);
+    schedule_submit(r);
     return ERR_OK;
 }
 
@@ -541,7 +541,7 @@ enum err replica_wait_visible(
     const uint64_t deadline = clock_mono_ms(r->options.clock) + timeout_ms;
     TRY(waiters_add(&r->readers, index, deadline, cb, arg));
     arm_readers(r);
-    ask_turn(r); /* defers applier_kick, which may run callbacks */
+    schedule_submit(r); /* defers applier_kick, which may run callbacks */
     return ERR_OK;
 }
 
@@ -569,7 +569,7 @@ static enum err begin_change(
     struct replica *r, enum change_kind kind, uint64_t id, int role, replica_index_cb cb, void *arg)
 {
     TRY(check_leader(r));
-    if (!change_is_free(&r->change, &r->raft)) {
+    if (!change_is_idle(&r->change, &r->raft)) {
         return ERR_BUSY;
     }
     r->change.kind = kind;
@@ -578,7 +578,7 @@ static enum err begin_change(
     r->change.cb = cb;
     r->change.arg = arg;
     TRY(change_begin(&r->change, &r->raft));
-    ask_turn(r);
+    schedule_submit(r);
     return ERR_OK;
 }
 
@@ -641,7 +641,7 @@ enum err replica_hand_over(struct replica *r,
     r->handover.cb = cb;
     r->handover.arg = arg;
     TRY(handover_begin(&r->handover, &r->raft, ids, count, deadline_ms));
-    ask_turn(r);
+    schedule_submit(r);
     return ERR_OK;
 }
 

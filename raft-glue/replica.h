@@ -175,9 +175,9 @@ void replica_refuse(struct replica *r, enum err e);
  * remain valid. The caller supplies the cluster id, since the row that holds it may be damaged.
  * ERR_BUSY: a fetch is in progress, or pausing after a failure. ERR_REFUSED: the store is not
  * damaged. */
-enum err replica_renew(struct replica *r,
-                       uint64_t source_raft_id,
-                       const uint8_t cluster_id[ID_SIZE]) MUST_USE;
+enum err replica_repair(struct replica *r,
+                        uint64_t source_raft_id,
+                        const uint8_t cluster_id[ID_SIZE]) MUST_USE;
 
 /* Runs `work` on the applier's thread with its open transaction, if any; see applier_visit. */
 enum err replica_visit(struct replica *r,
@@ -217,21 +217,21 @@ void replica_claim(struct replica *r, struct rollback_claim *out);
 bool replica_known(const struct replica *r, uint64_t raft_id, struct rollback_claim *out);
 /* Processes another member's claim about itself. Returns ROLLBACK_DETECTED if that member was
  * rolled back, in which case its votes do not count for now. */
-enum rollback_news replica_heard(struct replica *r,
-                                 uint64_t raft_id,
-                                 const struct rollback_claim *claim);
+enum rollback_event replica_heard(struct replica *r,
+                                  uint64_t raft_id,
+                                  const struct rollback_claim *claim);
 /* Processes what `from` knows about a member. If that is this member, ROLLBACK_DETECTED means that
  * it has lost some of that state and does not vote for now. */
-enum rollback_news replica_reported(struct replica *r,
-                                    uint64_t from,
-                                    uint64_t raft_id,
-                                    const struct rollback_claim *most);
+enum rollback_event replica_reported(struct replica *r,
+                                     uint64_t from,
+                                     uint64_t raft_id,
+                                     const struct rollback_claim *highest);
 /* A member's quarantine status. NONE: not quarantined. BEHIND: quarantined until it has stored
  * entry `until`. CAUGHT_UP: it votes again from the next term. */
 enum replica_rollback {
-    REPLICA_ROLLBACK_COMPLETE,
+    REPLICA_ROLLBACK_NONE,
     REPLICA_ROLLBACK_BEHIND,
-    REPLICA_ROLLBACK_LEVEL
+    REPLICA_ROLLBACK_CAUGHT_UP
 };
 enum replica_rollback replica_rollback(const struct replica *r,
                                        uint64_t raft_id,

@@ -16,7 +16,7 @@ void replica_load_rollback(struct replica *r)
     r->workarounds.run = r->options.run != 0 ? r->options.run : clock_mono_ms(r->options.clock) + 1;
 }
 
-static void keep(struct replica *r, bool now)
+static void save(struct replica *r, bool now)
 {
     uint8_t out[ROLLBACK_ENCODED];
     struct rollback *p = &r->workarounds.rollback;
@@ -26,9 +26,9 @@ static void keep(struct replica *r, bool now)
     p->dirty = false;
 }
 
-void replica_keep_rollback(void *replica)
+void replica_save_rollback(void *replica)
 {
-    keep(replica, true);
+    save(replica, true);
 }
 
 /* Drops the rows of removed members to free space. */
@@ -60,17 +60,17 @@ void replica_step_rollback(struct replica *r)
     workarounds_claim(&r->workarounds, &self);
     row = rollback_row(&r->workarounds.rollback, r->options.raft_id);
     if (row != NULL) {
-        rollback_see_self(&r->workarounds.rollback, row, &self);
-        if (rollback_let_go(&r->workarounds.rollback, row)) {
+        rollback_update_self(&r->workarounds.rollback, row, &self);
+        if (rollback_end_quarantine(&r->workarounds.rollback, row)) {
             log_info("this member has caught up after its rollback, and votes again");
         }
     }
     if (r->workarounds.rollback.dirty) {
-        keep(r, false);
+        save(r, false);
     }
 }
 
-static bool runs(const struct replica *r)
+static bool is_running(const struct replica *r)
 {
     return r->started && !r->stopped;
 }
@@ -78,7 +78,7 @@ static bool runs(const struct replica *r)
 void replica_claim(struct replica *r, struct rollback_claim *out)
 {
     *out = (struct rollback_claim){ 0 };
-    if (runs(r)) {
+    if (is_running(r)) {
         workarounds_claim(&r->workarounds, out);
     }
 }
@@ -88,42 +88,42 @@ bool replica_known(const struct replica *r, uint64_t raft_id, struct rollback_cl
     struct rollback *p = (struct rollback *)(uintptr_t)&r->workarounds.rollback;
     const struct rollback_row *row = rollback_find(p, raft_id);
     if (row != NULL) {
-        *out = row->most;
+        *out = row->highest;
     }
     return row != NULL;
 }
 
-enum rollback_news replica_heard(struct replica *r,
-                                 uint64_t raft_id,
-                                 const struct rollback_claim *claim)
+enum rollback_event replica_heard(struct replica *r,
+                                  uint64_t raft_id,
+                                  const struct rollback_claim *claim)
 {
     struct rollback *p = &r->workarounds.rollback;
-    struct rollback_row *row = runs(r) ? rollback_row(p, raft_id) : NULL;
-    if (row == NULL || !workarounds_takes_term(&r->workarounds, claim->term)) {
+    struct rollback_row *row = is_running(r) ? rollback_row(p, raft_id) : NULL;
+    if (row == NULL || !workarounds_accepts_term(&r->workarounds, claim->term)) {
         return ROLLBACK_NOTHING;
     }
-    const enum rollback_news news = rollback_hear(p, row, claim, libraft_term(&r->raft));
-    if (news == ROLLBACK_WENT_BACK) {
-        keep(r, true);
+    const enum rollback_event event = rollback_process_claim(p, row, claim, libraft_term(&r->raft));
+    if (event == ROLLBACK_DETECTED) {
+        save(r, true);
     }
-    return news;
+    return event;
 }
 
-enum rollback_news replica_reported(struct replica *r,
-                                    uint64_t from,
-                                    uint64_t raft_id,
-                                    const struct rollback_claim *most)
+enum rollback_event replica_reported(struct replica *r,
+                                     uint64_t from,
+                                     uint64_t raft_id,
+                                     const struct rollback_claim *highest)
 {
     struct rollback *p = &r->workarounds.rollback;
-    if (!runs(r) || !workarounds_takes_term(&r->workarounds, most->term)) {
+    if (!is_running(r) || !workarounds_accepts_term(&r->workarounds, highest->term)) {
         return ROLLBACK_NOTHING;
     }
     if (raft_id == r->options.raft_id) {
-        return workarounds_reported(&r->workarounds, most, from);
+        return workarounds_reported(&r->workarounds, highest, from);
     }
     struct rollback_row *row = rollback_row(p, raft_id);
     if (row != NULL) {
-        rollback_note(p, row, most);
+        rollback_note(p, row, highest);
     }
     return ROLLBACK_NOTHING;
 }
@@ -135,9 +135,9 @@ enum replica_rollback replica_rollback(const struct replica *r,
     struct rollback *p = (struct rollback *)(uintptr_t)&r->workarounds.rollback;
     const struct rollback_row *row = rollback_find(p, raft_id);
     *until = (struct rollback_point){ 0, 0 };
-    if (row == NULL || !row->back) {
-        return REPLICA_ROLLBACK_COMPLETE;
+    if (row == NULL || !row->quarantined) {
+        return REPLICA_ROLLBACK_NONE;
     }
     *until = row->until;
-    return rollback_is_level(row) ? REPLICA_ROLLBACK_LEVEL : REPLICA_ROLLBACK_BEHIND;
+    return rollback_has_caught_up(row) ? REPLICA_ROLLBACK_CAUGHT_UP : REPLICA_ROLLBACK_BEHIND;
 }

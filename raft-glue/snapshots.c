@@ -112,7 +112,7 @@ static void set_trailing(struct replica *r, raft_index index)
 /* -- taking a snapshot -- */
 
 /* Copies the cluster id and recovery epoch to *m. Returns ERR_NOTFOUND before a cluster exists. */
-static enum err read_history(const struct store_view *v, struct replica_manifest *m)
+static enum err read_cluster_ids(const struct store_view *v, struct replica_manifest *m)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     TRY(query_cluster(v, &row));
@@ -160,7 +160,7 @@ static bool may_take(const struct replica *r, struct replica_manifest *m)
         }
         m->index = stored;
     }
-    return !is_leased(r, v) && read_history(v, m) == ERR_OK;
+    return !is_leased(r, v) && read_cluster_ids(v, m) == ERR_OK;
 }
 
 int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count)
@@ -223,21 +223,21 @@ enum workarounds_due snapshots_due(void *arg)
     if (now_ms(r) < s->overdue_ms && !is_too_heavy(r)) {
         return WORKAROUNDS_NOT_DUE;
     }
-    return applier_is_durable(r->applier) ? WORKAROUNDS_READY : WORKAROUNDS_GATHER;
+    return applier_is_durable(r->applier) ? WORKAROUNDS_READY : WORKAROUNDS_DRAINING;
 }
 
-static void on_asked(struct raft_barrier *req, int status)
+static void on_barrier(struct raft_barrier *req, int status)
 {
     struct replica *r = req->data;
     struct snapshots *s = &r->snapshots;
     (void)status;
     free(req);
-    s->asked = 0;
-    s->answered = true; /* libraft considers a snapshot right after this callback */
+    s->barrier_term = 0;
+    s->barrier_done = true; /* libraft considers a snapshot right after this callback */
 }
 
 /* Appends the barrier after which libraft requests a snapshot. Everything before it is durable. */
-static void ask(struct replica *r)
+static void append_barrier(struct replica *r)
 {
     struct snapshots *s = &r->snapshots;
     struct raft_barrier *req = calloc(1, sizeof(*req));
@@ -245,10 +245,10 @@ static void ask(struct replica *r)
         return;
     }
     req->data = r;
-    s->asked = libraft_term(&r->raft);
-    if (raft_barrier(&r->raft, req, on_asked) != 0) {
+    s->barrier_term = libraft_term(&r->raft);
+    if (raft_barrier(&r->raft, req, on_barrier) != 0) {
         free(req);
-        s->asked = 0;
+        s->barrier_term = 0;
         s->retry_ms = now_ms(r) + RETRY_MS;
     }
 }
@@ -258,20 +258,20 @@ void snapshots_step(struct replica *r)
     struct snapshots *s = &r->snapshots;
     snapshots_measure(r);
     raft_set_snapshot_threshold(&r->raft, is_heavy(r) ? 1 : s->threshold);
-    if (s->answered && !libraft_is_taking_snapshot(&r->raft)) {
+    if (s->barrier_done && !libraft_is_taking_snapshot(&r->raft)) {
         s->retry_ms = now_ms(r) + RETRY_MS; /* no snapshot was taken; let writes continue */
     }
-    s->answered = false;
+    s->barrier_done = false;
     const enum workarounds_due due = snapshots_due(r);
     const bool leads = libraft_state(&r->raft) == RAFT_LEADER && r->workarounds.leader_ready;
     s->held = leads && due != WORKAROUNDS_NOT_DUE;
-    if (due == WORKAROUNDS_GATHER) {
+    if (due == WORKAROUNDS_DRAINING) {
         applier_flush(r->applier);
     }
-    if (due != WORKAROUNDS_READY || !leads || r->proposals.logged > 0 || s->asked != 0) {
+    if (due != WORKAROUNDS_READY || !leads || r->proposals.logged > 0 || s->barrier_term != 0) {
         return;
     }
-    ask(r);
+    append_barrier(r);
 }
 
 /* -- another member's snapshot --------------------------------------------------------- */
@@ -279,14 +279,14 @@ void snapshots_step(struct replica *r)
 /* Whether the snapshot belongs to this cluster. The recovery epoch is not compared, since a
  * recovered member offers a snapshot from before the recovery. A member that is itself in another
  * epoch never gets here, because its links are refused. */
-static bool same_history(const struct replica *r, const struct replica_manifest *m)
+static bool is_same_cluster(const struct replica *r, const struct replica_manifest *m)
 {
     struct replica_manifest own;
     STORE_VIEW_SCOPED *v = NULL;
     if (store_view_open(r->options.store, &v) != ERR_OK) {
         return false;
     }
-    const enum err e = read_history(v, &own);
+    const enum err e = read_cluster_ids(v, &own);
     return e == ERR_NOTFOUND ||
            (e == ERR_OK && memcmp(own.cluster_id, m->cluster_id, ID_SIZE) == 0);
 }
@@ -317,7 +317,7 @@ bool snapshots_admit(void *arg, const struct raft_install_snapshot *install, raf
         return false; /* offered again once this member's state is repaired */
     }
     if (manifest_read(bytes_of(install->data.base, install->data.len), &m) != ERR_OK ||
-        m.index != install->last_index || !same_history(r, &m)) {
+        m.index != install->last_index || !is_same_cluster(r, &m)) {
         log_error(
             "raft: dropped a snapshot that is not a manifest of this cluster and recovery epoch");
         return false;
@@ -334,7 +334,7 @@ bool snapshots_admit(void *arg, const struct raft_install_snapshot *install, raf
     return false;
 }
 
-bool snapshots_fit(void *arg, const struct raft_buffer *buf, char *text, size_t text_size)
+bool snapshots_match_store(void *arg, const struct raft_buffer *buf, char *text, size_t text_size)
 {
     const struct replica *r = arg;
     struct replica_manifest m;
@@ -391,9 +391,9 @@ void replica_fetched(struct replica *r, enum err e, struct store_staged *staged)
 
 /* replacing a damaged state */
 
-enum err replica_renew(struct replica *r,
-                       uint64_t source_raft_id,
-                       const uint8_t cluster_id[ID_SIZE])
+enum err replica_repair(struct replica *r,
+                        uint64_t source_raft_id,
+                        const uint8_t cluster_id[ID_SIZE])
 {
     struct replica_manifest m = { 0 };
     STORE_VIEW_SCOPED *v = NULL;

@@ -31,8 +31,8 @@ struct snapshots {
     uint64_t overdue_ms;     /* when the replica pauses for a due snapshot; 0: none is due */
     uint64_t retry_ms;       /* next attempt after libraft took no snapshot */
     uint64_t lease_check_ms; /* next check after a transfer lease was found */
-    raft_term asked;         /* term of the pending snapshot barrier, or 0 */
-    bool answered;           /* the snapshot barrier completed in this event */
+    raft_term barrier_term;  /* term of the pending snapshot barrier, or 0 */
+    bool barrier_done;       /* the snapshot barrier completed in this event */
     bool held;               /* the leader holds back its proposals */
     bool fetching;           /* the owner is fetching another member's state */
     uint64_t fetch_at_ms, fetches;
@@ -54,6 +54,9 @@ bool snapshots_log_is_full(const struct replica *r);
 int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count);
 /* The `admits` and `matches_store` callbacks of struct workarounds. */
 bool snapshots_admit(void *arg, const struct raft_install_snapshot *s, raft_id from);
-bool snapshots_fit(void *arg, const struct raft_buffer *manifest, char *text, size_t text_size);
+bool snapshots_match_store(void *arg,
+                           const struct raft_buffer *manifest,
+                           char *text,
+                           size_t text_size);
 
 #endif

@@ -76,7 +76,7 @@ static bool is_late(const struct waiter *x, uint64_t now_ms)
 typedef bool (*due_cb)(const struct waiter *x, uint64_t at);
 
 /* Moves the waiters for which is_due returns true to `out`. */
-static void take(struct waiters *w, due_cb is_due, uint64_t at, struct waiters *out)
+static void take_due(struct waiters *w, due_cb is_due, uint64_t at, struct waiters *out)
 {
     struct waiter *x = w->first;
     waiters_init(w);
@@ -103,13 +103,13 @@ void waiters_finish(struct waiters *w, enum err e, uint64_t index)
 void waiters_wake(struct waiters *w, uint64_t visible)
 {
     struct waiters due;
-    take(w, is_reached, visible, &due);
+    take_due(w, is_reached, visible, &due);
     waiters_finish(&due, ERR_OK, visible);
 }
 
 void waiters_expire(struct waiters *w, uint64_t now_ms)
 {
     struct waiters due;
-    take(w, is_late, now_ms, &due);
+    take_due(w, is_late, now_ms, &due);
     waiters_finish(&due, ERR_TIMEOUT, 0);
 }

@@ -37,7 +37,7 @@ enum err annex_decode(struct bytes encoded, struct annex *out)
 }
 
 /* The offset of the first section whose type is not below this one. */
-static size_t place(struct bytes encoded, enum annex_type type)
+static size_t find_offset(struct bytes encoded, enum annex_type type)
 {
     size_t at = 0;
     while (at < encoded.size && get_u16(encoded.data + at) < type) {
@@ -48,7 +48,7 @@ static size_t place(struct bytes encoded, enum annex_type type)
 
 struct bytes annex_find(struct bytes encoded, enum annex_type type)
 {
-    const size_t at = place(encoded, type);
+    const size_t at = find_offset(encoded, type);
     if (at >= encoded.size || get_u16(encoded.data + at) != type) {
         return bytes_of("", 0);
     }
@@ -67,7 +67,7 @@ static size_t space_of(struct bytes content)
 
 void annex_remove(struct annex *a, enum annex_type type)
 {
-    const size_t at = place(annex_bytes(a), type), space = space_of(annex_get(a, type));
+    const size_t at = find_offset(annex_bytes(a), type), space = space_of(annex_get(a, type));
     a->size -= space;
     memmove(a->data + at, a->data + at + space, a->size - at);
     bytes_wipe(a->data + a->size, space);
@@ -83,7 +83,7 @@ enum err annex_put(struct annex *a, enum annex_type type, struct bytes content)
     }
     annex_remove(a, type);
     if (content.size > 0) {
-        const size_t at = place(annex_bytes(a), type);
+        const size_t at = find_offset(annex_bytes(a), type);
         memmove(a->data + at + space, a->data + at, a->size - at);
         put_u16(a->data + at, (uint16_t)type);
         put_u16(a->data + at + 2, (uint16_t)content.size);

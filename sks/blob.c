@@ -7,7 +7,7 @@
 
 #include "proto/blob_offsets.h"
 
-#define WHOLE(array) bytes_of((array), sizeof(array))
+#define ARRAY_BYTES(array) bytes_of((array), sizeof(array))
 #define MEMBERSHIP_TAIL (24u + BLOB_TAG) /* nonce, tag */
 
 static bool zero(const uint8_t *at, size_t size)
@@ -72,10 +72,10 @@ enum err blob_header_check(const struct blob_header *h)
     if (!k_fits || total > LIMIT_BLOB || h->generation == 0) {
         return ERR_MALFORMED;
     }
-    if (bytes_all_zero(WHOLE(h->kk_id)) == keyed) {
+    if (bytes_all_zero(ARRAY_BYTES(h->kk_id)) == keyed) {
         return ERR_MALFORMED;
     }
-    if (bytes_all_zero(WHOLE(h->bind)) == (h->kind == BLOB_SESSION)) {
+    if (bytes_all_zero(ARRAY_BYTES(h->bind)) == (h->kind == BLOB_SESSION)) {
         return ERR_MALFORMED;
     }
     return ERR_OK;

@@ -17,7 +17,7 @@
 /* Offsets in M1, M2, M3. */
 enum { M1_E = 250, M1_N = 282, M1_SIG = 314 };
 enum { M2_E = 0, M2_N = 32, M2_SIG = 64, M2_MAC = 128 };
-enum { M3_SIG = 0, M3_MAC = 64, M3_SEALED = 96, M3_AROUND = 96 + CRYPT_TAG };
+enum { M3_SIG = 0, M3_MAC = 64, M3_SEALED = 96, M3_OVERHEAD = 96 + CRYPT_TAG };
 
 enum err clone_randomness_generate(struct clone_randomness *out)
 {
@@ -36,7 +36,7 @@ static void run_wipe(struct clone_run *r)
 }
 
 /* A failed step ends the run. */
-static enum err ended(struct clone_run *r, enum err e)
+static enum err wipe_on_error(struct clone_run *r, enum err e)
 {
     if (e != ERR_OK) {
         run_wipe(r);
@@ -71,8 +71,8 @@ static enum err sign(const uint8_t id_private[32],
                      struct bytes text,
                      uint8_t sig[64])
 {
-    uint8_t said[LABEL_MAX + CLONE_M1];
-    return ed25519_sign(id_private, labelled(label, text, said), sig);
+    uint8_t message[LABEL_MAX + CLONE_M1];
+    return ed25519_sign(id_private, labelled(label, text, message), sig);
 }
 
 static enum err verify(const uint8_t id_pub[32],
@@ -80,8 +80,8 @@ static enum err verify(const uint8_t id_pub[32],
                        struct bytes text,
                        const uint8_t *sig)
 {
-    uint8_t said[LABEL_MAX + CLONE_M1];
-    return ed25519_verify(id_pub, labelled(label, text, said), sig);
+    uint8_t message[LABEL_MAX + CLONE_M1];
+    return ed25519_verify(id_pub, labelled(label, text, message), sig);
 }
 
 /* HMAC(key, th || sig) */
@@ -90,10 +90,10 @@ static enum err mac(const uint8_t key[32],
                     const uint8_t *sig,
                     uint8_t out[MAC])
 {
-    uint8_t said[32 + SIGNATURE];
-    memcpy(said, th, 32);
-    memcpy(said + 32, sig, SIGNATURE);
-    return crypt_hmac_sha256(bytes_of(key, 32), bytes_of(said, sizeof(said)), out);
+    uint8_t message[32 + SIGNATURE];
+    memcpy(message, th, 32);
+    memcpy(message + 32, sig, SIGNATURE);
+    return crypt_hmac_sha256(bytes_of(key, 32), bytes_of(message, sizeof(message)), out);
 }
 
 static enum err check_mac(const uint8_t key[32],
@@ -108,9 +108,9 @@ static enum err check_mac(const uint8_t key[32],
 
 static enum err ack(const struct clone_run *r, uint8_t out[CLONE_M4])
 {
-    uint8_t said[3 + 32] = { 'a', 'c', 'k' };
-    memcpy(said + 3, r->th4, 32);
-    return crypt_hmac_sha256(bytes_of(r->kj, 32), bytes_of(said, sizeof(said)), out);
+    uint8_t message[3 + 32] = { 'a', 'c', 'k' };
+    memcpy(message + 3, r->th4, 32);
+    return crypt_hmac_sha256(bytes_of(r->kj, 32), bytes_of(message, sizeof(message)), out);
 }
 
 /* ---- Keys ---- */
@@ -186,7 +186,7 @@ static enum err take_randomness(struct clone_run *r, const struct clone_randomne
     return x25519_public(r->ephemeral, r->ephemeral_pub);
 }
 
-static enum err words(const struct clone_run *r, char out[CLONE_FINGERPRINT])
+static enum err fingerprint(const struct clone_run *r, char out[CLONE_FINGERPRINT])
 {
     uint8_t hash[32];
     const struct bytes th3 = bytes_of(r->th3, 32);
@@ -241,7 +241,7 @@ enum err clone_donor_begin(struct clone_donor *d,
                            uint8_t m1[CLONE_M1])
 {
     run_wipe(&d->run);
-    TRY(ended(&d->run, donor_m1(&d->run, params, id_private, randomness)));
+    TRY(wipe_on_error(&d->run, donor_m1(&d->run, params, id_private, randomness)));
     memcpy(m1, d->run.m1, CLONE_M1);
     d->run.step = CLONE_BEGUN;
     return ERR_OK;
@@ -274,7 +274,7 @@ enum err clone_donor_check_m2(struct clone_donor *d,
                               const uint8_t dk[CRYPT_KEY],
                               const uint8_t *invite_secret)
 {
-    return ended(&d->run, donor_m2(&d->run, m2, dk, invite_secret));
+    return wipe_on_error(&d->run, donor_m2(&d->run, m2, dk, invite_secret));
 }
 
 /* Whether the membership list contains neither the joiner's id nor its key, and has space for
@@ -328,12 +328,12 @@ enum err clone_donor_check_rules(struct clone_donor *d,
                                  uint64_t last_signed_heartbeat,
                                  uint64_t now)
 {
-    return ended(&d->run, donor_rules(&d->run, membership, last_signed_heartbeat, now));
+    return wipe_on_error(&d->run, donor_rules(&d->run, membership, last_signed_heartbeat, now));
 }
 
 enum err clone_donor_fingerprint(const struct clone_donor *d, char out[CLONE_FINGERPRINT])
 {
-    return words(&d->run, out);
+    return fingerprint(&d->run, out);
 }
 
 size_t clone_m3_size(const struct clone_key_set *key_set)
@@ -348,8 +348,8 @@ size_t clone_m3_size(const struct clone_key_set *key_set)
 /* Encodes CUK || SMK set || u32 list size || u32 record size || list || record || zero padding. */
 static enum err encode_key_set(const struct clone_key_set *g, uint8_t *plain, size_t size)
 {
-    const size_t room = size - KEY_SET_HEAD;
-    if (g->membership.size > room || g->cluster_record.size > room - g->membership.size) {
+    const size_t capacity = size - KEY_SET_HEAD;
+    if (g->membership.size > capacity || g->cluster_record.size > capacity - g->membership.size) {
         return ERR_TOO_LARGE;
     }
     memset(plain, 0, size);
@@ -379,7 +379,7 @@ static enum err donor_m3(struct clone_run *r,
         return ERR_WRONG_STATE;
     }
     const size_t size = clone_m3_size(key_set);
-    TRY(secret_alloc(&plain, size - M3_AROUND));
+    TRY(secret_alloc(&plain, size - M3_OVERHEAD));
     TRY(encode_key_set(key_set, plain.data, plain.size));
     const struct bytes th3 = bytes_of(r->th3, 32);
     TRY(sign(id_private, "ringkeep/1/clone D", th3, m3 + M3_SIG));
@@ -395,7 +395,7 @@ enum err clone_donor_make_m3(struct clone_donor *d,
                              const struct clone_key_set *key_set,
                              uint8_t *m3)
 {
-    return ended(&d->run, donor_m3(&d->run, id_private, key_set, m3));
+    return wipe_on_error(&d->run, donor_m3(&d->run, id_private, key_set, m3));
 }
 
 static enum err donor_m4(const struct clone_run *r, struct bytes m4)
@@ -496,8 +496,8 @@ enum err clone_joiner_begin(struct clone_joiner *j,
 {
     uint8_t made[CLONE_M2];
     run_wipe(&j->run);
-    TRY(ended(&j->run, take_randomness(&j->run, randomness)));
-    TRY(ended(&j->run, joiner_m2(&j->run, m1, own, membership, proof, made)));
+    TRY(wipe_on_error(&j->run, take_randomness(&j->run, randomness)));
+    TRY(wipe_on_error(&j->run, joiner_m2(&j->run, m1, own, membership, proof, made)));
     memcpy(m2, made, CLONE_M2);
     j->run.step = CLONE_PROVEN;
     return ERR_OK;
@@ -505,7 +505,7 @@ enum err clone_joiner_begin(struct clone_joiner *j,
 
 enum err clone_joiner_fingerprint(const struct clone_joiner *j, char out[CLONE_FINGERPRINT])
 {
-    return words(&j->run, out);
+    return fingerprint(&j->run, out);
 }
 
 void clone_taken_wipe(struct clone_taken *t)
@@ -557,7 +557,7 @@ static enum err joiner_m3(struct clone_run *r,
     }
     TRY(verify(r->params.donor_id_pub, "ringkeep/1/clone D", th3, m3.data + M3_SIG));
     TRY(check_mac(r->kd, r->th3, m3.data + M3_SIG, m3.data + M3_MAC));
-    TRY(secret_alloc(&plain, m3.size - M3_AROUND));
+    TRY(secret_alloc(&plain, m3.size - M3_OVERHEAD));
     TRY(gcm_unseal(r->ks, iv, th3, bytes_of(m3.data + M3_SEALED, plain.size),
                    m3.data + m3.size - CRYPT_TAG, plain.data));
     TRY(decode_key_set(plain.data, plain.size, out));
@@ -574,7 +574,7 @@ enum err clone_joiner_take_m3(struct clone_joiner *j,
                               const struct smk_set *own,
                               struct clone_taken *out)
 {
-    const enum err e = ended(&j->run, joiner_m3(&j->run, m3, own, out));
+    const enum err e = wipe_on_error(&j->run, joiner_m3(&j->run, m3, own, out));
     if (e != ERR_OK) {
         clone_taken_wipe(out);
     }

@@ -43,11 +43,11 @@ enum err migration_box_open(struct bytes sealed,
                             struct migration_box *out)
 {
     SECRET_SCOPED plain = { 0 };
-    const size_t around = key_box_around(own.seed != NULL);
-    if (sealed.size <= around + FIXED || sealed.size > around + FIXED + LIMIT_RECORD) {
+    const size_t overhead = key_box_around(own.seed != NULL);
+    if (sealed.size <= overhead + FIXED || sealed.size > overhead + FIXED + LIMIT_RECORD) {
         return ERR_MALFORMED;
     }
-    const size_t size = sealed.size - around;
+    const size_t size = sealed.size - overhead;
     TRY(secret_alloc(&plain, size));
     const struct hybrid_use use = { .label = "house" };
     TRY(key_box_open(&use, own, clear, sealed, plain.data));

@@ -73,8 +73,8 @@ static enum err decode_shares(struct byte_reader *in, struct record *r)
 static enum err decode_trusted(struct byte_reader *in, struct record *r)
 {
     const uint8_t count = read_u8(in);
-    const unsigned most = r->kind == BLOB_CLUSTER_RECORD ? 0 : RECORD_TRUSTED;
-    if (in->bad || count > most) {
+    const unsigned max_count = r->kind == BLOB_CLUSTER_RECORD ? 0 : RECORD_TRUSTED;
+    if (in->bad || count > max_count) {
         return ERR_BAD_CONTENT;
     }
     r->trusted_count = count;
@@ -302,10 +302,10 @@ const struct record_row *record_row_of(const struct record *r, unsigned role)
 
 enum err record_row_put(struct record *r, const struct record_row *row)
 {
-    struct record_row *there = record_row_find(r, row->role);
+    struct record_row *existing = record_row_find(r, row->role);
     unsigned at = 0;
-    if (there != NULL) {
-        *there = *row;
+    if (existing != NULL) {
+        *existing = *row;
         return ERR_OK;
     }
     if (r->row_count >= RECORD_ROLES) {
@@ -363,7 +363,7 @@ enum err record_policy_put(struct record *r, unsigned number, uint32_t value)
 }
 
 /* Index of the first trusted id that is not below the given one. */
-static unsigned trusted_place(const struct record *r, const uint8_t object_id[ID_SIZE])
+static unsigned trusted_index(const struct record *r, const uint8_t object_id[ID_SIZE])
 {
     unsigned at = 0;
     while (at < r->trusted_count && blob_id_order(r->trusted[at], object_id) < 0) {
@@ -374,13 +374,13 @@ static unsigned trusted_place(const struct record *r, const uint8_t object_id[ID
 
 bool record_trusted_has(const struct record *r, const uint8_t object_id[ID_SIZE])
 {
-    const unsigned at = trusted_place(r, object_id);
+    const unsigned at = trusted_index(r, object_id);
     return at < r->trusted_count && blob_id_order(r->trusted[at], object_id) == 0;
 }
 
 enum err record_trusted_put(struct record *r, const uint8_t object_id[ID_SIZE])
 {
-    const unsigned at = trusted_place(r, object_id);
+    const unsigned at = trusted_index(r, object_id);
     if (record_trusted_has(r, object_id)) {
         return ERR_OK;
     }
@@ -395,7 +395,7 @@ enum err record_trusted_put(struct record *r, const uint8_t object_id[ID_SIZE])
 
 void record_trusted_remove(struct record *r, const uint8_t object_id[ID_SIZE])
 {
-    const unsigned at = trusted_place(r, object_id);
+    const unsigned at = trusted_index(r, object_id);
     if (!record_trusted_has(r, object_id)) {
         return;
     }

@@ -226,6 +226,6 @@ enum err record_row_set(struct record_row *row,
 
 enum err record_row_command_check(const struct record_row *row, unsigned command)
 {
-    const bool lifts = command == COMMAND_CHANGE || command == COMMAND_SET;
-    return (row->flags & RECORD_MUST_CHANGE) == 0 || lifts ? ERR_OK : ERR_REFUSED;
+    const bool sets_password = command == COMMAND_CHANGE || command == COMMAND_SET;
+    return (row->flags & RECORD_MUST_CHANGE) == 0 || sets_password ? ERR_OK : ERR_REFUSED;
 }

@@ -27,14 +27,14 @@ void recovery_box_wipe(struct recovery_box *b)
 
 enum err recovery_key_make(const uint8_t secret[SHAMIR_SECRET],
                            const uint8_t cluster_id[ID_SIZE],
-                           const uint8_t smk_id_of_it[ID_SIZE],
+                           const uint8_t key_smk_id[ID_SIZE],
                            struct recovery_key *out)
 {
     const struct bytes key = bytes_of(secret, SHAMIR_SECRET), none = bytes_of(NULL, 0);
-    uint8_t whose[2 * ID_SIZE];
-    memcpy(whose, cluster_id, ID_SIZE);
-    memcpy(whose + ID_SIZE, smk_id_of_it, ID_SIZE);
-    const struct bytes context = bytes_of(whose, sizeof(whose));
+    uint8_t ids[2 * ID_SIZE];
+    memcpy(ids, cluster_id, ID_SIZE);
+    memcpy(ids + ID_SIZE, key_smk_id, ID_SIZE);
+    const struct bytes context = bytes_of(ids, sizeof(ids));
     TRY(crypt_hk(key, none, "recovery", context, out->ak_private, 32));
     TRY(crypt_hk(key, none, "heir", context, out->id_private, 32));
     TRY(crypt_hk(key, none, "recovery-kem", context, out->kem_seed, HYBRID_SEED));
@@ -47,10 +47,10 @@ void recovery_commit(const uint8_t ak_pub[32],
                      const struct shamir_share *share,
                      uint8_t out[BACKUP_COMMIT])
 {
-    const struct bytes said[] = { bytes_of_text("ringkeep/1/share"), bytes_of(ak_pub, 32),
-                                  bytes_of(&share->x, 1), bytes_of(share->y, sizeof(share->y)) };
+    const struct bytes parts[] = { bytes_of_text("ringkeep/1/share"), bytes_of(ak_pub, 32),
+                                   bytes_of(&share->x, 1), bytes_of(share->y, sizeof(share->y)) };
     uint8_t hash[DIGEST_SIZE];
-    digest_sha256(said, 4, hash);
+    digest_sha256(parts, 4, hash);
     memcpy(out, hash, BACKUP_COMMIT);
 }
 
@@ -163,11 +163,11 @@ enum err recovery_box_open(struct bytes sealed,
                            struct recovery_box *out)
 {
     SECRET_SCOPED plain = { 0 };
-    const size_t around = key_box_around(own.seed != NULL);
-    if (sealed.size < around + FIXED || sealed.size > LIMIT_BACKUP_BOX) {
+    const size_t overhead = key_box_around(own.seed != NULL);
+    if (sealed.size < overhead + FIXED || sealed.size > LIMIT_BACKUP_BOX) {
         return ERR_MALFORMED;
     }
-    const size_t size = sealed.size - around;
+    const size_t size = sealed.size - overhead;
     TRY(secret_alloc(&plain, size));
     const struct hybrid_use use = { .label = "backup" };
     TRY(key_box_open(&use, own, clear, sealed, plain.data));

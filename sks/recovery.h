@@ -21,7 +21,7 @@ struct recovery_key {
 void recovery_key_wipe(struct recovery_key *key);
 enum err recovery_key_make(const uint8_t secret[SHAMIR_SECRET],
                            const uint8_t cluster_id[ID_SIZE],
-                           const uint8_t smk_id_of_it[ID_SIZE],
+                           const uint8_t key_smk_id[ID_SIZE],
                            struct recovery_key *out) MUST_USE;
 /* Computes a commitment that identifies a share without revealing it. */
 void recovery_commit(const uint8_t ak_pub[32],

@@ -69,17 +69,17 @@ static enum err weight_of(const struct shamir_share *share,
                           unsigned n,
                           uint8_t *out)
 {
-    uint8_t above = 1, below = 1;
+    uint8_t numerator = 1, denominator = 1;
     for (unsigned m = 0; m < count; m++) {
         if (share[m].x == 0 || (m != n && share[m].x == share[n].x)) {
             return ERR_MALFORMED;
         }
         if (m != n) {
-            above = multiply(above, share[m].x);
-            below = multiply(below, share[m].x ^ share[n].x);
+            numerator = multiply(numerator, share[m].x);
+            denominator = multiply(denominator, share[m].x ^ share[n].x);
         }
     }
-    *out = multiply(above, invert(below));
+    *out = multiply(numerator, invert(denominator));
     return ERR_OK;
 }
 

@@ -72,16 +72,16 @@ static bool find_account(struct admin_request *r, Ringkeep__AccountRow **out)
 
 /* -- accounts --------------------------------------------------------------------------- */
 
-static bool role_is_there(struct admin_request *r)
+static bool role_exists(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    ROW_SCOPED Ringkeep__AccountRoleRow *made = NULL;
+    ROW_SCOPED Ringkeep__AccountRoleRow *custom = NULL;
     const char *role = admin_argument(r, "role");
     if (!is_name(r, "role") || !admin_view(r, &view, NULL)) {
         return false;
     }
     if (account_role_find(role) != ACCOUNT_ROLES ||
-        query_account_role(view, role, &made) == ERR_OK) {
+        query_account_role(view, role, &custom) == ERR_OK) {
         return true;
     }
     admin_fail(r, ERR_NOTFOUND, "no such role: see ringkeep account roles");
@@ -92,7 +92,7 @@ static void put_account(struct admin_request *r, bool create)
 {
     Ringkeep__AccountPut m = RINGKEEP__ACCOUNT_PUT__INIT;
     uint8_t instance[ACCOUNT_INSTANCE];
-    if (may_grant(r) && role_is_there(r)) {
+    if (may_grant(r) && role_exists(r)) {
         if (create && cluster_version(r->a->cluster) >= ACCOUNT_INSTANCE_SINCE) {
             random_fill(random_system(), instance, sizeof instance);
             m.has_instance = 1;
@@ -160,16 +160,16 @@ void admin_account_delete_preview(struct admin_request *r)
 
 /* -- credentials -- */
 
-struct proof {
+struct new_credential {
     struct account_ssh_key ssh;
     enum account_proof kind;
     uint8_t id[ACCOUNT_KEY_ID];
     uint64_t end_s; /* expiry time; 0 if it never expires */
 };
 
-static void put_proof(struct admin_request *r)
+static void put_credential(struct admin_request *r)
 {
-    struct proof *p = r->state;
+    struct new_credential *p = r->state;
     char id[ACCOUNT_KEY_TEXT];
     Ringkeep__AccountKeyPut m = RINGKEEP__ACCOUNT_KEY_PUT__INIT;
     Ringkeep__AccountKey key = RINGKEEP__ACCOUNT_KEY__INIT;
@@ -189,9 +189,9 @@ static void put_proof(struct admin_request *r)
     admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &m, "saving the key", on_put);
 }
 
-static void add_identity(struct admin_request *r, struct proof *p, const char *key)
+static void add_identity(struct admin_request *r, struct new_credential *p, const char *key)
 {
-    const struct bytes whole = bytes_of_text(key);
+    const struct bytes hash_input = bytes_of_text(key);
     const char *subject = strchr(key, '#');
     if (subject == NULL || subject[1] == '\0' || strstr(key, "://") == NULL) {
         admin_fail(r, ERR_USAGE,
@@ -201,9 +201,9 @@ static void add_identity(struct admin_request *r, struct proof *p, const char *k
         admin_fail(r, ERR_RELEASE, NULL);
     } else {
         p->kind = ACCOUNT_OIDC;
-        digest_sha256(&whole, 1, p->id);
+        digest_sha256(&hash_input, 1, p->id);
         (void)snprintf(p->ssh.note, sizeof p->ssh.note, "%.*s", (int)LIMIT_NAME, subject + 1);
-        PO(put_proof);
+        PO(put_credential);
     }
 }
 
@@ -211,7 +211,7 @@ void admin_account_add_key(struct admin_request *r)
 {
     char text[256];
     const char *why = NULL, *key = admin_argument(r, "key");
-    struct proof *p = admin_state(r, sizeof *p, NULL);
+    struct new_credential *p = admin_state(r, sizeof *p, NULL);
     if (p == NULL || !is_name(r, "account")) {
         return;
     }
@@ -230,24 +230,24 @@ void admin_account_add_key(struct admin_request *r)
         p->kind = ACCOUNT_SSH;
         memcpy(p->id, p->ssh.id, sizeof p->id);
     }
-    PO(put_proof);
+    PO(put_credential);
 }
 
-#define DAYS 90u
-#define DAYS_MOST 3650u
+#define DEFAULT_DAYS 90u
+#define MAX_DAYS 3650u
 #define DAY_S UINT64_C(86400)
 #define TOKEN_BYTES 32u
 
 /* Generates a token and adds it to the reply, the only time it is shown. Only its hash is
  * stored. */
-static enum err make_token(struct admin_request *r, struct proof *p)
+static enum err make_token(struct admin_request *r, struct new_credential *p)
 {
     uint8_t secret[TOKEN_BYTES];
     char text[sizeof "rkt_" + (size_t)2 * TOKEN_BYTES] = "rkt_";
     TRY(crypt_random(secret, sizeof secret));
     (void)hex_from(bytes_of(secret, sizeof secret), text + strlen(text));
-    const struct bytes whole = bytes_of_text(text);
-    digest_sha256(&whole, 1, p->id);
+    const struct bytes hash_input = bytes_of_text(text);
+    digest_sha256(&hash_input, 1, p->id);
     admin_text(r, "token", text);
     bytes_wipe(text, sizeof text);
     bytes_wipe(secret, sizeof secret);
@@ -256,7 +256,7 @@ static enum err make_token(struct admin_request *r, struct proof *p)
 
 static void put_token(struct admin_request *r)
 {
-    struct proof *p = r->state;
+    struct new_credential *p = r->state;
     char text[32] = "";
     const enum err e = make_token(r, p);
     if (e != ERR_OK) {
@@ -265,14 +265,14 @@ static void put_token(struct admin_request *r)
     }
     (void)utc_format(p->end_s, UTC_RFC3339, text, sizeof text);
     admin_text(r, "ends", text);
-    put_proof(r);
+    put_credential(r);
 }
 
 void admin_account_add_token(struct admin_request *r)
 {
     const char *text = admin_argument(r, "days");
-    const unsigned long days = text == NULL ? DAYS : decimal_or(text, DAYS_MOST, 0);
-    struct proof *p = admin_state(r, sizeof *p, NULL);
+    const unsigned long days = text == NULL ? DEFAULT_DAYS : decimal_or(text, MAX_DAYS, 0);
+    struct new_credential *p = admin_state(r, sizeof *p, NULL);
     if (p == NULL || !is_name(r, "account")) {
         return;
     }
@@ -286,15 +286,15 @@ void admin_account_add_token(struct admin_request *r)
 }
 
 /* Returns the key whose id starts with `prefix`, or NULL if none or several do. */
-static const Ringkeep__AccountKey *find_key(const Ringkeep__AccountRow *row, const char *begin)
+static const Ringkeep__AccountKey *find_key(const Ringkeep__AccountRow *row, const char *prefix)
 {
     const Ringkeep__AccountKey *found = NULL;
     char text[ACCOUNT_KEY_TEXT];
     for (size_t i = 0; i < row->n_keys; i++) {
         const Ringkeep__AccountKey *key = row->keys[i];
         if (key->id.len == ACCOUNT_KEY_ID &&
-            strncmp(account_key_text((enum account_proof)key->kind, key->id.data, text), begin,
-                    strlen(begin)) == 0) {
+            strncmp(account_key_text((enum account_proof)key->kind, key->id.data, text), prefix,
+                    strlen(prefix)) == 0) {
             if (found != NULL) {
                 return NULL;
             }

@@ -12,9 +12,9 @@
 
 #include "appliance/task/wire.h"
 
-#define CLIENTS 1000u /* maximum per request */
-#define UNDER_WAY 64u /* concurrent proposals */
-#define NAMED 100u    /* failed clients listed in the reply */
+#define CLIENTS 1000u     /* maximum per request */
+#define MAX_IN_FLIGHT 64u /* concurrent proposals */
+#define MAX_LISTED 100u   /* failed clients listed in the reply */
 
 struct item {
     struct admin_request *r;
@@ -65,15 +65,15 @@ static void assign_one(struct admin_request *r)
 
 /* -- many clients -- */
 
-static void say(struct admin_request *r)
+static void reply_summary(struct admin_request *r)
 {
     const struct many *m = r->state;
-    unsigned done = 0, there = 0, named = 0;
+    unsigned done = 0, existing = 0, named = 0;
     for (unsigned i = 0; i < m->count; i++) {
         const enum err e = m->item[i].error;
         done += e == ERR_OK ? 1 : 0;
-        there += e == ERR_EXISTS ? 1 : 0;
-        if (e != ERR_OK && e != ERR_EXISTS && named++ < NAMED) {
+        existing += e == ERR_EXISTS ? 1 : 0;
+        if (e != ERR_OK && e != ERR_EXISTS && named++ < MAX_LISTED) {
             admin_row_begin(r);
             admin_text(r, "client", m->item[i].name);
             admin_text(r, "trouble", e == ERR_NOTFOUND ? "no such client" : err_text(e));
@@ -82,12 +82,12 @@ static void say(struct admin_request *r)
     admin_row_end(r);
     admin_hex(r, "keyring", bytes_of(m->keyring_id, ID_SIZE));
     admin_number(r, "assigned", done);
-    admin_number(r, "there_already", there);
-    admin_number(r, "not_assigned", m->count - done - there);
+    admin_number(r, "there_already", existing);
+    admin_number(r, "not_assigned", m->count - done - existing);
     admin_done(r);
 }
 
-static void go_on(struct admin_request *r);
+static void propose_next(struct admin_request *r);
 
 static void on_many(void *arg, enum err e, const struct outcome *outcome)
 {
@@ -98,13 +98,13 @@ static void on_many(void *arg, enum err e, const struct outcome *outcome)
         m->index = outcome->index;
     }
     m->running--;
-    go_on(i->r);
+    propose_next(i->r);
 }
 
-static void go_on(struct admin_request *r)
+static void propose_next(struct admin_request *r)
 {
     struct many *m = r->state;
-    while (m->next < m->count && m->running < UNDER_WAY) {
+    while (m->next < m->count && m->running < MAX_IN_FLIGHT) {
         struct item *i = &m->item[m->next++];
         Ringkeep__Assign message = RINGKEEP__ASSIGN__INIT;
         if (i->error == ERR_OK) {
@@ -115,7 +115,7 @@ static void go_on(struct admin_request *r)
         }
     }
     if (m->running == 0) {
-        admin_visible(r, m->index, say);
+        admin_visible(r, m->index, reply_summary);
     }
 }
 
@@ -139,11 +139,11 @@ static void assign_many(struct admin_request *r)
     for (unsigned i = 0; i < m->count; i++) {
         find(view, &m->item[i]);
     }
-    go_on(r);
+    propose_next(r);
 }
 
 /* Parses one client name per line. Returns false for no names, too many, or an overlong one. */
-static bool take_names(struct admin_request *r, struct many *m, const char *at)
+static bool parse_names(struct admin_request *r, struct many *m, const char *at)
 {
     while (*at != '\0') {
         const size_t size = strcspn(at, "\n");
@@ -172,7 +172,7 @@ void admin_keyring_assign(struct admin_request *r)
         admin_act(r, "po", ROLE_PO, assign_one);
     } else if (admin_argument(r, "client") != NULL) {
         admin_fail(r, ERR_USAGE, "give either 'client' or 'clients', not both");
-    } else if (!take_names(r, m, clients)) {
+    } else if (!parse_names(r, m, clients)) {
         admin_fail(r, ERR_USAGE,
                    "clients must list one client name per line, at most 1000 per request");
     } else {

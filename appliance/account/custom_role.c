@@ -71,30 +71,30 @@ static void add(struct custom_role *role, const char *command)
     }
 }
 
-static bool selects(const char *word, size_t size, const char *command)
+static bool selects(const char *selector, size_t size, const char *command)
 {
-    if (strncmp(command, word, size) != 0) {
+    if (strncmp(command, selector, size) != 0) {
         return false;
     }
     return command[size] == '\0' ||
            (command[size] == ' ' && !listed(named_only, COUNT(named_only), command));
 }
 
-bool custom_role_add(struct custom_role *role, const char *word, size_t size)
+bool custom_role_add(struct custom_role *role, const char *selector, size_t size)
 {
     size_t count = 0;
     const struct admin_row *rows = admin_listener_rows(&count);
     bool found = false;
     for (size_t i = 0; i < count; i++) {
-        if (selects(word, size, rows[i].command) ||
-            selects(word, size, answer_public_name(rows[i].command))) {
+        if (selects(selector, size, rows[i].command) ||
+            selects(selector, size, answer_public_name(rows[i].command))) {
             add(role, rows[i].command);
             found = true;
         }
     }
     for (size_t i = 0; i < COUNT(composites); i++) {
         const struct composite *c = &composites[i];
-        for (size_t j = 0; selects(word, size, c->command) && c->needs[j] != NULL; j++) {
+        for (size_t j = 0; selects(selector, size, c->command) && c->needs[j] != NULL; j++) {
             add(role, c->needs[j]);
             found = true;
         }

@@ -17,7 +17,7 @@ struct custom_role {
 
 /* Adds a command ("keyring list") or a group ("keyring"), and the requests that it needs. Returns
  * false if `selector` matches no command. */
-bool custom_role_add(struct custom_role *role, const char *word, size_t size);
+bool custom_role_add(struct custom_role *role, const char *selector, size_t size);
 /* Lists the role's commands, separated by commas, omitting internal requests. */
 const char *custom_role_text(const struct custom_role *role, char out[CUSTOM_ROLE_TEXT]);
 /* Like custom_role_text, for the built-in or stored role with this name. */

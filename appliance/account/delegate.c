@@ -14,12 +14,12 @@
 #include "proto/account.h"
 #include "proto/delegation.h"
 
-#define USUAL_S 28800u /* 8 h */
+#define DEFAULT_LIFETIME_S 28800u /* 8 h */
 
 /* Parses a lifetime such as "8h"; NULL gives the default. Returns 0 if invalid or too long. */
 static uint64_t seconds_of(const char *text)
 {
-    return text == NULL ? USUAL_S : admin_find_duration_s(text, LIMIT_DELEGATE_S);
+    return text == NULL ? DEFAULT_LIFETIME_S : admin_find_duration_s(text, LIMIT_DELEGATE_S);
 }
 
 static void on_delegation(struct admin_request *r, const struct core_reply *core)

@@ -63,8 +63,9 @@ static void on_hsm_roles(struct admin_request *r, const struct core_reply *core)
         admin_text(r, "role", role_name(role.role));
         admin_text(r, "state", role_state(&role));
         admin_number(r, "tries_left",
-                     exists && role.failures < role.most ? (uint64_t)(role.most - role.failures)
-                                                         : 0);
+                     exists && role.failures < role.max_failures
+                         ? (uint64_t)(role.max_failures - role.failures)
+                         : 0);
         admin_number(r, "wait_s", role.wait_s);
         admin_text(r, "note", exists ? role_warning(&role) : "");
         admin_row_end(r);
@@ -80,7 +81,7 @@ void admin_hsm_roles(struct admin_request *r)
 
 /* -- status of a keyring's roles -- */
 
-static void show_fact(struct admin_request *r, const struct roles_fact *fact)
+static void put_role_status(struct admin_request *r, const struct roles_status *fact)
 {
     const char *state = fact->locked        ? "locked"
                         : fact->wait_s > 0  ? "waits"
@@ -99,17 +100,19 @@ static void show_fact(struct admin_request *r, const struct roles_fact *fact)
     admin_row_end(r);
 }
 
-static enum err show_facts(struct admin_request *r, const uint8_t id[ID_SIZE], struct bytes rows)
+static enum err put_keyring_roles(struct admin_request *r,
+                                  const uint8_t id[ID_SIZE],
+                                  struct bytes rows)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    struct roles_fact fact[ROLE_COUNT];
+    struct roles_status fact[ROLE_COUNT];
     size_t count = 0;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     TRY(store_view_open(r->a->store, &view));
     TRY(query_keyring(view, id, &row));
     TRY(roles_info(view, row, rows, clock_wall_s(r->a->clock), fact, &count));
     for (size_t i = 0; i < count; i++) {
-        show_fact(r, &fact[i]);
+        put_role_status(r, &fact[i]);
     }
     return ERR_OK;
 }
@@ -121,7 +124,7 @@ static void on_keyring_roles(struct admin_request *r, const struct core_reply *c
     admin_hex(r, "keyring", bytes_of(id, ID_SIZE));
     admin_text(r, "identity", mode == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
     admin_text(r, "full_counter", (core->number & KEYMGR_ROLES_DELAY) != 0 ? "delays" : "locks");
-    const enum err e = show_facts(r, id, core->section[CORE_OUT(KEYRING_ROLES, roles)]);
+    const enum err e = put_keyring_roles(r, id, core->section[CORE_OUT(KEYRING_ROLES, roles)]);
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
         return;
@@ -179,7 +182,7 @@ static void on_changed(struct admin_request *r, const struct core_reply *core)
 }
 
 /* Loads the committed cluster record into this core now. Other cores load it as it reaches them. */
-static void report_core(struct admin_request *r)
+static void load_record_into_core(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -193,7 +196,7 @@ static void report_core(struct admin_request *r)
 
 static void on_committed(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, report_core);
+    admin_visible(r, outcome->index, load_record_into_core);
 }
 
 static void on_record(struct admin_request *r, const struct core_reply *core)
@@ -339,10 +342,10 @@ static void on_zeroized(struct admin_request *r, const struct core_reply *core)
 
 static void zeroize(struct admin_request *r, unsigned how)
 {
-    const char *word = admin_argument(r, "word");
+    const char *confirmation = admin_argument(r, "word");
     struct core_request q = { .command = CORE_ZEROIZE, .handle = r->handle, .number = how };
     q.section[CORE_IN(ZEROIZE, confirmation)] =
-        word == NULL ? bytes_of(NULL, 0) : bytes_of_text(word);
+        confirmation == NULL ? bytes_of(NULL, 0) : bytes_of_text(confirmation);
     admin_core(r, &q, how == KEYMGR_FACTORY_RESET ? "the factory reset" : "zeroize", on_zeroized);
 }
 
@@ -357,14 +360,14 @@ static void factory_logged_in(struct admin_request *r)
 }
 
 static void begin_zeroize(struct admin_request *r,
-                          const char *word,
+                          const char *confirmation,
                           const char *advice,
                           admin_cb next)
 {
     const char *given = admin_argument(r, "word");
     char fate[256], text[512];
-    if (given == NULL || strcmp(given, word) != 0) {
-        backups_smk_fate(r->a, fate, sizeof fate);
+    if (given == NULL || strcmp(given, confirmation) != 0) {
+        backups_smk_loss_warning(r->a, fate, sizeof fate);
         (void)snprintf(text, sizeof text, "%s%s", fate, advice);
         admin_fail(r, ERR_CONFIRM, text);
         return;

@@ -103,7 +103,7 @@ static void remove_member(struct admin_request *r)
     }
 }
 
-static void prefer(struct admin_request *r)
+static void set_client_affinity(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     Ringkeep__ClientAffinity m = RINGKEEP__CLIENT_AFFINITY__INIT;
@@ -132,7 +132,7 @@ COMMAND(affinity_rename, rename_group)
 COMMAND(affinity_delete, delete_group)
 COMMAND(affinity_add, add)
 COMMAND(affinity_remove, remove_member)
-COMMAND(client_affinity, prefer)
+COMMAND(client_affinity, set_client_affinity)
 
 /* -- dry runs ------------------------------------------------------------------------------ */
 

@@ -198,7 +198,7 @@ static void on_chosen(struct admin_request *r, const struct core_reply *core)
 static void choose(struct admin_request *r)
 {
     const char *text = admin_argument(r, "classes"), *scope = admin_argument(r, "scope");
-    char bad[LIMIT_NAME] = "", words[AUDIT_CHOICE_TEXT], advice[AUDIT_CHOICE_TEXT + 128];
+    char bad[LIMIT_NAME] = "", class_names[AUDIT_CHOICE_TEXT], advice[AUDIT_CHOICE_TEXT + 128];
     struct classes *c = admin_state(r, sizeof *c, NULL);
     if (c == NULL) {
         return;
@@ -208,10 +208,10 @@ static void choose(struct admin_request *r)
         return;
     }
     if (text == NULL || audit_choice_read(text, &c->choice, bad) != ERR_OK) {
-        audit_choice_text(AUDIT_CHOICES, words);
+        audit_choice_text(AUDIT_CHOICES, class_names);
         (void)snprintf(advice, sizeof advice,
                        "'%s' is not an audit class: choose from %s, or give all or none", bad,
-                       words);
+                       class_names);
         admin_fail(r, ERR_USAGE, advice);
         return;
     }

@@ -63,7 +63,7 @@ static void on_polled(void *arg, enum err e, struct bytes packed)
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     if (e == ERR_OK) {
-        e = message_hear(&ringkeep__audit_answer__descriptor, packed, &arena, &message);
+        e = message_unpack_lenient(&ringkeep__audit_answer__descriptor, packed, &arena, &message);
     }
     const Ringkeep__AuditAnswer *answer = message;
     if (e == ERR_OK && answer->pending) {
@@ -122,7 +122,7 @@ void admin_audit_refresh(struct admin_request *r, const struct cluster_member *m
 
 /* -- files in chunks -------------------------------------------------------------------------- */
 
-static const char *why_unread(enum err e)
+static const char *read_error_text(enum err e)
 {
     if (e == ERR_NOTFOUND) {
         return "this member has no such audit log file";
@@ -142,11 +142,11 @@ static void on_chunk(void *arg, enum err e, struct bytes packed)
     void *message = NULL;
     char text[LIMIT_NAME + SYSERR_TEXT + 4];
     if (e == ERR_OK) {
-        e = message_hear(&ringkeep__audit_answer__descriptor, packed, &arena, &message);
+        e = message_unpack_lenient(&ringkeep__audit_answer__descriptor, packed, &arena, &message);
     }
     if (e != ERR_OK) {
         (void)snprintf(text, sizeof text, "%s: %s", m->name,
-                       e == ERR_IO && m->self ? syserr_text(e) : why_unread(e));
+                       e == ERR_IO && m->self ? syserr_text(e) : read_error_text(e));
         admin_fail(r, e, text);
         return;
     }
@@ -303,7 +303,7 @@ static void show_heads(struct admin_request *r)
     admin_done(r);
 }
 
-static void look(struct admin_request *r)
+static void show_current_heads(struct admin_request *r)
 {
     admin_read_barrier(r, show_heads);
 }
@@ -322,5 +322,5 @@ void admin_audit_heads(struct admin_request *r)
     for (unsigned i = 0; i < o->count; i++) {
         memcpy(o->member_id[i], members[i].member_id, ID_SIZE);
     }
-    refresh(r, members, o->count, o, look);
+    refresh(r, members, o->count, o, show_current_heads);
 }

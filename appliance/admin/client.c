@@ -111,7 +111,9 @@ static void on_login_key(struct admin_request *r, const struct core_reply *core)
 
 static void ask_login_key(struct admin_request *r, admin_core_cb cb)
 {
-    const struct core_request q = { .command = CORE_CHALLENGE }; /* also returns login key and identities */
+    const struct core_request q = {
+        .command = CORE_CHALLENGE
+    }; /* also returns login key and identities */
     admin_core(r, &q, "reading the login key", cb);
 }
 

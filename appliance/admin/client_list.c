@@ -35,11 +35,11 @@ static void put_affinity(struct admin_request *r,
                          const Ringkeep__ClientRow *row)
 {
     ROW_SCOPED Ringkeep__AffinityRow *group = NULL;
-    const bool there = row->has_affinity && query_affinity(view, row->affinity, &group) == ERR_OK;
-    admin_text(r, "affinity", there ? group->name : "");
+    const bool exists = row->has_affinity && query_affinity(view, row->affinity, &group) == ERR_OK;
+    admin_text(r, "affinity", exists ? group->name : "");
 }
 
-static void put_end(struct admin_request *r, int64_t left_s)
+static void put_expiry(struct admin_request *r, int64_t left_s)
 {
     char text[16] = "";
     (void)utc_format((uint64_t)((int64_t)clock_wall_s(r->a->clock) + left_s), "%Y-%m-%d", text,
@@ -80,7 +80,7 @@ static enum err take_client(struct admin_request *r,
     admin_hex(r, "client", key);
     admin_text(r, "state", row->revoked ? "revoked" : "registered");
     put_affinity(r, view, row);
-    put_end(r, left_s);
+    put_expiry(r, left_s);
     admin_row_end(r);
     return ERR_OK;
 }
@@ -108,7 +108,7 @@ static enum err take_chunk(struct admin_request *r, const struct store_view *vie
     return ERR_OK;
 }
 
-static void go_on(struct admin_request *r)
+static void continue_walk(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     if (!admin_view(r, &view, NULL)) {
@@ -116,7 +116,7 @@ static void go_on(struct admin_request *r)
     }
     const enum err e = take_chunk(r, view);
     if (e == ERR_OK) {
-        admin_later(r, 0, go_on);
+        admin_later(r, 0, continue_walk);
     } else if (e == ERR_NOTFOUND) {
         admin_done(r);
     } else {
@@ -133,7 +133,7 @@ static void begin_walk(struct admin_request *r)
         hex_to(after, w->next, sizeof w->next) != ERR_OK) {
         memset(w->next, 0, sizeof w->next);
     }
-    go_on(r);
+    continue_walk(r);
 }
 
 void admin_client_list(struct admin_request *r)

@@ -13,7 +13,7 @@
 
 #include "appliance/task/wire.h"
 
-static void say(struct admin_request *r)
+static void reply_result(struct admin_request *r)
 {
     const uint64_t *back_s = r->state;
     log_security("cluster", "clock", "the cluster's time was set back", "OK");
@@ -28,7 +28,7 @@ static void say(struct admin_request *r)
 static void on_set(struct admin_request *r, const struct outcome *outcome)
 {
     *(uint64_t *)r->state = outcome->number;
-    admin_visible(r, outcome->index, say);
+    admin_visible(r, outcome->index, reply_result);
 }
 
 static void set_back(struct admin_request *r)

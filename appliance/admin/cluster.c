@@ -142,7 +142,7 @@ void admin_init(struct admin_request *r)
 /* -- cluster create ---------------------------------------------------------------------------- */
 
 /* The error message for a core left behind by an interrupted `cluster create`. */
-static const char *half_made(void)
+static const char *interrupted_create_text(void)
 {
     return "the core belongs to a cluster, but the Raft log has none: move raft/, store/ and core/ "
            "away, restart the member, and run ringkeep init again";
@@ -209,7 +209,7 @@ static void on_created(void *arg, enum err e, const char *text)
 {
     struct admin_request *r = arg;
     if (e != ERR_OK) {
-        admin_fail(r, e, text != NULL && text[0] != '\0' ? text : half_made());
+        admin_fail(r, e, text != NULL && text[0] != '\0' ? text : interrupted_create_text());
         return;
     }
     r->next = make_certificate;
@@ -290,7 +290,7 @@ static void create_checked(struct admin_request *r)
         return;
     }
     if (s->state >= CORE_MEMBER) {
-        admin_fail(r, ERR_WRONG_STATE, half_made());
+        admin_fail(r, ERR_WRONG_STATE, interrupted_create_text());
         return;
     }
     if (!admin_preflight(r, r->a->settings->disk_floor)) {
@@ -317,10 +317,10 @@ void admin_cluster_create(struct admin_request *r)
 static void authorized(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);
-    const bool is = core->authorized(core->impl);
-    admin_text(r, "state", is ? "authorized" : "sealed");
+    const bool is_authorized = core->authorized(core->impl);
+    admin_text(r, "state", is_authorized ? "authorized" : "sealed");
     admin_put_fingerprint(r);
-    if (is && r->a->periodic != NULL) {
+    if (is_authorized && r->a->periodic != NULL) {
         periodic_run(r->a->periodic);
     }
     admin_done(r);
@@ -343,9 +343,9 @@ void admin_authorize(struct admin_request *r)
 void admin_peer_unseal(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);
-    const bool is = core->authorized(core->impl);
-    admin_text(r, "state", is ? "authorized" : "sealed");
-    if (!is) {
+    const bool is_authorized = core->authorized(core->impl);
+    admin_text(r, "state", is_authorized ? "authorized" : "sealed");
+    if (!is_authorized) {
         cluster_peer_unseal(r->a->cluster);
         admin_text(
             r, "next",

@@ -56,7 +56,7 @@ struct addresses {
     bool all;
 };
 
-static bool answers(const struct addresses *x, struct bytes id)
+static bool is_reachable(const struct addresses *x, struct bytes id)
 {
     bool found = x->all;
     for (unsigned i = 0; i < x->count && !found; i++) {
@@ -71,7 +71,7 @@ static enum err take_address(void *arg, struct bytes key, const Ringkeep__Member
 {
     struct addresses *x = arg;
     const bool fits = strlen(row->join_address) < LIMIT_ADDRESS;
-    if (fits && x->token->count < ENVELOPE_TOKEN_ADDRESSES && answers(x, key)) {
+    if (fits && x->token->count < ENVELOPE_TOKEN_ADDRESSES && is_reachable(x, key)) {
         memcpy(x->token->address[x->token->count++], row->join_address,
                strlen(row->join_address) + 1);
     }
@@ -152,7 +152,7 @@ static bool all_read_policies(const struct admin_request *r)
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     bool all = true;
     for (unsigned i = 0; i < count; i++) {
-        all = all && (members[i].self || members[i].knows >= INVITE_POLICIES_SINCE);
+        all = all && (members[i].self || members[i].max_version >= INVITE_POLICIES_SINCE);
     }
     return all || cluster_version(r->a->cluster) >= INVITE_POLICIES_SINCE;
 }
@@ -245,7 +245,7 @@ static void on_request(struct admin_request *r, const struct core_reply *core)
                                              .addresses = j->token.address,
                                              .count = j->token.count,
                                              .non_voting = j->non_voting,
-                                             .patience_ms = LIMIT_READ_BARRIER_MS };
+                                             .timeout_ms = LIMIT_READ_BARRIER_MS };
     const enum err e = cluster_join(r->a->cluster, &joining, on_joined, r);
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);

@@ -167,10 +167,10 @@ static enum err check_tamper_policies(const struct appliance *a, struct bytes en
 void admin_policy_set(struct admin_request *r)
 {
     struct bytes changes;
-    const char *word = admin_argument(r, "word");
+    const char *confirm_code = admin_argument(r, "word");
     if (!admin_argument_data(r, "changes", &changes) || changes.size == 0 ||
         changes.size > LIMIT_POLICY_CHANGES ||
-        (word != NULL && strlen(word) > POLICY_CONFIRM_CODE)) {
+        (confirm_code != NULL && strlen(confirm_code) > POLICY_CONFIRM_CODE)) {
         admin_fail(r, ERR_USAGE,
                    "no policy given: use --policy 33=10, or --policy 33,37 --value 10,0");
         return;

@@ -60,7 +60,7 @@ void admin_keyring_unassign_preview(struct admin_request *r)
 static void preview_erasure(struct admin_request *r, const char *what)
 {
     char fate[256];
-    backups_smk_fate(r->a, fate, sizeof fate);
+    backups_smk_loss_warning(r->a, fate, sizeof fate);
     admin_preview(r, "erase %s of this core%s%s", what, fate[0] == '\0' ? "" : ". ", fate);
 }
 

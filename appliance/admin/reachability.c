@@ -120,7 +120,7 @@ static void put_next_dns_name(struct admin_request *r)
     bool old = false;
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
-        old = old || members[i].knows < DNS_NAMES_SINCE;
+        old = old || members[i].max_version < DNS_NAMES_SINCE;
     }
     if (old && cluster_version(r->a->cluster) < DNS_NAMES_SINCE &&
         dns_names_in(s->peer, s->admin)) {

@@ -85,7 +85,7 @@ static const char *next_text(const struct removal *m)
                  "keep later backups and member disks away from whoever holds that copy";
 }
 
-static void say_removed(struct admin_request *r)
+static void reply_removed(struct admin_request *r)
 {
     const struct removal *m = r->state;
     char hex[2 * ID_SIZE + 1];
@@ -100,7 +100,7 @@ static void say_removed(struct admin_request *r)
 
 static void on_committed(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, say_removed);
+    admin_visible(r, outcome->index, reply_removed);
 }
 
 static void commit(struct admin_request *r)
@@ -116,16 +116,16 @@ static void commit(struct admin_request *r)
 static void on_retired(void *arg, enum err e, const char *text)
 {
     struct admin_request *r = arg;
-    char say[256];
+    char message[256];
     if (e == ERR_OK) {
         commit(r);
         return;
     }
-    (void)snprintf(say, sizeof say,
+    (void)snprintf(message, sizeof message,
                    "the member did not leave the cluster (%s): try again, or stop it and run "
                    "ringkeep member delete",
                    text != NULL ? text : "no response");
-    admin_fail(r, e, say);
+    admin_fail(r, e, message);
 }
 
 static void on_membership(struct admin_request *r, const struct core_reply *core)
@@ -195,7 +195,9 @@ static bool costs_majority(const struct admin_request *r, const struct cluster_m
     return leaving->vote == REPLICA_VOTER && down > 0 && down == up;
 }
 
-static const char *objection(const struct admin_request *r, const struct removal *m, enum err *e)
+static const char *refusal_reason(const struct admin_request *r,
+                                  const struct removal *m,
+                                  enum err *e)
 {
     *e = ERR_WRONG_STATE;
     if (m->member.self) {
@@ -238,7 +240,7 @@ static void await_settled(struct admin_request *r)
 {
     struct removal *m = r->state;
     enum err e = ERR_OK;
-    const char *why = objection(r, m, &e);
+    const char *why = refusal_reason(r, m, &e);
     if (why != NULL) {
         admin_fail(r, e, why);
     } else if (cluster_members_settled(r->a->cluster) && !awaits_signature(r, m)) {
@@ -266,7 +268,7 @@ static const struct removal *find_removal(struct admin_request *r, bool orderly)
     if (!admin_find_member(r, &m->member)) {
         return NULL;
     }
-    const char *why = objection(r, m, &e);
+    const char *why = refusal_reason(r, m, &e);
     if (why != NULL) {
         admin_fail(r, e, why);
         return NULL;

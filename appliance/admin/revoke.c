@@ -109,7 +109,7 @@ static void answer(struct admin_request *r, const struct cluster_member *members
     admin_done(r);
 }
 
-static void look(struct admin_request *r)
+static void await_confirmations(struct admin_request *r)
 {
     const struct revocation *v = r->state;
     struct cluster_member members[LIMIT_MEMBERS];
@@ -122,7 +122,7 @@ static void look(struct admin_request *r)
         answer(r, members, count);
         return;
     }
-    admin_later(r, POLL_MS, look);
+    admin_later(r, POLL_MS, await_confirmations);
 }
 
 /* -- the revocation -- */
@@ -133,7 +133,7 @@ static void on_revoked(struct admin_request *r, const struct outcome *outcome)
     v->index = outcome->index;
     v->begun_ms = clock_mono_ms(r->a->clock);
     v->done_s = clock_wall_s(r->a->clock);
-    admin_visible(r, outcome->index, look);
+    admin_visible(r, outcome->index, await_confirmations);
 }
 
 static void propose(struct admin_request *r)

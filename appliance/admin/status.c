@@ -64,8 +64,8 @@ static void put_core(struct admin_request *r)
     admin_text(r, "isolated", s->isolated != 0 ? "yes" : "core not isolated");
     admin_put_suite(r);
     admin_text(r, "memory", s->locked != 0 ? "locked" : "not locked");
-    const char *apart = access(TPM_FILE, F_OK) == 0 ? "in the TPM" : "elsewhere";
-    admin_text(r, "mtk", s->mtk_in_state != 0 ? "in the core's own directory" : apart);
+    const char *mtk_location = access(TPM_FILE, F_OK) == 0 ? "in the TPM" : "elsewhere";
+    admin_text(r, "mtk", s->mtk_in_state != 0 ? "in the core's own directory" : mtk_location);
     admin_hex(r, "core", bytes_of(s->core_id, ID_SIZE));
     if (s->state != CORE_UNINITIALISED) {
         admin_put_fingerprint(r);
@@ -147,9 +147,9 @@ static void put_scrub(struct admin_request *r)
     char text[2 * STORE_KEY_MAX + 32];
     cluster_scrub_status(r->a->cluster, &now, &last);
     const bool damaged = last.differs || last.damaged > 0 || last.error != ERR_OK;
-    admin_number(r, "scrubbed", last.walks);
+    admin_number(r, "scrubbed", last.passes);
     admin_number(r, "scrubbed_rows", last.rows);
-    admin_text(r, "scrub", damaged ? "DAMAGED" : last.walks > 0 ? "sound" : "not yet through");
+    admin_text(r, "scrub", damaged ? "DAMAGED" : last.passes > 0 ? "sound" : "not yet through");
     for (unsigned i = 0; i < last.damaged && i < LIMIT_SCRUB_ROWS; i++) {
         scrub_row_text(&last.row[i], text, sizeof text);
         admin_text(r, "damaged_row", text);

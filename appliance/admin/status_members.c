@@ -78,7 +78,7 @@ static const char *votes_text(const struct cluster_member *m, char *out, size_t 
                        (unsigned long long)m->rollback_until);
         return out;
     }
-    return m->rollback == REPLICA_ROLLBACK_LEVEL ? "from the next term on" : "yes";
+    return m->rollback == REPLICA_ROLLBACK_CAUGHT_UP ? "from the next term on" : "yes";
 }
 
 /* The member's copy of the replicated state, which is replaced if it differs from a majority's
@@ -91,7 +91,7 @@ static const char *copy_text(const struct admin_request *r, const struct cluster
     if (m->differs) {
         return "DIFFERS from the majority's";
     }
-    return cluster_in_divergence(r->a->cluster) ? "in doubt" : "sound";
+    return cluster_is_diverged(r->a->cluster) ? "in doubt" : "sound";
 }
 
 static void add_name(char names[STATUS_NAMES], const char *name, const char *more)
@@ -156,8 +156,8 @@ static void put_member(struct admin_request *r,
     admin_text(r, "disk", disks[m->space]);
     admin_text(r, "votes", votes_text(m, votes, sizeof votes));
     admin_text(r, "copy", copy_text(r, m));
-    if (m->knows != 0) {
-        admin_number(r, "knows_version", m->knows);
+    if (m->max_version != 0) {
+        admin_number(r, "knows_version", m->max_version);
     }
     admin_text(r, "address", m->client_address);
     admin_text(r, "post_quantum", algorithms_text(m, algorithms, sizeof algorithms));
@@ -176,12 +176,12 @@ static void note_versions(struct status_tally *t,
                           unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
-        t->newest = members[i].knows > t->newest ? members[i].knows : t->newest;
+        t->newest = members[i].max_version > t->newest ? members[i].max_version : t->newest;
     }
     for (unsigned i = 0; i < count; i++) {
         const struct cluster_member *m = &members[i];
-        if (m->knows < t->newest) {
-            add_name(t->old, m->name, m->knows == 0 ? " (does not answer)" : "");
+        if (m->max_version < t->newest) {
+            add_name(t->old, m->name, m->max_version == 0 ? " (does not answer)" : "");
         }
     }
 }

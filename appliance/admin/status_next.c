@@ -66,19 +66,19 @@ static void put_next_pair(struct admin_request *r, const struct status_tally *t)
 }
 
 /* Counts the keyrings with a locked or delayed role, and describes the first. */
-struct hindered {
+struct blocked_logins {
     const struct admin_request *r;
     const struct store_view *view;
     uint8_t seen[ID_SIZE];
     unsigned count;
-    char first[ROLES_HINDRANCE + LIMIT_LABEL + 64];
+    char first[ROLES_LOCKOUT_TEXT + LIMIT_LABEL + 64];
 };
 
 /* Called for each login counter; only roles with failed attempts have one. */
-static enum err note_hindered(void *arg, struct bytes key, const Ringkeep__LoginRow *counters)
+static enum err note_blocked(void *arg, struct bytes key, const Ringkeep__LoginRow *counters)
 {
-    struct hindered *h = arg;
-    char text[ROLES_HINDRANCE];
+    struct blocked_logins *h = arg;
+    char text[ROLES_LOCKOUT_TEXT];
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     (void)counters;
     if (key.size < ID_SIZE || memcmp(key.data, h->seen, ID_SIZE) == 0 ||
@@ -86,7 +86,8 @@ static enum err note_hindered(void *arg, struct bytes key, const Ringkeep__Login
         return ERR_OK;
     }
     memcpy(h->seen, key.data, ID_SIZE);
-    if (roles_hindrance(h->view, row, clock_wall_s(h->r->a->clock), text) && h->count++ == 0) {
+    if (roles_describe_lockouts(h->view, row, clock_wall_s(h->r->a->clock), text) &&
+        h->count++ == 0) {
         (void)snprintf(h->first, sizeof h->first, "keyring %s: %s", row->label, text);
     }
     return ERR_OK;
@@ -95,12 +96,12 @@ static enum err note_hindered(void *arg, struct bytes key, const Ringkeep__Login
 static void put_next_logins(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    struct hindered h = { .r = r };
+    struct blocked_logins h = { .r = r };
     if (store_view_open(r->a->store, &view) != ERR_OK) {
         return;
     }
     h.view = view;
-    if (query_each_login(view, bytes_of(NULL, 0), note_hindered, &h) == ERR_OK) {
+    if (query_each_login(view, bytes_of(NULL, 0), note_blocked, &h) == ERR_OK) {
         admin_number(r, "keyrings_without_login", h.count);
     }
     if (h.count > 0) {
@@ -179,8 +180,8 @@ static void put_next_expiry(struct admin_request *r)
                    "certificates of %u clients expire within %u days, first that of %s in %lld "
                    "days: use 'ringkeep client renew' on each client; to list them, run: ringkeep "
                    "client list --ending %u",
-                   f->clients, LIMIT_ENDING_DAYS, f->first, (long long)(f->first_s / 86400),
-                   LIMIT_ENDING_DAYS);
+                   f->clients, LIMIT_EXPIRING_DAYS, f->first, (long long)(f->first_s / 86400),
+                   LIMIT_EXPIRING_DAYS);
     admin_text(r, "next", text);
 }
 
@@ -233,7 +234,7 @@ static bool put_next_without_keys(struct admin_request *r)
     if (r->a->restoring) {
         admin_text(r, "next",
                    "wait for the restore to finish; if it fails, this member restarts empty");
-    } else if (empty && backups_cut_off(r->a)) {
+    } else if (empty && backups_restore_interrupted(r->a)) {
         return true; /* backups_put_status has added the step */
     } else if (backups_smk_is_lost(r->a)) {
         admin_text(r, "next",
@@ -254,7 +255,7 @@ static bool put_next_without_keys(struct admin_request *r)
 
 static void put_next_data(struct admin_request *r)
 {
-    if (cluster_in_divergence(r->a->cluster)) {
+    if (cluster_is_diverged(r->a->cluster)) {
         admin_text(r, "next",
                    "the members' data has diverged and no majority agrees, so writes wait: start "
                    "the members that are down, or examine each member with 'ringkeep check'");

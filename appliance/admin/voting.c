@@ -17,7 +17,7 @@ struct voting {
     bool non_voting;
 };
 
-static void say(struct admin_request *r)
+static void reply_voting(struct admin_request *r)
 {
     const struct voting *v = r->state;
     char hex[2 * ID_SIZE + 1];
@@ -34,7 +34,7 @@ static void say(struct admin_request *r)
 
 static void on_put(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, say);
+    admin_visible(r, outcome->index, reply_voting);
 }
 
 static void put(struct admin_request *r)
@@ -73,7 +73,7 @@ void admin_member_demote(struct admin_request *r)
 
 /* -- cluster pair -- */
 
-static void say_pair(struct admin_request *r)
+static void reply_pair(struct admin_request *r)
 {
     const bool *pair = r->state;
     log_security("cluster", "pair", *pair ? "both of two members vote" : "one of two members votes",
@@ -88,7 +88,7 @@ static void say_pair(struct admin_request *r)
 
 static void on_pair_put(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, say_pair);
+    admin_visible(r, outcome->index, reply_pair);
 }
 
 static void put_pair(struct admin_request *r)

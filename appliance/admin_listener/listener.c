@@ -35,8 +35,8 @@ const struct admin_handler admin_handlers[] = {
 };
 
 /* An authenticated connection that another thread has queued for this loop. */
-struct guest {
-    struct guest *next;
+struct pending_conn {
+    struct pending_conn *next;
     struct admin_who who;
     int fd;
 };
@@ -45,11 +45,11 @@ struct admin_listener {
     struct appliance *a;
     struct server *root, *accounts, *https;
     uv_async_t wake;
-    unsigned parts;              /* how many of the three servers and `wake` are open */
-    const struct admin_who *now; /* the caller during server_adopt; otherwise NULL */
-    uint64_t uses;               /* counts connections and frames, for struct slot */
-    pthread_mutex_t lock;        /* guards `pending` and `waiting` */
-    struct guest *guests;
+    unsigned parts;                   /* how many of the three servers and `wake` are open */
+    const struct admin_who *adopting; /* the caller during server_adopt; otherwise NULL */
+    uint64_t uses;                    /* counts connections and frames, for struct slot */
+    pthread_mutex_t lock;             /* guards `pending` and `waiting` */
+    struct pending_conn *pending;
     unsigned waiting;
 };
 
@@ -62,9 +62,9 @@ static struct server *server_of(const struct admin_listener *d, const struct adm
 
 /* Attaches the caller's identity to a connection. A refused connection takes no slot: it stays for
  * at most LIMIT_HANDSHAKE_MS, and its requests are answered with the refusal. */
-static enum err take_in(struct admin_listener *d,
-                        struct server_conn *conn,
-                        const struct admin_who *who)
+static enum err admit(struct admin_listener *d,
+                      struct server_conn *conn,
+                      const struct admin_who *who)
 {
     struct slot *slot = malloc(sizeof *slot);
     if (slot == NULL) {
@@ -72,7 +72,7 @@ static enum err take_in(struct admin_listener *d,
     }
     *slot = (struct slot){ .who = *who, .used = ++d->uses };
     server_set_user(conn, slot);
-    return who->refusal != NULL ? ERR_OK : server_know(conn);
+    return who->refusal != NULL ? ERR_OK : server_authenticate(conn);
 }
 
 /* Accepts a connection on root's socket, whose peer credentials the server has already checked. */
@@ -81,7 +81,7 @@ static enum err on_root(void *arg, struct server_conn *conn)
     static const struct admin_who root = { .account = "root",
                                            .origin = "local",
                                            .kind = ADMIN_LOCAL };
-    return take_in(arg, conn, &root);
+    return admit(arg, conn, &root);
 }
 
 /* Maps the socket peer's uid to an account. Root's list of SSH users must confirm the mapping, so
@@ -114,13 +114,14 @@ static enum err on_account(void *arg, struct server_conn *conn)
 {
     struct admin_listener *d = arg;
     struct admin_who who;
-    if (d->now != NULL) {
-        who = *d->now;
+    if (d->adopting != NULL) {
+        who = *d->adopting;
     } else {
         TRY(find_user(d, conn, &who));
     }
-    TRY(who.refusal != NULL ? ERR_OK : slots_make_room(server_of(d, &who), d->a->store, &who));
-    return take_in(d, conn, &who);
+    TRY(who.refusal != NULL ? ERR_OK
+                            : slots_evict_if_needed(server_of(d, &who), d->a->store, &who));
+    return admit(d, conn, &who);
 }
 
 static void note_address(struct admin_who *who, const char *text)
@@ -193,29 +194,29 @@ static void on_free(void *arg, struct server_conn *conn)
 /* -- connections from other threads -- */
 
 /* Queues a connection for the loop. Returns false if the queue is full. */
-static bool add_guest(struct admin_listener *d, struct guest *g)
+static bool add_pending(struct admin_listener *d, struct pending_conn *g)
 {
     (void)pthread_mutex_lock(&d->lock);
-    const bool room = d->waiting < LIMIT_ADMIN_CONNECTIONS;
-    if (room) {
-        g->next = d->guests;
-        d->guests = g;
+    const bool has_space = d->waiting < LIMIT_ADMIN_CONNECTIONS;
+    if (has_space) {
+        g->next = d->pending;
+        d->pending = g;
         d->waiting++;
     }
     (void)pthread_mutex_unlock(&d->lock);
-    return room;
+    return has_space;
 }
 
 enum err admin_listener_connect(struct admin_listener *d, const struct admin_who *who, int *fd)
 {
     int pair[2];
-    struct guest *g = calloc(1, sizeof *g);
+    struct pending_conn *g = calloc(1, sizeof *g);
     if (g == NULL || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
         free(g);
         return ERR_NOMEM;
     }
-    *g = (struct guest){ .who = *who, .fd = pair[0] };
-    if (!add_guest(d, g)) {
+    *g = (struct pending_conn){ .who = *who, .fd = pair[0] };
+    if (!add_pending(d, g)) {
         (void)close(pair[0]);
         (void)close(pair[1]);
         free(g);
@@ -226,11 +227,11 @@ enum err admin_listener_connect(struct admin_listener *d, const struct admin_who
     return ERR_OK;
 }
 
-static struct guest *take_guests(struct admin_listener *d)
+static struct pending_conn *take_pending(struct admin_listener *d)
 {
     (void)pthread_mutex_lock(&d->lock);
-    struct guest *all = d->guests;
-    d->guests = NULL;
+    struct pending_conn *all = d->pending;
+    d->pending = NULL;
     d->waiting = 0;
     (void)pthread_mutex_unlock(&d->lock);
     return all;
@@ -239,13 +240,13 @@ static struct guest *take_guests(struct admin_listener *d)
 static void on_wake(uv_async_t *wake)
 {
     struct admin_listener *d = wake->data;
-    for (struct guest *g = take_guests(d), *next = NULL; g != NULL; g = next) {
+    for (struct pending_conn *g = take_pending(d), *next = NULL; g != NULL; g = next) {
         next = g->next;
-        d->now = &g->who;
+        d->adopting = &g->who;
         if (server_adopt(server_of(d, &g->who), g->fd) != ERR_OK) { /* the caller reads EOF */
             log_warn("admin listener: out of memory for a connection of %s", g->who.account);
         }
-        d->now = NULL;
+        d->adopting = NULL;
         free(g);
     }
 }
@@ -258,7 +259,7 @@ static void on_part_end(void *arg)
     if (--d->parts > 0) {
         return;
     }
-    for (struct guest *g = take_guests(d), *next = NULL; g != NULL; g = next) {
+    for (struct pending_conn *g = take_pending(d), *next = NULL; g != NULL; g = next) {
         next = g->next;
         (void)close(g->fd);
         free(g);
@@ -278,7 +279,7 @@ static enum err open_server(struct admin_listener *d, bool root, struct server *
                                             .clock = d->a->clock,
                                             .name = root ? "admin listener" : "account listener",
                                             .connections = LIMIT_ADMIN_CONNECTIONS,
-                                            .strangers = LIMIT_ADMIN_CONNECTIONS,
+                                            .max_unauthenticated = LIMIT_ADMIN_CONNECTIONS,
                                             .frame_limit = LIMIT_FRAME_ADMIN,
                                             .any_user = !root,
                                             .handlers = { root ? on_root : on_account, on_frame,

@@ -41,7 +41,7 @@ static unsigned share_of(const struct census *c, const char *account)
 }
 
 /* Eviction order: revoked first, then idle, then the larger share, then the least recently used. */
-static bool goes_before(const struct candidate *a, const struct candidate *b)
+static bool evicts_before(const struct candidate *a, const struct candidate *b)
 {
     if (a->revoked != b->revoked) {
         return a->revoked;
@@ -54,7 +54,9 @@ static bool goes_before(const struct candidate *a, const struct candidate *b)
 
 /* Returns the connection to evict, or NULL. An account at its limit replaces only its own. A valid,
  * busy connection is evicted only for an account that has at least two fewer. */
-static struct server_conn *choose(const struct census *c, struct store *store, const char *account)
+static struct server_conn *choose_victim(const struct census *c,
+                                         struct store *store,
+                                         const char *account)
 {
     const unsigned own = share_of(c, account);
     struct candidate best = { .conn = NULL };
@@ -69,14 +71,16 @@ static struct server_conn *choose(const struct census *c, struct store *store, c
                                      .share = share_of(c, slot->who.account),
                                      .used = slot->used };
         const bool may_close = x.revoked || x.idle || x.share > own + 1;
-        if (may_close && (best.conn == NULL || goes_before(&x, &best))) {
+        if (may_close && (best.conn == NULL || evicts_before(&x, &best))) {
             best = x;
         }
     }
     return best.conn;
 }
 
-enum err slots_make_room(struct server *server, struct store *store, const struct admin_who *who)
+enum err slots_evict_if_needed(struct server *server,
+                               struct store *store,
+                               const struct admin_who *who)
 {
     struct census c = { .count = 0 };
     server_each(server, count_slot, &c);
@@ -86,7 +90,7 @@ enum err slots_make_room(struct server *server, struct store *store, const struc
     }
     /* HTTPS connections are never idle, so an account at its limit may not replace one. */
     struct server_conn *conn =
-        has_share && who->kind == ADMIN_HTTPS ? NULL : choose(&c, store, who->account);
+        has_share && who->kind == ADMIN_HTTPS ? NULL : choose_victim(&c, store, who->account);
     if (conn == NULL) {
         log_security("admin", who->account,
                      has_share ? "too many connections of one account" : "too many connections",

@@ -16,8 +16,8 @@ struct slot {
 
 /* Closes another connection if `who` would otherwise find no slot. Returns ERR_BUSY if no
  * connection may be closed. */
-enum err slots_make_room(struct server *server,
-                         struct store *store,
-                         const struct admin_who *who) MUST_USE;
+enum err slots_evict_if_needed(struct server *server,
+                               struct store *store,
+                               const struct admin_who *who) MUST_USE;
 
 #endif

@@ -31,7 +31,7 @@
 static bool is_recoverable(const struct approval_rule *rule, const struct core_reply *core)
 {
     const struct bytes key = core->section[CORE_OUT(APPROVAL_RULES, recovery_key)];
-    return key.size >= ID_SIZE && approval_names(rule->recovery) &&
+    return key.size >= ID_SIZE && approval_id_is_set(rule->recovery) &&
            bytes_equal(bytes_of(key.data, ID_SIZE), bytes_of(rule->recovery, ID_SIZE));
 }
 
@@ -42,7 +42,7 @@ static void put_target(struct admin_request *r, const struct approval_rule *rule
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     char hex[2 * ID_SIZE + 1];
     const char *keyring = "";
-    if (approval_names(t->keyring_id)) {
+    if (approval_id_is_set(t->keyring_id)) {
         const bool exists = store_view_open(r->a->store, &view) == ERR_OK &&
                             query_keyring(view, t->keyring_id, &row) == ERR_OK;
         keyring = exists ? row->label : hex_from(bytes_of(t->keyring_id, ID_SIZE), hex);
@@ -50,7 +50,7 @@ static void put_target(struct admin_request *r, const struct approval_rule *rule
     admin_text(r, "operation", approval_operation_name(t->operation));
     admin_text(r, "keyring", keyring);
     admin_text(r, "key",
-               approval_names(t->object_id) && rule->key_name[0] == '\0'
+               approval_id_is_set(t->object_id) && rule->key_name[0] == '\0'
                    ? hex_from(bytes_of(t->object_id, ID_SIZE), hex)
                    : rule->key_name);
 }
@@ -139,7 +139,7 @@ void admin_approval_rules(struct admin_request *r)
 static const char *parse_key(const char *key, struct approval_rule *rule)
 {
     if (hex_to(key, rule->target.object_id, ID_SIZE) == ERR_OK &&
-        approval_names(rule->target.object_id)) {
+        approval_id_is_set(rule->target.object_id)) {
         return NULL;
     }
     if (key[0] == '\0' || strlen(key) > LIMIT_APPROVAL_KEY_NAME ||
@@ -224,7 +224,7 @@ static const char *parse_quorum(const struct admin_request *r, struct approval_r
         return "the number of approvals must be between 1 and the number of approvers";
     }
     rule->need = (uint8_t)number;
-    rule->life_s = life == NULL ? LIMIT_APPROVAL_USUAL_S
+    rule->life_s = life == NULL ? LIMIT_APPROVAL_DEFAULT_S
                                 : (uint32_t)admin_find_duration_s(life, LIMIT_APPROVAL_S);
     if (rule->life_s == 0) {
         return "give the lifetime of requests as in 30m, 8h or 2d; at most 7d";
@@ -285,7 +285,7 @@ static bool resolve_target(struct admin_request *r, struct approval_rule *rule)
     if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, t->keyring_id)) {
         return false;
     }
-    return rule->count == 0 || !approval_names(t->object_id) || check_key(r, view, rule);
+    return rule->count == 0 || !approval_id_is_set(t->object_id) || check_key(r, view, rule);
 }
 
 static void on_changed(struct admin_request *r, const struct core_reply *core)

@@ -17,8 +17,8 @@
 #include "base/log.h"
 #include "base/random.h"
 
-#define NICE 10      /* a tenth of the weight of the threads that serve clients */
-#define AGAIN_S 600u /* interval between scans of the directory */
+#define NICE 10       /* a tenth of the weight of the threads that serve clients */
+#define RESCAN_S 600u /* interval between scans of the directory */
 #define HOUR_S 3600u
 #define POLL_MS 1000u
 #define JOBS 4u       /* queue length of the job thread */
@@ -127,7 +127,7 @@ static void run_check(void *arg)
 
 /* Adopts the scan's result. A due backup starts only here, when the directory has just
  * responded. */
-static void on_looked(void *arg)
+static void on_scanned(void *arg)
 {
     struct backups *b = arg;
     b->scanning = false;
@@ -136,7 +136,7 @@ static void on_looked(void *arg)
         return;
     }
     b->known = b->seen;
-    b->looked_ms = clock_mono_ms(b->a->clock);
+    b->scanned_ms = clock_mono_ms(b->a->clock);
     if (backup_job_stopped(b) == ERR_OK && backup_schedule_is_due(b)) {
         backup_schedule_run(b);
     }
@@ -147,7 +147,7 @@ void backup_directory_scan(struct backups *b)
     b->stale = b->scanning;
     if (!b->scanning) {
         b->sweeps = !b->busy && backup_clock_is_steady(b);
-        b->scanning = backup_directory_post(b, run_check, on_looked, b) == ERR_OK;
+        b->scanning = backup_directory_post(b, run_check, on_scanned, b) == ERR_OK;
     }
 }
 
@@ -161,7 +161,7 @@ static void on_timer(uv_timer_t *timer)
     struct backups *b = timer->data;
     partial_restore_check(b);
     backup_schedule_tick(b);
-    const bool old = clock_mono_ms(b->a->clock) >= b->looked_ms + AGAIN_S * UINT64_C(1000);
+    const bool old = clock_mono_ms(b->a->clock) >= b->scanned_ms + RESCAN_S * UINT64_C(1000);
     if (!b->scanning && (old || backup_schedule_is_due(b))) {
         backup_directory_scan(b);
     }
@@ -169,7 +169,7 @@ static void on_timer(uv_timer_t *timer)
 
 /* -- startup and shutdown -- */
 
-static void settle_down(void *arg)
+static void lower_priority(void *arg)
 {
     (void)arg;
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
@@ -179,8 +179,8 @@ static enum err open_threads(struct backups *b)
 {
     TRY(executor_thread_open(b->a->loop, JOBS, &b->thread));
     TRY(executor_thread_open(b->a->loop, FILE_JOBS, &b->directory));
-    TRY(backup_job_post(b, settle_down, NULL, NULL));
-    return backup_directory_post(b, settle_down, NULL, NULL);
+    TRY(backup_job_post(b, lower_priority, NULL, NULL));
+    return backup_directory_post(b, lower_priority, NULL, NULL);
 }
 
 enum err backups_open(struct appliance *a, struct backups **out)
@@ -191,14 +191,14 @@ enum err backups_open(struct appliance *a, struct backups **out)
     }
     b->a = a;
     b->what = "";
-    a->restoring = partial_restore_is_there(a->settings);
+    a->restoring = partial_restore_exists(a->settings);
     task_begin(&b->task, a, LIMIT_REQUEST_MS, b);
     /* A failure is ignored here; the first backup reports a missing directory. */
     (void)!file_make_directory(a->settings->backup_directory, 0700, NULL);
     backup_schedule_open(b);
     sweep(b, 0);
     backups_scan(a, &b->known);
-    b->looked_ms = clock_mono_ms(a->clock);
+    b->scanned_ms = clock_mono_ms(a->clock);
     b->timer.data = b;
     (void)uv_timer_init(a->loop, &b->timer); /* neither fails for a new timer */
     (void)uv_timer_start(&b->timer, on_timer, POLL_MS, POLL_MS);

@@ -38,14 +38,15 @@ bool backups_exist(const struct backups *b, const struct Ringkeep__ClusterRow *c
 enum err backups_clear_partial_restore(const struct settings *s) MUST_USE;
 /* True if an interrupted restore by an older release, which did not clean up, left a cluster whose
  * keys no core has. */
-bool backups_cut_off(const struct appliance *a);
+bool backups_restore_interrupted(const struct appliance *a);
 struct admin_request;
 void backups_put_status(struct admin_request *r);
 /* Writes a warning for someone about to destroy this core's SMK if no other core has it; otherwise
  * an empty string. */
-void backups_smk_fate(const struct appliance *a, char *out, size_t size);
-uint64_t backups_smk_time(const struct Ringkeep__ClusterRow *cluster); /* 0 if there is no SMK backup */
-void backups_put_next(struct admin_request *r); /* adds backup advice to `status` */
+void backups_smk_loss_warning(const struct appliance *a, char *out, size_t size);
+uint64_t backups_smk_time(
+    const struct Ringkeep__ClusterRow *cluster); /* 0 if there is no SMK backup */
+void backups_put_next(struct admin_request *r);  /* adds backup advice to `status` */
 /* True if this member has its data and was not removed, but its core holds none of the cluster's
  * keys. The SMK may then be restored from a Backup HSM. */
 bool backups_smk_is_lost(const struct appliance *a);

@@ -22,7 +22,7 @@
 
 #include "appliance/task/wire.h"
 
-static bool is_there(struct admin_request *r)
+static bool require_backups(struct admin_request *r)
 {
     if (r->a->backups == NULL) {
         admin_fail(r, ERR_UNSUPPORTED, NULL);
@@ -161,7 +161,7 @@ static void on_begun(void *arg, enum err e, const char *text)
 
 void admin_backup_create(struct admin_request *r)
 {
-    if (!is_there(r)) {
+    if (!require_backups(r)) {
         return;
     }
     struct backups *b = r->a->backups;
@@ -178,7 +178,7 @@ void admin_backup_create(struct admin_request *r)
 
 void admin_backup_progress(struct admin_request *r)
 {
-    if (!is_there(r)) {
+    if (!require_backups(r)) {
         return;
     }
     struct backup_job j;
@@ -227,7 +227,7 @@ static void drop_job(void *state)
 /* Allocates the request's job state. Returns NULL if the request has failed. */
 static struct job *begin_job(struct admin_request *r)
 {
-    struct job *x = is_there(r) ? admin_state(r, sizeof *x, drop_job) : NULL;
+    struct job *x = require_backups(r) ? admin_state(r, sizeof *x, drop_job) : NULL;
     if (x != NULL) {
         x->r = r;
     }

@@ -40,8 +40,8 @@ struct trial {
     uint64_t login;
     uint8_t login_id[ID_SIZE];
     /* Objects that could not be decrypted. */
-    uint64_t closed;
-    char first[160]; /* message about the first one */
+    uint64_t failures;
+    char first_failure[160]; /* message about the first one */
 };
 
 static void next_keyring(struct trial *t);
@@ -62,9 +62,9 @@ static void finish(struct trial *t, enum err e, const char *text)
 static void finish_all(struct trial *t)
 {
     char text[256];
-    if (t->closed > 0) {
-        (void)snprintf(text, sizeof text, "%s%s", t->first,
-                       t->closed > 1 ? ", and neither can others" : "");
+    if (t->failures > 0) {
+        (void)snprintf(text, sizeof text, "%s%s", t->first_failure,
+                       t->failures > 1 ? ", and neither can others" : "");
         finish(t, ERR_BAD_CONTENT, text);
         return;
     }
@@ -87,11 +87,11 @@ static bool is_login(const struct trial *t)
     return t->login != 0 && memcmp(t->login_id, t->keyring_id, ID_SIZE) == 0;
 }
 
-static void note_closed(struct trial *t, const char *label, int size)
+static void note_failure(struct trial *t, const char *label, int size)
 {
     char hex[2 * ID_SIZE + 1];
-    if (t->closed++ == 0) {
-        (void)snprintf(t->first, sizeof t->first,
+    if (t->failures++ == 0) {
+        (void)snprintf(t->first_failure, sizeof t->first_failure,
                        "keyring %s: the object %.*s%s%s cannot be decrypted", t->label, size, label,
                        size > 0 ? ", " : "", hex_from(bytes_of(t->object_id, ID_SIZE), hex));
     }
@@ -107,7 +107,7 @@ static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
             ERR_OK) {
         label.size = 0;
     }
-    note_closed(t, (const char *)label.data, label.size > 64 ? 64 : (int)label.size);
+    note_failure(t, (const char *)label.data, label.size > 64 ? 64 : (int)label.size);
     next_object(t);
 }
 

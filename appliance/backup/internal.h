@@ -63,13 +63,13 @@ struct backups {
 
     /* The last scan of the directory, updated by this member's own changes since. */
     struct backups_known known;
-    uint64_t looked_ms;
+    uint64_t scanned_ms;
     bool scanning, stale;      /* a scan is running; the directory changed during it */
     bool sweeps;               /* the scan also deletes abandoned files */
     struct backups_known seen; /* owned by the directory thread during a scan */
 
-    bool leaves; /* a restore failed, so the daemon is about to restart */
-    bool drill;  /* this member was restored for a drill: drill.c */
+    bool restart_pending; /* a restore failed, so the daemon is about to restart */
+    bool drill;           /* this member was restored for a drill: drill.c */
 
     /* The current or last job. */
     char job_id[BACKUP_JOB_ID];
@@ -84,7 +84,7 @@ struct backups {
 /* Whether a new job must wait, because one is running or the daemon is about to restart. */
 static inline bool backup_job_waits(const struct backups *b)
 {
-    return b->busy || b->leaves;
+    return b->busy || b->restart_pending;
 }
 /* Starts a job with a new id. Returns ERR_BUSY if backup_job_waits is true. */
 enum err backup_job_begin(struct backups *b, const char *what) MUST_USE;
@@ -224,8 +224,8 @@ enum err partial_restore_complete(const struct backups *b) MUST_USE;
 /* Removes the marker once the core has the keys, so that this member may serve. */
 void partial_restore_end(struct backups *b);
 /* After a failed restore, schedules a restart of the daemon, which discards the partial data. */
-void partial_restore_leave(struct backups *b);
+void partial_restore_abandon(struct backups *b);
 void partial_restore_check(struct backups *b); /* every second */
-bool partial_restore_is_there(const struct settings *s);
+bool partial_restore_exists(const struct settings *s);
 
 #endif

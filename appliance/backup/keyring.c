@@ -122,7 +122,7 @@ static void undeleted(struct admin_request *r)
                    "keyring %s was recovered from its grace period as it was when deleted, with "
                    "its clients; to get the state of the backup, destroy it and restore again",
                    label_of(x));
-    restore_let_go(x);
+    restore_detach_request(x);
     restore_end(x, ERR_OK, NULL);
 }
 

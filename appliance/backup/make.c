@@ -37,7 +37,7 @@ struct make {
     int fd;
     uint64_t size;         /* estimated upper bound of the file size */
     backup_begun_cb begun; /* may be NULL */
-    void *asker;
+    void *begun_arg;
     bool unconfirmed; /* no majority confirmed that the view is current */
     enum err error;
     char text[256];
@@ -46,16 +46,17 @@ struct make {
     size_t used;
     struct digest *hash, *rows;
     struct backup_end end;
-    uint8_t last[BACKUP_END]; /* the file's trailer, including its signature */
+    uint8_t trailer[BACKUP_END]; /* the file's trailer, including its signature */
 };
 
 /* Closes the file and deletes it if unfinished. Runs on the job's thread, except at shutdown. */
-static void put_away(void *arg)
+static void close_file(void *arg)
 {
     struct make *m = arg;
     if (m->fd >= 0) {
         if (m->part[0] != '\0') {
-            (void)unlink(m->part); /* before close unlocks it and another daemon can reuse the name */
+            (void)unlink(
+                m->part); /* before close unlocks it and another daemon can reuse the name */
         }
         (void)close(m->fd);
         m->fd = -1;
@@ -99,8 +100,8 @@ static void finish(struct make *m, enum err e, const char *text)
         backup_schedule_ended(m->b, e, text);
     }
     backup_job_end(m->b, e, text);
-    if (m->fd < 0 || backup_job_post(m->b, put_away, drop, m) != ERR_OK) {
-        put_away(m); /* the file is still open only during shutdown */
+    if (m->fd < 0 || backup_job_post(m->b, close_file, drop, m) != ERR_OK) {
+        close_file(m); /* the file is still open only during shutdown */
         drop(m);
     }
 }
@@ -114,7 +115,7 @@ static void fail_step(struct make *m, enum err e, const char *step)
 
 /* -- the job's thread: packs rows into chunks --------------------------------------------- */
 
-static enum err say(struct make *m, enum err e, const char *text)
+static enum err set_error(struct make *m, enum err e, const char *text)
 {
     (void)snprintf(m->text, sizeof m->text, "%s", text);
     return e;
@@ -122,8 +123,9 @@ static enum err say(struct make *m, enum err e, const char *text)
 
 static enum err fail_writing(struct make *m)
 {
-    return syserr_is_full(errno) ? say(m, ERR_FULL, "the backup disk is full: free up space")
-                                 : say(m, ERR_REFUSED, syserr_text(syserr("write %s", m->part)));
+    return syserr_is_full(errno)
+               ? set_error(m, ERR_FULL, "the backup disk is full: free up space")
+               : set_error(m, ERR_REFUSED, syserr_text(syserr("write %s", m->part)));
 }
 
 static enum err put(struct make *m, struct bytes data)
@@ -150,8 +152,8 @@ static enum err append(struct make *m, struct bytes data)
 {
     while (data.size > 0) {
         TRY(m->used == LIMIT_BACKUP_CHUNK ? flush(m, false) : ERR_OK);
-        const size_t room = LIMIT_BACKUP_CHUNK - m->used;
-        const size_t n = data.size < room ? data.size : room;
+        const size_t available = LIMIT_BACKUP_CHUNK - m->used;
+        const size_t n = data.size < available ? data.size : available;
         memcpy(m->plain + m->used, data.data, n);
         m->used += n;
         data = bytes_of(data.data + n, data.size - n);
@@ -205,7 +207,7 @@ static void run_write(void *arg)
     struct make *m = arg;
     m->error = write_all(m);
     if (m->error != ERR_OK) {
-        put_away(m);
+        close_file(m);
     }
     store_view_close(m->view); /* an open view makes the store's file grow */
     m->view = NULL;
@@ -215,17 +217,17 @@ static void run_write(void *arg)
 
 static enum err complete(struct make *m)
 {
-    char whole[BACKUP_PATH];
+    char final_path[BACKUP_PATH];
     const struct settings *s = m->b->a->settings;
     m->hash = digest_begin();
-    TRY(put(m, bytes_of(m->last, sizeof m->last)));
+    TRY(put(m, bytes_of(m->trailer, sizeof m->trailer)));
     if (m->scheduled) {
         backup_scheduled_name(&m->head, &m->owner, m->name);
     } else {
         backup_name_of(&m->head, m->name);
     }
-    backup_path(s, m->name, whole);
-    if (fsync(m->fd) != 0 || rename(m->part, whole) != 0) {
+    backup_path(s, m->name, final_path);
+    if (fsync(m->fd) != 0 || rename(m->part, final_path) != 0) {
         return fail_writing(m);
     }
     m->part[0] = '\0';
@@ -246,7 +248,7 @@ static void run_complete(void *arg)
     if (m->error == ERR_OK && m->unconfirmed) {
         (void)snprintf(m->text, sizeof m->text, "%s", BACKUP_UNCONFIRMED);
     }
-    put_away(m);
+    close_file(m);
 }
 
 static void on_complete(void *arg)
@@ -269,12 +271,13 @@ static void on_signed(void *arg, enum err e, const struct core_reply *reply)
 {
     struct make *m = arg;
     if (e == ERR_OK &&
-        reply->section[CORE_OUT(BACKUP_SIGN, signature)].size != BACKUP_END - BACKUP_END_SAID) {
+        reply->section[CORE_OUT(BACKUP_SIGN, signature)].size != BACKUP_END - BACKUP_END_FIELDS) {
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
-        memcpy(m->last + BACKUP_END_SAID, reply->section[CORE_OUT(BACKUP_SIGN, signature)].data,
-               BACKUP_END - BACKUP_END_SAID);
+        memcpy(m->trailer + BACKUP_END_FIELDS,
+               reply->section[CORE_OUT(BACKUP_SIGN, signature)].data,
+               BACKUP_END - BACKUP_END_FIELDS);
         e = backup_job_post(m->b, run_complete, on_complete, m);
     }
     if (e != ERR_OK) {
@@ -285,10 +288,10 @@ static void on_signed(void *arg, enum err e, const struct core_reply *reply)
 static void on_written(void *arg)
 {
     struct make *m = arg;
-    backup_end_write(&m->end, m->last);
+    backup_end_write(&m->end, m->trailer);
     const struct core_request q = { .command = CORE_BACKUP_SIGN,
                                     .section = { bytes_of(m->head.backup_id, ID_SIZE),
-                                                 bytes_of(m->last, BACKUP_END_SAID) } };
+                                                 bytes_of(m->trailer, BACKUP_END_FIELDS) } };
     task_extend(&m->b->task, LIMIT_REQUEST_MS);
     const enum err e = m->error == ERR_OK ? task_ask(&m->b->task, &q, on_signed, m) : m->error;
     if (e != ERR_OK) {
@@ -323,9 +326,10 @@ static enum err ask_core(struct make *m)
     struct backups *b = m->b;
     TRY(query_cluster(m->view, &row));
     if (!row->has_recovery) {
-        return say(m, ERR_NOTFOUND,
-                   "there is no recovery key, so a backup could not be opened: create one first "
-                   "with ringkeep backup key");
+        return set_error(
+            m, ERR_NOTFOUND,
+            "there is no recovery key, so a backup could not be opened: create one first "
+            "with ringkeep backup key");
     }
     const struct core_request q = {
         .command = CORE_BACKUP_BEGIN,
@@ -385,7 +389,7 @@ static void on_current(void *arg, enum err confirmation, uint64_t index)
     const enum err e = m->error == ERR_OK ? prepare(m) : m->error;
     const char *text = m->text[0] != '\0' ? m->text : err_text(e);
     if (m->begun != NULL) {
-        m->begun(m->asker, e, text);
+        m->begun(m->begun_arg, e, text);
     }
     if (e != ERR_OK) {
         finish(m, e, text);
@@ -417,7 +421,7 @@ static void on_space(void *arg)
     }
 }
 
-static enum err check_room(struct make *m)
+static enum err check_space(struct make *m)
 {
     size_t quota = 0;
     m->size = store_size(m->b->a->store, &quota);
@@ -433,8 +437,8 @@ enum err backup_make(struct backups *b, backup_begun_cb begun, void *arg)
     struct make *m = NULL;
     TRY(begin(b, "create", &m));
     m->begun = begun;
-    m->asker = arg;
-    return check_room(m);
+    m->begun_arg = arg;
+    return check_space(m);
 }
 
 enum err backup_make_scheduled(struct backups *b, bool rotate)
@@ -443,7 +447,7 @@ enum err backup_make_scheduled(struct backups *b, bool rotate)
     TRY(begin(b, "create", &m));
     m->scheduled = true;
     m->rotate = rotate;
-    return check_room(m);
+    return check_space(m);
 }
 
 enum err backup_make_migration(struct backups *b,

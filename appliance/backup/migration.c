@@ -135,7 +135,7 @@ static void on_space(void *arg)
 
 /* Checks the free disk space. No view stays open meanwhile, since that would grow the store's
  * file. */
-static void ask_room(struct admin_request *r)
+static void check_space(struct admin_request *r)
 {
     struct export *x = r->state;
     STORE_VIEW_SCOPED *view = NULL;
@@ -161,7 +161,7 @@ static void ask_room(struct admin_request *r)
 void admin_keyring_export(struct admin_request *r)
 {
     if (admin_state(r, sizeof(struct export), drop_export) != NULL) {
-        admin_act(r, "co", ROLE_CO, ask_room);
+        admin_act(r, "co", ROLE_CO, check_space);
     }
 }
 
@@ -236,8 +236,8 @@ static void on_ends(struct restore *x)
         restore_fail(x, ERR_USAGE, "no keyring was uploaded");
         return;
     }
-    const enum err e = backup_free_space(s->store, RESTORE_TIMES * x->size, s->disk_floor, x->text,
-                                         sizeof x->text);
+    const enum err e = backup_free_space(s->store, RESTORE_SPACE_FACTOR * x->size, s->disk_floor,
+                                         x->text, sizeof x->text);
     if (e != ERR_OK) {
         restore_fail(x, e, NULL);
         return;

@@ -32,11 +32,11 @@
 #include "appliance/task/wire.h"
 #include "raft-glue/log_names.h"
 
-#define LEAVE_MS 1000u /* lets the caller read the error first */
+#define RESTART_DELAY_MS 1000u /* lets the caller read the error first */
 #define MARK_TEXT (2u * ID_SIZE + 1u)
 
 /* The marker's stages: rows are being written, all rows are stored, the data is being removed. */
-enum half { HALF_ROWS, HALF_WHOLE, HALF_GOING, HALF_NONE };
+enum marker { MARKER_ROWS, MARKER_COMPLETE, MARKER_REMOVING, MARKER_NONE };
 static const char *const names[] = { "restore.rows", "restore.whole", "restore.going" };
 
 static void path_of(const struct settings *s, const char *name, char out[BACKUP_PATH])
@@ -44,19 +44,19 @@ static void path_of(const struct settings *s, const char *name, char out[BACKUP_
     (void)snprintf(out, BACKUP_PATH, "%s/%s", s->store, name);
 }
 
-static enum half find(const struct settings *s)
+static enum marker find(const struct settings *s)
 {
     char path[BACKUP_PATH];
-    for (unsigned i = 0; i < HALF_NONE; i++) {
+    for (unsigned i = 0; i < MARKER_NONE; i++) {
         path_of(s, names[i], path);
         if (access(path, F_OK) == 0) {
-            return (enum half)i;
+            return (enum marker)i;
         }
     }
-    return HALF_NONE;
+    return MARKER_NONE;
 }
 
-static enum err move(const struct settings *s, enum half from, enum half to)
+static enum err move(const struct settings *s, enum marker from, enum marker to)
 {
     char old[BACKUP_PATH], new[BACKUP_PATH];
     path_of(s, names[from], old);
@@ -64,7 +64,7 @@ static enum err move(const struct settings *s, enum half from, enum half to)
     return rename(old, new) == 0 ? file_sync_directory(s->store) : syserr("rename %s", old);
 }
 
-static enum err drop(const struct settings *s, enum half mark)
+static enum err drop(const struct settings *s, enum marker mark)
 {
     char path[BACKUP_PATH];
     path_of(s, names[mark], path);
@@ -88,7 +88,7 @@ static enum err check_empty(const struct appliance *a)
 static enum err write_mark(const struct settings *s, const uint8_t recovery_epoch[ID_SIZE])
 {
     char path[BACKUP_PATH], text[MARK_TEXT];
-    path_of(s, names[HALF_ROWS], path);
+    path_of(s, names[MARKER_ROWS], path);
     (void)hex_from(bytes_of(recovery_epoch, ID_SIZE), text);
     const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     const bool good =
@@ -111,10 +111,10 @@ enum err partial_restore_begin(struct backups *b, const uint8_t recovery_epoch[I
 
 enum err partial_restore_complete(const struct backups *b)
 {
-    return move(b->a->settings, HALF_ROWS, HALF_WHOLE);
+    return move(b->a->settings, MARKER_ROWS, MARKER_COMPLETE);
 }
 
-static void leave(struct backups *b, const char *reason)
+static void restart_daemon(struct backups *b, const char *reason)
 {
     if (b->a->restart != NULL) {
         b->a->restart(NULL, reason);
@@ -123,19 +123,20 @@ static void leave(struct backups *b, const char *reason)
 
 void partial_restore_end(struct backups *b)
 {
-    if (drop(b->a->settings, HALF_WHOLE) == ERR_OK) {
+    if (drop(b->a->settings, MARKER_COMPLETE) == ERR_OK) {
         b->a->restoring = false;
     } else {
-        leave(b, "cannot write to the store directory"); /* partial_restore_check retries */
+        restart_daemon(b,
+                       "cannot write to the store directory"); /* partial_restore_check retries */
     }
 }
 
-void partial_restore_leave(struct backups *b)
+void partial_restore_abandon(struct backups *b)
 {
     const size_t used = strlen(b->text);
     (void)snprintf(b->text + used, sizeof b->text - used, "; this member restarts with no data");
-    b->leaves = true;
-    uv_timer_set_repeat(&b->timer, LEAVE_MS);
+    b->restart_pending = true;
+    uv_timer_set_repeat(&b->timer, RESTART_DELAY_MS);
     (void)uv_timer_again(&b->timer); /* fails only if the timer was never started */
 }
 
@@ -151,24 +152,24 @@ static void evaluate(struct backups *b)
     if (core->state >= CORE_MEMBER && memcmp(core->cluster_id, id, ID_SIZE) == 0) {
         partial_restore_end(b);
         log_info("backup: the interrupted restore is complete");
-    } else if (move(b->a->settings, HALF_WHOLE, HALF_ROWS) == ERR_OK) {
-        leave(b, "a restore was interrupted before the core received the keys");
+    } else if (move(b->a->settings, MARKER_COMPLETE, MARKER_ROWS) == ERR_OK) {
+        restart_daemon(b, "a restore was interrupted before the core received the keys");
     }
 }
 
 void partial_restore_check(struct backups *b)
 {
-    if (b->leaves) {
-        leave(b, "a restore failed: its partial data is removed");
+    if (b->restart_pending) {
+        restart_daemon(b, "a restore failed: its partial data is removed");
     } else if (b->a->restoring && !b->busy && core_port_answering(b->a->port) &&
                cluster_is_member(b->a->cluster)) {
         evaluate(b);
     }
 }
 
-bool partial_restore_is_there(const struct settings *s)
+bool partial_restore_exists(const struct settings *s)
 {
-    return find(s) != HALF_NONE;
+    return find(s) != MARKER_NONE;
 }
 
 /* -- at startup, before the store is opened -- */
@@ -176,7 +177,7 @@ bool partial_restore_is_there(const struct settings *s)
 static enum err read_mark(const struct settings *s, uint8_t recovery_epoch[ID_SIZE])
 {
     char path[BACKUP_PATH], text[MARK_TEXT] = "";
-    path_of(s, names[HALF_ROWS], path);
+    path_of(s, names[MARKER_ROWS], path);
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     const ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
     (void)(fd < 0 ? 0 : close(fd));
@@ -205,9 +206,8 @@ static enum err check_mark(const struct settings *s)
     uint8_t recovery_epoch[ID_SIZE];
     const enum err read = read_mark(s, recovery_epoch);
     if (read != ERR_OK) {
-        return read == ERR_IO
-                   ? read
-                   : ERR_NOTFOUND; /* a torn marker, so the restore wrote nothing else */
+        return read == ERR_IO ? read
+                              : ERR_NOTFOUND; /* a torn marker, so the restore wrote nothing else */
     }
     TRY(store_open(s->store, &store));
     const enum err e = compare(store, recovery_epoch);
@@ -230,21 +230,21 @@ static enum err empty_log(const struct settings *s)
 
 enum err backups_clear_partial_restore(const struct settings *s)
 {
-    enum half mark = find(s);
-    if (mark == HALF_ROWS) {
+    enum marker mark = find(s);
+    if (mark == MARKER_ROWS) {
         const enum err e = check_mark(s);
         if (e == ERR_NOTFOUND) {
-            return drop(s, HALF_ROWS);
+            return drop(s, MARKER_ROWS);
         }
         TRY(e);
-        TRY(move(s, HALF_ROWS, HALF_GOING));
-        mark = HALF_GOING;
+        TRY(move(s, MARKER_ROWS, MARKER_REMOVING));
+        mark = MARKER_REMOVING;
     }
-    if (mark != HALF_GOING) {
+    if (mark != MARKER_REMOVING) {
         return ERR_OK;
     }
     TRY(empty_log(s));
     TRY(store_directory_clear(s->store));
     log_warn("backup: removed the partial data of an interrupted restore; run the restore again");
-    return drop(s, HALF_GOING);
+    return drop(s, MARKER_REMOVING);
 }

@@ -188,10 +188,11 @@ static void on_written(void *arg, enum err e, const struct outcome *outcome)
         x->last_index = outcome->index;
         e = outcome->error;
     }
-    if (restore_again(x, e, write_object)) {
+    if (restore_retry_write(x, e, write_object)) {
         return;
     }
-    if (e == ERR_EXISTS) { /* written by our own attempt whose reply was lost, or by another writer */
+    if (e ==
+        ERR_EXISTS) { /* written by our own attempt whose reply was lost, or by another writer */
         e = x->lost > 0 ? ERR_OK : ERR_CONFLICT;
     }
     x->lost = 0;
@@ -212,7 +213,7 @@ static enum err propose_replacement(struct restore *x, Ringkeep__NewObject *obje
     return task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_OBJECTS_CREATE, &m, on_written, x);
 }
 
-static enum err propose_return(struct restore *x, Ringkeep__NewObject *object)
+static enum err propose_restore(struct restore *x, Ringkeep__NewObject *object)
 {
     Ringkeep__ObjectRestore m = RINGKEEP__OBJECT_RESTORE__INIT;
     m.keyring_id = wire_array(x->source_id, ID_SIZE);
@@ -231,8 +232,8 @@ static void write_object(void *arg)
     object.blob = wire_data(buf_bytes(&x->reseal.blob));
     task_extend(&x->b->task, LIMIT_CALL_MS);
     const enum err e =
-        x->reseal.handle != 0 ? propose_replacement(x, &object) : propose_return(x, &object);
-    if (e != ERR_OK && !restore_again(x, e, write_object)) {
+        x->reseal.handle != 0 ? propose_replacement(x, &object) : propose_restore(x, &object);
+    if (e != ERR_OK && !restore_retry_write(x, e, write_object)) {
         restore_object_failed(x, e);
     }
 }

@@ -55,11 +55,11 @@ static void run_unlink(void *arg)
 void restore_end(struct restore *x, enum err e, const char *text)
 {
     struct backups *b = x->b;
-    const bool said = text == NULL && x->text[0] != '\0';
+    const bool has_own_text = text == NULL && x->text[0] != '\0';
     (void)!backup_directory_post(b, run_unlink, NULL, b);
-    backup_job_end(b, e, said ? x->text : text);
+    backup_job_end(b, e, has_own_text ? x->text : text);
     if (e != ERR_OK && x->kind == RESTORE_CLUSTER && b->a->restoring) {
-        partial_restore_leave(b);
+        partial_restore_abandon(b);
     }
     drop(x);
 }
@@ -99,7 +99,7 @@ struct restore *restore_of(const struct admin_request *r)
     return ((struct holder *)r->state)->x;
 }
 
-void restore_let_go(struct restore *x)
+void restore_detach_request(struct restore *x)
 {
     struct admin_request *r = x->request;
     ((struct holder *)r->state)->x = NULL;
@@ -165,14 +165,14 @@ static void on_scanned(void *arg)
     admin_number(r, "rows", atomic_load(&x->b->done));
     admin_number(r, "keyrings", x->keyrings);
     if (x->kind == RESTORE_INSPECT) {
-        restore_let_go(x);
+        restore_detach_request(x);
         restore_end(x, ERR_OK, "the backup was decrypted and verified");
     } else if (x->kind == RESTORE_KEYRING) {
         restore_keyring_begin(x);
     } else if (x->kind == RESTORE_MIGRATION) {
         restore_migration_begin(x);
     } else {
-        restore_let_go(x);
+        restore_detach_request(x);
         restore_cluster_begin(x);
     }
 }
@@ -378,8 +378,8 @@ static enum err prepare(struct restore *x)
     }
     x->drill = x->kind == RESTORE_CLUSTER && admin_argument(x->request, "drill") != NULL;
     TRY(checks[x->kind](x));
-    return backup_free_space(a->settings->store, RESTORE_TIMES * x->size, a->settings->disk_floor,
-                             x->text, sizeof x->text);
+    return backup_free_space(a->settings->store, RESTORE_SPACE_FACTOR * x->size,
+                             a->settings->disk_floor, x->text, sizeof x->text);
 }
 
 static void begin_login(struct restore *x)

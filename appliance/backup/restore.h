@@ -33,7 +33,8 @@ enum restore_part {
 
 #define RESTORE_REVOKED_TEXT                                                                       \
     "revoked tokens, secret ids, roles and policies that were left out: %llu"
-#define RESTORE_TIMES 3u /* disk space for store and log, as a multiple of the file's size */
+#define RESTORE_SPACE_FACTOR 3u /* disk space for store and log, as a multiple of the file's size  \
+                                 */
 
 /* The KRCO's login: consent.c. */
 struct restore_consent {
@@ -134,7 +135,7 @@ void restore_fail(struct restore *x, enum err e, const char *text); /* text defa
 void restore_end(struct restore *x, enum err e, const char *text);
 struct restore *restore_of(const struct admin_request *r);
 /* Answers the request while the job continues. */
-void restore_let_go(struct restore *x);
+void restore_detach_request(struct restore *x);
 void restore_cluster_begin(struct restore *x);
 /* Restores the keyring's objects under x->label. On ERR_OK the request has been answered. */
 enum err restore_feed(struct restore *x, const char *label) MUST_USE;
@@ -149,7 +150,7 @@ void restore_batch_ready(void *restore);
 /* Reads the file from its beginning. */
 void restore_rewind(struct restore *x);
 /* If a write that failed with e should be retried, schedules cb and returns true. */
-bool restore_again(struct restore *x, enum err e, void (*cb)(void *));
+bool restore_retry_write(struct restore *x, enum err e, void (*cb)(void *));
 
 /* -- choosing the keyring and how to restore it: keyring.c -- */
 /* Before the scan: notes the live keyring that the request names. */

@@ -22,7 +22,7 @@
 #define ROWS 2048u
 #define BYTES (LIMIT_RESTORE_ROWS - LIMIT_BLOB) /* a batch this large takes no more rows */
 #define BUSY_MS 50u
-#define AGAIN 400u /* retries of writes that found no leader or got no outcome */
+#define MAX_RETRIES 400u /* retries of writes that found no leader or got no outcome */
 #define IDS_SHOWN 8u
 
 struct batch {
@@ -139,12 +139,12 @@ static void next_batch(struct restore *x)
 
 /* Retrying is safe, because rewritten rows are identical. ERR_BUSY is retried without limit: a
  * deleted keyring is still being purged, or the proposal queue is full. */
-bool restore_again(struct restore *x, enum err e, void (*cb)(void *))
+bool restore_retry_write(struct restore *x, enum err e, void (*cb)(void *))
 {
     const bool lost = e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER || e == ERR_NO_QUORUM;
     x->lost += lost ? 1 : 0;
-    return (e == ERR_BUSY || (lost && x->lost <= AGAIN)) && backup_job_stopped(x->b) == ERR_OK &&
-           appliance_later(x->b->a, BUSY_MS, cb, x) == ERR_OK;
+    return (e == ERR_BUSY || (lost && x->lost <= MAX_RETRIES)) &&
+           backup_job_stopped(x->b) == ERR_OK && appliance_later(x->b->a, BUSY_MS, cb, x) == ERR_OK;
 }
 
 static const char *write_text(const struct restore *x, enum err e)
@@ -165,7 +165,7 @@ static void on_written(void *arg, enum err e, const struct outcome *outcome)
 {
     struct restore *x = arg;
     e = e == ERR_OK ? outcome->error : e;
-    if (restore_again(x, e, restore_batch_ready)) {
+    if (restore_retry_write(x, e, restore_batch_ready)) {
         return;
     }
     if (e != ERR_OK) {
@@ -215,7 +215,7 @@ void restore_batch_ready(void *restore)
         return;
     }
     const enum err e = x->error == ERR_OK ? propose(x) : x->error;
-    if (e != ERR_OK && !(x->error == ERR_OK && restore_again(x, e, restore_batch_ready))) {
+    if (e != ERR_OK && !(x->error == ERR_OK && restore_retry_write(x, e, restore_batch_ready))) {
         restore_end(x, e, x->error == ERR_OK ? write_text(x, e) : NULL);
     }
 }
@@ -271,7 +271,7 @@ static void on_certificate(void *arg, enum err e)
                 "ringkeep member invite; " REPORT_LATER_VERSIONS "; " BACKUP_REVOCATIONS_UNKNOWN);
 }
 
-static void on_known(void *arg)
+static void on_core_refreshed(void *arg)
 {
     struct restore *x = arg;
     if (x->b->a->periodic == NULL) {
@@ -291,7 +291,7 @@ static void on_member(void *arg, enum err e, const struct core_reply *reply)
     }
     x->b->drill = x->drill;
     partial_restore_end(x->b);
-    core_port_refresh(x->b->a->port, on_known, x);
+    core_port_refresh(x->b->a->port, on_core_refreshed, x);
 }
 
 /* Digest and count of the restored store's rows, for comparison with the backup's trailer. */
@@ -440,7 +440,7 @@ static void report_omissions(const struct restore *x, struct restore_report *r)
     }
 }
 
-static void say_restored(struct restore *x, enum err e)
+static void report_restored(struct restore *x, enum err e)
 {
     struct restore_report omissions = { .size = 0 };
     char text[BACKUP_TEXT], clients[80] = "assign it to its clients: ringkeep keyring assign";
@@ -474,21 +474,21 @@ static void on_found(void *arg, enum err e, uint64_t index)
     (void)index;
     e = e == ERR_OK ? store_view_open(x->b->a->store, &view) : e;
     e = e == ERR_OK ? query_keyring(view, x->keyring->keyring_id.data, &row) : e;
-    say_restored(x, e == ERR_OK && row->version == x->keyring->version ? ERR_OK : ERR_EXISTS);
+    report_restored(x, e == ERR_OK && row->version == x->keyring->version ? ERR_OK : ERR_EXISTS);
 }
 
 static void on_restored(void *arg, enum err e, const struct outcome *outcome)
 {
     struct restore *x = arg;
     e = e == ERR_OK ? outcome->error : e;
-    if (restore_again(x, e, restore_put_keyring) ||
+    if (restore_retry_write(x, e, restore_put_keyring) ||
         (e == ERR_EXISTS && x->lost > 0 &&
          cluster_wait_visible(x->b->a->cluster, outcome->index, LIMIT_CALL_MS, on_found, x) ==
              ERR_OK)) {
         return;
     }
     x->reassigned = e == ERR_OK ? outcome->number : 0;
-    say_restored(x, e);
+    report_restored(x, e);
 }
 
 void restore_put_keyring(void *restore)
@@ -507,7 +507,7 @@ void restore_put_keyring(void *restore)
     task_extend(&x->b->task, LIMIT_CALL_MS);
     const enum err e =
         task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_RESTORE, &m, on_restored, x);
-    if (e != ERR_OK && !restore_again(x, e, restore_put_keyring)) {
+    if (e != ERR_OK && !restore_retry_write(x, e, restore_put_keyring)) {
         restore_end(x, e, NULL);
     }
 }
@@ -572,7 +572,7 @@ enum err restore_feed(struct restore *x, const char *label)
     }
     TRY(begin_feeding(x));
     (void)snprintf(x->label, sizeof x->label, "%s", label);
-    restore_let_go(x);
+    restore_detach_request(x);
     next_batch(x);
     return ERR_OK;
 }

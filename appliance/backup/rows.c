@@ -10,7 +10,7 @@
 #include "keyring/store/export.h"
 
 #define CHANGED "it was modified after it was created, or is damaged"
-#define ROW_MOST (BACKUP_ROW_HEAD + 255u + LIMIT_COMMAND)
+#define MAX_ROW_SIZE (BACKUP_ROW_HEAD + 255u + LIMIT_COMMAND)
 
 struct backup_rows {
     int fd;
@@ -34,7 +34,7 @@ void backup_row_head(unsigned table,
     put_u32(out + 2, (uint32_t)value.size);
 }
 
-static enum err say(const char **why, enum err e, const char *text)
+static enum err with_reason(const char **why, enum err e, const char *text)
 {
     *why = text;
     return e;
@@ -47,13 +47,13 @@ enum err backup_rows_open(const char *path,
 {
     struct backup_rows *r = calloc(1, sizeof *r);
     if (r == NULL) {
-        return say(why, ERR_NOMEM, "there is not enough memory to process it");
+        return with_reason(why, ERR_NOMEM, "there is not enough memory to process it");
     }
     memcpy(r->key, key, CRYPT_KEY);
     r->digest = digest_begin();
     r->fd = open(path, O_RDONLY | O_CLOEXEC);
     const enum err e = r->fd >= 0 ? backup_reader_open(r->fd, &r->file, why)
-                                  : say(why, ERR_IO, "it cannot be read");
+                                  : with_reason(why, ERR_IO, "it cannot be read");
     if (e != ERR_OK) {
         backup_rows_close(r);
         return e;
@@ -80,27 +80,29 @@ void backup_rows_close(struct backup_rows *r)
 static enum err open_chunk(struct backup_rows *r, const char **why)
 {
     struct bytes sealed;
-    uint8_t *room = NULL;
+    uint8_t *buffer = NULL;
     const uint8_t *id = backup_reader_head(r->file)->backup_id;
     buf_consume(&r->plain, r->at);
     r->at = 0;
     TRY(backup_reader_next(r->file, &sealed, &r->ended, why));
-    if (buf_reserve(&r->plain, sealed.size, ROW_MOST + 2 * LIMIT_BACKUP_CHUNK, &room) != ERR_OK) {
-        return say(why, ERR_NOMEM, "there is not enough memory to process it");
+    if (buf_reserve(&r->plain, sealed.size, MAX_ROW_SIZE + 2 * LIMIT_BACKUP_CHUNK, &buffer) !=
+        ERR_OK) {
+        return with_reason(why, ERR_NOMEM, "there is not enough memory to process it");
     }
-    if (backup_chunk_open(r->key, id, r->chunks++, r->ended, sealed, room) != ERR_OK) {
-        return say(why, ERR_DATA_INVALID, CHANGED);
+    if (backup_chunk_open(r->key, id, r->chunks++, r->ended, sealed, buffer) != ERR_OK) {
+        return with_reason(why, ERR_DATA_INVALID, CHANGED);
     }
     r->plain.size += sealed.size - CRYPT_TAG;
     return ERR_OK;
 }
 
 /* Decrypts chunks until `size` bytes follow r->at. Returns ERR_NOTFOUND at a clean end of data. */
-static enum err want(struct backup_rows *r, size_t size, const char **why)
+static enum err ensure_buffered(struct backup_rows *r, size_t size, const char **why)
 {
     while (r->plain.size - r->at < size) {
         if (r->ended) {
-            return r->plain.size == r->at ? ERR_NOTFOUND : say(why, ERR_DATA_INVALID, CHANGED);
+            return r->plain.size == r->at ? ERR_NOTFOUND
+                                          : with_reason(why, ERR_DATA_INVALID, CHANGED);
         }
         TRY(open_chunk(r, why));
     }
@@ -115,7 +117,7 @@ static enum err check_end(struct backup_rows *r, const char **why)
     bool last = false;
     const enum err e = backup_reader_next(r->file, &sealed, &last, why);
     if (e != ERR_NOTFOUND) {
-        return e == ERR_OK ? say(why, ERR_DATA_INVALID, CHANGED) : e;
+        return e == ERR_OK ? with_reason(why, ERR_DATA_INVALID, CHANGED) : e;
     }
     const struct backup_end *end = backup_reader_end(r->file);
     digest_end(r->digest, digest);
@@ -123,24 +125,24 @@ static enum err check_end(struct backup_rows *r, const char **why)
     const bool same =
         end->rows == r->rows && end->objects == r->objects &&
         bytes_equal(bytes_of(digest, sizeof digest), bytes_of(end->digest, sizeof digest));
-    return same ? ERR_NOTFOUND : say(why, ERR_DATA_INVALID, CHANGED);
+    return same ? ERR_NOTFOUND : with_reason(why, ERR_DATA_INVALID, CHANGED);
 }
 
 enum err backup_rows_next(struct backup_rows *r, struct backup_row *out, const char **why)
 {
-    const enum err e = want(r, BACKUP_ROW_HEAD, why);
+    const enum err e = ensure_buffered(r, BACKUP_ROW_HEAD, why);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? check_end(r, why) : e;
     }
     const uint8_t *head = r->plain.data + r->at;
     const size_t key = head[1], value = get_u32(head + 2);
     if (value > LIMIT_COMMAND) {
-        return say(why, ERR_DATA_INVALID, CHANGED);
+        return with_reason(why, ERR_DATA_INVALID, CHANGED);
     }
     const size_t size = BACKUP_ROW_HEAD + key + value;
-    const enum err rest = want(r, size, why);
+    const enum err rest = ensure_buffered(r, size, why);
     if (rest != ERR_OK) {
-        return rest == ERR_NOTFOUND ? say(why, ERR_DATA_INVALID, CHANGED) : rest;
+        return rest == ERR_NOTFOUND ? with_reason(why, ERR_DATA_INVALID, CHANGED) : rest;
     }
     const uint8_t *at = r->plain.data + r->at;
     if (r->rows > 0) {

@@ -107,7 +107,7 @@ bool backups_smk_is_lost(const struct appliance *a)
 
 /* Returns why the other members prevent a restore, or NULL. A running member would be cut off or
  * still has the SMK, and lost members leave no quorum until `cluster recover`. */
-static const char *find_other(const struct appliance *a, char out[256])
+static const char *check_other_members(const struct appliance *a, char out[256])
 {
     static struct cluster_member members[LIMIT_MEMBERS]; /* static is safe: loop thread only */
     const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
@@ -132,9 +132,9 @@ static const char *find_other(const struct appliance *a, char out[256])
 }
 
 /* Returns why this file cannot be restored here, or NULL. These checks need no password. */
-static const char *find_obstacle(const struct appliance *a,
-                                 const Ringkeep__ClusterRow *row,
-                                 struct bytes file)
+static const char *check_file(const struct appliance *a,
+                              const Ringkeep__ClusterRow *row,
+                              struct bytes file)
 {
     static const struct {
         enum err error;
@@ -144,19 +144,19 @@ static const char *find_obstacle(const struct appliance *a,
         { ERR_BAD_TAG, "the file was modified after it was created" },
         { ERR_MALFORMED, "the file is not an SMK backup, or it is truncated" },
     };
-    struct smk_backup said;
+    struct smk_backup backup;
     struct blob_membership_header h;
-    const enum err e = smk_backup_read(file, &said);
+    const enum err e = smk_backup_read(file, &backup);
     for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
         if (e == reasons[i].error) {
             return reasons[i].text;
         }
     }
-    if (!bytes_equal(wire_bytes(row->cluster_id), bytes_of(said.cluster_id, ID_SIZE))) {
+    if (!bytes_equal(wire_bytes(row->cluster_id), bytes_of(backup.cluster_id, ID_SIZE))) {
         return "the file belongs to a different cluster than this member's data";
     }
     if (blob_membership_parse(wire_bytes(row->membership), &h) != ERR_OK ||
-        !bytes_equal(bytes_of(h.smk_id, ID_SIZE), bytes_of(said.smk_id, ID_SIZE))) {
+        !bytes_equal(bytes_of(h.smk_id, ID_SIZE), bytes_of(backup.smk_id, ID_SIZE))) {
         return "this member's data is encrypted under a different SMK than the one in the file: "
                "use an SMK backup from after the last rollover, or restore a full backup";
     }
@@ -283,8 +283,8 @@ static void check_restore(struct admin_request *r)
         return;
     }
     (void)admin_argument_data(r, "file", &file);
-    const char *obstacle = find_obstacle(r->a, row, file);
-    obstacle = obstacle != NULL ? obstacle : find_other(r->a, text);
+    const char *obstacle = check_file(r->a, row, file);
+    obstacle = obstacle != NULL ? obstacle : check_other_members(r->a, text);
     if (obstacle != NULL) {
         admin_fail(r, ERR_REFUSED, obstacle);
         return;

@@ -96,7 +96,7 @@ void backups_put_next(struct admin_request *r)
     }
 }
 
-void backups_smk_fate(const struct appliance *a, char *out, size_t size)
+void backups_smk_loss_warning(const struct appliance *a, char *out, size_t size)
 {
     static struct cluster_member members[LIMIT_MEMBERS]; /* static is safe: loop thread only */
     STORE_VIEW_SCOPED *view = NULL;
@@ -129,7 +129,7 @@ void backups_smk_fate(const struct appliance *a, char *out, size_t size)
 }
 
 /* An interrupted restore leaves a cluster whose keys no core has. */
-bool backups_cut_off(const struct appliance *a)
+bool backups_restore_interrupted(const struct appliance *a)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -150,7 +150,7 @@ static void put_cluster(struct admin_request *r)
                    : "none: if all members are lost, so are all keys (ringkeep backup key)");
     char text[DATE_TEXT];
     admin_text(r, "smk_backup", smk_backup_text(r->a->backups, row, text));
-    if (backups_cut_off(r->a)) {
+    if (backups_restore_interrupted(r->a)) {
         admin_text(
             r, "next",
             "a restore was interrupted: stop this member, delete its directories store and raft, "

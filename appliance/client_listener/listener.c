@@ -54,7 +54,7 @@ static enum err on_ready(void *arg, struct server_conn *conn)
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(d->a->store, &view));
     TRY(request_ca_admit(c, view));
-    if (client_check(c, view) == ERR_OK && server_know(conn) != ERR_OK) {
+    if (client_check(c, view) == ERR_OK && server_authenticate(conn) != ERR_OK) {
         log_debug("no free connection slot for client=%s", c->who);
     }
     return ERR_OK; /* an unregistered client gets its error at its first request */
@@ -98,12 +98,12 @@ static void on_end(void *arg)
 
 /* Returns the limit on all connections, authenticated or not. It reserves LIMIT_OWN_FILES
  * descriptors for the daemon, or half of them if the descriptor limit is low. */
-static unsigned places(void)
+static unsigned max_connections(void)
 {
-    const unsigned most = LIMIT_CLIENT_CONNECTIONS + LIMIT_CLIENT_CONNECTIONS / LIMIT_CLIENT_SHARE;
+    const unsigned max = LIMIT_CLIENT_CONNECTIONS + LIMIT_CLIENT_CONNECTIONS / LIMIT_CLIENT_SHARE;
     struct rlimit files = { 0 };
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= most + LIMIT_OWN_FILES) {
-        return most;
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= max + LIMIT_OWN_FILES) {
+        return max;
     }
     const unsigned all = (unsigned)files.rlim_cur;
     return all > 2 * LIMIT_OWN_FILES ? all - LIMIT_OWN_FILES : all / 2;
@@ -116,12 +116,12 @@ enum err client_listener_open(struct appliance *a, struct client_listener **out)
         return ERR_NOMEM;
     }
     d->a = a;
-    const unsigned known = places() / (LIMIT_CLIENT_SHARE + 1) * LIMIT_CLIENT_SHARE;
+    const unsigned known = max_connections() / (LIMIT_CLIENT_SHARE + 1) * LIMIT_CLIENT_SHARE;
     const struct server_options options = { .loop = a->loop,
                                             .clock = a->clock,
                                             .name = "client listener",
                                             .connections = known,
-                                            .strangers = known / LIMIT_CLIENT_SHARE,
+                                            .max_unauthenticated = known / LIMIT_CLIENT_SHARE,
                                             .per_key = known / LIMIT_CLIENT_SHARE,
                                             .frame_limit = LIMIT_FRAME_CLIENT,
                                             .handlers = { on_ready, on_frame, on_close, on_free,
@@ -149,7 +149,7 @@ void client_listener_close(struct client_listener *d)
 }
 
 /* Starts listening. This is retried every second, so a failure is logged only once. */
-static enum err listen_once_more(struct client_listener *d)
+static enum err try_listen(struct client_listener *d)
 {
     const char *address = d->a->settings->bind_client;
     const enum err e = server_listen_tcp(d->server, address);
@@ -183,7 +183,7 @@ enum err client_listener_reload(struct client_listener *d)
     TRY(tls_context_open(&options, &context));
     server_set_tls(d->server, context);
     if (!d->listening) {
-        TRY(listen_once_more(d));
+        TRY(try_listen(d));
         log_info("client listener open address=%s", d->a->settings->bind_client);
     }
     return ERR_OK;
@@ -199,18 +199,18 @@ unsigned client_listener_connections(const struct client_listener *d)
     return server_connections(d->server);
 }
 
-void client_listener_shake(struct client_listener *d)
+void client_listener_drop_all(struct client_listener *d)
 {
     server_drop_all(d->server);
 }
 
-struct look {
+struct revocation_scan {
     const struct store_view *view;
 };
 
-static void let_go(void *arg, struct server_conn *conn)
+static void drop_if_revoked(void *arg, struct server_conn *conn)
 {
-    const struct look *l = arg;
+    const struct revocation_scan *l = arg;
     struct client *c = server_user(conn);
     if (c != NULL && c->standing == ERR_OK && client_check(c, l->view) == ERR_IDENTITY) {
         log_security("session", c->who, "client revoked: connection closed",
@@ -228,9 +228,9 @@ void client_listener_check(struct client_listener *d)
     }
     const uint64_t revoked = store_count(view, STORE_CLIENTS) - store_count(view, STORE_NAMES);
     if (revoked != d->revoked) {
-        struct look l = { view };
+        struct revocation_scan l = { view };
         d->revoked = revoked;
-        server_each(d->server, let_go, &l);
+        server_each(d->server, drop_if_revoked, &l);
     }
 }
 

@@ -16,7 +16,7 @@ enum err client_listener_reload(struct client_listener *d) MUST_USE;
 bool client_listener_listening(const struct client_listener *d);
 unsigned client_listener_connections(const struct client_listener *d);
 /* Drops all connections, so that clients reconnect or retry at other members. */
-void client_listener_shake(struct client_listener *d);
+void client_listener_drop_all(struct client_listener *d);
 /* Call when the store has advanced. Closes the connections of newly revoked clients. */
 void client_listener_check(struct client_listener *d);
 /* Logs how many of each client's log entries were suppressed. Call once a second. */

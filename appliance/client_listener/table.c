@@ -22,7 +22,7 @@ static const struct op_row rows[DISPATCH_TYPES] = {
                         .state = (enum core_state)NEEDS_##state_,                                  \
                         .audit = audit_,                                                           \
                         .deadline_ms = deadline_,                                                  \
-                        .largest = largest_ },
+                        .max_size = largest_ },
 #include "appliance/request/ops.def"
 #undef OP
 };

@@ -32,7 +32,7 @@ static const struct {
     { "backup put", "keyring import" },
 };
 
-static bool names(const Ringkeep__AccountRoleRow *role, const char *command)
+static bool lists_command(const Ringkeep__AccountRoleRow *role, const char *command)
 {
     for (size_t i = 0; i < role->n_commands; i++) {
         if (strcmp(role->commands[i], command) == 0) {
@@ -42,30 +42,34 @@ static bool names(const Ringkeep__AccountRoleRow *role, const char *command)
     return false;
 }
 
-static bool made_role_may(const Ringkeep__AccountRoleRow *role, const char *command)
+static bool custom_role_permits(const Ringkeep__AccountRoleRow *role, const char *command)
 {
     for (size_t i = 0; i < sizeof companions / sizeof companions[0]; i++) {
         if (strcmp(companions[i].command, command) == 0 &&
-            (companions[i].with == NULL || names(role, companions[i].with))) {
+            (companions[i].with == NULL || lists_command(role, companions[i].with))) {
             return true;
         }
     }
-    return names(role, command);
+    return lists_command(role, command);
 }
 
 bool access_role_may(const struct store_view *view, const char *role, const struct admin_row *row)
 {
     const enum account_role known = account_role_find(role);
-    ROW_SCOPED Ringkeep__AccountRoleRow *made = NULL;
+    ROW_SCOPED Ringkeep__AccountRoleRow *custom = NULL;
     if (known != ACCOUNT_ROLES) {
         return (row->may & 1u << known) != 0;
     }
-    return query_account_role(view, role, &made) == ERR_OK && made_role_may(made, row->command);
+    return query_account_role(view, role, &custom) == ERR_OK &&
+           custom_role_permits(custom, row->command);
 }
 
 /* Writes the refusal, naming the built-in roles that may run the command, least privileged
  * first. */
-static void say_who_may(const struct admin_row *row, const char *role, char *text, size_t text_size)
+static void format_denial(const struct admin_row *row,
+                          const char *role,
+                          char *text,
+                          size_t text_size)
 {
     static const enum account_role order[] = { ACCOUNT_MONITOR, ACCOUNT_AUDIT, ACCOUNT_OPERATOR,
                                                ACCOUNT_ADMIN };
@@ -145,7 +149,7 @@ enum err access_check(struct store *s,
     if (access_role_may(view, account->role, row)) {
         return ERR_OK;
     }
-    say_who_may(row, account->role, text, text_size);
+    format_denial(row, account->role, text, text_size);
     return ERR_ROLE;
 }
 
@@ -153,7 +157,7 @@ bool access_reads_backups(struct store *s, const struct admin_who *who)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__AccountRow *account = NULL;
-    ROW_SCOPED Ringkeep__AccountRoleRow *made = NULL;
+    ROW_SCOPED Ringkeep__AccountRoleRow *custom = NULL;
     if (admin_is_root(who)) {
         return true;
     }
@@ -162,6 +166,6 @@ bool access_reads_backups(struct store *s, const struct admin_who *who)
         return false;
     }
     return account_role_find(account->role) != ACCOUNT_ROLES ||
-           (query_account_role(view, account->role, &made) == ERR_OK &&
-            (names(made, "backup read") || names(made, "backup create")));
+           (query_account_role(view, account->role, &custom) == ERR_OK &&
+            (lists_command(custom, "backup read") || lists_command(custom, "backup create")));
 }

@@ -16,14 +16,14 @@
 
 #include "appliance/task/wire.h"
 
-static bool only_asks(const struct admin_request *r)
+static bool is_query(const struct admin_request *r)
 {
     return r->handler->run == admin_console_passwords;
 }
 
 static const struct admin_row *command_of(const struct admin_request *r)
 {
-    const char *name = only_asks(r) ? admin_argument(r, "command") : NULL;
+    const char *name = is_query(r) ? admin_argument(r, "command") : NULL;
     const struct admin_row *row = name == NULL ? NULL : admin_listener_find(name);
     return row == NULL ? r->row : row;
 }
@@ -31,7 +31,7 @@ static const struct admin_row *command_of(const struct admin_request *r)
 /* Reports or enforces the decision. An empty `reason` means that passwords are allowed. */
 static void decide(struct admin_request *r, const char *reason, const char *text)
 {
-    if (only_asks(r)) {
+    if (is_query(r)) {
         admin_text(r, "reason", reason);
         admin_text(r, "text", text);
         admin_done(r);
@@ -67,7 +67,7 @@ static bool logs_in(const struct admin_request *r, unsigned role)
     return found != NULL && strncmp(found + strlen(mark), "set", 3) != 0;
 }
 
-static void ask_next_role(struct admin_request *r);
+static void check_next_role(struct admin_request *r);
 
 static void on_holders(void *arg, enum err e, const struct core_reply *core)
 {
@@ -76,12 +76,12 @@ static void on_holders(void *arg, enum err e, const struct core_reply *core)
                "this role belongs to key holders: use the command line with --ped, or activate a "
                "keyring's role");
     } else {
-        ask_next_role(arg);
+        check_next_role(arg);
     }
 }
 
 /* Checks whether the command's next login role requires a PED. r->role is the last role checked. */
-static void ask_next_role(struct admin_request *r)
+static void check_next_role(struct admin_request *r)
 {
     ROW_SCOPED Ringkeep__KeyringRow *keyring = keyring_of(r);
     while (++r->role < (keyring != NULL ? ROLE_COUNT : ROLE_KRSO)) {
@@ -112,8 +112,8 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
     } else if (has_keyring && keyring.value[POLICY_FORCE_STC] != 0) {
         decide(r, "stc",
                "this keyring requires a secure trusted channel (policy 37): use the command line");
-    } else if (only_asks(r)) { /* for a real command, the core itself enforces PED roles */
-        ask_next_role(r);
+    } else if (is_query(r)) { /* for a real command, the core itself enforces PED roles */
+        check_next_role(r);
     } else {
         decide(r, "", "");
     }

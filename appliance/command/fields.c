@@ -30,7 +30,7 @@ static bool grow(void ***list, size_t count)
 static Ringkeep__AdminField *new_field(struct admin_request *r, const char *name)
 {
     Ringkeep__AdminReply *reply = r->reply;
-    Ringkeep__AdminRow *row = r->into;
+    Ringkeep__AdminRow *row = r->open_row;
     Ringkeep__AdminField ***list = row != NULL ? &row->fields : &reply->fields;
     size_t *count = row != NULL ? &row->n_fields : &reply->n_fields;
     Ringkeep__AdminField *f = malloc(sizeof *f);
@@ -95,7 +95,7 @@ void admin_row_begin(struct admin_request *r)
 {
     Ringkeep__AdminReply *reply = r->reply;
     Ringkeep__AdminRow *row = malloc(sizeof *row);
-    r->into = NULL;
+    r->open_row = NULL;
     if (row == NULL || !grow((void ***)&reply->rows, reply->n_rows)) {
         free(row);
         r->failed_memory = true;
@@ -103,12 +103,12 @@ void admin_row_begin(struct admin_request *r)
     }
     ringkeep__admin_row__init(row);
     reply->rows[reply->n_rows++] = row;
-    r->into = row;
+    r->open_row = row;
 }
 
 void admin_row_end(struct admin_request *r)
 {
-    r->into = NULL;
+    r->open_row = NULL;
 }
 
 size_t admin_row_count(const struct admin_request *r)

@@ -149,10 +149,10 @@ void admin_find_rows(struct admin_request *r, admin_walk walk)
     admin_done(r);
 }
 
-uint64_t admin_find_duration_s(const char *text, uint64_t most_s)
+uint64_t admin_find_duration_s(const char *text, uint64_t max_s)
 {
     uint64_t seconds = 0;
-    return duration_parse_simple(text, "mhd", &seconds) && seconds <= most_s ? seconds : 0;
+    return duration_parse_simple(text, "mhd", &seconds) && seconds <= max_s ? seconds : 0;
 }
 
 bool admin_find_resets(const struct core_reply *policies)

@@ -28,7 +28,7 @@ bool admin_find_affinity(struct admin_request *r,
                          const char *name,
                          uint64_t *out);
 /* Parses "30m", "8h" or "2d" into seconds. Returns 0 if the text is invalid or exceeds max_s. */
-uint64_t admin_find_duration_s(const char *text, uint64_t most_s);
+uint64_t admin_find_duration_s(const char *text, uint64_t max_s);
 /* SPKI hash of this member's own TLS key. */
 enum err admin_find_own_spki(const struct admin_request *r, uint8_t hash[32]) MUST_USE;
 /* True if the row belongs on this page: it follows the argument `after` (a key in hex) and fits. If

@@ -33,7 +33,7 @@ static void finish(void *arg, enum err e, const struct outcome *outcome)
                    "list",
                    names[l->role], err_text(e));
     admin_fail(r, e,
-               l->change && l->right
+               l->change && l->password_ok
                    ? "the change was not confirmed: try the new password, then the old one"
                    : text);
 }
@@ -46,7 +46,7 @@ static void resolve(struct admin_request *r, enum err result, bool compared)
     m.keyring_id = wire_array(l->keyring_id, ID_SIZE);
     m.role = l->role;
     m.attempt_id = wire_array(l->attempt_id, ID_SIZE);
-    m.ok = l->right;
+    m.ok = l->password_ok;
     m.has_not_compared = m.not_compared = !compared;
     task_extend(&r->task, LIMIT_CALL_MS);
     task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, finish);
@@ -86,7 +86,7 @@ static void on_compared(void *arg, enum err e, const struct core_reply *core)
     struct admin_request *r = arg;
     struct admin_keyring_login *l = r->state;
     const bool compared = r->task.asked && (core == NULL || e == ERR_OK || e == ERR_PIN_INCORRECT);
-    l->right = e == ERR_OK;
+    l->password_ok = e == ERR_OK;
     if (e == ERR_OK && core != NULL && l->change) {
         put_record(r, core);
         return;

@@ -19,8 +19,8 @@ struct admin_keyring_login {
     uint64_t start_ms;
     enum err result;
     admin_cb next;
-    bool change; /* change the password instead; needs admin_keyring_login_drop */
-    bool right;  /* the core accepted the password */
+    bool change;      /* change the password instead; needs admin_keyring_login_drop */
+    bool password_ok; /* the core accepted the password */
     struct new_record record;
     /* Optional hooks: `ask` adapts the core request, `take` reads its reply, `fail` reports
      * errors. */

@@ -290,8 +290,8 @@ void command_record_finish(struct admin_request *r, enum err e, command_record_c
     c->handle = r->handle;
     c->cb = cb;
     /* If the command was never admitted and the core is down, wait only briefly. */
-    const bool patient = c->admitted || core_port_answering(r->a->port);
-    task_begin(&c->task, r->a, patient ? LIMIT_REQUEST_MS : LIMIT_AUDIT_RETRY_MS, r);
+    const bool full_timeout = c->admitted || core_port_answering(r->a->port);
+    task_begin(&c->task, r->a, full_timeout ? LIMIT_REQUEST_MS : LIMIT_AUDIT_RETRY_MS, r);
     send_outcome(c);
 }
 

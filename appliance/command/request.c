@@ -83,7 +83,7 @@ static void end(struct admin_request *r)
         sessions_close_handle(r->a->sessions, r->handle);
     }
     free(r->advice);
-    secret_drop(&r->asked);
+    secret_drop(&r->saved_request);
     record_edit_free(&r->edit);
     if (r->reply != NULL) {
         wipe_fields(r->reply);
@@ -117,7 +117,7 @@ static void log_act(const struct admin_request *r, const char *class_name, enum 
         .op = r->number, .class_name = class_name, .who = who, .what = what, .code = err_name(e) });
 }
 
-static bool is_question(const struct admin_row *row)
+static bool needs_no_login(const struct admin_row *row)
 {
     return row->logins[0] == '\0';
 }
@@ -182,7 +182,7 @@ static void on_success_recorded(void *arg, enum err recorded)
         return;
     }
     counts_admin(r->a, ERR_OK);
-    if (!is_question(r->row)) {
+    if (!needs_no_login(r->row)) {
         log_act(r, "admin", ERR_OK);
     }
     end(r);
@@ -274,7 +274,7 @@ static enum err check_arguments(const struct admin_request *r, char *text, size_
     return ERR_OK;
 }
 
-static enum err check_right(struct admin_request *r, char *text, size_t text_size)
+static enum err check_allowed(struct admin_request *r, char *text, size_t text_size)
 {
     TRY(access_check(r->a->store, r->who, r->row, text, text_size));
     TRY(check_arguments(r, text, text_size));
@@ -291,7 +291,7 @@ static void on_admitted(void *arg, enum err e)
     }
     if (r->dry_run && r->row->destroys) {
         admin_read_barrier(r, r->handler->preview);
-    } else if (r->who->browser && !is_question(r->row)) {
+    } else if (r->who->browser && !needs_no_login(r->row)) {
         console_passwords_admit(r);
     } else {
         r->handler->run(r);
@@ -327,7 +327,7 @@ void admin_request_begin(struct appliance *a,
     }
     size_t count = 0;
     r->handler = &handlers[r->row - admin_listener_rows(&count)];
-    e = check_right(r, text, sizeof text);
+    e = check_allowed(r, text, sizeof text);
     if (e != ERR_OK) {
         admin_fail(r, e, text[0] != '\0' ? text : NULL);
         return;
@@ -387,7 +387,7 @@ enum err admin_envelope(const struct admin_request *r,
 /* -- the core ------------------------------------------------------------------------------ */
 
 /* Describes what happens after the role's last failed attempt, to warn the user in time. */
-static const char *full_counter(unsigned role)
+static const char *lockout_warning(unsigned role)
 {
     switch (role) {
         case ROLE_HSM_SO:
@@ -430,7 +430,7 @@ static void fail_password(struct admin_request *r, enum err e, uint64_t number)
                        mismatch, advice);
     } else {
         (void)snprintf(text, sizeof text, "%s; %llu %s left, %s%s", mismatch, n,
-                       n == 1 ? "attempt" : "attempts", full_counter(r->role), advice);
+                       n == 1 ? "attempt" : "attempts", lockout_warning(r->role), advice);
     }
     admin_fail(r, e, text);
 }
@@ -440,7 +440,7 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply);
 static void on_approval(void *arg, enum err e, const char *text)
 {
     struct admin_request *r = arg;
-    SECRET_SCOPED asked = secret_take(&r->asked);
+    SECRET_SCOPED asked = secret_take(&r->saved_request);
     struct core_request q = { 0 };
     e = e == ERR_OK ? core_request_decode(secret_bytes(&asked), &q) : e;
     if (e != ERR_OK) {
@@ -453,7 +453,7 @@ static void on_approval(void *arg, enum err e, const char *text)
 static void on_core(void *arg, enum err e, const struct core_reply *reply)
 {
     struct admin_request *r = arg;
-    if (e == ERR_APPROVAL && reply != NULL && r->asked.size > 0) {
+    if (e == ERR_APPROVAL && reply != NULL && r->saved_request.size > 0) {
         approval_obtain(&r->task, reply->number, bytes_of("", 0), on_approval);
         return;
     }
@@ -489,13 +489,13 @@ void admin_core(struct admin_request *r,
 {
     r->doing = doing;
     r->core_cb = cb;
-    secret_drop(&r->asked);
+    secret_drop(&r->saved_request);
     if (q->handle != 0) {
-        if (secret_alloc(&r->asked, core_request_size(q)) != ERR_OK) {
+        if (secret_alloc(&r->saved_request, core_request_size(q)) != ERR_OK) {
             admin_fail(r, ERR_NOMEM, NULL);
             return;
         }
-        core_request_encode(q, r->asked.data);
+        core_request_encode(q, r->saved_request.data);
     }
     task_core(&r->task, q, on_core);
 }
@@ -696,7 +696,7 @@ void admin_quorum(struct admin_request *r, admin_cb next)
 {
     r->next = next;
     r->doing = "contacting a quorum of members";
-    task_see(&r->task, cluster_barrier, 0, UINT_MAX, on_visible);
+    task_await_confirmed(&r->task, cluster_barrier, 0, UINT_MAX, on_visible);
 }
 
 static void on_login_for_act(struct admin_request *r)
@@ -723,7 +723,7 @@ static void on_seen(void *arg, enum err e, uint64_t index)
 void admin_read_barrier(struct admin_request *r, admin_cb next)
 {
     r->next = next;
-    task_see(&r->task, cluster_read_index, 0, LIMIT_READ_BARRIER_MS, on_seen);
+    task_await_confirmed(&r->task, cluster_read_index, 0, LIMIT_READ_BARRIER_MS, on_seen);
 }
 
 static void on_next(void *arg)

@@ -30,7 +30,7 @@ struct admin_request {
     struct message_arena *arena;
     const void *message; /* Ringkeep__AdminRequest */
     void *reply;         /* Ringkeep__AdminReply, owned */
-    void *into;          /* the open Ringkeep__AdminRow, or NULL for top-level fields */
+    void *open_row;      /* the open Ringkeep__AdminRow, or NULL for top-level fields */
     uint64_t handle;     /* core handle of the login, or 0 */
     unsigned role;       /* the role whose password is being checked, or 0 */
     bool delegation;     /* the login uses a delegation token */
@@ -43,7 +43,8 @@ struct admin_request {
     admin_outcome_cb outcome_cb;
     admin_cb next, act;
     struct command_record record;
-    struct secret asked;      /* the last core request, encoded, to repeat it once it is approved */
+    struct secret
+        saved_request;        /* the last core request, encoded, to repeat it once it is approved */
     struct record_edit *edit; /* record_edit.h; owned */
     uint32_t unlocks;         /* the keyring role whose failed logins `edit` clears, or 0 */
     enum err error;           /* a failure's code, kept while its audit record is written */

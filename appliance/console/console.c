@@ -88,7 +88,7 @@ static void admit(struct console *c,
     struct rest_visit *v = r->user;
     struct rest_answer a = { 0 };
     const bool gets = route->method == HTTP_METHOD_GET;
-    rest_stranger(r->address, &v->who);
+    rest_anonymous(r->address, &v->who);
     if (gets ? !h->gets : !h->posts) {
         rest_refuse(ERR_UNSUPPORTED, gets ? "this path takes GET" : "this path takes POST", &a);
         a.status = 405;
@@ -96,7 +96,7 @@ static void admit(struct console *c,
         console_answer(r, &a);
     } else if (h->posts && !h->json) {
         (void)refuse(r, 415, ERR_UNSUPPORTED, "the body must have the type application/json");
-    } else if (route->callers == ACCOUNTS && !rest_who(c->rest, h, &v->who, &a)) {
+    } else if (route->callers == ACCOUNTS && !rest_authenticate(c->rest, h, &v->who, &a)) {
         console_answer(r, &a);
     } else {
         r->body_limit = LIMIT_CONSOLE_BODY;
@@ -104,11 +104,11 @@ static void admit(struct console *c,
     }
 }
 
-bool console_meet(struct console *c,
-                  struct http_request *r,
-                  bool plain,
-                  struct rest_head *h,
-                  struct admin_who *session)
+bool console_route_head(struct console *c,
+                        struct http_request *r,
+                        bool plain,
+                        struct rest_head *h,
+                        struct admin_who *session)
 {
     const struct console_route *route = find_route(r->path);
     const char *host = http_header(r, "host");

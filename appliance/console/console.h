@@ -22,11 +22,11 @@ void console_close(struct console *c); /* call after all requests have ended; ac
 /* Routes a request by its headers. r->user is its rest_visit, and `plain` means no TLS. Returns
  * true if REST must handle it; h->session may then point to *session. Otherwise the request has
  * been answered, or its rest_visit has a route for console_request. */
-bool console_meet(struct console *c,
-                  struct http_request *r,
-                  bool plain,
-                  struct rest_head *h,
-                  struct admin_who *session);
+bool console_route_head(struct console *c,
+                        struct http_request *r,
+                        bool plain,
+                        struct rest_head *h,
+                        struct admin_who *session);
 void console_request(struct console *c, struct http_request *r);
 /* Fails the requests whose deadline has passed. `c` may be NULL. */
 void console_expire(struct console *c, uint64_t now_ms);

@@ -17,10 +17,10 @@
 #include "http/jwt.h"
 
 #define CURL "/usr/bin/curl"
-#define FLOW 32u /* size in bytes: a u64 start time, then random bytes */
+#define FLOW_SIZE 32u /* size in bytes: a u64 start time, then random bytes */
 #define DERIVED BASE64_SIZE(DIGEST_SIZE)
-#define SECRET_FILE 4096u
-#define TEXT_MOST ((size_t)4 * LIMIT_CONSOLE_BODY)
+#define MAX_SECRET_SIZE 4096u
+#define MAX_TEXT_SIZE ((size_t)4 * LIMIT_CONSOLE_BODY)
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 struct flow {
@@ -32,10 +32,10 @@ struct flow {
 static enum err read_flow(const struct console_task *t, struct flow *out)
 {
     char *const values[] = { out->state, out->nonce, out->verifier };
-    uint8_t input[FLOW + 1], mac[DIGEST_SIZE];
-    TRY(hex_to(console_text(t->in, "flow"), input, FLOW));
+    uint8_t input[FLOW_SIZE + 1], mac[DIGEST_SIZE];
+    TRY(hex_to(console_text(t->in, "flow"), input, FLOW_SIZE));
     for (size_t i = 0; i < COUNT(values); i++) {
-        input[FLOW] = (uint8_t)i;
+        input[FLOW_SIZE] = (uint8_t)i;
         TRY(crypt_hmac_sha256(secret_bytes(&t->c->flow_key), bytes_of(input, sizeof input), mac));
         (void)base64url_from(bytes_of(mac, sizeof mac), values[i]);
     }
@@ -54,10 +54,10 @@ enum err console_oidc_secret(const struct settings_console *s, struct buf *out)
     if (fd < 0 || fstat(fd, &st) != 0) {
         return syserr("open %s", s->secret_file);
     }
-    if (!file_is_private(&st) || buf_read(out, fd, SECRET_FILE) != ERR_OK) {
+    if (!file_is_private(&st) || buf_read(out, fd, MAX_SECRET_SIZE) != ERR_OK) {
         return ERR_CONFIG;
     }
-    TRY(text_clean(out, SECRET_FILE, &why));
+    TRY(text_clean(out, MAX_SECRET_SIZE, &why));
     while (out->size > 0 && isspace(out->data[out->size - 1])) {
         out->data[--out->size] = '\0';
     }
@@ -76,7 +76,7 @@ static enum err append_escaped(struct buf *out, const char *text)
         char escaped[4];
         (void)snprintf(escaped, sizeof escaped, "%%%02X", *at);
         const bool plain = isalnum(*at) || strchr("-._~", *at) != NULL;
-        TRY(buf_append(out, plain ? bytes_of(at, 1) : bytes_of(escaped, 3), TEXT_MOST));
+        TRY(buf_append(out, plain ? bytes_of(at, 1) : bytes_of(escaped, 3), MAX_TEXT_SIZE));
     }
     return ERR_OK;
 }
@@ -85,7 +85,7 @@ static enum err append_escaped(struct buf *out, const char *text)
 static enum err compose(struct buf *out, const struct part *parts, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        TRY(buf_append(out, bytes_of_text(parts[i].literal), TEXT_MOST));
+        TRY(buf_append(out, bytes_of_text(parts[i].literal), MAX_TEXT_SIZE));
         TRY(append_escaped(out, parts[i].value));
     }
     return ERR_OK;
@@ -129,23 +129,23 @@ static enum err authorization_url(struct console_task *t, struct buf *out)
 {
     const struct settings *s = t->c->a->settings;
     const char *endpoint = console_text(t->c->provider, "authorization_endpoint");
-    uint8_t random[FLOW], hash[DIGEST_SIZE];
-    char hex[2 * FLOW + 1], challenge[DERIVED], back[CONSOLE_PATH];
+    uint8_t random[FLOW_SIZE], hash[DIGEST_SIZE];
+    char hex[2 * FLOW_SIZE + 1], challenge[DERIVED], redirect_uri[CONSOLE_PATH];
     struct flow f;
     TRY(crypt_random(random, sizeof random));
     put_u64(random, clock_wall_s(t->c->a->clock));
-    console_put(t->in, "flow", json_string(hex_from(bytes_of(random, FLOW), hex)));
+    console_put(t->in, "flow", json_string(hex_from(bytes_of(random, FLOW_SIZE), hex)));
     TRY(read_flow(t, &f));
     const struct bytes verifier = bytes_of_text(f.verifier);
     digest_sha256(&verifier, 1, hash);
-    console_url(s, back);
+    console_url(s, redirect_uri);
     const struct part parts[] = {
         { endpoint, "" },
         { strchr(endpoint, '?') == NULL ? "?" : "&", "" },
         { "response_type=code&scope=",
           strcmp(s->console.claim, "sub") == 0 ? "openid" : "openid email profile" },
         { "&client_id=", s->console.client_id },
-        { "&redirect_uri=", back },
+        { "&redirect_uri=", redirect_uri },
         { "&state=", f.state },
         { "&nonce=", f.nonce },
         { "&code_challenge_method=S256&code_challenge=",
@@ -290,12 +290,12 @@ static enum err token_request(const struct console_task *t, const struct flow *f
 {
     const struct settings *s = t->c->a->settings;
     BUF_SCOPED secret = { 0 };
-    char back[CONSOLE_PATH];
-    console_url(s, back);
+    char redirect_uri[CONSOLE_PATH];
+    console_url(s, redirect_uri);
     TRY(console_oidc_secret(&s->console, &secret));
     const struct part parts[] = {
         { "data = grant_type=authorization_code&code=", console_text(t->in, "code") },
-        { "&redirect_uri=", back },
+        { "&redirect_uri=", redirect_uri },
         { "&code_verifier=", f->verifier },
         { secret.size > 0 ? "\nuser = " : "&client_id=", s->console.client_id },
         { secret.size > 0 ? ":" : "", secret.size > 0 ? (const char *)secret.data : "" },

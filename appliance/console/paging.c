@@ -36,12 +36,12 @@ static enum err take_text(json_t *in, const char *name, char *out, size_t size)
     return length >= 0 && (size_t)length < size ? ERR_OK : ERR_USAGE;
 }
 
-static enum err take_number(json_t *in, const char *name, size_t most, size_t *out)
+static enum err take_number(json_t *in, const char *name, size_t max, size_t *out)
 {
     char text[8] = "";
     TRY(take_text(in, name, text, sizeof text));
     *out = text[0] == '\0' ? *out : decimal_prefix(text, NULL);
-    return text[strspn(text, DIGITS)] == '\0' && *out <= most ? ERR_OK : ERR_USAGE;
+    return text[strspn(text, DIGITS)] == '\0' && *out <= max ? ERR_OK : ERR_USAGE;
 }
 
 enum err paging_open(struct paging *p, json_t *in)

@@ -5,7 +5,7 @@
 
 void console_policies(struct console_task *t)
 {
-    static const char *const ways[] = { "never", "up", "down", "both" };
+    static const char *const directions[] = { "never", "up", "down", "both" };
     size_t count = 0;
     const struct policy_row *all = policy_rows(&count);
     json_t *rows = json_array();
@@ -16,9 +16,9 @@ void console_policies(struct console_task *t)
             rows, json_pack("{ss si ss ss sI sI sI ss ss}", "scope",
                             p->scope == POLICY_OF_HSM ? "hsm" : "keyring", "number", p->number,
                             "name", name, "text", p->text, "initial", (json_int_t)policy_first(p),
-                            "least", (json_int_t)p->least, "most", (json_int_t)p->most,
-                            "destructive", ways[p->destructive], "supported",
-                            p->acts && p->least < p->most ? "yes" : "no"));
+                            "least", (json_int_t)p->min, "most", (json_int_t)p->max, "destructive",
+                            directions[p->destructive], "supported",
+                            p->supported && p->min < p->max ? "yes" : "no"));
     }
     console_reply(t, json_pack("{so}", "rows", rows));
 }

@@ -78,15 +78,15 @@ static void on_output(uv_poll_t *poll, int status, int events)
 
 /* Whether the caller may start another child process. Limits apply in total and per account;
  * anonymous callers have a separate pool, limited per origin. */
-static bool has_share(const struct console_task *t)
+static bool within_child_limits(const struct console_task *t)
 {
-    const bool stranger = t->who.account[0] == '\0';
+    const bool anonymous = t->who.account[0] == '\0';
     unsigned all = 0, own = 0;
     for (const struct console_task *o = LIST_FIRST(&t->c->tasks); o != NULL;
          o = LIST_NEXT(o, link)) {
-        if (o->pid > 0 && (o->who.account[0] == '\0') == stranger) {
-            const int order = stranger ? strcmp(o->who.origin, t->who.origin)
-                                       : strcmp(o->who.account, t->who.account);
+        if (o->pid > 0 && (o->who.account[0] == '\0') == anonymous) {
+            const int order = anonymous ? strcmp(o->who.origin, t->who.origin)
+                                        : strcmp(o->who.account, t->who.account);
             all++;
             own += order == 0 ? 1 : 0;
         }
@@ -155,7 +155,7 @@ void console_run(struct console_task *t,
         console_fail(t, ERR_USAGE, NULL, "there are too many values, or one is not a string");
         return;
     }
-    if (!has_share(t) || open_input(t, input, &in) != ERR_OK) {
+    if (!within_child_limits(t) || open_input(t, input, &in) != ERR_OK) {
         console_fail(t, ERR_BUSY, NULL,
                      "too many console actions are in progress: wait for them, then try again");
         return;

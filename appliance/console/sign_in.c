@@ -47,7 +47,7 @@ static bool certificate_of(const struct console *c,
 static void set_origin(const struct http_request *r, struct admin_who *who)
 {
     struct admin_who from;
-    rest_stranger(r->address, &from);
+    rest_anonymous(r->address, &from);
     memcpy(who->address, from.address, sizeof who->address);
     (void)snprintf(who->origin, sizeof who->origin, "console%.48s",
                    from.origin + strcspn(from.origin, " "));
@@ -142,7 +142,7 @@ static void begin(struct console_task *t, enum console_method method, const stru
     const struct rest_head head = { .authorization = "", .session = &t->session.who };
     t->session = (struct console_session){ .method = method, .who = *who };
     set_origin(t->r, &t->session.who);
-    if (!rest_who(t->c->rest, &head, &t->who, &a)) { /* applies the account's rate limit */
+    if (!rest_authenticate(t->c->rest, &head, &t->who, &a)) { /* applies the account's rate limit */
         console_send(t, &a);
         return;
     }

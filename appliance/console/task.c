@@ -181,7 +181,7 @@ void console_call(struct console_task *t, const char *command, json_t *arguments
     v.command.read_only = false; /* the arguments are a body, not a query */
     t->command = v.command.command;
     t->next = next;
-    t->call = rest_ask(t->c->rest, &v, &body, &a);
+    t->call = rest_call_start(t->c->rest, &v, &body, &a);
     if (t->call == NULL) {
         call_failed(t, &a);
     } else if (console_await(t, rest_call_fd(t->call), on_reply) != ERR_OK) {

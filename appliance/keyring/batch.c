@@ -18,10 +18,10 @@
 
 #include "appliance/task/wire.h"
 
-#define KEYRINGS 64u                         /* maximum per request */
-#define UNDER_WAY (2 * LIMIT_SCRYPT_THREADS) /* keeps threads busy while results commit */
+#define KEYRINGS 64u                             /* maximum per request */
+#define MAX_IN_FLIGHT (2 * LIMIT_SCRYPT_THREADS) /* keeps threads busy while results commit */
 
-enum item_state { ITEM_WAITS, ITEM_MADE, ITEM_THERE };
+enum item_state { ITEM_PENDING, ITEM_CREATED, ITEM_EXISTS };
 
 struct item {
     struct admin_request *r;
@@ -42,10 +42,10 @@ struct batch {
 
 /* -- completion -- */
 
-static void say(struct admin_request *r)
+static void reply_summary(struct admin_request *r)
 {
     static const char *const texts[] = {
-        [ITEM_WAITS] = "not made", [ITEM_MADE] = "made", [ITEM_THERE] = "there already"
+        [ITEM_PENDING] = "not made", [ITEM_CREATED] = "made", [ITEM_EXISTS] = "there already"
     };
     const struct batch *b = r->state;
     admin_number(r, "made", b->made);
@@ -64,7 +64,7 @@ static void say(struct admin_request *r)
     admin_done(r);
 }
 
-static void go_on(struct admin_request *r);
+static void create_next(struct admin_request *r);
 
 /* Records the result for one keyring, and continues the batch. */
 static void ended(struct item *i, enum err e)
@@ -74,7 +74,7 @@ static void ended(struct item *i, enum err e)
     if (e != ERR_OK && b->error == ERR_OK) {
         b->error = e;
     }
-    go_on(i->r);
+    create_next(i->r);
 }
 
 /* -- one keyring --------------------------------------------------------------------- */
@@ -87,7 +87,7 @@ static void on_put(void *arg, enum err e, const struct outcome *outcome)
         e = outcome == NULL ? ERR_UNKNOWN_OUTCOME : outcome->error;
     }
     if (e == ERR_OK) {
-        i->state = ITEM_MADE;
+        i->state = ITEM_CREATED;
         b->made++;
         b->index = outcome->index > b->index ? outcome->index : b->index;
     }
@@ -122,27 +122,27 @@ static void on_record(void *arg, enum err e, const struct core_reply *core)
 static enum err begin(struct item *i)
 {
     const struct batch *b = i->r->state;
-    uint8_t there_are[8]; /* for HSM policy 33; includes earlier keyrings of this batch */
+    uint8_t total[8]; /* for HSM policy 33; includes earlier keyrings of this batch */
     struct core_request q = { .command = CORE_KEYRING_CREATE,
                               .handle = i->r->handle,
                               .number = b->identity };
-    put_u64(there_are, b->keyrings + b->made + b->running);
+    put_u64(total, b->keyrings + b->made + b->running);
     q.section[CORE_IN(KEYRING_CREATE, keyring_id)] = bytes_of(i->id, ID_SIZE);
     q.section[CORE_IN(KEYRING_CREATE, challenge)] = wire_bytes(i->envelope->challenge);
     q.section[CORE_IN(KEYRING_CREATE, envelope)] = wire_bytes(i->envelope->envelope);
     (void)admin_argument_data(i->r, "policies", &q.section[CORE_IN(KEYRING_CREATE, policies)]);
-    q.section[CORE_IN(KEYRING_CREATE, keyring_count)] = bytes_of(there_are, sizeof there_are);
+    q.section[CORE_IN(KEYRING_CREATE, keyring_count)] = bytes_of(total, sizeof total);
     return task_ask(&i->r->task, &q, on_record, i);
 }
 
 /* -- the batch -- */
 
-static void go_on(struct admin_request *r)
+static void create_next(struct admin_request *r)
 {
     struct batch *b = r->state;
-    while (b->error == ERR_OK && b->next < b->count && b->running < UNDER_WAY) {
+    while (b->error == ERR_OK && b->next < b->count && b->running < MAX_IN_FLIGHT) {
         struct item *i = &b->item[b->next++];
-        if (i->state == ITEM_WAITS) {
+        if (i->state == ITEM_PENDING) {
             b->error = begin(i);
             b->running += b->error == ERR_OK ? 1 : 0;
         }
@@ -151,9 +151,9 @@ static void go_on(struct admin_request *r)
         return;
     }
     if (b->made > 0) {
-        admin_visible(r, b->index, say);
+        admin_visible(r, b->index, reply_summary);
     } else {
-        say(r);
+        reply_summary(r);
     }
 }
 
@@ -169,14 +169,14 @@ static void check_and_begin(struct admin_request *r)
     for (unsigned i = 0; i < b->count; i++) {
         if (query_keyring_by_label(view, b->item[i].label, id) == ERR_OK) {
             memcpy(b->item[i].id, id, ID_SIZE);
-            b->item[i].state = ITEM_THERE;
+            b->item[i].state = ITEM_EXISTS;
         }
     }
-    go_on(r);
+    create_next(r);
 }
 
 /* Pairs the `keyring` arguments (label and id) with the `password` envelopes, in order. */
-static bool take_items(struct admin_request *r, struct batch *b)
+static bool parse_items(struct admin_request *r, struct batch *b)
 {
     const Ringkeep__AdminRequest *m = r->message;
     unsigned sealed = 0;
@@ -210,7 +210,7 @@ void admin_keyring_batch(struct admin_request *r)
     if (b == NULL) {
         return;
     }
-    if (!take_items(r, b) || !admin_keyring_identity(r, &b->identity)) {
+    if (!parse_items(r, b) || !admin_keyring_identity(r, &b->identity)) {
         admin_fail(r, ERR_USAGE,
                    "each keyring requires a label of 1 to 32 characters, an id and an initial "
                    "password; at most 64 per request");

@@ -95,15 +95,15 @@ static uint32_t days_of(const struct admin_request *r, const Ringkeep__KeyringRo
     return row->has_grace_days ? row->grace_days : LIMIT_GRACE_DAYS;
 }
 
-static bool has_word(const struct admin_request *r, const char *wanted)
+static bool has_confirmation(const struct admin_request *r, const char *wanted)
 {
-    const char *word = admin_argument(r, "word");
-    return word != NULL && strcmp(word, wanted) == 0;
+    const char *confirmation = admin_argument(r, "word");
+    return confirmation != NULL && strcmp(confirmation, wanted) == 0;
 }
 
 /* Resolves the keyring to delete and its grace period, or fails the request and returns false.
  * Called again after the barrier, because the label may have moved to another keyring. */
-static bool find_purging(struct admin_request *r, struct deletion *d)
+static bool find_target(struct admin_request *r, struct deletion *d)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
@@ -111,8 +111,8 @@ static bool find_purging(struct admin_request *r, struct deletion *d)
         return false;
     }
     const bool live = admin_find_is_keyring(view, admin_argument(r, "keyring"), d->keyring_id);
-    enum err e =
-        live || !has_word(r, DESTROY_CONFIRM) ? ERR_NOTFOUND : find_soft_deleted(r, view, d);
+    enum err e = live || !has_confirmation(r, DESTROY_CONFIRM) ? ERR_NOTFOUND
+                                                               : find_soft_deleted(r, view, d);
     if (e == ERR_OK) {
         return true;
     }
@@ -129,7 +129,7 @@ static bool find_purging(struct admin_request *r, struct deletion *d)
         return false;
     }
     d->objects = row->object_count;
-    d->days = has_word(r, DESTROY_CONFIRM) ? 0 : days_of(r, row);
+    d->days = has_confirmation(r, DESTROY_CONFIRM) ? 0 : days_of(r, row);
     return true;
 }
 
@@ -189,7 +189,7 @@ static void check_approval(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     struct blob_record_header h;
-    if (!find_purging(r, d) || !admin_view(r, &view, &row)) {
+    if (!find_target(r, d) || !admin_view(r, &view, &row)) {
         return;
     }
     const struct core_request q = { .command = CORE_APPROVAL_DELETE,
@@ -227,10 +227,10 @@ static void require_confirmation(struct admin_request *r, const struct deletion 
 void admin_keyring_delete(struct admin_request *r)
 {
     struct deletion *d = admin_state(r, sizeof *d, NULL);
-    if (d == NULL || !find_purging(r, d)) {
+    if (d == NULL || !find_target(r, d)) {
         return;
     }
-    if (!has_word(r, DELETE_CONFIRM) && !has_word(r, DESTROY_CONFIRM)) {
+    if (!has_confirmation(r, DELETE_CONFIRM) && !has_confirmation(r, DESTROY_CONFIRM)) {
         require_confirmation(r, d);
         return;
     }
@@ -240,12 +240,12 @@ void admin_keyring_delete(struct admin_request *r)
 void admin_keyring_delete_preview(struct admin_request *r)
 {
     struct deletion d = { .days = 0 };
-    if (!find_purging(r, &d)) {
+    if (!find_target(r, &d)) {
         return;
     }
     const char *name = admin_argument(r, "keyring");
     const unsigned long long objects = d.objects;
-    if (!has_word(r, DELETE_CONFIRM) && !has_word(r, DESTROY_CONFIRM)) {
+    if (!has_confirmation(r, DELETE_CONFIRM) && !has_confirmation(r, DESTROY_CONFIRM)) {
         require_confirmation(r, &d);
     } else if (d.days == 0) {
         admin_preview(r, "destroy keyring %s and its %llu objects permanently", name, objects);
@@ -257,7 +257,7 @@ void admin_keyring_delete_preview(struct admin_request *r)
 
 /* -- undelete ----------------------------------------------------------------------------- */
 
-static void returned(struct admin_request *r)
+static void undeleted(struct admin_request *r)
 {
     const struct deletion *d = r->state;
     const char *label = admin_argument(r, "label");
@@ -268,9 +268,9 @@ static void returned(struct admin_request *r)
     admin_done(r);
 }
 
-static void on_returned(struct admin_request *r, const struct outcome *outcome)
+static void on_undeleted(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, returned);
+    admin_visible(r, outcome->index, undeleted);
 }
 
 static bool find_deleted(struct admin_request *r, struct deletion *d)
@@ -289,7 +289,7 @@ static bool find_deleted(struct admin_request *r, struct deletion *d)
     return e == ERR_OK;
 }
 
-static void propose_return(struct admin_request *r)
+static void propose_undelete(struct admin_request *r)
 {
     struct deletion *d = r->state;
     Ringkeep__KeyringReturn m = RINGKEEP__KEYRING_RETURN__INIT;
@@ -298,7 +298,7 @@ static void propose_return(struct admin_request *r)
         m.keyring_id = wire_array(d->keyring_id, ID_SIZE);
         m.label = wire_text(label != NULL ? label : d->label);
         admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_RETURN, &m, "recovering the keyring",
-                      on_returned);
+                      on_undeleted);
     }
 }
 
@@ -306,7 +306,7 @@ void admin_keyring_undelete(struct admin_request *r)
 {
     struct deletion *d = admin_state(r, sizeof *d, NULL);
     if (d != NULL) {
-        admin_act(r, "co", ROLE_CO, propose_return);
+        admin_act(r, "co", ROLE_CO, propose_undelete);
     }
 }
 

@@ -43,7 +43,7 @@ static const char *reset_warning(const struct admin_creation *c, bool resets)
 }
 
 /* Adds the next steps. In a dual-identity keyring the KRSO logs in first and creates the KRCO. */
-static void say_next(struct admin_request *r)
+static void put_next_steps(struct admin_request *r)
 {
     char text[3 * LIMIT_LABEL + 256];
     const struct admin_creation *c = r->state;
@@ -65,7 +65,7 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
     admin_text(r, "label", admin_argument(r, "label"));
     admin_text(r, "identity", c->identity == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
     admin_text(r, "warning", reset_warning(c, admin_find_resets(core)));
-    say_next(r);
+    put_next_steps(r);
     admin_done(r);
 }
 
@@ -130,12 +130,12 @@ static void make_record(struct admin_request *r)
     struct core_request q = { .command = CORE_KEYRING_CREATE,
                               .handle = r->handle,
                               .number = c->identity };
-    uint8_t there_are[8];
-    if (!count_keyrings(r, there_are)) {
+    uint8_t total[8];
+    if (!count_keyrings(r, total)) {
         return;
     }
     q.section[CORE_IN(KEYRING_CREATE, keyring_id)] = bytes_of(c->keyring_id, ID_SIZE);
-    q.section[CORE_IN(KEYRING_CREATE, keyring_count)] = bytes_of(there_are, sizeof there_are);
+    q.section[CORE_IN(KEYRING_CREATE, keyring_count)] = bytes_of(total, sizeof total);
     q.section[CORE_IN(KEYRING_CREATE, policies)] = c->policies;
     if (admin_envelope(r, "password", &q.section[CORE_IN(KEYRING_CREATE, challenge)],
                        &q.section[CORE_IN(KEYRING_CREATE, envelope)]) != ERR_OK) {
@@ -264,12 +264,12 @@ static const char *strict_text(uint32_t strict)
     return strict <= POLICY_STRICT_CONFIRM ? texts[strict] : "unknown";
 }
 
-static void put_hindrance(struct admin_request *r, const Ringkeep__KeyringRow *row)
+static void put_login_state(struct admin_request *r, const Ringkeep__KeyringRow *row)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    char text[ROLES_HINDRANCE] = "";
+    char text[ROLES_LOCKOUT_TEXT] = "";
     if (store_view_open(r->a->store, &view) == ERR_OK) {
-        (void)roles_hindrance(view, row, clock_wall_s(r->a->clock), text);
+        (void)roles_describe_lockouts(view, row, clock_wall_s(r->a->clock), text);
     }
     admin_text(r, "logins", text[0] == '\0' ? "taken" : text);
 }
@@ -310,7 +310,7 @@ static void put_keyring(struct admin_request *r,
     admin_number(r, "epoch", row->epoch);
     admin_text(r, "state", state);
     admin_text(r, "strict", strict_text(row->strict));
-    put_hindrance(r, row);
+    put_login_state(r, row);
     put_unindexed(r, row);
     admin_row_end(r);
 }

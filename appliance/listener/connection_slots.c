@@ -22,10 +22,10 @@ void server_log(struct server *s, const char *what, enum err e)
 
 /* -- connection lists -- */
 
-void server_list_add(struct server_conn *c, enum server_connection_slot place)
+void server_list_add(struct server_conn *c, enum server_connection_slot slot)
 {
-    struct server_list *list = &c->server->lists[place];
-    c->place = place;
+    struct server_list *list = &c->server->lists[slot];
+    c->slot = slot;
     c->newer = NULL;
     c->older = list->newest;
     *(list->newest != NULL ? &list->newest->newer : &list->oldest) = c;
@@ -35,7 +35,7 @@ void server_list_add(struct server_conn *c, enum server_connection_slot place)
 
 void server_list_remove(struct server_conn *c)
 {
-    struct server_list *list = &c->server->lists[c->place];
+    struct server_list *list = &c->server->lists[c->slot];
     *(c->newer != NULL ? &c->newer->older : &list->newest) = c->older;
     *(c->older != NULL ? &c->older->newer : &list->oldest) = c->newer;
     list->count--;
@@ -44,8 +44,8 @@ void server_list_remove(struct server_conn *c)
 unsigned server_connections(const struct server *s)
 {
     unsigned count = 0;
-    for (unsigned place = 0; place < SERVER_CONNECTION_SLOTS; place++) {
-        count += s->lists[place].count;
+    for (unsigned slot = 0; slot < SERVER_CONNECTION_SLOTS; slot++) {
+        count += s->lists[slot].count;
     }
     return count;
 }
@@ -56,17 +56,17 @@ unsigned server_connections(const struct server *s)
  * one to close. */
 void server_make_space(struct server *s)
 {
-    const struct server_list *strangers = &s->lists[SLOT_UNKNOWN];
-    if (strangers->count > s->o.strangers) {
+    const struct server_list *unauthenticated = &s->lists[SLOT_UNKNOWN];
+    if (unauthenticated->count > s->o.max_unauthenticated) {
         server_log(s, "too many unauthenticated connections", ERR_FULL);
-        server_drop(strangers->oldest);
+        server_drop(unauthenticated->oldest);
     }
 }
 
-enum err server_know(struct server_conn *c)
+enum err server_authenticate(struct server_conn *c)
 {
     struct server *s = c->server;
-    if (c->place != SLOT_UNKNOWN) {
+    if (c->slot != SLOT_UNKNOWN) {
         return ERR_OK;
     }
     if (s->lists[SLOT_KNOWN].count >= s->o.connections) {
@@ -90,14 +90,14 @@ enum err server_know(struct server_conn *c)
 /* -- timeouts -- */
 
 /* Returns why the connection has timed out, or NULL if it has not. */
-static const char *overdue(const struct server_conn *c, uint64_t now)
+static const char *timeout_reason(const struct server_conn *c, uint64_t now)
 {
-    if (c->place == SLOT_UNKNOWN) {
+    if (c->slot == SLOT_UNKNOWN) {
         return now - c->since_ms > LIMIT_HANDSHAKE_MS
                    ? "the connection did not authenticate in time"
                    : NULL;
     }
-    if (c->part_ms != 0 && now - c->part_ms > LIMIT_FRAME_MS) {
+    if (c->partial_ms != 0 && now - c->partial_ms > LIMIT_FRAME_MS) {
         return "timed out on an incomplete frame";
     }
     return c->writing && now - c->sending_ms > LIMIT_FRAME_MS
@@ -108,10 +108,10 @@ static const char *overdue(const struct server_conn *c, uint64_t now)
 void server_sweep(struct server *s)
 {
     const uint64_t now = clock_mono_ms(s->o.clock);
-    for (unsigned place = 0; place < SLOT_LEAVING; place++) {
+    for (unsigned slot = 0; slot < SLOT_LEAVING; slot++) {
         struct server_conn *older = NULL;
-        for (struct server_conn *c = s->lists[place].newest; c != NULL; c = older) {
-            const char *why = overdue(c, now);
+        for (struct server_conn *c = s->lists[slot].newest; c != NULL; c = older) {
+            const char *why = timeout_reason(c, now);
             older = c->older;
             if (why != NULL) {
                 server_log(s, why, ERR_TIMEOUT);

@@ -44,7 +44,7 @@ struct server {
     char path[108]; /* the local socket's path */
     uv_prepare_t flush;
     uv_timer_t sweep;
-    uv_idle_t hurry;
+    uv_idle_t keep_awake;
     unsigned handles; /* how many of the four libuv handles above are open */
     struct server_list lists[SERVER_CONNECTION_SLOTS];
     struct server_share *shares[SERVER_SHARES];
@@ -67,7 +67,7 @@ struct server_conn {
         uv_tcp_t tcp;
         uv_pipe_t pipe;
     } io;
-    enum server_connection_slot place;
+    enum server_connection_slot slot;
     struct server_conn *older, *newer, *dirty_next, *later_next, *later_last;
     struct server_share *share; /* NULL until authenticated by TLS */
     struct server_share alone;  /* used if share is NULL */
@@ -77,7 +77,7 @@ struct server_conn {
     struct buf sending;         /* data of the uv_write in progress */
     uv_write_t write;
     uint64_t since_ms;
-    uint64_t part_ms;                  /* when the partial frame began, or 0 */
+    uint64_t partial_ms;               /* when the partial frame began, or 0 */
     uint64_t sending_ms;               /* when the write in progress began */
     uint8_t spki_hash[X509_SPKI_HASH]; /* the authenticated TLS client's key */
     unsigned held;
@@ -85,7 +85,7 @@ struct server_conn {
     void *user;
 };
 
-void server_list_add(struct server_conn *c, enum server_connection_slot place);
+void server_list_add(struct server_conn *c, enum server_connection_slot slot);
 void server_list_remove(struct server_conn *c);
 /* Drops the oldest unauthenticated connection if there are too many of them. */
 void server_make_space(struct server *s);
@@ -98,13 +98,13 @@ void server_log(struct server *s, const char *what, enum err e);
 enum err server_share_join(struct server_conn *c) MUST_USE;
 void server_share_leave(struct server_conn *c);
 /* Charges one request to the client's quota for this loop iteration. False if none is left. */
-bool server_turn_takes(struct server_conn *c);
-void server_turn_wait(struct server_conn *c);
-void server_turn_forget(struct server_conn *c);
-void server_turn_begin(struct server *s);
+bool server_quota_take(struct server_conn *c);
+void server_defer_input(struct server_conn *c);
+void server_cancel_deferral(struct server_conn *c);
+void server_iteration_begin(struct server *s);
 
 /* Processes input deferred in an earlier iteration, then resumes reading. */
-void server_stream_go_on(struct server_conn *c);
+void server_stream_resume(struct server_conn *c);
 void server_stream_start(struct server_conn *c);
 void server_stream_dirty(struct server_conn *c);
 void server_stream_trim(struct server_conn *c);

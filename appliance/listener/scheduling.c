@@ -48,20 +48,20 @@ void server_share_leave(struct server_conn *c)
     }
 }
 
-bool server_turn_takes(struct server_conn *c)
+bool server_quota_take(struct server_conn *c)
 {
     struct server *s = c->server;
     struct server_share *share = c->share != NULL ? c->share : &c->alone;
-    unsigned most = LIMIT_TURN_REQUESTS / (s->shared > 0 ? s->shared : 1);
-    most = most > LIMIT_TURN_SHARE   ? LIMIT_TURN_SHARE
-           : most < LIMIT_TURN_LEAST ? LIMIT_TURN_LEAST
-                                     : most;
+    unsigned quota = LIMIT_TURN_REQUESTS / (s->shared > 0 ? s->shared : 1);
+    quota = quota > LIMIT_TURN_SHARE       ? LIMIT_TURN_SHARE
+            : quota < LIMIT_TURN_MIN_SHARE ? LIMIT_TURN_MIN_SHARE
+                                           : quota;
     if (share->turn != s->turn) {
         share->turn = s->turn;
         share->taken = 0;
         s->sharing++;
     }
-    if (share->taken >= most) {
+    if (share->taken >= quota) {
         return false;
     }
     share->taken++;
@@ -70,12 +70,12 @@ bool server_turn_takes(struct server_conn *c)
 
 /* -- connections deferred to the next loop iteration -- */
 
-static void on_hurry(uv_idle_t *idle)
+static void on_keep_awake(uv_idle_t *idle)
 {
     (void)idle; /* an active idle handle keeps the loop from sleeping */
 }
 
-void server_turn_wait(struct server_conn *c)
+void server_defer_input(struct server_conn *c)
 {
     struct server *s = c->server;
     if (c->is_later) {
@@ -88,10 +88,10 @@ void server_turn_wait(struct server_conn *c)
     *(s->later_last != NULL ? &s->later_last->later_next : &s->later) = c;
     s->later_last = c;
     (void)uv_read_stop(&c->io.stream);
-    (void)uv_idle_start(&s->hurry, on_hurry);
+    (void)uv_idle_start(&s->keep_awake, on_keep_awake);
 }
 
-void server_turn_forget(struct server_conn *c)
+void server_cancel_deferral(struct server_conn *c)
 {
     struct server *s = c->server;
     if (!c->is_later) {
@@ -102,12 +102,12 @@ void server_turn_forget(struct server_conn *c)
     *(c->later_last != NULL ? &c->later_last->later_next : &s->later) = c->later_next;
     *(c->later_next != NULL ? &c->later_next->later_last : &s->later_last) = c->later_last;
     if (s->later == NULL) {
-        (void)uv_idle_stop(&s->hurry);
+        (void)uv_idle_stop(&s->keep_awake);
     }
 }
 
 /* Renews the quotas and resumes each deferred connection once, even if it is deferred again. */
-void server_turn_begin(struct server *s)
+void server_iteration_begin(struct server *s)
 {
     unsigned count = s->later_count;
     s->turn++;
@@ -115,7 +115,7 @@ void server_turn_begin(struct server *s)
     s->sharing = 0;
     while (count-- > 0 && s->later != NULL) {
         struct server_conn *c = s->later;
-        server_turn_forget(c);
-        server_stream_go_on(c);
+        server_cancel_deferral(c);
+        server_stream_resume(c);
     }
 }

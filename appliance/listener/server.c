@@ -77,7 +77,7 @@ void server_drop(struct server_conn *c)
     server_list_remove(c);
     server_list_add(c, SLOT_LEAVING);
     server_share_leave(c);
-    server_turn_forget(c);
+    server_cancel_deferral(c);
     forget_dirty(c);
     c->io.handle.data = c;
     uv_close(&c->io.handle, on_conn_closed);
@@ -223,7 +223,7 @@ enum err server_adopt(struct server *s, int fd)
 static void on_flush(uv_prepare_t *handle)
 {
     struct server *s = handle->data;
-    server_turn_begin(s);
+    server_iteration_begin(s);
     while (s->dirty != NULL) {
         struct server_conn *c = s->dirty;
         s->dirty = c->dirty_next;
@@ -252,8 +252,8 @@ enum err server_open(const struct server_options *options, struct server **out)
     s->sweep.data = s;
     (void)uv_prepare_init(s->o.loop, &s->flush);
     (void)uv_timer_init(s->o.loop, &s->sweep);
-    s->hurry.data = s;
-    (void)uv_idle_init(s->o.loop, &s->hurry);
+    s->keep_awake.data = s;
+    (void)uv_idle_init(s->o.loop, &s->keep_awake);
     s->handles = 3;
     (void)uv_prepare_start(&s->flush, on_flush);
     (void)uv_timer_start(&s->sweep, on_sweep, SERVER_SWEEP_MS, SERVER_SWEEP_MS);
@@ -350,9 +350,9 @@ enum err server_listen_local(struct server *s, const char *path)
 
 void server_drop_all(struct server *s)
 {
-    for (unsigned place = 0; place < SLOT_LEAVING; place++) {
-        while (s->lists[place].newest != NULL) {
-            server_drop(s->lists[place].newest);
+    for (unsigned slot = 0; slot < SLOT_LEAVING; slot++) {
+        while (s->lists[slot].newest != NULL) {
+            server_drop(s->lists[slot].newest);
         }
     }
 }
@@ -360,9 +360,9 @@ void server_drop_all(struct server *s)
 /* Reads the next link before each call, because dropping a connection moves it to another list. */
 void server_each(struct server *s, void (*each)(void *arg, struct server_conn *c), void *arg)
 {
-    for (unsigned place = 0; place < SLOT_LEAVING; place++) {
+    for (unsigned slot = 0; slot < SLOT_LEAVING; slot++) {
         struct server_conn *older = NULL;
-        for (struct server_conn *c = s->lists[place].newest; c != NULL; c = older) {
+        for (struct server_conn *c = s->lists[slot].newest; c != NULL; c = older) {
             older = c->older;
             if (c->ready) {
                 each(arg, c);
@@ -384,7 +384,7 @@ void server_close(struct server *s)
     }
     uv_close((uv_handle_t *)&s->flush, on_handle_closed);
     uv_close((uv_handle_t *)&s->sweep, on_handle_closed);
-    uv_close((uv_handle_t *)&s->hurry, on_handle_closed);
+    uv_close((uv_handle_t *)&s->keep_awake, on_handle_closed);
     if (s->path[0] != '\0') {
         (void)unlink(s->path);
     }

@@ -38,7 +38,7 @@ struct server_options {
     const struct clock *clock;
     const char *name;     /* for logs */
     unsigned connections; /* limit on authenticated connections */
-    unsigned strangers;
+    unsigned max_unauthenticated;
     unsigned per_key;   /* limit on connections per TLS client key */
     size_t frame_limit; /* largest frame after authentication */
     bool any_user;      /* admit any local uid; the caller checks server_peer_ids */
@@ -68,7 +68,7 @@ void server_each(struct server *s, void (*each)(void *arg, struct server_conn *c
 
 /* Marks the connection as authenticated: it may send larger frames, and only the frame timeout
  * applies. ERR_BUSY: all slots, or all for its key, are in use; it stays unauthenticated. */
-enum err server_know(struct server_conn *c) MUST_USE;
+enum err server_authenticate(struct server_conn *c) MUST_USE;
 /* Queues a message, and drops the connection if its queue exceeds LIMIT_SEND_QUEUE. Returns
  * ERR_TOO_LARGE, queuing nothing, if the message exceeds the frame limit. */
 enum err server_send(struct server_conn *c,

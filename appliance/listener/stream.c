@@ -8,7 +8,7 @@
 
 #include "appliance/limits.h"
 
-#define KEPT_OUT ((size_t)262144) /* larger output buffers are freed right after use */
+#define MAX_RETAINED_OUTPUT ((size_t)262144) /* larger output buffers are freed right after use */
 /* Limit on one write: a full send queue, with ample margin for TLS overhead. */
 #define SENDING_LIMIT ((size_t)2 * (size_t)LIMIT_SEND_QUEUE)
 
@@ -25,12 +25,12 @@ static enum err take_frames(struct server_conn *c)
     struct frame frame;
     enum err e = ERR_OK;
     while (!c->ending && !c->closing && (e = frames_next(&c->in, &frame)) == ERR_OK) {
-        if (!server_turn_takes(c)) {
+        if (!server_quota_take(c)) {
             frames_undo(&c->in);
-            server_turn_wait(c);
+            server_defer_input(c);
             break;
         }
-        c->part_ms = 0;
+        c->partial_ms = 0;
         c->server->o.handlers.on_frame(c->server->o.handlers.arg, c, &frame);
     }
     if (c->server->o.on_frames_end != NULL) {
@@ -41,12 +41,12 @@ static enum err take_frames(struct server_conn *c)
         frames_drop(&c->in);
         return e;
     }
-    return frames_settle(&c->in);
+    return frames_compact(&c->in);
 }
 
 static enum err take_plain(struct server_conn *c, struct bytes chunk)
 {
-    TRY(frames_delegate(&c->in, chunk));
+    TRY(frames_borrow(&c->in, chunk));
     return take_frames(c);
 }
 
@@ -55,7 +55,7 @@ static enum err decrypt(struct server_conn *c, size_t *size, bool *closed)
 {
     size_t got = 1;
     *size = 0;
-    while (got > 0 && !*closed && *size < SERVER_CLEAR && tls_has_part(c->tls)) {
+    while (got > 0 && !*closed && *size < SERVER_CLEAR && tls_has_buffered_input(c->tls)) {
         TRY(tls_read(c->tls, c->server->clear + *size, SERVER_CLEAR - *size, &got, closed));
         *size += got;
     }
@@ -67,7 +67,7 @@ static enum err take_clear(struct server_conn *c)
     uint8_t *clear = c->server->clear;
     bool closed = false;
     size_t got = 1;
-    while (got > 0 && !closed && !c->closing && !c->ending && tls_has_part(c->tls)) {
+    while (got > 0 && !closed && !c->closing && !c->ending && tls_has_buffered_input(c->tls)) {
         enum err e = decrypt(c, &got, &closed);
         e = e == ERR_OK && got > 0 ? take_plain(c, bytes_of(clear, got)) : e;
         bytes_wipe(clear, got);
@@ -96,13 +96,13 @@ static enum err take_cipher(struct server_conn *c, struct bytes chunk)
 }
 
 /* Records when a partial frame began to arrive, so that server_sweep can time it out. */
-static void note_part(struct server_conn *c)
+static void track_partial_frame(struct server_conn *c)
 {
     if (c->is_later ||
-        (frames_rest(&c->in).size == 0 && (c->tls == NULL || !tls_has_part(c->tls)))) {
-        c->part_ms = 0;
-    } else if (c->part_ms == 0) {
-        c->part_ms = clock_mono_ms(c->server->o.clock);
+        (frames_rest(&c->in).size == 0 && (c->tls == NULL || !tls_has_buffered_input(c->tls)))) {
+        c->partial_ms = 0;
+    } else if (c->partial_ms == 0) {
+        c->partial_ms = clock_mono_ms(c->server->o.clock);
     }
 }
 
@@ -131,16 +131,16 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     if (e != ERR_OK && !c->closing) {
         refuse(c, e);
     }
-    note_part(c);
+    track_partial_frame(c);
 }
 
-void server_stream_go_on(struct server_conn *c)
+void server_stream_resume(struct server_conn *c)
 {
     const enum err e = take_frames(c);
     if (e != ERR_OK && !c->closing) {
         refuse(c, e);
     }
-    note_part(c);
+    track_partial_frame(c);
     if (!c->is_later && !c->closing) {
         server_stream_start(c);
     }
@@ -189,7 +189,7 @@ void server_stream_trim(struct server_conn *c)
 
 static void empty_out(struct server_conn *c)
 {
-    if (c->out.capacity > KEPT_OUT) {
+    if (c->out.capacity > MAX_RETAINED_OUTPUT) {
         buf_drop(&c->out);
         return;
     }
@@ -198,7 +198,7 @@ static void empty_out(struct server_conn *c)
 }
 
 /* Sets *pending to the bytes to write, first encrypting the queued replies if TLS is in use. */
-static enum err seal(struct server_conn *c, struct bytes *pending)
+static enum err prepare_output(struct server_conn *c, struct bytes *pending)
 {
     if (c->tls == NULL) {
         *pending = buf_bytes(&c->out);
@@ -261,7 +261,7 @@ void server_stream_flush(struct server_conn *c)
     if (c->closing || c->writing) {
         return;
     }
-    enum err e = seal(c, &pending);
+    enum err e = prepare_output(c, &pending);
     if (e == ERR_OK && pending.size > 0) {
         e = push(c, pending);
     }

@@ -37,7 +37,7 @@ static void op_drop(void *state)
 }
 
 /* Sends a core operation with the record of the keyring that the request names. */
-static void ask(struct admin_request *r, unsigned command, admin_core_cb cb)
+static void call_core(struct admin_request *r, unsigned command, admin_core_cb cb)
 {
     static const uint8_t no_client[32];
     STORE_VIEW_SCOPED *view = NULL;
@@ -99,7 +99,7 @@ static void on_list(struct admin_request *r, const struct core_reply *core)
 
 static void list(struct admin_request *r)
 {
-    ask(r, CORE_MODULE_LIST, on_list);
+    call_core(r, CORE_MODULE_LIST, on_list);
 }
 
 void admin_module_list(struct admin_request *r)
@@ -108,9 +108,9 @@ void admin_module_list(struct admin_request *r)
 }
 
 /* Finds the module that the request names. If it is absent, fails the request and returns NULL. */
-static const struct module_entry *named(struct admin_request *r,
-                                        const struct core_reply *core,
-                                        bool must_be_loaded)
+static const struct module_entry *find_module(struct admin_request *r,
+                                              const struct core_reply *core,
+                                              bool must_be_loaded)
 {
     const char *name = admin_argument(r, "name");
     const struct module_entry *e =
@@ -124,7 +124,7 @@ static const struct module_entry *named(struct admin_request *r,
 
 static void on_show(struct admin_request *r, const struct core_reply *core)
 {
-    const struct module_entry *e = named(r, core, false);
+    const struct module_entry *e = find_module(r, core, false);
     if (e != NULL) {
         put_details(r, e, core->number != 0);
         admin_done(r);
@@ -133,7 +133,7 @@ static void on_show(struct admin_request *r, const struct core_reply *core)
 
 static void show(struct admin_request *r)
 {
-    ask(r, CORE_MODULE_LIST, on_show);
+    call_core(r, CORE_MODULE_LIST, on_show);
 }
 
 void admin_module_show(struct admin_request *r)
@@ -176,7 +176,7 @@ static void unload(struct admin_request *r, const struct core_reply *core)
 {
     struct module_op *op = r->state;
     struct core_request q = { .command = CORE_MODULE_UNLOAD };
-    const struct module_entry *e = named(r, core, true);
+    const struct module_entry *e = find_module(r, core, true);
     if (e != NULL) {
         note_old_code(op, e);
         q.section[CORE_IN(MODULE_UNLOAD, name)] = module_name(&op->old);
@@ -186,7 +186,7 @@ static void unload(struct admin_request *r, const struct core_reply *core)
 
 static void begin_unload(struct admin_request *r)
 {
-    ask(r, CORE_MODULE_LIST, unload);
+    call_core(r, CORE_MODULE_LIST, unload);
 }
 
 void admin_module_unload(struct admin_request *r)
@@ -196,7 +196,7 @@ void admin_module_unload(struct admin_request *r)
 
 static void on_preview(struct admin_request *r, const struct core_reply *core)
 {
-    if (named(r, core, true) != NULL) {
+    if (find_module(r, core, true) != NULL) {
         admin_preview(r,
                       "unload module %s; its keys stay bound and unusable, and its state is kept",
                       admin_argument(r, "name"));
@@ -205,7 +205,7 @@ static void on_preview(struct admin_request *r, const struct core_reply *core)
 
 void admin_module_unload_preview(struct admin_request *r)
 {
-    ask(r, CORE_MODULE_LIST, on_preview);
+    call_core(r, CORE_MODULE_LIST, on_preview);
 }
 
 /* -- load -- */
@@ -284,7 +284,7 @@ static void on_opened(struct admin_request *r, const struct core_reply *core)
 
 static void open_keyring(struct admin_request *r)
 {
-    ask(r, CORE_OPEN_PUBLIC, on_opened);
+    call_core(r, CORE_OPEN_PUBLIC, on_opened);
 }
 
 static void check_load(struct admin_request *r, const struct core_reply *core)
@@ -317,7 +317,7 @@ static void check_load(struct admin_request *r, const struct core_reply *core)
 
 static void begin_load(struct admin_request *r)
 {
-    ask(r, CORE_MODULE_LIST, check_load);
+    call_core(r, CORE_MODULE_LIST, check_load);
 }
 
 void admin_module_load(struct admin_request *r)

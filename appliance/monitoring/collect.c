@@ -34,7 +34,7 @@ struct locked {
 static enum err note_locked(void *arg, struct bytes key, const Ringkeep__LoginRow *counters)
 {
     struct locked *l = arg;
-    char text[ROLES_HINDRANCE];
+    char text[ROLES_LOCKOUT_TEXT];
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     (void)counters;
     if (key.size < ID_SIZE || memcmp(key.data, l->last, ID_SIZE) == 0 ||
@@ -42,19 +42,19 @@ static enum err note_locked(void *arg, struct bytes key, const Ringkeep__LoginRo
         return ERR_OK;
     }
     memcpy(l->last, key.data, ID_SIZE);
-    l->count += roles_hindrance(l->view, row, l->now_s, text) ? 1 : 0;
+    l->count += roles_describe_lockouts(l->view, row, l->now_s, text) ? 1 : 0;
     return ERR_OK;
 }
 
 /* -- expiring client certificates -- */
 
-static void note_ending(struct monitoring_ending *e, struct bytes value, uint64_t now_s)
+static void count_if_expiring(struct monitoring_ending *e, struct bytes value, uint64_t now_s)
 {
     ROW_SCOPED Ringkeep__ClientRow *row = NULL;
     int64_t left_s = 0;
     if (rows_unpack(STORE_CLIENTS, value, &row) != ERR_OK || row->revoked ||
         x509_cert_remaining_s(wire_bytes(row->cert), now_s, &left_s) != ERR_OK ||
-        left_s >= (int64_t)LIMIT_ENDING_DAYS * 86400) {
+        left_s >= (int64_t)LIMIT_EXPIRING_DAYS * 86400) {
         return;
     }
     if (e->count < MONITORING_ENDING) {
@@ -67,17 +67,17 @@ static void note_ending(struct monitoring_ending *e, struct bytes value, uint64_
 static void end_walk(struct monitoring_walk *k)
 {
     k->last = k->now;
-    k->whole = true;
+    k->complete = true;
     k->now.count = 0;
     k->from_size = 0;
 }
 
 const struct monitoring_ending *monitoring_ending(const struct monitoring_walk *k)
 {
-    return k->whole ? &k->last : &k->now;
+    return k->complete ? &k->last : &k->now;
 }
 
-/* Scans the next LIMIT_ENDING_ROWS clients. At 20 us each, all 10,000 would take too long. */
+/* Scans the next LIMIT_EXPIRING_ROWS clients. At 20 us each, all 10,000 would take too long. */
 static void walk_clients(struct monitoring_walk *k, const struct store_view *view, uint64_t now_s)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -86,12 +86,12 @@ static void walk_clients(struct monitoring_walk *k, const struct store_view *vie
     if (store_cursor_open(view, STORE_CLIENTS, bytes_of(NULL, 0), from, &cursor) != ERR_OK) {
         return;
     }
-    for (unsigned i = 0; i < LIMIT_ENDING_ROWS; i++) {
+    for (unsigned i = 0; i < LIMIT_EXPIRING_ROWS; i++) {
         if (store_cursor_next(cursor, &key, &value) != ERR_OK || key.size > sizeof k->from) {
             end_walk(k);
             return;
         }
-        note_ending(&k->now, value, now_s);
+        count_if_expiring(&k->now, value, now_s);
     }
     if (store_cursor_next(cursor, &key, &value) != ERR_OK || key.size > sizeof k->from) {
         end_walk(k);
@@ -101,7 +101,7 @@ static void walk_clients(struct monitoring_walk *k, const struct store_view *vie
     k->from_size = key.size;
 }
 
-static void see_store(struct monitoring *w, struct monitoring_seen *out)
+static void collect_store(struct monitoring *w, struct monitoring_seen *out)
 {
     STORE_VIEW_SCOPED *view = NULL;
     struct locked l = { .now_s = clock_wall_s(w->a->clock) };
@@ -172,7 +172,7 @@ static double seconds(struct timeval t)
     return (double)t.tv_sec + (double)t.tv_usec / 1e6;
 }
 
-static void see_process(struct monitoring_seen *out)
+static void collect_process(struct monitoring_seen *out)
 {
     struct rusage used = { 0 };
     struct rlimit files = { 0 };
@@ -184,7 +184,7 @@ static void see_process(struct monitoring_seen *out)
     out->files_limit = files.rlim_cur;
 }
 
-static void see_backups(const struct monitoring *w, struct monitoring_seen *out)
+static void collect_backups(const struct monitoring *w, struct monitoring_seen *out)
 {
     const double now_s = (double)clock_wall_s(w->a->clock);
     struct backups_known known;
@@ -197,18 +197,18 @@ static void see_backups(const struct monitoring *w, struct monitoring_seen *out)
     out->drill_opened = known.drill_s == 0 ? (double)NAN : (double)known.drill_opened;
 }
 
-void monitoring_see(struct monitoring *w, struct monitoring_seen *out)
+void monitoring_collect(struct monitoring *w, struct monitoring_seen *out)
 {
     const struct settings *s = w->a->settings;
     struct statvfs disk;
     *out = (struct monitoring_seen){ 0 };
     out->logins_refused = counts_logins_refused(w->a->counts);
-    see_store(w, out);
-    see_process(out);
+    collect_store(w, out);
+    collect_process(out);
     if (statvfs(s->raft, &disk) == 0) {
         out->disk_free = (uint64_t)disk.f_bavail * disk.f_frsize;
     }
     out->server_left_s = certificate_left(w->a, "server.crt");
     out->ca_left_s = certificate_left(w->a, "ca.crt");
-    see_backups(w, out);
+    collect_backups(w, out);
 }

@@ -18,12 +18,12 @@ struct monitoring_ending {
         double left_s;
     } row[MONITORING_ENDING];
 };
-/* An incremental scan of client certificates, LIMIT_ENDING_ROWS at a time. */
+/* An incremental scan of client certificates, LIMIT_EXPIRING_ROWS at a time. */
 struct monitoring_walk {
     uint8_t from[STORE_KEY_MAX];
     size_t from_size;
     struct monitoring_ending now, last; /* results of the current and the previous scan */
-    bool whole;                         /* a scan has finished, so `last` is valid */
+    bool complete;                      /* a scan has finished, so `last` is valid */
 };
 /* The result of the last complete scan, or else the partial result. */
 const struct monitoring_ending *monitoring_ending(const struct monitoring_walk *k);
@@ -38,7 +38,7 @@ struct monitoring {
 };
 
 /* Collects the metrics that come from the store, files and this process. */
-void monitoring_see(struct monitoring *w, struct monitoring_seen *out);
+void monitoring_collect(struct monitoring *w, struct monitoring_seen *out);
 
 /* -- Prometheus text format -- */
 /* Appends one sample line. `labels` has no braces, and may be empty. */

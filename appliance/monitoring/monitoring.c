@@ -54,10 +54,10 @@ void monitoring_close(struct monitoring *w)
     }
 }
 
-void monitoring_check(struct monitoring *w, struct monitoring_snapshot *out)
+void monitoring_take_snapshot(struct monitoring *w, struct monitoring_snapshot *out)
 {
     (void)pthread_mutex_lock(&w->lock);
     out->reported = w->reported;
     (void)pthread_mutex_unlock(&w->lock);
-    monitoring_see(w, &out->seen);
+    monitoring_collect(w, &out->seen);
 }

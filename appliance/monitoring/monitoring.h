@@ -14,7 +14,7 @@ enum err monitoring_open(struct appliance *a, struct monitoring **out) MUST_USE;
 void monitoring_close(struct monitoring *w);
 
 /* Takes a snapshot. Call from one thread at a time, not the loop thread. */
-void monitoring_check(struct monitoring *w, struct monitoring_snapshot *out);
+void monitoring_take_snapshot(struct monitoring *w, struct monitoring_snapshot *out);
 /* Appends the snapshot as Prometheus text. Returns ERR_TOO_LARGE if it exceeds LIMIT_METRICS. */
 enum err monitoring_text(struct monitoring *w,
                          const struct monitoring_snapshot *f,

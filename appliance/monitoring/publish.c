@@ -66,7 +66,7 @@ static void report_cluster(const struct appliance *a, struct monitoring_reported
     struct scrub now;
     out->is_member = cluster_is_member(a->cluster);
     out->damaged = cluster_is_damaged(a->cluster);
-    out->in_divergence = cluster_in_divergence(a->cluster);
+    out->in_divergence = cluster_is_diverged(a->cluster);
     out->stale_s = cluster_stale_s(a->cluster);
     cluster_replica_status(a->cluster, &out->raft);
     out->members = cluster_members(a->cluster, out->member, LIMIT_MEMBERS);
@@ -190,11 +190,11 @@ unsigned monitoring_voters(const struct monitoring_reported *t)
 /* A quarantined voter does not count toward the quorum (docs/internals/replication.md 12). */
 int monitoring_spare(const struct monitoring_reported *t)
 {
-    int helping = 0;
+    int available = 0;
     for (unsigned i = 0; i < t->members; i++) {
         const struct cluster_member *m = &t->member[i];
-        helping +=
+        available +=
             votes(m) && !monitoring_is_silent(m) && m->rollback != REPLICA_ROLLBACK_BEHIND ? 1 : 0;
     }
-    return helping - (int)(monitoring_voters(t) / 2 + 1);
+    return available - (int)(monitoring_voters(t) / 2 + 1);
 }

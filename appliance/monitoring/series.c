@@ -83,16 +83,17 @@ static enum err put_times(const struct counts_times *t,
                           const char *name,
                           struct buf *out)
 {
-    char full[MONITORING_LABEL], part[96], most[32] = "";
+    char full[MONITORING_LABEL], part[96], upper_bound[32] = "";
     uint64_t all = 0;
     (void)snprintf(part, sizeof part, "%s_bucket", name);
     for (unsigned i = 0; i < COUNTS_BUCKETS; i++) {
         all += counts_read(&t->bucket[i]);
         if (i < COUNTS_BUCKETS - 1) {
-            (void)snprintf(most, sizeof most, "%g", (double)counts_bucket_us[i] / 1e6);
+            (void)snprintf(upper_bound, sizeof upper_bound, "%g",
+                           (double)counts_bucket_us[i] / 1e6);
         }
         (void)snprintf(full, sizeof full, "%s,le=\"%s\"", labels,
-                       i < COUNTS_BUCKETS - 1 ? most : "+Inf");
+                       i < COUNTS_BUCKETS - 1 ? upper_bound : "+Inf");
         TRY(monitoring_sample(out, part, full, (double)all));
     }
     (void)snprintf(part, sizeof part, "%s_sum", name);
@@ -155,9 +156,9 @@ static enum err put_used(const struct store_view *view,
                          struct buf *out)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    const bool there = atomic_load_explicit(&k->used, memory_order_acquire) &&
-                       query_keyring(view, k->id, &row) == ERR_OK;
-    return there ? put_keyring(k, row->label, name, out) : ERR_OK;
+    const bool exists = atomic_load_explicit(&k->used, memory_order_acquire) &&
+                        query_keyring(view, k->id, &row) == ERR_OK;
+    return exists ? put_keyring(k, row->label, name, out) : ERR_OK;
 }
 
 enum err monitoring_series_keyrings(const struct monitoring *w,

@@ -11,9 +11,9 @@
 /* -- helpers for the `source` column of metric.def -- */
 
 /* Returns NAN, which omits the metric, if the value is unavailable. A zero could raise an alert. */
-static double monitoring_if(bool is_there, int value)
+static double monitoring_if(bool available, int value)
 {
-    return is_there ? (double)value : (double)NAN;
+    return available ? (double)value : (double)NAN;
 }
 
 static double monitoring_age(uint64_t s)
@@ -54,8 +54,8 @@ static int number(double value, char *out, size_t size)
     if (isinf(value)) {
         return snprintf(out, size, value > 0 ? "+Inf" : "-Inf");
     }
-    const bool whole = value > -1e15 && value < 1e15 && trunc(value) == value;
-    return snprintf(out, size, whole ? "%.0f" : "%.9g", value);
+    const bool is_integer = value > -1e15 && value < 1e15 && trunc(value) == value;
+    return snprintf(out, size, is_integer ? "%.0f" : "%.9g", value);
 }
 
 enum err monitoring_sample(struct buf *out, const char *name, const char *labels, double value)
@@ -80,16 +80,16 @@ static enum err head(struct buf *out, const char *name, const char *type, const 
 }
 
 /* Returns the length in bytes of the UTF-8 character at `at`, or 0 if it is invalid. */
-static size_t character(const unsigned char *at)
+static size_t utf8_length(const unsigned char *at)
 {
     static const struct {
-        unsigned char mask, is, least; /* first byte's pattern; overlong limit */
+        unsigned char mask, lead, min_second; /* first byte's pattern; overlong limit */
         size_t size;
     } kinds[] = {
         { 0x80, 0x00, 0, 1 }, { 0xe0, 0xc0, 0, 2 }, { 0xf0, 0xe0, 0xa0, 3 }, { 0xf8, 0xf0, 0x90, 4 }
     };
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if ((at[0] & kinds[i].mask) != kinds[i].is) {
+        if ((at[0] & kinds[i].mask) != kinds[i].lead) {
             continue;
         }
         for (size_t j = 1; j < kinds[i].size; j++) {
@@ -98,7 +98,7 @@ static size_t character(const unsigned char *at)
             }
         }
         const bool overlong = (kinds[i].size == 2 && at[0] < 0xc2) ||
-                              ((at[0] == 0xe0 || at[0] == 0xf0) && at[1] < kinds[i].least);
+                              ((at[0] == 0xe0 || at[0] == 0xf0) && at[1] < kinds[i].min_second);
         const bool beyond =
             (at[0] == 0xed && at[1] >= 0xa0) || at[0] > 0xf4 || (at[0] == 0xf4 && at[1] >= 0x90);
         return overlong || beyond ? 0 : kinds[i].size;
@@ -111,7 +111,7 @@ void monitoring_label(const char *text, char out[MONITORING_LABEL])
     const unsigned char *at = (const unsigned char *)text;
     size_t used = 0;
     while (*at != '\0' && used + 6 < MONITORING_LABEL) {
-        const size_t size = character(at);
+        const size_t size = utf8_length(at);
         if (size == 0 || *at < ' ' || *at == 0x7f) {
             used += (size_t)snprintf(out + used, MONITORING_LABEL - used, "\\\\x%02x", *at++);
             continue;

@@ -18,7 +18,7 @@ struct authorize_op {
     uint8_t object_id[ID_SIZE], attempt_id[ID_SIZE];
     uint64_t reserved_index, failed;
     enum err result; /* the result to report to the client */
-    bool right, not_compared;
+    bool correct, not_compared;
     struct command_origin resolve;
     uint8_t authorization[ID_SIZE];
 };
@@ -64,7 +64,7 @@ static void resolve(struct request *r)
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
     m.object_id = wire_array(op->object_id, ID_SIZE);
     m.attempt_id = wire_array(op->attempt_id, ID_SIZE);
-    m.ok = op->right;
+    m.ok = op->correct;
     m.has_not_compared = op->not_compared;
     m.not_compared = op->not_compared;
     request_propose(r, &op->resolve, RINGKEEP__COMMAND__OP_KEY_RESOLVE, &m, on_resolved);
@@ -84,7 +84,7 @@ static void begin_resolve(struct request *r, enum err result)
 static void on_compared(struct request *r, enum err e, const struct core_reply *core)
 {
     struct authorize_op *op = r->state;
-    op->right = e == ERR_OK;
+    op->correct = e == ERR_OK;
     op->not_compared = request_not_compared(r, e, core);
     if (e == ERR_OK && core != NULL && core->section[CORE_OUT(KEY_AUTH, result)].size == ID_SIZE) {
         memcpy(op->authorization, core->section[CORE_OUT(KEY_AUTH, result)].data, ID_SIZE);

@@ -75,7 +75,7 @@ static enum err parse(struct request *r, struct create_op *op)
 }
 
 /* Changes a session object. The new blob is returned to the client instead of being stored. */
-static void change_carried(struct request *r, struct create_op *op, struct core_request *q)
+static void change_session_object(struct request *r, struct create_op *op, struct core_request *q)
 {
     const Ringkeep__SetAttributes *m = r->message;
     Ringkeep__KeyRef ref = RINGKEEP__KEY_REF__INIT;
@@ -93,7 +93,7 @@ static void change_carried(struct request *r, struct create_op *op, struct core_
     op->count = 1;
     q->handle = r->session.handle;
     q->section[CORE_IN(SET_ATTRIBUTES, blob)] = key.blob;
-    request_core(r, q, op_create_carried);
+    request_core(r, q, op_create_session_reply);
 }
 
 void op_set_attributes(struct request *r)
@@ -109,7 +109,7 @@ void op_set_attributes(struct request *r)
         q.section[CORE_IN(SET_ATTRIBUTES, authorization)] = wire_bytes(m->authorization);
     }
     if (m->has_blob) {
-        change_carried(r, op, &q);
+        change_session_object(r, op, &q);
         return;
     }
     const enum err e = parse(r, op);

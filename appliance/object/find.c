@@ -42,8 +42,8 @@ struct find_op {
     unsigned count;
     unsigned next; /* next row whose attributes must be fetched */
     unsigned in_flight;
-    unsigned looked; /* rows read in this chunk, returned or not */
-    uint64_t last;   /* cursor: the last handle, or log index, examined */
+    unsigned scanned; /* rows read in this chunk, returned or not */
+    uint64_t last;    /* cursor: the last handle, or log index, examined */
     bool full, more;
     enum err error;
     unsigned unreadable;                /* objects of this page that the core cannot open */
@@ -144,7 +144,7 @@ static bool is_dead_end(const struct find_op *op)
     return op->more && !op->by_change && gone == op->count;
 }
 
-static void go_on(struct request *r)
+static void skip_empty_page(struct request *r)
 {
     if (task_expired(&r->task)) {
         request_fail(r, ERR_TIMEOUT);
@@ -333,7 +333,7 @@ static void ask_more(struct request *r)
         request_fail(r, op->error);
         return;
     }
-    (is_dead_end(op) ? go_on : answer)(r);
+    (is_dead_end(op) ? skip_empty_page : answer)(r);
 }
 
 /* -- rows ---------------------------------------------------------------------------------- */
@@ -370,8 +370,8 @@ static enum err add_row(struct request *r,
 static enum err count_row(struct request *r)
 {
     struct find_op *op = r->state;
-    op->looked++;
-    const bool over = op->looked >= LIMIT_FIND_SCAN || searches_over(r->client->searches);
+    op->scanned++;
+    const bool over = op->scanned >= LIMIT_FIND_SCAN || searches_slice_expired(r->client->searches);
     op->paused = over && !op->full;
     return over ? ERR_NOTFOUND : ERR_OK;
 }
@@ -425,12 +425,12 @@ static enum err take_change(void *arg, const struct change *c)
         op->last = op->at;
         op->full = op->more = op->count + LIMIT_OBJECTS_PER_COMMAND > LIMIT_FIND_ROWS ||
                               op->gone_count + LIMIT_OBJECTS_PER_COMMAND > LIMIT_FIND_ROWS;
-        if (op->full || (op->looked > 0 && count_row(r) != ERR_OK)) {
+        if (op->full || (op->scanned > 0 && count_row(r) != ERR_OK)) {
             return ERR_NOTFOUND;
         }
         op->at = c->index;
     }
-    op->looked++;
+    op->scanned++;
     if (is_hidden(r, c->is_private) || module_owns_id(c->object_id)) {
         return ERR_OK;
     }
@@ -446,7 +446,7 @@ static enum err take_change(void *arg, const struct change *c)
 }
 
 /* Scans the changes after log index op->last. Returns ERR_TOO_OLD if they have been pruned. */
-static enum err check_at_changes(struct request *r, const struct store_view *view)
+static enum err scan_changes(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
     op->view = view;
@@ -461,7 +461,7 @@ static enum err check_at_changes(struct request *r, const struct store_view *vie
 }
 
 /* Scans the filter's candidates whose handles are above op->last. */
-static enum err check_at_candidates(struct request *r, const struct store_view *view)
+static enum err scan_candidates(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
     const uint8_t *keyring_id = r->session.keyring_id;
@@ -480,11 +480,11 @@ static enum err check_at_candidates(struct request *r, const struct store_view *
     return ERR_OK;
 }
 
-static void check_again(struct request *r);
+static void scan_next_chunk(struct request *r);
 
 static void on_turn(void *arg)
 {
-    check_again(arg);
+    scan_next_chunk(arg);
 }
 
 static void wait_for_turn(struct request *r)
@@ -498,15 +498,15 @@ static void wait_for_turn(struct request *r)
 }
 
 /* Scans one chunk. Then fetches the page's attributes, or waits for another time slice. */
-static void look(struct request *r, const struct store_view *view)
+static void scan_chunk(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
     enum err e = ERR_TOO_OLD;
-    op->looked = 0;
+    op->scanned = 0;
     op->paused = false;
     op->index = op->index == 0 ? store_view_index(view) : op->index;
     if (op->by_change) {
-        e = check_at_changes(r, view);
+        e = scan_changes(r, view);
     }
     if (e == ERR_TOO_OLD && op->count + op->gone_count > 0) {
         op->more = true; /* changes were pruned mid-page; the next request detects that */
@@ -516,7 +516,7 @@ static void look(struct request *r, const struct store_view *view)
         op->last = 0;
     }
     if (op->filter.kind != FILTER_NONE) {
-        e = check_at_candidates(r, view);
+        e = scan_candidates(r, view);
     } else if (!op->by_change) {
         e = query_objects_by_handle(view, r->session.keyring_id, op->last, UINT_MAX, take_row, r);
     }
@@ -533,7 +533,7 @@ static void look(struct request *r, const struct store_view *view)
     }
 }
 
-static void check_again(struct request *r)
+static void scan_next_chunk(struct request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     const enum err e = op_view(r, r->session.keyring_id, &view);
@@ -541,7 +541,7 @@ static void check_again(struct request *r)
         request_fail(r, e);
         return;
     }
-    look(r, view);
+    scan_chunk(r, view);
 }
 
 static void ask_trusted(struct request *r, const Ringkeep__KeyringRow *row);
@@ -595,7 +595,7 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
 }
 
 /* Whether the client's cache is current, for both the objects and the keyring's record. */
-static bool is_known(const Ringkeep__Find *m, const Ringkeep__KeyringRow *row)
+static bool client_is_current(const Ringkeep__Find *m, const Ringkeep__KeyringRow *row)
 {
     return m->has_known_index && m->known_index >= row->changed_index &&
            (!m->has_known_record || m->known_record == row->version);
@@ -644,7 +644,7 @@ void op_find(struct request *r)
         request_fail(r, e);
         return;
     }
-    if (is_known(r->message, row)) {
+    if (client_is_current(r->message, row)) {
         reply.has_unchanged = 1;
         reply.unchanged = 1;
         request_reply(r, &reply);

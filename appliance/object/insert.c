@@ -12,15 +12,15 @@
 
 #include "appliance/task/wire.h"
 
-#define MOST LIMIT_CONTAINER_OBJECTS
+#define MAX_OBJECTS LIMIT_CONTAINER_OBJECTS
 
 struct insertion {
     struct buf blobs, attributes;
     struct command_origin origin;
     size_t count, stored;
-    uint8_t id[MOST][ID_SIZE];
-    Ringkeep__ObjectInfo info[MOST];
-    ProtobufCBinaryData carried[MOST]; /* session objects' blobs; empty for token objects */
+    uint8_t id[MAX_OBJECTS][ID_SIZE];
+    Ringkeep__ObjectInfo info[MAX_OBJECTS];
+    ProtobufCBinaryData carried[MAX_OBJECTS]; /* session objects' blobs; empty for token objects */
 };
 
 static void drop(void *state)
@@ -34,7 +34,7 @@ static void answer(struct request *r, uint64_t handle)
 {
     struct insertion *x = r->state;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    Ringkeep__ObjectInfo *list[MOST];
+    Ringkeep__ObjectInfo *list[MAX_OBJECTS];
     for (size_t i = 0; i < x->count; i++) {
         x->info[i].handle = handle != 0 && x->carried[i].len == 0 ? handle++ : 0;
         list[i] = &x->info[i];
@@ -58,7 +58,9 @@ static void on_outcome(struct request *r, enum err e, const struct outcome *outc
 }
 
 /* Parses the core's reply into x, and fills a row per token object. The rows point into both. */
-static enum err take(struct insertion *x, const struct core_reply *core, Ringkeep__NewObject *rows)
+static enum err parse_objects(struct insertion *x,
+                              const struct core_reply *core,
+                              Ringkeep__NewObject *rows)
 {
     const struct bytes tags = core->section[CORE_OUT(BLOB_INSERT, tags)];
     TRY(buf_append(&x->blobs, core->section[CORE_OUT(BLOB_INSERT, blobs)], LIMIT_RING_LARGE));
@@ -67,7 +69,7 @@ static enum err take(struct insertion *x, const struct core_reply *core, Ringkee
     struct bytes list = buf_bytes(&x->blobs), blob;
     for (size_t i = 0; container_list_next(&list, &blob); x->count = ++i) {
         struct blob_header h = { .kind = BLOB_SESSION }; /* a preview omits blobs */
-        if (i == MOST || tags.size < (i + 1) * SEARCH_TAGS ||
+        if (i == MAX_OBJECTS || tags.size < (i + 1) * SEARCH_TAGS ||
             (blob.size > 0 && blob_parse(blob, &h) != ERR_OK)) {
             return ERR_PROTOCOL;
         }
@@ -94,11 +96,11 @@ static enum err insert(struct request *r, const struct core_reply *core)
 {
     const Ringkeep__Transfer *request = r->message;
     struct insertion *x = r->state;
-    Ringkeep__NewObject rows[MOST], *list[MOST];
+    Ringkeep__NewObject rows[MAX_OBJECTS], *list[MAX_OBJECTS];
     Ringkeep__ObjectsCreate m = RINGKEEP__OBJECTS_CREATE__INIT;
-    TRY(take(x, core, rows));
+    TRY(parse_objects(x, core, rows));
     if (x->stored == 0) {
-        TRY(op_create_able(r, (unsigned)core->number));
+        TRY(op_create_check_abilities(r, (unsigned)core->number));
         answer(r, 0);
         return ERR_OK;
     }

@@ -74,7 +74,7 @@ static bool is_too_new(const struct request *r, const struct core_request *q)
 }
 
 /* Slow requests run one at a time, so the deadline includes the wait for earlier ones. */
-static void wait_longer(struct request *r, const struct core_request *q)
+static void extend_deadline(struct request *r, const struct core_request *q)
 {
     struct core_request sent = *q;
     sent.sealed = r->sealed;
@@ -89,7 +89,7 @@ static void make(struct request *r, const struct core_request *q, bool token)
     if (token && op_create_remembered(r)) {
         return;
     }
-    const enum err e = is_too_new(r, q) ? ERR_RELEASE : op_create_able(r, needs_of(q));
+    const enum err e = is_too_new(r, q) ? ERR_RELEASE : op_create_check_abilities(r, needs_of(q));
     if (e != ERR_OK) {
         request_fail(r, e);
         return;
@@ -97,8 +97,8 @@ static void make(struct request *r, const struct core_request *q, bool token)
     if (r->session.stc) { /* a secure channel hides the result's attributes from the daemon */
         ((struct create_op *)r->state)->needs = needs_of(q);
     }
-    wait_longer(r, q);
-    request_core(r, q, token ? on_stored_blobs : op_create_carried);
+    extend_deadline(r, q);
+    request_core(r, q, token ? on_stored_blobs : op_create_session_reply);
 }
 
 static enum err check_write(bool token, const void *write)

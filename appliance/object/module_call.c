@@ -50,7 +50,7 @@ static void release(struct request *r, struct bytes output, struct bytes reason)
 
 /* Retries the call after a random delay. The core accepts a request on a secure trusted channel
  * only once, so such a client must retry by itself. */
-static void again(struct request *r, enum err e, uint64_t index)
+static void retry(struct request *r, enum err e, uint64_t index)
 {
     struct call_op *op = r->state;
     uint16_t jitter = 0;
@@ -71,7 +71,7 @@ static void on_supplied(struct request *r, enum err e, const struct core_reply *
     if (e == ERR_MODULE_ABSENT) {
         r->advice = strdup("the keyring no longer has the module's code: load the module again");
     }
-    again(r, e, 0);
+    retry(r, e, 0);
 }
 
 static enum err supply(struct request *r, uint64_t tag)
@@ -121,7 +121,7 @@ static void on_confirmed(struct request *r, enum err e, uint64_t index)
     if (e == ERR_OK && op->revision == (row != NULL ? row->handle : 0)) {
         release(r, buf_bytes(&op->output), buf_bytes(&op->reason));
     } else {
-        again(r, e, index);
+        retry(r, e, index);
     }
 }
 
@@ -134,7 +134,7 @@ static void on_committed(struct request *r, enum err e, const struct outcome *ou
     if (e == ERR_OK) {
         release(r, buf_bytes(&op->output), buf_bytes(&op->reason));
     } else if (e == ERR_CONFLICT) {
-        request_visible(r, r->index, again);
+        request_visible(r, r->index, retry);
     } else {
         request_fail(r, e);
     }
@@ -178,7 +178,7 @@ static enum err settle(struct request *r, const struct core_reply *core)
     if (writes) {
         commit(r, core);
     } else {
-        request_see(r, cluster_read_index, 0, on_confirmed);
+        request_await_confirmed(r, cluster_read_index, 0, on_confirmed);
     }
     return ERR_OK;
 }
@@ -208,7 +208,7 @@ static void key_refs_drop(struct key_refs *keys)
     }
 }
 
-static enum err ask(struct request *r, struct call_op *op)
+static enum err call_core(struct request *r, struct call_op *op)
 {
     const Ringkeep__ModuleCall *m = r->message;
     __attribute__((cleanup(key_refs_drop))) struct key_refs keys = { 0 };
@@ -245,7 +245,7 @@ void op_module_call(struct request *r)
         return;
     }
     struct call_op *op = r->state != NULL ? r->state : request_state(r, sizeof *op, call_drop);
-    const enum err e = op != NULL ? ask(r, op) : ERR_OK;
+    const enum err e = op != NULL ? call_core(r, op) : ERR_OK;
     if (e != ERR_OK) {
         request_fail(r, e);
     }

@@ -63,7 +63,7 @@ static void ask_core(struct request *r, struct bytes blob)
 }
 
 /* Extends the deadline for SLH-DSA, whose signatures can take over a second each and may queue. */
-static void wait_longer(struct request *r, uint64_t mechanism)
+static void extend_deadline(struct request *r, uint64_t mechanism)
 {
     if (r->type == FRAME_SIGN && (mechanism_needs(mechanism) & PQC_SLH_DSA) != 0) {
         task_extend(&r->task, LIMIT_CALL_MS);
@@ -75,11 +75,11 @@ void op_operate(struct request *r)
     const Ringkeep__Operate *m = r->message;
     OP_REF_SCOPED key = { 0 };
     assert(r->type < sizeof operations / sizeof operations[0]);
-    if (!transfer_key_passes(r, m->key)) {
+    if (!transfer_key_is_ready(r, m->key)) {
         return;
     }
     enum err e = ERR_OK;
-    if (m->data.len > mechanism_data_most(m->mechanism, r->type == FRAME_DECRYPT)) {
+    if (m->data.len > mechanism_max_input(m->mechanism, r->type == FRAME_DECRYPT)) {
         e = ERR_TOO_LARGE;
     } else if (r->type <= FRAME_VERIFY && m->has_signature != operations[r->type].verify) {
         /* Only encrypt and decrypt skip this check: they reuse `signature` for multi-part data. */
@@ -90,7 +90,7 @@ void op_operate(struct request *r)
         request_fail(r, e);
         return;
     }
-    wait_longer(r, m->mechanism);
+    extend_deadline(r, m->mechanism);
     ask_core(r, key.blob);
 }
 

@@ -12,7 +12,7 @@
 void op_part(struct request *r)
 {
     const Ringkeep__Part *m = r->message;
-    if (!transfer_key_passes(r, m->key)) {
+    if (!transfer_key_is_ready(r, m->key)) {
         return;
     }
     OP_REF_SCOPED key = { 0 };

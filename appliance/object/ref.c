@@ -21,7 +21,7 @@ void op_ref_drop(struct op_ref *ref)
 }
 
 /* Checks a key sent in the request: an inline public key, an extracted blob or a session object. */
-static enum err carried(const struct request *r, struct bytes blob, struct op_ref *out)
+static enum err open_supplied(const struct request *r, struct bytes blob, struct op_ref *out)
 {
     struct blob_header h;
     if (inline_key_is(blob) &&
@@ -67,6 +67,6 @@ enum err op_ref_open(const struct request *r, const void *key, struct op_ref *ou
     if (ref->has_blob == ref->has_object_id) {
         return ERR_MALFORMED;
     }
-    return ref->has_blob ? carried(r, wire_bytes(ref->blob), out)
+    return ref->has_blob ? open_supplied(r, wire_bytes(ref->blob), out)
                          : op_ref_stored(r, wire_bytes(ref->object_id), out);
 }

@@ -167,7 +167,7 @@ static void on_tags(struct request *r, enum err e, const struct core_reply *core
         }
     }
     if (e == ERR_OK) {
-        request_see(r, cluster_read_index, 0, on_keys_visible);
+        request_await_confirmed(r, cluster_read_index, 0, on_keys_visible);
     } else {
         request_fail(r, e);
     }

@@ -46,7 +46,7 @@ bool transfer_core_is_current(struct request *r)
     return false;
 }
 
-bool transfer_key_passes(struct request *r, const void *key)
+bool transfer_key_is_ready(struct request *r, const void *key)
 {
     const Ringkeep__KeyRef *ref = key;
     return ref == NULL || !ref->has_blob || !container_is(wire_bytes(ref->blob)) ||
@@ -82,7 +82,7 @@ static void on_edited(struct request *r, enum err e, const struct core_reply *co
     }
 }
 
-static void ask(struct request *r, const struct transfer_step *step)
+static void call_core(struct request *r, const struct transfer_step *step)
 {
     const Ringkeep__Transfer *m = r->message;
     BUF_SCOPED blobs = { 0 };
@@ -124,6 +124,6 @@ void op_transfer(struct request *r)
     } else if (step->confirmed && !r->confirmed) {
         dispatch_confirm(r);
     } else if (transfer_core_is_current(r)) {
-        ask(r, step);
+        call_core(r, step);
     }
 }

@@ -25,19 +25,19 @@ struct partition {
 };
 
 /* Parses a decimal number up to `max`. The nth letter of `units`, as a suffix, means 1024^n. */
-static bool read_number(const char *text, const char *units, uint64_t most, uint64_t *out)
+static bool read_number(const char *text, const char *units, uint64_t max, uint64_t *out)
 {
     char *end = NULL;
     *out = decimal_prefix(text, &end);
     const char *unit = *end == '\0' ? NULL : strchr(units, toupper((unsigned char)*end));
-    if (isdigit((unsigned char)text[0]) == 0 || *out > most) {
+    if (isdigit((unsigned char)text[0]) == 0 || *out > max) {
         return false;
     }
     if (unit != NULL) {
         *out <<= 10 * (unit - units + 1);
         end++;
     }
-    return *end == '\0' && *out <= most;
+    return *end == '\0' && *out <= max;
 }
 
 /* Creates the request's state from `size` and `rate`. On error, fails it and returns NULL. */
@@ -51,7 +51,7 @@ static struct partition *begin(struct admin_request *r)
     }
     ringkeep__partition_limits__init(&p->limits);
     if (size != NULL && (!read_number(size, "KM", LIMIT_PARTITION, &p->limits.quota) ||
-                         p->limits.quota < LIMIT_PARTITION_LEAST)) {
+                         p->limits.quota < LIMIT_PARTITION_MIN)) {
         admin_fail(r, ERR_USAGE, "the size must be from 1K to 256M, such as 65536, 512K or 4M");
         return NULL;
     }

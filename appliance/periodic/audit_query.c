@@ -52,10 +52,10 @@ static enum err find_file(const struct appliance *a,
 }
 
 /* Returns how much of a file may be read. The file being written is served up to its last seal. */
-static uint64_t whole_of(const struct appliance *a, const char *path)
+static uint64_t readable_size(const struct appliance *a, const char *path)
 {
     const struct audit_export_status *f = a->audit == NULL ? NULL : audit_export_status(a->audit);
-    return f != NULL && strcmp(f->file, path) == 0 ? f->whole : UINT64_MAX;
+    return f != NULL && strcmp(f->file, path) == 0 ? f->sealed_size : UINT64_MAX;
 }
 
 static enum err serve_read(const struct appliance *a,
@@ -71,7 +71,8 @@ static enum err serve_read(const struct appliance *a,
     if (fd < 0) {
         return syserr("open %s", path);
     }
-    const uint64_t there = whole_of(a, path), left = there > q->offset ? there - q->offset : 0;
+    const uint64_t readable = readable_size(a, path),
+                   left = readable > q->offset ? readable - q->offset : 0;
     const ssize_t size = pread(fd, chunk, left < CHUNK ? (size_t)left : CHUNK, (off_t)q->offset);
     const enum err e = size < 0 ? syserr("read %s", path) : ERR_OK;
     (void)close(fd);

@@ -85,7 +85,7 @@ enum err ca_files_write(const struct appliance *a, const Ringkeep__ClusterRow *c
     const enum err e = write_all(a, c, *renew ? bytes_of(NULL, 0) : buf_bytes(&server), &changed);
     if (changed && a->clients != NULL && client_listener_listening(a->clients)) {
         if (ca_of(c)->phase == CA_FOR_CAUSE) {
-            client_listener_shake(a->clients);
+            client_listener_drop_all(a->clients);
         }
         TRY(client_listener_reload(a->clients));
     }

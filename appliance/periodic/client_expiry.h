@@ -7,7 +7,7 @@
 #include "appliance/task/appliance.h"
 
 struct expiry_found {
-    unsigned clients; /* certificates expired, or expiring within LIMIT_ENDING_DAYS */
+    unsigned clients; /* certificates expired, or expiring within LIMIT_EXPIRING_DAYS */
     int64_t first_s;  /* seconds until the earliest expiry */
     char first[LIMIT_NAME + 1];
 };

@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 
-#define CHUNKS ((size_t)1024 * 1024) /* bytes collected before each write and sync */
+#define BATCH_SIZE ((size_t)1024 * 1024) /* bytes collected before each write and sync */
 
 struct audit_export {
     struct appliance *a;
@@ -42,7 +42,7 @@ static enum err begin_file(struct audit_export *x, uint64_t at)
     TRY(export_file_create(&x->file, x->a->settings->audit, at, clock_wall_s(x->a->clock)));
     (void)snprintf(x->snapshot.file, sizeof x->snapshot.file, "%s", x->file.path);
     x->snapshot.position = at;
-    x->snapshot.whole = 0;
+    x->snapshot.sealed_size = 0;
     x->next_at = 0;
     x->started = true;
     return ERR_OK;
@@ -99,7 +99,7 @@ static enum err start(struct audit_export *x)
     }
     (void)snprintf(x->snapshot.file, sizeof x->snapshot.file, "%s", x->file.path);
     x->snapshot.position = core->from > x->file.begins ? core->from : x->file.begins;
-    x->snapshot.whole = x->snapshot.position - x->file.begins;
+    x->snapshot.sealed_size = x->snapshot.position - x->file.begins;
     x->next_at = 0;
     x->started = true;
     return ERR_OK;
@@ -133,7 +133,7 @@ static void end_round(struct audit_export *x, enum err e)
     }
 }
 
-static bool ask(struct audit_export *x, unsigned command, uint64_t number, core_reply_cb cb)
+static bool call_core(struct audit_export *x, unsigned command, uint64_t number, core_reply_cb cb)
 {
     const struct core_request q = { .command = command, .number = number };
     task_extend(&x->task, LIMIT_REQUEST_MS);
@@ -152,8 +152,9 @@ static void on_released(void *arg, enum err e, const struct core_reply *reply)
     (void)e; /* the Auditor may hold the log; otherwise a later release covers these records */
     (void)reply;
     const bool ends = x->next_at != 0 && x->snapshot.position == x->next_at;
-    x->snapshot.whole = x->snapshot.position >= end_of(x) ? x->snapshot.position - x->file.begins
-                                                          : x->snapshot.whole;
+    x->snapshot.sealed_size = x->snapshot.position >= end_of(x)
+                                  ? x->snapshot.position - x->file.begins
+                                  : x->snapshot.sealed_size;
     const enum err begun = ends ? begin_file(x, x->next_at) : ERR_OK;
     if (begun != ERR_OK || x->closing || x->snapshot.position >= end_of(x)) {
         end_round(x, begun);
@@ -188,7 +189,7 @@ static void on_written(uv_work_t *work, int status)
     }
     x->snapshot.position += x->text.size;
     buf_clear(&x->text);
-    if (!ask(x, CORE_AUDIT_RELEASE, x->snapshot.position, on_released)) {
+    if (!call_core(x, CORE_AUDIT_RELEASE, x->snapshot.position, on_released)) {
         end_round(x, ERR_OK);
     }
 }
@@ -200,7 +201,7 @@ static void on_chunk(void *arg, enum err e, const struct core_reply *reply)
         const uint64_t left = end_of(x) - x->snapshot.position - x->text.size;
         struct bytes chunk = reply->section[CORE_OUT(AUDIT_READ, text)];
         chunk.size = chunk.size < left ? chunk.size : (size_t)left;
-        e = chunk.size == 0 ? ERR_PROTOCOL : buf_append(&x->text, chunk, 2 * CHUNKS);
+        e = chunk.size == 0 ? ERR_PROTOCOL : buf_append(&x->text, chunk, 2 * BATCH_SIZE);
     }
     if (e != ERR_OK || x->closing) {
         x->started = x->started && e != ERR_NOTFOUND;
@@ -213,8 +214,8 @@ static void on_chunk(void *arg, enum err e, const struct core_reply *reply)
 static void next_chunk(struct audit_export *x)
 {
     const uint64_t at = x->snapshot.position + x->text.size;
-    if (at < end_of(x) && x->text.size < CHUNKS) {
-        if (!ask(x, CORE_AUDIT_READ, at, on_chunk)) {
+    if (at < end_of(x) && x->text.size < BATCH_SIZE) {
+        if (!call_core(x, CORE_AUDIT_READ, at, on_chunk)) {
             end_round(x, ERR_OK);
         }
         return;
@@ -290,7 +291,7 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
     e = e == ERR_OK && !has_space(x) ? syserr_code(ENOSPC, "keep [raft] disk_floor free") : e;
     if (e != ERR_OK) {
         end_round(x, e);
-    } else if (is_due(x) && ask(x, CORE_AUDIT_MARK, x->report ? 1 : 0, on_marked)) {
+    } else if (is_due(x) && call_core(x, CORE_AUDIT_MARK, x->report ? 1 : 0, on_marked)) {
         return;
     } else if (f->position < end_of(x)) {
         next_chunk(x);
@@ -302,7 +303,7 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
 void audit_export_round(struct audit_export *x)
 {
     if (!x->busy && !x->closing) {
-        x->busy = ask(x, CORE_AUDIT_STATUS, 0, on_status);
+        x->busy = call_core(x, CORE_AUDIT_STATUS, 0, on_status);
     }
 }
 

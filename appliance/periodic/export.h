@@ -23,10 +23,10 @@ void audit_export_rotate(struct audit_export *x);
 struct audit_export_status {
     bool known; /* the core answered the last status request */
     struct audit_status core;
-    unsigned percent;  /* used share of the core's log capacity */
-    uint64_t position; /* log offset up to which records are exported */
-    uint64_t whole;    /* readable prefix of `file`, which ends with a seal */
-    enum err problem;  /* why the last round failed, or ERR_OK */
+    unsigned percent;     /* used share of the core's log capacity */
+    uint64_t position;    /* log offset up to which records are exported */
+    uint64_t sealed_size; /* readable prefix of `file`, which ends with a seal */
+    enum err problem;     /* why the last round failed, or ERR_OK */
     char file[SETTINGS_PATH + 80];
     char interrupted[288]; /* time and cause of the last loss of a file, or empty */
 };

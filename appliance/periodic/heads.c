@@ -190,7 +190,7 @@ static void begin_refresh(struct audit_heads *h)
         return;
     }
     task_extend(&h->task, LIMIT_REQUEST_MS);
-    task_see(&h->task, cluster_read_index, 0, LIMIT_READ_BARRIER_MS, on_confirmed);
+    task_await_confirmed(&h->task, cluster_read_index, 0, LIMIT_READ_BARRIER_MS, on_confirmed);
 }
 
 uint64_t audit_heads_refresh(struct audit_heads *h)
@@ -209,7 +209,7 @@ static bool is_flushed(const struct audit_heads *h)
     const struct audit_export_status *f = audit_export_status(h->a->audit);
     struct stat st;
     return f->position >= h->text_end && stat(f->file, &st) == 0 &&
-           (uint64_t)st.st_size == f->whole;
+           (uint64_t)st.st_size == f->sealed_size;
 }
 
 bool audit_heads_refreshed(struct audit_heads *h, uint64_t ticket, enum err *result)

@@ -39,8 +39,8 @@
 #define EXPIRE_ROUNDS 3u
 #define EXPIRE_BATCH 16u
 #define RECORD_BATCH 16u
-#define NEWS_MS 20u     /* delay before RECORD_SEEN, to batch many commands */
-#define NEWS_PER_MS 16u /* each 16 sessions add 1 ms, to limit scanning time */
+#define CHANGE_DELAY_MS 20u /* delay before RECORD_SEEN, to batch many commands */
+#define SESSIONS_PER_MS 16u /* each 16 sessions add 1 ms, to limit scanning time */
 #define LOGIN_KEY_S 86400u
 #define RETRY_S 10u
 
@@ -65,7 +65,7 @@ struct question {
 struct periodic {
     struct task task; /* shared by all calls; see renewed_task */
     struct appliance *a;
-    uv_timer_t timer, news;
+    uv_timer_t timer, change_timer;
     unsigned held; /* references: one per open timer and per pending core call */
     uint64_t rounds;
     bool was_authorized, closing, core_hung;
@@ -92,7 +92,7 @@ static uint64_t now_ms(const struct periodic *d)
 }
 
 /* Renews the shared task's deadline to LIMIT_REQUEST_MS from now, and returns the task. */
-static const struct task *in_time(struct periodic *d)
+static const struct task *renewed_task(struct periodic *d)
 {
     task_extend(&d->task, LIMIT_REQUEST_MS);
     return &d->task;
@@ -100,7 +100,7 @@ static const struct task *in_time(struct periodic *d)
 
 /* Call after dropping a reference. Returns true if d is closing, in which case the caller must not
  * use it again: the last reference frees it. */
-static bool is_over(struct periodic *d)
+static bool free_if_closed(struct periodic *d)
 {
     const bool closing = d->closing;
     if (closing && d->held == 0 && !d->certificate.asking) {
@@ -121,7 +121,7 @@ static void on_ignored(void *arg, enum err e, const struct outcome *outcome)
 /* Proposes a command that has no client. A failed outcome is only logged. */
 static enum err propose(struct periodic *d, unsigned field, const void *message)
 {
-    return task_send(in_time(d), NULL, field, message, on_ignored, NULL);
+    return task_send(renewed_task(d), NULL, field, message, on_ignored, NULL);
 }
 
 /* -- signed heartbeat and login key ------------------------------------------------------- */
@@ -133,7 +133,7 @@ static void on_published(void *arg, enum err e, const struct outcome *outcome)
     struct question *q = arg;
     struct periodic *d = q->d;
     d->held--;
-    if (is_over(d)) {
+    if (free_if_closed(d)) {
         return;
     }
     const bool failed = e != ERR_OK || outcome->error != ERR_OK;
@@ -149,7 +149,8 @@ static enum err publish(struct periodic *d,
                         const void *message)
 {
     d->held++;
-    const enum err e = task_send(in_time(d), NULL, field, message, on_published, &d->question[n]);
+    const enum err e =
+        task_send(renewed_task(d), NULL, field, message, on_published, &d->question[n]);
     d->held -= e != ERR_OK ? 1 : 0;
     return e;
 }
@@ -213,7 +214,7 @@ static void on_answer(void *arg, enum err e, const struct core_reply *reply)
     const struct question_row *row = &questions[q - d->question];
     q->asking = false;
     d->held--;
-    if (is_over(d)) {
+    if (free_if_closed(d)) {
         return;
     }
     if (row->put != NULL) {
@@ -239,7 +240,7 @@ static void ask(struct periodic *d, enum question_number n, uint64_t number, str
                                           .number = number,
                                           .section = { section } };
     q->d = d;
-    if (!q->asking && task_ask(in_time(d), &request, on_answer, q) == ERR_OK) {
+    if (!q->asking && task_ask(renewed_task(d), &request, on_answer, q) == ERR_OK) {
         q->asking = true;
         d->held++;
     }
@@ -309,7 +310,7 @@ static void on_record_reported(void *arg, enum err e, const struct core_reply *r
     (void)reply;
     d->reporting--;
     d->held--;
-    if (is_over(d)) {
+    if (free_if_closed(d)) {
         return;
     }
     if (e != ERR_OK) {
@@ -333,7 +334,7 @@ static void report_record(void *arg, struct session_keyring *k)
     /* A rollover changes a record's shares and seal, but not its version. */
     const uint64_t tag = get_u64(row->record.data + row->record.len - sizeof tag);
     if ((row->version > k->seen || tag != k->seen_tag) &&
-        task_ask(in_time(d), &q, on_record_reported, d) == ERR_OK) {
+        task_ask(renewed_task(d), &q, on_record_reported, d) == ERR_OK) {
         k->seen = row->version;
         k->seen_tag = tag;
         d->reporting++;
@@ -524,15 +525,15 @@ static bool note_authorized(struct periodic *d)
 {
     const struct cluster_core *core = core_port_cluster(d->a->port);
     const bool is = core->authorized(core->impl);
-    const bool news = is && !d->was_authorized;
+    const bool just_unsealed = is && !d->was_authorized;
     d->was_authorized = is;
-    if (news) {
+    if (just_unsealed) {
         for (unsigned n = 0; n < QUESTIONS; n++) {
             d->question[n].reported = d->question[n].due_ms = 0;
         }
         log_info("this member is authorized");
     }
-    return news;
+    return just_unsealed;
 }
 
 /* Returns true if the wall clock or the core's time jumped, which makes a heartbeat due. */
@@ -570,7 +571,7 @@ static void report_tamper(struct periodic *d)
 static void as_member(struct periodic *d)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    const bool news = note_authorized(d);
+    const bool just_unsealed = note_authorized(d);
     const bool stepped = note_clock_step(d);
     if (store_view_open(d->a->store, &view) != ERR_OK) {
         return;
@@ -596,7 +597,8 @@ static void as_member(struct periodic *d)
     sweep(d);
     d->view = NULL;
     const bool no_listener = d->a->clients != NULL && !client_listener_listening(d->a->clients);
-    if (news || stepped || d->ca_changed || d->rounds % CERTIFICATE_ROUNDS == 0 || no_listener) {
+    if (just_unsealed || stepped || d->ca_changed || d->rounds % CERTIFICATE_ROUNDS == 0 ||
+        no_listener) {
         certificate_renew(&d->certificate, NULL, NULL);
     }
 }
@@ -607,7 +609,7 @@ static void watch_core(struct periodic *d)
     const bool hangs = core_port_hangs(d->a->port);
     if (hangs && !d->core_hung && d->a->clients != NULL) {
         log_warn("the core is not responding: redirecting clients to other members");
-        client_listener_shake(d->a->clients);
+        client_listener_drop_all(d->a->clients);
     }
     d->core_hung = hangs;
 }
@@ -639,17 +641,18 @@ void periodic_run(struct periodic *d)
 
 /* -- reacting to store changes -- */
 
-static void on_news(uv_timer_t *timer);
+static void on_store_changed(uv_timer_t *timer);
 
 static void check_soon(struct periodic *d)
 {
-    const unsigned delay_ms = NEWS_MS + sessions_count(d->a->sessions) / NEWS_PER_MS;
-    (void)uv_timer_start(&d->news, on_news, delay_ms < ROUND_MS ? delay_ms : ROUND_MS, 0);
+    const unsigned delay_ms = CHANGE_DELAY_MS + sessions_count(d->a->sessions) / SESSIONS_PER_MS;
+    (void)uv_timer_start(&d->change_timer, on_store_changed,
+                         delay_ms < ROUND_MS ? delay_ms : ROUND_MS, 0);
 }
 
 /* Disconnects revoked clients and passes changed records to the core, since policies, locks and
  * epochs take effect only then. Runs again soon if the records did not fit in one batch. */
-static void on_news(uv_timer_t *timer)
+static void on_store_changed(uv_timer_t *timer)
 {
     struct periodic *d = timer->data;
     STORE_VIEW_SCOPED *view = NULL;
@@ -671,7 +674,7 @@ static void on_news(uv_timer_t *timer)
 void periodic_applied(struct periodic *d)
 {
     const bool served = d->a->clients != NULL && client_listener_connections(d->a->clients) > 0;
-    if (!d->closing && uv_is_active((const uv_handle_t *)&d->news) == 0 &&
+    if (!d->closing && uv_is_active((const uv_handle_t *)&d->change_timer) == 0 &&
         (served || sessions_count(d->a->sessions) > 0)) {
         check_soon(d);
     }
@@ -701,10 +704,10 @@ enum err periodic_open(struct appliance *a, struct periodic **out)
     ssh_users_beside(a->settings->socket, SSH_USERS_FILE, d->notes.path);
     task_begin(&d->task, a, LIMIT_REQUEST_MS, d);
     d->timer.data = d;
-    d->news.data = d;
+    d->change_timer.data = d;
     d->held = 2;
     (void)uv_timer_init(a->loop, &d->timer); /* init and start cannot fail for a new timer */
-    (void)uv_timer_init(a->loop, &d->news);
+    (void)uv_timer_init(a->loop, &d->change_timer);
     (void)uv_timer_start(&d->timer, on_timer, 0, ROUND_MS);
     *out = d;
     return ERR_OK;
@@ -714,12 +717,12 @@ static void on_closed(uv_handle_t *handle)
 {
     struct periodic *d = handle->data;
     d->held--;
-    (void)is_over(d);
+    (void)free_if_closed(d);
 }
 
 static void on_certificate_closed(void *owner)
 {
-    (void)is_over(owner);
+    (void)free_if_closed(owner);
 }
 
 void periodic_close(struct periodic *d)
@@ -737,7 +740,7 @@ void periodic_close(struct periodic *d)
         d->certificate.closed = on_certificate_closed;
         d->certificate.owner = d;
         uv_close((uv_handle_t *)&d->timer, on_closed);
-        uv_close((uv_handle_t *)&d->news, on_closed);
+        uv_close((uv_handle_t *)&d->change_timer, on_closed);
     }
 }
 

@@ -7,8 +7,8 @@
 
 #include "base/limits.h"
 
-#define OF_ONE (LIMIT_INDEX_WAITERS / LIMIT_CLIENT_SHARE)
-#define OF_ALL (LIMIT_INDEX_WAITERS - OF_ONE)
+#define MAX_PER_CLIENT (LIMIT_INDEX_WAITERS / LIMIT_CLIENT_SHARE)
+#define MAX_TOTAL (LIMIT_INDEX_WAITERS - MAX_PER_CLIENT)
 
 struct ahead_client {
     struct ahead_client *next;
@@ -28,7 +28,7 @@ static struct ahead_client **find(struct ahead *a, uint64_t share)
 enum err ahead_begin(struct ahead *a, uint64_t share)
 {
     struct ahead_client **at = find(a, share);
-    if (a->waiting >= OF_ALL || (*at != NULL && (*at)->waiting >= OF_ONE)) {
+    if (a->waiting >= MAX_TOTAL || (*at != NULL && (*at)->waiting >= MAX_PER_CLIENT)) {
         return ERR_LAGGING;
     }
     if (*at == NULL) {

@@ -138,7 +138,7 @@ static void on_identities(struct request *r, enum err e, const struct core_reply
     send_answer(r, &trust);
 }
 
-static void tell(struct request *r)
+static void answer_with_trust(struct request *r)
 {
     static const struct core_request q = { .command = CORE_CHALLENGE };
     const struct rows *x = r->state;
@@ -159,7 +159,7 @@ static void on_membership_updated(void *arg, enum err e, const struct core_reply
     (void)e;
     (void)core;
     x->membership_updated = true;
-    tell(r);
+    answer_with_trust(r);
 }
 
 /* During an overlap, a failure only postpones the renewal. */
@@ -173,7 +173,7 @@ static void on_issued(struct request *r, enum err e, const struct core_reply *co
         request_fail(r, e);
         return;
     }
-    tell(r);
+    answer_with_trust(r);
 }
 
 void request_ca_hello(struct request *r, request_ca_cb answer)
@@ -192,7 +192,7 @@ void request_ca_hello(struct request *r, request_ca_cb answer)
     /* A listener that is behind the store may not accept the new certificate yet. */
     x->has_news = rotated && (r->a->ca_stage == ca_stage(x->cluster) || r->client->ca_retired);
     if (!x->has_news || r->client->ca_generation == ca_of(x->cluster)->generation) {
-        tell(r);
+        answer_with_trust(r);
     } else {
         const struct core_request q = request_ca_renewal(x->cluster, x->client);
         request_core(r, &q, on_issued);

@@ -24,10 +24,9 @@ struct client {
     bool ca_retired;           /* its CA is retired, so it may send only a hello */
     enum err standing;         /* cached result of client_check */
     uint64_t checked_index;    /* 1 + the log index of that check; 0 if never checked */
-    struct store_view
-        *view;      /* shared by requests that arrived together, or NULL */
-    uint64_t shown; /* the visible log index just before `view` was opened */
-    struct {        /* cached lookups in `view` for the keyring last used */
+    struct store_view *view;   /* shared by requests that arrived together, or NULL */
+    uint64_t shown;            /* the visible log index just before `view` was opened */
+    struct {                   /* cached lookups in `view` for the keyring last used */
         uint8_t keyring_id[ID_SIZE];
         bool assigned, has_uses;
         struct query_uses uses;

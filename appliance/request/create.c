@@ -30,10 +30,10 @@ void op_create_drop(void *state)
         buf_drop(&op->object[i].blob);
         buf_drop(&op->object[i].attributes);
     }
-    buf_drop(&op->sent);
+    buf_drop(&op->ciphertext);
 }
 
-enum err op_create_able(struct request *r, unsigned needs)
+enum err op_create_check_abilities(struct request *r, unsigned needs)
 {
     STORE_VIEW_SCOPED *view = NULL;
     unsigned all = 0;
@@ -112,7 +112,7 @@ bool op_create_tagged(const struct request *r, const struct create_object *o)
 
 /* -- replies -- */
 
-static void answer(struct request *r, bool carried)
+static void answer(struct request *r, bool with_blobs)
 {
     const struct create_op *op = r->state;
     Ringkeep__ObjectInfo info[LIMIT_OBJECTS_PER_COMMAND], *pointers[LIMIT_OBJECTS_PER_COMMAND];
@@ -131,20 +131,20 @@ static void answer(struct request *r, bool carried)
     }
     reply.n_objects = op->count;
     reply.objects = pointers;
-    reply.n_blobs = carried ? op->count : 0;
+    reply.n_blobs = with_blobs ? op->count : 0;
     reply.blobs = blobs;
-    reply.has_data = op->sent.size > 0;
-    reply.data = wire_data(buf_bytes(&op->sent));
+    reply.has_data = op->ciphertext.size > 0;
+    reply.data = wire_data(buf_bytes(&op->ciphertext));
     request_reply(r, &reply);
 }
 
-void op_create_carried(struct request *r, enum err e, const struct core_reply *core)
+void op_create_session_reply(struct request *r, enum err e, const struct core_reply *core)
 {
     struct create_op *op = r->state;
     e = e == ERR_OK ? op_create_take(op, core) : e;
-    e = e == ERR_OK ? op_create_able(r, op->needs) : e;
+    e = e == ERR_OK ? op_create_check_abilities(r, op->needs) : e;
     if (e == ERR_OK && r->type == FRAME_ENCAPSULATE) {
-        e = buf_append(&op->sent, core->section[CORE_OUT(ENCAPSULATE, ciphertext)],
+        e = buf_append(&op->ciphertext, core->section[CORE_OUT(ENCAPSULATE, ciphertext)],
                        LIMIT_ENCAPSULATED);
     }
     if (e != ERR_OK) {
@@ -156,7 +156,7 @@ void op_create_carried(struct request *r, enum err e, const struct core_reply *c
 
 /* -- replying from the stored objects -- */
 
-static void ask_attributes(struct request *r);
+static void fetch_attributes(struct request *r);
 
 static void on_attributes(struct request *r, enum err e, const struct core_reply *core)
 {
@@ -170,11 +170,11 @@ static void on_attributes(struct request *r, enum err e, const struct core_reply
         return;
     }
     op->next++;
-    ask_attributes(r);
+    fetch_attributes(r);
 }
 
 /* Fetches the attributes of stored blobs that differ from this request's, and then replies. */
-static void ask_attributes(struct request *r)
+static void fetch_attributes(struct request *r)
 {
     struct create_op *op = r->state;
     while (op->next < op->count &&
@@ -240,7 +240,7 @@ static void on_visible(struct request *r, enum err e, uint64_t index)
     }
     r->index = store_view_index(view);
     op->next = 0;
-    ask_attributes(r);
+    fetch_attributes(r);
 }
 
 /* Replies at once if this attempt created the objects, and otherwise returns false. It need not

@@ -22,12 +22,12 @@ struct create_op { /* the request's state */
     struct create_object object[LIMIT_OBJECTS_PER_COMMAND];
     unsigned section;
     struct command_origin origin;
-    bool creates;    /* creates objects, as opposed to changing one */
-    bool revokes;    /* replaces a credential, which no restore may bring back */
-    unsigned needs;  /* algorithms that every member's core must support (proto/key/pqc.h) */
-    struct buf sent; /* an encapsulation's ciphertext, returned to the client */
-    unsigned next;   /* index of the object whose attributes are being fetched */
-    struct {         /* state of the search for a conflicting key (related.c) */
+    bool creates;          /* creates objects, as opposed to changing one */
+    bool revokes;          /* replaces a credential, which no restore may bring back */
+    unsigned needs;        /* algorithms that every member's core must support (proto/key/pqc.h) */
+    struct buf ciphertext; /* an encapsulation's ciphertext, returned to the client */
+    unsigned next;         /* index of the object whose attributes are being fetched */
+    struct {               /* state of the search for a conflicting key (related.c) */
         struct tags_query tags;
         unsigned attribute, steps;
         uint64_t after;
@@ -49,7 +49,7 @@ bool op_create_find(const struct request *r,
                     const struct command_origin *origin,
                     struct outcome *out);
 /* Returns ERR_ABILITY unless every member supports the algorithms in `needs`. */
-enum err op_create_able(struct request *r, unsigned needs) MUST_USE;
+enum err op_create_check_abilities(struct request *r, unsigned needs) MUST_USE;
 /* Copies the objects from a core reply, which has op->count blobs followed by their attributes. */
 enum err op_create_take(struct create_op *op, const struct core_reply *core) MUST_USE;
 /* Whether the object has search tags and the cluster version allows them in a command. */
@@ -59,6 +59,6 @@ void op_create_propose(struct request *r);
 /* Handles the outcome of a command that created or changed the request's objects, and replies. */
 void op_create_outcome(struct request *r, enum err e, const struct outcome *outcome);
 /* Handles a core reply with session objects, whose blobs go to the client and are not stored. */
-void op_create_carried(struct request *r, enum err e, const struct core_reply *core);
+void op_create_session_reply(struct request *r, enum err e, const struct core_reply *core);
 
 #endif

@@ -34,5 +34,5 @@ static void on_current(struct request *r, enum err e, uint64_t index)
 
 void op_deactivate(struct request *r)
 {
-    request_see(r, cluster_read_index, 0, on_current);
+    request_await_confirmed(r, cluster_read_index, 0, on_current);
 }

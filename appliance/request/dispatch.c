@@ -99,7 +99,7 @@ bool dispatch_writes(const struct request *r)
 
 /* Returns the log index that the client has seen, which the request's view must include. Requests
  * that change an object give it as their write's base_index, and others as min_index. */
-static uint64_t least_index(const struct request *r)
+static uint64_t required_index(const struct request *r)
 {
     uint64_t index = 0;
     const bool changes =
@@ -218,7 +218,7 @@ static void refuse_identity(struct request *r)
 static enum err check_view(struct request *r, const struct store_view *view)
 {
     TRY(client_check(r->client, view));
-    TRY(server_know(r->client->conn));
+    TRY(server_authenticate(r->client->conn));
     /* A client may close its session even if the keyring was deleted or unassigned. */
     return r->type == FRAME_CLOSE ? ERR_OK : check_keyring(r, view);
 }
@@ -278,7 +278,7 @@ static bool is_linearizable(const struct request *r)
 void dispatch_confirm(struct request *r)
 {
     r->confirmed = true; /* holds for every view opened after the wait */
-    request_see(r, cluster_read_index, least_index(r), on_fresh);
+    request_await_confirmed(r, cluster_read_index, required_index(r), on_fresh);
 }
 
 void dispatch_again(struct request *r)
@@ -287,15 +287,15 @@ void dispatch_again(struct request *r)
 }
 
 /* Request types that clients also send to a second member if one is slow (client/link/call.h). */
-static const uint64_t asked_twice = UINT64_C(1) << FRAME_SIGN | UINT64_C(1) << FRAME_VERIFY |
-                                    UINT64_C(1) << FRAME_ENCRYPT | UINT64_C(1) << FRAME_DECRYPT |
-                                    UINT64_C(1) << FRAME_PART;
+static const uint64_t hedged_types = UINT64_C(1) << FRAME_SIGN | UINT64_C(1) << FRAME_VERIFY |
+                                     UINT64_C(1) << FRAME_ENCRYPT | UINT64_C(1) << FRAME_DECRYPT |
+                                     UINT64_C(1) << FRAME_PART;
 
 /* Returns how long a request may wait for this member to catch up. A request that is not hedged
  * must fail quickly, so that its client can try another member. */
-static unsigned lag_ms(const struct request *r)
+static unsigned max_lag_ms(const struct request *r)
 {
-    return (asked_twice >> r->type & 1) != 0 ? UINT_MAX : LIMIT_HEDGE_LAST_MS;
+    return (hedged_types >> r->type & 1) != 0 ? UINT_MAX : LIMIT_HEDGE_LAST_MS;
 }
 
 static void on_caught_up(struct request *r, enum err e, uint64_t index)
@@ -316,12 +316,12 @@ static void wait_for(struct request *r, uint64_t min_index)
         request_fail(r, e);
         return;
     }
-    request_visible_within(r, min_index, lag_ms(r), on_caught_up);
+    request_visible_within(r, min_index, max_lag_ms(r), on_caught_up);
 }
 
 static void run(struct request *r)
 {
-    const uint64_t min_index = least_index(r);
+    const uint64_t min_index = required_index(r);
     struct client *c = r->client;
     const enum err e = c->view != NULL ? ERR_OK : open_view(r->a, &c->shown, &c->view);
     if (e != ERR_OK) {
@@ -367,18 +367,18 @@ static enum err check(struct request *r, const struct frame *frame)
     if (server_held(r->client->conn) > LIMIT_REQUESTS_PER_CONNECTION) {
         return ERR_BUSY;
     }
-    if (frame->payload.size + FRAME_HEAD > r->row->largest) {
+    if (frame->payload.size + FRAME_HEAD > r->row->max_size) {
         return ERR_TOO_LARGE;
     }
     TRY(appliance_state_check(r->a, r->row->state));
-    const uint64_t came_ms =
+    const uint64_t arrived_ms =
         r->task.deadline_ms - r->row->deadline_ms; /* avoids reading the clock again */
     if (r->row->roles != ROLES_ANYONE &&
-        poison_paused(&r->a->poison, r->client->spki_hash, came_ms)) {
+        poison_paused(&r->a->poison, r->client->spki_hash, arrived_ms)) {
         return ERR_QUARANTINED;
     }
     /* A hello may have unknown fields, so that newer clients can connect. */
-    TRY((r->type == FRAME_HELLO ? message_hear : message_unpack)(
+    TRY((r->type == FRAME_HELLO ? message_unpack_lenient : message_unpack)(
         descriptors[r->type], frame->payload, &r->arena, &message));
     r->message = message;
     return check_session(r);
@@ -399,7 +399,7 @@ void dispatch_request(struct appliance *a,
     r->row = row;
     r->number = frame->request;
     r->type = frame->type;
-    r->came_ns = counts_begin(a);
+    r->arrived_ns = counts_begin(a);
     task_begin(&r->task, a, row->deadline_ms, r);
     r->task.origin.operation = frame->request;
     memcpy(r->task.origin.address, c->address, sizeof c->address);

@@ -15,7 +15,7 @@ struct op_row {
     enum core_state state;
     const char *audit;
     unsigned deadline_ms;
-    size_t largest;
+    size_t max_size;
 };
 
 #define DISPATCH_TYPES 64u

@@ -29,8 +29,8 @@
 #include "appliance/limits.h"
 #include "appliance/task/wire.h"
 
-#define COMPARE_MS                                                                                 \
-    (1000u * LIMIT_LOGIN_AGE_S + 10000u) /* the core's limit, plus time for scrypt */
+#define COMPARE_MS (1000u * LIMIT_LOGIN_AGE_S + 10000u) /* the core's limit, plus time for scrypt  \
+                                                         */
 
 struct login_op {
     struct logins_turn turn;
@@ -42,9 +42,9 @@ struct login_op {
     uint64_t round_ms; /* boot clock time of the round's first comparison */
     uint64_t reserved_index;
     enum err result;   /* the result to report to the client */
-    bool right;        /* the core accepted the password */
+    bool correct;      /* the core accepted the password */
     bool active;       /* after this change, the KRCO has set its own password */
-    bool again;        /* the keyring's key was replaced, ending earlier logins */
+    bool rekeyed;      /* the keyring's key was replaced, ending earlier logins */
     bool not_compared; /* the attempt failed before the password was compared */
     struct command_origin resolve;
     struct command_origin put;
@@ -83,8 +83,8 @@ static void answer(struct request *r, enum err e)
         reply.has_data = 1;
         reply.data = wire_data(buf_bytes(&op->ticket));
     } else if (op->change) {
-        reply.has_logged_out = op->again;
-        reply.logged_out = op->again;
+        reply.has_logged_out = op->rekeyed;
+        reply.logged_out = op->rekeyed;
     } else {
         reply.has_ticket = 1;
         reply.ticket = wire_data(buf_bytes(&op->ticket));
@@ -139,7 +139,7 @@ static void resolve(struct request *r)
     m.keyring_id = wire_array(op->turn.keyring_id, ID_SIZE);
     m.role = op->turn.role;
     m.attempt_id = wire_array(op->attempt_id, ID_SIZE);
-    m.ok = op->right || op->earlier != NULL;
+    m.ok = op->correct || op->earlier != NULL;
     m.has_not_compared = op->not_compared && !m.ok;
     m.not_compared = m.has_not_compared;
     request_propose(r, &op->resolve, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, on_resolved);
@@ -180,7 +180,7 @@ static void begin_resolve(struct request *r, enum err result)
     op->result = result;
     make_origin(r, &op->resolve);
     task_extend(&r->task, REQUEST_RESOLVE_MS);
-    if (op->earlier != NULL && !op->right && !op->not_compared) {
+    if (op->earlier != NULL && !op->correct && !op->not_compared) {
         count_wrong(r);
     } else {
         resolve(r);
@@ -217,7 +217,7 @@ static enum err keep_answer(struct login_op *op, const struct core_reply *core)
 {
     if (op->change) {
         op->active = (core->number & CORE_ACTIVE) != 0;
-        op->again = (core->number & CORE_KEY_RENEW) != 0;
+        op->rekeyed = (core->number & CORE_KEY_RENEW) != 0;
         TRY(new_record_take(&op->record, core, 0));
     } else {
         TRY(buf_append(&op->ticket, core->section[CORE_OUT(LOGIN, ticket)], BLOB_TICKET_SIZE));
@@ -229,7 +229,7 @@ static enum err keep_answer(struct login_op *op, const struct core_reply *core)
 static void compare_next(struct request *r);
 
 /* Passes the unspent reservation to the next waiting login. Returns false if the round must end. */
-static bool hand_on(struct request *r)
+static bool pass_reservation(struct request *r)
 {
     struct login_op *op = r->state;
     const bool late = clock_boot_ms(r->a->clock) - op->round_ms > LIMIT_LOGIN_ROUND_MS;
@@ -252,7 +252,7 @@ static void on_compared(struct request *r, enum err e, const struct core_reply *
 {
     struct login_op *op = r->state;
     assert(e != ERR_OK || core != NULL);
-    op->right = e == ERR_OK;
+    op->correct = e == ERR_OK;
     op->not_compared = request_not_compared(r, e, core);
     if (e == ERR_OK) {
         e = keep_answer(op, core);
@@ -262,7 +262,7 @@ static void on_compared(struct request *r, enum err e, const struct core_reply *
         put_record(r);
         return;
     }
-    if (e != ERR_OK || !hand_on(r)) {
+    if (e != ERR_OK || !pass_reservation(r)) {
         begin_resolve(r, e);
     }
 }

@@ -23,11 +23,11 @@ struct policy_op {
     struct new_record record;
     char label[LIMIT_LABEL + 1];
     uint64_t objects;
-    uint8_t word[POLICY_CONFIRM_CODE];
-    size_t word_size;
-    uint64_t number; /* flags from the core's reply */
-    uint64_t index;  /* log index of the committed change */
-    bool binds;      /* if set, wait until all members have the change */
+    uint8_t confirmation[POLICY_CONFIRM_CODE];
+    size_t confirmation_size;
+    uint64_t number;     /* flags from the core's reply */
+    uint64_t index;      /* log index of the committed change */
+    bool becomes_strict; /* if set, wait until all members have the change */
 };
 
 static void drop_policy(void *state)
@@ -88,8 +88,8 @@ static void answer(struct request *r)
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     reply.has_verdicts = 1;
     reply.verdicts = wire_data(buf_bytes(&op->verdicts));
-    reply.has_word = op->word_size > 0;
-    reply.word = wire_array(op->word, op->word_size);
+    reply.has_word = op->confirmation_size > 0;
+    reply.word = wire_array(op->confirmation, op->confirmation_size);
     reply.has_object_count = 1;
     reply.object_count = op->objects;
     request_reply(r, &reply);
@@ -108,7 +108,7 @@ static void on_everywhere(struct request *r, enum err e, uint64_t index)
 static void finish(struct request *r)
 {
     const struct policy_op *op = r->state;
-    if (op->binds) {
+    if (op->becomes_strict) {
         strict_everywhere(r, op->index, on_everywhere);
     } else {
         answer(r);
@@ -177,10 +177,11 @@ static void propose_put(struct request *r)
 static enum err take_verdicts(struct policy_op *op, const struct core_reply *core)
 {
     op->number = core->number;
-    op->word_size = core->section[CORE_OUT(POLICY_KEYRING, confirmation)].size;
-    if (op->word_size > 0) {
-        TRY(op->word_size == POLICY_CONFIRM_CODE ? ERR_OK : ERR_PROTOCOL);
-        memcpy(op->word, core->section[CORE_OUT(POLICY_KEYRING, confirmation)].data, op->word_size);
+    op->confirmation_size = core->section[CORE_OUT(POLICY_KEYRING, confirmation)].size;
+    if (op->confirmation_size > 0) {
+        TRY(op->confirmation_size == POLICY_CONFIRM_CODE ? ERR_OK : ERR_PROTOCOL);
+        memcpy(op->confirmation, core->section[CORE_OUT(POLICY_KEYRING, confirmation)].data,
+               op->confirmation_size);
     }
     return buf_append(&op->verdicts, core->section[CORE_OUT(POLICY_KEYRING, verdicts)],
                       POLICY_VERDICT * POLICY_NUMBERS);
@@ -228,8 +229,8 @@ static enum err parse(struct request *r, struct policy_op *op)
     const struct bytes chunks[] = { wire_bytes(m->changes) };
     TRY(policy_change_decode(wire_bytes(m->changes), &changes));
     for (unsigned i = 0; i < changes.count; i++) {
-        op->binds =
-            op->binds || (changes.row[i].number == POLICY_STRICT && changes.row[i].value != 0);
+        op->becomes_strict = op->becomes_strict ||
+                             (changes.row[i].number == POLICY_STRICT && changes.row[i].value != 0);
     }
     if (m->has_word && m->word.len > POLICY_CONFIRM_CODE) {
         return ERR_MALFORMED;

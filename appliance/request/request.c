@@ -31,7 +31,7 @@ static uint64_t now_ms(const struct request *r)
 
 /* -- replies -- */
 
-static void note_death(struct request *r)
+static void note_worker_death(struct request *r)
 {
     struct appliance *a = r->a;
     const uint64_t number =
@@ -57,10 +57,10 @@ static void count_use(const struct request *r)
 
 static void note(struct request *r, enum err e)
 {
-    counts_request(r->a, &(struct counted){ r->type, r->strict, e, r->came_ns,
+    counts_request(r->a, &(struct counted){ r->type, r->strict, e, r->arrived_ns,
                                             r->session.id != 0 ? r->session.keyring_id : NULL });
     if (e == ERR_WORKER_DIED) {
-        note_death(r);
+        note_worker_death(r);
     }
     security_note(r, e);
     if (r->counts_uses && e == ERR_OK) {
@@ -107,7 +107,7 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
 }
 
 /* Maps newer error codes to older ones. An old client treats an unknown code as a faulty member. */
-static enum err known_to(const struct client *c, enum err e)
+static enum err compatible_error(const struct client *c, enum err e)
 {
     if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_PED_PENDING && e <= ERR_PED_SCOPE) {
         return e == ERR_PED_INACTIVE ? ERR_PIN_LOCKED : ERR_REFUSED;
@@ -127,7 +127,7 @@ static enum err known_to(const struct client *c, enum err e)
 static enum err send_failure(struct request *r, enum err e)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    reply.error = (uint32_t)known_to(r->client, e);
+    reply.error = (uint32_t)compatible_error(r->client, e);
     char denial[LIMIT_ERROR_TEXT];
     const bool named = e == ERR_POLICY && policy_denial_text(r->denial, denial);
     reply.text = wire_text(named ? denial : appliance_advice(e));
@@ -283,25 +283,28 @@ static void on_index(void *arg, enum err e, uint64_t index)
     r->index_cb(r, e, index);
 }
 
-void request_barrier(struct request *r, unsigned most_ms, request_index_cb cb)
+void request_barrier(struct request *r, unsigned timeout_ms, request_index_cb cb)
 {
     r->index_cb = cb;
-    task_index(&r->task, cluster_barrier, most_ms, on_index);
+    task_index(&r->task, cluster_barrier, timeout_ms, on_index);
 }
 
-void request_see(struct request *r, task_confirm *confirm, uint64_t least, request_index_cb cb)
+void request_await_confirmed(struct request *r,
+                             task_confirm *confirm,
+                             uint64_t min_index,
+                             request_index_cb cb)
 {
     r->index_cb = cb;
-    task_see(&r->task, confirm, least, UINT_MAX, on_index);
+    task_await_confirmed(&r->task, confirm, min_index, UINT_MAX, on_index);
 }
 
 void request_visible_within(struct request *r,
                             uint64_t index,
-                            unsigned most_ms,
+                            unsigned timeout_ms,
                             request_index_cb cb)
 {
     r->index_cb = cb;
-    task_visible(&r->task, index, most_ms, on_index);
+    task_visible(&r->task, index, timeout_ms, on_index);
 }
 
 void request_visible(struct request *r, uint64_t index, request_index_cb cb)

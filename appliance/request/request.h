@@ -28,8 +28,8 @@ struct request {
     struct appliance *a;   /* same as task.a */
     struct client *client; /* lives as long as the request */
     const struct op_row *row;
-    uint64_t number;  /* the frame's request number */
-    uint64_t came_ns; /* arrival time, for latency metrics */
+    uint64_t number;     /* the frame's request number */
+    uint64_t arrived_ns; /* arrival time, for latency metrics */
     unsigned type;
     struct message_arena *arena;
     const void *message;           /* the unpacked protobuf message */
@@ -75,13 +75,16 @@ void request_settle_remembered(struct request *r,
                                const struct outcome *outcome,
                                request_outcome_cb cb);
 /* Obtains an index that a majority confirms after this call. */
-void request_barrier(struct request *r, unsigned most_ms, request_index_cb cb);
+void request_barrier(struct request *r, unsigned timeout_ms, request_index_cb cb);
 /* Obtains a confirmed index from `confirm`, then waits until it and `min_index` are visible. */
-void request_see(struct request *r, task_confirm *confirm, uint64_t least, request_index_cb cb);
+void request_await_confirmed(struct request *r,
+                             task_confirm *confirm,
+                             uint64_t min_index,
+                             request_index_cb cb);
 void request_visible(struct request *r, uint64_t index, request_index_cb cb);
 void request_visible_within(struct request *r,
                             uint64_t index,
-                            unsigned most_ms,
+                            unsigned timeout_ms,
                             request_index_cb cb);
 void request_later(struct request *r, unsigned delay_ms, request_cb cb);
 

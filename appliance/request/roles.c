@@ -115,7 +115,7 @@ static void on_record(struct request *r, enum err e, const struct core_reply *co
     propose(r);
 }
 
-static void ask(struct request *r, struct core_request *q, unsigned record)
+static void call_core(struct request *r, struct core_request *q, unsigned record_section)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     const enum err e = query_keyring(r->view, r->session.keyring_id, &row);
@@ -124,7 +124,7 @@ static void ask(struct request *r, struct core_request *q, unsigned record)
         return;
     }
     q->handle = r->session.handle;
-    q->section[record] = wire_bytes(row->record);
+    q->section[record_section] = wire_bytes(row->record);
     request_core(r, q, on_record);
 }
 
@@ -153,7 +153,7 @@ void op_role_set(struct request *r)
     q.section[CORE_IN(KEYRING_ROLE_SET, challenge)] = wire_bytes(m->challenge);
     q.section[CORE_IN(KEYRING_ROLE_SET, envelope)] = wire_bytes(m->envelope);
     if (begin(r, q.command, m->role) != NULL) {
-        ask(r, &q, 2);
+        call_core(r, &q, 2);
     }
 }
 
@@ -166,7 +166,7 @@ void op_role_remove(struct request *r)
         return;
     }
     if (begin(r, q.command, m->role) != NULL) {
-        ask(r, &q, 0);
+        call_core(r, &q, 0);
     }
 }
 
@@ -183,7 +183,7 @@ void op_init_token(struct request *r)
     q.section[CORE_IN(KEYRING_INIT_TOKEN, envelope)] = wire_bytes(m->envelope);
     if (op != NULL) {
         op->label = m->label;
-        ask(r, &q, 2);
+        call_core(r, &q, 2);
     }
 }
 
@@ -198,7 +198,7 @@ void op_trust(struct request *r)
     }
     q.section[CORE_IN(TRUST, object_id)] = wire_bytes(m->object_id);
     if (begin(r, q.command, ROLE_PUBLIC) != NULL) {
-        ask(r, &q, 0);
+        call_core(r, &q, 0);
     }
 }
 
@@ -206,14 +206,14 @@ void op_trust(struct request *r)
 
 struct list {
     Ringkeep__RoleRow row[ROLE_COUNT], *pointer[ROLE_COUNT];
-    struct roles_fact fact[ROLE_COUNT];
+    struct roles_status fact[ROLE_COUNT];
     size_t count;
 };
 
 static void fill_row(struct list *l, size_t i)
 {
     static const Ringkeep__RoleRow empty = RINGKEEP__ROLE_ROW__INIT;
-    const struct roles_fact *fact = &l->fact[i];
+    const struct roles_status *fact = &l->fact[i];
     Ringkeep__RoleRow *row = &l->row[i];
     *row = empty;
     row->role = fact->role;

@@ -79,7 +79,7 @@ enum err searches_wait(
     return ERR_OK;
 }
 
-bool searches_over(const struct searches *s)
+bool searches_slice_expired(const struct searches *s)
 {
     return now_ns(s) >= s->until_ns;
 }

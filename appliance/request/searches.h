@@ -29,6 +29,6 @@ enum err searches_wait(struct searches *s,
                        void (*go)(void *arg),
                        void *arg) MUST_USE;
 /* Call within `go`. True if the time slice is used up and the search must wait again. */
-bool searches_over(const struct searches *s);
+bool searches_slice_expired(const struct searches *s);
 
 #endif

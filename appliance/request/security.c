@@ -15,7 +15,7 @@
 
 #define KEYS_TEXT (2u * (2u * ID_SIZE + 1u)) /* two hexadecimal ids, for a key pair */
 
-static bool may_say(struct client *c, uint64_t now_ms)
+static bool may_log(struct client *c, uint64_t now_ms)
 {
     const uint64_t second = now_ms / 1000;
     if (c->log_s != second) {
@@ -69,7 +69,7 @@ void security_log(const struct request *r, const char *what, enum err e)
 {
     struct client *c = r->client;
     char keyring[LIMIT_LABEL + 1], keys[KEYS_TEXT];
-    if (!may_say(c, clock_mono_ms(r->a->clock))) {
+    if (!may_log(c, clock_mono_ms(r->a->clock))) {
         return;
     }
     find_keyring(r, keyring);
@@ -89,7 +89,7 @@ void security_log(const struct request *r, const char *what, enum err e)
 void security_log_frame(
     const struct appliance *a, struct client *c, uint64_t number, const char *what, enum err e)
 {
-    if (may_say(c, clock_mono_ms(a->clock))) {
+    if (may_log(c, clock_mono_ms(a->clock))) {
         log_event(&(struct log_event){ .op = number,
                                        .class_name = "session",
                                        .who = c->who,

@@ -316,7 +316,7 @@ static void on_opened(struct request *r, enum err e, const struct core_reply *co
     unsigned role = ROLE_PUBLIC;
     if (e == ERR_TICKET_LATE && !op->barrier_done) {
         op->barrier_done = true;
-        request_see(r, cluster_barrier, 0, on_seen);
+        request_await_confirmed(r, cluster_barrier, 0, on_seen);
         return;
     }
     if (e == ERR_PED_INACTIVE && r->client->minor < MINOR_OF_FAILOVER) {

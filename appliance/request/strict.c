@@ -126,7 +126,7 @@ bool strict_passes(struct request *r, const struct store_view *view)
         }
         return true;
     }
-    if (!r->confirmed && !cluster_covers(r->a->cluster, uses.strict, r->shown)) {
+    if (!r->confirmed && !cluster_may_use_keys(r->a->cluster, uses.strict, r->shown)) {
         dispatch_confirm(r);
         return false;
     }
@@ -147,14 +147,14 @@ static bool is_everywhere(const struct request *r, uint64_t index)
     return count > 0;
 }
 
-static void look(struct request *r)
+static void poll_members(struct request *r)
 {
     if (is_everywhere(r, r->awaited)) {
         r->index_cb(r, ERR_OK, r->awaited);
     } else if (task_remaining_ms(&r->task) < REPLY_MS) {
         r->index_cb(r, ERR_NOT_EVERYWHERE, r->awaited);
     } else {
-        request_later(r, POLL_MS, look);
+        request_later(r, POLL_MS, poll_members);
     }
 }
 
@@ -163,5 +163,5 @@ void strict_everywhere(struct request *r, uint64_t index, request_index_cb cb)
 {
     r->index_cb = cb;
     r->awaited = index;
-    request_later(r, 2 * POLL_MS, look);
+    request_later(r, 2 * POLL_MS, poll_members);
 }

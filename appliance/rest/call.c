@@ -57,21 +57,21 @@ static enum err open_call(struct rest *r,
     return ERR_OK;
 }
 
-struct rest_call *rest_ask(struct rest *r,
-                           const struct rest_visit *v,
-                           struct buf *text,
-                           struct rest_answer *out)
+struct rest_call *rest_call_start(struct rest *r,
+                                  const struct rest_visit *v,
+                                  struct buf *text,
+                                  struct rest_answer *out)
 {
     BUF_SCOPED frame = { 0 };
-    char wrong[FORM_WRONG] = "";
+    char problem[FORM_PROBLEM_SIZE] = "";
     struct rest_call *c = NULL;
-    enum err e = form_frame(&v->command, text, &frame, wrong);
+    enum err e = form_frame(&v->command, text, &frame, problem);
     if (e == ERR_OK) {
         e = open_call(r, v, buf_bytes(&frame), &c);
     }
     if (e != ERR_OK) {
         rest_refuse(
-            e, e == ERR_BUSY ? "too many concurrent requests: wait for their responses" : wrong,
+            e, e == ERR_BUSY ? "too many concurrent requests: wait for their responses" : problem,
             out);
     }
     return c;
@@ -96,7 +96,7 @@ static enum err read_some(struct rest_call *c, struct frame *f)
     if (n <= 0) {
         return ERR_BUSY; /* the listener is full or closing */
     }
-    frames_came(&c->in, (size_t)n);
+    frames_commit(&c->in, (size_t)n);
     return frames_next(&c->in, f);
 }
 
@@ -111,8 +111,9 @@ enum err rest_call_reply(struct rest_call *c,
     if (e == ERR_NOTFOUND) {
         return e;
     }
-    e = e == ERR_OK ? message_hear(&ringkeep__admin_reply__descriptor, f.payload, arena, &message)
-                    : e;
+    e = e == ERR_OK
+            ? message_unpack_lenient(&ringkeep__admin_reply__descriptor, f.payload, arena, &message)
+            : e;
     if (e != ERR_OK) {
         rest_refuse(e,
                     "the member ended the request without a response: check whether it took effect "
@@ -129,7 +130,7 @@ enum err rest_call_reply(struct rest_call *c,
     return ERR_OK;
 }
 
-bool rest_call_hear(struct rest_call *c, struct rest_answer *out)
+bool rest_call_read(struct rest_call *c, struct rest_answer *out)
 {
     MESSAGE_SCOPED *arena = NULL;
     const Ringkeep__AdminReply *reply = NULL;

@@ -26,16 +26,16 @@ struct form {
     Ringkeep__AdminEnvelope envelope[ENVELOPES], *envelopes[ENVELOPES];
     struct buf *bytes; /* decoded values, which never exceed the input's size */
     size_t size;
-    char *wrong;
+    char *problem;
 };
 
-static enum err wrong(struct form *f, const char *format, ...)
+static enum err usage_error(struct form *f, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-static enum err wrong(struct form *f, const char *format, ...)
+static enum err usage_error(struct form *f, const char *format, ...)
 {
     va_list list;
     va_start(list, format);
-    (void)vsnprintf(f->wrong, FORM_WRONG, format, list);
+    (void)vsnprintf(f->problem, FORM_PROBLEM_SIZE, format, list);
     va_end(list);
     return ERR_USAGE;
 }
@@ -81,7 +81,7 @@ static enum err add_text(struct form *f, const char *name, const char *text)
 {
     Ringkeep__AdminArgument *a = add(f, name);
     if (a == NULL) {
-        return wrong(f, "too many arguments: the limit is %u", ARGUMENTS);
+        return usage_error(f, "too many arguments: the limit is %u", ARGUMENTS);
     }
     a->text = wire_text(text);
     return ERR_OK;
@@ -95,7 +95,7 @@ static enum err take_hex(struct form *f,
     const size_t size = text == NULL ? 0 : strlen(text) / 2;
     uint8_t *at = text == NULL || 2 * size != strlen(text) ? NULL : take_space(f, size);
     if (at == NULL || hex_to(text, at, size) != ERR_OK) {
-        return wrong(f, "'%.64s' must be a string of hexadecimal digits, two per byte", name);
+        return usage_error(f, "'%.64s' must be a string of hexadecimal digits, two per byte", name);
     }
     *out = wire_array(at, size);
     return ERR_OK;
@@ -105,7 +105,7 @@ static enum err add_hex(struct form *f, const char *name, const char *text)
 {
     Ringkeep__AdminArgument *a = add(f, name);
     if (a == NULL) {
-        return wrong(f, "too many arguments: the limit is %u", ARGUMENTS);
+        return usage_error(f, "too many arguments: the limit is %u", ARGUMENTS);
     }
     a->has_data = 1;
     return take_hex(f, name, text, &a->data);
@@ -123,12 +123,12 @@ static enum err add_policies(struct form *f, const char *name, const json_t *val
         const json_int_t is = json_integer_value(one);
         if (one != NULL && (!json_is_integer(one) || is < 0 || is > UINT32_MAX ||
                             policy_change_add(&changes, n, (uint32_t)is) != ERR_OK)) {
-            return wrong(f, "the value of policy %u in '%.64s' must be a number", n, name);
+            return usage_error(f, "the value of policy %u in '%.64s' must be a number", n, name);
         }
     }
     uint8_t *at = take_space(f, POLICY_CHANGE * changes.count);
     if (a == NULL || at == NULL || changes.count == 0 || changes.count != json_object_size(value)) {
-        return wrong(
+        return usage_error(
             f, "'%.64s' must be an object that maps policy numbers to values: {\"33\": 10}", name);
     }
     a->has_data = 1;
@@ -149,7 +149,8 @@ static enum err add_keyrings(struct form *f, const char *name, const json_t *val
         f->argument[f->request.n_arguments - 1].text = wire_text(label);
         more = i + 1 < json_array_size(value);
     }
-    return !more ? ERR_OK : wrong(f, "'%.64s' must be a list of objects with label and id", name);
+    return !more ? ERR_OK
+                 : usage_error(f, "'%.64s' must be a list of objects with label and id", name);
 }
 
 /* Adds a number as text, which handlers expect. Strings are accepted too, for older callers. */
@@ -162,7 +163,7 @@ static enum err add_number(struct form *f, const char *name, const json_t *value
     const size_t size = (size_t)snprintf(digits, sizeof digits, "%lld", json_integer_value(value));
     uint8_t *at = take_space(f, size + 1);
     if (!json_is_integer(value) || json_integer_value(value) < 0 || at == NULL) {
-        return wrong(f, "'%.64s' must be a whole number, 0 or more", name);
+        return usage_error(f, "'%.64s' must be a whole number, 0 or more", name);
     }
     memcpy(at, digits, size + 1);
     return add_text(f, name, (const char *)at);
@@ -177,7 +178,7 @@ static enum err add_value(struct form *f,
     switch (type) {
         case ANSWER_FLAG:
             if (!json_is_boolean(value)) {
-                return wrong(f, "'%.64s' must be true or false", name);
+                return usage_error(f, "'%.64s' must be true or false", name);
             }
             return json_is_true(value) ? add_text(f, name, "yes") : ERR_OK;
         case ANSWER_HEX: return add_hex(f, name, text);
@@ -192,7 +193,7 @@ static enum err add_value(struct form *f,
         case ANSWER_VERDICTS:
         default:
             return text != NULL ? add_text(f, name, text)
-                                : wrong(f, "'%.64s' must be a string", name);
+                                : usage_error(f, "'%.64s' must be a string", name);
     }
 }
 
@@ -203,8 +204,9 @@ static enum err take_delegation(struct form *f, const char *text, ProtobufCBinar
 {
     uint8_t *at = text == NULL ? NULL : take_space(f, DELEGATION_SIZE);
     if (at == NULL || !delegation_from_text(bytes_of_text(text), at)) {
-        return wrong(f, "'lent' must be a delegation token (rkl_..) from 'ringkeep po delegate' or "
-                        "'co delegate'");
+        return usage_error(
+            f, "'lent' must be a delegation token (rkl_..) from 'ringkeep po delegate' or "
+               "'co delegate'");
     }
     *out = wire_array(at, DELEGATION_SIZE);
     return ERR_OK;
@@ -215,12 +217,13 @@ static enum err add_login(struct form *f, const json_t *login)
     const size_t n = f->request.n_envelopes;
     const char *purpose = json_string_value(json_object_get(login, "purpose"));
     if (n == ENVELOPES || purpose == NULL) {
-        return wrong(f, "each of 'logins' needs purpose, challenge and envelope, or purpose and "
-                        "lent: see 'ringkeep seal'");
+        return usage_error(f,
+                           "each of 'logins' needs purpose, challenge and envelope, or purpose and "
+                           "lent: see 'ringkeep seal'");
     }
     const bool delegation = json_object_get(login, "lent") != NULL;
     if (json_object_size(login) > (delegation ? 2u : 3u)) {
-        return wrong(
+        return usage_error(
             f,
             "each of 'logins' accepts only purpose, challenge and envelope, or purpose and lent");
     }
@@ -241,7 +244,7 @@ static enum err add_login(struct form *f, const json_t *login)
 static enum err add_logins(struct form *f, const json_t *logins)
 {
     if (!json_is_array(logins)) {
-        return wrong(f, "'logins' must be a list: see 'ringkeep seal'");
+        return usage_error(f, "'logins' must be a list: see 'ringkeep seal'");
     }
     for (size_t i = 0; i < json_array_size(logins); i++) {
         TRY(add_login(f, json_array_get(logins, i)));
@@ -261,8 +264,8 @@ static enum err unknown(struct form *f, const char *name)
         const size_t used = strlen(all);
         (void)snprintf(all + used, sizeof all - used, "%s%s", used == 0 ? "" : ", ", n.name);
     }
-    return wrong(f, "'%s' does not take '%.64s'; it takes %s", f->command->command, name,
-                 all[0] == '\0' ? "nothing" : all);
+    return usage_error(f, "'%s' does not take '%.64s'; it takes %s", f->command->command, name,
+                       all[0] == '\0' ? "nothing" : all);
 }
 
 static enum err check_needed(struct form *f)
@@ -275,7 +278,7 @@ static enum err check_needed(struct form *f)
             has = strcmp(f->argument[i].name, n.name) == 0;
         }
         if (!has) {
-            return wrong(f, "'%s' needs '%s'", f->command->command, n.name);
+            return usage_error(f, "'%s' needs '%s'", f->command->command, n.name);
         }
     }
     return ERR_OK;
@@ -307,7 +310,7 @@ static enum err take_query(struct form *f, struct buf *text)
         char *name = (char *)text->data + at, *value = strchr(name, '=');
         at += strlen(name) + 1;
         if (value == NULL) {
-            return wrong(f, "query parameter '%.64s' has no value: write name=value", name);
+            return usage_error(f, "query parameter '%.64s' has no value: write name=value", name);
         }
         *value++ = '\0';
         if (!answer_takes(f->command, name, &n)) {
@@ -334,26 +337,27 @@ static enum err read_body(struct form *f, struct buf *text, json_t **out)
     }
     const enum err e = text_clean(text, 2 * text->size + 4, &why);
     if (e != ERR_OK) {
-        (void)wrong(f, "the body %s", e == ERR_DATA_INVALID ? why : err_text(e));
+        (void)usage_error(f, "the body %s", e == ERR_DATA_INVALID ? why : err_text(e));
         return e;
     }
     *out = json_loadb((const char *)text->data, text->size, JSON_REJECT_DUPLICATES, &error);
     if (*out == NULL) {
-        return wrong(f, "the body is not valid JSON: %s, in line %d", error.text, error.line);
+        return usage_error(f, "the body is not valid JSON: %s, in line %d", error.text, error.line);
     }
-    return json_is_object(*out) ? ERR_OK
-                                : wrong(f, "the body must be a JSON object: {\"label\": \"a\"}");
+    return json_is_object(*out)
+               ? ERR_OK
+               : usage_error(f, "the body must be a JSON object: {\"label\": \"a\"}");
 }
 
 enum err form_frame(const struct answer_command *v,
                     struct buf *text,
                     struct buf *out,
-                    char wrong_text[FORM_WRONG])
+                    char problem[FORM_PROBLEM_SIZE])
 {
     BUF_SCOPED bytes = { 0 };
-    struct form f = { .command = v, .bytes = &bytes, .wrong = wrong_text };
+    struct form f = { .command = v, .bytes = &bytes, .problem = problem };
     json_t *object = NULL;
-    wrong_text[0] = '\0';
+    problem[0] = '\0';
     TRY(open_form(&f, text->size));
     if (v->read_only) {
         TRY(take_query(&f, text));

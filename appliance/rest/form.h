@@ -6,13 +6,13 @@
 #include "base/bytes.h"
 #include "proto/answer.h"
 
-#define FORM_WRONG 512u
+#define FORM_PROBLEM_SIZE 512u
 
 /* Appends the admin request frame to `out`. `text` is the body or query, as for rest_call_start. If
  * the input is invalid, `problem` describes why. */
 enum err form_frame(const struct answer_command *v,
                     struct buf *text,
                     struct buf *out,
-                    char wrong[FORM_WRONG]) MUST_USE;
+                    char problem[FORM_PROBLEM_SIZE]) MUST_USE;
 
 #endif

@@ -33,8 +33,8 @@ enum err quota_take(struct quotas *s, const char *account, uint64_t now_ms)
     if (one == NULL) {
         return ERR_BUSY;
     }
-    const double came = (double)(now_ms - one->last_ms) * LIMIT_REST_PER_S / 1000;
-    one->left = one->left + came < LIMIT_REST_BURST ? one->left + came : LIMIT_REST_BURST;
+    const double refill = (double)(now_ms - one->last_ms) * LIMIT_REST_PER_S / 1000;
+    one->left = one->left + refill < LIMIT_REST_BURST ? one->left + refill : LIMIT_REST_BURST;
     one->last_ms = now_ms;
     if (one->left < 1) {
         return ERR_BUSY;

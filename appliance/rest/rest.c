@@ -50,7 +50,7 @@ static void address_text(const uint8_t address[16], char out[INET6_ADDRSTRLEN])
                     INET6_ADDRSTRLEN);
 }
 
-void rest_stranger(const uint8_t address[16], struct admin_who *who)
+void rest_anonymous(const uint8_t address[16], struct admin_who *who)
 {
     char from[INET6_ADDRSTRLEN] = "";
     *who = (struct admin_who){ .kind = ADMIN_HTTPS };
@@ -95,12 +95,12 @@ void rest_log_refusal(struct rest *r, const char *from, enum err e)
     }
 }
 
-bool rest_who(struct rest *r,
-              const struct rest_head *h,
-              struct admin_who *who,
-              struct rest_answer *out)
+bool rest_authenticate(struct rest *r,
+                       const struct rest_head *h,
+                       struct admin_who *who,
+                       struct rest_answer *out)
 {
-    rest_stranger(h->address, who);
+    rest_anonymous(h->address, who);
     enum err e = find_account(r, h, who);
     if (e == ERR_LOGIN_REQUIRED) {
         rest_refuse(e,
@@ -145,10 +145,10 @@ static bool refuse_method(bool gets, struct rest_answer *out)
     return false;
 }
 
-bool rest_meet(struct rest *r,
-               const struct rest_head *h,
-               struct rest_visit *v,
-               struct rest_answer *out)
+bool rest_route_head(struct rest *r,
+                     const struct rest_head *h,
+                     struct rest_visit *v,
+                     struct rest_answer *out)
 {
     static const char root[] = OPENAPI_ROOT "/";
     if (h->gets && strcmp(h->path, "/api/openapi.json") == 0) {
@@ -172,5 +172,5 @@ bool rest_meet(struct rest *r,
                       "the body must be JSON, with the header 'Content-Type: application/json'",
                       out);
     }
-    return rest_who(r, h, &v->who, out);
+    return rest_authenticate(r, h, &v->who, out);
 }

@@ -25,8 +25,8 @@ struct rest_head {
     bool json;        /* the content type is JSON */
     bool query;       /* the URL has query parameters */
     const char *path;
-    const char *authorization; /* the Authorization header, or "" */
-    const uint8_t *spki; /* SHA-256 of the client certificate's public key, or NULL */
+    const char *authorization;       /* the Authorization header, or "" */
+    const uint8_t *spki;             /* SHA-256 of the client certificate's public key, or NULL */
     const struct admin_who *session; /* the console session's identity, or NULL */
     uint8_t address[16];             /* the peer's address, as in struct core_origin */
 };
@@ -45,30 +45,30 @@ struct rest_visit {
 };
 
 /* Initializes `who` as an unauthenticated caller from this address. */
-void rest_stranger(const uint8_t address[16], struct admin_who *who);
+void rest_anonymous(const uint8_t address[16], struct admin_who *who);
 /* Writes a failed authentication to the security log, at a limited rate. */
 void rest_log_refusal(struct rest *r, const char *from, enum err e);
 /* Authenticates the account. On false, *out is the error response. */
-bool rest_who(struct rest *r,
-              const struct rest_head *h,
-              struct admin_who *who,
-              struct rest_answer *out);
+bool rest_authenticate(struct rest *r,
+                       const struct rest_head *h,
+                       struct admin_who *who,
+                       struct rest_answer *out);
 /* Routes and authenticates a request before its body is read. On false, *out is the response. */
-bool rest_meet(struct rest *r,
-               const struct rest_head *h,
-               struct rest_visit *v,
-               struct rest_answer *out);
+bool rest_route_head(struct rest *r,
+                     const struct rest_head *h,
+                     struct rest_visit *v,
+                     struct rest_answer *out);
 
 /* Sends the request to the admin listener. text, which may be modified, is the body or, for GET,
  * NUL-terminated "name=value" pairs. If this returns NULL, *out is the response; otherwise it
  * arrives on the call's descriptor. */
-struct rest_call *rest_ask(struct rest *r,
-                           const struct rest_visit *v,
-                           struct buf *text,
-                           struct rest_answer *out);
+struct rest_call *rest_call_start(struct rest *r,
+                                  const struct rest_visit *v,
+                                  struct buf *text,
+                                  struct rest_answer *out);
 int rest_call_fd(const struct rest_call *c); /* the call keeps ownership */
 /* Call when the descriptor is readable or closed. Returns true once *out holds the response. */
-bool rest_call_hear(struct rest_call *c, struct rest_answer *out);
+bool rest_call_read(struct rest_call *c, struct rest_answer *out);
 /* Like rest_call_read, but yields the unpacked reply, or ERR_NOTFOUND while it is incomplete. For
  * any other error, *out is the response. */
 struct Ringkeep__AdminReply;

@@ -58,7 +58,7 @@ static void on_seen(void *arg, enum err e, const struct core_reply *reply)
     p->ask_ms += p->lacks_key ? 0 : ASK_IDLE_MS;
 }
 
-static void tell_core(struct rollover *s, const Ringkeep__RolloverRow *r)
+static void sync_core(struct rollover *s, const Ringkeep__RolloverRow *r)
 {
     struct rollover_phases *p = &s->phases;
     if (p->generation != r->generation || p->phase != r->phase) {
@@ -226,7 +226,7 @@ void rollover_phases_round(struct rollover *s)
     const Ringkeep__RolloverRow *r = rollover_of(s->cluster);
     const struct rollover_phases *p = &s->phases;
     if (!p->asking) {
-        tell_core(s, r);
+        sync_core(s, r);
     }
     if (!p->asking && p->lacks_key && rollover_now(s) >= p->fetch_ms) {
         fetch(s, r);

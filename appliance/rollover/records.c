@@ -100,13 +100,13 @@ static enum err reseal(struct rollover *s, const uint8_t keyring_id[ID_SIZE])
     return e;
 }
 
-static bool has_next(const struct rollover *s, struct rollover_queue *q, unsigned most)
+static bool has_next(const struct rollover *s, struct rollover_queue *q, unsigned max_running)
 {
     const bool more = s->leads && q->next < q->count;
     if (!more && q->running == 0) {
         q->next = q->count = 0;
     }
-    return more && q->running < most;
+    return more && q->running < max_running;
 }
 
 void rollover_records_round(struct rollover *s)

@@ -29,7 +29,7 @@ static void note_cluster(struct rollover *s, const Ringkeep__ClusterRow *c)
     }
 }
 
-static bool core_opens(struct rollover *s)
+static bool core_has_current_smk(struct rollover *s)
 {
     const uint8_t *primary = core_port_status(s->a->port)->smk_id;
     if (memcmp(s->current, primary, ID_SIZE) != 0 && memcmp(s->current, s->usable, ID_SIZE) != 0 &&
@@ -58,7 +58,7 @@ bool rollover_serves(const struct appliance *a, const struct store_view *view)
         note_cluster(s, c);
     }
     s->requests++;
-    return core_opens(s);
+    return core_has_current_smk(s);
 }
 
 struct survey {
@@ -106,7 +106,7 @@ static void run_round(struct rollover *s)
     s->leads = raft.role == REPLICA_LEADER && raft.leader_ready;
     s->error = rollover_now(s) < s->error_ms + ERROR_MS ? s->error : ERR_OK;
     note_cluster(s, s->cluster);
-    if (s->rolled && core_opens(s)) {
+    if (s->rolled && core_has_current_smk(s)) {
         if (rollover_now(s) >= s->survey_ms) {
             survey(s);
         }

@@ -18,7 +18,7 @@
 /* Uses net-snmp's experimental subtree, because Ringkeep has no IANA enterprise number. */
 #define ROOT 1, 3, 6, 1, 4, 1, 8072, 9999, 9999, 1792
 #define ROOT_SIZE 10u
-#define TURN_S 1u
+#define POLL_S 1u
 
 static netsnmp_table_data_set *members, *alerts;
 static netsnmp_table_row **alert_rows; /* in the order of snmp_alerts */
@@ -40,9 +40,9 @@ static int on_value(netsnmp_mib_handler *handler,
         const long value = (long)v->value;
         return snmp_set_var_typed_value(request->requestvb, ASN_INTEGER, &value, sizeof value);
     }
-    const double most = 18446744073709549568.0; /* the largest double below 2^64 */
-    const uint64_t whole = v->value >= most ? UINT64_MAX : v->value <= 0 ? 0 : (uint64_t)v->value;
-    const struct counter64 value = { whole >> 32, whole & UINT32_MAX };
+    const double max = 18446744073709549568.0; /* the largest double below 2^64 */
+    const uint64_t clamped = v->value >= max ? UINT64_MAX : v->value <= 0 ? 0 : (uint64_t)v->value;
+    const struct counter64 value = { clamped >> 32, clamped & UINT32_MAX };
     return snmp_set_var_typed_value(request->requestvb, ASN_COUNTER64, &value, sizeof value);
 }
 
@@ -61,16 +61,16 @@ static bool register_value(struct snmp_value *v)
 
 /* -- tables ---------------------------------------------------------------------------------- */
 
-static netsnmp_table_data_set *register_table(const char *word, oid number, unsigned columns)
+static netsnmp_table_data_set *register_table(const char *table_name, oid number, unsigned columns)
 {
     const oid name[] = { ROOT, 1, number };
-    netsnmp_table_data_set *t = netsnmp_create_table_data_set(word);
+    netsnmp_table_data_set *t = netsnmp_create_table_data_set(table_name);
     netsnmp_table_dataset_add_index(t, ASN_OCTET_STR);
     for (unsigned i = 2; i <= columns; i++) {
         (void)netsnmp_table_set_add_default_row(t, i, ASN_NULL, 0, NULL, 0);
     }
-    netsnmp_handler_registration *r =
-        netsnmp_create_handler_registration(word, NULL, name, OID_LENGTH(name), HANDLER_CAN_RONLY);
+    netsnmp_handler_registration *r = netsnmp_create_handler_registration(
+        table_name, NULL, name, OID_LENGTH(name), HANDLER_CAN_RONLY);
     return r != NULL && netsnmp_register_table_data_set(r, t, NULL) == SNMPERR_SUCCESS ? t : NULL;
 }
 
@@ -83,9 +83,9 @@ static netsnmp_table_row *add_row(netsnmp_table_data_set *t, const char *name)
 }
 
 /* Sets a column to an SNMPv2-TC TruthValue: 1 for true, 2 for false. */
-static void put_truth(netsnmp_table_row *row, unsigned column, bool is_so)
+static void put_truth(netsnmp_table_row *row, unsigned column, bool truth)
 {
-    const long value = is_so ? 1 : 2;
+    const long value = truth ? 1 : 2;
     (void)netsnmp_set_row_column(row, column, ASN_INTEGER, &value, sizeof value);
 }
 
@@ -193,11 +193,11 @@ enum err snmp_agent_open(const char *socket)
     }
     TRY(put_alerts());
     init_snmp("ringkeep-snmp");
-    (void)snmp_alarm_register(TURN_S, SA_REPEAT, on_alarm, NULL);
+    (void)snmp_alarm_register(POLL_S, SA_REPEAT, on_alarm, NULL);
     return ERR_OK;
 }
 
-void snmp_agent_turn(void)
+void snmp_agent_poll(void)
 {
     (void)agent_check_and_process(1);
 }

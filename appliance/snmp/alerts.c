@@ -73,19 +73,19 @@ static bool holds(struct rule *r, double value, uint64_t now_ms)
 /* An alert keeps its state while its metric is unknown. */
 void snmp_alerts_check(const struct snmp_numbers *n,
                        uint64_t now_ms,
-                       void (*turned)(const struct snmp_alert *a))
+                       void (*on_change)(const struct snmp_alert *a))
 {
     for (unsigned i = 0; i < ALERTS; i++) {
         double value = 0;
         if (!snmp_numbers_find(n, rules[i].metric, &value)) {
             continue;
         }
-        const bool is_so = holds(&rules[i], value, now_ms);
-        rules[i].since_ms = !is_so ? 0 : rules[i].since_ms == 0 ? now_ms : rules[i].since_ms;
-        const bool raised = is_so && now_ms - rules[i].since_ms >= rules[i].lasts_ms;
+        const bool active = holds(&rules[i], value, now_ms);
+        rules[i].since_ms = !active ? 0 : rules[i].since_ms == 0 ? now_ms : rules[i].since_ms;
+        const bool raised = active && now_ms - rules[i].since_ms >= rules[i].lasts_ms;
         if (raised != alerts[i].raised) {
             alerts[i].raised = raised;
-            turned(&alerts[i]);
+            on_change(&alerts[i]);
         }
     }
 }

@@ -50,7 +50,7 @@ const struct snmp_alert *snmp_alerts(unsigned *count); /* count may be NULL */
 /* Evaluates all alerts, and calls on_change for each one that was raised or cleared. */
 void snmp_alerts_check(const struct snmp_numbers *n,
                        uint64_t now_ms,
-                       void (*turned)(const struct snmp_alert *a));
+                       void (*on_change)(const struct snmp_alert *a));
 
 /* -- input and output: fetch.c, agent.c --------------------------------------------------- */
 
@@ -69,7 +69,7 @@ enum err snmp_agent_open(const char *socket) MUST_USE;
 void snmp_agent_renew(void);
 void snmp_agent_report(const struct snmp_alert *a);
 /* Serves snmpd for at most a second, reconnecting if needed. */
-void snmp_agent_turn(void);
+void snmp_agent_poll(void);
 void snmp_agent_close(void);
 
 #endif

@@ -18,7 +18,7 @@
 #define EXIT_RESTART 75
 #define URL "http://127.0.0.1:9410/metrics"
 #define EVERY_S 10u
-#define EVERY_MOST_S 3600u
+#define MAX_INTERVAL_S 3600u
 
 static volatile sig_atomic_t stopped;
 
@@ -61,7 +61,7 @@ static bool parse(int argc, char **argv, struct options *o)
 /* Parses the scrape interval. Returns 0 if it is invalid or out of range. */
 static unsigned seconds(const char *text)
 {
-    return (unsigned)decimal_or(text, EVERY_MOST_S, 0);
+    return (unsigned)decimal_or(text, MAX_INTERVAL_S, 0);
 }
 
 static void on_alert(const struct snmp_alert *a)
@@ -71,7 +71,7 @@ static void on_alert(const struct snmp_alert *a)
 }
 
 /* Scrapes the member and updates the agent. Logs its reachability at first and on changes. */
-static void look(const struct snmp_source *source, struct buf *page, bool first)
+static void scrape(const struct snmp_source *source, struct buf *page, bool first)
 {
     struct snmp_numbers *n = snmp_numbers();
     const bool was_up = n->up;
@@ -94,9 +94,9 @@ int main(int argc, char **argv)
     const struct sigaction stop = { .sa_handler = on_signal };
     BUF_SCOPED page = { 0 };
     log_init("ringkeep-snmp", LOG_LEVEL_INFO, false);
-    const bool right = parse(argc, argv, &o);
+    const bool valid = parse(argc, argv, &o);
     const unsigned every_s = o.every == NULL ? EVERY_S : seconds(o.every);
-    if (!right || every_s == 0) {
+    if (!valid || every_s == 0) {
         log_error("usage: ringkeep-snmp [--url " URL
                   "] [--ca FILE] [--certificate FILE --key FILE] [--token FILE] [--agentx SOCKET] "
                   "[--every SECONDS]");
@@ -111,10 +111,10 @@ int main(int argc, char **argv)
     for (uint64_t next_ms = 0; !stopped;) {
         const uint64_t now_ms = clock_mono_ms(clock_system());
         if (now_ms >= next_ms) {
-            look(&o.source, &page, next_ms == 0);
+            scrape(&o.source, &page, next_ms == 0);
             next_ms = now_ms + UINT64_C(1000) * every_s;
         }
-        snmp_agent_turn();
+        snmp_agent_poll();
     }
     snmp_agent_close();
     return 0;

@@ -36,7 +36,7 @@ static bool take_number(const char *text, unsigned limit, unsigned *out)
     return *out < limit;
 }
 
-static bool is_there(const struct ssh_users *p, const struct ssh_users_row *row)
+static bool is_duplicate(const struct ssh_users *p, const struct ssh_users_row *row)
 {
     for (size_t i = 0; i < p->count; i++) {
         if (strcmp(p->row[i].name, row->name) == 0 || p->row[i].number == row->number) {
@@ -58,7 +58,7 @@ static enum err take_account(struct ssh_users *p, char *rest)
         return ERR_DATA_INVALID;
     }
     (void)snprintf(row.name, sizeof row.name, "%.*s", (int)LIMIT_ACCOUNT, rest);
-    if (is_there(p, &row)) {
+    if (is_duplicate(p, &row)) {
         return ERR_DATA_INVALID;
     }
     p->row[p->count++] = row;

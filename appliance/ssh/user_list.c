@@ -61,14 +61,14 @@ void ssh_users_notes_check(struct ssh_users_notes *n, const struct appliance *a)
     if (n->path[0] == '\0' || make(a, &n->index, &text) != ERR_OK || text.size == 0) {
         return;
     }
-    const struct bytes whole = buf_bytes(&text);
-    digest_sha256(&whole, 1, digest);
+    const struct bytes content = buf_bytes(&text);
+    digest_sha256(&content, 1, digest);
     /* Do not create the file until there is an account. */
-    const bool nobody = text.size == strlen(SSH_USERS_HEAD) && access(n->path, F_OK) != 0;
-    if (nobody || memcmp(digest, n->digest, sizeof digest) == 0) {
+    const bool no_accounts = text.size == strlen(SSH_USERS_HEAD) && access(n->path, F_OK) != 0;
+    if (no_accounts || memcmp(digest, n->digest, sizeof digest) == 0) {
         return;
     }
-    if (file_save(n->path, whole, 0600, FILE_SOLE_WRITER | FILE_NO_SYNC) != ERR_OK) {
+    if (file_save(n->path, content, 0600, FILE_SOLE_WRITER | FILE_NO_SYNC) != ERR_OK) {
         log_warn("accounts: cannot write %s: %s; changes will not reach SSH", n->path,
                  strerror(errno));
         n->index = 0; /* makes the next check retry */

@@ -25,7 +25,7 @@ static bool proves(const struct wanted *w, const Ringkeep__AccountKey *key)
            secret_equal(wire_bytes(key->id), w->id);
 }
 
-static enum err look(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
+static enum err match_account(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
 {
     const struct wanted *w = arg;
     bool found = w->kind == 0 && row->number == w->number;
@@ -43,7 +43,7 @@ static enum err look(void *arg, struct bytes name, const Ringkeep__AccountRow *r
 static enum err find(const struct store_view *view, struct wanted *w)
 {
     w->account[0] = '\0';
-    TRY(query_each_account(view, bytes_of(NULL, 0), look, w));
+    TRY(query_each_account(view, bytes_of(NULL, 0), match_account, w));
     return w->account[0] != '\0' ? ERR_OK : ERR_NOTFOUND;
 }
 

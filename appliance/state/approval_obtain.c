@@ -228,7 +228,7 @@ static void on_offer(void *arg, enum err e, const struct core_reply *core)
         finish(o, e, NULL);
         return;
     }
-    task_see(&o->task, cluster_read_index, 0, UINT_MAX, on_current);
+    task_await_confirmed(&o->task, cluster_read_index, 0, UINT_MAX, on_current);
 }
 
 void approval_obtain(const struct task *t,

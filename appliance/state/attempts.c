@@ -10,7 +10,7 @@
 
 #include "appliance/task/wire.h"
 
-static unsigned least(unsigned a, unsigned b)
+static unsigned min(unsigned a, unsigned b)
 {
     return a < b ? a : b;
 }
@@ -19,23 +19,23 @@ static unsigned least(unsigned a, unsigned b)
 static enum err add_counter(const struct store_view *view,
                             const Ringkeep__KeyringRow *keyring,
                             uint64_t now_s,
-                            struct roles_fact *fact)
+                            struct roles_status *status)
 {
     uint8_t id[ID_SIZE];
     ROW_SCOPED Ringkeep__LoginRow *row = NULL;
-    const bool pair = keyring->one_counter && fact->role == ROLE_KRSO;
+    const bool pair = keyring->one_counter && status->role == ROLE_KRSO;
     TRY(wire_copy(keyring->keyring_id, id, ID_SIZE));
-    const enum err e = query_login(view, id, pair ? (unsigned)ROLE_KRCO : fact->role, &row);
+    const enum err e = query_login(view, id, pair ? (unsigned)ROLE_KRCO : status->role, &row);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
     const size_t counted = row->failed + row->n_pending;
     const uint64_t wait = row->wait_until_s > now_s ? row->wait_until_s - now_s : 0;
     const size_t left = counted < keyring->max_fail ? keyring->max_fail - counted : 0;
-    fact->tried = row->failed > 0;
-    fact->tries_left = least(fact->tries_left, (unsigned)left);
-    fact->wait_s = wait > fact->wait_s ? wait : fact->wait_s;
-    fact->locked = fact->locked || (row->failed >= keyring->max_fail && !keyring->delay);
+    status->tried = row->failed > 0;
+    status->tries_left = min(status->tries_left, (unsigned)left);
+    status->wait_s = wait > status->wait_s ? wait : status->wait_s;
+    status->locked = status->locked || (row->failed >= keyring->max_fail && !keyring->delay);
     return ERR_OK;
 }
 
@@ -43,7 +43,7 @@ enum err roles_info(const struct store_view *view,
                     const void *keyring,
                     struct bytes rows,
                     uint64_t now_s,
-                    struct roles_fact out[ROLE_COUNT],
+                    struct roles_status out[ROLE_COUNT],
                     size_t *count)
 {
     const Ringkeep__KeyringRow *row = keyring;
@@ -52,17 +52,17 @@ enum err roles_info(const struct store_view *view,
          at += CORE_ROLE_SIZE) {
         struct core_role r;
         TRY(core_role_decode(bytes_of(rows.data + at, CORE_ROLE_SIZE), &r));
-        struct roles_fact *fact = &out[(*count)++];
-        *fact = (struct roles_fact){
+        struct roles_status *status = &out[(*count)++];
+        *status = (struct roles_status){
             .role = r.role,
             .must_change = (r.flags & CORE_ROLE_MUST_CHANGE) != 0,
             .locked = (r.flags & CORE_ROLE_LOCKED) != 0,
             .resettable = (r.flags & CORE_ROLE_RESETTABLE) != 0,
-            .tries_left = r.failures < r.most ? (unsigned)(r.most - r.failures) : 0,
+            .tries_left = r.failures < r.max_failures ? (unsigned)(r.max_failures - r.failures) : 0,
             .wait_s = r.wait_s,
         };
-        fact->tries_left = least(fact->tries_left, row->max_fail);
-        TRY(add_counter(view, row, now_s, fact));
+        status->tries_left = min(status->tries_left, row->max_fail);
+        TRY(add_counter(view, row, now_s, status));
     }
     return ERR_OK;
 }
@@ -70,7 +70,7 @@ enum err roles_info(const struct store_view *view,
 /* -- describing locked-out roles -- */
 
 /* Describes who can reset the role. With single identity nobody can. */
-static const char *way_out(const Ringkeep__KeyringRow *keyring, unsigned role)
+static const char *reset_advice(const Ringkeep__KeyringRow *keyring, unsigned role)
 {
     if (role >= ROLE_LCO) {
         return "the KRCO can reset it: ringkeep role set";
@@ -80,35 +80,35 @@ static const char *way_out(const Ringkeep__KeyringRow *keyring, unsigned role)
                : "it cannot be reset";
 }
 
-static void put_hindrance(const Ringkeep__KeyringRow *keyring,
-                          const struct roles_fact *fact,
-                          char out[ROLES_HINDRANCE])
+static void put_lockout(const Ringkeep__KeyringRow *keyring,
+                        const struct roles_status *status,
+                        char out[ROLES_LOCKOUT_TEXT])
 {
     const size_t used = strlen(out);
     const char *comma = used == 0 ? "" : "; ";
-    const char *name = role_name(fact->role);
-    if (fact->locked) {
-        (void)snprintf(out + used, ROLES_HINDRANCE - used, "%s%s locked, %s", comma, name,
-                       way_out(keyring, fact->role));
-    } else if (fact->wait_s > 0) {
-        (void)snprintf(out + used, ROLES_HINDRANCE - used,
+    const char *name = role_name(status->role);
+    if (status->locked) {
+        (void)snprintf(out + used, ROLES_LOCKOUT_TEXT - used, "%s%s locked, %s", comma, name,
+                       reset_advice(keyring, status->role));
+    } else if (status->wait_s > 0) {
+        (void)snprintf(out + used, ROLES_LOCKOUT_TEXT - used,
                        "%s%s is blocked for %llu s after failed logins", comma, name,
-                       (unsigned long long)fact->wait_s);
+                       (unsigned long long)status->wait_s);
     }
 }
 
-bool roles_hindrance(const struct store_view *view,
-                     const void *keyring,
-                     uint64_t now_s,
-                     char out[ROLES_HINDRANCE])
+bool roles_describe_lockouts(const struct store_view *view,
+                             const void *keyring,
+                             uint64_t now_s,
+                             char out[ROLES_LOCKOUT_TEXT])
 {
     const Ringkeep__KeyringRow *row = keyring;
     out[0] = '\0';
     for (unsigned role = ROLE_KRSO; role <= ROLE_CU; role++) {
-        struct roles_fact fact = { .role = role };
-        const bool twin = row->one_counter && role == ROLE_KRSO; /* reported as the KRCO */
-        if (!twin && add_counter(view, row, now_s, &fact) == ERR_OK) {
-            put_hindrance(row, &fact, out);
+        struct roles_status status = { .role = role };
+        const bool shared = row->one_counter && role == ROLE_KRSO; /* reported as the KRCO */
+        if (!shared && add_counter(view, row, now_s, &status) == ERR_OK) {
+            put_lockout(row, &status, out);
         }
     }
     return out[0] != '\0';

@@ -7,7 +7,7 @@
 #include "proto/core.h"
 #include "keyring/store/query.h"
 
-struct roles_fact {
+struct roles_status {
     unsigned role;
     bool must_change;
     bool locked;         /* refuses logins until the role is reset */
@@ -21,15 +21,15 @@ enum err roles_info(const struct store_view *view,
                     const void *keyring,
                     struct bytes rows,
                     uint64_t now_s,
-                    struct roles_fact out[ROLE_COUNT],
+                    struct roles_status out[ROLE_COUNT],
                     size_t *count) MUST_USE;
 
 /* Describes the roles that currently refuse logins according to the cluster's counters, and the
  * remedy. Yields "" and false if there are none. Cores also keep their own counts (roles_info). */
-#define ROLES_HINDRANCE 160u
-bool roles_hindrance(const struct store_view *view,
-                     const void *keyring,
-                     uint64_t now_s,
-                     char out[ROLES_HINDRANCE]);
+#define ROLES_LOCKOUT_TEXT 160u
+bool roles_describe_lockouts(const struct store_view *view,
+                             const void *keyring,
+                             uint64_t now_s,
+                             char out[ROLES_LOCKOUT_TEXT]);
 
 #endif

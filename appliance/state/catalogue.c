@@ -18,9 +18,9 @@ struct row {
     uint8_t object_id[ID_SIZE];
     uint64_t stamp;
     struct ring *ring;
-    struct row *chain;             /* next in the hash bucket */
-    struct row *newer, *older;     /* the LRU list */
-    struct row *sibling, *brother; /* the list of the keyring's rows */
+    struct row *chain;                 /* next in the hash bucket */
+    struct row *newer, *older;         /* the LRU list */
+    struct row *ring_next, *ring_prev; /* the list of the keyring's rows */
     size_t size;
     uint8_t attributes[];
 };
@@ -97,9 +97,9 @@ static void drop_row(struct catalogue *c, struct row **at)
     assert(r != NULL);
     *at = r->chain;
     use_unlink(c, r);
-    *(r->brother != NULL ? &r->brother->sibling : &r->ring->first) = r->sibling;
-    if (r->sibling != NULL) {
-        r->sibling->brother = r->brother;
+    *(r->ring_prev != NULL ? &r->ring_prev->ring_next : &r->ring->first) = r->ring_next;
+    if (r->ring_next != NULL) {
+        r->ring_next->ring_prev = r->ring_prev;
     }
     assert(c->size >= cost(r) && c->count > 0);
     c->size -= cost(r);
@@ -164,9 +164,9 @@ static void link_row(struct catalogue *c, struct row *r)
     struct row **bucket = bucket_of(c, r->object_id);
     r->chain = *bucket;
     *bucket = r;
-    r->sibling = r->ring->first;
-    if (r->sibling != NULL) {
-        r->sibling->brother = r;
+    r->ring_next = r->ring->first;
+    if (r->ring_next != NULL) {
+        r->ring_next->ring_prev = r;
     }
     r->ring->first = r;
     use_push(c, r);

@@ -44,7 +44,7 @@ uint64_t counts_begin(const struct appliance *a);
 struct counted {
     unsigned kind, strict;
     enum err result;
-    uint64_t came_ns;          /* from counts_begin; the request is not counted if 0 */
+    uint64_t arrived_ns;       /* from counts_begin; the request is not counted if 0 */
     const uint8_t *keyring_id; /* NULL if the request had no session */
 };
 void counts_request(const struct appliance *a, const struct counted *r);

@@ -11,9 +11,9 @@
 struct logins_client {
     struct logins_client *next;
     uint8_t spki_hash[X509_SPKI_HASH];
-    unsigned turns; /* this client's queued logins; it is freed at 0 */
-    unsigned seen;  /* how many of them `choose` has passed so far */
-    uint64_t had;   /* sequence number of this client's latest turn */
+    unsigned turns;     /* this client's queued logins; it is freed at 0 */
+    unsigned seen;      /* how many of them `choose` has passed so far */
+    uint64_t last_turn; /* sequence number of this client's latest turn */
 };
 
 struct logins {
@@ -112,26 +112,26 @@ static void take_out(struct logins *l, struct logins_turn *t)
 /* Whether t may take over the reservation of `holder` or, if that is NULL, start a new round. */
 static bool may_have(const struct logins *l,
                      const struct logins_turn *t,
-                     const struct logins_turn *of)
+                     const struct logins_turn *holder)
 {
-    return !t->holding && (of != NULL ? t->joins && same(t, of) : !held(l, t));
+    return !t->holding && (holder != NULL ? t->joins && same(t, holder) : !held(l, t));
 }
 
 /* Picks the next login fairly: every client's first comes before any client's second. Ties go to
  * the client that was served longest ago. */
-static struct logins_turn *choose(struct logins *l, const struct logins_turn *of)
+static struct logins_turn *choose(struct logins *l, const struct logins_turn *holder)
 {
     struct logins_turn *best = NULL;
-    unsigned least = 0; /* position of `best` among its client's logins */
+    unsigned best_rank = 0; /* position of `best` among its client's logins */
     for (struct logins_client *c = l->clients; c != NULL; c = c->next) {
         c->seen = 0;
     }
     for (struct logins_turn *at = l->first; at != NULL; at = at->next) {
         const unsigned before = at->who->seen++;
-        const bool sooner =
-            best == NULL || before < least || (before == least && at->who->had < best->who->had);
-        if (sooner && may_have(l, at, of)) {
-            least = before;
+        const bool sooner = best == NULL || before < best_rank ||
+                            (before == best_rank && at->who->last_turn < best->who->last_turn);
+        if (sooner && may_have(l, at, holder)) {
+            best_rank = before;
             best = at;
         }
     }
@@ -141,7 +141,7 @@ static struct logins_turn *choose(struct logins *l, const struct logins_turn *of
 static void hold(struct logins *l, struct logins_turn *t)
 {
     t->holding = true;
-    t->who->had = ++l->turns;
+    t->who->last_turn = ++l->turns;
     l->waiting--;
 }
 

@@ -23,7 +23,7 @@ struct logins_turn { /* owned by the caller, and must live until its turn ends *
     uint64_t deadline_ms; /* monotonic */
     logins_turn_cb cb;
     void *arg;
-    struct logins_turn *next;  /* this and the following fields are private to logins.c */
+    struct logins_turn *next; /* this and the following fields are private to logins.c */
     struct logins_client *who;
     bool holding;
 };

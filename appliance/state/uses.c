@@ -75,13 +75,13 @@ static bool is_wanted(const struct use *row, const uint8_t *keyring_id)
 }
 
 unsigned uses_copy(
-    struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned most, unsigned *from)
+    struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned capacity, unsigned *from)
 {
     unsigned at = *from, count = 0;
-    while (at < LIMIT_USES && count < most) {
+    while (at < LIMIT_USES && count < capacity) {
         const unsigned end = at / CHUNK * CHUNK + CHUNK;
         (void)pthread_mutex_lock(&u->lock);
-        for (; at < end && count < most; at++) {
+        for (; at < end && count < capacity; at++) {
             if (is_wanted(&u->row[at], keyring_id)) {
                 out[count++] = u->row[at];
             }

@@ -24,6 +24,6 @@ void uses_add(struct uses *u,
 /* Copies up to `capacity` rows of one keyring, or of all if keyring_id is NULL, starting at slot
  * *from. Returns their number, and sets *from to the next slot, or to 0 at the end. */
 unsigned uses_copy(
-    struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned most, unsigned *from);
+    struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned capacity, unsigned *from);
 
 #endif

@@ -22,19 +22,20 @@ enum core_state appliance_state(const struct appliance *a)
     return state > CORE_INITIALISED && a->restoring ? CORE_INITIALISED : state;
 }
 
-enum err appliance_state_check(const struct appliance *a, enum core_state least)
+enum err appliance_state_check(const struct appliance *a, enum core_state required)
 {
     const enum core_state state = appliance_state(a);
-    if (least >= CORE_MEMBER && !cluster_is_member(a->cluster)) {
+    if (required >= CORE_MEMBER && !cluster_is_member(a->cluster)) {
         return state == CORE_UNINITIALISED ? ERR_UNINITIALISED : ERR_WRONG_STATE;
     }
-    if (least >= CORE_MEMBER && cluster_is_damaged(a->cluster)) {
+    if (required >= CORE_MEMBER && cluster_is_damaged(a->cluster)) {
         return ERR_DAMAGED;
     }
-    if (state >= least) {
+    if (state >= required) {
         return ERR_OK;
     }
-    return least == CORE_AUTHORIZED && state >= CORE_INITIALISED ? ERR_SEALED : ERR_UNINITIALISED;
+    return required == CORE_AUTHORIZED && state >= CORE_INITIALISED ? ERR_SEALED
+                                                                    : ERR_UNINITIALISED;
 }
 
 struct later {

@@ -72,7 +72,8 @@ struct appliance {
     struct web *web;                   /* NULL in most tests */
     struct backups *backups;           /* NULL in most tests */
     struct console_sessions *browsers; /* NULL if the web console is off */
-    /* cluster_find_at and cluster_fetch_keys. Both are NULL in tests with simulated members. */
+    /* cluster_override_address and cluster_fetch_keys. Both are NULL in tests with simulated
+     * members. */
     enum err (*find_at)(struct cluster *c, uint64_t raft_id, const char *peer_address);
     void (*fetch_keys)(struct cluster *c, uint64_t raft_id);
     /* A restore of the whole cluster is unfinished, so this member serves nobody. */
@@ -87,7 +88,7 @@ struct appliance {
 enum core_state appliance_state(const struct appliance *a);
 /* Returns ERR_OK if this member has reached the `required` state, or else an error that says why
  * not, such as ERR_SEALED. */
-enum err appliance_state_check(const struct appliance *a, enum core_state least) MUST_USE;
+enum err appliance_state_check(const struct appliance *a, enum core_state required) MUST_USE;
 /* Calls cb once after delay_ms of loop time, unless this returns ERR_NOMEM. */
 enum err appliance_later(struct appliance *a,
                          unsigned delay_ms,

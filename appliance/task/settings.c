@@ -131,7 +131,7 @@ bool settings_is_local(const char *address)
 }
 
 /* Whether a listen address is valid: an IP address with a port, or empty for no listener. */
-static bool is_place(const char *address)
+static bool is_listen_address(const char *address)
 {
     char host[LIMIT_ADDRESS];
     unsigned char binary[16];
@@ -152,10 +152,10 @@ static enum err add_name(struct settings_names *n, const char *host)
             return ERR_OK;
         }
     }
-    const size_t used = strlen(n->list), room = sizeof n->list - used;
-    const int added = snprintf(n->list + used, room, "%s%s:%.*s", used > 0 ? "," : "",
+    const size_t used = strlen(n->list), capacity = sizeof n->list - used;
+    const int added = snprintf(n->list + used, capacity, "%s%s:%.*s", used > 0 ? "," : "",
                                ip ? "IP" : "DNS", (int)size, host);
-    if (n->count == LIMIT_CERT_NAMES || added < 0 || (size_t)added >= room) {
+    if (n->count == LIMIT_CERT_NAMES || added < 0 || (size_t)added >= capacity) {
         return ERR_TOO_LARGE;
     }
     (void)snprintf(n->host[n->count++], sizeof n->host[0], "%.*s", (int)size, host);
@@ -204,13 +204,13 @@ static enum err check_web(const struct settings *s, char *error, size_t size)
         (void)snprintf(error, size, "[rest] certificate and [rest] key must be given together");
         return ERR_CONFIG;
     }
-    if (!is_place(s->monitoring_listen)) {
+    if (!is_listen_address(s->monitoring_listen)) {
         (void)snprintf(
             error, size,
             "[monitoring] listen must be an IP address and a port, such as 127.0.0.1:9410");
         return ERR_CONFIG;
     }
-    if (!is_place(s->rest_listen)) {
+    if (!is_listen_address(s->rest_listen)) {
         (void)snprintf(error, size,
                        "[rest] listen must be an IP address and a port, such as 192.0.2.1:8443");
         return ERR_CONFIG;
@@ -240,8 +240,8 @@ static void choose_socket(const char *path, struct settings *s)
 }
 
 /* name_keys lists the file's keys with their destinations in `s`, and returns their number. */
-#define KEYS_MOST 64u
-static size_t name_keys(struct settings *s, struct config_key out[KEYS_MOST])
+#define MAX_KEYS 64u
+static size_t name_keys(struct settings *s, struct config_key out[MAX_KEYS])
 {
 #define TEXT(section_name, key_name, field)                                                        \
     {                                                                                              \
@@ -295,7 +295,7 @@ static size_t name_keys(struct settings *s, struct config_key out[KEYS_MOST])
         { "backup", "keep", CONFIG_NUMBER, &s->backup_keep, 0, 1, LIMIT_BACKUPS, NULL },
     };
 #undef TEXT
-    _Static_assert(sizeof keys <= KEYS_MOST * sizeof keys[0], "room for all");
+    _Static_assert(sizeof keys <= MAX_KEYS * sizeof keys[0], "room for all");
     memcpy(out, keys, sizeof keys);
     return sizeof keys / sizeof keys[0];
 }
@@ -303,7 +303,7 @@ static size_t name_keys(struct settings *s, struct config_key out[KEYS_MOST])
 enum err settings_read(const char *path, struct settings *out, char *error, size_t error_size)
 {
     struct settings s;
-    struct config_key keys[KEYS_MOST];
+    struct config_key keys[MAX_KEYS];
     set_defaults(&s);
     const size_t count = name_keys(&s, keys);
     TRY(config_read(path, keys, count, error, error_size));
@@ -325,7 +325,7 @@ static bool is_same(const struct config_key *a, const struct config_key *b)
 
 void settings_compare(struct settings *a, struct settings *b, settings_differ differs, void *arg)
 {
-    struct config_key one[KEYS_MOST], two[KEYS_MOST];
+    struct config_key one[MAX_KEYS], two[MAX_KEYS];
     const size_t count = name_keys(a, one);
     (void)name_keys(b, two);
     for (size_t i = 0; i < count; i++) {

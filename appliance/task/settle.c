@@ -18,20 +18,21 @@ static bool concerns_leases(const struct task *t, bool absent)
 
 void settle_note(struct task *t, unsigned field, const void *op_message)
 {
-    t->taking = revocation_note(field, op_message);
+    t->taking = revocation_of_command(field, op_message);
     t->leased = t->taking.scope != REVOKES_NOTHING && concerns_leases(t, false);
 }
 
 /* -- waiting for leases -- */
 
 /* Waits until t->until_ms. Rechecks the clock each time, because libuv's timers can fire early. */
-static void look(void *arg)
+static void await_lease_expiry(void *arg)
 {
     struct task *t = arg;
     const uint64_t now_ms = clock_boot_ms(t->a->clock);
     if (now_ms >= t->until_ms) {
         task_settled(t, ERR_OK);
-    } else if (appliance_later(t->a, (unsigned)(t->until_ms - now_ms), look, t) != ERR_OK) {
+    } else if (appliance_later(t->a, (unsigned)(t->until_ms - now_ms), await_lease_expiry, t) !=
+               ERR_OK) {
         task_settled(t, ERR_NOMEM);
     }
 }
@@ -42,7 +43,7 @@ static void on_members(void *arg, enum err e, uint64_t index)
 {
     (void)index;
     if (e == ERR_BUSY) {
-        look(arg);
+        await_lease_expiry(arg);
         return;
     }
     task_settled(arg, e);
@@ -52,7 +53,7 @@ void settle_leased(struct task *t, uint64_t index)
 {
     t->until_ms = clock_boot_ms(t->a->clock) + use_lease_wait_ms();
     if (cluster_settle(t->a->cluster, index, on_members, t) != ERR_OK) {
-        look(t);
+        await_lease_expiry(t);
     }
 }
 

@@ -28,10 +28,10 @@ bool task_expired(const struct task *t)
     return clock_mono_ms(t->a->clock) >= t->deadline_ms;
 }
 
-static unsigned within(const struct task *t, unsigned most_ms)
+static unsigned within(const struct task *t, unsigned timeout_ms)
 {
     const unsigned left_ms = task_remaining_ms(t);
-    return left_ms < most_ms ? left_ms : most_ms;
+    return left_ms < timeout_ms ? left_ms : timeout_ms;
 }
 
 /* -- calling the core -- */
@@ -128,20 +128,20 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     t->cb.index(t->owner, e == ERR_TIMEOUT ? ERR_LAGGING : e, e == ERR_OK ? index : t->index);
 }
 
-void task_visible(struct task *t, uint64_t index, unsigned most_ms, replica_index_cb cb)
+void task_visible(struct task *t, uint64_t index, unsigned timeout_ms, replica_index_cb cb)
 {
     t->index = index;
     t->cb.index = cb;
     const enum err e =
-        cluster_wait_visible(t->a->cluster, index, within(t, most_ms), on_visible, t);
+        cluster_wait_visible(t->a->cluster, index, within(t, timeout_ms), on_visible, t);
     if (e != ERR_OK) {
         cb(t->owner, e, index);
     }
 }
 
-void task_index(struct task *t, task_confirm *confirm, unsigned most_ms, replica_index_cb cb)
+void task_index(struct task *t, task_confirm *confirm, unsigned timeout_ms, replica_index_cb cb)
 {
-    const enum err e = confirm(t->a->cluster, within(t, most_ms), cb, t->owner);
+    const enum err e = confirm(t->a->cluster, within(t, timeout_ms), cb, t->owner);
     if (e != ERR_OK) {
         cb(t->owner, e, 0);
     }
@@ -154,16 +154,19 @@ static void on_confirmed(void *arg, enum err e, uint64_t index)
         t->cb.index(t->owner, e, 0);
         return;
     }
-    task_visible(t, index > t->index ? index : t->index, t->most_ms, t->cb.index);
+    task_visible(t, index > t->index ? index : t->index, t->timeout_ms, t->cb.index);
 }
 
-void task_see(
-    struct task *t, task_confirm *confirm, uint64_t least, unsigned most_ms, replica_index_cb cb)
+void task_await_confirmed(struct task *t,
+                          task_confirm *confirm,
+                          uint64_t min_index,
+                          unsigned timeout_ms,
+                          replica_index_cb cb)
 {
     t->cb.index = cb;
-    t->index = least;
-    t->most_ms = most_ms;
-    const enum err e = confirm(t->a->cluster, within(t, most_ms), on_confirmed, t);
+    t->index = min_index;
+    t->timeout_ms = timeout_ms;
+    const enum err e = confirm(t->a->cluster, within(t, timeout_ms), on_confirmed, t);
     if (e != ERR_OK) {
         cb(t->owner, e, 0);
     }

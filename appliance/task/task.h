@@ -20,14 +20,14 @@ struct task {
     bool asked;                /* the last task_core request was sent to the core */
     /* State of the current wait, private to task.c and settle.c. */
     bool leased; /* before the proposal, the command affected a keyring with leases */
-    unsigned most_ms;
+    unsigned timeout_ms;
     uint64_t index, until_ms; /* until_ms is on the boot clock */
     union {
         replica_index_cb index;
         replica_outcome_cb outcome;
     } cb;
-    struct revocation_target taking;   /* the access that the proposed command withdraws */
-    struct outcome outcome; /* held until the command is settled */
+    struct revocation_target taking; /* the access that the proposed command withdraws */
+    struct outcome outcome;          /* held until the command is settled */
 };
 
 void task_begin(struct task *t, struct appliance *a, unsigned ms, void *owner);
@@ -66,16 +66,19 @@ void task_settle_remembered(struct task *t,
                             bool leased,
                             replica_outcome_cb cb);
 /* Waits until the index is visible on this member, or fails with ERR_LAGGING after timeout_ms. */
-void task_visible(struct task *t, uint64_t index, unsigned most_ms, replica_index_cb cb);
+void task_visible(struct task *t, uint64_t index, unsigned timeout_ms, replica_index_cb cb);
 /* Obtains, within timeout_ms, a log index that a majority confirms after this call. */
 typedef enum err task_confirm(struct cluster *c,
                               unsigned timeout_ms,
                               replica_index_cb cb,
                               void *arg);
-void task_index(struct task *t, task_confirm *confirm, unsigned most_ms, replica_index_cb cb);
+void task_index(struct task *t, task_confirm *confirm, unsigned timeout_ms, replica_index_cb cb);
 /* Like task_index, then waits until that index and min_index are visible on this member. An error
  * with index 0 means that no majority confirmed one. timeout_ms applies to each wait. */
-void task_see(
-    struct task *t, task_confirm *confirm, uint64_t least, unsigned most_ms, replica_index_cb cb);
+void task_await_confirmed(struct task *t,
+                          task_confirm *confirm,
+                          uint64_t min_index,
+                          unsigned timeout_ms,
+                          replica_index_cb cb);
 
 #endif

@@ -20,7 +20,7 @@ enum web_site { WEB_MONITORING, WEB_REST, WEB_CONSOLE, WEB_SITES };
 
 /* A reference-counted response body that several connections can send. */
 struct web_text {
-    unsigned holders;
+    unsigned references;
     struct buf data;
 };
 struct web_text *web_text_new(void); /* empty, with one reference; NULL if out of memory */
@@ -31,7 +31,7 @@ struct web_request {
     bool reads; /* GET or HEAD */
     const char *path;
     const char *authorization; /* the header's value, or "" */
-    bool known;                /* the caller is authenticated for reading */
+    bool authenticated;        /* the caller is authenticated for reading */
 };
 struct web_answer {
     unsigned status;
@@ -45,7 +45,7 @@ struct web_endpoint {
     struct http_server *server; /* NULL until the endpoint is open */
     struct tls_context *tls;    /* NULL for plain HTTP, or if loading failed */
     struct timespec loaded;     /* modification time of the loaded certificate */
-    bool complained;
+    bool failure_logged;
 };
 
 struct web {
@@ -77,7 +77,7 @@ enum err web_token(const struct settings *s, struct secret *out) MUST_USE;
 
 /* -- listener.c --------------------------------------------------------------------------- */
 /* Returns false if the endpoint requires client certificates and their CA file is invalid. */
-bool web_listener_knows(const struct settings *s, enum web_site site);
+bool web_client_ca_is_valid(const struct settings *s, enum web_site site);
 /* Tries to open the endpoint if it is configured but not yet open, and refreshes its certificate.
  * `reload` forces a reload of the TLS files and drains the connections. */
 void web_maintain(struct web_endpoint *p, bool reload);

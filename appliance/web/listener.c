@@ -15,7 +15,7 @@ static const char *const names[] = {
 };
 
 /* Browser security headers, sent with every response. */
-static const char rules[] =
+static const char security_headers[] =
     "cache-control: no-store\r\n"
     "content-security-policy: default-src 'none'; script-src 'self'; style-src 'self'; "
     "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
@@ -26,7 +26,7 @@ static const char rules[] =
     "referrer-policy: no-referrer\r\n"
     "x-content-type-options: nosniff\r\n";
 
-static bool is_secret(const struct settings *s, enum web_site site)
+static bool needs_tls(const struct settings *s, enum web_site site)
 {
     if (site != WEB_MONITORING) {
         return site == WEB_REST;
@@ -34,7 +34,7 @@ static bool is_secret(const struct settings *s, enum web_site site)
     return !settings_is_local(s->monitoring_listen) || s->monitoring_clients[0] != '\0';
 }
 
-bool web_listener_knows(const struct settings *s, enum web_site site)
+bool web_client_ca_is_valid(const struct settings *s, enum web_site site)
 {
     const struct tls_options o = { .trust = TLS_TRUST_CA, .ca_path = s->monitoring_clients };
     struct tls_context *context = NULL;
@@ -49,10 +49,10 @@ bool web_listener_knows(const struct settings *s, enum web_site site)
 }
 
 /* Failures are retried each second, and logged once. */
-static bool is_news(struct web_endpoint *p)
+static bool is_first_failure(struct web_endpoint *p)
 {
-    const bool first = !p->complained;
-    p->complained = true;
+    const bool first = !p->failure_logged;
+    p->failure_logged = true;
     return first;
 }
 
@@ -73,10 +73,10 @@ static enum err load(struct web_endpoint *p, const char *cert, const char *key)
     p->tls = NULL;
     const enum err e = tls_context_open(&o, &p->tls);
     if (e == ERR_OK) {
-        p->complained = false;
-    } else if (!is_news(p)) {
+        p->failure_logged = false;
+    } else if (!is_first_failure(p)) {
         return e;
-    } else if (web_listener_knows(s, p->site)) {
+    } else if (web_client_ca_is_valid(s, p->site)) {
         log_error("https: cannot load the certificate and its key; trying again each second");
     } else {
         log_error("%s: [monitoring] clients: %s must be a PEM file with a CA certificate; retrying",
@@ -127,7 +127,7 @@ enum err web_serve(struct web_endpoint *p, int fd)
                                     .connections = LIMIT_WEB_CONNECTIONS,
                                     .body_limit = LIMIT_REST_BODY,
                                     .memory = LIMIT_WEB_MEMORY,
-                                    .headers = rules,
+                                    .headers = security_headers,
                                     .user_size = rest ? sizeof(struct rest_visit) : 0,
                                     .arg = p,
                                     .head = rest ? web_on_rest_head : web_on_monitoring,
@@ -146,16 +146,16 @@ void web_maintain(struct web_endpoint *p, bool reload)
     if (reload && p->server != NULL) {
         http_drain(p->server);
     }
-    if (address[0] == '\0' || (is_secret(s, p->site) && refresh(p, reload) != ERR_OK) ||
+    if (address[0] == '\0' || (needs_tls(s, p->site) && refresh(p, reload) != ERR_OK) ||
         p->server != NULL) {
         return;
     }
     enum err e = net_listen(address, &fd);
     e = e == ERR_OK ? web_serve(p, fd) : e;
     if (e == ERR_OK) {
-        p->complained = false;
+        p->failure_logged = false;
         log_info("%s listener open address=%s", names[p->site], address);
-    } else if (is_news(p)) {
+    } else if (is_first_failure(p)) {
         log_error("%s: %s; retrying", names[p->site], syserr_text(e));
     }
 }

@@ -17,18 +17,18 @@
 #define TEXT "text/plain; charset=utf-8"
 #define METRICS "text/plain; version=0.0.4; charset=utf-8"
 #define BEARER "Bearer "
-#define TOKEN_MOST 512u
-#define TOKEN_FILE ((size_t)4 * TOKEN_MOST)
+#define MAX_TOKEN_SIZE 512u
+#define TOKEN_FILE ((size_t)4 * MAX_TOKEN_SIZE)
 
 struct web_text *web_text_hold(struct web_text *t)
 {
-    t->holders++;
+    t->references++;
     return t;
 }
 
 void web_text_release(struct web_text *t)
 {
-    if (t != NULL && --t->holders == 0) {
+    if (t != NULL && --t->references == 0) {
         buf_drop(&t->data);
         free(t);
     }
@@ -40,7 +40,7 @@ struct web_text *web_text_new(void)
     return t == NULL ? NULL : web_text_hold(t);
 }
 
-static enum err say(struct web_answer *out, unsigned status, const char *text)
+static enum err answer_text(struct web_answer *out, unsigned status, const char *text)
 {
     struct web_text *t = web_text_new();
     if (t == NULL) {
@@ -76,8 +76,8 @@ enum err web_token(const struct settings *s, struct secret *out)
     while (text.size > 0 && strchr("\r\n \t", text.data[text.size - 1]) != NULL) {
         text.size--;
     }
-    return text.size == 0 || text.size > TOKEN_MOST ? ERR_CONFIG
-                                                    : secret_copy(out, buf_bytes(&text));
+    return text.size == 0 || text.size > MAX_TOKEN_SIZE ? ERR_CONFIG
+                                                        : secret_copy(out, buf_bytes(&text));
 }
 
 /* Checks the bearer token, if one is configured. The file is read each time, so that changing the
@@ -98,14 +98,14 @@ static bool may_read(const struct settings *s, const char *authorization)
 static enum err answer_live(struct web *w, struct web_answer *out)
 {
     char text[96];
-    monitoring_check(w->monitoring, &w->snapshot);
+    monitoring_take_snapshot(w->monitoring, &w->snapshot);
     const uint64_t since_ms = clock_mono_ms(w->a->clock) - w->snapshot.reported.reported_ms;
     if (w->snapshot.reported.reported_ms == 0 || since_ms <= LIMIT_LIVE_MS) {
-        return say(out, 200, "live");
+        return answer_text(out, 200, "live");
     }
     (void)snprintf(text, sizeof text, "the daemon's event loop has been stalled for %llu seconds",
                    (unsigned long long)since_ms / 1000);
-    return say(out, 503, text);
+    return answer_text(out, 503, text);
 }
 
 static enum err answer_ready(struct web *w, struct web_answer *out)
@@ -117,9 +117,10 @@ static enum err answer_ready(struct web *w, struct web_answer *out)
     web_text_release(out->text);
     const struct monitoring_reported *t = &w->snapshot.reported;
     if (t->reported_ms == 0) {
-        return say(out, 503, "the daemon is starting");
+        return answer_text(out, 503, "the daemon is starting");
     }
-    return t->unready[0] == '\0' ? say(out, 200, "ready") : say(out, 503, t->unready);
+    return t->unready[0] == '\0' ? answer_text(out, 200, "ready")
+                                 : answer_text(out, 503, t->unready);
 }
 
 static enum err answer_metrics(struct web *w, struct web_answer *out)
@@ -130,7 +131,7 @@ static enum err answer_metrics(struct web *w, struct web_answer *out)
         if (t == NULL) {
             return ERR_NOMEM;
         }
-        monitoring_check(w->monitoring, &w->snapshot);
+        monitoring_take_snapshot(w->monitoring, &w->snapshot);
         const enum err e = monitoring_text(w->monitoring, &w->snapshot, &t->data);
         if (e != ERR_OK) {
             web_text_release(t);
@@ -179,14 +180,14 @@ enum err web_answer(struct web *w, const struct web_request *q, struct web_answe
 {
     const size_t i = find(q->path);
     if (!web_has(q->path)) {
-        return say(out, 404, "not found; the paths are /live, /ready and /metrics");
+        return answer_text(out, 404, "not found; the paths are /live, /ready and /metrics");
     }
     if (!q->reads) {
-        return say(out, 405, "only GET and HEAD are allowed");
+        return answer_text(out, 405, "only GET and HEAD are allowed");
     }
-    if (!pages[i].open && !q->known && !may_read(w->a->settings, q->authorization)) {
-        return say(out, 401,
-                   "authentication required: send the header Authorization: Bearer TOKEN");
+    if (!pages[i].open && !q->authenticated && !may_read(w->a->settings, q->authorization)) {
+        return answer_text(out, 401,
+                           "authentication required: send the header Authorization: Bearer TOKEN");
     }
     return pages[i].answer(w, out);
 }

@@ -62,7 +62,7 @@ static void end_wait(struct web_wait *wait)
     rest_call_close(wait->call);
 }
 
-static void give_up(struct http_request *r)
+static void reply_timeout(struct http_request *r)
 {
     web_refuse(NULL, r, 504,
                "the member has not responded: check whether the request took effect before you "
@@ -74,7 +74,7 @@ static void on_reply(uv_poll_t *poll, int status, int events)
     struct web_wait *wait = poll->data;
     struct rest_answer a = { 0 };
     (void)events;
-    if (rest_call_hear(wait->call, &a)) {
+    if (rest_call_read(wait->call, &a)) {
         send_rest(wait->request, &a);
         end_wait(wait);
     } else if (status < 0) {
@@ -89,7 +89,7 @@ void web_expire(struct web *w, uint64_t now_ms)
     for (struct web_wait *wait = LIST_FIRST(&w->waits); wait != NULL; wait = next) {
         next = LIST_NEXT(wait, link);
         if (wait->end_ms <= now_ms) {
-            give_up(wait->request);
+            reply_timeout(wait->request);
             end_wait(wait);
         }
     }
@@ -101,7 +101,7 @@ static void await(struct web *w, struct http_request *r, struct rest_call *call)
     if (wait == NULL || uv_poll_init(&w->loop, &wait->poll, rest_call_fd(call)) != 0) {
         free(wait);
         rest_call_close(call);
-        give_up(r);
+        reply_timeout(r);
         return;
     }
     wait->poll.data = wait;
@@ -138,12 +138,13 @@ static void merge_slashes(const char *path, char out[PATH])
     out[used] = '\0';
 }
 
-static void send_page(struct web *w, struct http_request *r, const char *path, bool known)
+static void send_page(struct web *w, struct http_request *r, const char *path, bool authenticated)
 {
     /* HAProxy checks health with OPTIONS unless told otherwise. */
     const bool options = r->method == HTTP_METHOD_OPTIONS && web_is_open(path);
     const char *allow = web_is_open(path) ? "allow: GET, HEAD, OPTIONS\r\n" : REST_ALLOW_GET;
-    const struct web_request q = { reads(r) || options, path, header(r, "authorization"), known };
+    const struct web_request q = { reads(r) || options, path, header(r, "authorization"),
+                                   authenticated };
     struct web_answer a = { 0 };
     const enum err e = web_answer(w, &q, &a);
     if (e != ERR_OK) {
@@ -199,19 +200,19 @@ void web_on_rest_head(void *arg, struct http_request *r)
     memcpy(h.address, r->address, sizeof h.address);
     struct admin_who session;
     if (!web_is_open(path) &&
-        !console_meet(w->console, r, ((struct web_endpoint *)arg)->site == WEB_CONSOLE, &h,
-                      &session)) {
+        !console_route_head(w->console, r, ((struct web_endpoint *)arg)->site == WEB_CONSOLE, &h,
+                            &session)) {
         return;
     }
-    if (web_has(path) && (web_is_open(path) || rest_who(w->rest, &h, &visit->who, &a))) {
+    if (web_has(path) && (web_is_open(path) || rest_authenticate(w->rest, &h, &visit->who, &a))) {
         send_page(w, r, path, true);
-    } else if (web_has(path) || !rest_meet(w->rest, &h, visit, &a)) {
+    } else if (web_has(path) || !rest_route_head(w->rest, &h, visit, &a)) {
         send_rest(r, &a);
     }
 }
 
 /* Decodes a query string into a sequence of NUL-terminated "name=value" strings. */
-static enum err take_query(const char *query, struct buf *out)
+static enum err decode_query(const char *query, struct buf *out)
 {
     char one[LIMIT_HTTP_HEAD];
     enum err e = ERR_OK;
@@ -232,10 +233,10 @@ void web_on_rest(void *arg, struct http_request *r)
         return;
     }
     const enum err e = reads(r)
-                           ? take_query(r->query, &text)
+                           ? decode_query(r->query, &text)
                            : buf_append(&text, bytes_of(r->body, r->body_size), LIMIT_REST_BODY);
     if (e == ERR_OK) {
-        call = rest_ask(w->rest, r->user, &text, &a);
+        call = rest_call_start(w->rest, r->user, &text, &a);
     } else {
         rest_refuse(e, e == ERR_MALFORMED ? "malformed percent-encoding in the URL" : NULL, &a);
     }

@@ -58,11 +58,11 @@ enum err aead_key(struct aead *a, const uint8_t key[CRYPT_KEY])
 }
 
 static bool run(
-    struct aead *a, int seals, const uint8_t *nonce, struct bytes aad, uint8_t *text, size_t size)
+    struct aead *a, int encrypt, const uint8_t *nonce, struct bytes aad, uint8_t *text, size_t size)
 {
     int n = 0;
     return a->keyed && aad.size <= INT_MAX && size <= INT_MAX &&
-           EVP_CipherInit_ex2(a->ctx, NULL, NULL, nonce, seals, NULL) == 1 &&
+           EVP_CipherInit_ex2(a->ctx, NULL, NULL, nonce, encrypt, NULL) == 1 &&
            (aad.size == 0 || EVP_CipherUpdate(a->ctx, NULL, &n, aad.data, (int)aad.size) == 1) &&
            EVP_CipherUpdate(a->ctx, text, &n, text, (int)size) == 1;
 }

@@ -15,7 +15,7 @@
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
 
-#define RSA_LEAST_BITS 2048
+#define RSA_MIN_BITS 2048
 
 /* -- keys ------------------------------------------------------------------------------------- */
 
@@ -43,7 +43,7 @@ enum err cms_key_load(struct bytes file,
     const EVP_PKEY *key = key_of(out);
     if (key != NULL &&
         (EVP_PKEY_is_a(key, "EC") == 1 ||
-         (EVP_PKEY_is_a(key, "RSA") == 1 && EVP_PKEY_get_bits(key) >= RSA_LEAST_BITS))) {
+         (EVP_PKEY_is_a(key, "RSA") == 1 && EVP_PKEY_get_bits(key) >= RSA_MIN_BITS))) {
         return ERR_OK;
     }
     cms_key_drop(out);
@@ -53,7 +53,7 @@ enum err cms_key_load(struct bytes file,
 /* Wraps a public key in a certificate, because OpenSSL accepts recipients only in that form. Only
  * the key identifier (RFC 5280, 4.2.1.2) is written to the file. A throwaway key signs the
  * certificate, because OpenSSL reads extensions only from a complete one. */
-static X509 *certificate_around(EVP_PKEY *key)
+static X509 *wrap_in_certificate(EVP_PKEY *key)
 {
     uint8_t id[EVP_MAX_MD_SIZE];
     unsigned size = 0;
@@ -86,9 +86,9 @@ struct cms_writer {
 
 static bool add_recipient(CMS_ContentInfo *cms, const struct keyfile_objects *to)
 {
-    CERT_SCOPED *around = to->certificate == NULL ? certificate_around(to->key) : NULL;
-    X509 *certificate = to->certificate != NULL ? to->certificate : around;
-    const unsigned flags = CMS_KEY_PARAM | (around != NULL ? CMS_USE_KEYID : 0);
+    CERT_SCOPED *wrapper = to->certificate == NULL ? wrap_in_certificate(to->key) : NULL;
+    X509 *certificate = to->certificate != NULL ? to->certificate : wrapper;
+    const unsigned flags = CMS_KEY_PARAM | (wrapper != NULL ? CMS_USE_KEYID : 0);
     CMS_RecipientInfo *info =
         certificate == NULL ? NULL : CMS_add1_recipient_cert(cms, certificate, flags);
     EVP_PKEY_CTX *ctx = info == NULL ? NULL : CMS_RecipientInfo_get0_pkey_ctx(info);

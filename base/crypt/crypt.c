@@ -57,7 +57,7 @@ static enum err from_ossl(int rc)
 }
 
 /* Casts away const for OpenSSL. Never returns NULL, which OpenSSL treats as a missing input. */
-static void *readable(struct bytes b)
+static void *input_pointer(struct bytes b)
 {
     static const uint8_t nothing[1] = { 0 };
     return (void *)(uintptr_t)(b.data == NULL ? nothing : b.data);
@@ -65,17 +65,18 @@ static void *readable(struct bytes b)
 
 static OSSL_PARAM octets(const char *name, struct bytes b)
 {
-    return OSSL_PARAM_construct_octet_string(name, readable(b), b.size);
+    return OSSL_PARAM_construct_octet_string(name, input_pointer(b), b.size);
 }
 
-static OSSL_PARAM word(const char *name, const char *value)
+static OSSL_PARAM text_param(const char *name, const char *value)
 {
     return OSSL_PARAM_construct_utf8_string(name, (char *)(uintptr_t)value, 0);
 }
 
 static enum err fetch_all(struct fetched *f)
 {
-    OSSL_PARAM params[] = { word(OSSL_MAC_PARAM_DIGEST, "SHA256"), OSSL_PARAM_construct_end() };
+    OSSL_PARAM params[] = { text_param(OSSL_MAC_PARAM_DIGEST, "SHA256"),
+                            OSSL_PARAM_construct_end() };
     f->library = OSSL_LIB_CTX_new();
     const OSSL_PROVIDER *provider =
         f->library == NULL ? NULL : OSSL_PROVIDER_load(f->library, "default");
@@ -159,9 +160,9 @@ static enum err run_hkdf(const char *mode,
         salt = bytes_of(zeros, sizeof(zeros));
     }
     OSSL_PARAM params[] = {
-        word(OSSL_KDF_PARAM_MODE, mode),   word(OSSL_KDF_PARAM_DIGEST, "SHA256"),
-        octets(OSSL_KDF_PARAM_KEY, key),   octets(OSSL_KDF_PARAM_SALT, salt),
-        octets(OSSL_KDF_PARAM_INFO, info), OSSL_PARAM_construct_end()
+        text_param(OSSL_KDF_PARAM_MODE, mode), text_param(OSSL_KDF_PARAM_DIGEST, "SHA256"),
+        octets(OSSL_KDF_PARAM_KEY, key),       octets(OSSL_KDF_PARAM_SALT, salt),
+        octets(OSSL_KDF_PARAM_INFO, info),     OSSL_PARAM_construct_end()
     };
     if (ctx == NULL) {
         return ERR_NOMEM;
@@ -178,17 +179,17 @@ enum err crypt_hk(struct bytes key,
 {
     uint8_t info[HKDF_INFO_MAX];
     const size_t prefix = sizeof(LABEL_PREFIX) - 1;
-    const size_t named = strlen(label);
+    const size_t label_size = strlen(label);
     assert(n > 0 && n <= HKDF_OUT_MAX);
-    if (named > 64 || ctx.size > sizeof(info) - prefix - named - 1) {
+    if (label_size > 64 || ctx.size > sizeof(info) - prefix - label_size - 1) {
         return ERR_TOO_LARGE;
     }
     memcpy(info, LABEL_PREFIX, prefix);
-    memcpy(info + prefix, label, named + 1); /* including the NUL */
+    memcpy(info + prefix, label, label_size + 1); /* including the NUL */
     if (ctx.size > 0) {
-        memcpy(info + prefix + named + 1, ctx.data, ctx.size);
+        memcpy(info + prefix + label_size + 1, ctx.data, ctx.size);
     }
-    const struct bytes all = bytes_of(info, prefix + named + 1 + ctx.size);
+    const struct bytes all = bytes_of(info, prefix + label_size + 1 + ctx.size);
     return run_hkdf("EXTRACT_AND_EXPAND", key, salt, all, out, n);
 }
 
@@ -215,8 +216,8 @@ enum err crypt_hmac_sha256(struct bytes key, struct bytes data, uint8_t out[32])
     if (ctx == NULL) {
         return ERR_NOMEM;
     }
-    TRY(from_ossl(EVP_MAC_init(ctx, readable(key), key.size, NULL)));
-    TRY(from_ossl(EVP_MAC_update(ctx, readable(data), data.size)));
+    TRY(from_ossl(EVP_MAC_init(ctx, input_pointer(key), key.size, NULL)));
+    TRY(from_ossl(EVP_MAC_update(ctx, input_pointer(data), data.size)));
     TRY(from_ossl(EVP_MAC_final(ctx, out, &got, 32)));
     return got == 32 ? ERR_OK : ERR_CRYPTO;
 }
@@ -440,7 +441,7 @@ enum err ed25519_sign(const uint8_t priv[32], struct bytes message, uint8_t sig[
         return ERR_CRYPTO;
     }
     TRY(from_ossl(EVP_DigestSignInit_ex(ctx, NULL, NULL, ossl.library, NULL, key, NULL)));
-    TRY(from_ossl(EVP_DigestSign(ctx, sig, &size, readable(message), message.size)));
+    TRY(from_ossl(EVP_DigestSign(ctx, sig, &size, input_pointer(message), message.size)));
     return size == 64 ? ERR_OK : ERR_CRYPTO;
 }
 
@@ -454,7 +455,7 @@ enum err ed25519_verify(const uint8_t pub[32], struct bytes message, const uint8
         return ERR_CRYPTO;
     }
     TRY(from_ossl(EVP_DigestVerifyInit_ex(ctx, NULL, NULL, ossl.library, NULL, key, NULL)));
-    const int rc = EVP_DigestVerify(ctx, sig, 64, readable(message), message.size);
+    const int rc = EVP_DigestVerify(ctx, sig, 64, input_pointer(message), message.size);
     return rc == 1 ? ERR_OK : ERR_BAD_TAG;
 }
 

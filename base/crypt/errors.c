@@ -18,15 +18,15 @@ void *crypt_ossl_mark(void)
 {
     crypt_gate_enter();
     ERR_STATE *queue = ERR_peek_error() == 0 ? NULL : ERR_get_state();
-    ERR_STATE *kept = queue == NULL ? NULL : malloc(sizeof(*kept));
-    if (kept != NULL) { /* if out of memory, the application's errors are lost */
-        *kept = *queue;
+    ERR_STATE *saved = queue == NULL ? NULL : malloc(sizeof(*saved));
+    if (saved != NULL) { /* if out of memory, the application's errors are lost */
+        *saved = *queue;
         memset(queue, 0, sizeof(*queue));
     }
-    return kept;
+    return saved;
 }
 
-static void put_back(void **mark)
+static void restore_queue(void **mark)
 {
     if (ERR_peek_error() != 0) {
         ERR_clear_error();
@@ -46,6 +46,6 @@ static void put_back(void **mark)
 
 void crypt_ossl_unmark(void **mark)
 {
-    put_back(mark);
+    restore_queue(mark);
     crypt_gate_leave();
 }

@@ -15,18 +15,18 @@
 #define POLL_US 100u
 
 static pthread_mutex_t forking = PTHREAD_MUTEX_INITIALIZER;
-static atomic_bool watched, closed;
+static atomic_bool enabled, closed;
 static atomic_uint inside;
 static _Thread_local unsigned depth; /* nesting depth of crypt_gate_enter */
 
-void crypt_gate_watch(void)
+void crypt_gate_enable(void)
 {
-    watched = true;
+    enabled = true;
 }
 
 /* Increments the count and then checks the gate. Closing does the reverse, so at least one side
  * sees the other. */
-static void come_in(void)
+static void enter_when_open(void)
 {
     inside++;
     while (closed) {
@@ -39,8 +39,8 @@ static void come_in(void)
 
 void crypt_gate_enter(void)
 {
-    if (atomic_load_explicit(&watched, memory_order_relaxed) && depth++ == 0) {
-        come_in();
+    if (atomic_load_explicit(&enabled, memory_order_relaxed) && depth++ == 0) {
+        enter_when_open();
     }
 }
 

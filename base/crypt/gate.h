@@ -5,7 +5,7 @@
 #define RINGKEEP_BASE_CRYPT_GATE_H
 
 /* Enables the gate, which otherwise does nothing. Only the client library needs it. */
-void crypt_gate_watch(void);
+void crypt_gate_enable(void);
 
 /* Call these around OpenSSL calls; they may nest. crypt_ossl_mark and crypt_ossl_unmark do so. */
 void crypt_gate_enter(void);

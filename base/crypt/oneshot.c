@@ -25,7 +25,7 @@ struct calls {
 static struct calls ciphers[ONESHOT_CIPHERS];
 static void *provider_context;
 
-static bool take_calls(const OSSL_DISPATCH *d, struct calls *c)
+static bool load_dispatch_table(const OSSL_DISPATCH *d, struct calls *c)
 {
     for (; d->function_id != 0; d++) {
         switch (d->function_id) {
@@ -58,7 +58,7 @@ static bool find(const OSSL_ALGORITHM *a, const char *name, struct calls *out)
     for (; a->algorithm_names != NULL; a++) {
         const struct bytes first = bytes_of(a->algorithm_names, strcspn(a->algorithm_names, ":"));
         if (bytes_equal(first, bytes_of_text(name))) {
-            return take_calls(a->implementation, out);
+            return load_dispatch_table(a->implementation, out);
         }
     }
     return false;

@@ -12,7 +12,7 @@
 #include "base/crypt/signature.h"
 #include "base/crypt/x509_keyparts.h"
 
-#define LEAST_SECURITY_BITS 112
+#define MIN_SECURITY_BITS 112
 #define SECURITY_LEVEL 2 /* the OpenSSL level that requires 112 bits */
 #define CHAIN_DEPTH 8
 
@@ -33,7 +33,7 @@ static enum err adopt(EVP_PKEY *key, struct public_key **out)
     if (key == NULL) {
         return ERR_DATA_INVALID;
     }
-    if (EVP_PKEY_get_security_bits(key) < LEAST_SECURITY_BITS) {
+    if (EVP_PKEY_get_security_bits(key) < MIN_SECURITY_BITS) {
         EVP_PKEY_free(key);
         return ERR_KEY_SIZE;
     }

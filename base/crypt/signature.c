@@ -59,10 +59,10 @@ bool ecdsa_from_der(struct bytes der, size_t half, uint8_t *out)
 
 /* -- RSA ------------------------------------------------------------------------------------ */
 
-#define LEAST 256u
-#define MOST 1024u
-#define EXPONENT 8u
-#define PADDING 8u /* minimum number of 0xff bytes */
+#define MIN_MODULUS_BYTES 256u
+#define MAX_MODULUS_BYTES 1024u
+#define MAX_EXPONENT_BYTES 8u
+#define MIN_PADDING 8u /* minimum number of 0xff bytes */
 
 struct numbers {
     BN_CTX *ctx;
@@ -78,7 +78,7 @@ static void drop(struct numbers *k)
     BN_CTX_free(k->ctx);
 }
 
-static enum err power(struct bytes n, struct bytes e, struct bytes s, uint8_t *out)
+static enum err rsa_public_operation(struct bytes n, struct bytes e, struct bytes s, uint8_t *out)
 {
     NUMBERS_SCOPED k = { BN_CTX_new(), BN_bin2bn(n.data, (int)n.size, NULL),
                          BN_bin2bn(e.data, (int)e.size, NULL),
@@ -98,13 +98,13 @@ static enum err power(struct bytes n, struct bytes e, struct bytes s, uint8_t *o
 }
 
 /* Checks the padding 00 01 ff.. 00 (RFC 8017, 9.2) and moves the data to the block's start. */
-static enum err take_padding_off(uint8_t *block, size_t *size)
+static enum err remove_padding(uint8_t *block, size_t *size)
 {
     size_t at = 2;
     while (at < *size && block[at] == 0xff) {
         at++;
     }
-    if (block[0] != 0 || block[1] != 1 || at < 2 + PADDING || at == *size || block[at] != 0) {
+    if (block[0] != 0 || block[1] != 1 || at < 2 + MIN_PADDING || at == *size || block[at] != 0) {
         return ERR_SIGNATURE_INVALID;
     }
     *size -= at + 1;
@@ -119,14 +119,14 @@ enum err crypt_rsa_recover(struct bytes modulus,
                            uint8_t *out,
                            size_t *size)
 {
-    if (modulus.size < LEAST || modulus.size > MOST || exponent.size == 0 ||
-        exponent.size > EXPONENT) {
+    if (modulus.size < MIN_MODULUS_BYTES || modulus.size > MAX_MODULUS_BYTES ||
+        exponent.size == 0 || exponent.size > MAX_EXPONENT_BYTES) {
         return ERR_KEY_SIZE;
     }
     if (signature.size != modulus.size) {
         return ERR_SIGNATURE_LENGTH;
     }
-    TRY(power(modulus, exponent, signature, out));
+    TRY(rsa_public_operation(modulus, exponent, signature, out));
     *size = modulus.size;
-    return pkcs1 ? take_padding_off(out, size) : ERR_OK;
+    return pkcs1 ? remove_padding(out, size) : ERR_OK;
 }

@@ -15,12 +15,12 @@
 #include "base/crypt/signature.h"
 
 #define MAGIC "SSHSIG"
-#define SIGNED_MOST 256u
+#define MAX_SIGNED_BYTES 256u
 #define FIDO_TRAILER 5u /* u8 flags and u32 counter after a FIDO signature */
 #define FIDO_USER_PRESENT 1u
-#define EC_MOST 66u
-#define RSA_LEAST 256u
-#define RSA_MOST 1024u
+#define EC_MAX_BYTES 66u
+#define RSA_MIN_BYTES 256u
+#define RSA_MAX_BYTES 1024u
 
 /* -- the wire encoding of RFC 4251 -- */
 
@@ -41,8 +41,8 @@ static enum err put_string(struct buf *out, struct bytes b)
 {
     uint8_t size[4];
     put_u32(size, __builtin_bswap32((uint32_t)b.size));
-    TRY(buf_append(out, bytes_of(size, sizeof size), SIGNED_MOST));
-    return buf_append(out, b, SIGNED_MOST);
+    TRY(buf_append(out, bytes_of(size, sizeof size), MAX_SIGNED_BYTES));
+    return buf_append(out, b, MAX_SIGNED_BYTES);
 }
 
 /* -- algorithms -- */
@@ -143,13 +143,14 @@ static bool verify_with(const char *type,
 
 static bool verify_ecdsa(const struct parsed *p, struct bytes data)
 {
-    uint8_t raw[2 * EC_MOST] = { 0 }, der[ECDSA_DER_MAX];
+    uint8_t raw[2 * EC_MAX_BYTES] = { 0 }, der[ECDSA_DER_MAX];
     struct byte_reader value = reader_of(p->value);
     const struct bytes r = take_number(&value), s = take_number(&value);
-    if (!reader_done(&value) || r.size > EC_MOST || s.size > EC_MOST || p->public.size < 65) {
+    if (!reader_done(&value) || r.size > EC_MAX_BYTES || s.size > EC_MAX_BYTES ||
+        p->public.size < 65) {
         return false;
     }
-    memcpy(raw + EC_MOST - r.size, r.data, r.size);
+    memcpy(raw + EC_MAX_BYTES - r.size, r.data, r.size);
     memcpy(raw + sizeof raw - s.size, s.data, s.size);
     const size_t size = ecdsa_to_der(bytes_of(raw, sizeof raw), der);
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
@@ -166,7 +167,7 @@ static bool verify_ecdsa(const struct parsed *p, struct bytes data)
 
 static bool verify_rsa(const struct parsed *p, struct bytes data)
 {
-    if (p->public.size < RSA_LEAST || p->public.size > RSA_MOST || p->exponent.size > 4) {
+    if (p->public.size < RSA_MIN_BYTES || p->public.size > RSA_MAX_BYTES || p->exponent.size > 4) {
         return false;
     }
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
@@ -201,7 +202,7 @@ static enum err signed_data(const struct parsed *p, struct bytes message, struct
     struct digest_run *d = digest_run_begin(kind);
     digest_run_add(d, message);
     digest_run_end(d, hash);
-    TRY(buf_append(out, bytes_of_text(MAGIC), SIGNED_MOST));
+    TRY(buf_append(out, bytes_of_text(MAGIC), MAX_SIGNED_BYTES));
     TRY(put_string(out, p->name_space));
     TRY(put_string(out, bytes_of("", 0)));
     TRY(put_string(out, p->hash));

@@ -32,12 +32,12 @@
 #define GROUPS_HYBRID "*X25519MLKEM768/*X25519:P-256"
 #define GROUPS "X25519:P-256"
 /* Limit on unread input: two frames of the largest kind. */
-#define FED_LIMIT ((size_t)2 * LIMIT_FRAME_PEER)
+#define MAX_UNREAD_INPUT ((size_t)2 * LIMIT_FRAME_PEER)
 
 struct tls_context {
     SSL_CTX *ssl_ctx; /* owned */
-    bool dated;
-    bool resumes;     /* set for a server with resumption enabled */
+    bool resumable;
+    bool issues_tickets; /* set for a server with resumption enabled */
     uint64_t keyed_ms;
 };
 
@@ -46,7 +46,7 @@ struct tls_conn {
     struct tls_pipe from; /* input from the network */
     struct tls_pipe to;   /* output for the network */
     SSL_SESSION *session; /* owned; the newest session ticket received */
-    bool dated;           /* if set, check_dates rechecks the peer's certificate */
+    bool resumable;       /* if set, check_dates rechecks the peer's certificate */
     bool checked;         /* the handshake is done, and so are our own checks */
     bool broken;
     char reason[160];
@@ -143,15 +143,15 @@ static enum err set_resumption(SSL_CTX *ctx, const struct tls_options *o)
 
 static enum err set_trust(SSL_CTX *ctx, const struct tls_options *o)
 {
-    const int must_show = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    const int require_certificate = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     switch (o->trust) {
         case TLS_TRUST_PINNED:
             SSL_CTX_set_cert_verify_callback(ctx, accept_any, NULL);
-            SSL_CTX_set_verify(ctx, must_show, NULL);
+            SSL_CTX_set_verify(ctx, require_certificate, NULL);
             return ERR_OK;
         case TLS_TRUST_CA:
             assert(o->ca_path != NULL);
-            SSL_CTX_set_verify(ctx, must_show, o->any_purpose ? NULL : check_purpose);
+            SSL_CTX_set_verify(ctx, require_certificate, o->any_purpose ? NULL : check_purpose);
             return SSL_CTX_load_verify_file(ctx, o->ca_path) == 1 ? ERR_OK : ERR_CONFIG;
         case TLS_TRUST_NONE:
             /* Request a certificate, so that a peer that has one presents it. */
@@ -209,8 +209,8 @@ enum err tls_context_open(const struct tls_options *options, struct tls_context 
         tls_context_close(c);
         return e;
     }
-    c->dated = options->resumption;
-    c->resumes = options->server && options->resumption;
+    c->resumable = options->resumption;
+    c->issues_tickets = options->server && options->resumption;
     c->keyed_ms = clock_mono_ms(clock_system());
     *out = c;
     return ERR_OK;
@@ -248,7 +248,7 @@ static void renew_key(struct tls_context *context)
 {
     uint8_t key[80]; /* key name, HMAC key and AES key */
     const uint64_t now = clock_mono_ms(clock_system());
-    if (!context->resumes || now - context->keyed_ms < (uint64_t)LIMIT_RESUME_S * 1000u) {
+    if (!context->issues_tickets || now - context->keyed_ms < (uint64_t)LIMIT_RESUME_S * 1000u) {
         return;
     }
     if (crypt_random(key, sizeof(key)) == ERR_OK &&
@@ -258,7 +258,7 @@ static void renew_key(struct tls_context *context)
     bytes_wipe(key, sizeof(key));
 }
 
-static enum err open_conn(SSL_CTX *ctx, bool dated, struct tls_conn **out)
+static enum err open_conn(SSL_CTX *ctx, bool resumable, struct tls_conn **out)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     TRY(crypt_stir(crypt_ossl_library(), CRYPT_FOR_KEYS));
@@ -278,7 +278,7 @@ static enum err open_conn(SSL_CTX *ctx, bool dated, struct tls_conn **out)
         SSL_set_connect_state(c->ssl);
     }
     (void)SSL_set_app_data(c->ssl, c);
-    c->dated = dated;
+    c->resumable = resumable;
     *out = c;
     return ERR_OK;
 }
@@ -287,13 +287,13 @@ enum err tls_conn_open(struct tls_context *context, struct tls_conn **out)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     renew_key(context);
-    return open_conn(context->ssl_ctx, context->dated, out);
+    return open_conn(context->ssl_ctx, context->resumable, out);
 }
 
 enum err tls_conn_restart(struct tls_conn **c)
 {
     struct tls_conn *fresh = NULL;
-    TRY(open_conn(SSL_get_SSL_CTX((*c)->ssl), (*c)->dated, &fresh));
+    TRY(open_conn(SSL_get_SSL_CTX((*c)->ssl), (*c)->resumable, &fresh));
     tls_conn_close(*c);
     *c = fresh;
     return ERR_OK;
@@ -376,7 +376,7 @@ const char *tls_group_name(unsigned number)
     return "unknown";
 }
 
-static enum err breaks(struct tls_conn *c, const char *why)
+static enum err fail_connection(struct tls_conn *c, const char *why)
 {
     const long verdict = SSL_get_verify_result(c->ssl);
     const char *text = ERR_reason_error_string(ERR_peek_last_error());
@@ -387,21 +387,21 @@ static enum err breaks(struct tls_conn *c, const char *why)
     return ERR_TLS;
 }
 
-static enum err begin(const struct tls_conn *c)
+static enum err check_usable(const struct tls_conn *c)
 {
     return c->broken ? ERR_TLS : ERR_OK;
 }
 
 enum err tls_feed(struct tls_conn *c, struct bytes cipher)
 {
-    TRY(begin(c));
+    TRY(check_usable(c));
     const size_t waiting = tls_pipe_bytes(&c->from).size;
-    if (cipher.size > FED_LIMIT || waiting > FED_LIMIT - cipher.size) {
+    if (cipher.size > MAX_UNREAD_INPUT || waiting > MAX_UNREAD_INPUT - cipher.size) {
         return ERR_FULL;
     }
     if (tls_pipe_append(&c->from, cipher) != ERR_OK) {
         CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-        return breaks(c, "feed");
+        return fail_connection(c, "feed");
     }
     return ERR_OK;
 }
@@ -410,12 +410,12 @@ enum err tls_feed(struct tls_conn *c, struct bytes cipher)
 static enum err check_dates(struct tls_conn *c)
 {
     X509 *cert = SSL_get0_peer_certificate(c->ssl);
-    if (!c->dated || cert == NULL) {
+    if (!c->resumable || cert == NULL) {
         return ERR_OK;
     }
     if (X509_cmp_current_time(X509_get0_notAfter(cert)) <= 0) {
         SSL_set_verify_result(c->ssl, X509_V_ERR_CERT_HAS_EXPIRED);
-        return breaks(c, "resumption");
+        return fail_connection(c, "resumption");
     }
     return ERR_OK;
 }
@@ -423,10 +423,10 @@ static enum err check_dates(struct tls_conn *c)
 enum err tls_handshake(struct tls_conn *c, bool *done)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    TRY(begin(c));
+    TRY(check_usable(c));
     const int rc = SSL_do_handshake(c->ssl);
     if (rc != 1 && SSL_get_error(c->ssl, rc) != SSL_ERROR_WANT_READ) {
-        return breaks(c, "handshake");
+        return fail_connection(c, "handshake");
     }
     if (rc == 1 && !c->checked) {
         c->checked = true;
@@ -441,21 +441,21 @@ enum err tls_read(struct tls_conn *c, void *out, size_t size, size_t *got, bool 
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     size_t n = 0;
     assert(size > 0);
-    TRY(begin(c));
+    TRY(check_usable(c));
     if (SSL_is_init_finished(c->ssl) != 1) {
         return ERR_WRONG_STATE;
     }
     const int rc = SSL_read_ex(c->ssl, out, size, &n);
     const int why = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(c->ssl, rc);
     if (why != SSL_ERROR_NONE && why != SSL_ERROR_WANT_READ && why != SSL_ERROR_ZERO_RETURN) {
-        return breaks(c, "read");
+        return fail_connection(c, "read");
     }
     *got = n;
     *closed = why == SSL_ERROR_ZERO_RETURN;
     return ERR_OK;
 }
 
-bool tls_has_part(const struct tls_conn *c)
+bool tls_has_buffered_input(const struct tls_conn *c)
 {
     return tls_pipe_bytes(&c->from).size > 0 || SSL_has_pending(c->ssl) == 1;
 }
@@ -464,7 +464,7 @@ enum err tls_write(struct tls_conn *c, struct bytes data)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     size_t n = 0;
-    TRY(begin(c));
+    TRY(check_usable(c));
     if (SSL_is_init_finished(c->ssl) != 1) {
         return ERR_WRONG_STATE;
     }
@@ -473,7 +473,7 @@ enum err tls_write(struct tls_conn *c, struct bytes data)
     }
     /* The output pipe accepts all of the data or fails, so a write is never partial. */
     if (SSL_write_ex(c->ssl, data.data, data.size, &n) != 1 || n != data.size) {
-        return breaks(c, "write");
+        return fail_connection(c, "write");
     }
     return ERR_OK;
 }
@@ -499,7 +499,7 @@ void tls_trim(struct tls_conn *c)
 void tls_shutdown(struct tls_conn *c)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    if (begin(c) == ERR_OK && SSL_is_init_finished(c->ssl) == 1) {
+    if (check_usable(c) == ERR_OK && SSL_is_init_finished(c->ssl) == 1) {
         (void)SSL_shutdown(c->ssl);
     }
 }
@@ -508,7 +508,7 @@ enum err tls_peer_spki_hash(struct tls_conn *c, uint8_t out[X509_SPKI_HASH])
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     DER_SCOPED *der = NULL;
-    TRY(begin(c));
+    TRY(check_usable(c));
     if (SSL_is_init_finished(c->ssl) != 1) {
         return ERR_WRONG_STATE;
     }
@@ -535,7 +535,7 @@ static enum err append_certificate(const X509 *cert, struct buf *out)
 {
     DER_SCOPED *der = NULL;
     const int size = i2d_X509(cert, &der);
-    return size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(der, (size_t)size), FED_LIMIT);
+    return size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(der, (size_t)size), MAX_UNREAD_INPUT);
 }
 
 enum err tls_peer_certificate(struct tls_conn *c, struct buf *der)

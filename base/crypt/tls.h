@@ -68,7 +68,7 @@ enum err tls_handshake(struct tls_conn *c, bool *done) MUST_USE;
  * and an orderly shutdown sets *closed. */
 enum err tls_read(struct tls_conn *c, void *out, size_t size, size_t *got, bool *closed) MUST_USE;
 /* Whether a partial record is buffered. Call it after tls_read has returned no more data. */
-bool tls_has_part(const struct tls_conn *c);
+bool tls_has_buffered_input(const struct tls_conn *c);
 /* Encrypts all of data into the pending output. */
 enum err tls_write(struct tls_conn *c, struct bytes data) MUST_USE;
 /* Returns the ciphertext to send, valid until the next call on c. Call tls_sent afterward. */

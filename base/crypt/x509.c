@@ -49,21 +49,21 @@ static int no_password(char *out, int size, int writing, void *arg)
 
 static enum err read_file(const char *path, struct secret *out)
 {
-    SECRET_SCOPED whole = { 0 };
+    SECRET_SCOPED contents = { 0 };
     FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
     }
-    TRY(secret_alloc(&whole, FILE_LIMIT + 1));
+    TRY(secret_alloc(&contents, FILE_LIMIT + 1));
     size_t size = 0;
-    if (file_read(fd, whole.data, whole.size, &size) != ERR_OK) {
+    if (file_read(fd, contents.data, contents.size, &size) != ERR_OK) {
         return syserr("read %s", path);
     }
     if (size > FILE_LIMIT) {
         return ERR_TOO_LARGE;
     }
-    whole.size = size;
-    *out = secret_take(&whole);
+    contents.size = size;
+    *out = secret_take(&contents);
     return ERR_OK;
 }
 

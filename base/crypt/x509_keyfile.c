@@ -110,7 +110,7 @@ static const struct {
     { NULL, "-----BEGIN", "is PEM, but contains no readable key or certificate" },
 };
 
-static const char *what_else(struct bytes file)
+static const char *describe_unsupported(struct bytes file)
 {
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         const char *begins = others[i].begins;
@@ -123,11 +123,11 @@ static const char *what_else(struct bytes file)
     return "contains no key or certificate (supported formats: PEM, DER, PKCS#8, PKCS#12, OpenSSH)";
 }
 
-#define SINCE "it requires OpenSSL 3.5 (Debian 13)"
+#define PQC_HINT "it requires OpenSSL 3.5 (Debian 13)"
 
 /* Whether the first OID under NIST's arc 2.16.840.1.101.3.4 is post-quantum: a signature algorithm
  * numbered 17 (ML-DSA-44) or higher, or ML-KEM. */
-static bool names_young(struct bytes der)
+static bool has_pqc_oid(struct bytes der)
 {
     static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
     const uint8_t *at = memmem(der.data, der.size, arc, sizeof(arc));
@@ -136,25 +136,25 @@ static bool names_young(struct bytes der)
            ((at[sizeof(arc)] == 3 && at[sizeof(arc) + 1] >= 17) || at[sizeof(arc)] == 4);
 }
 
-static bool is_too_young(struct bytes file)
+static bool is_pqc_file(struct bytes file)
 {
     BIO_SCOPED *bio = BIO_new_mem_buf(file.data, (int)file.size);
     char *name = NULL, *header = NULL;
     unsigned char *data = NULL;
     long size = 0;
-    bool is = file.data[0] == 0x30 && names_young(file);
-    while (!is && bio != NULL && PEM_read_bio(bio, &name, &header, &data, &size) == 1) {
-        is = names_young(bytes_of(data, (size_t)size));
+    bool found = file.data[0] == 0x30 && has_pqc_oid(file);
+    while (!found && bio != NULL && PEM_read_bio(bio, &name, &header, &data, &size) == 1) {
+        found = has_pqc_oid(bytes_of(data, (size_t)size));
         OPENSSL_free(name);
         OPENSSL_free(header);
         OPENSSL_clear_free(data, (size_t)size);
     }
-    return is;
+    return found;
 }
 
 /* -- OpenSSL's readers ------------------------------------------------------------------------ */
 
-struct asking {
+struct password_prompt {
     keyfile_password_cb ask;
     void *arg;
     uint8_t password[LIMIT_PASSWORD + 1];
@@ -166,7 +166,7 @@ struct asking {
 /* Prompts once, however often OpenSSL asks for the password. */
 static int on_password(char *out, int capacity, int writes, void *arg)
 {
-    struct asking *a = arg;
+    struct password_prompt *a = arg;
     (void)writes;
     if (!a->asked) {
         a->asked = true;
@@ -208,7 +208,7 @@ static void reader_close(struct reader *r)
 }
 #define READER_SCOPED __attribute__((cleanup(reader_close))) struct reader
 
-static enum err reader_open(struct reader *r, struct bytes file, struct asking *a)
+static enum err reader_open(struct reader *r, struct bytes file, struct password_prompt *a)
 {
     if (!keep_default_provider()) {
         return ERR_CRYPTO;
@@ -261,7 +261,7 @@ static enum err take_all(const struct reader *r, struct keyfile *f)
 }
 
 /* Whether OpenSSL's error queue reports an unavailable algorithm. Consumes the errors it reads. */
-static bool wants_old_cipher(void)
+static bool needs_missing_cipher(void)
 {
     for (unsigned long code = ERR_get_error(); code != 0; code = ERR_get_error()) {
         if (ERR_GET_REASON(code) == ERR_R_UNSUPPORTED ||
@@ -273,31 +273,31 @@ static bool wants_old_cipher(void)
 }
 
 static enum err explain(const struct reader *r,
-                        const struct asking *a,
+                        const struct password_prompt *a,
                         struct bytes file,
                         struct keyfile *f)
 {
-    const char *why = what_else(file);
+    const char *why = describe_unsupported(file);
     enum err e = ERR_DATA_INVALID;
     if (a->asked && a->error != ERR_OK) {
         return a->error;
     }
-    if (r->legacy == NULL && a->asked && wants_old_cipher()) {
+    if (r->legacy == NULL && a->asked && needs_missing_cipher()) {
         why = "uses a cipher that this OpenSSL lacks: on a machine with the legacy provider, run "
               "openssl pkcs12 -legacy -in FILE -nodes | openssl pkcs12 -export -out NEW";
     } else if (a->asked) {
         why = "is encrypted, and the password is wrong";
         e = ERR_PIN_INCORRECT;
     }
-    if (e == ERR_DATA_INVALID && is_too_young(file)) {
-        why =
-            "is an ML-KEM, ML-DSA or SLH-DSA key, which this machine's OpenSSL cannot read: " SINCE;
+    if (e == ERR_DATA_INVALID && is_pqc_file(file)) {
+        why = "is an ML-KEM, ML-DSA or SLH-DSA key, which this machine's OpenSSL cannot "
+              "read: " PQC_HINT;
     }
     (void)snprintf(f->why, sizeof(f->why), "%s", why);
     return e;
 }
 
-static enum err read_by_openssl(struct bytes file, struct asking *a, struct keyfile *f)
+static enum err read_by_openssl(struct bytes file, struct password_prompt *a, struct keyfile *f)
 {
     READER_SCOPED r = { 0 };
     TRY(reader_open(&r, file, a));
@@ -306,7 +306,7 @@ static enum err read_by_openssl(struct bytes file, struct asking *a, struct keyf
         (void)snprintf(f->why, sizeof(f->why), "has more than %u keys and certificates",
                        KEYFILE_ITEMS);
     }
-    if (e == ERR_DATA_INVALID && is_too_young(file)) {
+    if (e == ERR_DATA_INVALID && is_pqc_file(file)) {
         (void)snprintf(
             f->why, sizeof(f->why),
             "has a key without its seed, which is required: openssl genpkey includes it");
@@ -350,7 +350,7 @@ enum err x509_keyfile_objects(struct bytes file,
                               struct keyfile_objects *out)
 {
     BUF_SCOPED text = { 0 };
-    struct asking a = { .ask = ask, .arg = arg };
+    struct password_prompt a = { .ask = ask, .arg = arg };
     READER_SCOPED r = { 0 };
     *out = (struct keyfile_objects){ NULL, NULL };
     TRY(file.size == 0 ? ERR_DATA_INVALID : clean_pem(&file, &text));
@@ -375,7 +375,7 @@ enum err x509_keyfile_read(struct bytes file, keyfile_password_cb ask, void *arg
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     BUF_SCOPED text = { 0 };
-    struct asking a = { .ask = ask, .arg = arg };
+    struct password_prompt a = { .ask = ask, .arg = arg };
     memset(f, 0, sizeof(*f));
     TRY(crypt_init());
     if (file.size == 0) {
@@ -399,7 +399,7 @@ enum err x509_keyfile_seed(const char *name, struct bytes seed, struct keyfile *
     const enum err e = keyparts_seeded(name, seed, &f->item[0]);
     if (e == ERR_ALGORITHM) {
         (void)snprintf(f->why, sizeof(f->why),
-                       "this machine's OpenSSL cannot load it as %s: " SINCE, name);
+                       "this machine's OpenSSL cannot load it as %s: " PQC_HINT, name);
     }
     return e;
 }

@@ -16,7 +16,7 @@ enum keyfile_kind { KEYFILE_PRIVATE, KEYFILE_PUBLIC, KEYFILE_CERTIFICATE };
 /* Numbers are big-endian, without leading zeros. */
 struct keyfile_public {
     struct buf modulus, exponent; /* RSA keys only */
-    struct buf params, point; /* other keys: the curve's or algorithm's DER OID, and the key */
+    struct buf params, point;     /* other keys: the curve's or algorithm's DER OID, and the key */
 };
 struct keyfile_item {
     enum keyfile_kind kind;

@@ -50,11 +50,11 @@ static enum err build(const char *kind, OSSL_PARAM_BLD *parts, int selection, EV
 static const struct {
     const char *name;
     int nid;
-} strings[] = { { "ED25519", NID_ED25519 },
-                { "ED448", NID_ED448 },
-                { "X25519", NID_X25519 },
-                { "X448", NID_X448 } };
-#define STRINGS (sizeof(strings) / sizeof(strings[0]))
+} raw_key_types[] = { { "ED25519", NID_ED25519 },
+                      { "ED448", NID_ED448 },
+                      { "X25519", NID_X25519 },
+                      { "X448", NID_X448 } };
+#define RAW_KEY_TYPES (sizeof(raw_key_types) / sizeof(raw_key_types[0]))
 
 static enum err put_oid(int nid, struct buf *out)
 {
@@ -68,7 +68,7 @@ static enum err put_oid(int nid, struct buf *out)
     return buf_append(out, bytes_of(der, (size_t)size), PART_MAX);
 }
 
-static enum err take_string(EVP_PKEY *key, bool private, int nid, struct keyfile_item *out)
+static enum err take_raw_key(EVP_PKEY *key, bool private, int nid, struct keyfile_item *out)
 {
     uint8_t *at = NULL;
     size_t size = 0, private_size = 0;
@@ -98,7 +98,7 @@ static enum err take_string(EVP_PKEY *key, bool private, int nid, struct keyfile
 #define SEED "seed"
 #define RAW_MAX 4096u
 
-static bool is_young(const char *name)
+static bool is_pqc_name(const char *name)
 {
     return name != NULL && (strncmp(name, "ML-KEM-", 7) == 0 || strncmp(name, "ML-DSA-", 7) == 0 ||
                             strncmp(name, "SLH-DSA-", 8) == 0);
@@ -108,22 +108,25 @@ static bool is_young(const char *name)
  * used. */
 static enum err take_seed(EVP_PKEY *key, const char *name, struct bytes public, struct secret *out)
 {
-    SECRET_SCOPED whole = { 0 };
+    SECRET_SCOPED buffer = { 0 };
     size_t size = RAW_MAX;
-    TRY(secret_alloc(&whole, RAW_MAX));
+    TRY(secret_alloc(&buffer, RAW_MAX));
     const int got = strncmp(name, "SLH-", 4) == 0
-                        ? EVP_PKEY_get_raw_private_key(key, whole.data, &size)
-                        : EVP_PKEY_get_octet_string_param(key, SEED, whole.data, RAW_MAX, &size);
+                        ? EVP_PKEY_get_raw_private_key(key, buffer.data, &size)
+                        : EVP_PKEY_get_octet_string_param(key, SEED, buffer.data, RAW_MAX, &size);
     if (got != 1) {
         return ERR_DATA_INVALID;
     }
     TRY(secret_alloc(out, size + public.size));
-    memcpy(out->data, whole.data, size);
+    memcpy(out->data, buffer.data, size);
     memcpy(out->data + size, public.data, public.size);
     return ERR_OK;
 }
 
-static enum err take_young(EVP_PKEY *key, bool private, const char *name, struct keyfile_item *out)
+static enum err take_pqc_key(EVP_PKEY *key,
+                             bool private,
+                             const char *name,
+                             struct keyfile_item *out)
 {
     uint8_t *at = NULL;
     size_t size = RAW_MAX;
@@ -154,13 +157,13 @@ enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_ite
 }
 
 /* Whether params is a post-quantum OID under NIST's arc, even one that this OpenSSL lacks. */
-static bool is_plain(struct bytes params)
+static bool is_pqc_oid(struct bytes params)
 {
     static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
     return params.size == sizeof(arc) + 2 && memcmp(params.data, arc, sizeof(arc)) == 0;
 }
 
-static enum err write_plain(const struct keyfile_public *key, BIO *bio)
+static enum err write_pqc_public(const struct keyfile_public *key, BIO *bio)
 {
     const unsigned char *at = key->params.data;
     ASN1_OBJECT *oid = d2i_ASN1_OBJECT(NULL, &at, (long)key->params.size);
@@ -190,7 +193,7 @@ static enum err take_number(EVP_PKEY *key, const char *name, uint8_t *out, size_
     return BN_bn2binpad(n, out, (int)size) == (int)size ? ERR_OK : ERR_KEY_SIZE;
 }
 
-static enum err take_whole(EVP_PKEY *key, const char *name, struct buf *out)
+static enum err take_unpadded_number(EVP_PKEY *key, const char *name, struct buf *out)
 {
     BN_SCOPED *n = NULL;
     uint8_t *at = NULL;
@@ -208,8 +211,8 @@ static enum err take_rsa(EVP_PKEY *key, bool private, struct keyfile_item *out)
                                           OSSL_PKEY_PARAM_RSA_EXPONENT1,
                                           OSSL_PKEY_PARAM_RSA_EXPONENT2,
                                           OSSL_PKEY_PARAM_RSA_COEFFICIENT1 };
-    TRY(take_whole(key, OSSL_PKEY_PARAM_RSA_N, &out->pub.modulus));
-    TRY(take_whole(key, OSSL_PKEY_PARAM_RSA_E, &out->pub.exponent));
+    TRY(take_unpadded_number(key, OSSL_PKEY_PARAM_RSA_N, &out->pub.modulus));
+    TRY(take_unpadded_number(key, OSSL_PKEY_PARAM_RSA_E, &out->pub.exponent));
     if (!private) {
         return ERR_OK;
     }
@@ -258,13 +261,13 @@ static enum err take_parts(EVP_PKEY *key, bool private, struct keyfile_item *out
     if (EVP_PKEY_is_a(key, "EC")) {
         return take_ec(key, private, out);
     }
-    for (size_t i = 0; i < STRINGS; i++) {
-        if (EVP_PKEY_is_a(key, strings[i].name)) {
-            return take_string(key, private, strings[i].nid, out);
+    for (size_t i = 0; i < RAW_KEY_TYPES; i++) {
+        if (EVP_PKEY_is_a(key, raw_key_types[i].name)) {
+            return take_raw_key(key, private, raw_key_types[i].nid, out);
         }
     }
     const char *name = EVP_PKEY_get0_type_name(key);
-    return is_young(name) ? take_young(key, private, name, out) : ERR_KEY_TYPE;
+    return is_pqc_name(name) ? take_pqc_key(key, private, name, out) : ERR_KEY_TYPE;
 }
 
 /* Sets the key's id to the SHA-1 of its public point, or of its PKCS#1 encoding for RSA. */
@@ -362,9 +365,9 @@ enum err keyparts_public(const struct keyfile_public *key, EVP_PKEY **out)
                    : ERR_CRYPTO;
     }
     const char *name = curve_name(buf_bytes(&key->params), &nid);
-    for (size_t i = 0; i < STRINGS; i++) {
-        if (strings[i].nid == nid) {
-            *out = EVP_PKEY_new_raw_public_key_ex(crypt_ossl_library(), strings[i].name, NULL,
+    for (size_t i = 0; i < RAW_KEY_TYPES; i++) {
+        if (raw_key_types[i].nid == nid) {
+            *out = EVP_PKEY_new_raw_public_key_ex(crypt_ossl_library(), raw_key_types[i].name, NULL,
                                                   key->point.data, key->point.size);
             return *out == NULL ? ERR_CRYPTO : ERR_OK;
         }
@@ -389,8 +392,8 @@ enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *o
     if (bio == NULL) {
         return ERR_NOMEM;
     }
-    if (is_plain(buf_bytes(&key->params))) {
-        TRY(write_plain(key, bio));
+    if (is_pqc_oid(buf_bytes(&key->params))) {
+        TRY(write_pqc_public(key, bio));
     } else {
         TRY(keyparts_public(key, &pkey));
         TRY(PEM_write_bio_PUBKEY(bio, pkey) == 1 ? ERR_OK : ERR_CRYPTO);
@@ -536,15 +539,15 @@ static enum err decode_pem(struct bytes text, struct secret *out)
 enum err keyparts_openssh(struct bytes text, struct keyfile *f)
 {
     static const char magic[] = "openssh-key-v1";
-    SECRET_SCOPED whole = { 0 };
+    SECRET_SCOPED decoded = { 0 };
     PKEY_SCOPED *key = NULL;
     struct bytes head[3], body[2];
     (void)snprintf(f->why, sizeof(f->why), "is a damaged OpenSSH key");
-    TRY(decode_pem(text, &whole));
-    if (whole.size < sizeof(magic) || memcmp(whole.data, magic, sizeof(magic)) != 0) {
+    TRY(decode_pem(text, &decoded));
+    if (decoded.size < sizeof(magic) || memcmp(decoded.data, magic, sizeof(magic)) != 0) {
         return ERR_DATA_INVALID;
     }
-    struct bytes rest = bytes_of(whole.data + sizeof(magic), whole.size - sizeof(magic));
+    struct bytes rest = bytes_of(decoded.data + sizeof(magic), decoded.size - sizeof(magic));
     if (!next_strings(&rest, head, 3) || rest.size < 4) {
         return ERR_DATA_INVALID;
     }

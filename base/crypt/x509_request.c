@@ -74,7 +74,7 @@ enum err x509_request_subject(const char *text, struct buf *out)
 }
 
 /* Accepts only printable ASCII without commas, so that a list is not taken for a single name. */
-static bool is_plain(const char *text, int type)
+static bool is_valid_alt_name(const char *text, int type)
 {
     for (const char *p = text; *p != '\0'; p++) {
         if (*p <= ' ' || *p > '~' || *p == ',') {
@@ -97,7 +97,8 @@ enum err x509_request_alt_name(const char *text, struct buf *out)
     TRY(crypt_init());
     for (size_t i = 0; name == NULL && i < sizeof kinds / sizeof kinds[0]; i++) {
         const size_t skip = strlen(kinds[i].prefix);
-        if (strncasecmp(text, kinds[i].prefix, skip) == 0 && is_plain(text + skip, kinds[i].type)) {
+        if (strncasecmp(text, kinds[i].prefix, skip) == 0 &&
+            is_valid_alt_name(text + skip, kinds[i].type)) {
             name = a2i_GENERAL_NAME(NULL, NULL, NULL, kinds[i].type, text + skip, 0);
         }
     }

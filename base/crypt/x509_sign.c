@@ -52,7 +52,7 @@ enum err x509_sign_begin(struct bytes file,
                          struct buf *body)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    unsigned char *der = NULL, *whole = NULL;
+    unsigned char *der = NULL, *cert_der = NULL;
     const ASN1_BIT_STRING *signature = NULL;
     const X509_ALGOR *outer = NULL;
     TRY(crypt_init());
@@ -66,23 +66,23 @@ enum err x509_sign_begin(struct bytes file,
     }
     int size = i2d_re_X509_tbs(cert, &der);
     TRY(append_der(size, der, body));
-    size = i2d_X509(cert, &whole);
-    return append_der(size, whole, draft);
+    size = i2d_X509(cert, &cert_der);
+    return append_der(size, cert_der, draft);
 }
 
 enum err x509_sign_end(struct bytes draft, struct bytes signature, struct buf *pem)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     BIO_SCOPED *bio = BIO_new(BIO_s_mem());
-    const ASN1_BIT_STRING *place = NULL;
+    const ASN1_BIT_STRING *field = NULL;
     const X509_ALGOR *unused = NULL;
     char *text = NULL;
     CERT_SCOPED *cert = read_certificate(draft);
     if (cert == NULL || bio == NULL) {
         return cert == NULL ? ERR_DATA_INVALID : ERR_NOMEM;
     }
-    X509_get0_signature(&place, &unused, cert);
-    ASN1_BIT_STRING *to = (ASN1_BIT_STRING *)(uintptr_t)place;
+    X509_get0_signature(&field, &unused, cert);
+    ASN1_BIT_STRING *to = (ASN1_BIT_STRING *)(uintptr_t)field;
     if (ASN1_STRING_set(to, signature.data, (int)signature.size) != 1) {
         return ERR_NOMEM;
     }

@@ -237,7 +237,7 @@ static void submit(struct etcd *e, struct put *p)
     e->pending++;
 }
 
-static void turn(struct etcd *e, bool fill)
+static void run_iteration(struct etcd *e, bool fill)
 {
     struct pollfd fds[ENDPOINTS];
     while (fill && e->free != NULL) {
@@ -264,7 +264,7 @@ static void keep_going(struct etcd *e, double us)
 {
     const double end = bench_now_us() + us;
     while (bench_now_us() < end) {
-        turn(e, true);
+        run_iteration(e, true);
     }
 }
 
@@ -282,7 +282,7 @@ static void measure(struct etcd *e, const struct bench_pids *pids, double second
     e->figure.cpu = (struct bench_cpu){ after.client_us - before.client_us,
                                         after.daemon_us - before.daemon_us, 0 };
     while (e->pending > 0) {
-        turn(e, false);
+        run_iteration(e, false);
     }
 }
 

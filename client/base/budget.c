@@ -4,40 +4,40 @@
 
 #include "client/base/limits.h"
 
-#define ONE 100u
+#define ONE_TOKEN 100u
 
-static void add(uint32_t *bucket, uint64_t tokens, uint32_t most)
+static void add(uint32_t *bucket, uint64_t tokens, uint32_t capacity)
 {
     const uint64_t sum = *bucket + tokens;
-    *bucket = sum < most ? (uint32_t)sum : most;
+    *bucket = sum < capacity ? (uint32_t)sum : capacity;
 }
 
 void client_budget_init(struct client_budget *b, uint64_t now_ms)
 {
-    b->hedges = LIMIT_HEDGE_BURST * ONE;
-    b->retries = LIMIT_RETRY_BURST * ONE;
+    b->hedges = LIMIT_HEDGE_BURST * ONE_TOKEN;
+    b->retries = LIMIT_RETRY_BURST * ONE_TOKEN;
     b->filled_ms = now_ms;
 }
 
 void client_budget_request(struct client_budget *b)
 {
-    add(&b->hedges, LIMIT_HEDGE_PERCENT, LIMIT_HEDGE_BURST * ONE);
-    add(&b->retries, LIMIT_RETRY_PERCENT, LIMIT_RETRY_BURST * ONE);
+    add(&b->hedges, LIMIT_HEDGE_PERCENT, LIMIT_HEDGE_BURST * ONE_TOKEN);
+    add(&b->retries, LIMIT_RETRY_PERCENT, LIMIT_RETRY_BURST * ONE_TOKEN);
 }
 
 bool client_budget_hedge(struct client_budget *b)
 {
-    const bool enough = b->hedges >= ONE;
-    b->hedges -= enough ? ONE : 0;
+    const bool enough = b->hedges >= ONE_TOKEN;
+    b->hedges -= enough ? ONE_TOKEN : 0;
     return enough;
 }
 
 bool client_budget_retry(struct client_budget *b, uint64_t now_ms)
 {
     const uint64_t passed = now_ms - b->filled_ms;
-    add(&b->retries, passed * LIMIT_RETRY_PER_S * ONE / 1000, LIMIT_RETRY_BURST * ONE);
+    add(&b->retries, passed * LIMIT_RETRY_PER_S * ONE_TOKEN / 1000, LIMIT_RETRY_BURST * ONE_TOKEN);
     b->filled_ms = now_ms;
-    const bool enough = b->retries >= ONE;
-    b->retries -= enough ? ONE : 0;
+    const bool enough = b->retries >= ONE_TOKEN;
+    b->retries -= enough ? ONE_TOKEN : 0;
     return enough;
 }

@@ -39,9 +39,9 @@
 #define LIMIT_LIST_BUFFERED 1024u /* rows that `key list --json` holds before it streams */
 
 /* The core */
-#define LIMIT_STC_OBJECTS 131072u     /* objects whose generation and handle a login tracks */
-#define LIMIT_CONTROL_MS 120000u      /* timeout for the launcher's reply */
-#define LIMIT_GUESS_PATIENCE_MS 3000u /* how long PKCS#11 retries a throttled decryption */
+#define LIMIT_STC_OBJECTS 131072u    /* objects whose generation and handle a login tracks */
+#define LIMIT_CONTROL_MS 120000u     /* timeout for the launcher's reply */
+#define LIMIT_THROTTLE_WAIT_MS 3000u /* how long PKCS#11 retries a throttled decryption */
 
 /* Multifactor quorum authentication. */
 #define LIMIT_PED_ROUNDS 4u      /* quorums that one command waits for */

@@ -16,7 +16,7 @@ static enum err copy_attribute(struct bytes list, uint32_t type, struct buf *out
 }
 
 /* For a post-quantum key, copies the DER-encoded OID of its parameter set and its public value. */
-static enum err name_set(struct bytes list, struct keyfile_public *key)
+static enum err copy_post_quantum(struct bytes list, struct keyfile_public *key)
 {
     uint64_t type = 0, set = 0;
     if (template_get_u64(list, CKA_KEY_TYPE, &type) != ERR_OK ||
@@ -46,7 +46,7 @@ enum err client_public_key(struct bytes list, struct keyfile_public *key)
     TRY(copy_attribute(list, CKA_PUBLIC_EXPONENT, &key->exponent));
     TRY(copy_attribute(list, CKA_EC_PARAMS, &key->params));
     TRY(copy_attribute(list, CKA_EC_POINT, &key->point));
-    TRY(name_set(list, key));
+    TRY(copy_post_quantum(list, key));
     unwrap_point(key);
     return ERR_OK;
 }

@@ -19,7 +19,7 @@ struct client_wakeup *client_wakeup_take(struct client_wakeup_set *b)
     return wakeup;
 }
 
-void client_wakeup_give(struct client_wakeup_set *b, struct client_wakeup *wakeup)
+void client_wakeup_release(struct client_wakeup_set *b, struct client_wakeup *wakeup)
 {
     wakeup->next = b->idle;
     b->idle = wakeup;
@@ -34,7 +34,7 @@ void client_wakeup_set_drop(struct client_wakeup_set *b)
     }
 }
 
-void client_wakeup_hang(struct client_wakeup *b)
+void client_wakeup_arm(struct client_wakeup *b)
 {
     atomic_store_explicit(&b->sleeps, 1, memory_order_relaxed);
 }
@@ -46,7 +46,7 @@ void client_wakeup_sleep(struct client_wakeup *b, uint64_t until_ms)
                   FUTEX_BITSET_MATCH_ANY);
 }
 
-static void ring(struct client_wakeup *b)
+static void wake(struct client_wakeup *b)
 {
     (void)syscall(SYS_futex, &b->sleeps, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0);
 }
@@ -57,7 +57,7 @@ void client_wakeup_mark(struct client_wakeup *b, struct client_wakeups *all)
         return; /* already awake or queued */
     }
     if (all->count == CLIENT_WAKEUPS) {
-        ring(b);
+        wake(b);
     } else {
         all->wakeup[all->count++] = b;
     }
@@ -68,9 +68,9 @@ bool client_wakeup_is_marked(const struct client_wakeup *b)
     return atomic_load_explicit(&b->sleeps, memory_order_relaxed) == 0;
 }
 
-void client_wakeups_ring(const struct client_wakeups *all)
+void client_wakeups_signal(const struct client_wakeups *all)
 {
     for (unsigned i = 0; i < all->count; i++) {
-        ring(all->wakeup[i]);
+        wake(all->wakeup[i]);
     }
 }

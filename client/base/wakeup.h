@@ -22,7 +22,7 @@ struct client_wakeup_set {
 };
 /* Takes an idle wakeup or allocates one; returns NULL if out of memory. Call with the lock held. */
 struct client_wakeup *client_wakeup_take(struct client_wakeup_set *b);
-void client_wakeup_give(struct client_wakeup_set *b, struct client_wakeup *wakeup);
+void client_wakeup_release(struct client_wakeup_set *b, struct client_wakeup *wakeup);
 void client_wakeup_set_drop(struct client_wakeup_set *b);
 
 /* Wakeups waiting to be signaled. */
@@ -32,7 +32,7 @@ struct client_wakeups {
 };
 
 /* Arms the wakeup. Call with the lock held, before releasing it for client_wakeup_sleep. */
-void client_wakeup_hang(struct client_wakeup *b);
+void client_wakeup_arm(struct client_wakeup *b);
 /* Sleeps until signaled or until_ms; may wake spuriously. Call without the lock. */
 void client_wakeup_sleep(struct client_wakeup *b, uint64_t until_ms);
 /* Queues the wakeup for signaling. Call with the lock held. */
@@ -40,6 +40,6 @@ void client_wakeup_mark(struct client_wakeup *b, struct client_wakeups *all);
 bool client_wakeup_is_marked(const struct client_wakeup *b);
 /* Signals the wakeups. Call without the lock. A different thread may be sleeping on one by then; it
  * rechecks its condition. */
-void client_wakeups_ring(const struct client_wakeups *all);
+void client_wakeups_signal(const struct client_wakeups *all);
 
 #endif

@@ -104,7 +104,7 @@ static enum err collect_all(struct cli *s, const struct cli_ask *ask, struct sea
     return collect(s, ask, x);
 }
 
-struct line {
+struct argument_list {
     struct command_argument name[CLI_ARGUMENTS];
     Ringkeep__AdminArgument message[ARGUMENTS];
     Ringkeep__AdminArgument *pointer[ARGUMENTS];
@@ -116,7 +116,7 @@ static char *borrow(const char *text)
     return (char *)(uintptr_t)text; /* protobuf-c only reads it */
 }
 
-static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct line *l)
+static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct argument_list *l)
 {
     static const Ringkeep__AdminArgument empty = RINGKEEP__ADMIN_ARGUMENT__INIT;
     size_t known = 0;
@@ -143,7 +143,7 @@ static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct 
     return ERR_OK;
 }
 
-static void add_dry_run(struct line *l)
+static void add_dry_run(struct argument_list *l)
 {
     l->message[l->count] = (Ringkeep__AdminArgument)RINGKEEP__ADMIN_ARGUMENT__INIT;
     l->message[l->count].name = borrow("dry_run");
@@ -162,7 +162,7 @@ static enum err seal_and_send(struct cli *s,
                               struct sealed *x,
                               struct cli_reply *r)
 {
-    struct line l = { .count = 0 };
+    struct argument_list l = { .count = 0 };
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
     const bool dry_run = is_dry_run(s, ask);
     char name[LIMIT_NAME];

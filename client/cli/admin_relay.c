@@ -53,7 +53,7 @@ void admin_relay_close(struct admin_relay *r)
 /* -- ringkeep relay -- */
 
 /* Copies one chunk. Returns false when either side has closed. */
-static bool pass(int from, int to)
+static bool copy_chunk(int from, int to)
 {
     char chunk[CHUNK];
     const ssize_t got = read(from, chunk, sizeof(chunk));
@@ -78,12 +78,12 @@ enum err cli_relay(struct cli *s)
                          "relay is the remote end of --via, so it does not accept --via");
     }
     (void)signal(SIGPIPE, SIG_IGN);
-    TRY(admin_socket_reach(s, &listener));
+    TRY(admin_socket_connect(s, &listener));
     struct pollfd p[2] = { { STDIN_FILENO, POLLIN, 0 }, { listener, POLLIN, 0 } };
     bool open = true;
     while (open && (poll(p, 2, -1) > 0 || errno == EINTR)) {
-        open = (p[0].revents == 0 || pass(STDIN_FILENO, listener)) &&
-               (p[1].revents == 0 || pass(listener, STDOUT_FILENO));
+        open = (p[0].revents == 0 || copy_chunk(STDIN_FILENO, listener)) &&
+               (p[1].revents == 0 || copy_chunk(listener, STDOUT_FILENO));
     }
     (void)close(listener);
     return ERR_OK;

@@ -36,15 +36,15 @@ bool admin_socket_is_account(void)
  * one in /var/lib/ringkeep exists. Accounts use a different socket than root. */
 const char *admin_socket_path(const struct cli *s)
 {
-    static const char *const places[2][2] = {
+    static const char *const defaults[2][2] = {
         { "/run/ringkeep/admin.sock", "/var/lib/ringkeep/ctl/admin.sock" },
         { "/run/ringkeep/people.sock", "/var/lib/ringkeep/ctl/people.sock" },
     };
-    const char *const *place = places[admin_socket_is_account() ? 1 : 0];
+    const char *const *paths = defaults[admin_socket_is_account() ? 1 : 0];
     if (s->options.socket != NULL) {
         return s->options.socket;
     }
-    return access(place[0], F_OK) != 0 && access(place[1], F_OK) == 0 ? place[1] : place[0];
+    return access(paths[0], F_OK) != 0 && access(paths[1], F_OK) == 0 ? paths[1] : paths[0];
 }
 
 void cli_reply_drop(struct cli_reply *r)
@@ -55,9 +55,9 @@ void cli_reply_drop(struct cli_reply *r)
 
 /* Tells the member the SSH client's address and key, as sshd reported them. These frames begin an
  * account's connection, have request number 0 and get no reply. */
-static enum err say_origin(struct cli *s, int fd);
+static enum err send_origin(struct cli *s, int fd);
 
-enum err admin_socket_reach(struct cli *s, int *out)
+enum err admin_socket_connect(struct cli *s, int *out)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     const char *path = admin_socket_path(s);
@@ -83,10 +83,10 @@ enum err admin_socket_reach(struct cli *s, int *out)
             strerror(why));
     }
     *out = fd;
-    return admin_socket_is_account() ? say_origin(s, fd) : ERR_OK;
+    return admin_socket_is_account() ? send_origin(s, fd) : ERR_OK;
 }
 
-static enum err say_ended(struct cli *s)
+static enum err report_closed(struct cli *s)
 {
     return cli_error(s, ERR_UNREACHABLE, "%s closed the connection without a response: %s",
                      s->options.via != NULL ? "--via" : "the member",
@@ -103,21 +103,21 @@ static enum err send_all(struct cli *s, int fd, struct bytes data)
             data.data += n;
             data.size -= (size_t)n;
         } else if (errno != EINTR) {
-            return say_ended(s);
+            return report_closed(s);
         }
     }
     return ERR_OK;
 }
 
 /* Sends one "origin" frame. Older members expect exactly one argument per frame. */
-static enum err say_fact(struct cli *s, int fd, char *name, char *text)
+static enum err send_origin_field(struct cli *s, int fd, char *name, char *text)
 {
     static char command[] = "origin";
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
-    Ringkeep__AdminArgument fact = RINGKEEP__ADMIN_ARGUMENT__INIT, *arguments[] = { &fact };
+    Ringkeep__AdminArgument argument = RINGKEEP__ADMIN_ARGUMENT__INIT, *arguments[] = { &argument };
     BUF_SCOPED out = { 0 };
-    fact.name = name;
-    fact.text = text;
+    argument.name = name;
+    argument.text = text;
     request.command = command;
     request.n_arguments = 1;
     request.arguments = arguments;
@@ -125,17 +125,16 @@ static enum err say_fact(struct cli *s, int fd, char *name, char *text)
     return send_all(s, fd, buf_bytes(&out));
 }
 
-static enum err say_origin(struct cli *s, int fd)
+static enum err send_origin(struct cli *s, int fd)
 {
     static char address_name[] = "address", key_name[] = "key";
     char from[INET6_ADDRSTRLEN] = "", key[LIMIT_ACCOUNT_KEY + 1];
-    const char *connection =
-        secure_getenv("SSH_CONNECTION"); /* begins with the client's address */
+    const char *connection = secure_getenv("SSH_CONNECTION"); /* begins with the client's address */
     (void)snprintf(from, sizeof(from), "%.*s",
                    connection == NULL ? 0 : (int)strcspn(connection, " "),
                    connection == NULL ? "" : connection);
-    TRY(say_fact(s, fd, address_name, from));
-    return ssh_key_of_session(key) ? say_fact(s, fd, key_name, key) : ERR_OK;
+    TRY(send_origin_field(s, fd, address_name, from));
+    return ssh_key_of_session(key) ? send_origin_field(s, fd, key_name, key) : ERR_OK;
 }
 
 /* Waits for more bytes. */
@@ -153,11 +152,11 @@ static enum err receive_more(struct cli *s, int fd, uint64_t deadline_ms, struct
         TRY(frames_reserve(in, CHUNK, &at));
         const ssize_t n = recv(fd, at, CHUNK, MSG_DONTWAIT);
         if (n > 0) {
-            frames_came(in, (size_t)n);
+            frames_commit(in, (size_t)n);
             return ERR_OK;
         }
         if (n == 0 || (errno != EINTR && errno != EAGAIN)) {
-            return say_ended(s);
+            return report_closed(s);
         }
     }
 }
@@ -177,7 +176,8 @@ static enum err receive_reply(
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
-        e = message_hear(&ringkeep__admin_reply__descriptor, f.payload, &r->arena, &message);
+        e = message_unpack_lenient(&ringkeep__admin_reply__descriptor, f.payload, &r->arena,
+                                   &message);
     }
     if (e != ERR_OK) {
         return cli_error(
@@ -205,26 +205,26 @@ static enum err ask_listener(struct cli *s,
     const enum err e = receive_reply(s, fd, number, &in, r);
     frames_drop(&in);
     assert(e != ERR_OK || r->reply != NULL);
-    const enum err said = e == ERR_OK ? err_from_wire(r->reply->error) : e;
+    const enum err result = e == ERR_OK ? err_from_wire(r->reply->error) : e;
     client_debug("op=" LOG_OPERATION " %s: %s", number, request->command,
-                 said == ERR_OK ? "done" : err_text(said));
+                 result == ERR_OK ? "done" : err_text(result));
     return e;
 }
 
 enum err admin_socket_hold(struct cli *s, struct admin_relay *out)
 {
     *out = (struct admin_relay){ -1, 0 };
-    return s->options.via != NULL ? admin_relay_open(s, out) : admin_socket_reach(s, &out->fd);
+    return s->options.via != NULL ? admin_relay_open(s, out) : admin_socket_connect(s, &out->fd);
 }
 
 /* The cached --via connection. A command with a password sends several requests, and starting ssh
  * for each would be slow. */
-static struct admin_relay kept = { -1, 0 };
+static struct admin_relay via_connection = { -1, 0 };
 
 void admin_socket_end(void)
 {
-    if (kept.fd >= 0) {
-        admin_relay_close(&kept);
+    if (via_connection.fd >= 0) {
+        admin_relay_close(&via_connection);
     }
 }
 
@@ -233,14 +233,15 @@ static enum err open_listener(struct cli *s, struct admin_relay *listener)
     if (s->options.via == NULL) {
         return admin_socket_hold(s, listener);
     }
-    struct pollfd ended = { kept.fd, POLLIN, 0 };
-    if (kept.fd >= 0 && poll(&ended, 1, 0) > 0) { /* a busy member closes idle connections */
+    struct pollfd ended = { via_connection.fd, POLLIN, 0 };
+    if (via_connection.fd >= 0 &&
+        poll(&ended, 1, 0) > 0) { /* a busy member closes idle connections */
         admin_socket_end();
     }
-    if (kept.fd < 0) {
-        TRY(admin_socket_hold(s, &kept));
+    if (via_connection.fd < 0) {
+        TRY(admin_socket_hold(s, &via_connection));
     }
-    *listener = kept;
+    *listener = via_connection;
     return ERR_OK;
 }
 

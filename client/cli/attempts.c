@@ -4,7 +4,7 @@
 
 #define ROLE_ROWS 8u
 
-static void say_row(struct cli *s, const struct ringkeep_role *r)
+static void print_role_state(struct cli *s, const struct ringkeep_role *r)
 {
     const char *reset = r->resettable ? "" : "; once locked, it cannot be reset";
     if (r->locked) {
@@ -20,10 +20,10 @@ static void say_row(struct cli *s, const struct ringkeep_role *r)
     }
 }
 
-static void say_attempts(struct cli *s,
-                         struct ringkeep_client *c,
-                         const uint8_t keyring_id[ID_SIZE],
-                         unsigned role)
+static void print_attempts(struct cli *s,
+                           struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           unsigned role)
 {
     struct ringkeep_role row[ROLE_ROWS];
     size_t count = 0;
@@ -32,7 +32,7 @@ static void say_attempts(struct cli *s,
     }
     for (size_t i = 0; i < count && i < ROLE_ROWS; i++) {
         if (row[i].role == role) {
-            say_row(s, &row[i]);
+            print_role_state(s, &row[i]);
         }
     }
 }
@@ -46,7 +46,7 @@ enum err attempts_fail(struct cli *s,
 {
     e = client_use_fail(s, e, what);
     if (e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT || e == ERR_PIN_LOCKED) {
-        say_attempts(s, c, keyring_id, role);
+        print_attempts(s, c, keyring_id, role);
     }
     return e;
 }

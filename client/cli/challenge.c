@@ -174,10 +174,9 @@ enum err challenge_seal(struct cli *s,
     enum err e = login->set ? envelope_pin_fill(ENVELOPE_SET, none, secret, ts, &pin)
                  : login->change
                      ? envelope_pin_fill(ENVELOPE_CHANGE, secret, next, ts, &pin)
-                     : envelope_pin_fill(
-                           login->role >= ROLE_KRSO ? (unsigned)ENVELOPE_ENTER
-                                                                       : (unsigned)ENVELOPE_LOGIN,
-                           secret, none, ts, &pin);
+                     : envelope_pin_fill(login->role >= ROLE_KRSO ? (unsigned)ENVELOPE_ENTER
+                                                                  : (unsigned)ENVELOPE_LOGIN,
+                                         secret, none, ts, &pin);
     if (e == ERR_OK) {
         e = envelope_pin_seal_to((struct hybrid_public){ recipient, hybrid ? offer.kem : NULL },
                                  packed, &pin, out);

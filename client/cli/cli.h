@@ -91,7 +91,7 @@ struct cli {
     bool confined;                  /* an account's login shell (client/cli/shell.c) */
     const char *line;               /* the line of `ringkeep-shell -c LINE`, or NULL */
     int code;                       /* exit code of the last line that `shell` ran */
-    char reach[CLI_REACH];          /* the --via command built from --member */
+    char member_command[CLI_REACH]; /* the --via command built from --member */
 };
 #define CLI_PROBLEM 8
 /* Parses the command line into *s. Prints the reason and returns ERR_USAGE if it is invalid. */

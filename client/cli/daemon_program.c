@@ -50,7 +50,7 @@ enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH])
 }
 
 /* Replaces this process with the Ringkeep program argv[0]. Returns only on failure. */
-static enum err become(struct cli *s, char *const argv[])
+static enum err exec_program(struct cli *s, char *const argv[])
 {
     char path[PATH_MAX];
     TRY(cli_find_program(s, argv[0], path));
@@ -59,7 +59,7 @@ static enum err become(struct cli *s, char *const argv[])
     return cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
 }
 
-static char *word(const char *text)
+static char *argument(const char *text)
 {
     return (char *)(uintptr_t)text; /* execv only reads it */
 }
@@ -87,7 +87,7 @@ static bool is_client_config(const struct cli *s, const char *path)
 static enum err check_client_config(struct cli *s, const char *path)
 {
     struct client_config config;
-    struct backup_says a;
+    struct cli_fields a;
     char text[1536];
     for (unsigned i = 0; i < LIMIT_CLUSTERS; i++) {
         const enum err e = client_config_read(path, i, &config, text, sizeof(text));
@@ -95,10 +95,10 @@ static enum err check_client_config(struct cli *s, const char *path)
             return cli_error(s, e, "%s", text);
         }
     }
-    backup_says_begin(&a);
-    backup_says_text(&a, "configuration", "valid");
-    backup_says_text(&a, "result", "sound");
-    return backup_says_show(s, &a);
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "configuration", "valid");
+    cli_fields_text(&a, "result", "sound");
+    return cli_fields_show(s, &a);
 }
 
 enum err cli_check(struct cli *s)
@@ -106,9 +106,9 @@ enum err cli_check(struct cli *s)
     if (is_client_config(s, s->argument[0])) {
         return check_client_config(s, s->argument[0]);
     }
-    char *const argv[] = { word("ringkeepd"), word("--check"), word(s->argument[0]),
-                           s->options.json ? word("--json") : NULL, NULL };
-    return become(s, argv);
+    char *const argv[] = { argument("ringkeepd"), argument("--check"), argument(s->argument[0]),
+                           s->options.json ? argument("--json") : NULL, NULL };
+    return exec_program(s, argv);
 }
 
 enum err cli_cluster_recover(struct cli *s)
@@ -116,11 +116,11 @@ enum err cli_cluster_recover(struct cli *s)
     /* Without the confirmation code, ringkeepd only reports the state, which serves as the dry
      * run. */
     const bool confirms = s->argument_count > 1 && !s->options.dry_run;
-    char *const argv[] = { word("ringkeepd"),
-                           word("--config"),
-                           word(s->argument[0]),
-                           word("--recover"),
-                           confirms ? word(s->argument[1]) : NULL,
+    char *const argv[] = { argument("ringkeepd"),
+                           argument("--config"),
+                           argument(s->argument[0]),
+                           argument("--recover"),
+                           confirms ? argument(s->argument[1]) : NULL,
                            NULL };
-    return become(s, argv);
+    return exec_program(s, argv);
 }

@@ -50,7 +50,7 @@ _Static_assert(CLI_PATH == PATH_MAX, "internal.h");
 
 /* -- resolving an output path -- */
 
-#define LINKS_MOST 40u /* the kernel's limit */
+#define MAX_SYMLINKS 40u /* the kernel's limit */
 
 /* Returns true if `at` is the file behind standard output. Character devices are excluded, because
  * they can safely be reopened by name. */
@@ -67,7 +67,7 @@ static int descriptor_of(const char *path)
 {
     char own[CLI_PATH], directory[CLI_PATH], at[CLI_PATH], next[CLI_PATH];
     (void)snprintf(at, sizeof(at), "%s", path);
-    for (unsigned links = 0; links < LINKS_MOST && realpath("/proc/self/fd", own) != NULL;
+    for (unsigned links = 0; links < MAX_SYMLINKS && realpath("/proc/self/fd", own) != NULL;
          links++) {
         char *name = strrchr(at, '/');
         name = name == NULL ? at : name + 1;

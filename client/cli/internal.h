@@ -64,7 +64,7 @@ static inline bool cli_reply_unsure(const struct cli_reply *r, enum err e)
 }
 const char *admin_socket_path(const struct cli *s);
 /* Connects to the local admin socket, ignoring --via. */
-enum err admin_socket_reach(struct cli *s, int *out) MUST_USE;
+enum err admin_socket_connect(struct cli *s, int *out) MUST_USE;
 /* Connects, sends the request and closes. Returns the reply's error, and prints the member's
  * message to stderr. r must be {0} or an earlier reply, which is freed. */
 enum err admin_socket_ask(struct cli *s,
@@ -219,7 +219,7 @@ enum err seal_challenge(struct cli *s, struct cli_challenge *out) MUST_USE;
 /* -- after a join (join_progress.c) ------------------------------------------------------- */
 /* Waits for the state transfer. r holds the join's reply, and is updated when the transfer ends.
  * Reports ERR_LAGGING after two minutes without progress. */
-enum err arrival_follow(struct cli *s, struct cli_reply *r) MUST_USE;
+enum err join_follow_transfer(struct cli *s, struct cli_reply *r) MUST_USE;
 
 /* -- output (output.c) -------------------------------------------------------------------- */
 enum err output_reply(struct cli *s, const struct cli_reply *r) MUST_USE;
@@ -295,6 +295,7 @@ enum err cli_file_target(struct cli *s,
                          int *into) MUST_USE;
 /* The absolute path of another Ringkeep program: beside this one, in libexec, or on PATH. */
 enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH]) MUST_USE;
-enum err cli_file_directory(struct cli *s, const char *path) MUST_USE; /* creates it with mode 0700 */
+enum err cli_file_directory(struct cli *s,
+                            const char *path) MUST_USE; /* creates it with mode 0700 */
 
 #endif

@@ -28,7 +28,7 @@ struct entry {
 
 static enum err file_path(struct cli *s, char out[PATH_MAX], bool make_directory)
 {
-    const char *home = secure_getenv("HOME");
+    const char *user_directory = secure_getenv("HOME");
     if (s->confined) {
         (void)snprintf(out, PATH_MAX, "%s", CORES_OF_ROOT);
         return ERR_OK;
@@ -39,18 +39,18 @@ static enum err file_path(struct cli *s, char out[PATH_MAX], bool make_directory
                    ? ERR_OK
                    : cli_error(s, ERR_USAGE, "--pins: the path is empty or too long: name a file");
     }
-    if (home == NULL || strlen(home) > PATH_MAX - 64) {
+    if (user_directory == NULL || strlen(user_directory) > PATH_MAX - 64) {
         return cli_error(s, ERR_USAGE, "no home directory: give --pins FILE");
     }
-    (void)snprintf(out, PATH_MAX, "%.*s/.config", PATH_MAX - 64, home);
+    (void)snprintf(out, PATH_MAX, "%.*s/.config", PATH_MAX - 64, user_directory);
     if (make_directory) {
         TRY(cli_file_directory(s, out));
     }
-    (void)snprintf(out, PATH_MAX, "%.*s/.config/ringkeep", PATH_MAX - 64, home);
+    (void)snprintf(out, PATH_MAX, "%.*s/.config/ringkeep", PATH_MAX - 64, user_directory);
     if (make_directory) {
         TRY(cli_file_directory(s, out));
     }
-    (void)snprintf(out, PATH_MAX, "%.*s/.config/ringkeep/cores", PATH_MAX - 64, home);
+    (void)snprintf(out, PATH_MAX, "%.*s/.config/ringkeep/cores", PATH_MAX - 64, user_directory);
     return ERR_OK;
 }
 

@@ -76,10 +76,10 @@ static const char *name_at(size_t n, line_may_cb may, const void *arg)
 
 /* Copies a command's first word (position 0) or the rest of its name (position 1). The latter fails
  * unless the first word is `first`. */
-static bool word_of(const char *command, unsigned place, const char *first, char out[LIMIT_NAME])
+static bool word_of(const char *command, unsigned position, const char *first, char out[LIMIT_NAME])
 {
     const size_t size = strcspn(command, " ");
-    if (place == 1) {
+    if (position == 1) {
         if (command[size] == '\0' || strlen(first) != size || memcmp(command, first, size) != 0) {
             return false;
         }
@@ -91,23 +91,23 @@ static bool word_of(const char *command, unsigned place, const char *first, char
 }
 
 /* Collects the distinct command words at this position that start with `prefix`. */
-static size_t gather(unsigned place,
+static size_t gather(unsigned position,
                      const char *first,
-                     const char *begin,
+                     const char *prefix,
                      line_may_cb may,
                      const void *arg,
                      char (*out)[LIMIT_NAME],
-                     size_t most)
+                     size_t capacity)
 {
     size_t count = 0;
-    for (size_t n = 0; command_at(n) != NULL && count < most; n++) {
+    for (size_t n = 0; command_at(n) != NULL && count < capacity; n++) {
         const char *command = name_at(n, may, arg);
-        bool again = command == NULL || !word_of(command, place, first, out[count]) ||
-                     strncasecmp(out[count], begin, strlen(begin)) != 0;
-        for (size_t i = 0; i < count && !again; i++) {
-            again = strcmp(out[i], out[count]) == 0;
+        bool skip = command == NULL || !word_of(command, position, first, out[count]) ||
+                    strncasecmp(out[count], prefix, strlen(prefix)) != 0;
+        for (size_t i = 0; i < count && !skip; i++) {
+            skip = strcmp(out[i], out[count]) == 0;
         }
-        count += again ? 0 : 1;
+        count += skip ? 0 : 1;
     }
     return count;
 }
@@ -136,12 +136,12 @@ static void list(char (*found)[LIMIT_NAME], size_t count, char *text, size_t tex
 /* Looks for a command whose former name starts with `first` and `prefix`. Stores its current second
  * word and returns 1, or returns 0. */
 static size_t find_renamed(
-    const char *first, const char *begin, line_may_cb may, const void *arg, char out[LIMIT_NAME])
+    const char *first, const char *prefix, line_may_cb may, const void *arg, char out[LIMIT_NAME])
 {
     for (size_t n = 0; command_at(n) != NULL; n++) {
         const struct cli_command *v = command_at(n);
         if (v->alias != NULL && may(arg, v->name) && word_of(v->alias, 1, first, out) &&
-            strncasecmp(out, begin, strlen(begin)) == 0) {
+            strncasecmp(out, prefix, strlen(prefix)) == 0) {
             return word_of(v->name, 1, first, out) ? 1 : 0;
         }
     }
@@ -163,28 +163,29 @@ static bool is_command(const char *word, line_may_cb may, const void *arg)
 enum err line_expand(
     struct line_words *w, line_may_cb may, const void *arg, char *text, size_t text_size)
 {
-    char(*whole)[LIMIT_NAME] = w->command, found[CANDIDATES][LIMIT_NAME];
-    for (unsigned place = 0; place < 2 && place < w->count; place++) {
-        const size_t all = gather(place, whole[0], "", may, arg, found, CANDIDATES);
-        if (all == 0 && place == 1) {
+    char(*expanded)[LIMIT_NAME] = w->command, found[CANDIDATES][LIMIT_NAME];
+    for (unsigned position = 0; position < 2 && position < w->count; position++) {
+        const size_t all = gather(position, expanded[0], "", may, arg, found, CANDIDATES);
+        if (all == 0 && position == 1) {
             return ERR_OK; /* a command of one word */
         }
-        size_t count = gather(place, whole[0], w->word[place], may, arg, found, CANDIDATES);
-        if (count == 0 && place == 1) {
-            count = find_renamed(whole[0], w->word[1], may, arg, found[0]);
+        size_t count =
+            gather(position, expanded[0], w->word[position], may, arg, found, CANDIDATES);
+        if (count == 0 && position == 1) {
+            count = find_renamed(expanded[0], w->word[1], may, arg, found[0]);
         }
-        if (count == 0 && place == 1 && is_command(whole[0], may, arg)) {
+        if (count == 0 && position == 1 && is_command(expanded[0], may, arg)) {
             return ERR_OK; /* the second word is its argument or option */
         }
-        const char *name = choose(w->word[place], found, count);
+        const char *name = choose(w->word[position], found, count);
         if (name == NULL) {
-            (void)snprintf(text, text_size, "'%.64s' %s", w->word[place],
+            (void)snprintf(text, text_size, "'%.64s' %s", w->word[position],
                            count == 0 ? LINE_UNKNOWN : "is ambiguous: ");
             list(found, count, text, text_size);
             return ERR_USAGE;
         }
-        memmove(whole[place], name, strlen(name) + 1);
-        w->word[place] = whole[place];
+        memmove(expanded[position], name, strlen(name) + 1);
+        w->word[position] = expanded[position];
     }
     return ERR_OK;
 }
@@ -194,19 +195,19 @@ size_t line_complete(const struct line_words *w,
                      line_may_cb may,
                      const void *arg,
                      char (*out)[LIMIT_NAME],
-                     size_t most)
+                     size_t capacity)
 {
     char found[CANDIDATES][LIMIT_NAME];
-    const size_t place = w->count - (new_word || w->count == 0 ? 0 : 1);
-    const char *begin = place < w->count ? w->word[place] : "", *first = "";
-    if (place > 1) {
+    const size_t position = w->count - (new_word || w->count == 0 ? 0 : 1);
+    const char *prefix = position < w->count ? w->word[position] : "", *first = "";
+    if (position > 1) {
         return 0;
     }
-    if (place == 1) {
+    if (position == 1) {
         first = choose(w->word[0], found, gather(0, "", w->word[0], may, arg, found, CANDIDATES));
         if (first == NULL) {
             return 0;
         }
     }
-    return gather((unsigned)place, first, begin, may, arg, out, most);
+    return gather((unsigned)position, first, prefix, may, arg, out, capacity);
 }

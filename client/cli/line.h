@@ -33,6 +33,6 @@ size_t line_complete(const struct line_words *w,
                      line_may_cb may,
                      const void *arg,
                      char (*out)[LIMIT_NAME],
-                     size_t most);
+                     size_t capacity);
 
 #endif

@@ -25,7 +25,7 @@ static void put_path(struct cli *s, const struct answer_command *v)
     (void)fputs("`|", s->out);
 }
 
-static void put_taken(struct cli *s, const struct answer_command *v)
+static void put_parameters(struct cli *s, const struct answer_command *v)
 {
     const char *list = v->arguments, *takes = v->takes, *logins = v->logins, *comma = "";
     struct answer_name n;
@@ -40,7 +40,7 @@ static void put_taken(struct cli *s, const struct answer_command *v)
     }
 }
 
-static void put_given(struct cli *s, const struct answer_command *v)
+static void put_response_fields(struct cli *s, const struct answer_command *v)
 {
     const char *gives = v->gives, *rows = v->rows;
     struct answer_name n;
@@ -130,9 +130,9 @@ enum err manual_rest(struct cli *s)
                 s->out);
     for (size_t i = 0; answer_command(i, &v); i++) {
         put_path(s, &v);
-        put_taken(s, &v);
+        put_parameters(s, &v);
         (void)fputs("|", s->out);
-        put_given(s, &v);
+        put_response_fields(s, &v);
         (void)fputs("|\n", s->out);
     }
     (void)fputs(

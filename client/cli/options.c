@@ -181,7 +181,7 @@ static bool is_confined(int option)
 /* Suggests the closest options. `given` is the argument that getopt_long did not accept. */
 static enum err refuse_option(struct cli *s, const struct table *t, const char *given)
 {
-    char name[NAME_SIZE + 1], meant[SUGGESTIONS * (NAME_SIZE + 8)] = "";
+    char name[NAME_SIZE + 1], suggestion[SUGGESTIONS * (NAME_SIZE + 8)] = "";
     unsigned best = SUGGEST_FAR, count = 0;
     if (optopt >= OPTION_FIRST) {
         return cli_error(s, ERR_USAGE, "option %.*s takes no value", (int)strcspn(given, "="),
@@ -198,16 +198,16 @@ static enum err refuse_option(struct cli *s, const struct table *t, const char *
         if (distance < best) {
             best = distance;
             count = 0;
-            meant[0] = '\0';
+            suggestion[0] = '\0';
         }
         if (distance == best && best < SUGGEST_FAR && count++ < SUGGESTIONS) {
-            const size_t used = strlen(meant);
-            (void)snprintf(meant + used, sizeof(meant) - used, "%s--%s", used == 0 ? "" : " or ",
-                           t->option[i].name);
+            const size_t used = strlen(suggestion);
+            (void)snprintf(suggestion + used, sizeof(suggestion) - used, "%s--%s",
+                           used == 0 ? "" : " or ", t->option[i].name);
         }
     }
     if (count > 0) {
-        return cli_error(s, ERR_USAGE, "unknown option '--%s'; did you mean %s?", name, meant);
+        return cli_error(s, ERR_USAGE, "unknown option '--%s'; did you mean %s?", name, suggestion);
     }
     return cli_error(s, ERR_USAGE, "unknown option '--%s': see 'ringkeep help COMMAND'", name);
 }
@@ -254,16 +254,16 @@ static void accept_luna_version(int argc, char **argv)
 enum err options_count(struct cli *s)
 {
     struct command_argument argument[CLI_ARGUMENTS];
-    size_t count = 0, least = 0;
+    size_t count = 0, required = 0;
     const struct cli_command shown = { .arguments = help_arguments(s->command) };
     if (command_arguments(&shown, argument, &count) != ERR_OK) {
         return cli_error(s, ERR_CORRUPT, "the definition of command '%s' is invalid",
                          s->command->name);
     }
     for (size_t i = 0; i < count; i++) {
-        least += argument[i].optional ? 0 : 1;
+        required += argument[i].optional ? 0 : 1;
     }
-    if (s->argument_count < least) {
+    if (s->argument_count < required) {
         return cli_error(s, ERR_USAGE, "%s: missing argument <%s>: see 'ringkeep help %s'",
                          s->command->name, argument[s->argument_count].name, s->command->name);
     }
@@ -276,7 +276,7 @@ enum err options_count(struct cli *s)
 
 enum err options_unknown(struct cli *s, const char *const *words, size_t count)
 {
-    char meant[LIMIT_NAME], all[512] = "";
+    char suggestion[LIMIT_NAME], all[512] = "";
     size_t n = 0;
     char group[LIMIT_NAME];
     const size_t named = help_group(words, count, group);
@@ -289,10 +289,10 @@ enum err options_unknown(struct cli *s, const char *const *words, size_t count)
     if (is_group && count == named) {
         return cli_error(s, ERR_USAGE, "'%s' requires a subcommand:%s", group, all);
     }
-    if (named < 2 && suggest_command(words, count, NULL, NULL, meant)) {
-        const bool both = count > 1 && strchr(meant, ' ') != NULL;
+    if (named < 2 && suggest_command(words, count, NULL, NULL, suggestion)) {
+        const bool both = count > 1 && strchr(suggestion, ' ') != NULL;
         return cli_error(s, ERR_USAGE, "unknown command '%s%s%s'; did you mean '%s'?", words[0],
-                         both ? " " : "", both ? words[1] : "", meant);
+                         both ? " " : "", both ? words[1] : "", suggestion);
     }
     if (is_group) {
         return cli_error(s, ERR_USAGE, "'%s' has no subcommand '%s'; use one of:%s", group,
@@ -310,7 +310,7 @@ bool options_is_host(const char *text)
 }
 
 /* Turns --member into --via. A shell runs that command, so the host is validated first. */
-static enum err reach_member(struct cli *s)
+static enum err member_to_via(struct cli *s)
 {
     const char *host = s->options.member;
     if (host == NULL) {
@@ -326,8 +326,9 @@ static enum err reach_member(struct cli *s)
         return cli_error(s, ERR_USAGE,
                          "--member, --via and --socket each select a member; use only one");
     }
-    (void)snprintf(s->reach, sizeof(s->reach), "exec ssh -T %s ringkeep relay", host);
-    s->options.via = s->reach;
+    (void)snprintf(s->member_command, sizeof(s->member_command), "exec ssh -T %s ringkeep relay",
+                   host);
+    s->options.via = s->member_command;
     return ERR_OK;
 }
 
@@ -338,7 +339,7 @@ enum err options_parse(struct cli *s, int argc, char **argv)
     accept_luna_version(argc, argv);
     make_table(&t);
     TRY(take_options(s, &t, argc, argv));
-    TRY(reach_member(s));
+    TRY(member_to_via(s));
     const size_t words = (size_t)(argc - optind);
     const char *const *rest = (const char *const *)&argv[optind];
     if (s->options.version) {

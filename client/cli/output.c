@@ -150,12 +150,12 @@ void output_step(struct cli *s, const char *text)
         (void)fprintf(s->out, "%s\n", text);
         return;
     }
-    char *whole = o->via != NULL ? NULL : realpath(o->socket, NULL);
-    const char *how = o->via != NULL ? o->via : whole != NULL ? whole : o->socket;
+    char *resolved = o->via != NULL ? NULL : realpath(o->socket, NULL);
+    const char *how = o->via != NULL ? o->via : resolved != NULL ? resolved : o->socket;
     at += sizeof(run) - 1;
     (void)fprintf(s->out, "%.*s%s '%s' %s\n", (int)(at - text), text,
                   o->via != NULL ? "--via" : "--socket", how, at);
-    free(whole);
+    free(resolved);
 }
 
 static void show_fields(struct cli *s, const Ringkeep__AdminReply *reply)

@@ -217,7 +217,7 @@ static enum err ask_new(struct cli *s,
 
 /* Normalizes a new password or a domain secret, and refuses control and invisible characters. What
  * is stored must not depend on a file's encoding or line endings. */
-static enum err take_text(struct cli *s, const char *what, struct cli_password *p)
+static enum err normalize_text(struct cli *s, const char *what, struct cli_password *p)
 {
     PASSWORD_SCOPED given = *p;
     p->size = password_text(bytes_of(given.data, given.size), p->data);
@@ -329,7 +329,7 @@ enum err password_get(
     if (domain) {
         normalize_domain(out);
     }
-    TRY(is_new || domain ? take_text(s, what, out) : ERR_OK);
+    TRY(is_new || domain ? normalize_text(s, what, out) : ERR_OK);
     if ((is_new || domain) && source != NULL && source->file != NULL) {
         report_oddity(s, source->file, password_oddity(bytes_of(out->data, out->size)));
     }

@@ -46,7 +46,9 @@ static bool asks_for_password(const struct cli *s, const struct cli_command *row
 /* Sends the command without passwords, so that the member names the required role and records the
  * attempt. The undeclared argument `probe` keeps the command from running if the right was granted
  * in the meantime. Only ERR_ROLE counts as a refusal. */
-static enum err try_alone(struct cli *s, struct cli *aside, const struct cli_command *row)
+static enum err probe_permission(struct cli *s,
+                                 struct cli *quiet_cli,
+                                 const struct cli_command *row)
 {
     static char probe[] = "probe";
     REPLY_SCOPED r = { 0 };
@@ -67,7 +69,7 @@ static enum err try_alone(struct cli *s, struct cli *aside, const struct cli_com
     request.command = (char *)(uintptr_t)answer_wire_name(row->name);
     request.n_arguments = count + 1;
     request.arguments = pointer;
-    return admin_socket_ask(aside, &request, &r) == ERR_ROLE
+    return admin_socket_ask(quiet_cli, &request, &r) == ERR_ROLE
                ? admin_socket_evaluate(s, &request, &r)
                : ERR_OK;
 }
@@ -75,7 +77,7 @@ static enum err try_alone(struct cli *s, struct cli *aside, const struct cli_com
 enum err rights_check(struct cli *s)
 {
     REPLY_SCOPED asked = { 0 };
-    struct cli aside = *s;
+    struct cli quiet_cli = *s;
     const struct cli_reply *rights = s->rights != NULL ? s->rights : &asked;
     const struct cli_command *row = command_admin(s->command->name);
     const bool is_root = s->options.via == NULL && !admin_socket_is_account();
@@ -84,9 +86,9 @@ enum err rights_check(struct cli *s)
         !asks_for_password(s, row)) {
         return ERR_OK;
     }
-    aside.quiet = true;
-    if (s->rights == NULL && rights_fetch(&aside, &asked) != ERR_OK) {
+    quiet_cli.quiet = true;
+    if (s->rights == NULL && rights_fetch(&quiet_cli, &asked) != ERR_OK) {
         return ERR_OK; /* an older release, or an error that the command will report */
     }
-    return rights_have(rights, row->name) ? ERR_OK : try_alone(s, &aside, row);
+    return rights_have(rights, row->name) ? ERR_OK : probe_permission(s, &quiet_cli, row);
 }

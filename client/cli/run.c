@@ -16,7 +16,8 @@ static char last_error[4096];
 enum err cli_error(struct cli *s, enum err e, const char *format, ...)
 {
     va_list arguments;
-    e = e == ERR_IO && syserr_is_full(errno) ? ERR_FULL : e; /* a full disk is not an internal error */
+    e = e == ERR_IO && syserr_is_full(errno) ? ERR_FULL
+                                             : e; /* a full disk is not an internal error */
     if (s->quiet) {
         return e;
     }

@@ -16,7 +16,7 @@
 #define HISTORY 500
 #define PROMPT 160u
 
-struct person {
+struct shell_session {
     struct cli *s;
     struct cli_reply rights; /* the latest reply to whoami */
     char prompt[PROMPT];
@@ -28,20 +28,20 @@ struct person {
 
 static bool may(const void *arg, const char *command)
 {
-    const struct person *p = arg;
+    const struct shell_session *p = arg;
     if (strcmp(command, "help") == 0 || !p->s->confined) {
         return strcmp(command, "shell") != 0;
     }
     return rights_have(&p->rights, command);
 }
 
-static const char *field(const struct person *p, const char *name)
+static const char *field(const struct shell_session *p, const char *name)
 {
     const Ringkeep__AdminField *f = admin_socket_field(&p->rights, name);
     return f == NULL || f->text == NULL ? "" : f->text;
 }
 
-static enum err look(struct person *p)
+static enum err refresh_rights(struct shell_session *p)
 {
     const enum err e = rights_fetch(p->s, &p->rights);
     if (e == ERR_OK) {
@@ -54,7 +54,7 @@ static enum err look(struct person *p)
 
 /* -- one line --------------------------------------------------------------------------------- */
 
-static void show_help(const struct person *p)
+static void show_help(const struct shell_session *p)
 {
     help_list(p->s, may, p);
     (void)fputs("  exit      Leave the shell\n\n"
@@ -64,7 +64,7 @@ static void show_help(const struct person *p)
 
 /* Sends a command that the account may not use, without asking for passwords, so that the member
  * names the required role and records the attempt. */
-static enum err try_command(struct person *p, const struct line_words *w)
+static enum err try_command(struct shell_session *p, const struct line_words *w)
 {
     size_t used = 0;
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
@@ -81,7 +81,7 @@ static enum err try_command(struct person *p, const struct line_words *w)
 
 /* Ends a line that failed before its command ran. Prints the JSON failure if the line has --json,
  * and returns the exit code. */
-static int end_line(const struct person *p, const struct line_words *w, enum err e)
+static int end_line(const struct shell_session *p, const struct line_words *w, enum err e)
 {
     for (size_t i = 0; i < w->count; i++) {
         if (strcmp(w->word[i], "--json") == 0) {
@@ -93,17 +93,17 @@ static int end_line(const struct person *p, const struct line_words *w, enum err
 }
 
 /* Reports an unknown or ambiguous command, with a suggestion for an unknown one. */
-static enum err refuse_words(struct person *p, const struct line_words *w, const char *why)
+static enum err refuse_words(struct shell_session *p, const struct line_words *w, const char *why)
 {
-    char meant[LIMIT_NAME];
+    char suggestion[LIMIT_NAME];
     if (strstr(why, LINE_UNKNOWN) != NULL &&
-        suggest_command((const char *const *)w->word, w->count, may, p, meant)) {
-        return cli_error(p->s, ERR_USAGE, "%s; did you mean '%s'?", why, meant);
+        suggest_command((const char *const *)w->word, w->count, may, p, suggestion)) {
+        return cli_error(p->s, ERR_USAGE, "%s; did you mean '%s'?", why, suggestion);
     }
     return cli_error(p->s, ERR_USAGE, "%s", why);
 }
 
-static int run_words(struct person *p, struct line_words *w)
+static int run_words(struct shell_session *p, struct line_words *w)
 {
     struct cli *s = p->s;
     struct cli inner = {
@@ -128,23 +128,24 @@ static int run_words(struct person *p, struct line_words *w)
     if (tried != ERR_OK) {
         return end_line(p, w, tried);
     }
-    struct line_words behind = *w;
-    memmove(behind.word, w->word + (helps ? 1 : 0), (LINE_WORDS - 1) * sizeof(behind.word[0]));
-    behind.count = w->count - (helps ? 1 : 0);
-    if (!(helps && help_is_page(behind.word[0])) &&
-        line_expand(&behind, may, p, text, sizeof(text)) != ERR_OK) {
-        return end_line(p, w, refuse_words(p, &behind, text));
+    struct line_words command_words = *w;
+    memmove(command_words.word, w->word + (helps ? 1 : 0),
+            (LINE_WORDS - 1) * sizeof(command_words.word[0]));
+    command_words.count = w->count - (helps ? 1 : 0);
+    if (!(helps && help_is_page(command_words.word[0])) &&
+        line_expand(&command_words, may, p, text, sizeof(text)) != ERR_OK) {
+        return end_line(p, w, refuse_words(p, &command_words, text));
     }
     argv[0] = name;
     argv[1] = help; /* replaced unless the line asks for help */
-    memcpy(argv + (helps ? 2 : 1), behind.word, behind.count * sizeof(argv[0]));
+    memcpy(argv + (helps ? 2 : 1), command_words.word, command_words.count * sizeof(argv[0]));
     inner.options.socket = s->options.socket;
     inner.options.via = s->options.via;
     inner.options.pins = s->options.pins;
     return cli_run(&inner, (int)w->count + 1, argv);
 }
 
-static int run_line(struct person *p, const char *line)
+static int run_line(struct shell_session *p, const char *line)
 {
     struct line_words w;
     const char *why = NULL;
@@ -161,7 +162,7 @@ static int run_line(struct person *p, const char *line)
     if (p->s->confined && w.count == 1 && strcmp(w.word[0], "relay") == 0) {
         return cli_exit_code(cli_relay(p->s)); /* for a remote `ringkeep --member` */
     }
-    const enum err e = look(p);
+    const enum err e = refresh_rights(p);
     return e == ERR_OK ? run_words(p, &w) : end_line(p, &w, e);
 }
 
@@ -169,12 +170,12 @@ static int run_line(struct person *p, const char *line)
 
 static char *prompt_of(EditLine *el)
 {
-    struct person *p = NULL;
+    struct shell_session *p = NULL;
     (void)el_get(el, EL_CLIENTDATA, &p);
     return p->prompt;
 }
 
-static size_t common(char (*found)[LIMIT_NAME], size_t count)
+static size_t common_prefix_size(char (*found)[LIMIT_NAME], size_t count)
 {
     size_t size = strlen(found[0]);
     for (size_t i = 1; i < count; i++) {
@@ -189,7 +190,7 @@ static size_t common(char (*found)[LIMIT_NAME], size_t count)
 
 static unsigned char complete(EditLine *el, int key)
 {
-    struct person *p = NULL;
+    struct shell_session *p = NULL;
     const LineInfo *line = el_line(el);
     struct line_words w;
     char found[LINE_WORDS][LIMIT_NAME], begin[LIMIT_SHELL_LINE];
@@ -210,9 +211,9 @@ static unsigned char complete(EditLine *el, int key)
     if (count == 0) {
         return CC_ERROR;
     }
-    const size_t whole = common(found, count);
-    if (whole > typed || count == 1) {
-        found[0][whole] = '\0';
+    const size_t prefix_size = common_prefix_size(found, count);
+    if (prefix_size > typed || count == 1) {
+        found[0][prefix_size] = '\0';
         if (el_insertstr(el, found[0] + typed) != 0 || (count == 1 && el_insertstr(el, " ") != 0)) {
             return CC_ERROR;
         }
@@ -228,23 +229,23 @@ static unsigned char complete(EditLine *el, int key)
 
 /* Runs the interactive loop. The history is never saved to a file, because a line may contain an
  * invite token. */
-static void edit_lines(struct person *p)
+static void edit_lines(struct shell_session *p)
 {
     HistEvent event;
     EditLine *el = el_init("ringkeep", stdin, stdout, stderr);
-    History *past = history_init();
+    History *line_history = history_init();
     int size = 0;
-    if (el == NULL || past == NULL) {
+    if (el == NULL || line_history == NULL) {
         p->code = cli_exit_code(
             cli_error(p->s, ERR_NOMEM, "cannot start the line editor: out of memory"));
     } else {
-        (void)history(past, &event, H_SETSIZE, HISTORY);
-        (void)history(past, &event, H_SETUNIQUE, 1);
+        (void)history(line_history, &event, H_SETSIZE, HISTORY);
+        (void)history(line_history, &event, H_SETUNIQUE, 1);
         (void)el_set(el, EL_CLIENTDATA, p);
         (void)el_set(el, EL_PROMPT, prompt_of);
         (void)el_set(el, EL_EDITOR, "emacs");
         (void)el_set(el, EL_SIGNAL, 1);
-        (void)el_set(el, EL_HIST, history, past);
+        (void)el_set(el, EL_HIST, history, line_history);
         (void)el_set(el, EL_ADDFN, "complete", "complete a command", complete);
         (void)el_set(el, EL_BIND, "^I", "complete", NULL);
         while (!p->ends) {
@@ -255,14 +256,14 @@ static void edit_lines(struct person *p)
             char copy[LIMIT_SHELL_LINE + 1];
             (void)snprintf(copy, sizeof(copy), "%.*s", (int)strcspn(line, "\n"), line);
             if (copy[0] != '\0') {
-                (void)history(past, &event, H_ENTER, copy);
+                (void)history(line_history, &event, H_ENTER, copy);
                 p->code = run_line(p, copy);
                 (void)fflush(p->s->out);
             }
         }
     }
-    if (past != NULL) {
-        history_end(past);
+    if (line_history != NULL) {
+        history_end(line_history);
     }
     if (el != NULL) {
         el_end(el);
@@ -270,11 +271,11 @@ static void edit_lines(struct person *p)
 }
 
 /* Runs piped lines until the input ends or a command fails. */
-static void read_lines(struct person *p)
+static void read_lines(struct shell_session *p)
 {
     char *line = NULL;
-    size_t room = 0;
-    while (!p->ends && p->code == 0 && getline(&line, &room, stdin) > 0) {
+    size_t capacity = 0;
+    while (!p->ends && p->code == 0 && getline(&line, &capacity, stdin) > 0) {
         line[strcspn(line, "\r\n")] = '\0';
         p->code = run_line(p, line);
         (void)fflush(p->s->out);
@@ -284,13 +285,13 @@ static void read_lines(struct person *p)
 
 enum err cli_shell(struct cli *s)
 {
-    struct person p = { .s = s };
+    struct shell_session p = { .s = s };
     const char *line = s->confined ? secure_getenv("SSH_ORIGINAL_COMMAND") : NULL;
     line = s->line != NULL ? s->line : line;
     if (line != NULL) {
         p.code = run_line(&p, line);
     } else {
-        TRY(look(&p));
+        TRY(refresh_rights(&p));
         if (isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0) {
             (void)fprintf(s->out, "Your role is %s. 'help' lists the commands that you may use.\n",
                           field(&p, "role"));

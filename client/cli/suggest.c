@@ -7,7 +7,7 @@
 
 #define WORD 40u /* longer than any name */
 
-static unsigned least(unsigned a, unsigned b)
+static unsigned minimum(unsigned a, unsigned b)
 {
     return a < b ? a : b;
 }
@@ -24,10 +24,10 @@ static unsigned count_edits(const char *a, size_t a_size, const char *b, size_t 
                 continue;
             }
             const unsigned change = tolower((unsigned char)a[i - 1]) == b[j - 1] ? 0 : 1;
-            unsigned n =
-                least(least(edits[i - 1][j], edits[i][j - 1]) + 1, edits[i - 1][j - 1] + change);
+            unsigned n = minimum(minimum(edits[i - 1][j], edits[i][j - 1]) + 1,
+                                 edits[i - 1][j - 1] + change);
             if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
-                n = least(n, edits[i - 2][j - 2] + 1);
+                n = minimum(n, edits[i - 2][j - 2] + 1);
             }
             edits[i][j] = n;
         }
@@ -65,8 +65,8 @@ static unsigned command_distance(const char *const *words,
         return alone;
     }
     const unsigned both =
-        least(alone + suggest_distance(words[1], blank + 1),
-              suggest_distance(words[1], first) + suggest_distance(words[0], blank + 1));
+        minimum(alone + suggest_distance(words[1], blank + 1),
+                suggest_distance(words[1], first) + suggest_distance(words[0], blank + 1));
     if (both < SUGGEST_FAR) {
         *name_size = strlen(name);
         return both;

@@ -10,7 +10,7 @@ static enum err add_rules(struct bytes list, struct client_guards *out)
         struct approval_rule r;
         uint8_t encoded[LIMIT_APPROVAL_RULE];
         TRY(approval_rule_next(&list, &r));
-        if (approval_names(r.target.keyring_id)) {
+        if (approval_id_is_set(r.target.keyring_id)) {
             memcpy(r.target.keyring_id, out->keyring_id, ID_SIZE);
         }
         TRY(buf_append(&out->rules, bytes_of(encoded, approval_rule_encode(&r, encoded)),

@@ -131,7 +131,7 @@ static enum err compare_members(struct comparison *c)
         b->rows.size = is_alone(c) ? b->rows.size : 0;
         b->partial = false;
         c->listed = true;
-        (void)client_call_patience(c->depth < HA_EXACT ? LIMIT_REQUEST_MS : LIMIT_CALL_MS);
+        (void)client_set_group_timeout(c->depth < HA_EXACT ? LIMIT_REQUEST_MS : LIMIT_CALL_MS);
         e = read_members(c);
     }
     TRY(e);
@@ -197,14 +197,14 @@ enum err ha_compare(struct ha_group *g,
     client_unlock(g->root);
     TRY(e);
     const uint64_t before =
-        client_call_patience(depth < HA_EXACT ? LIMIT_HA_COMPARE_MS : LIMIT_CALL_MS);
+        client_set_group_timeout(depth < HA_EXACT ? LIMIT_HA_COMPARE_MS : LIMIT_CALL_MS);
     e = compare_members(&c);
     if (e == ERR_OK && present == g->all && g->count > 1 && g->role == RINGKEEP_ROLE_KRCO &&
         out->reads >= LIMIT_HA_CHECKPOINT_READS) {
         out->reads = 0;
         (void)!ha_checkpoint_save(g, out); /* a failure only slows later comparisons */
     }
-    (void)client_call_patience(before);
+    (void)client_set_group_timeout(before);
     TRY(e);
     client_lock(g->root);
     e = publish(g, out, number);

@@ -129,7 +129,7 @@ static int dispatch(struct ha_group *g,
         case VIRTUAL_CONTEXT_LOGIN:
             return ringkeep_context_login(c, id, v->with, data, size, v->out);
         case VIRTUAL_CHECK:
-            return v->with != NULL ? ringkeep_check_up(c, id, v->with, v->out)
+            return v->with != NULL ? ringkeep_look_up(c, id, v->with, v->out)
                                    : client_find_all(c, id, v->linearizable, v->out);
         case VIRTUAL_GENERATE: return ringkeep_generate_with(c, id, v->with, v->cb, v->arg);
         case VIRTUAL_IMPORT: return ringkeep_import_with(c, id, v->with, v->cb, v->arg);
@@ -172,7 +172,7 @@ bool ha_is_slow(const struct virtual_call *call)
            call->op == VIRTUAL_CONTEXT_LOGIN;
 }
 
-bool ha_is_elsewhere(enum err e)
+bool ha_may_succeed_elsewhere(enum err e)
 {
     return e == ERR_NOTFOUND || e == ERR_CONTINUATION || e == ERR_KEY_AUTH_ELSEWHERE ||
            e == ERR_BLOB_FOREIGN || e == ERR_ALGORITHM;
@@ -190,11 +190,11 @@ enum err ha_attempt(struct ha_group *g,
     }
     const bool slow = ha_is_slow(call);
     TRY(slow ? ha_ping(m, ms) : ERR_OK);
-    const uint64_t before = client_call_patience(slow ? LIMIT_CALL_MS : ms);
+    const uint64_t before = client_set_group_timeout(slow ? LIMIT_CALL_MS : ms);
     m->busy++;
     const enum err e = ha_forward(g, m, call);
     m->busy--;
-    (void)client_call_patience(before);
+    (void)client_set_group_timeout(before);
     return e;
 }
 
@@ -212,7 +212,7 @@ unsigned ha_avoid(struct ha_group *g, const struct ringkeep_key *key)
            (g->unguarded != 0 ? ha_settings_weaker(g, key->object_id) : 0);
 }
 
-static unsigned unfit_members(struct ha_group *g, const struct virtual_call *call)
+static unsigned excluded_members(struct ha_group *g, const struct virtual_call *call)
 {
     if (call->op != VIRTUAL_RECORD_GET) {
         return ha_avoid(g, call->key) | ha_avoid(g, call->other);
@@ -245,12 +245,12 @@ static bool is_gone(struct ha_group *g, const struct ha_member *m, const struct 
     if (call->op == VIRTUAL_RECORD_GET) {
         return true;
     }
-    const uint64_t before = client_call_patience(LIMIT_HA_SILENCE_MS);
+    const uint64_t before = client_set_group_timeout(LIMIT_HA_SILENCE_MS);
     const bool gone =
         call->op != VIRTUAL_DESTROY &&
         ((is_stored(call->key) && ha_tombstone_find(g, m, call->key->object_id) == ERR_OK) ||
          (is_stored(call->other) && ha_tombstone_find(g, m, call->other->object_id) == ERR_OK));
-    (void)client_call_patience(before);
+    (void)client_set_group_timeout(before);
     return gone;
 }
 
@@ -262,12 +262,12 @@ static enum err one_round(struct ha_group *g,
                           bool *again)
 {
     const enum ha_choice choice = choice_for(call);
-    const unsigned unfit = unfit_members(g, call);
+    const unsigned excluded = excluded_members(g, call);
     enum err e = ERR_UNREACHABLE, answer = ERR_OK;
-    unsigned skip = unfit;
+    unsigned skip = excluded;
     bool transient = false, late = false;
     *again = false;
-    if (unfit != 0 && is_stored(call->key) &&
+    if (excluded != 0 && is_stored(call->key) &&
         (ha_difference_of(g, call->key->object_id).flags & HA_DESTROYED) != 0) {
         answer = ERR_NOTFOUND;
     }
@@ -282,7 +282,7 @@ static enum err one_round(struct ha_group *g,
             }
             transient = transient || err_class_of(e) == ERR_CLASS_RETRY;
             late = late || (was_up && e == ERR_TIMEOUT);
-        } else if (ha_is_elsewhere(e) && !(e == ERR_NOTFOUND && is_gone(g, m, call))) {
+        } else if (ha_may_succeed_elsewhere(e) && !(e == ERR_NOTFOUND && is_gone(g, m, call))) {
             answer = e;
         } else {
             m->error = e == ERR_OK ? 0 : m->error;
@@ -293,7 +293,7 @@ static enum err one_round(struct ha_group *g,
     }
     if (skip == 0) {
         client_text_set("every member of the group is strict or behind; see ringkeep hagroup list");
-    } else if (unfit != 0 && answer == ERR_OK) {
+    } else if (excluded != 0 && answer == ERR_OK) {
         client_text_set("the available members have an outdated or less guarded copy of this key; "
                         "see ringkeep hagroup list");
         e = err_class_of(e) == ERR_CLASS_LOGIN && ha_login_role(g) != 0 ? ERR_UNREACHABLE : e;

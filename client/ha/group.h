@@ -318,7 +318,7 @@ enum err ha_attempt(struct ha_group *g,
 unsigned ha_avoid(struct ha_group *g, const struct ringkeep_key *key);
 bool ha_is_slow(const struct virtual_call *call);
 /* Whether another member may succeed where a healthy one returned e. */
-bool ha_is_elsewhere(enum err e);
+bool ha_may_succeed_elsewhere(enum err e);
 /* Runs the call at the best member, with failover. */
 enum err ha_serve(struct ha_group *g,
                   const struct virtual_call *call,

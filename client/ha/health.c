@@ -34,12 +34,12 @@ static enum err check_one(struct ha_group *g, struct ha_member *m, uint64_t ms, 
         return ERR_OK;
     }
     TRY(ringkeep_logged_in(m->client, m->id) ? ERR_OK : ha_password_relogin(g, m, ms));
-    const uint64_t before = client_call_patience(ms);
+    const uint64_t before = client_set_group_timeout(ms);
     enum err e = ha_markers_read(g, m, &markers);
     if (e == ERR_OK && (depth > HA_PROBE || m->error != 0)) {
         e = ha_settings_read(g, m, &policies);
     }
-    (void)client_call_patience(before);
+    (void)client_set_group_timeout(before);
     return e;
 }
 
@@ -59,9 +59,9 @@ enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_dep
     }
     const unsigned present = ha_reachable(g) | returned;
     if (ha_is_user(g) && present != 0 && (depth > HA_PROBE || returned != 0)) {
-        const uint64_t before = client_call_patience(ms);
+        const uint64_t before = client_set_group_timeout(ms);
         ha_settings_share(g, present);
-        (void)client_call_patience(before);
+        (void)client_set_group_timeout(before);
         e = ha_compare(g, present, depth, &baseline);
     }
     HA_EACH_OF (g, returned, m) {

@@ -9,7 +9,7 @@
 #include "proto/key/template.h"
 
 #define HEX_ID ((size_t)2 * ID_SIZE)
-#define MARKER_TRIES 16u
+#define MARKER_ATTEMPTS 16u
 
 /* Builds a tombstone's name from the id and its HMAC. Returns "", an invalid name, on failure. */
 static const char *tombstone_name(const struct ha_group *g,
@@ -198,7 +198,7 @@ static enum err renew_marker(const struct ha_member *at, const struct ha_member 
     char name[HEX_ID + 1];
     struct ringkeep_record r = { HA_MARKERS, hex_from(bytes_of(of->id, ID_SIZE), name), 0 };
     enum err e = ERR_CONFLICT;
-    for (unsigned i = 0; i < MARKER_TRIES && e == ERR_CONFLICT; i++) {
+    for (unsigned i = 0; i < MARKER_ATTEMPTS && e == ERR_CONFLICT; i++) {
         e = (enum err)ringkeep_record_get(at->client, at->id, &r, RINGKEEP_LINEARIZABLE, NULL);
         if (e == ERR_NOTFOUND || (e == ERR_OK && i == 0)) {
             e = (enum err)ringkeep_record_put(at->client, at->id, &r, "", 0);

@@ -19,7 +19,7 @@ bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
             return false;
         }
     }
-    if (!client_call_may_pass(e) && e != ERR_UNKNOWN_OUTCOME &&
+    if (!client_call_is_retryable(e) && e != ERR_UNKNOWN_OUTCOME &&
         (g->role == 0 || ringkeep_logged_in(m->client, m->id))) {
         return false;
     }
@@ -31,10 +31,10 @@ bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
 enum err ha_blame(const struct ha_member *m, enum err e, const char *remark)
 {
     char text[LIMIT_ERROR_TEXT];
-    const bool whole = client_text_states_cause(e);
+    const bool states_cause = client_text_states_cause(e);
     (void)snprintf(text, sizeof text, "%s", client_text_get());
-    client_text_set("group member %s: %s%s%s%s", m->name, whole ? "" : err_text(e),
-                    whole || text[0] == '\0' ? "" : "; ", text, remark);
+    client_text_set("group member %s: %s%s%s%s", m->name, states_cause ? "" : err_text(e),
+                    states_cause || text[0] == '\0' ? "" : "; ", text, remark);
     return e;
 }
 
@@ -62,9 +62,9 @@ void ha_text_restore(const struct ha_text *t)
 
 enum err ha_policies(const struct ha_member *m, uint64_t ms, struct ringkeep_policies *out)
 {
-    const uint64_t before = client_call_patience(ms);
+    const uint64_t before = client_set_group_timeout(ms);
     enum err e = (enum err)ringkeep_policies(m->client, m->id, out);
-    (void)client_call_patience(before);
+    (void)client_set_group_timeout(before);
     if (e == ERR_OK && out->keyring[POLICY_STRICT] != 0) {
         client_text_set(
             "a strict keyring cannot be in an HA group, which is eventually consistent");

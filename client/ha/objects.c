@@ -72,7 +72,7 @@ struct ha_handle {
     uint8_t id[ID_SIZE];
 };
 
-static struct ha_handle *place_of(struct ha_handle *table, size_t capacity, uint64_t handle)
+static struct ha_handle *find_slot(struct ha_handle *table, size_t capacity, uint64_t handle)
 {
     size_t at = (size_t)handle & (capacity - 1);
     while (table[at].handle != 0 && table[at].handle != handle) {
@@ -81,7 +81,7 @@ static struct ha_handle *place_of(struct ha_handle *table, size_t capacity, uint
     return &table[at];
 }
 
-static enum err make_room(struct ha_group *g)
+static enum err grow_handle_table(struct ha_group *g)
 {
     if (2 * g->handle_count < g->handle_capacity) {
         return ERR_OK;
@@ -93,7 +93,7 @@ static enum err make_room(struct ha_group *g)
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < g->handle_capacity; i++) {
-        *place_of(table, capacity, g->handles[i].handle) = g->handles[i];
+        *find_slot(table, capacity, g->handles[i].handle) = g->handles[i];
     }
     free(g->handles);
     g->handles = table;
@@ -106,10 +106,10 @@ enum err ha_handle_of(struct ha_group *g, const uint8_t id[ID_SIZE], uint64_t *o
 {
     uint32_t handle = get_u32(id + ID_SIZE - 4);
     client_lock(g->root);
-    const enum err e = make_room(g);
+    const enum err e = grow_handle_table(g);
     for (bool found = e != ERR_OK; !found;) {
         handle = handle % HANDLE_RANGE + 1;
-        struct ha_handle *h = place_of(g->handles, g->handle_capacity, handle);
+        struct ha_handle *h = find_slot(g->handles, g->handle_capacity, handle);
         if (h->handle == 0) {
             h->handle = handle;
             memcpy(h->id, id, ID_SIZE);
@@ -127,7 +127,7 @@ bool ha_handle_find(struct ha_group *g, uint64_t handle, uint8_t id[ID_SIZE])
     struct ha_handle h = { 0 };
     client_lock(g->root);
     if (g->handles != NULL) {
-        h = *place_of(g->handles, g->handle_capacity, handle);
+        h = *find_slot(g->handles, g->handle_capacity, handle);
     }
     client_unlock(g->root);
     memcpy(id, h.id, ID_SIZE);

@@ -113,7 +113,7 @@ static enum err destroy_in_member(const struct ha_group *g,
     const struct ha_member real = { .client = g->root, .id = m->id };
     struct ha_destruction d = { .group = g, .at = &real, .object_id = object_id };
     (void)!ha_destruction_begin(&d);
-    const enum err e = client_call_report(client_route(g->root, m->id), r);
+    const enum err e = client_call_run_discard(client_route(g->root, m->id), r);
     const enum err stored = ha_destruction_end(&d, e);
     return stored == ERR_OK
                ? e
@@ -133,7 +133,7 @@ static enum err on_destroy(struct ringkeep_client *c,
             }
         }
     }
-    return client_call_report(client_route(c, r->keyring_id), r);
+    return client_call_run_discard(client_route(c, r->keyring_id), r);
 }
 
 static void describe(const struct ha_definition *d, unsigned number, struct ringkeep_slot *out)

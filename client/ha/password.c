@@ -25,10 +25,10 @@ static enum err read_attempts(const struct ha_member *m,
     struct ringkeep_role roles[ROLES_MAX];
     size_t count = 0;
     TRY(ha_policies(m, ms, &policies));
-    const uint64_t before = client_call_patience(ms);
+    const uint64_t before = client_set_group_timeout(ms);
     enum err e = (enum err)ringkeep_roles(m->client, m->id, roles, ROLES_MAX, &count);
     e = e == ERR_OK ? client_history_position(&h, &position) : e;
-    (void)client_call_patience(before);
+    (void)client_set_group_timeout(before);
     out->record = position.record;
     for (size_t i = 0; i < count && i < ROLES_MAX; i++) {
         const unsigned max = policies.keyring[POLICY_MAX_FAILED];

@@ -60,8 +60,8 @@ static void on_done(void *arg, const struct ringkeep_result *result)
     struct ha_queue *q = x->queue;
     const enum err e = (enum err)result->error;
     q->silent_ms = 0;
-    if (e == ERR_CANCELLED || ha_is_elsewhere(e) || ha_failed(q->group, q->member, e)) {
-        x->synchronous = ha_is_elsewhere(e) || ++x->moves >= q->group->count;
+    if (e == ERR_CANCELLED || ha_may_succeed_elsewhere(e) || ha_failed(q->group, q->member, e)) {
+        x->synchronous = ha_may_succeed_elsewhere(e) || ++x->moves >= q->group->count;
         defer(x);
         return;
     }
@@ -137,9 +137,9 @@ static void choose_member(struct ha_queue *q)
     if (best == NULL || best->error != 0) {
         return;
     }
-    const uint64_t before = client_call_patience(LIMIT_HA_SILENCE_MS);
+    const uint64_t before = client_set_group_timeout(LIMIT_HA_SILENCE_MS);
     best->error = ringkeep_queue_open(best->client, best->id, q->depth, 0, &q->real);
-    (void)client_call_patience(before);
+    (void)client_set_group_timeout(before);
     q->member = best;
     q->silent_ms = 0;
     best->busy += q->real != NULL ? 1 : 0;

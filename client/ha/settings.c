@@ -168,7 +168,7 @@ unsigned ha_settings_weaker(struct ha_group *g, const uint8_t id[ID_SIZE])
     if (cached.epoch == entry.epoch && memcmp(cached.id, id, ID_SIZE) == 0) {
         return cached.weaker;
     }
-    const uint64_t before = client_call_patience(LIMIT_HA_SILENCE_MS);
+    const uint64_t before = client_set_group_timeout(LIMIT_HA_SILENCE_MS);
     const unsigned reachable = ha_reachable(g);
     HA_EACH_OF (g, reachable != 0 ? reachable : g->all, m) {
         if (ha_result(g, m, ha_fetch(m, id, &attributes)) == ERR_OK) {
@@ -176,7 +176,7 @@ unsigned ha_settings_weaker(struct ha_group *g, const uint8_t id[ID_SIZE])
             answered = true;
         }
     }
-    (void)client_call_patience(before);
+    (void)client_set_group_timeout(before);
     if (!answered) {
         return g->unguarded;
     }
@@ -214,17 +214,17 @@ static enum err read_settings(const struct ha_member *m, struct settings *out)
     return client_guards_read(m->client, m->id, &out->guards);
 }
 
-static void name_missing(const struct settings *own,
-                         const struct settings *other,
-                         ha_text_cb cb,
-                         void *arg)
+static void report_missing(const struct settings *own,
+                           const struct settings *other,
+                           ha_text_cb cb,
+                           void *arg)
 {
     char text[2 * LIMIT_ERROR_TEXT], hex[2 * ID_SIZE + 1];
     struct bytes list = buf_bytes(&other->guards.rules);
     struct approval_rule r;
     while (list.size > 0 && approval_rule_next(&list, &r) == ERR_OK) {
         const char *key = r.key_name[0] != '\0' ? r.key_name
-                          : approval_names(r.target.object_id)
+                          : approval_id_is_set(r.target.object_id)
                               ? hex_from(bytes_of(r.target.object_id, ID_SIZE), hex)
                               : "";
         if (!has_rule(buf_bytes(&own->guards.rules), &r)) {
@@ -244,10 +244,10 @@ static void name_missing(const struct settings *own,
     }
 }
 
-static void name_policies(const struct settings *a,
-                          const struct settings *b,
-                          ha_text_cb cb,
-                          void *arg)
+static void report_policies(const struct settings *a,
+                            const struct settings *b,
+                            ha_text_cb cb,
+                            void *arg)
 {
     char text[LIMIT_ERROR_TEXT], name[LIMIT_NAME];
     for (unsigned i = 0; i < RINGKEEP_POLICIES; i++) {
@@ -268,9 +268,9 @@ enum err ha_settings_differences(struct ha_group *g, ha_text_cb cb, void *arg)
         SETTINGS_SCOPED own = { 0 };
         TRY(ha_result(g, m, read_settings(m, first.name == NULL ? &first : &own)));
         if (own.name != NULL) {
-            name_missing(&first, &own, cb, arg);
-            name_missing(&own, &first, cb, arg);
-            name_policies(&first, &own, cb, arg);
+            report_missing(&first, &own, cb, arg);
+            report_missing(&own, &first, cb, arg);
+            report_policies(&first, &own, cb, arg);
         }
     }
     return ERR_OK;

@@ -13,7 +13,7 @@ struct write {
     struct ha_objects made;                     /* objects that the first member returned */
     struct buf blob[LIMIT_OBJECTS_PER_COMMAND]; /* virtual blobs of session objects */
     unsigned done;
-    bool buried; /* some member has stored the tombstone */
+    bool has_tombstone; /* some member has stored the tombstone */
 };
 
 static void write_drop(struct write *w)
@@ -75,9 +75,9 @@ static enum err replicate(struct write *w, char text[LIMIT_ERROR_TEXT])
             continue;
         }
         const uint64_t before =
-            client_call_patience(w->call.token ? LIMIT_CALL_MS : LIMIT_CONNECT_MS);
+            client_set_group_timeout(w->call.token ? LIMIT_CALL_MS : LIMIT_CONNECT_MS);
         const enum err e = m == w->first ? finish_at(w, m, &w->made) : repeat_at(w, m);
-        (void)client_call_patience(before);
+        (void)client_set_group_timeout(before);
         if (e != ERR_OK && !ha_failed(g, m, e)) {
             refusal = ha_blame(m, e, "");
             client_debug("%s", client_text_get());
@@ -120,7 +120,7 @@ static enum err replicate_stored(struct write *w)
         return e;
     }
     const bool marked = mark_missed(w);
-    if (w->call.op == VIRTUAL_DESTROY && !w->buried && w->done != w->group->all) {
+    if (w->call.op == VIRTUAL_DESTROY && !w->has_tombstone && w->done != w->group->all) {
         client_text_set("no member could store the tombstone, so the object may return; destroy it "
                         "again when every member is reachable");
         return e == ERR_OK ? ERR_UNKNOWN_OUTCOME : e;
@@ -173,7 +173,7 @@ enum err ha_write(struct ha_group *g, const struct virtual_call *call, struct ha
     TRY(call->token ? ha_check_writer(g) : ERR_OK);
     w.call.cb = ha_objects_keep;
     w.call.arg = &w.made;
-    w.call.out = call->op == VIRTUAL_DESTROY ? &w.buried : call->out;
+    w.call.out = call->op == VIRTUAL_DESTROY ? &w.has_tombstone : call->out;
     TRY(first != NULL ? ha_attempt(g, first, &w.call, LIMIT_CONNECT_MS)
                       : ha_serve(g, &w.call, &w.first));
     TRY(call->token ? replicate_stored(&w) : replicate_session(&w));

@@ -12,7 +12,7 @@
 #include "client/base/text.h"
 #include "proto/frame.h"
 
-#define PAUSE_LAST_S 30u
+#define MAX_PAUSE_S 30u
 #define PINS_MAX 32u
 
 static _Thread_local struct {
@@ -21,7 +21,7 @@ static _Thread_local struct {
 } pins[PINS_MAX];
 static _Thread_local unsigned pin_count;
 
-static uint64_t least(uint64_t a, uint64_t b)
+static uint64_t min_u64(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
@@ -34,18 +34,19 @@ bool client_approval_wait(uint64_t *waited_s)
     if (wanted == NULL || wanted[0] == '\0') {
         return false;
     }
-    const uint64_t most_s = least(decimal_prefix(wanted, &end), LIMIT_APPROVAL_S);
+    const uint64_t max_wait_s = min_u64(decimal_prefix(wanted, &end), LIMIT_APPROVAL_S);
     if (*end != '\0' || wanted[0] == '-') {
         (void)fprintf(stderr, "ringkeep: RINGKEEP_APPROVAL_WAIT must be a number of seconds\n");
         return false;
     }
-    if (*waited_s >= most_s) {
+    if (*waited_s >= max_wait_s) {
         return false;
     }
     if (*waited_s == 0) {
         (void)fprintf(stderr, "ringkeep: waiting: %s\n", client_text_get());
     }
-    const uint64_t pause_s = least(least(1 + *waited_s / 8, PAUSE_LAST_S), most_s - *waited_s);
+    const uint64_t pause_s =
+        min_u64(min_u64(1 + *waited_s / 8, MAX_PAUSE_S), max_wait_s - *waited_s);
     (void)sleep((unsigned)pause_s);
     *waited_s += pause_s;
     return true;

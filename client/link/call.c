@@ -15,15 +15,15 @@
 #include "client/link/virtual.h"
 
 #define KEPT_TEXT 512u
-#define PAUSE_FIRST_MS 25u
-#define PAUSE_LAST_MS 400u
+#define MIN_PAUSE_MS 25u
+#define MAX_PAUSE_MS 400u
 
-static _Thread_local uint64_t patience_ms;
+static _Thread_local uint64_t group_timeout_ms;
 
-uint64_t client_call_patience(uint64_t ms)
+uint64_t client_set_group_timeout(uint64_t ms)
 {
-    const uint64_t before = patience_ms;
-    patience_ms = ms;
+    const uint64_t before = group_timeout_ms;
+    group_timeout_ms = ms;
     return before;
 }
 
@@ -39,7 +39,7 @@ enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *i
 /* -- error classes -- */
 
 /* Whether a healthy member cannot serve just this request. That failover costs no retry budget. */
-static bool is_elsewhere(enum err e)
+static bool needs_other_member(enum err e)
 {
     return err_failover_of(e) == FAILOVER_OTHER || err_failover_of(e) == FAILOVER_OTHER_AGAIN;
 }
@@ -49,7 +49,7 @@ static bool is_transient(enum err e)
     return err_failover_of(e) == FAILOVER_AGAIN || err_failover_of(e) == FAILOVER_OTHER_AGAIN;
 }
 
-bool client_call_may_pass(enum err e)
+bool client_call_is_retryable(enum err e)
 {
     return e != ERR_OK && err_failover_of(e) != FAILOVER_STOP;
 }
@@ -66,7 +66,7 @@ void client_call_evaluate_member(struct ringkeep_client *c, unsigned member, enu
         client_pool_failed(c, member);
     } else if (is_transport(e)) {
         return; /* client/link/mux.c has already updated the pool */
-    } else if (client_call_may_pass(e) && !is_elsewhere(e)) {
+    } else if (client_call_is_retryable(e) && !needs_other_member(e)) {
         client_pool_hold(c, member);
     } else {
         client_pool_worked(c, member);
@@ -81,7 +81,7 @@ void client_call_note(struct ringkeep_client *c, unsigned member, const Ringkeep
     if (reply->has_recovery_epoch && reply->recovery_epoch.len == ID_SIZE) {
         if (c->have_recovery_epoch &&
             memcmp(c->recovery_epoch, reply->recovery_epoch.data, ID_SIZE) != 0) {
-            client_cut_history(c);
+            client_reset_epoch(c);
         }
         memcpy(c->recovery_epoch, reply->recovery_epoch.data, ID_SIZE);
         c->have_recovery_epoch = true;
@@ -104,7 +104,7 @@ uint64_t client_call_index(struct ringkeep_client *c)
 
 /* -- one member ------------------------------------------------------------------------- */
 
-static void note_divergence(struct client_call *call, enum err e)
+static void note_unknown_outcome(struct client_call *call, enum err e)
 {
     const bool writes = call->request->changes || call->request->write != NULL;
     call->outcome_unknown =
@@ -118,7 +118,7 @@ static enum err ask_member(struct client_call *call)
         if (e == CLIENT_WAITS || e == ERR_OK) {
             return e;
         }
-        note_divergence(call, e);
+        note_unknown_outcome(call, e);
         if (!client_session_again(call, &e)) {
             return e;
         }
@@ -137,7 +137,7 @@ static enum err attempt(struct client_call *call)
     client_unlock(call->client);
     const enum err e = r->attempt(call, r->arg);
     client_lock(call->client);
-    note_divergence(call, e);
+    note_unknown_outcome(call, e);
     return e;
 }
 
@@ -178,7 +178,7 @@ static bool begin_next(struct client_call *call)
         return false;
     }
     call->tried |= 1ull << member;
-    call->owing = false;
+    call->has_abandoned = false;
     call->first.begun = true;
     call->first.member = member;
     return true;
@@ -196,29 +196,29 @@ static bool pause_call(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
     const uint64_t left = c->now_ms < call->deadline_ms ? call->deadline_ms - c->now_ms : 0;
-    const bool gone = c->in_group && patience_ms > 0 && call->kept == ERR_UNREACHABLE;
-    const bool refused = is_lasting(call->kept) && call->pause_ms == PAUSE_LAST_MS;
-    if (gone || refused || !call->may_pass || left < (uint64_t)2 * PAUSE_FIRST_MS) {
+    const bool gone = c->in_group && group_timeout_ms > 0 && call->kept == ERR_UNREACHABLE;
+    const bool refused = is_lasting(call->kept) && call->pause_ms == MAX_PAUSE_MS;
+    if (gone || refused || !call->retryable || left < (uint64_t)2 * MIN_PAUSE_MS) {
         return false;
     }
     const uint64_t ms = call->pause_ms < left / 2 ? call->pause_ms : left / 2;
-    call->again_ms = c->now_ms + ms + random_u64(random_system()) % (ms / 4 + 1);
-    call->pause_ms = 2 * call->pause_ms < PAUSE_LAST_MS ? 2 * call->pause_ms : PAUSE_LAST_MS;
-    call->tried = call->request->never;
-    call->may_pass = false;
+    call->retry_at_ms = c->now_ms + ms + random_u64(random_system()) % (ms / 4 + 1);
+    call->pause_ms = 2 * call->pause_ms < MAX_PAUSE_MS ? 2 * call->pause_ms : MAX_PAUSE_MS;
+    call->tried = call->request->excluded;
+    call->retryable = false;
     call->redials = 0;
     c->counters.retries++;
     return true;
 }
 
 /* After a recovery epoch change, drops cached state and restarts the round, once. */
-static bool goes_on_after_cut(struct client_call *call, enum err e)
+static bool restart_after_epoch_change(struct client_call *call, enum err e)
 {
-    if (e != ERR_INCARNATION || call->history_cut) {
+    if (e != ERR_INCARNATION || call->epoch_changed) {
         return false;
     }
-    call->history_cut = true;
-    client_cut_history(call->client);
+    call->epoch_changed = true;
+    client_reset_epoch(call->client);
     return true;
 }
 
@@ -226,7 +226,7 @@ static bool goes_on_after_cut(struct client_call *call, enum err e)
 static bool redials(struct client_call *call, enum err e)
 {
     struct client_conn *conn = call->first.conn;
-    if (conn == NULL || !client_call_may_pass(e) || call->redials == LIMIT_BALANCER_DIALS) {
+    if (conn == NULL || !client_call_is_retryable(e) || call->redials == LIMIT_BALANCER_DIALS) {
         return false;
     }
     /* Keep the connection through brief errors: sessions and key authorizations end with it. */
@@ -236,7 +236,7 @@ static bool redials(struct client_call *call, enum err e)
     if (!conn->replaced && (keeps || !call->client->members[conn->member].balanced)) {
         return false;
     }
-    conn->retired = call->client->mux.odd = true;
+    conn->retired = call->client->mux.needs_sweep = true;
     call->redials++;
     return conn->replaced || !is_transient(e); /* transient errors wait for the next round */
 }
@@ -262,17 +262,17 @@ static bool end_attempt(struct client_call *call, enum err e)
         call->tried &= ~(1ull << member);
     }
     client_try_end(call, &call->first);
-    const bool again = goes_on_after_cut(call, e);
-    if (!again && !client_call_may_pass(e)) {
+    const bool again = restart_after_epoch_change(call, e);
+    if (!again && !client_call_is_retryable(e)) {
         return true;
     }
-    call->tried = again ? call->request->never : call->tried;
+    call->tried = again ? call->request->excluded : call->tried;
     /* A configured endpoint of a former member is not worth another round. */
     const bool former = is_transport(e) && call->client->have_map &&
                         call->client->config.discovery && !call->client->members[member].mapped;
-    call->may_pass = call->may_pass || again || (is_transient(e) && !former);
+    call->retryable = call->retryable || again || (is_transient(e) && !former);
     keep_error(call, e);
-    call->failed += again || is_elsewhere(e) ? 0 : 1;
+    call->failed += again || needs_other_member(e) ? 0 : 1;
     call->client->counters.failovers++;
     client_debug("member %u: %s", member, err_text(e));
     return false;
@@ -289,7 +289,7 @@ static enum err give_up(struct client_call *call)
     if (call->outcome_unknown) {
         return ERR_UNKNOWN_OUTCOME;
     }
-    if (call->kept == ERR_PED_INACTIVE && !call->may_pass && call->inactive_login != 0 &&
+    if (call->kept == ERR_PED_INACTIVE && !call->retryable && call->inactive_login != 0 &&
         call->request->keyring_id != NULL) {
         client_session_end_login(call);
         return ERR_LOGIN_REQUIRED;
@@ -301,20 +301,20 @@ static enum err give_up(struct client_call *call)
 static enum err choose_member(struct client_call *call)
 {
     const struct ringkeep_client *c = call->client;
-    if (c->now_ms >= call->again_ms) {
+    if (c->now_ms >= call->retry_at_ms) {
         const bool may = c->now_ms < call->deadline_ms && may_try(call);
         if (may && begin_next(call)) {
             return ERR_OK;
         }
-        call->may_pass = call->may_pass || !may;
+        call->retryable = call->retryable || !may;
         if (is_transport(call->kept)) {
-            client_pool_recall(call->client); /* addresses may have changed while idle */
+            client_pool_load_saved(call->client); /* addresses may have changed while idle */
         }
         if (!pause_call(call)) {
             return give_up(call);
         }
     }
-    call->wake_ms = call->again_ms;
+    call->wake_ms = call->retry_at_ms;
     return CLIENT_WAITS;
 }
 
@@ -334,11 +334,11 @@ enum err client_call_step(struct client_call *call)
 
 enum err client_call_poll(struct client_call *call)
 {
-    client_waiter_check(&call->waiter);
+    client_waiter_acknowledge(&call->waiter);
     call->wake_ms = call->deadline_ms;
     const enum err e = client_call_step(call);
     if (e != CLIENT_WAITS) {
-        client_waiter_check(&call->waiter); /* a closing connection may have notified it */
+        client_waiter_acknowledge(&call->waiter); /* a closing connection may have notified it */
     }
     return e;
 }
@@ -347,21 +347,22 @@ void client_call_begin(struct client_call *call,
                        struct ringkeep_client *c,
                        struct client_request *r)
 {
-    uint64_t call_ms = c->call_ms > r->whole_ms ? c->call_ms : r->whole_ms;
-    call_ms = r->most_ms > 0 ? r->most_ms : call_ms;
-    if (c->in_group && patience_ms > 0 && r->whole_ms == 0) {
-        call_ms = patience_ms;
+    uint64_t call_ms = c->call_ms > r->min_timeout_ms ? c->call_ms : r->min_timeout_ms;
+    call_ms = r->timeout_ms > 0 ? r->timeout_ms : call_ms;
+    if (c->in_group && group_timeout_ms > 0 && r->min_timeout_ms == 0) {
+        call_ms = group_timeout_ms;
     }
     call->client = c;
     call->request = r;
     call->deadline_ms = c->now_ms + call_ms;
-    call->tried = r->never;
-    call->avoid = call->again_ms = call->op = 0;
-    call->pause_ms = PAUSE_FIRST_MS;
+    call->tried = r->excluded;
+    call->avoid = call->retry_at_ms = call->op = 0;
+    call->pause_ms = MIN_PAUSE_MS;
     call->failed = call->redials = 0;
     call->inactive_login = 0;
     call->kept_cause = false;
-    call->packed = call->may_pass = call->history_cut = call->lost = call->outcome_unknown = false;
+    call->packed = call->retryable = call->epoch_changed = call->lost = call->outcome_unknown =
+        false;
     call->kept = ERR_UNREACHABLE;
     r->request_ms = r->request_ms == 0 ? call_ms : r->request_ms;
     c->counters.calls++;
@@ -369,7 +370,7 @@ void client_call_begin(struct client_call *call,
 
 void client_call_cancel(struct client_call *call)
 {
-    client_waiter_check(&call->waiter);
+    client_waiter_acknowledge(&call->waiter);
     if (call->second.begun) {
         client_try_end(call, &call->second);
     }
@@ -384,8 +385,8 @@ static enum err drive(struct client_call *call, enum err (*step)(struct client_c
 {
     struct client_sleeper *s = call->waiter.sleeper;
     for (;;) {
-        s->short_of = false;
-        client_waiter_check(&call->waiter);
+        s->starved = false;
+        client_waiter_acknowledge(&call->waiter);
         call->wake_ms = call->deadline_ms;
         const enum err e = step(call);
         if (e != CLIENT_WAITS) {
@@ -404,7 +405,7 @@ static enum err run_once(struct ringkeep_client *c, struct client_request *r)
     client_text_clear();
     client_lock(c);
     client_pool_save(c);
-    client_check_clock(c);
+    client_update_clock(c);
     client_call_probe_members(c);
     client_call_begin(&call, c, r);
     const enum err e = drive(&call, client_call_step);
@@ -416,7 +417,7 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
 {
     TRY(client_call_real_only(c, r->keyring_id));
     uint64_t waited_s = 0;
-    r->never |= client_approval_excluded(r->keyring_id, r->type);
+    r->excluded |= client_approval_excluded(r->keyring_id, r->type);
     enum err e = run_once(c, r);
     while (e == ERR_APPROVAL && client_approval_wait(&waited_s)) {
         message_drop(&r->arena);
@@ -425,7 +426,7 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
     return e;
 }
 
-enum err client_call_report(struct ringkeep_client *c, struct client_request *r)
+enum err client_call_run_discard(struct ringkeep_client *c, struct client_request *r)
 {
     const enum err e = client_call_run(c, r);
     message_drop(&r->arena);
@@ -436,7 +437,7 @@ enum err client_call_ask(struct client_call *call, struct client_request *r)
 {
     struct client_request *outer = call->request;
     client_lock(call->client);
-    client_check_clock(call->client);
+    client_update_clock(call->client);
     call->request = r;
     r->request_ms = r->request_ms == 0 ? outer->request_ms : r->request_ms;
     const enum err e = drive(call, ask_member);
@@ -481,14 +482,14 @@ enum err client_call_other(struct client_call *call, uint64_t *tried, struct cli
                                  .request = call->request,
                                  .deadline_ms = call->deadline_ms };
     client_lock(c);
-    client_check_clock(c);
+    client_update_clock(c);
     while (e != ERR_OK && e != ERR_NOTFOUND) {
         const unsigned member = client_pool_choose(c, tried);
         const bool last = !client_pool_has_other(c, *tried);
         out->first = (struct client_try){ .begun = member != CLIENT_NO_MEMBER,
                                           .member = member,
-                                          .by_ms = last ? call->deadline_ms
-                                                        : c->now_ms + LIMIT_HEDGE_LAST_MS };
+                                          .deadline_ms = last ? call->deadline_ms
+                                                              : c->now_ms + LIMIT_HEDGE_LAST_MS };
         e = out->first.begun ? drive(out, connect_first) : ERR_NOTFOUND;
         if (e != ERR_OK && out->first.begun) {
             client_call_evaluate_member(c, member, e);

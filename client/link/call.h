@@ -37,9 +37,9 @@ struct client_request {
     client_attempt_cb prepare; /* blocking step before each attempt, at the same member */
     void *arg;                 /* passed to attempt and prepare */
     uint64_t request_ms;       /* timeout for one reply; 0 waits until the call's deadline */
-    uint64_t whole_ms;         /* raises the call's timeout to at least this */
-    uint64_t most_ms;          /* replaces the call's timeout unless 0 */
-    uint64_t never;            /* bit mask of members that must not be tried */
+    uint64_t min_timeout_ms;   /* raises the call's timeout to at least this */
+    uint64_t timeout_ms;       /* replaces the call's timeout unless 0 */
+    uint64_t excluded;         /* bit mask of members that must not be tried */
     unsigned sent;             /* how many times it was sent */
     bool rebased;              /* got a new base index after a recovery epoch change */
 };
@@ -56,14 +56,14 @@ struct client_try {
     bool begun;
     bool connected; /* the connection has become ready */
     bool fresh;     /* this attempt opened the session */
-    bool again;     /* already retried once after a lost session */
-    bool asked;     /* the request itself was sent */
-    bool over;      /* finished, with the result in `error` */
+    bool retried;   /* already retried once after a lost session */
+    bool sent;      /* the request itself was sent */
+    bool finished;  /* finished, with the result in `error` */
     enum err error;
     unsigned member;
     struct client_conn *conn; /* NULL until a connection is chosen */
-    uint64_t by_ms;           /* deadline of the current wait, or 0 */
-    uint64_t asked_us;
+    uint64_t deadline_ms;     /* deadline of the current wait, or 0 */
+    uint64_t sent_us;
     struct client_slot slot; /* last request sent, possibly a session open or close */
     struct client_session session;
     struct client_channel *channel; /* STC channel that carried the request, or NULL */
@@ -79,7 +79,7 @@ struct client_call {
     uint64_t op;          /* number of the first request, for debug output */
     uint64_t wake_ms;     /* time of the next step, unless notified earlier */
     bool packed;          /* sent together with other calls */
-    bool owing;           /* an abandoned attempt may still be executed */
+    bool has_abandoned;   /* an abandoned attempt may still be executed */
     bool lost;            /* the last request was sent and brought no reply */
     bool outcome_unknown; /* a write may have been carried out */
 
@@ -87,27 +87,27 @@ struct client_call {
     uint64_t second_at_ms;    /* when to hedge; UINT64_MAX disables hedging */
     struct client_try second; /* the hedged attempt */
     uint64_t second_ms;       /* timeout of one hedged attempt */
-    uint64_t beside;          /* members to skip in this round of hedging */
+    uint64_t hedge_tried;     /* members to skip in this round of hedging */
     unsigned rounds;          /* completed rounds of hedging */
 
-    uint64_t tried;    /* members tried in this round */
-    uint64_t avoid;    /* members skipped while others are left */
-    bool may_pass;     /* an error of this round was transient */
-    enum err kept;     /* the most informative error */
-    char *kept_text;   /* optional buffer of KEPT_TEXT bytes for that error's text */
-    bool kept_cause;   /* kept_text states the cause, not only advice */
-    uint64_t again_ms; /* when the next round starts */
+    uint64_t tried;       /* members tried in this round */
+    uint64_t avoid;       /* members skipped while others are left */
+    bool retryable;       /* an error of this round was transient */
+    enum err kept;        /* the most informative error */
+    char *kept_text;      /* optional buffer of KEPT_TEXT bytes for that error's text */
+    bool kept_cause;      /* kept_text states the cause, not only advice */
+    uint64_t retry_at_ms; /* when the next round starts */
     unsigned pause_ms, failed;
     unsigned redials;        /* reconnections through a load balancer in this round */
     uint64_t inactive_login; /* serial of a login that a member refused as not activated */
-    bool history_cut;        /* already restarted once after a recovery epoch change */
+    bool epoch_changed;      /* already restarted once after a recovery epoch change */
 };
 
 /* -- blocking calls, without the client's lock -- */
 /* Runs a request with retries and failover, and blocks until it has ended. */
 enum err client_call_run(struct ringkeep_client *c, struct client_request *r) MUST_USE;
 /* Like client_call_run, but drops the reply and returns only the error. */
-enum err client_call_report(struct ringkeep_client *c, struct client_request *r) MUST_USE;
+enum err client_call_run_discard(struct ringkeep_client *c, struct client_request *r) MUST_USE;
 /* Sends another request to the current attempt's member, from an attempt or prepare callback. */
 enum err client_call_ask(struct client_call *call, struct client_request *r) MUST_USE;
 /* Like client_call_ask, for a message that needs no session. Sets *out if a reply arrived. */
@@ -146,7 +146,7 @@ void client_call_note(struct ringkeep_client *c,
                       unsigned member,
                       const struct Ringkeep__Reply *reply);
 /* True for transient errors, which a retry here or at another member may resolve. */
-bool client_call_may_pass(enum err e);
+bool client_call_is_retryable(enum err e);
 /* Updates the member's health from a reply or its absence. */
 void client_call_evaluate_member(struct ringkeep_client *c, unsigned member, enum err e);
 

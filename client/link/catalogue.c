@@ -221,7 +221,7 @@ static int by_handle(const void *a, const void *b)
 }
 
 /* Sorts the changes by handle, and keeps only the latest change of each object. */
-static void settle_changes(struct client_changes *c)
+static void deduplicate_changes(struct client_changes *c)
 {
     size_t kept = 0;
     if (c->count > 0) {
@@ -282,7 +282,7 @@ enum err client_catalogue_apply(const struct client_catalogue *before,
 {
     static const struct client_page none;
     size_t from = 0;
-    settle_changes(c);
+    deduplicate_changes(c);
     for (size_t i = 0; i < before->page_count; i++) {
         const bool last = i + 1 == before->page_count;
         size_t to = from;
@@ -310,23 +310,23 @@ void client_catalogue_each(const struct client_catalogue *k, ringkeep_object_cb 
     }
 }
 
-struct place {
+struct cursor {
     const struct client_catalogue *k; /* NULL counts as empty */
     size_t page, row;
 };
 
-static bool at_end(const struct place *p)
+static bool at_end(const struct cursor *p)
 {
     return p->k == NULL || p->page == p->k->page_count;
 }
 
-static struct ringkeep_object object_at(const struct place *p)
+static struct ringkeep_object object_at(const struct cursor *p)
 {
     const struct ringkeep_object none = { 0 };
     return at_end(p) ? none : object_of(p->k->pages[p->page], p->row);
 }
 
-static void step(struct place *p)
+static void step(struct cursor *p)
 {
     if (++p->row == p->k->pages[p->page]->count) {
         p->row = 0;
@@ -335,7 +335,7 @@ static void step(struct place *p)
 }
 
 /* If both cursors are at the start of one shared page, skips it, since nothing in it changed. */
-static bool skip_page(struct place *a, struct place *b)
+static bool skip_page(struct cursor *a, struct cursor *b)
 {
     if (at_end(a) || at_end(b) || a->row != 0 || b->row != 0 ||
         a->k->pages[a->page] != b->k->pages[b->page]) {
@@ -357,7 +357,7 @@ void ringkeep_compare(const struct client_catalogue *before,
                       const struct client_catalogue *now,
                       const struct ringkeep_news *news)
 {
-    struct place a = { .k = before }, b = { .k = now };
+    struct cursor a = { .k = before }, b = { .k = now };
     bool going = true;
     while (going && (!at_end(&a) || !at_end(&b))) {
         if (skip_page(&a, &b)) {

@@ -26,8 +26,8 @@
 _Static_assert(EAGAIN == EWOULDBLOCK, "one name is enough");
 
 #define READ_CHUNK 16384u
-#define PULLS 8u /* socket reads per client_conn_pull */
-#define WIRE_MOST ((size_t)LIMIT_REQUESTS_PER_CONNECTION * 2 * LIMIT_FRAME_CLIENT)
+#define MAX_READS 8u /* socket reads per client_conn_pull */
+#define MAX_WIRE_BYTES ((size_t)LIMIT_REQUESTS_PER_CONNECTION * 2 * LIMIT_FRAME_CLIENT)
 
 uint64_t client_now_ms(void)
 {
@@ -36,7 +36,7 @@ uint64_t client_now_ms(void)
 
 /* -- waiting ------------------------------------------------------------------ */
 
-static uint32_t awaited(struct client_conn *c)
+static uint32_t wanted_events(struct client_conn *c)
 {
     if (c->phase == CLIENT_CONN_DIALING) {
         return EPOLLOUT;
@@ -51,7 +51,7 @@ static enum err wait_for(struct client_conn *c, uint64_t deadline_ms)
         if (now >= deadline_ms) {
             return ERR_TIMEOUT;
         }
-        struct pollfd p = { c->fd, (short)awaited(c), 0 };
+        struct pollfd p = { c->fd, (short)wanted_events(c), 0 };
         const uint64_t left = deadline_ms - now;
         const int rc = poll(&p, 1, left > 60000 ? 60000 : (int)left);
         if (rc > 0) {
@@ -78,7 +78,7 @@ static void set_options(int fd)
 /* Sets TCP_USER_TIMEOUT, so that a request to a member that lost its network fails before its own
  * deadline. It is set only after connecting, because a lost SYN is retransmitted only after a
  * second. */
-static void bound_silence(int fd)
+static void set_user_timeout(int fd)
 {
     const unsigned silence_ms = LIMIT_SILENCE_MS;
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof(silence_ms));
@@ -140,8 +140,7 @@ enum err client_conn_begin(struct tls_context *tls,
         return ERR_NOMEM;
     }
     c->fd = -1;
-    c->request =
-        random_u64(random_system()) >> 1; /* keeps clients distinct in a member's log */
+    c->request = random_u64(random_system()) >> 1; /* keeps clients distinct in a member's log */
     c->in = (struct frames){ .limit = LIMIT_FRAME_CLIENT, .idle = (size_t)4 * READ_CHUNK };
     (void)snprintf(c->address, sizeof(c->address), "%s", address);
     (void)snprintf(c->why, sizeof(c->why), "%s: no such host", c->address);
@@ -162,7 +161,7 @@ enum err client_conn_begin(struct tls_context *tls,
 
 /* -- bytes -------------------------------------------------------------------- */
 
-static enum err ended(struct client_conn *c, enum err e)
+static enum err break_on_error(struct client_conn *c, enum err e)
 {
     c->broken = c->broken || e != ERR_OK;
     return e;
@@ -194,14 +193,14 @@ static enum err write_out(struct client_conn *c)
     const enum err e = tls_write(c->tls, buf_bytes(&c->out));
     bytes_wipe(c->out.data, c->out.size);
     buf_clear(&c->out);
-    return ended(c, e);
+    return break_on_error(c, e);
 }
 
 enum err client_conn_seal(struct client_conn *c)
 {
     TRY(write_out(c));
     const struct bytes pending = tls_pending(c->tls);
-    TRY(buf_append(&c->wire, pending, WIRE_MOST));
+    TRY(buf_append(&c->wire, pending, MAX_WIRE_BYTES));
     tls_sent(c->tls, pending.size);
     return ERR_OK;
 }
@@ -229,37 +228,38 @@ static _Thread_local struct {
     ssize_t size;
     int error;
     uint8_t chunk[4 * READ_CHUNK];
-} came;
+} read_ahead;
 
-void client_conn_receive(const struct client_conn *c)
+void client_conn_read_ahead(const struct client_conn *c)
 {
-    came.by = c != NULL && c->phase == CLIENT_CONN_OPEN ? c : NULL;
-    if (came.by != NULL) {
-        came.size = recv(c->fd, came.chunk, sizeof(came.chunk), 0);
-        came.error = errno;
+    read_ahead.by = c != NULL && c->phase == CLIENT_CONN_OPEN ? c : NULL;
+    if (read_ahead.by != NULL) {
+        read_ahead.size = recv(c->fd, read_ahead.chunk, sizeof(read_ahead.chunk), 0);
+        read_ahead.error = errno;
     }
 }
 
 /* Feeds TLS with one socket read or the read-ahead data. Sets *more if the buffer was full. */
 static enum err pull_once(struct client_conn *c, bool *more)
 {
-    if (came.by != c) {
-        came.size = recv(c->fd, came.chunk, sizeof(came.chunk), 0);
-        came.error = errno;
+    if (read_ahead.by != c) {
+        read_ahead.size = recv(c->fd, read_ahead.chunk, sizeof(read_ahead.chunk), 0);
+        read_ahead.error = errno;
     }
-    came.by = NULL;
-    *more = came.size == (ssize_t)sizeof(came.chunk);
-    if (came.size > 0) {
-        return tls_feed(c->tls, bytes_of(came.chunk, (size_t)came.size));
+    read_ahead.by = NULL;
+    *more = read_ahead.size == (ssize_t)sizeof(read_ahead.chunk);
+    if (read_ahead.size > 0) {
+        return tls_feed(c->tls, bytes_of(read_ahead.chunk, (size_t)read_ahead.size));
     }
-    return came.size < 0 && (came.error == EAGAIN || came.error == EINTR) ? ERR_OK
-                                                                          : ERR_UNREACHABLE;
+    return read_ahead.size < 0 && (read_ahead.error == EAGAIN || read_ahead.error == EINTR)
+               ? ERR_OK
+               : ERR_UNREACHABLE;
 }
 
 enum err client_conn_pull(struct client_conn *c)
 {
     bool more = true;
-    for (unsigned i = 0; i < PULLS && more; i++) {
+    for (unsigned i = 0; i < MAX_READS && more; i++) {
         TRY(pull_once(c, &more));
     }
     return ERR_OK;
@@ -273,12 +273,12 @@ static enum err read_record(struct client_conn *c)
     size_t got = 0;
     bool closed = false;
     uint8_t *at = NULL;
-    if (!tls_has_part(c->tls)) {
+    if (!tls_has_buffered_input(c->tls)) {
         return ERR_NOTFOUND;
     }
     TRY(frames_reserve(&c->in, READ_CHUNK, &at));
     TRY(tls_read(c->tls, at, READ_CHUNK, &got, &closed));
-    frames_came(&c->in, got);
+    frames_commit(&c->in, got);
     return closed ? ERR_UNREACHABLE : (got > 0 ? ERR_OK : ERR_NOTFOUND);
 }
 
@@ -288,11 +288,11 @@ enum err client_conn_frame(struct client_conn *c, struct frame *out)
     while (e == ERR_NOTFOUND) {
         e = read_record(c);
         if (e != ERR_OK) {
-            return e == ERR_NOTFOUND ? e : ended(c, e);
+            return e == ERR_NOTFOUND ? e : break_on_error(c, e);
         }
         e = frames_next(&c->in, out);
     }
-    return ended(c, e == ERR_OK ? ERR_OK : ERR_PROTOCOL);
+    return break_on_error(c, e == ERR_OK ? ERR_OK : ERR_PROTOCOL);
 }
 
 /* -- blocking exchange of one request -- */
@@ -324,7 +324,8 @@ static enum err receive_reply(struct client_conn *c,
     if (f.type != (type | FRAME_REPLY) || f.request != c->request || frames_rest(&c->in).size > 0) {
         return ERR_PROTOCOL;
     }
-    const enum err e = message_hear(&ringkeep__reply__descriptor, f.payload, arena, &message);
+    const enum err e =
+        message_unpack_lenient(&ringkeep__reply__descriptor, f.payload, arena, &message);
     if (e != ERR_OK) {
         return e == ERR_MALFORMED ? ERR_PROTOCOL : e;
     }
@@ -350,7 +351,7 @@ enum err client_conn_exchange(struct client_conn *c,
     } else if (e == ERR_PROTOCOL) {
         client_text_set("a member returned a malformed reply to %s", frame_name(type));
     }
-    return ended(c, e);
+    return break_on_error(c, e);
 }
 
 /* -- connecting, step by step ---------------------------------------------------- */
@@ -361,7 +362,7 @@ static enum err try_next(struct client_conn *c, enum err e)
     if (!has_next(c)) {
         return e;
     }
-    if (c->phase == CLIENT_CONN_SHAKING) {
+    if (c->phase == CLIENT_CONN_HANDSHAKING) {
         TRY(tls_conn_restart(&c->tls));
     }
     close_socket(c);
@@ -374,8 +375,8 @@ static enum err dialed(struct client_conn *c)
     int failure = 0;
     socklen_t size = sizeof(failure);
     if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &failure, &size) == 0 && failure == 0) {
-        bound_silence(c->fd);
-        c->phase = CLIENT_CONN_SHAKING;
+        set_user_timeout(c->fd);
+        c->phase = CLIENT_CONN_HANDSHAKING;
         c->ready_by_ms = c->dialed_ms + LIMIT_CONNECT_MS;
         return ERR_OK;
     }
@@ -383,7 +384,7 @@ static enum err dialed(struct client_conn *c)
     return ERR_UNREACHABLE;
 }
 
-static enum err shake(struct client_conn *c)
+static enum err handshake(struct client_conn *c)
 {
     bool done = false;
     const enum err pulled = client_conn_pull(c);
@@ -405,27 +406,27 @@ static enum err shake(struct client_conn *c)
 enum err client_conn_advance(struct client_conn *c)
 {
     enum err e = c->phase == CLIENT_CONN_DIALING ? dialed(c) : ERR_OK;
-    if (e == ERR_OK && c->phase == CLIENT_CONN_SHAKING) {
-        e = shake(c);
+    if (e == ERR_OK && c->phase == CLIENT_CONN_HANDSHAKING) {
+        e = handshake(c);
     }
-    return e == ERR_OK ? e : ended(c, try_next(c, e));
+    return e == ERR_OK ? e : break_on_error(c, try_next(c, e));
 }
 
 enum err client_conn_expire(struct client_conn *c)
 {
-    return ended(c, try_next(c, ERR_TIMEOUT));
+    return break_on_error(c, try_next(c, ERR_TIMEOUT));
 }
 
 enum err client_conn_watch(struct client_conn *c, int epoll)
 {
-    struct epoll_event e = { .events = awaited(c), .data.ptr = c };
+    struct epoll_event e = { .events = wanted_events(c), .data.ptr = c };
     if (c->watched == e.events) {
         return ERR_OK;
     }
     const int what = c->watched == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
     c->epoll = epoll;
     c->watched = e.events;
-    return ended(c, epoll_ctl(epoll, what, c->fd, &e) == 0 ? ERR_OK : ERR_NOMEM);
+    return break_on_error(c, epoll_ctl(epoll, what, c->fd, &e) == 0 ? ERR_OK : ERR_NOMEM);
 }
 
 enum err client_conn_open(struct tls_context *tls,
@@ -470,7 +471,7 @@ bool client_conn_ended(struct client_conn *c)
 }
 
 /* The descriptor stays open until client_conn_close, because another thread may be using it. */
-void client_conn_cut(struct client_conn *c)
+void client_conn_shutdown(struct client_conn *c)
 {
     c->broken = true;
     forget_socket(c);
@@ -493,12 +494,12 @@ static void free_conn(struct client_conn *c)
     free(c);
 }
 
-void client_conn_close(struct client_conn *c, bool polite)
+void client_conn_close(struct client_conn *c, bool graceful)
 {
     if (c == NULL) {
         return;
     }
-    if (polite && !c->broken && c->phase == CLIENT_CONN_OPEN) {
+    if (graceful && !c->broken && c->phase == CLIENT_CONN_OPEN) {
         tls_shutdown(c->tls);
         if (client_conn_seal(c) == ERR_OK) {
             (void)!client_conn_send(c);

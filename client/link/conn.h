@@ -51,7 +51,7 @@ struct client_slot {
     struct client_waiter *waiter; /* notified on completion; may be NULL */
 };
 
-enum client_conn_phase { CLIENT_CONN_DIALING, CLIENT_CONN_SHAKING, CLIENT_CONN_OPEN };
+enum client_conn_phase { CLIENT_CONN_DIALING, CLIENT_CONN_HANDSHAKING, CLIENT_CONN_OPEN };
 
 struct client_conn {
     int fd, epoll;
@@ -83,14 +83,14 @@ struct client_conn {
     uint64_t ready_by_ms;        /* deadline for the hello's reply */
     uint64_t heard_ms;           /* time of the last reply, or of the first request after idling */
     bool unread;                 /* has unprocessed frames */
-    enum err pulled;             /* socket error to report after those frames */
+    enum err read_error;         /* socket error to report after those frames */
     bool ready;                  /* hello answered and identity verified */
     uint32_t minor;              /* the member's minor protocol version */
     enum err error;              /* why it is broken */
     uint64_t trust;              /* client_trust.swaps when it was dialed */
     uint8_t member_id[ID_SIZE];  /* from the hello reply */
-    uint64_t pinged_ms; /* time of the unanswered ping, or 0 (client/link/silence.h) */
-    bool replaced;      /* closed in favor of a newer connection, so the address is not down */
+    uint64_t pinged_ms;          /* time of the unanswered ping, or 0 (client/link/silence.h) */
+    bool replaced; /* closed in favor of a newer connection, so the address is not down */
     struct client_conn *next_all;
 };
 
@@ -115,7 +115,7 @@ enum err client_conn_seal(struct client_conn *c) MUST_USE;
 enum err client_conn_send(struct client_conn *c) MUST_USE;
 /* Reads ahead without the lock, into a thread-local buffer that this thread's next client_conn_pull
  * consumes. A NULL connection clears that buffer. */
-void client_conn_receive(const struct client_conn *c);
+void client_conn_read_ahead(const struct client_conn *c);
 /* Reads available input. ERR_UNREACHABLE means closed; frames read before remain available. */
 enum err client_conn_pull(struct client_conn *c) MUST_USE;
 /* Returns the next complete frame, valid until the next call on c, or ERR_NOTFOUND. */
@@ -137,10 +137,10 @@ enum err client_conn_exchange(struct client_conn *c,
                               struct Ringkeep__Reply **out) MUST_USE;
 
 bool client_conn_delivered(const struct client_conn *c); /* TCP has acknowledged all requests */
-bool client_conn_ended(struct client_conn *c); /* closed by the member, even if not yet read */
-void client_conn_cut(struct client_conn *c);   /* shuts the socket down without freeing */
+bool client_conn_ended(struct client_conn *c);    /* closed by the member, even if not yet read */
+void client_conn_shutdown(struct client_conn *c); /* shuts the socket down without freeing */
 /* Closes and frees c, which may be NULL. `graceful` shuts TLS down if that does not block. */
-void client_conn_close(struct client_conn *c, bool polite);
+void client_conn_close(struct client_conn *c, bool graceful);
 void client_conn_abandon(struct client_conn *c); /* after fork: closes and sends nothing */
 
 struct client_session *client_conn_session(struct client_conn *c,

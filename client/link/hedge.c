@@ -14,7 +14,7 @@
 #include "client/stc/channel.h"
 #include "proto/frame.h"
 
-#define MAP_AGAIN_MS 250u
+#define MAP_RETRY_MS 250u
 
 /* -- one member --------------------------------------------------------------------------- */
 
@@ -26,26 +26,26 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 enum err client_try_await(struct client_call *call, struct client_try *t)
 {
     struct ringkeep_client *c = call->client;
-    if (t->by_ms == 0) {
-        const uint64_t most_ms =
+    if (t->deadline_ms == 0) {
+        const uint64_t timeout_ms =
             earlier(client_pool_silence_ms(c, t->member, call->failed), call->request->request_ms);
-        t->by_ms = earlier(c->now_ms + most_ms, call->deadline_ms);
+        t->deadline_ms = earlier(c->now_ms + timeout_ms, call->deadline_ms);
     }
-    if (c->now_ms >= t->by_ms) {
+    if (c->now_ms >= t->deadline_ms) {
         client_text_set("%s: no %s in time", c->members[t->member].address,
                         t->slot.conn == NULL ? "connection" : "answer");
         return ERR_TIMEOUT;
     }
-    call->wake_ms = earlier(call->wake_ms, t->by_ms);
+    call->wake_ms = earlier(call->wake_ms, t->deadline_ms);
     return CLIENT_WAITS;
 }
 
 /* Requests the member map if the member reported a newer one, at most once per MAP_RETRY_MS. */
-static void check_at_map(struct ringkeep_client *c, struct client_conn *conn)
+static void refresh_map(struct ringkeep_client *c, struct client_conn *conn)
 {
     const struct client_member *m = &c->members[conn->member];
     if (m->map_reported > m->map_taken && c->now_ms >= c->map_ask_at_ms) {
-        c->map_ask_at_ms = c->now_ms + MAP_AGAIN_MS;
+        c->map_ask_at_ms = c->now_ms + MAP_RETRY_MS;
         (void)!client_hello_ask(c, conn); /* the attempt itself reports any connection failure */
     }
 }
@@ -70,19 +70,19 @@ enum err client_try_connect(struct client_call *call, struct client_try *t)
         return broken(t->conn);
     }
     if (t->conn == NULL || !t->conn->ready) {
-        client_waiter_short_of(&call->waiter);
+        client_waiter_set_starved(&call->waiter);
         return client_try_await(call, t);
     }
     if (!t->connected) {
         t->connected = true;
-        t->by_ms = 0;
-        check_at_map(c, t->conn);
+        t->deadline_ms = 0;
+        refresh_map(c, t->conn);
     }
     return ERR_OK;
 }
 
 /* Logs the result with the request number, which the member's and the core's logs also show. */
-static enum err report(const struct client_call *call, const struct client_try *t, enum err e)
+static enum err log_result(const struct client_call *call, const struct client_try *t, enum err e)
 {
     const struct ringkeep_client *c = call->client;
     char first[40] = "";
@@ -111,11 +111,11 @@ enum err client_try_ask(struct client_call *call,
         call->op = call->op == 0 ? slot->number : call->op;
     }
     if (!slot->done) {
-        return report(call, t, client_try_await(call, t));
+        return log_result(call, t, client_try_await(call, t));
     }
     if (slot->error != ERR_OK) {
         client_text_set("%s", t->conn->why);
-        return report(call, t, slot->error);
+        return log_result(call, t, slot->error);
     }
     client_call_note(call->client, t->member, slot->reply);
     if (slot->reply->error == ERR_APPROVAL || slot->reply->error == ERR_APPROVAL_ELSEWHERE) {
@@ -127,14 +127,14 @@ enum err client_try_ask(struct client_call *call,
     } else {
         client_text_clear(); /* discard any error text from another member */
     }
-    return report(call, t, err_from_wire(slot->reply->error));
+    return log_result(call, t, err_from_wire(slot->reply->error));
 }
 
 void client_try_end(struct client_call *call, struct client_try *t)
 {
     client_session_leave(call->client, t);
     if (t->conn != NULL) {
-        client_mux_give(call->client, t->conn);
+        client_mux_release(call->client, t->conn);
     }
     client_pool_release(call->client, t->member);
     *t = (struct client_try){ 0 };
@@ -144,9 +144,9 @@ void client_try_end(struct client_call *call, struct client_try *t)
 
 /* Returns the minimum delay before hedging, or 0 for no hedging. Only repeatable requests and
  * writes, which their request id deduplicates, may be sent twice. */
-static uint64_t least_silence(const struct client_request *r)
+static uint64_t min_hedge_delay_ms(const struct client_request *r)
 {
-    if (r->prepare != NULL || r->whole_ms > 0) {
+    if (r->prepare != NULL || r->min_timeout_ms > 0) {
         return 0; /* the request is prepared for one core, or is slow at every member */
     }
     return r->write != NULL ? LIMIT_HEDGE_WRITE_MS : (r->repeatable ? LIMIT_HEDGE_MS : 0);
@@ -154,9 +154,9 @@ static uint64_t least_silence(const struct client_request *r)
 
 /* A write keeps its first base index unless the recovery epoch changed. The new history contains
  * nothing of this write, unless an earlier attempt's outcome is unknown. */
-static void settle_base(const struct client_call *call, struct client_request *r)
+static void set_base_index(const struct client_call *call, struct client_request *r)
 {
-    const bool cut = call->history_cut && !call->outcome_unknown && !r->rebased;
+    const bool cut = call->epoch_changed && !call->outcome_unknown && !r->rebased;
     if (r->write != NULL && (r->write->base_index == 0 || cut)) {
         r->write->base_index = call->client->index;
         r->rebased = r->rebased || cut;
@@ -180,7 +180,7 @@ static void fill(struct client_call *call, struct client_try *t, struct client_r
 {
     const struct ringkeep_client *c = call->client;
     const bool first = t == &call->first;
-    settle_base(call, r);
+    set_base_index(call, r);
     if (r->keyring_id != NULL) {
         *r->session = t->session.number;
     }
@@ -189,14 +189,15 @@ static void fill(struct client_call *call, struct client_try *t, struct client_r
         *r->has_min_index = c->index != 0;
     }
     r->sent++;
-    t->asked_us = c->now_us;
-    t->by_ms = earlier(c->now_ms + (first ? r->request_ms : call->second_ms), call->deadline_ms);
+    t->sent_us = c->now_us;
+    t->deadline_ms =
+        earlier(c->now_ms + (first ? r->request_ms : call->second_ms), call->deadline_ms);
     if (first) {
-        const uint64_t least_ms = least_silence(r);
-        const uint64_t patience_ms = least_ms == 0 ? 0 : client_pool_patience_ms(c, t->member);
-        call->second_ms = patience_ms < least_ms ? least_ms : patience_ms;
-        call->second_at_ms = least_ms == 0 ? UINT64_MAX : c->now_ms + call->second_ms;
-        call->beside = 1ull << t->member | call->avoid | r->never;
+        const uint64_t min_delay_ms = min_hedge_delay_ms(r);
+        const uint64_t delay_ms = min_delay_ms == 0 ? 0 : client_pool_hedge_delay_ms(c, t->member);
+        call->second_ms = delay_ms < min_delay_ms ? min_delay_ms : delay_ms;
+        call->second_at_ms = min_delay_ms == 0 ? UINT64_MAX : c->now_ms + call->second_ms;
+        call->hedge_tried = 1ull << t->member | call->avoid | r->excluded;
         call->rounds = 0;
     }
 }
@@ -204,7 +205,7 @@ static void fill(struct client_call *call, struct client_try *t, struct client_r
 static enum err advance(struct client_call *call, struct client_try *t)
 {
     struct client_request *r = call->request;
-    if (!t->asked) {
+    if (!t->sent) {
         TRY(client_try_connect(call, t));
         TRY(r->keyring_id == NULL ? ERR_OK : client_session_enter(call, t));
         TRY(prepare(call, r));
@@ -216,26 +217,26 @@ static enum err advance(struct client_call *call, struct client_try *t)
     const enum err e = call->client->config.stc && r->keyring_id != NULL
                            ? client_stc_ask(call, t)
                            : client_try_ask(call, t, r->type, r->message);
-    t->asked = t->slot.conn != NULL;
+    t->sent = t->slot.conn != NULL;
     return e;
 }
 
-static void go_on(struct client_call *call, struct client_try *t)
+static void advance_if_active(struct client_call *call, struct client_try *t)
 {
-    if (t->begun && !t->over) {
+    if (t->begun && !t->finished) {
         t->error = advance(call, t);
-        t->over = t->error != CLIENT_WAITS;
+        t->finished = t->error != CLIENT_WAITS;
     }
 }
 
 static bool is_answered(const struct client_try *t)
 {
-    return t->asked && t->slot.done && t->slot.error == ERR_OK;
+    return t->sent && t->slot.done && t->slot.error == ERR_OK;
 }
 
 static bool is_final(const struct client_try *t)
 {
-    return is_answered(t) && t->over && !client_call_may_pass(t->error);
+    return is_answered(t) && t->finished && !client_call_is_retryable(t->error);
 }
 
 /* -- the hedged attempt -- */
@@ -252,8 +253,8 @@ static bool begin_second(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
     unsigned member = CLIENT_NO_MEMBER;
-    if (call->rounds > 0 || client_pool_has_other(c, call->beside)) {
-        member = client_pool_choose(c, &call->beside);
+    if (call->rounds > 0 || client_pool_has_other(c, call->hedge_tried)) {
+        member = client_pool_choose(c, &call->hedge_tried);
     }
     if (member != CLIENT_NO_MEMBER && !may_hedge(c)) {
         client_pool_release(c, member);
@@ -261,7 +262,7 @@ static bool begin_second(struct client_call *call)
     }
     if (member == CLIENT_NO_MEMBER) {
         call->rounds++;
-        call->beside = 1ull << call->first.member | call->request->never;
+        call->hedge_tried = 1ull << call->first.member | call->request->excluded;
         call->second_at_ms = c->now_ms + LIMIT_HEDGE_LAST_MS;
         return false;
     }
@@ -274,25 +275,25 @@ static bool begin_second(struct client_call *call)
 static void drop_second(struct client_call *call)
 {
     struct client_try *two = &call->second;
-    if (two->asked && !two->slot.done) {
-        call->owing = true;
+    if (two->sent && !two->slot.done) {
+        call->has_abandoned = true;
         call->second_ms *= 2; /* back off, in case the request is slow at every member */
     }
     client_call_evaluate_member(call->client, two->member, two->error);
     client_try_end(call, two);
 }
 
-static void check_beside(struct client_call *call)
+static void advance_hedge(struct client_call *call)
 {
     const struct client_try *one = &call->first, *two = &call->second;
     for (;;) {
         if (!two->begun &&
-            (one->over || call->client->now_ms < call->second_at_ms || !begin_second(call))) {
+            (one->finished || call->client->now_ms < call->second_at_ms || !begin_second(call))) {
             call->wake_ms = earlier(call->wake_ms, call->second_at_ms);
             return;
         }
-        go_on(call, &call->second);
-        if (!two->over || one->over || is_final(two)) {
+        advance_if_active(call, &call->second);
+        if (!two->finished || one->finished || is_final(two)) {
             return;
         }
         drop_second(call);
@@ -304,17 +305,17 @@ static void check_beside(struct client_call *call)
 static bool second_wins(const struct client_call *call)
 {
     const struct client_try *one = &call->first, *two = &call->second;
-    return !is_final(one) && (is_final(two) || (one->over && is_answered(two)));
+    return !is_final(one) && (is_final(two) || (one->finished && is_answered(two)));
 }
 
 /* Ends the first attempt, and makes the hedged attempt the first. */
-static void change_places(struct client_call *call)
+static void promote_hedge(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
     struct client_try *one = &call->first;
-    client_pool_took(c, one->member, c->now_us - one->asked_us);
-    if (!one->over) {
-        call->owing = true;
+    client_pool_record_latency(c, one->member, c->now_us - one->sent_us);
+    if (!one->finished) {
+        call->has_abandoned = true;
         client_pool_failed(c, one->member); /* until client/link/mux.c sees its late reply */
     }
     client_try_end(call, one);
@@ -329,21 +330,21 @@ static void drop_reply(struct client_request *r)
 }
 
 /* Moves the winning attempt's reply into the request, and abandons the other attempt. */
-static enum err settle(struct client_call *call)
+static enum err take_winner(struct client_call *call)
 {
     struct client_request *r = call->request;
     struct client_try *one = &call->first, *two = &call->second;
     if (two->begun && second_wins(call)) {
-        change_places(call);
+        promote_hedge(call);
     } else if (two->begun) {
-        call->owing = call->owing || (two->asked && !two->slot.done);
+        call->has_abandoned = call->has_abandoned || (two->sent && !two->slot.done);
         client_try_end(call, two);
     }
     const bool answered = is_answered(one);
     if (answered && call->second_at_ms != UINT64_MAX) {
-        client_pool_took(call->client, one->member, call->client->now_us - one->asked_us);
+        client_pool_record_latency(call->client, one->member, call->client->now_us - one->sent_us);
     }
-    call->lost = call->owing || !answered;
+    call->lost = call->has_abandoned || !answered;
     drop_reply(r); /* from an earlier attempt */
     r->serial = one->session.serial;
     r->arena = one->slot.arena;
@@ -356,25 +357,25 @@ enum err client_hedge_step(struct client_call *call)
 {
     struct client_try *one = &call->first;
     const struct client_try *two = &call->second;
-    go_on(call, one);
-    if (!one->asked) {
+    advance_if_active(call, one);
+    if (!one->sent) {
         drop_reply(call->request);
         call->lost = false; /* nothing of the request itself was sent */
         return one->error;
     }
     const bool final = is_final(one);
     if (!final) {
-        check_beside(call);
+        advance_hedge(call);
     }
-    const bool late = one->over && !one->slot.done; /* the request timed out */
-    const bool over = one->over && (!two->begun || two->over);
-    return final || late || over || is_final(two) ? settle(call) : CLIENT_WAITS;
+    const bool late = one->finished && !one->slot.done; /* the request timed out */
+    const bool over = one->finished && (!two->begun || two->finished);
+    return final || late || over || is_final(two) ? take_winner(call) : CLIENT_WAITS;
 }
 
 void client_hedge_clear(struct client_call *call)
 {
     struct client_try *t = &call->first;
     client_session_leave(call->client, t);
-    t->asked = t->over = call->owing = false;
-    t->by_ms = 0;
+    t->sent = t->finished = call->has_abandoned = false;
+    t->deadline_ms = 0;
 }

@@ -27,7 +27,7 @@ enum err client_hello_ping(struct ringkeep_client *c, struct client_conn *conn)
     Ringkeep__Hello hello;
     client_hello_init(&hello);
     hello.has_ping = hello.ping = conn->minor >= CLIENT_MINOR_OF_TRUST;
-    return client_mux_report(c, conn, FRAME_HELLO, &hello, NULL);
+    return client_mux_send_detached(c, conn, FRAME_HELLO, &hello, NULL);
 }
 
 static void fill(struct ringkeep_client *c, Ringkeep__Hello *hello)
@@ -86,7 +86,7 @@ static bool epoch_serves(const struct ringkeep_client *c)
     for (struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
         const struct client_member *m = &c->members[conn->member];
         if (conn->ready && !conn->broken && !conn->retired && conn->pinged_ms == 0 &&
-            m->failures == 0 && m->aside_until_ms <= c->now_ms && !client_conn_ended(conn)) {
+            m->failures == 0 && m->backoff_until_ms <= c->now_ms && !client_conn_ended(conn)) {
             return true;
         }
     }
@@ -130,10 +130,10 @@ enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn)
 }
 
 /* Handles the reply to a map request. A refusal is ignored, because a later call asks again. */
-static enum err take_again(struct ringkeep_client *c,
-                           struct client_conn *conn,
-                           const struct client_session *about,
-                           const Ringkeep__Reply *reply)
+static enum err on_map_reply(struct ringkeep_client *c,
+                             struct client_conn *conn,
+                             const struct client_session *about,
+                             const Ringkeep__Reply *reply)
 {
     (void)about;
     return reply->error == ERR_OK ? take(c, conn, reply) : ERR_OK;
@@ -141,8 +141,8 @@ static enum err take_again(struct ringkeep_client *c,
 
 enum err client_hello_ask(struct ringkeep_client *c, struct client_conn *conn)
 {
-    static const struct client_late late = { .take = take_again };
+    static const struct client_late late = { .take = on_map_reply };
     Ringkeep__Hello hello;
     fill(c, &hello);
-    return client_mux_report(c, conn, FRAME_HELLO, &hello, &late);
+    return client_mux_send_detached(c, conn, FRAME_HELLO, &hello, &late);
 }

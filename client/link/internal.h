@@ -19,8 +19,8 @@ int ringkeep_slots_again(struct ringkeep_client *c,
 /* ringkeep_roles, plus the keyring's minimum and maximum password length (policies 25 and 26). A
  * timeout_ms of 0 selects the default. */
 struct ringkeep_pin_bounds {
-    unsigned least, greatest; /* password length in bytes */
-    uint64_t quota, free;     /* a partition's storage in bytes; 0 for a keyring */
+    unsigned min, max;    /* password length in bytes */
+    uint64_t quota, free; /* a partition's storage in bytes; 0 for a keyring */
 };
 int ringkeep_roles_bounds(struct ringkeep_client *c,
                           const uint8_t keyring_id[16],
@@ -28,7 +28,7 @@ int ringkeep_roles_bounds(struct ringkeep_client *c,
                           size_t capacity,
                           size_t *count,
                           struct ringkeep_pin_bounds *bounds,
-                          uint64_t most_ms);
+                          uint64_t timeout_ms);
 
 /* ringkeep_policies with a timeout (0 for the default). `abilities`, unless NULL, receives the
  * algorithms that the cores of all members support (proto/key/pqc.h). */
@@ -36,15 +36,15 @@ int ringkeep_policies_within(struct ringkeep_client *c,
                              const uint8_t keyring_id[16],
                              struct ringkeep_policies *out,
                              uint32_t *abilities,
-                             uint64_t most_ms);
+                             uint64_t timeout_ms);
 
 /* -- key usage counts, if the keyring enables them (policy 63) ---------------------------- */
 struct ringkeep_use_count {
     uint8_t object_id[16];
     uint64_t count, last_s; /* uses since the member started; Unix time of the last */
 };
-typedef bool (*ringkeep_use_count_cb)(void *arg,
-                                      const struct ringkeep_use_count *use); /* false if out of memory */
+typedef bool (*ringkeep_use_count_cb)(
+    void *arg, const struct ringkeep_use_count *use); /* false if out of memory */
 /* Calls cb once for each key and member that used it. *silent counts the members that did not
  * answer. Returns ERR_POLICY if the keyring does not count uses. */
 int ringkeep_uses(struct ringkeep_client *c,
@@ -76,10 +76,10 @@ int ringkeep_find_filtered(struct ringkeep_client *c,
                            void *arg);
 /* Like ringkeep_check, but returns only the objects that match the filter, and possibly a few
  * others. ERR_UNSUPPORTED means that the search index cannot answer; use ringkeep_check then. */
-int ringkeep_check_up(struct ringkeep_client *c,
-                      const uint8_t keyring_id[16],
-                      const struct ringkeep_filter *filter,
-                      struct client_catalogue **out);
+int ringkeep_look_up(struct ringkeep_client *c,
+                     const uint8_t keyring_id[16],
+                     const struct ringkeep_filter *filter,
+                     struct client_catalogue **out);
 /* Reports the objects that are new or changed in `now` compared with `before` (NULL: empty), until
  * `changed` returns false, and those that are gone. The cost is proportional to the changes. */
 struct ringkeep_news {

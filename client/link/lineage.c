@@ -54,7 +54,7 @@ static bool has_signers(const struct history_walk *w, const Ringkeep__Reply *hel
             envelope_identities_find(&w->end.identities, id) == NULL) {
             continue;
         }
-        const bool alone = !envelope_wants_two(&w->anchor) &&
+        const bool alone = !envelope_needs_two_signers(&w->anchor) &&
                            envelope_identities_find(&w->anchor.identities, id) != NULL;
         if (alone || ++signers == 2) {
             return true;

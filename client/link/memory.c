@@ -11,7 +11,7 @@
 
 static const char head[] = "# members of the cluster, as last told; written by libringkeep\n";
 
-void client_memory_load(const char *path, void (*see)(void *arg, const char *address), void *arg)
+void client_memory_load(const char *path, void (*cb)(void *arg, const char *address), void *arg)
 {
     char line[LIMIT_ADDRESS + 64];
     unsigned count = 0;
@@ -22,7 +22,7 @@ void client_memory_load(const char *path, void (*see)(void *arg, const char *add
     while (fgets(line, sizeof(line), f) != NULL && count < LIMIT_MEMBERS) {
         line[strcspn(line, "\r\n")] = '\0';
         if (line[0] != '#' && strlen(line) < LIMIT_ADDRESS && strchr(line, ':') != NULL) {
-            see(arg, line);
+            cb(arg, line);
             count++;
         }
     }

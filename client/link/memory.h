@@ -8,7 +8,7 @@
 #include "client/link/state.h"
 
 /* Calls cb for each address in the file, at most LIMIT_MEMBERS. Invalid lines are ignored. */
-void client_memory_load(const char *path, void (*see)(void *arg, const char *address), void *arg);
+void client_memory_load(const char *path, void (*cb)(void *arg, const char *address), void *arg);
 /* Replaces the file atomically. An unwritable directory is not an error. */
 void client_memory_save(const char *path, char (*addresses)[LIMIT_ADDRESS], size_t count);
 

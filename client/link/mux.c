@@ -19,18 +19,18 @@
 #include "client/link/pool.h"
 #include "client/link/silence.h"
 
-#define TURN_EVENTS 64
-#define TURN_MS 100u  /* longest epoll wait of the reading thread */
-#define LATE_MOST 16u /* a silent connection that owes this many is closed */
-#define LOOKED_MS 5u  /* a reply this recent shows that the connection is alive */
-#define PLACES LIMIT_REQUESTS_PER_CONNECTION
+#define MAX_EVENTS 64
+#define MAX_POLL_MS 100u     /* longest epoll wait of the reading thread */
+#define MAX_LATE_REPLIES 16u /* a silent connection that owes this many is closed */
+#define RECENT_REPLY_MS 5u   /* a reply this recent shows that the connection is alive */
+#define REQUEST_SLOTS LIMIT_REQUESTS_PER_CONNECTION
 
 _Static_assert(CLIENT_CONN_FULL < CLIENT_CONN_REQUESTS,
                "another connection before there is no room");
-_Static_assert(CLIENT_CONN_REQUESTS + LATE_MOST <= LIMIT_REQUESTS_PER_CONNECTION,
+_Static_assert(CLIENT_CONN_REQUESTS + MAX_LATE_REPLIES <= LIMIT_REQUESTS_PER_CONNECTION,
                "a member takes what we send, what nobody waits for and all");
 _Static_assert(CLIENT_MEMBERS == 64, "dialing has a place for each");
-_Static_assert(PLACES == 64, "a connection's places are one u64");
+_Static_assert(REQUEST_SLOTS == 64, "a connection's places are one u64");
 
 enum err client_mux_init(struct ringkeep_client *c)
 {
@@ -58,7 +58,7 @@ void client_mux_drop(struct ringkeep_client *c)
 
 /* -- notifying waiters -- */
 
-static void wake_elsewhere(const struct client_sleeper *s)
+static void signal_eventfd(const struct client_sleeper *s)
 {
     const uint64_t one = 1;
     if (write(s->event, &one, sizeof(one)) < 0) {
@@ -71,7 +71,7 @@ static void wake(struct ringkeep_client *c, struct client_sleeper *s)
     if (s->wakeup != NULL) {
         client_wakeup_mark(s->wakeup, &c->mux.wakeups);
     } else if (s->event >= 0 && !s->woken) {
-        wake_elsewhere(s);
+        signal_eventfd(s);
     }
     s->woken = true;
 }
@@ -80,50 +80,50 @@ void client_sleeper_leave(struct client_sleeper *s, int event)
 {
     s->event = event;
     if (s->woken) {
-        wake_elsewhere(s);
+        signal_eventfd(s);
     }
 }
 
-static void report(struct ringkeep_client *c, struct client_waiter *w)
+static void notify(struct ringkeep_client *c, struct client_waiter *w)
 {
     if (w == NULL) {
         return;
     }
     struct client_sleeper *s = w->sleeper;
-    if (!w->reported) {
-        w->reported = true;
+    if (!w->notified) {
+        w->notified = true;
         w->next = NULL;
-        *(s->reported == NULL ? &s->reported : s->reported_end) = w;
-        s->reported_end = &w->next;
+        *(s->notified == NULL ? &s->notified : s->notified_end) = w;
+        s->notified_end = &w->next;
     }
     wake(c, s);
 }
 
-void client_waiter_short_of(struct client_waiter *w)
+void client_waiter_set_starved(struct client_waiter *w)
 {
-    w->short_of = true;
-    w->sleeper->short_of = true;
+    w->starved = true;
+    w->sleeper->starved = true;
 }
 
-void client_waiter_check(struct client_waiter *w)
+void client_waiter_acknowledge(struct client_waiter *w)
 {
-    struct client_waiter **at = &w->sleeper->reported;
-    w->short_of = false;
-    if (!w->reported) {
+    struct client_waiter **at = &w->sleeper->notified;
+    w->starved = false;
+    if (!w->notified) {
         return;
     }
     while (*at != w) {
         at = &(*at)->next;
     }
     *at = w->next;
-    w->sleeper->reported_end = w->next == NULL ? at : w->sleeper->reported_end;
-    w->reported = false;
+    w->sleeper->notified_end = w->next == NULL ? at : w->sleeper->notified_end;
+    w->notified = false;
 }
 
 void client_mux_notify_changed(struct ringkeep_client *c)
 {
     for (struct client_sleeper *s = c->mux.sleepers; s != NULL; s = s->next) {
-        if (s->short_of) {
+        if (s->starved) {
             wake(c, s);
         }
     }
@@ -131,17 +131,17 @@ void client_mux_notify_changed(struct ringkeep_client *c)
 
 /* -- completing requests -- */
 
-static void take_off(struct client_slot *slot, enum err e)
+static void complete_slot(struct client_slot *slot, enum err e)
 {
-    slot->conn->in_flight &= ~(1ull << slot->number % PLACES);
+    slot->conn->in_flight &= ~(1ull << slot->number % REQUEST_SLOTS);
     slot->error = e;
     slot->done = true;
 }
 
 static void finish(struct ringkeep_client *c, struct client_slot *slot, enum err e)
 {
-    take_off(slot, e);
-    report(c, slot->waiter);
+    complete_slot(slot, e);
+    notify(c, slot->waiter);
 }
 
 /* Whether a failure counts against the member. Losing an idle or replaced connection does not. */
@@ -159,8 +159,8 @@ static void fail_all(struct ringkeep_client *c, struct client_conn *conn, enum e
             client_pool_failed(c, conn->member);
         }
     }
-    client_conn_cut(conn);
-    c->mux.odd = true;
+    client_conn_shutdown(conn);
+    c->mux.needs_sweep = true;
     while (conn->in_flight != 0) {
         finish(c, conn->waiting[__builtin_ctzll(conn->in_flight)], e);
     }
@@ -188,17 +188,17 @@ static void end_conn(struct ringkeep_client *c, struct client_conn *conn, enum e
 
 /* -- reading ---------------------------------------------------------------------------------- */
 
-static enum err hand_late(struct ringkeep_client *c,
-                          struct client_conn *conn,
-                          const struct client_late *late,
-                          const struct frame *f)
+static enum err deliver_late(struct ringkeep_client *c,
+                             struct client_conn *conn,
+                             const struct client_late *late,
+                             const struct frame *f)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *reply = NULL;
     if (late->take == NULL) {
         return ERR_OK;
     }
-    TRY(message_hear(&ringkeep__reply__descriptor, f->payload, &arena, &reply));
+    TRY(message_unpack_lenient(&ringkeep__reply__descriptor, f->payload, &arena, &reply));
     return late->take(c, conn, &late->about, reply);
 }
 
@@ -211,7 +211,7 @@ static enum err take_late(struct ringkeep_client *c,
         if (late.number == f->request) {
             conn->late[i] = conn->late[--conn->late_count];
             client_pool_worked(c, conn->member); /* even a late reply shows that it is alive */
-            return hand_late(c, conn, &late, f);
+            return deliver_late(c, conn, &late, f);
         }
     }
     return ERR_PROTOCOL; /* unsolicited reply */
@@ -224,11 +224,12 @@ static enum err take_frame(struct ringkeep_client *c,
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    const unsigned at = f->request % PLACES;
+    const unsigned at = f->request % REQUEST_SLOTS;
     struct client_slot *slot = (conn->in_flight >> at & 1) != 0 ? conn->waiting[at] : NULL;
     __builtin_prefetch(slot, 1);
     conn->heard_ms = c->now_ms;
-    const enum err e = message_hear(&ringkeep__reply__descriptor, f->payload, &arena, &message);
+    const enum err e =
+        message_unpack_lenient(&ringkeep__reply__descriptor, f->payload, &arena, &message);
     if (slot == NULL || slot->number != f->request) {
         return take_late(c, conn, f);
     }
@@ -245,7 +246,7 @@ static enum err take_frame(struct ringkeep_client *c,
 static void keep_session(struct ringkeep_client *c, struct client_conn *conn);
 
 /* Processes the hello reply once it has arrived, and makes the connection available to calls. */
-static enum err settle_greeting(struct ringkeep_client *c, struct client_conn *conn)
+static enum err finish_hello(struct ringkeep_client *c, struct client_conn *conn)
 {
     if (conn->ready || !conn->greeting.done) {
         return ERR_OK;
@@ -269,9 +270,9 @@ static bool take_next(struct ringkeep_client *c, struct client_conn *conn)
     }
     enum err e = client_conn_frame(conn, &f);
     e = e == ERR_OK ? take_frame(c, conn, &f) : e;
-    e = e == ERR_OK ? settle_greeting(c, conn) : e;
+    e = e == ERR_OK ? finish_hello(c, conn) : e;
     conn->unread = e == ERR_OK;
-    e = e == ERR_NOTFOUND ? conn->pulled : e;
+    e = e == ERR_NOTFOUND ? conn->read_error : e;
     if (e == ERR_IDENTITY) {
         fail_all(c, conn, e); /* client/link/hello.c has set conn->why */
     } else if (e != ERR_OK) {
@@ -282,7 +283,7 @@ static bool take_next(struct ringkeep_client *c, struct client_conn *conn)
 
 /* Delivers received replies to their waiters. If a queue is the only waiter, it stops after each
  * reply, so that the queue handles it while it is still in the CPU cache. */
-static void hand_out(struct ringkeep_client *c, const struct client_sleeper *s)
+static void deliver_replies(struct ringkeep_client *c, const struct client_sleeper *s)
 {
     struct client_conn *conn = c->mux.all;
     c->mux.reading = true;
@@ -332,7 +333,7 @@ void client_mux_flush(struct ringkeep_client *c)
 }
 
 /* Whether the event signals input, a hangup or an error. */
-static bool brings(const struct epoll_event *e)
+static bool has_input(const struct epoll_event *e)
 {
     return (e->events & ~(uint32_t)EPOLLOUT) != 0;
 }
@@ -354,8 +355,8 @@ static void serve(struct ringkeep_client *c, const struct epoll_event *event)
     if (!conn->broken && (event->events & EPOLLOUT) != 0) {
         push(c, conn);
     }
-    if (!conn->broken && brings(event)) {
-        conn->pulled = client_conn_pull(conn);
+    if (!conn->broken && has_input(event)) {
+        conn->read_error = client_conn_pull(conn);
         conn->unread = true;
         conn->pinged_ms = 0;
     }
@@ -372,11 +373,11 @@ static void expire(struct ringkeep_client *c, struct client_conn *conn)
 
 /* Times out connections that are not ready by their deadline, and closes broken or retired ones
  * that no call uses. It never blocks. */
-static void check_after(struct ringkeep_client *c)
+static void sweep_connections(struct ringkeep_client *c)
 {
     struct client_conn **at = &c->mux.all;
-    const bool any = c->mux.odd;
-    c->mux.odd = false;
+    const bool any = c->mux.needs_sweep;
+    c->mux.needs_sweep = false;
     while (any && *at != NULL) {
         struct client_conn *conn = *at;
         if (!conn->ready && !conn->broken && c->now_ms >= conn->ready_by_ms) {
@@ -388,28 +389,28 @@ static void check_after(struct ringkeep_client *c)
             client_conn_close(conn, true);
             continue;
         }
-        c->mux.odd = c->mux.odd || ends || !conn->ready;
+        c->mux.needs_sweep = c->mux.needs_sweep || ends || !conn->ready;
         at = &conn->next_all;
     }
 }
 
 /* Runs one epoll wait on behalf of all threads, and handles its events. */
-static void read_turn(struct ringkeep_client *c, uint64_t until_ms)
+static void poll_once(struct ringkeep_client *c, uint64_t until_ms)
 {
-    struct epoll_event events[TURN_EVENTS];
+    struct epoll_event events[MAX_EVENTS];
     const uint64_t left = until_ms > c->now_ms ? until_ms - c->now_ms : 0;
     c->mux.reading = true;
     client_unlock(c);
-    const int count =
-        epoll_wait(c->mux.epoll, events, TURN_EVENTS, (int)(left < TURN_MS ? left : TURN_MS));
-    client_conn_receive(count > 0 && brings(&events[0]) ? events[0].data.ptr : NULL);
+    const int count = epoll_wait(c->mux.epoll, events, MAX_EVENTS,
+                                 (int)(left < MAX_POLL_MS ? left : MAX_POLL_MS));
+    client_conn_read_ahead(count > 0 && has_input(&events[0]) ? events[0].data.ptr : NULL);
     client_lock(c);
-    client_check_clock(c);
+    client_update_clock(c);
     for (int i = 0; i < count; i++) {
         serve(c, &events[i]);
     }
     c->mux.reading = false;
-    check_after(c);
+    sweep_connections(c);
 }
 
 /* -- waiting ------------------------------------------------------------------------------ */
@@ -427,18 +428,18 @@ static void sleep_for_reader(struct ringkeep_client *c, struct client_sleeper *s
     s->wakeup = wakeup;
     s->next = c->mux.sleepers;
     c->mux.sleepers = s;
-    client_wakeup_hang(wakeup);
+    client_wakeup_arm(wakeup);
     client_unlock(c);
     client_wakeup_sleep(wakeup, until_ms);
     client_lock(c);
-    client_check_clock(c);
+    client_update_clock(c);
     struct client_sleeper **at = &c->mux.sleepers;
     while (*at != s) {
         at = &(*at)->next;
     }
     *at = s->next;
     s->wakeup = NULL;
-    client_wakeup_give(&c->mux.wakeup_set, wakeup);
+    client_wakeup_release(&c->mux.wakeup_set, wakeup);
 }
 
 /* Whether a thread that is about to wake can send the queued requests. Threads that are woken
@@ -474,13 +475,13 @@ static void wait_once(struct ringkeep_client *c, struct client_sleeper *s, uint6
     }
     const bool reads = !c->mux.unread;
     if (reads) {
-        read_turn(c, until_ms);
+        poll_once(c, until_ms);
     }
-    hand_out(c, s);
+    deliver_replies(c, s);
     if (reads && !c->mux.unread) {
         check_silence(c);
     }
-    s->woken = s->woken || s->short_of;
+    s->woken = s->woken || s->starved;
 }
 
 static _Thread_local struct {
@@ -516,8 +517,7 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
         }
     } while (!s->woken && c->now_ms < until_ms);
     if (!c->mux.reading && c->mux.sleepers != NULL) {
-        client_wakeup_mark(c->mux.sleepers->wakeup,
-                           &c->mux.wakeups); /* it takes over reading */
+        client_wakeup_mark(c->mux.sleepers->wakeup, &c->mux.wakeups); /* it takes over reading */
     }
     pace.left_us = c->now_us;
     /* A looping thread sends the held requests with its next one. If it stops, their owners do. */
@@ -536,7 +536,7 @@ static enum err append(struct ringkeep_client *c,
                        const void *message,
                        unsigned at)
 {
-    const uint64_t number = (conn->request / PLACES + 1) * PLACES + at;
+    const uint64_t number = (conn->request / REQUEST_SLOTS + 1) * REQUEST_SLOTS + at;
     if (conn->broken) {
         return ERR_UNREACHABLE;
     }
@@ -564,13 +564,13 @@ enum err client_mux_send(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-static void owe(struct ringkeep_client *c,
-                struct client_conn *conn,
-                uint64_t number,
-                const struct client_late *late)
+static void expect_late_reply(struct ringkeep_client *c,
+                              struct client_conn *conn,
+                              uint64_t number,
+                              const struct client_late *late)
 {
     const bool silent =
-        conn->late_count >= LATE_MOST && c->now_ms >= conn->heard_ms + LIMIT_SILENCE_MS;
+        conn->late_count >= MAX_LATE_REPLIES && c->now_ms >= conn->heard_ms + LIMIT_SILENCE_MS;
     if (silent || conn->late_count == LIMIT_REQUESTS_PER_CONNECTION) {
         fail_all(c, conn, ERR_TIMEOUT);
         return;
@@ -588,21 +588,21 @@ void client_mux_forget(struct ringkeep_client *c,
                        const struct client_late *late)
 {
     if (slot->conn != NULL && !slot->done) {
-        take_off(slot, ERR_TIMEOUT);
-        owe(c, slot->conn, slot->number, late);
+        complete_slot(slot, ERR_TIMEOUT);
+        expect_late_reply(c, slot->conn, slot->number, late);
     }
     message_drop(&slot->arena);
     *slot = (struct client_slot){ 0 };
 }
 
-enum err client_mux_report(struct ringkeep_client *c,
-                           struct client_conn *conn,
-                           unsigned type,
-                           const void *message,
-                           const struct client_late *late)
+enum err client_mux_send_detached(struct ringkeep_client *c,
+                                  struct client_conn *conn,
+                                  unsigned type,
+                                  const void *message,
+                                  const struct client_late *late)
 {
     TRY(append(c, conn, type, message, 0));
-    owe(c, conn, conn->request, late);
+    expect_late_reply(c, conn, conn->request, late);
     return conn->broken ? ERR_UNREACHABLE : ERR_OK;
 }
 
@@ -653,7 +653,7 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     const uint64_t lookup_ms = client_now_ms() - begun_ms;
     enum err e = client_conn_begin(tls, address, &host, &conn);
     client_lock(c);
-    client_check_clock(c);
+    client_update_clock(c);
     client_pool_release(c, member);
     client_pool_looked_up(c, lookup_ms);
     c->members[member].host = host;
@@ -673,7 +673,7 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     }
     conn->next_all = c->mux.all;
     c->mux.all = conn;
-    c->mux.odd = true;
+    c->mux.needs_sweep = true;
     c->counters.connections++;
     *out = conn;
     return ERR_OK;
@@ -687,9 +687,9 @@ static bool has_space(const struct client_conn *conn)
 /* Detects and ends an idle connection that the member closed while no thread was polling it. */
 static bool died_idle(struct ringkeep_client *c, struct client_conn *conn)
 {
-    const bool looked =
-        conn->in_flight > 0 || c->mux.reading || c->now_ms < conn->heard_ms + LOOKED_MS;
-    if (looked || !client_conn_ended(conn)) {
+    const bool known_alive =
+        conn->in_flight > 0 || c->mux.reading || c->now_ms < conn->heard_ms + RECENT_REPLY_MS;
+    if (known_alive || !client_conn_ended(conn)) {
         return false;
     }
     end_conn(c, conn, ERR_UNREACHABLE);
@@ -747,13 +747,13 @@ enum err client_mux_take(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-void client_mux_give(struct ringkeep_client *c, struct client_conn *conn)
+void client_mux_release(struct ringkeep_client *c, struct client_conn *conn)
 {
     assert(conn->users > 0);
     conn->users--;
     client_mux_notify_changed(c);
     if (conn->users == 0 && (conn->broken || conn->retired) && !c->mux.reading) {
-        check_after(c);
+        sweep_connections(c);
     }
 }
 
@@ -775,8 +775,8 @@ void client_mux_retire(struct ringkeep_client *c, unsigned member, const uint8_t
             conn->retired ||
             (meant && (keyring_id == NULL || client_conn_session(conn, keyring_id) != NULL));
     }
-    c->mux.odd = true;
+    c->mux.needs_sweep = true;
     if (!c->mux.reading) {
-        check_after(c);
+        sweep_connections(c);
     }
 }

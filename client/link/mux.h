@@ -15,25 +15,24 @@ struct ringkeep_client;
 #define CLIENT_CONNS 8u          /* maximum shared connections per member */
 #define CLIENT_CONN_FULL 16u     /* blocking calls on a connection before another is opened */
 #define CLIENT_CONN_REQUESTS 48u /* maximum calls on one connection */
-#define CLIENT_WAITS                                                                               \
-    ERR_COUNT /* not an error: still pending, so retry when notified */
+#define CLIENT_WAITS ERR_COUNT   /* not an error: still pending, so retry when notified */
 
 /* A waiting call. It is notified once, however many events arrive. */
 struct client_waiter {
     struct client_sleeper *sleeper; /* the thread or queue that advances the call */
-    bool reported;
-    bool short_of; /* lacks a connection or session, so any change may help */
+    bool notified;
+    bool starved; /* lacks a connection or session, so any change may help */
     struct client_waiter *next;
 };
 
 /* A thread that waits for one call, or a queue with many. */
 struct client_sleeper {
     bool woken;
-    bool short_of;                                  /* one of its calls is starved */
-    struct client_waiter *reported, **reported_end; /* notified calls, oldest first */
+    bool starved;                                   /* one of its calls is starved */
+    struct client_waiter *notified, **notified_end; /* notified calls, oldest first */
     bool one_by_one;                                /* a queue, which is woken for each reply */
-    struct client_wakeup *wakeup; /* where it sleeps while another thread reads */
-    int event;                    /* eventfd to signal while it waits elsewhere, or -1 */
+    struct client_wakeup *wakeup;                   /* where it sleeps while another thread reads */
+    int event; /* eventfd to signal while it waits elsewhere, or -1 */
     struct client_sleeper *next;
 };
 
@@ -42,7 +41,7 @@ struct client_mux {
     uint64_t resumed;                /* connections that resumed a TLS session */
     bool reading;                    /* a thread is reading, so nothing may be freed */
     bool unread;                     /* a connection has undelivered input */
-    bool odd;                        /* a connection is opening or closing */
+    bool needs_sweep;                /* a connection is opening or closing */
     unsigned unsent;                 /* requests queued but not yet written */
     unsigned holding;                /* threads that delay those requests to batch them */
     struct client_sleeper *sleepers; /* threads waiting for the reading thread */
@@ -68,7 +67,7 @@ enum err client_mux_take(struct ringkeep_client *c,
                          unsigned member,
                          bool packed,
                          struct client_conn **out) MUST_USE;
-void client_mux_give(struct ringkeep_client *c, struct client_conn *conn);
+void client_mux_release(struct ringkeep_client *c, struct client_conn *conn);
 /* Opens a connection if there is none, or probes a member that is down. It does not block: the
  * reading thread advances it and reports the result to client_pool. */
 void client_mux_probe(struct ringkeep_client *c, unsigned member);
@@ -89,11 +88,11 @@ enum err client_mux_send(struct ringkeep_client *c,
                          const void *message,
                          struct client_slot *slot) MUST_USE;
 /* Queues a request that no call waits for. `late` handles the reply; NULL discards it. */
-enum err client_mux_report(struct ringkeep_client *c,
-                           struct client_conn *conn,
-                           unsigned type,
-                           const void *message,
-                           const struct client_late *late) MUST_USE;
+enum err client_mux_send_detached(struct ringkeep_client *c,
+                                  struct client_conn *conn,
+                                  unsigned type,
+                                  const void *message,
+                                  const struct client_late *late) MUST_USE;
 /* Abandons a request and resets its slot. */
 void client_mux_forget(struct ringkeep_client *c,
                        struct client_slot *slot,
@@ -105,7 +104,7 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
 /* Directs the sleeper's wakeups to an eventfd, and signals it at once if one is pending. */
 void client_sleeper_leave(struct client_sleeper *s, int event);
 /* Clears the waiter's notification, before its call is advanced. */
-void client_waiter_check(struct client_waiter *w);
-void client_waiter_short_of(struct client_waiter *w);
+void client_waiter_acknowledge(struct client_waiter *w);
+void client_waiter_set_starved(struct client_waiter *w);
 
 #endif

@@ -66,10 +66,10 @@ void client_pins_raise(struct envelope_pinned *p, uint8_t suite)
 enum err client_pins_save(const char *path, const struct envelope_pinned *p)
 {
     uint8_t content[CLIENT_PINS_MAX];
-    struct envelope_pinned there, next = *p;
-    if (client_pins_load(path, &there) == ERR_OK && client_pins_older(p, &there)) {
+    struct envelope_pinned stored, next = *p;
+    if (client_pins_load(path, &stored) == ERR_OK && client_pins_older(p, &stored)) {
         return ERR_OK;
     }
-    client_pins_raise(&next, there.suite);
+    client_pins_raise(&next, stored.suite);
     return file_save(path, bytes_of(content, client_pins_encode(&next, content)), 0600, 0);
 }

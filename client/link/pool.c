@@ -14,18 +14,18 @@
 #include "client/base/limits.h"
 #include "client/link/memory.h"
 
-#define ASIDE_FIRST_MS 200u
-#define ASIDE_LAST_MS 5000u
+#define MIN_BACKOFF_MS 200u
+#define MAX_BACKOFF_MS 5000u
 #define HOLD_MS 250u
 #define STALL_TIMES 20u    /* optional lookups pause for this multiple of a slow one */
 #define MOVED_FAILURES 3u  /* failures before a serving member is resolved again */
 #define FAILED_ONCE_MS 50u /* a member's failures within this time count once */
 #define EVEN_US 1000u      /* latencies below this count as equal */
 #define TOGETHER 32u       /* short calls that count as one, as they share wakeups */
-#define SLOW_MOST 8u       /* cap on a slow member's load multiplier */
+#define MAX_WEIGHT 8u      /* cap on a slow member's load multiplier */
 #define LATENCY_PART 8u    /* a new sample has 1/8 weight in the mean latency */
 #define FADE_MS 1000u      /* half-life of an unused member's latency */
-#define SILENCE_DOUBLED 6u /* maximum doublings of the failover timeout */
+#define MAX_DOUBLINGS 6u   /* maximum doublings of the failover timeout */
 #define HEDGE_TIMES 8u     /* hedge after this multiple of the mean latency */
 
 /* -- the table ------------------------------------------------------------------ */
@@ -133,10 +133,10 @@ void client_pool_init(struct ringkeep_client *c)
             m->balanced = !c->config.discovery;
         }
     }
-    client_pool_recall(c);
+    client_pool_load_saved(c);
 }
 
-void client_pool_recall(struct ringkeep_client *c)
+void client_pool_load_saved(struct ringkeep_client *c)
 {
     if (c->config.discovery) {
         client_memory_load(c->config.members_file, remember, c);
@@ -232,7 +232,7 @@ static bool is_candidate(const struct client_member *m)
 }
 
 /* Returns the baseline for weighting members: the lowest latency, but at least EVEN_US. */
-static uint64_t even_latency(const struct ringkeep_client *c)
+static uint64_t baseline_latency(const struct ringkeep_client *c)
 {
     uint64_t best = UINT64_MAX;
     for (unsigned i = 0; i < c->member_end; i++) {
@@ -249,22 +249,22 @@ static uint64_t even_latency(const struct ringkeep_client *c)
  * are not standbys. */
 static uint64_t class_of(const struct ringkeep_client *c, const struct client_member *m)
 {
-    const uint64_t aside = m->failures > 0 || m->aside_until_ms > c->now_ms ? 1 : 0;
+    const uint64_t backoff = m->failures > 0 || m->backoff_until_ms > c->now_ms ? 1 : 0;
     const uint64_t outside = c->have_map && !m->mapped ? 1 : 0;
     const uint64_t sealed = m->authorized ? 0 : 1;
     const uint64_t standby = m->standby ? 1 : 0;
     const uint64_t other = m->preferred ? 0 : 1;
-    return aside << 4 | outside << 3 | sealed << 2 | other << 1 | standby;
+    return backoff << 4 | outside << 3 | sealed << 2 | other << 1 | standby;
 }
 
 /* Recomputes the ranks used to choose a member, after each update and periodically. */
 static void rate(struct ringkeep_client *c)
 {
-    const uint64_t even_us = even_latency(c);
+    const uint64_t even_us = baseline_latency(c);
     for (unsigned i = 0; i < c->member_end; i++) {
         struct client_member *m = &c->members[i];
         const uint64_t times = latency_of(c, m) / even_us;
-        m->weight = times <= 1 ? 1 : (times < SLOW_MOST ? times : SLOW_MOST);
+        m->weight = times <= 1 ? 1 : (times < MAX_WEIGHT ? times : MAX_WEIGHT);
         m->together = latency_of(c, m) <= EVEN_US ? TOGETHER : 1;
         m->rank = is_candidate(m) ? class_of(c, m) << 42 : UINT64_MAX;
     }
@@ -272,7 +272,7 @@ static void rate(struct ringkeep_client *c)
 }
 
 /* Returns the best member outside `tried`, by class and then by load. */
-static unsigned choose(struct ringkeep_client *c, uint64_t tried, bool idle)
+static unsigned choose(struct ringkeep_client *c, uint64_t tried, bool ignore_load)
 {
     unsigned best = CLIENT_NO_MEMBER;
     uint64_t best_rank = UINT64_MAX;
@@ -284,7 +284,8 @@ static unsigned choose(struct ringkeep_client *c, uint64_t tried, bool idle)
         if ((tried >> i & 1) != 0 || m->rank == UINT64_MAX) {
             continue;
         }
-        const uint64_t rank = m->rank | (idle ? 0 : (m->outstanding / m->together + 1) * m->weight);
+        const uint64_t rank =
+            m->rank | (ignore_load ? 0 : (m->outstanding / m->together + 1) * m->weight);
         if (rank < best_rank ||
             (rank == best_rank && m->tie_breaker < c->members[best].tie_breaker)) {
             best = i;
@@ -321,8 +322,8 @@ unsigned client_pool_due(struct ringkeep_client *c)
 {
     for (unsigned i = 0; i < c->member_end && c->down_count > 0; i++) {
         struct client_member *m = &c->members[i];
-        if (is_candidate(m) && m->failures > 0 && m->aside_until_ms <= c->now_ms) {
-            m->aside_until_ms = c->now_ms + ASIDE_FIRST_MS; /* so only one thread probes it */
+        if (is_candidate(m) && m->failures > 0 && m->backoff_until_ms <= c->now_ms) {
+            m->backoff_until_ms = c->now_ms + MIN_BACKOFF_MS; /* so only one thread probes it */
             return i;
         }
     }
@@ -349,7 +350,7 @@ uint64_t client_pool_silence_ms(struct ringkeep_client *c, unsigned member, unsi
         return UINT64_MAX;
     }
     const unsigned doubled = failed + (c->members[best].failures > 0 ? 1 : 0);
-    return (uint64_t)LIMIT_HEDGE_LAST_MS << (doubled < SILENCE_DOUBLED ? doubled : SILENCE_DOUBLED);
+    return (uint64_t)LIMIT_HEDGE_LAST_MS << (doubled < MAX_DOUBLINGS ? doubled : MAX_DOUBLINGS);
 }
 
 void client_pool_release(struct ringkeep_client *c, unsigned member)
@@ -364,15 +365,15 @@ void client_pool_failed(struct ringkeep_client *c, unsigned member)
     if (m->failures > 0 && c->now_ms < m->failed_at_ms + FAILED_ONCE_MS) {
         return;
     }
-    uint64_t aside = ASIDE_FIRST_MS;
-    for (unsigned i = 0; i < m->failures && aside < ASIDE_LAST_MS; i++) {
-        aside *= 2;
+    uint64_t backoff = MIN_BACKOFF_MS;
+    for (unsigned i = 0; i < m->failures && backoff < MAX_BACKOFF_MS; i++) {
+        backoff *= 2;
     }
     c->rated_ms = 0;
     c->down_count += m->failures == 0 ? 1 : 0;
     m->failures += m->failures < 16 ? 1 : 0;
     m->failed_at_ms = c->now_ms;
-    m->aside_until_ms = c->now_ms + (aside < ASIDE_LAST_MS ? aside : ASIDE_LAST_MS);
+    m->backoff_until_ms = c->now_ms + (backoff < MAX_BACKOFF_MS ? backoff : MAX_BACKOFF_MS);
 }
 
 enum client_lookup client_pool_lookup(struct ringkeep_client *c, unsigned member)
@@ -399,10 +400,10 @@ void client_pool_looked_up(struct ringkeep_client *c, uint64_t took_ms)
 void client_pool_worked(struct ringkeep_client *c, unsigned member)
 {
     struct client_member *m = &c->members[member];
-    if (m->failures > 0 || m->aside_until_ms > 0) {
+    if (m->failures > 0 || m->backoff_until_ms > 0) {
         c->down_count -= m->failures > 0 ? 1 : 0;
         m->failures = 0;
-        m->aside_until_ms = 0;
+        m->backoff_until_ms = 0;
         c->rated_ms = 0;
     }
 }
@@ -410,11 +411,11 @@ void client_pool_worked(struct ringkeep_client *c, unsigned member)
 void client_pool_hold(struct ringkeep_client *c, unsigned member)
 {
     client_pool_worked(c, member);
-    c->members[member].aside_until_ms = c->now_ms + HOLD_MS;
+    c->members[member].backoff_until_ms = c->now_ms + HOLD_MS;
     c->rated_ms = 0;
 }
 
-void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us)
+void client_pool_record_latency(struct ringkeep_client *c, unsigned member, uint64_t us)
 {
     struct client_member *m = &c->members[member];
     const uint64_t old = m->requests == 0 ? us : latency_of(c, m);
@@ -424,7 +425,7 @@ void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us)
     c->rated_ms = 0;
 }
 
-uint64_t client_pool_patience_ms(const struct ringkeep_client *c, unsigned member)
+uint64_t client_pool_hedge_delay_ms(const struct ringkeep_client *c, unsigned member)
 {
     const uint64_t usual_ms = HEDGE_TIMES * latency_of(c, &c->members[member]) / 1000;
     return usual_ms < LIMIT_HEDGE_MS
@@ -456,7 +457,7 @@ static void show_all(struct ringkeep_client *c,
                      size_t *count)
 {
     client_lock(c);
-    client_check_clock(c);
+    client_update_clock(c);
     for (unsigned i = 0; i < c->member_end; i++) {
         if (is_candidate(&c->members[i])) {
             if (*count < capacity) {

@@ -14,7 +14,7 @@ struct Ringkeep__Map;
 /* Adds the configured and saved members. Call it before other threads use the client. */
 void client_pool_init(struct ringkeep_client *c);
 /* Adds the addresses that any process of this client has saved. */
-void client_pool_recall(struct ringkeep_client *c);
+void client_pool_load_saved(struct ringkeep_client *c);
 /* Notes who answered a hello at this entry's address. */
 void client_pool_identify(struct ringkeep_client *c, unsigned member, const uint8_t id[ID_SIZE]);
 /* Replaces the previous map's members with this member's map, ignoring invalid data. Returns the
@@ -51,8 +51,8 @@ enum client_lookup client_pool_lookup(struct ringkeep_client *c, unsigned member
 void client_pool_looked_up(struct ringkeep_client *c, uint64_t took_ms);
 void client_pool_hold(struct ringkeep_client *c, unsigned member); /* avoids it briefly */
 void client_pool_worked(struct ringkeep_client *c, unsigned member);
-void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us);
+void client_pool_record_latency(struct ringkeep_client *c, unsigned member, uint64_t us);
 /* How long to wait for a reply before hedging at another member. */
-uint64_t client_pool_patience_ms(const struct ringkeep_client *c, unsigned member);
+uint64_t client_pool_hedge_delay_ms(const struct ringkeep_client *c, unsigned member);
 
 #endif

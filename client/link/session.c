@@ -83,7 +83,7 @@ static enum err refresh(struct ringkeep_client *c,
     Ringkeep__Refresh m = RINGKEEP__REFRESH__INIT;
     m.session = s->number;
     login->refresh_at_ms = now + REFRESH_AGAIN_MS;
-    return client_mux_report(c, conn, FRAME_REFRESH, &m, &late);
+    return client_mux_send_detached(c, conn, FRAME_REFRESH, &m, &late);
 }
 
 /* -- opening ------------------------------------------------------------------------ */
@@ -117,7 +117,7 @@ static enum err take_session(struct ringkeep_client *c,
     client_mux_notify_changed(c);
     return wanted && client_conn_keep_session(conn, &s) == ERR_OK
                ? ERR_OK
-               : client_mux_report(c, conn, FRAME_CLOSE, &m, NULL);
+               : client_mux_send_detached(c, conn, FRAME_CLOSE, &m, NULL);
 }
 
 void client_session_leave(struct ringkeep_client *c, struct client_try *t)
@@ -160,7 +160,7 @@ static enum err open_session(struct client_call *call,
 }
 
 /* If the cache is full, evicts the least recently used idle session into *old and returns true. */
-static bool take_oldest(struct client_conn *conn, struct client_session *old)
+static bool evict_oldest(struct client_conn *conn, struct client_session *old)
 {
     const struct client_session *s =
         conn->session_count < SESSIONS_KEPT ? NULL : client_conn_idle_session(conn);
@@ -173,7 +173,7 @@ static bool take_oldest(struct client_conn *conn, struct client_session *old)
 
 /* Sends the next request needed to open a session. If the cache is full, it first closes the least
  * recently used session and awaits the reply, so that the member's limit is never exceeded. */
-static enum err ask_member(struct client_call *call, struct client_try *t)
+static enum err request_session(struct client_call *call, struct client_try *t)
 {
     struct ringkeep_client *c = call->client;
     struct client_session old;
@@ -182,9 +182,9 @@ static enum err ask_member(struct client_call *call, struct client_try *t)
         const Ringkeep__Close m = close_of(have);
         const bool open = have->number != 0;
         client_conn_forget_session(t->conn, t->session.keyring_id);
-        TRY(open ? client_mux_report(c, t->conn, FRAME_CLOSE, &m, NULL) : ERR_OK);
+        TRY(open ? client_mux_send_detached(c, t->conn, FRAME_CLOSE, &m, NULL) : ERR_OK);
     }
-    if (take_oldest(t->conn, &old)) {
+    if (evict_oldest(t->conn, &old)) {
         const Ringkeep__Close m = close_of(&old);
         return client_try_ask(call, t, FRAME_CLOSE, &m);
     }
@@ -218,7 +218,7 @@ static enum err take_answer(struct client_call *call, struct client_try *t)
         call->inactive_login = t->session.serial;
     }
     client_session_leave(c, t);
-    t->by_ms = 0;
+    t->deadline_ms = 0;
     return e;
 }
 
@@ -238,12 +238,12 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
             return serial == 0 ? ERR_OK : refresh(c, t->conn, s, &k->login);
         }
         if (s != NULL && s->serial == serial) { /* another call is opening the session */
-            client_waiter_short_of(&call->waiter);
+            client_waiter_set_starved(&call->waiter);
             return client_try_await(call, t);
         }
         t->session = (struct client_session){ .serial = serial };
         memcpy(t->session.keyring_id, keyring_id, ID_SIZE);
-        TRY(ask_member(call, t));
+        TRY(request_session(call, t));
     }
 }
 
@@ -281,8 +281,8 @@ bool client_session_again(struct client_call *call, enum err *e)
         client_conn_forget_session(t->conn, r->keyring_id);
     }
     r->sent -= call->lost ? 0 : 1;
-    const bool again = !t->again && (!t->fresh || !known);
-    t->again = true;
+    const bool again = !t->retried && (!t->fresh || !known);
+    t->retried = true;
     if (!again && *e == ERR_TICKET_EXPIRED) {
         void_ticket(c, &t->session);
         *e = ERR_LOGIN_REQUIRED;

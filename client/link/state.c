@@ -9,7 +9,7 @@
 
 #define BOOT_CHECK_MS 1000u
 
-void client_check_clock(struct ringkeep_client *c)
+void client_update_clock(struct ringkeep_client *c)
 {
     const struct clock *clock = clock_system();
     c->now_us = clock->mono_ns(clock->impl) / 1000u;
@@ -22,7 +22,7 @@ void client_check_clock(struct ringkeep_client *c)
 
 struct client_keyring *client_keyring_find(struct ringkeep_client *c,
                                            const uint8_t id[ID_SIZE],
-                                           bool make)
+                                           bool create)
 {
     size_t count = 0;
     for (struct client_keyring *k = c->keyrings; k != NULL; k = k->next) {
@@ -31,7 +31,7 @@ struct client_keyring *client_keyring_find(struct ringkeep_client *c,
         }
         count++;
     }
-    if (!make || count >= LIMIT_ASSIGNMENTS_PER_CLIENT) {
+    if (!create || count >= LIMIT_ASSIGNMENTS_PER_CLIENT) {
         return NULL;
     }
     struct client_keyring *k = calloc(1, sizeof(*k));
@@ -50,7 +50,7 @@ void client_login_forget(struct client_login *l)
     bytes_wipe(l, sizeof(*l));
 }
 
-void client_cut_history(struct ringkeep_client *c)
+void client_reset_epoch(struct ringkeep_client *c)
 {
     c->have_recovery_epoch = false;
     c->epoch_has_login = false;

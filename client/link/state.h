@@ -45,7 +45,7 @@ struct client_member {
     uint64_t weight, rank; /* load multiplier and priority class (client/link/pool.c) */
     unsigned together;     /* outstanding calls that count as one unit of load */
     unsigned failures;     /* consecutive connection failures; nonzero means down */
-    uint64_t failed_at_ms, aside_until_ms;
+    uint64_t failed_at_ms, backoff_until_ms;
     uint64_t map_reported,
         map_taken; /* this member's map epochs: newest reported, and last fetched */
     uint64_t requests, latency_us, latency_at_ms; /* measured only on hedgeable requests */
@@ -134,18 +134,18 @@ static inline void client_unlock(struct ringkeep_client *c)
     const struct client_wakeups wakeups = c->mux.wakeups;
     c->mux.wakeups.count = 0;
     (void)pthread_mutex_unlock(&c->mutex);
-    client_wakeups_ring(&wakeups);
+    client_wakeups_signal(&wakeups);
 }
-void client_check_clock(struct ringkeep_client *c);
+void client_update_clock(struct ringkeep_client *c);
 
 /* -- keyrings; call with the lock held ------------------------------------------ */
 /* Finds a keyring's state, or adds it if `create` is set. Returns NULL if missing or on failure. */
 struct client_keyring *client_keyring_find(struct ringkeep_client *c,
                                            const uint8_t id[ID_SIZE],
-                                           bool make);
+                                           bool create);
 void client_login_forget(struct client_login *l);
 /* Forgets the index and catalogues after the recovery epoch changed. */
-void client_cut_history(struct ringkeep_client *c);
+void client_reset_epoch(struct ringkeep_client *c);
 /* Closes the remaining connections and frees the client. */
 void client_state_free(struct ringkeep_client *c);
 

@@ -161,7 +161,7 @@ static enum err report(struct ringkeep_client *c,
                                             : installed || conn->minor < CLIENT_MINOR_OF_TRUST;
     m.has_installed = 1;
     m.installed = client_pb_of(certificate.data, ready ? certificate.size : 0);
-    return ready != installed ? client_mux_report(c, conn, FRAME_RENEW, &m, NULL) : ERR_OK;
+    return ready != installed ? client_mux_send_detached(c, conn, FRAME_RENEW, &m, NULL) : ERR_OK;
 }
 
 enum err client_trust_follow(struct ringkeep_client *c,
@@ -184,7 +184,8 @@ enum err client_trust_follow(struct ringkeep_client *c,
         (void)snprintf(conn->why, sizeof conn->why,
                        "this client's certificate is from a retired CA; as the owner of its "
                        "directory, run: ringkeep client trust FINGERPRINT");
-        return e == ERR_OK ? ERR_UNREACHABLE : ERR_IDENTITY; /* if renewed, reconnecting will work */
+        return e == ERR_OK ? ERR_UNREACHABLE
+                           : ERR_IDENTITY; /* if renewed, reconnecting will work */
     }
     return e == ERR_OK ? report(c, conn, hello, buf_bytes(&own)) : ERR_OK;
 }

@@ -109,7 +109,7 @@ static inline bool client_is_virtual(const struct ringkeep_client *c, const uint
 
 /* Sets the timeout of this thread's calls to group members, which then also end once every address
  * has refused to connect. 0 restores the default. Returns the old value (link/call.c). */
-uint64_t client_call_patience(uint64_t ms);
+uint64_t client_set_group_timeout(uint64_t ms);
 /* Returns ERR_UNSUPPORTED and sets the error text if `id` is a virtual slot. */
 enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *id) MUST_USE;
 /* ringkeep_check with a choice of consistency. (client/find.c) */

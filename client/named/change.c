@@ -55,7 +55,7 @@ static enum err repeat(struct change *x, step_cb step, struct ringkeep_named **o
         enum err e = named_load(&x->store, x->name, RINGKEEP_LINEARIZABLE, &k);
         e = e == ERR_OK || e == ERR_NOTFOUND ? step(x, &k) : e;
         if (e != ERR_CONFLICT) {
-            return e == ERR_OK ? named_give(&k, out) : e;
+            return e == ERR_OK ? named_move_to_heap(&k, out) : e;
         }
         back_off();
     }
@@ -231,10 +231,10 @@ int ringkeep_named_create(struct ringkeep_client *c,
                           const struct ringkeep_named_params *params,
                           struct ringkeep_named **out)
 {
-    static const struct ringkeep_named_params usual;
+    static const struct ringkeep_named_params defaults;
     struct change x = { .store = { c, keyring_id },
                         .name = name,
-                        .params = params == NULL ? &usual : params };
+                        .params = params == NULL ? &defaults : params };
     return (int)run(&x, create_step, out);
 }
 

@@ -26,7 +26,7 @@ struct named_copy {
     /* Results, which accumulate. */
     size_t objects;        /* source objects that the target now has */
     size_t added, changed; /* objects created and updated in the target */
-    size_t problems; /* reported conflicts and omissions that make the copy incomplete */
+    size_t problems;       /* reported conflicts and omissions that make the copy incomplete */
 };
 
 /* Deselects and reports the items that the operation leaves out, whatever the target. */

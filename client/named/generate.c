@@ -200,7 +200,7 @@ static enum err inherit(const struct record_store *s, const uint8_t *id, struct 
 }
 
 /* Gives the public key the size and the matching usages of the private key. */
-static enum err mirror(struct bytes own, struct buf *out)
+static enum err public_template_of(struct bytes own, struct buf *out)
 {
     static const uint32_t pairs[][2] = {
         { CKA_MODULUS_BITS, CKA_MODULUS_BITS },
@@ -308,7 +308,7 @@ enum err named_generate_key(const struct record_store *s,
     TRY(version == 1 ? first_template(k, &own) : next_templates(s, k, version, &own, &public_part));
     TRY(put_names(&own, label, v.key_id));
     if (k->pair) {
-        TRY(public_part.size == 0 ? mirror(buf_bytes(&own), &public_part) : ERR_OK);
+        TRY(public_part.size == 0 ? public_template_of(buf_bytes(&own), &public_part) : ERR_OK);
         TRY(put_names(&public_part, label, v.key_id));
     }
     return generate(s, k, buf_bytes(&own), buf_bytes(&public_part), v.key_id,

@@ -59,7 +59,7 @@ bool named_try_conflict_copies(const struct record_store *s,
                                void *arg);
 bool named_is_usable(const struct named_key *k);
 /* Moves *k to the heap, unless out is NULL. */
-enum err named_give(struct named_key *k, struct ringkeep_named **out) MUST_USE;
+enum err named_move_to_heap(struct named_key *k, struct ringkeep_named **out) MUST_USE;
 struct ringkeep_record named_record(const struct named_key *k);
 
 /* -- generate.c -- */

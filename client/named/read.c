@@ -161,7 +161,7 @@ enum err named_load(const struct record_store *s,
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-enum err named_give(struct named_key *k, struct ringkeep_named **out)
+enum err named_move_to_heap(struct named_key *k, struct ringkeep_named **out)
 {
     if (out == NULL) {
         return ERR_OK;
@@ -199,7 +199,7 @@ int ringkeep_named_get(struct ringkeep_client *c,
         e = named_load(&s, name, RINGKEEP_LINEARIZABLE, &k);
     }
     TRY(e);
-    return (int)(named_is_usable(&k) ? named_give(&k, out) : ERR_NOTFOUND);
+    return (int)(named_is_usable(&k) ? named_move_to_heap(&k, out) : ERR_NOTFOUND);
 }
 
 static bool take_label(void *arg, const struct ringkeep_object *o)

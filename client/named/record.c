@@ -23,9 +23,9 @@
 _Static_assert(RINGKEEP_ERR_CONFLICT == ERR_CONFLICT && RINGKEEP_ERR_KEY_VERSION == ERR_KEY_VERSION,
                "the public numbers are those of base/err.h");
 
-static bool fits(const char *text, size_t most)
+static bool fits(const char *text, size_t max_length)
 {
-    return text != NULL && text[0] != '\0' && strnlen(text, most + 1) <= most;
+    return text != NULL && text[0] != '\0' && strnlen(text, max_length + 1) <= max_length;
 }
 
 static enum err id_of(const struct ringkeep_record *r, uint8_t out[ID_SIZE])
@@ -206,7 +206,7 @@ enum err record_generate(const struct record_store *s,
     memcpy(g.ids.object, id, ID_SIZE);
     memcpy(g.ids.public_object, public_id, ID_SIZE);
     TRY(client_ops_generate(params, &g.ids, &g.write, &m, &r));
-    return client_call_report(g.client, &r);
+    return client_call_run_discard(g.client, &r);
 }
 
 enum err record_destroy(const struct record_store *s,
@@ -226,7 +226,7 @@ enum err record_destroy(const struct record_store *s,
     m.object_id = client_pb_of(id, ID_SIZE);
     m.write = &g.write;
     return s->client->groups != NULL ? s->client->groups->destroy(s->client, &r, id)
-                                     : client_call_report(g.client, &r);
+                                     : client_call_run_discard(g.client, &r);
 }
 
 enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
@@ -245,27 +245,27 @@ enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
     begin_on(s, id, o.handle, &g);
     m.object_id = g.condition.object_id;
     m.write = &g.write;
-    const enum err e = client_call_report(g.client, &r);
+    const enum err e = client_call_run_discard(g.client, &r);
     return e == ERR_CONFLICT ? ERR_OK : e; /* another caller evicted it first */
 }
 
-struct putting {
+struct put_request {
     const uint8_t *keyring_id;
     Ringkeep__Import message;
     uint8_t challenge[ID_SIZE];
     struct buf list, value, envelope;
 };
-static void putting_drop(struct putting *p)
+static void put_request_drop(struct put_request *p)
 {
     buf_drop(&p->list);
     buf_drop(&p->value);
     buf_drop(&p->envelope);
 }
-#define PUTTING_SCOPED __attribute__((cleanup(putting_drop))) struct putting
+#define PUT_REQUEST_SCOPED __attribute__((cleanup(put_request_drop))) struct put_request
 
 static enum err seal_value(struct client_call *call, void *arg)
 {
-    struct putting *p = arg;
+    struct put_request *p = arg;
     TRY(check_member(call, NULL));
     TRY(client_ops_envelope(call, p->keyring_id, buf_bytes(&p->list), buf_bytes(&p->value),
                             p->challenge, &p->envelope));
@@ -286,7 +286,7 @@ int ringkeep_record_put(struct ringkeep_client *c,
                         const void *value,
                         size_t size)
 {
-    PUTTING_SCOPED p = { .keyring_id = keyring_id, .message = RINGKEEP__IMPORT__INIT };
+    PUT_REQUEST_SCOPED p = { .keyring_id = keyring_id, .message = RINGKEEP__IMPORT__INIT };
     const struct record_store s = { c, keyring_id };
     struct guarded g = { 0 };
     struct client_request r = { CLIENT_REQUEST(keyring_id, IMPORT, p.message), .write = &g.write,

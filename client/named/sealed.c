@@ -46,7 +46,7 @@ static enum err unpack(const struct sealed *s, const struct client_unpacking *ho
     client_transfer_choose(&t, how->choices);
     TRY(client_transfer_run(&t));
     ringkeep_object_cb cb = how->cb;
-    return client_transfer_show(&t, h.count, &cb, how->arg);
+    return client_transfer_deliver(&t, h.count, &cb, how->arg);
 }
 
 static enum err unpack_all(struct sealed *s, const struct client_unpacking *how)

@@ -154,7 +154,7 @@ int ringkeep_named_select(const struct ringkeep_named *key,
     const bool produces = operation == RINGKEEP_ENCRYPT || operation == RINGKEEP_SIGN;
     const struct ringkeep_named_settings *s = &key->settings;
     const bool own = produces && s->min_encryption_version != 0;
-    const uint32_t least = own ? s->min_encryption_version : s->min_decryption_version;
+    const uint32_t min_version = own ? s->min_encryption_version : s->min_decryption_version;
     version = version == 0 ? key->latest_version : version;
     if (version > key->latest_version) {
         client_text_set("the key has no version %u; its latest is %u", version,
@@ -165,9 +165,9 @@ int ringkeep_named_select(const struct ringkeep_named *key,
         client_text_set("version %u of the key was trimmed; only a backup can have it", version);
         return ERR_KEY_VERSION;
     }
-    if (version < least) {
+    if (version < min_version) {
         client_text_set("version %u is too old: the key's minimum %s version is %u", version,
-                        own ? "encryption" : "decryption", least);
+                        own ? "encryption" : "decryption", min_version);
         return ERR_KEY_VERSION;
     }
     *out = named_version((const struct named_key *)key, version);

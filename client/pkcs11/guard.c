@@ -39,12 +39,12 @@ bool p11_guard_is_on(void)
     return guard.owner != 0 && guard.owner == process_id();
 }
 
-bool p11_guard_take(void)
+bool p11_guard_lock(void)
 {
     return p11_guard_is_on() && guard.by.LockMutex(guard.mutex) == CKR_OK;
 }
 
-void p11_guard_give(bool taken)
+void p11_guard_unlock(bool taken)
 {
     if (!taken) {
         return;

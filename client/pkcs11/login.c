@@ -46,7 +46,7 @@ static CK_FLAGS so_flags(const struct ringkeep_role *r)
 
 /* Returns the token flags that report failed logins. A successful login clears them locally, in
  * case the next status request times out. */
-static CK_FLAGS wrong_flags(CK_USER_TYPE user)
+static CK_FLAGS failed_login_flags(CK_USER_TYPE user)
 {
     switch (user) {
         case CKU_SO: return CKF_SO_PIN_LOCKED | CKF_SO_PIN_FINAL_TRY | CKF_SO_PIN_COUNT_LOW;
@@ -57,7 +57,7 @@ static CK_FLAGS wrong_flags(CK_USER_TYPE user)
 
 /* Fetches the PIN status from the cluster, and returns false on failure. Call with the lock, which
  * is released during the request. */
-static bool ask_pins(const struct p11_slot *slot, struct p11_pins *out)
+static bool fetch_pins(const struct p11_slot *slot, struct p11_pins *out)
 {
     struct ringkeep_role row[ROWS];
     size_t count = 0;
@@ -80,20 +80,20 @@ static bool ask_pins(const struct p11_slot *slot, struct p11_pins *out)
  * after a delay, for all of its slots. */
 struct p11_pins p11_slot_pins(struct p11_slot *slot)
 {
-    static const struct p11_pins usual = { .flags = CKF_USER_PIN_INITIALIZED, /* allow a login */
-                                           .bounds = { .least = LIMIT_PASSWORD_MIN,
-                                                       .greatest = LIMIT_PASSWORD } };
-    static uint64_t away_until_ms[LIMIT_CLUSTERS];
+    static const struct p11_pins fallback = { .flags = CKF_USER_PIN_INITIALIZED, /* allow a login */
+                                              .bounds = { .min = LIMIT_PASSWORD_MIN,
+                                                          .max = LIMIT_PASSWORD } };
+    static uint64_t retry_at_ms[LIMIT_CLUSTERS];
     struct p11_pins pins;
-    uint64_t *until_ms = &away_until_ms[slot->info.slot / LIMIT_CLUSTER_SLOTS % LIMIT_CLUSTERS];
+    uint64_t *until_ms = &retry_at_ms[slot->info.slot / LIMIT_CLUSTER_SLOTS % LIMIT_CLUSTERS];
     if (clock_boot_ms(clock_system()) >= *until_ms) {
-        if (ask_pins(slot, &pins)) {
+        if (fetch_pins(slot, &pins)) {
             slot->pins = pins;
         } else {
             *until_ms = clock_boot_ms(clock_system()) + LIMIT_SLOT_EVENT_MS;
         }
     }
-    return slot->pins.known ? slot->pins : usual;
+    return slot->pins.known ? slot->pins : fallback;
 }
 
 /* -- login -------------------------------------------------------------------- */
@@ -155,7 +155,7 @@ static void login_end(struct p11_session *s, CK_USER_TYPE user, bool done)
         s->slot->user = user;
         s->slot->login++;
         s->slot->policies_known = false;
-        s->slot->pins.flags &= ~wrong_flags(user);
+        s->slot->pins.flags &= ~failed_login_flags(user);
     }
     p11_wake();
     p11_unlock();
@@ -177,7 +177,7 @@ static CK_RV login(struct p11_session *s, CK_USER_TYPE user, const void *pin, CK
 }
 
 /* Maps Luna's vendor user types to Ringkeep's. */
-static CK_USER_TYPE own_type(CK_USER_TYPE user)
+static CK_USER_TYPE canonical_user_type(CK_USER_TYPE user)
 {
     return user == CKU_CRYPTO_USER              ? CKU_RK_CU
            : user == CKU_LIMITED_CRYPTO_OFFICER ? CKU_RK_LCO
@@ -188,7 +188,7 @@ CK_RV p11_Login(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR_PTR pi
 {
     P11_ENTER(s, session);
     return user == CKU_CONTEXT_SPECIFIC ? p11_context_login(s, pin, size)
-                                        : login(s, own_type(user), pin, size);
+                                        : login(s, canonical_user_type(user), pin, size);
 }
 
 CK_RV p11_Logout(CK_SESSION_HANDLE session)
@@ -250,14 +250,14 @@ CK_RV p11_LoginUser(CK_SESSION_HANDLE session,
     if (name == NULL && name_size > 0) {
         return CKR_ARGUMENTS_BAD;
     }
-    const CK_USER_TYPE known = user_named(own_type(user), name, name_size);
+    const CK_USER_TYPE known = user_named(canonical_user_type(user), name, name_size);
     return known == CKU_INVALID ? CKR_USER_TYPE_INVALID : p11_Login(session, known, pin, size);
 }
 
 /* -- PINs ------------------------------------------------------------------------- */
 
 /* Returns the logged-in role, or the KRCO in a public session. */
-static unsigned own_role(const struct p11_session *s)
+static unsigned current_role(const struct p11_session *s)
 {
     return s->slot->logged_in ? role_of(s->slot->user) : RINGKEEP_ROLE_KRCO;
 }
@@ -267,9 +267,9 @@ static CK_RV check_new_pin(struct bytes pin)
 {
     uint8_t text[LIMIT_PASSWORD];
     const size_t size = password_text(pin, text);
-    const bool seen = password_check(bytes_of(text, size)) == ERR_OK;
+    const bool valid = password_check(bytes_of(text, size)) == ERR_OK;
     bytes_wipe(text, sizeof(text));
-    return size < LIMIT_PASSWORD_MIN ? CKR_PIN_LEN_RANGE : seen ? CKR_OK : CKR_PIN_INVALID;
+    return size < LIMIT_PASSWORD_MIN ? CKR_PIN_LEN_RANGE : valid ? CKR_OK : CKR_PIN_INVALID;
 }
 
 static CK_RV set_pin(struct p11_session *s, struct bytes before, struct bytes after)
@@ -288,7 +288,7 @@ static CK_RV set_pin(struct p11_session *s, struct bytes before, struct bytes af
         return CKR_PIN_INCORRECT;
     }
     p11_lock();
-    const unsigned role = own_role(s);
+    const unsigned role = current_role(s);
     p11_unlock();
     const int e = ringkeep_change_password(p11_client(), s->slot->info.keyring_id, role,
                                            before.data, before.size, after.data, after.size, 0);
@@ -339,14 +339,14 @@ CK_RV p11_InitPIN(CK_SESSION_HANDLE session, CK_UTF8CHAR_PTR pin, CK_ULONG size)
 /* -- C_InitToken ---------------------------------------------------------------------- */
 
 /* Finds a slot's keyring id. On success, C_Finalize waits until the caller calls p11_idle. */
-static CK_RV find_token(CK_SLOT_ID id, bool unused, uint8_t keyring_id[ID_SIZE])
+static CK_RV find_token(CK_SLOT_ID id, bool require_no_sessions, uint8_t keyring_id[ID_SIZE])
 {
     p11_lock();
     CK_RV rv = p11_refresh_slots();
     const struct p11_slot *slot = rv == CKR_OK ? p11_slot_find(id) : NULL;
     if (rv == CKR_OK && slot == NULL) {
         rv = CKR_SLOT_ID_INVALID;
-    } else if (rv == CKR_OK && slot->sessions > 0 && unused) {
+    } else if (rv == CKR_OK && slot->sessions > 0 && require_no_sessions) {
         rv = CKR_SESSION_EXISTS;
     } else if (rv == CKR_OK) {
         memcpy(keyring_id, slot->info.keyring_id, ID_SIZE);
@@ -366,7 +366,7 @@ static void trim(const CK_UTF8CHAR *label, char out[LABEL + 1])
     out[size] = '\0';
 }
 
-static CK_RV restart(const uint8_t keyring_id[ID_SIZE], struct bytes pin, const char *label)
+static CK_RV reinitialize(const uint8_t keyring_id[ID_SIZE], struct bytes pin, const char *label)
 {
     struct ringkeep_client *c = p11_client();
     if (pin.size == 0 || pin.size > LIMIT_PASSWORD) {
@@ -401,7 +401,7 @@ CK_RV p11_InitToken(CK_SLOT_ID id, CK_UTF8CHAR_PTR pin, CK_ULONG size, CK_UTF8CH
         return rv;
     }
     trim(label, text);
-    rv = restart(keyring_id, bytes_of(pin, size), text);
+    rv = reinitialize(keyring_id, bytes_of(pin, size), text);
     p11_lock();
     p11_forget_slots(); /* the label may have changed */
     p11_idle();

@@ -11,12 +11,13 @@
 #define FUNCTION(name, parameters, arguments, ...)                                                 \
     static CK_RV reported_##name parameters                                                        \
     {                                                                                              \
-        const bool taken = p11_guard_take();                                                       \
+        const bool taken = p11_guard_lock();                                                       \
         p11_reason_clear();                                                                        \
         const CK_RV rv = p11_##name arguments;                                                     \
-        p11_guard_give(taken);                                                                     \
-        return rv == CKR_OK ? rv                                                                   \
-                            : p11_reported("C_" #name, rv, &(struct p11_asked){ __VA_ARGS__ });    \
+        p11_guard_unlock(taken);                                                                   \
+        return rv == CKR_OK                                                                        \
+                   ? rv                                                                            \
+                   : p11_report_refusal("C_" #name, rv, &(struct p11_call){ __VA_ARGS__ });        \
     }
 #define FUNCTION_3 FUNCTION
 #define FUNCTION_3_2 FUNCTION
@@ -179,13 +180,13 @@ static CK_INTERFACE interfaces[] = {
 #define VENDOR(function, parameters, arguments, ...)                                               \
     EXPORTED CK_RV CA_##function parameters                                                        \
     {                                                                                              \
-        const bool taken = p11_guard_take();                                                       \
+        const bool taken = p11_guard_lock();                                                       \
         p11_reason_clear();                                                                        \
         const CK_RV rv = p11_##function arguments;                                                 \
-        p11_guard_give(taken);                                                                     \
+        p11_guard_unlock(taken);                                                                   \
         return rv == CKR_OK                                                                        \
                    ? rv                                                                            \
-                   : p11_reported("CA_" #function, rv, &(struct p11_asked){ __VA_ARGS__ });        \
+                   : p11_report_refusal("CA_" #function, rv, &(struct p11_call){ __VA_ARGS__ });   \
     }
 #include "client/pkcs11/vendor.def"
 #undef VENDOR
@@ -204,12 +205,12 @@ EXPORTED CK_RV C_GetInterfaceList(CK_INTERFACE_PTR list, CK_ULONG_PTR count)
     if (count == NULL) {
         return CKR_ARGUMENTS_BAD;
     }
-    const CK_ULONG room = *count;
+    const CK_ULONG capacity = *count;
     *count = INTERFACES;
     if (list == NULL) {
         return CKR_OK;
     }
-    if (room < INTERFACES) {
+    if (capacity < INTERFACES) {
         return CKR_BUFFER_TOO_SMALL;
     }
     memcpy(list, interfaces, sizeof(interfaces));

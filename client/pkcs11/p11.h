@@ -19,7 +19,7 @@
 #define P11_SESSION_OBJECT ((CK_OBJECT_HANDLE)1 << (8 * sizeof(CK_OBJECT_HANDLE) - 1))
 #define P11_PROFILE_OBJECT (P11_SESSION_OBJECT >> 1)
 #define P11_SESSIONS LIMIT_MODULE_SESSIONS
-#define P11_UPDATE_MORE 32u /* a block and a tag, added to an Update's length query */
+#define P11_UPDATE_OVERHEAD 32u /* a block and a tag, added to an Update's length query */
 #define P11_SLOTS LIMIT_ASSIGNMENTS_PER_CLIENT
 
 struct p11_object {
@@ -60,7 +60,7 @@ struct p11_slot {
     struct p11_object *objects; /* sorted by handle */
     size_t count, capacity;
     /* The full listing that `objects` mirrors, or NULL if the table may be incomplete. */
-    struct client_catalogue *shown;
+    struct client_catalogue *snapshot;
     uint64_t refreshes, refreshed; /* numbers of the last refresh started and applied */
     unsigned refreshing;
     /* Without `snapshot`, the table holds only the results of lookups. These give the keyring's
@@ -95,10 +95,10 @@ struct p11_work {
     struct buf parameter; /* the mechanism parameter in wire format */
     uint8_t object_id[ID_SIZE];
     CK_OBJECT_HANDLE key;
-    bool plain_cbc;  /* the key also allows CKM_AES_CBC */
-    bool assigned;   /* the key has authorization data of its own */
-    bool each;       /* CKA_ALWAYS_AUTHENTICATE */
-    bool authorized; /* `authorization` is valid */
+    bool plain_cbc;           /* the key also allows CKM_AES_CBC */
+    bool assigned;            /* the key has authorization data of its own */
+    bool always_authenticate; /* CKA_ALWAYS_AUTHENTICATE */
+    bool authorized;          /* `authorization` is valid */
     uint8_t authorization[ID_SIZE];
     struct buf blob;
     size_t output;     /* result size if the key determines it, else 0 */
@@ -151,8 +151,8 @@ bool p11_running(void);
 bool p11_guard_wanted(const CK_C_INITIALIZE_ARGS *a);
 CK_RV p11_guard_start(const CK_C_INITIALIZE_ARGS *a); /* also calls p11_start */
 bool p11_guard_is_on(void);
-bool p11_guard_take(void);
-void p11_guard_give(bool taken);
+bool p11_guard_lock(void);
+void p11_guard_unlock(bool taken);
 
 void p11_lock(void);
 void p11_unlock(void);
@@ -229,9 +229,9 @@ CK_RV p11_objects_refresh(struct p11_session *s);
 /* Refreshes the objects that match the filter. *found lists the matching token objects, and is
  * released with ringkeep_check_end. If it is NULL, search the entire table, which is then
  * current. */
-CK_RV p11_objects_check_up(struct p11_session *s,
-                           const struct ringkeep_filter *filter,
-                           struct client_catalogue **found);
+CK_RV p11_objects_lookup(struct p11_session *s,
+                         const struct ringkeep_filter *filter,
+                         struct client_catalogue **found);
 /* With the lock: the index of the first profile or session object in the table. */
 size_t p11_objects_first_local(const struct p11_slot *slot);
 /* Without the lock: makes a deep copy of an object. Fetches the object from the cluster if its
@@ -266,7 +266,7 @@ CK_RV p11_local_copy(struct p11_session *s,
                      CK_OBJECT_HANDLE *out);
 struct p11_made;
 /* Returns true for an unsealed public key, that is, one with CKA_PRIVATE false. */
-bool p11_object_is_open_key(const struct p11_object *o);
+bool p11_object_is_unsealed_key(const struct p11_object *o);
 /* Copies an unsealed object by importing it as a private object, which a core seals. */
 CK_RV p11_local_seal(struct p11_session *s,
                      const struct p11_object *o,
@@ -293,15 +293,15 @@ CK_RV p11_work_init(CK_SESSION_HANDLE session,
 CK_RV p11_work_send(struct p11_session *s, struct p11_work *w, struct bytes data);
 /* operation/block.c: whether the operation returns blocks as they arrive, how many bytes `size`
  * more input would produce (out must hold them), and whether nothing is left for Final. */
-bool p11_blocks_flow(const struct p11_work *w);
+bool p11_blocks_incremental(const struct p11_work *w);
 /* True for CBC-PAD decryption with a key that does not allow CKM_AES_CBC. Its parts are collected
- * for p11_blocks_whole. */
+ * for p11_blocks_process_all. */
 bool p11_blocks_deferred(const struct p11_work *w);
 size_t p11_blocks_ready(const struct p11_work *w, size_t size);
-bool p11_blocks_all_given(const struct p11_work *w);
+bool p11_blocks_drained(const struct p11_work *w);
 CK_RV p11_blocks_update(struct p11_session *s, struct p11_work *w, struct bytes data, CK_BYTE *out);
 /* Processes an entire message that is too long for one request. The output is in w->result. */
-CK_RV p11_blocks_whole(struct p11_session *s, struct p11_work *w, struct bytes data);
+CK_RV p11_blocks_process_all(struct p11_session *s, struct p11_work *w, struct bytes data);
 CK_RV p11_work_end(CK_SESSION_HANDLE session,
                    enum p11_operation kind,
                    bool single,
@@ -316,15 +316,15 @@ CK_RV p11_info(CK_INFO_PTR info, CK_BYTE major, CK_BYTE minor);
 void p11_pad(void *out, size_t size, const char *text);
 
 /* operation/mechanism.c: proto/table/mechanism.def, and the digests, which the module adds. */
-#define P11_MECHANISMS_MOST 192u
+#define P11_MAX_MECHANISMS 192u
 /* With the lock: returns the slot's policies and algorithms, fetching them unless cached. */
 struct p11_bounds p11_slot_bounds(struct p11_slot *slot);
-size_t p11_mechanism_list(struct p11_bounds bounds, CK_MECHANISM_TYPE out[P11_MECHANISMS_MOST]);
+size_t p11_mechanism_list(struct p11_bounds bounds, CK_MECHANISM_TYPE out[P11_MAX_MECHANISMS]);
 bool p11_mechanism_info(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_MECHANISM_INFO *out);
 /* Returns true if the slot allows the mechanism for one of the CKF_ flags in `use`. */
 bool p11_mechanism_allowed(struct p11_slot *slot, CK_MECHANISM_TYPE type, CK_FLAGS use);
 /* Resolves a mechanism alias to the number that the core uses. */
-CK_MECHANISM_TYPE p11_mechanism_own(CK_MECHANISM_TYPE type);
+CK_MECHANISM_TYPE p11_mechanism_canonical(CK_MECHANISM_TYPE type);
 /* Returns false if the mechanism requires a different key type. */
 bool p11_mechanism_fits(CK_MECHANISM_TYPE type, CK_KEY_TYPE key_type);
 /* Looks up a digest mechanism. Returns false for any other mechanism. */
@@ -365,7 +365,7 @@ CK_ULONG p11_ulong_of(const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_ATTRIBU
 bool p11_flag_of(const CK_ATTRIBUTE *attributes,
                  CK_ULONG count,
                  CK_ATTRIBUTE_TYPE type,
-                 bool other);
+                 bool fallback);
 
 /* object/key.c: caches a CKA_VALUE that the core reveals, as a one-attribute list. p11_value_reveal
  * fetches it at most once, and returns false if it is not available. */
@@ -375,7 +375,7 @@ struct p11_value {
 };
 #define P11_VALUE_SCOPED __attribute__((cleanup(p11_value_drop))) struct p11_value
 void p11_value_drop(struct p11_value *v);
-bool p11_value_reported(struct p11_session *s, const struct p11_object *o, struct p11_value *v);
+bool p11_value_reveal(struct p11_session *s, const struct p11_object *o, struct p11_value *v);
 /* Performs a CKU_CONTEXT_SPECIFIC login for the session's newest operation that needs one. */
 CK_RV p11_context_login(struct p11_session *s, const void *pin, CK_ULONG size);
 
@@ -398,9 +398,9 @@ CK_RV p11_attr_key_to_tlv(const CK_ATTRIBUTE *attributes,
 /* Fills one of the caller's attributes from TLV, and sets ulValueLen as the standard requires. */
 CK_RV p11_attr_fill(struct bytes tlv, bool is_key, CK_ATTRIBUTE *attribute);
 /* Returns a boolean attribute of an object, or `fallback` if it is absent. */
-bool p11_attr_says(struct bytes tlv, CK_ATTRIBUTE_TYPE type, bool other);
+bool p11_attr_bool(struct bytes tlv, CK_ATTRIBUTE_TYPE type, bool fallback);
 /* Returns true if CKA_ALLOWED_MECHANISMS is absent, is empty or lists the mechanism. */
-bool p11_attr_takes(struct bytes tlv, CK_MECHANISM_TYPE mechanism);
+bool p11_attr_allows_mechanism(struct bytes tlv, CK_MECHANISM_TYPE mechanism);
 bool p11_attr_match(struct bytes tlv, const CK_ATTRIBUTE *attribute);
 const CK_ATTRIBUTE *p11_attr_find(const CK_ATTRIBUTE *attributes,
                                   CK_ULONG count,
@@ -415,7 +415,7 @@ size_t p11_size_of_result(enum p11_operation kind,
                           size_t data_size);
 /* Predicts a wrapped key's size from both keys' attributes. Returns 0 if it cannot. */
 size_t p11_size_of_wrapped(CK_MECHANISM_TYPE mechanism, struct bytes by, struct bytes key);
-bool p11_size_halves(CK_MECHANISM_TYPE mechanism);
+bool p11_is_ecdsa(CK_MECHANISM_TYPE mechanism);
 /* object/material.c: key material of a C_CreateObject template, docs/internals/formats.md 2. */
 CK_RV p11_material_encode(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct buf *out);
 bool p11_material_attribute(CK_ATTRIBUTE_TYPE type);

@@ -40,8 +40,8 @@ static const struct {
 };
 #define USAGES (sizeof(usages) / sizeof(usages[0]))
 
-struct look {
-    const struct p11_asked *asked;
+struct inspection {
+    const struct p11_call *call;
     const CK_ATTRIBUTE *list;
     CK_ULONG count;
     unsigned class_bit; /* 1 << CKO_, or 0 if the class is unknown */
@@ -59,7 +59,7 @@ static const char *name_of(CK_ATTRIBUTE_TYPE type, char out[32])
     return out;
 }
 
-static bool is_on(const struct look *l, CK_ATTRIBUTE_TYPE type)
+static bool is_on(const struct inspection *l, CK_ATTRIBUTE_TYPE type)
 {
     return p11_flag_of(l->list, l->count, type, false);
 }
@@ -78,7 +78,7 @@ static const char *wrong_form(const struct p11_rule *rule, const CK_ATTRIBUTE *a
                                                                       : NULL;
 }
 
-static const char *wrong_usage(const struct look *l, CK_ATTRIBUTE_TYPE type)
+static const char *wrong_usage(const struct inspection *l, CK_ATTRIBUTE_TYPE type)
 {
     const bool wraps = type == CKA_WRAP || type == CKA_UNWRAP;
     for (size_t i = 0; i < USAGES && is_on(l, type); i++) {
@@ -99,14 +99,14 @@ static bool derives(const CK_MECHANISM *m)
     return row != NULL && (row->flags & (CKF_DERIVE | CKF_DECAPSULATE)) != 0;
 }
 
-static const char *wrong_value(const struct look *l, const CK_ATTRIBUTE *a)
+static const char *wrong_value(const struct inspection *l, const CK_ATTRIBUTE *a)
 {
-    const struct p11_key_template t = { l->list, l->count, l->asked->mechanism };
+    const struct p11_key_template t = { l->list, l->count, l->call->mechanism };
     if ((l->class_bit & (P | S | K)) == 0) {
         return NULL;
     }
     if (a->type == CKA_SENSITIVE && l->rv == CKR_TEMPLATE_INCONSISTENT && !is_on(l, a->type) &&
-        derives(l->asked->mechanism)) {
+        derives(l->call->mechanism)) {
         return "a key derived from a sensitive one is readable only as a session object, with "
                "keyring policy readable_derived=1";
     }
@@ -121,7 +121,7 @@ static const char *wrong_value(const struct look *l, const CK_ATTRIBUTE *a)
     return rule;
 }
 
-static const char *wrong(const struct look *l, const CK_ATTRIBUTE *a)
+static const char *violated_rule(const struct inspection *l, const CK_ATTRIBUTE *a)
 {
     const struct p11_rule *rule = p11_rule_find(a->type);
     if (p11_attr_find(l->list, l->count, a->type) != a) {
@@ -136,7 +136,7 @@ static const char *wrong(const struct look *l, const CK_ATTRIBUTE *a)
     if (l->class_bit != 0 && (rule->classes & l->class_bit) == 0) {
         return "objects of this class do not have it";
     }
-    if (l->asked->change && rule->fixed) {
+    if (l->call->change && rule->fixed) {
         return "it cannot be changed";
     }
     if (!rule->given || (a->type == CKA_TRUSTED && is_on(l, a->type))) {
@@ -183,15 +183,15 @@ static void put_value(const CK_ATTRIBUTE *a, char out[VALUE])
 
 /* -- lists --------------------------------------------------------------------------------- */
 
-static void report_list(const char *function, const struct look *l)
+static void report_list(const char *function, const struct inspection *l)
 {
     char value[VALUE], number[32];
     for (CK_ULONG i = 0; l->list != NULL && i < l->count && i < LIMIT_ATTRIBUTES; i++) {
         const CK_ATTRIBUTE *a = &l->list[i];
-        const char *rule = l->asked->fills ? NULL : wrong(l, a);
-        const bool away = l->asked->fills && a->ulValueLen == CK_UNAVAILABLE_INFORMATION;
-        if (l->asked->fills) {
-            (void)snprintf(value, sizeof(value), away ? "not shown" : "told");
+        const char *rule = l->call->fills ? NULL : violated_rule(l, a);
+        const bool unavailable = l->call->fills && a->ulValueLen == CK_UNAVAILABLE_INFORMATION;
+        if (l->call->fills) {
+            (void)snprintf(value, sizeof(value), unavailable ? "not shown" : "told");
         } else {
             put_value(a, value);
         }
@@ -200,16 +200,16 @@ static void report_list(const char *function, const struct look *l)
     }
 }
 
-static unsigned class_of(const struct p11_asked *asked)
+static unsigned class_of(const struct p11_call *call)
 {
-    const bool data = asked->mechanism != NULL && asked->mechanism->mechanism == CKM_HKDF_DATA;
+    const bool data = call->mechanism != NULL && call->mechanism->mechanism == CKM_HKDF_DATA;
     if (data) {
         return 0; /* a data object, with the CKA_VALUE_LEN of a key */
     }
-    CK_OBJECT_CLASS number = asked->class_of;
-    const CK_ATTRIBUTE *a = asked->list == NULL || asked->fills
+    CK_OBJECT_CLASS number = call->class_of;
+    const CK_ATTRIBUTE *a = call->list == NULL || call->fills
                                 ? NULL
-                                : p11_attr_find(asked->list, asked->count, CKA_CLASS);
+                                : p11_attr_find(call->list, call->count, CKA_CLASS);
     if (number == 0 && a != NULL && a->pValue != NULL && a->ulValueLen == sizeof(number)) {
         memcpy(&number, a->pValue, sizeof(number));
         return number < 32 ? 1u << number : 0;
@@ -217,8 +217,9 @@ static unsigned class_of(const struct p11_asked *asked)
     return number == 0 ? 0 : 1u << number;
 }
 
-void p11_why(const char *function, CK_RV rv, const struct p11_asked *asked)
+void p11_explain_templates(const char *function, CK_RV rv, const struct p11_call *call)
 {
-    report_list(function, &(struct look){ asked, asked->list, asked->count, class_of(asked), rv });
-    report_list(function, &(struct look){ asked, asked->second, asked->second_count, S, rv });
+    report_list(function,
+                &(struct inspection){ call, call->list, call->count, class_of(call), rv });
+    report_list(function, &(struct inspection){ call, call->second, call->second_count, S, rv });
 }

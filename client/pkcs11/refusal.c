@@ -43,12 +43,12 @@ static void escape(const char *text, char out[LINE])
 void p11_complain(const char *text)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-    static char said[LINE];
+    static char previous[LINE];
     char plain[LINE], line[LINE + 32];
     escape(text, plain);
     (void)pthread_mutex_lock(&lock);
-    const bool again = strcmp(said, plain) == 0;
-    memcpy(said, plain, sizeof(said));
+    const bool again = strcmp(previous, plain) == 0;
+    memcpy(previous, plain, sizeof(previous));
     (void)pthread_mutex_unlock(&lock);
     const int size = snprintf(line, sizeof(line), "ringkeep: %s\n", plain);
     if (!again && size > 0) {
@@ -87,7 +87,7 @@ static const char *name_of(CK_RV rv)
 
 static void report_mechanism(const char *function, CK_RV rv, const CK_MECHANISM *m)
 {
-    const struct mechanism_row *row = mechanism_find(p11_mechanism_own(m->mechanism));
+    const struct mechanism_row *row = mechanism_find(p11_mechanism_canonical(m->mechanism));
     if (row == NULL) {
         client_debug("%s: mechanism 0x%lx is not a supported key mechanism", function,
                      m->mechanism);
@@ -115,7 +115,7 @@ static void report_pin(const char *function, struct bytes pin)
     }
 }
 
-CK_RV p11_reported(const char *function, CK_RV rv, const struct p11_asked *asked)
+CK_RV p11_report_refusal(const char *function, CK_RV rv, const struct p11_call *call)
 {
     if (!client_debugs()) {
         return rv;
@@ -126,12 +126,12 @@ CK_RV p11_reported(const char *function, CK_RV rv, const struct p11_asked *asked
     if (broken_rule != NULL) {
         client_debug("%s: %s", function, broken_rule);
     }
-    if (rv == CKR_PIN_INCORRECT && asked->pin.data != NULL) {
-        report_pin(function, asked->pin);
+    if (rv == CKR_PIN_INCORRECT && call->pin.data != NULL) {
+        report_pin(function, call->pin);
     }
-    if (asked->mechanism != NULL) {
-        report_mechanism(function, rv, asked->mechanism);
+    if (call->mechanism != NULL) {
+        report_mechanism(function, rv, call->mechanism);
     }
-    p11_why(function, rv, asked);
+    p11_explain_templates(function, rv, call);
     return rv;
 }

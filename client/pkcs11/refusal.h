@@ -8,7 +8,7 @@
 #include "client/pkcs11/p11.h"
 
 /* The arguments of a call, for explaining its refusal. Points into the caller's memory. */
-struct p11_asked {
+struct p11_call {
     const CK_MECHANISM *mechanism;
     const CK_ATTRIBUTE *list, *second; /* `second` is a key pair's private template */
     CK_ULONG count, second_count;
@@ -27,8 +27,8 @@ void p11_reason_set(int error);
 /* Records why the module itself refuses a call, and returns rv. `rule` must be a static string. */
 CK_RV p11_refuse(CK_RV rv, const char *rule);
 /* Logs a failed call and its reason if RINGKEEP_DEBUG is set. Returns rv. */
-CK_RV p11_reported(const char *function, CK_RV rv, const struct p11_asked *asked);
+CK_RV p11_report_refusal(const char *function, CK_RV rv, const struct p11_call *call);
 /* reason.c: logs each attribute of the call's templates, with any rule that it breaks. */
-void p11_why(const char *function, CK_RV rv, const struct p11_asked *asked);
+void p11_explain_templates(const char *function, CK_RV rv, const struct p11_call *call);
 
 #endif

@@ -146,7 +146,7 @@ CK_RV p11_session_close(CK_SESSION_HANDLE handle)
 }
 
 /* Returns a session of the slot, searching from *bucket onward, or NULL. */
-static const struct p11_session *any_of(const struct p11_slot *slot, size_t *bucket)
+static const struct p11_session *next_in_slot(const struct p11_slot *slot, size_t *bucket)
 {
     for (; *bucket < BUCKETS; (*bucket)++) {
         struct p11_session *s = sessions.chains[*bucket];
@@ -169,13 +169,13 @@ CK_RV p11_session_close_all(CK_SLOT_ID id)
     }
     CK_RV rv = CKR_OK;
     p11_busy(); /* keeps C_Finalize from freeing the slot */
-    const struct p11_session *s = any_of(slot, &bucket);
+    const struct p11_session *s = next_in_slot(slot, &bucket);
     while (s != NULL && rv != CKR_CRYPTOKI_NOT_INITIALIZED) {
         struct p11_session **link = find_idle(s->handle, &rv);
         if (rv == CKR_OK) {
             end_session(link);
         }
-        s = any_of(slot, &bucket);
+        s = next_in_slot(slot, &bucket);
     }
     if (s == NULL) {
         logout_if_idle(slot);

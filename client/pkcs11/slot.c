@@ -107,8 +107,8 @@ CK_RV p11_GetTokenInfo(CK_SLOT_ID id, CK_TOKEN_INFO_PTR info)
     p11_pad(info->serialNumber, sizeof(info->serialNumber), serial);
     info->flags = CKF_TOKEN_INITIALIZED | CKF_LOGIN_REQUIRED | CKF_RNG |
                   CKF_DUAL_CRYPTO_OPERATIONS | pins.flags;
-    info->ulMinPinLen = pins.bounds.least;
-    info->ulMaxPinLen = pins.bounds.greatest;
+    info->ulMinPinLen = pins.bounds.min;
+    info->ulMaxPinLen = pins.bounds.max;
     info->ulMaxSessionCount = P11_SESSIONS;
     info->ulSessionCount = slot->sessions;
     info->ulMaxRwSessionCount = P11_SESSIONS;
@@ -129,7 +129,7 @@ CK_RV p11_GetTokenInfo(CK_SLOT_ID id, CK_TOKEN_INFO_PTR info)
 CK_RV p11_GetMechanismList(CK_SLOT_ID id, CK_MECHANISM_TYPE_PTR list, CK_ULONG_PTR count)
 {
     struct p11_slot *slot = NULL;
-    CK_MECHANISM_TYPE all[P11_MECHANISMS_MOST];
+    CK_MECHANISM_TYPE all[P11_MAX_MECHANISMS];
     CK_RV rv = p11_token_begin(id, count, &slot);
     if (rv != CKR_OK) {
         return rv;
@@ -160,7 +160,7 @@ CK_RV p11_GetMechanismInfo(CK_SLOT_ID id, CK_MECHANISM_TYPE type, CK_MECHANISM_I
 
 /* With the lock: reloads the slots, and reports one whose keyring was assigned, unassigned or
  * renamed since it was last reported. */
-static CK_RV look(CK_SLOT_ID *slot)
+static CK_RV poll_event(CK_SLOT_ID *slot)
 {
     bool changed = false;
     p11_forget_slots();
@@ -189,10 +189,10 @@ CK_RV p11_WaitForSlotEvent(CK_FLAGS flags, CK_SLOT_ID_PTR slot, CK_VOID_PTR rese
     }
     p11_lock();
     p11_busy();
-    CK_RV rv = look(&found);
+    CK_RV rv = poll_event(&found);
     while (rv == CKR_NO_EVENT && (flags & CKF_DONT_BLOCK) == 0 &&
            !p11_wait_for_end(LIMIT_SLOT_EVENT_MS / 1000)) {
-        rv = look(&found);
+        rv = poll_event(&found);
     }
     rv = p11_running() ? rv : CKR_CRYPTOKI_NOT_INITIALIZED;
     p11_idle();

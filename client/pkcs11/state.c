@@ -126,10 +126,10 @@ static void drop_everything(void)
 static void after_fork_in_child(void)
 {
     static const pthread_mutex_t fresh = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP;
-    static const pthread_cond_t calm = PTHREAD_COND_INITIALIZER;
+    static const pthread_cond_t fresh_cond = PTHREAD_COND_INITIALIZER;
     memcpy(&state.lock, &fresh, sizeof(fresh));
-    memcpy(&state.changed, &calm, sizeof(calm));
-    memcpy(&state.ending, &calm, sizeof(calm));
+    memcpy(&state.changed, &fresh_cond, sizeof(fresh_cond));
+    memcpy(&state.ending, &fresh_cond, sizeof(fresh_cond));
     state.waiting = 0;
     state.calls = 0;
     state.stopping = false;
@@ -243,7 +243,7 @@ struct p11_slot *p11_slot_find(CK_SLOT_ID id)
 }
 
 /* Updates a known slot. Its number and keyring id are read without the lock, so leave them. */
-static void renew(struct p11_slot *known, const struct ringkeep_slot *reported)
+static void update_slot(struct p11_slot *known, const struct ringkeep_slot *reported)
 {
     known->changed = known->changed || strcmp(known->info.label, reported->label) != 0;
     memcpy(known->info.label, reported->label, sizeof(known->info.label));
@@ -256,7 +256,7 @@ static void renew(struct p11_slot *known, const struct ringkeep_slot *reported)
 }
 
 /* Removes the token of a keyring that was unassigned from this client or deleted. */
-static void take_token_out(struct p11_slot *slot)
+static void remove_token(struct p11_slot *slot)
 {
     slot->gone = true;
     slot->changed = true;
@@ -276,7 +276,7 @@ static CK_RV merge_slots(const struct ringkeep_slot *slots, size_t count)
     for (size_t i = 0; i < count; i++) {
         struct p11_slot *known = p11_slot_find(slots[i].slot);
         if (known != NULL) {
-            renew(known, &slots[i]);
+            update_slot(known, &slots[i]);
             continue;
         }
         if (state.slot_count == P11_SLOTS) {
@@ -297,7 +297,7 @@ static CK_RV merge_slots(const struct ringkeep_slot *slots, size_t count)
     }
     for (size_t i = 0; i < state.slot_count; i++) {
         if (!state.slots[i]->reported && !state.slots[i]->gone) {
-            take_token_out(state.slots[i]);
+            remove_token(state.slots[i]);
         }
     }
     state.slots_known = true;

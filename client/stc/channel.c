@@ -49,7 +49,7 @@ void client_stc_release(struct client_channel **channel)
     }
 }
 
-static enum err distrust(struct ringkeep_client *c, const struct client_try *t)
+static enum err reject_reply(struct ringkeep_client *c, const struct client_try *t)
 {
     client_mux_break(c, t->conn, ERR_PROTOCOL);
     client_text_set("%s returned a reply that its core did not send", t->conn->address);
@@ -91,7 +91,7 @@ enum err client_stc_accept(struct ringkeep_client *c, struct client_try *t)
     struct stc_keys *keys = (void *)memory.data;
     const enum err e = stc_accept_check(&ch->handshake, client_pb_bytes(t->slot.reply->stc), keys);
     bytes_wipe(&ch->handshake, sizeof ch->handshake);
-    TRY(e == ERR_OK ? aead_key(ch->requests, keys->request) : distrust(c, t));
+    TRY(e == ERR_OK ? aead_key(ch->requests, keys->request) : reject_reply(c, t));
     return aead_key(ch->replies, keys->reply);
 }
 
@@ -125,7 +125,7 @@ static enum err send_sealed(struct client_call *call,
     }
     struct client_channel *ch = s->channel;
     if (ch->sequence == UINT32_MAX) {
-        return distrust(call->client, t); /* an honest core forces new keys much earlier */
+        return reject_reply(call->client, t); /* an honest core forces new keys much earlier */
     }
     assert(t->channel == NULL && message->descriptor->sizeof_message <= sizeof copy);
     t->channel = client_stc_share(ch);
@@ -278,8 +278,8 @@ static enum err take_reply(struct client_call *call, const struct client_try *t,
     const struct client_request *r = call->request;
     Ringkeep__Reply *reply = t->slot.reply;
     struct stc_reply inner = { .error = ERR_OK };
-    const bool of_core = outer == ERR_STC_PRIVATE || outer == ERR_SIGNATURE_INVALID;
-    if (outer != ERR_OK && !of_core) {
+    const bool from_core = outer == ERR_STC_PRIVATE || outer == ERR_SIGNATURE_INVALID;
+    if (outer != ERR_OK && !from_core) {
         return outer;
     }
     const bool optional = t->expected.lists || (r->write != NULL && r->sent > 1);
@@ -290,13 +290,13 @@ static enum err take_reply(struct client_call *call, const struct client_try *t,
     if (e == ERR_OK && inner.error != ERR_OK) {
         return core_error(&inner, outer);
     }
-    e = e == ERR_OK && !of_core ? take_fields(&t->expected, &inner.out, reply) : ERR_BAD_TAG;
+    e = e == ERR_OK && !from_core ? take_fields(&t->expected, &inner.out, reply) : ERR_BAD_TAG;
     e = e == ERR_OK ? take_objects(call, t) : e;
     if (e == ERR_OK || e == ERR_NOMEM) {
         return e;
     }
-    call->owing = true; /* the core may have executed the request */
-    return distrust(call->client, t);
+    call->has_abandoned = true; /* the core may have executed the request */
+    return reject_reply(call->client, t);
 }
 
 /* Checks a listing from before the login, which is unauthenticated. It must contain no private or
@@ -309,7 +309,7 @@ static enum err take_public(struct client_call *call, const struct client_try *t
         if (info->is_private ||
             template_get_u64(client_pb_bytes(info->attributes), CKA_CLASS, &class) != ERR_OK ||
             class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY) {
-            return distrust(call->client, t);
+            return reject_reply(call->client, t);
         }
     }
     return ERR_OK;

@@ -99,7 +99,7 @@ void stc_record(struct stc_plan *p, size_t section)
     p->request.in.kind[section] = STC_RECORD;
 }
 
-void stc_leave(struct stc_plan *p, size_t section)
+void stc_from_daemon(struct stc_plan *p, size_t section)
 {
     p->request.in.kind[section] = STC_DAEMON;
 }

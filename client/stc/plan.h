@@ -47,7 +47,7 @@ void stc_key(struct stc_plan *p, size_t section, const struct Ringkeep__KeyRef *
 /* Has the daemon supply the keyring's record. */
 void stc_record(struct stc_plan *p, size_t section);
 /* Lets the daemon supply any content for the section. */
-void stc_leave(struct stc_plan *p, size_t section);
+void stc_from_daemon(struct stc_plan *p, size_t section);
 
 /* Lets the daemon read this section of the reply. */
 void stc_shows(struct stc_plan *p, size_t section);

@@ -53,7 +53,7 @@ static void plan_module_call(struct stc_plan *p, void *message)
     stc_bind(p, CORE_IN(MODULE_CALL, authorization), m->authorization);
     stc_bind(p, CORE_IN(MODULE_CALL, name), m->name);
     stc_hide(p, CORE_IN(MODULE_CALL, input), &m->input);
-    stc_leave(p, CORE_IN(MODULE_CALL, state));
+    stc_from_daemon(p, CORE_IN(MODULE_CALL, state));
     STC_RETURNS(p, CORE_OUT(MODULE_CALL, output), data);
     STC_RETURNS(p, CORE_OUT(MODULE_CALL, reason), module_reason);
     stc_shows(p, CORE_OUT(MODULE_CALL, state));
@@ -234,7 +234,7 @@ static void want_objects(struct stc_plan *p, Ringkeep__Transfer *m)
             memcpy(at + ID_SIZE, key->blob.data + BLOB_AT_GENERATION, 8);
         }
     }
-    stc_leave(p, CORE_IN(BLOB_EXTRACT, blobs));
+    stc_from_daemon(p, CORE_IN(BLOB_EXTRACT, blobs));
     stc_hide(p, CORE_IN(BLOB_EXTRACT, wanted), &m->wanted);
 }
 
@@ -314,8 +314,8 @@ static void plan_context(struct stc_plan *p, void *message)
     stc_bind(p, CORE_IN(CONTEXT, request_id), m->request_id);
     stc_bind(p, CORE_IN(CONTEXT, object_id), m->object_id);
     stc_record(p, CORE_IN(CONTEXT, record));
-    stc_leave(p, CORE_IN(CONTEXT, client));
-    stc_leave(p, CORE_IN(CONTEXT, reserved_at));
+    stc_from_daemon(p, CORE_IN(CONTEXT, client));
+    stc_from_daemon(p, CORE_IN(CONTEXT, reserved_at));
     stc_shows(p, CORE_OUT(CONTEXT, authorization));
     stc_shows(p, CORE_OUT(CONTEXT, login_reply));
     STC_RETURNS(p, CORE_OUT(CONTEXT, authorization), data);

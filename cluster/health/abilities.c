@@ -13,7 +13,7 @@
 static void on_reported(void *arg, enum err e, const struct outcome *outcome)
 {
     struct cluster *c = arg;
-    c->health->able.busy = false;
+    c->health->abilities.busy = false;
     e = e == ERR_OK ? outcome->error : e;
     if (e != ERR_OK && !c->stopped) {
         log_debug("cannot announce this core's algorithms yet: %s", err_text(e));
@@ -23,7 +23,7 @@ static void on_reported(void *arg, enum err e, const struct outcome *outcome)
 
 void abilities_tick(struct cluster *c, uint64_t now_ms)
 {
-    struct able *a = &c->health->able;
+    struct abilities_state *a = &c->health->abilities;
     const struct cluster_core *core = c->o.core;
     Ringkeep__MemberAbilities m = RINGKEEP__MEMBER_ABILITIES__INIT;
     if (a->busy || now_ms < a->next_ms || core->abilities == NULL) {

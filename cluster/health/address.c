@@ -12,8 +12,8 @@
 #include "keyring/store/command.h"
 #include "peer.pb-c.h"
 
-#define AGAIN_MS 1000u
-#define ASK_MS 3000u
+#define RETRY_MS 1000u
+#define PROPOSE_MS 3000u
 
 /* Returns the configured name, or the stored one if the configured name is already in use. */
 static const char *wanted_name(const struct cluster *c, const struct directory_row *own)
@@ -26,7 +26,7 @@ static const char *wanted_name(const struct cluster *c, const struct directory_r
     return c->name;
 }
 
-static bool is_there(const struct cluster *c, const struct directory_row *row)
+static bool row_is_current(const struct cluster *c, const struct directory_row *row)
 {
     return strcmp(row->name, wanted_name(c, row)) == 0 &&
            strcmp(row->client_address, c->client_address) == 0 &&
@@ -34,7 +34,7 @@ static bool is_there(const struct cluster *c, const struct directory_row *row)
            strcmp(row->join_address, c->join_address) == 0;
 }
 
-static const struct directory_row *other_at(const struct cluster *c)
+static const struct directory_row *find_address_conflict(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->directory.count; i++) {
         const struct directory_row *row = &c->directory.row[i];
@@ -45,7 +45,7 @@ static const struct directory_row *other_at(const struct cluster *c)
     return NULL;
 }
 
-static void on_reported(void *arg, enum err e, const struct outcome *outcome)
+static void on_announced(void *arg, enum err e, const struct outcome *outcome)
 {
     struct cluster *c = arg;
     c->health->moving.busy = false;
@@ -63,12 +63,12 @@ static void on_reply(void *arg, enum err e, const void *reply)
 {
     const Ringkeep__PeerReply *r = reply;
     const struct outcome outcome = { .error = r == NULL ? e : err_from_wire(r->error) };
-    on_reported(arg, e, &outcome);
+    on_announced(arg, e, &outcome);
 }
 
 /* Sends the proposal to the next reachable peer, rotating until one turns out to be the leader.
  * This member cannot know the leader, which still dials its old address. */
-static enum err ask_in_turn(struct cluster *c, const Ringkeep__MemberPut *put)
+static enum err propose_to_next_peer(struct cluster *c, const Ringkeep__MemberPut *put)
 {
     struct command_origin origin = { 0 };
     Ringkeep__PeerPropose propose = RINGKEEP__PEER_PROPOSE__INIT;
@@ -79,13 +79,13 @@ static enum err ask_in_turn(struct cluster *c, const Ringkeep__MemberPut *put)
     propose.command.data = command.data;
     propose.command.len = command.size;
     for (unsigned i = 0; i < c->peer_count && e != ERR_OK; i++) {
-        const struct peer *p = c->peers[c->health->moving.turn++ % c->peer_count];
-        e = peer_call(c, p->row.raft_id, FRAME_PEER_PROPOSE, &propose, ASK_MS, on_reply, c);
+        const struct peer *p = c->peers[c->health->moving.next_peer++ % c->peer_count];
+        e = peer_call(c, p->row.raft_id, FRAME_PEER_PROPOSE, &propose, PROPOSE_MS, on_reply, c);
     }
     return e;
 }
 
-static enum err report(struct cluster *c, const struct directory_row *row)
+static enum err announce(struct cluster *c, const struct directory_row *row)
 {
     struct replica_status s;
     Ringkeep__MemberPut put = RINGKEEP__MEMBER_PUT__INIT;
@@ -95,10 +95,10 @@ static enum err report(struct cluster *c, const struct directory_row *row)
     put.member = &m;
     cluster_raft_status(c, &s);
     if (s.role != REPLICA_LEADER && s.leader_id == 0) {
-        return ask_in_turn(c, &put);
+        return propose_to_next_peer(c, &put);
     }
-    return forward_command(c, RINGKEEP__COMMAND__OP_MEMBER_PUT, &put, LIMIT_REQUEST_MS, on_reported,
-                           c);
+    return forward_command(c, RINGKEEP__COMMAND__OP_MEMBER_PUT, &put, LIMIT_REQUEST_MS,
+                           on_announced, c);
 }
 
 /* Whether announcing the configured addresses would cut this member off from older members. */
@@ -122,11 +122,11 @@ void moving_tick(struct cluster *c, uint64_t now_ms)
     struct moving *m = &c->health->moving;
     const struct directory_row *row = directory_by_raft_id(&c->directory, c->self.raft_id);
     if (m->busy || now_ms < m->next_ms || !c->directory.complete || row == NULL ||
-        is_there(c, row)) {
+        row_is_current(c, row)) {
         return;
     }
-    const struct directory_row *other = other_at(c);
-    m->next_ms = now_ms + AGAIN_MS;
+    const struct directory_row *other = find_address_conflict(c);
+    m->next_ms = now_ms + RETRY_MS;
     if (other != NULL) {
         if (!m->warned) {
             log_error("[member] peer = %s is the address of member %s: choose another",
@@ -140,7 +140,7 @@ void moving_tick(struct cluster *c, uint64_t now_ms)
     }
     m->busy = true;
     cluster_hold(c);
-    if (report(c, row) != ERR_OK) {
+    if (announce(c, row) != ERR_OK) {
         m->busy = false;
         cluster_release(c);
     }
@@ -148,15 +148,15 @@ void moving_tick(struct cluster *c, uint64_t now_ms)
 
 /* -- overriding other members' addresses -- */
 
-void moving_correct(struct cluster *c, struct directory *rows)
+void moving_apply_overrides(struct cluster *c, struct directory *rows)
 {
     const struct moving *m = &c->health->moving;
     for (unsigned i = 0; i < rows->count; i++) {
         struct directory_row *row = &rows->row[i];
         for (unsigned n = 0; n < LIMIT_MEMBERS; n++) {
-            if (m->found[n].raft_id == row->raft_id &&
-                strcmp(m->found[n].was, row->peer_address) == 0) {
-                memcpy(row->peer_address, m->found[n].is, sizeof row->peer_address);
+            if (m->overrides[n].raft_id == row->raft_id &&
+                strcmp(m->overrides[n].stored, row->peer_address) == 0) {
+                memcpy(row->peer_address, m->overrides[n].actual, sizeof row->peer_address);
             }
         }
     }
@@ -179,21 +179,21 @@ static enum err set_override(struct cluster *c, uint64_t raft_id, const char *pe
 {
     struct moving *m = &c->health->moving;
     unsigned n = 0;
-    char was[LIMIT_ADDRESS];
-    TRY(stored_address(c, raft_id, was));
-    for (unsigned i = 0; i < LIMIT_MEMBERS && m->found[n].raft_id != raft_id; i++) {
-        const uint64_t owner = m->found[i].raft_id;
+    char stored[LIMIT_ADDRESS];
+    TRY(stored_address(c, raft_id, stored));
+    for (unsigned i = 0; i < LIMIT_MEMBERS && m->overrides[n].raft_id != raft_id; i++) {
+        const uint64_t owner = m->overrides[i].raft_id;
         n = owner == raft_id || directory_by_raft_id(&c->directory, owner) == NULL ? i : n;
     }
-    m->found[n].raft_id = raft_id;
-    memcpy(m->found[n].was, was, LIMIT_ADDRESS);
-    memset(m->found[n].is, 0, LIMIT_ADDRESS); /* rows are compared as bytes */
-    memcpy(m->found[n].is, peer_address, strlen(peer_address));
+    m->overrides[n].raft_id = raft_id;
+    memcpy(m->overrides[n].stored, stored, LIMIT_ADDRESS);
+    memset(m->overrides[n].actual, 0, LIMIT_ADDRESS); /* rows are compared as bytes */
+    memcpy(m->overrides[n].actual, peer_address, strlen(peer_address));
     c->stale = true;
     return ERR_OK;
 }
 
-enum err moving_find(struct cluster *c, uint64_t raft_id, const char *peer_address)
+enum err moving_set_override(struct cluster *c, uint64_t raft_id, const char *peer_address)
 {
     TRY(set_override(c, raft_id, peer_address));
     cluster_refresh(c);

@@ -13,7 +13,7 @@
 #include "cluster/health/internal.h"
 #include "cluster/limits.h"
 
-#define RENEW_CHECK_MS 500u
+#define REPAIR_CHECK_MS 500u
 
 /* The distinct digests that voters report for one index, and how many report each. */
 struct tally {
@@ -58,14 +58,14 @@ static void count_all(struct cluster *c, const struct store_mark *own, struct ta
     *t = (struct tally){ 0 };
     for (unsigned i = 0; i < n; i++) {
         const bool self = server[i].raft_id == c->self.raft_id;
-        const uint8_t *said =
+        const uint8_t *reported =
             self ? own->digest : digest_of(peer_find(c, server[i].raft_id), own->index);
         if (server[i].vote != REPLICA_VOTER) {
             continue;
         }
         t->voters++;
-        if (said != NULL) {
-            count_one(t, said);
+        if (reported != NULL) {
+            count_one(t, reported);
         }
     }
 }
@@ -89,17 +89,17 @@ static void evaluate(struct cluster *c, const struct store_mark *own, struct ver
 {
     struct tally t;
     count_all(c, own, &t);
-    const uint8_t *right = majority_of(&t);
-    if (right == NULL) {
+    const uint8_t *majority = majority_of(&t);
+    if (majority == NULL) {
         v->divergence_at = t.count > 1 ? own->index : v->divergence_at;
         return;
     }
-    if (memcmp(own->digest, right, DIGEST_SIZE) != 0) {
+    if (memcmp(own->digest, majority, DIGEST_SIZE) != 0) {
         v->own_at = own->index;
     }
     for (unsigned i = 0; i < c->peer_count; i++) {
-        const uint8_t *said = digest_of(c->peers[i], own->index);
-        if (said != NULL && memcmp(said, right, DIGEST_SIZE) != 0) {
+        const uint8_t *reported = digest_of(c->peers[i], own->index);
+        if (reported != NULL && memcmp(reported, majority, DIGEST_SIZE) != 0) {
             v->peer_at[i] = own->index;
         }
     }
@@ -117,13 +117,13 @@ static bool others_suffice(struct cluster *c, uint64_t applied)
         const struct peer *p = peer_find(c, server[i].raft_id);
         const bool votes = server[i].vote == REPLICA_VOTER;
         voters += votes ? 1 : 0;
-        const bool whole = peer_is_alive(p) && !p->damaged && !p->differs;
-        consistent += votes && whole && p->applied_index >= applied ? 1 : 0;
+        const bool healthy = peer_is_alive(p) && !p->damaged && !p->differs;
+        consistent += votes && healthy && p->applied_index >= applied ? 1 : 0;
     }
     return consistent > 0 && consistent * 2 >= voters;
 }
 
-bool compare_give_up(struct cluster *c, uint64_t applied, const char *why)
+bool compare_exit_damaged(struct cluster *c, uint64_t applied, const char *why)
 {
     char text[CLUSTER_TEXT];
     const uint64_t now_s = clock_wall_s(c->o.clock);
@@ -136,7 +136,7 @@ bool compare_give_up(struct cluster *c, uint64_t applied, const char *why)
         log_error("cannot mark the state as damaged: %s", syserr_text(e));
     }
     const uint64_t apart_s = now_s > before_s ? now_s - before_s : before_s - now_s;
-    if (c->o.stay_down != NULL && (e != ERR_OK || apart_s < LIMIT_RENEW_AGAIN_S)) {
+    if (c->o.stay_down != NULL && (e != ERR_OK || apart_s < LIMIT_REPEATED_DAMAGE_S)) {
         (void)snprintf(text, sizeof text,
                        "%s; it was damaged before: test this machine's memory and disk, then "
                        "start the member again",
@@ -148,7 +148,7 @@ bool compare_give_up(struct cluster *c, uint64_t applied, const char *why)
     return true;
 }
 
-static void say_peers(struct cluster *c, const struct verdict *v)
+static void update_peers(struct cluster *c, const struct verdict *v)
 {
     for (unsigned i = 0; i < c->peer_count; i++) {
         struct peer *p = c->peers[i];
@@ -162,7 +162,7 @@ static void say_peers(struct cluster *c, const struct verdict *v)
     }
 }
 
-static void say_divergence(struct cluster *c, uint64_t index)
+static void update_divergence(struct cluster *c, uint64_t index)
 {
     struct compare *k = &c->health->compare;
     const uint64_t now_ms = cluster_now_ms(c);
@@ -200,19 +200,19 @@ static void compare_all(struct cluster *c)
             evaluate(c, &k->recent[i], &v);
         }
     }
-    say_peers(c, &v);
-    say_divergence(c, v.divergence_at);
+    update_peers(c, &v);
+    update_divergence(c, v.divergence_at);
     if (v.own_at != 0) {
         char why[CLUSTER_TEXT];
         (void)snprintf(why, sizeof why, "its state at index %llu differs from the majority's",
                        (unsigned long long)v.own_at);
-        (void)compare_give_up(c, 0, why);
+        (void)compare_exit_damaged(c, 0, why);
     }
 }
 
 /* -- collecting digests -- */
 
-static bool is_held(const struct cluster *c)
+static bool is_damaged(const struct cluster *c)
 {
     return store_is_damaged(c->o.store);
 }
@@ -220,7 +220,7 @@ static bool is_held(const struct cluster *c)
 void compare_own(struct cluster *c, const struct store_view *v)
 {
     struct compare *k = &c->health->compare;
-    if (is_held(c)) {
+    if (is_damaged(c)) {
         k->own_count = 0; /* these digests must not count, even after the repair */
         memset(k->recent, 0, sizeof k->recent);
         return;
@@ -237,7 +237,7 @@ void compare_own(struct cluster *c, const struct store_view *v)
 
 void compare_heard(struct cluster *c)
 {
-    if (c->replica != NULL && !c->stopped && !is_held(c)) {
+    if (c->replica != NULL && !c->stopped && !is_damaged(c)) {
         compare_all(c);
     }
 }
@@ -248,9 +248,9 @@ static const struct peer *find_source(struct cluster *c)
 {
     for (unsigned i = 0; i < c->peer_count; i++) {
         struct compare *k = &c->health->compare;
-        const struct peer *p = c->peers[(k->turn + i) % c->peer_count];
+        const struct peer *p = c->peers[(k->next_peer + i) % c->peer_count];
         if (p->up && p->heard && !p->damaged && !p->differs) {
-            k->turn += i + 1;
+            k->next_peer += i + 1;
             return p;
         }
     }
@@ -259,13 +259,13 @@ static const struct peer *find_source(struct cluster *c)
 
 void compare_tick(struct cluster *c, uint64_t now_ms)
 {
-    if (!is_held(c) || now_ms < c->health->compare.next_ms) {
+    if (!is_damaged(c) || now_ms < c->health->compare.next_ms) {
         return;
     }
-    c->health->compare.next_ms = now_ms + RENEW_CHECK_MS;
+    c->health->compare.next_ms = now_ms + REPAIR_CHECK_MS;
     const struct peer *p = find_source(c);
     const enum err e =
-        p != NULL ? replica_renew(c->replica, p->row.raft_id, c->self.cluster_id) : ERR_BUSY;
+        p != NULL ? replica_repair(c->replica, p->row.raft_id, c->self.cluster_id) : ERR_BUSY;
     if (e != ERR_OK && e != ERR_BUSY) {
         log_warn("the damaged state cannot be replaced: %s", syserr_text(e));
     }

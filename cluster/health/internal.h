@@ -15,7 +15,7 @@ struct compare {
     unsigned own_count, recent_at;
     uint64_t divergence_since_ms, next_ms; /* divergence_since_ms is 0 while states agree */
     bool divergence;                       /* no majority agrees, so writes are refused */
-    unsigned turn;                         /* next peer to try as the source of a repair */
+    unsigned next_peer;                    /* next peer to try as the source of a repair */
 };
 void compare_own(struct cluster *c, const struct store_view *v); /* before our status is sent */
 void compare_heard(struct cluster *c);                           /* after a peer's status arrives */
@@ -23,7 +23,7 @@ void compare_tick(struct cluster *c, uint64_t now_ms);
 /* Exits the process because this member's state is damaged. Returns false instead if the other
  * members cannot continue without it. Only members that have applied the command at `applied`
  * count; 0 counts all. */
-bool compare_give_up(struct cluster *c, uint64_t applied, const char *why);
+bool compare_exit_damaged(struct cluster *c, uint64_t applied, const char *why);
 
 /* -- background store verification: scrubbing.c -- */
 
@@ -39,10 +39,10 @@ void scrubbing_status(const struct cluster *c, struct scrub *now, struct scrub *
 /* -- leader eligibility: leadership.c -- */
 
 struct leadership {
-    bool busy;                /* a leadership transfer is in progress */
-    bool leaving;             /* an orderly stop is waiting for the transfer */
-    bool stopping;            /* an orderly stop has begun, even on a follower */
-    uint64_t next_ms, fit_ms; /* time of the next check; when the core was last healthy */
+    bool busy;                    /* a leadership transfer is in progress */
+    bool leaving;                 /* an orderly stop is waiting for the transfer */
+    bool stopping;                /* an orderly stop has begun, even on a follower */
+    uint64_t next_ms, healthy_ms; /* time of the next check; when the core was last healthy */
     enum cluster_space space;
 };
 bool leadership_core_is_healthy(const struct cluster *c);
@@ -62,15 +62,15 @@ struct retire {          /* our retirement, requested by another member */
     size_t size;
     uint8_t membership[LIMIT_MEMBERSHIP];
 };
-enum err retire_ask(struct cluster *c,
-                    uint64_t raft_id,
-                    struct bytes membership,
-                    cluster_done_cb cb,
-                    void *arg) MUST_USE;
+enum err retire_request(struct cluster *c,
+                        uint64_t raft_id,
+                        struct bytes membership,
+                        cluster_done_cb cb,
+                        void *arg) MUST_USE;
 void retire_frame(struct guest *g, const struct frame *f);
 void retire_tick(struct cluster *c, uint64_t now_ms);
 void retire_stop(struct cluster *c);
-bool retire_under_way(const struct cluster *c);
+bool retire_in_progress(const struct cluster *c);
 
 /* -- member status gossip: status.c -- */
 
@@ -116,7 +116,7 @@ void raise_tick(struct cluster *c, uint64_t now_ms);
 
 /* -- this member's core capabilities: abilities.c -- */
 
-struct able {
+struct abilities_state {
     bool busy;
     uint64_t next_ms;
 };
@@ -126,19 +126,21 @@ void abilities_tick(struct cluster *c, uint64_t now_ms);
 
 struct moving {
     bool busy, warned, warned_of_name;
-    unsigned turn; /* next peer to receive the announcement */
+    unsigned next_peer; /* next peer to receive the announcement */
     uint64_t next_ms;
     struct {
         uint64_t raft_id; /* 0 marks a free slot */
-        char was[LIMIT_ADDRESS], is[LIMIT_ADDRESS];
-    } found[LIMIT_MEMBERS];
+        char stored[LIMIT_ADDRESS], actual[LIMIT_ADDRESS];
+    } overrides[LIMIT_MEMBERS];
 };
 void moving_tick(struct cluster *c, uint64_t now_ms); /* announces our own addresses */
 /* Implements cluster_override_address on the loop. The address is already validated. */
-enum err moving_find(struct cluster *c, uint64_t raft_id, const char *peer_address) MUST_USE;
+enum err moving_set_override(struct cluster *c,
+                             uint64_t raft_id,
+                             const char *peer_address) MUST_USE;
 /* Follows the address in a peer's latest hello, from the next tick on. */
 void moving_heard(struct cluster *c, const struct peer *p);
-void moving_correct(struct cluster *c, struct directory *rows); /* applies the overrides */
+void moving_apply_overrides(struct cluster *c, struct directory *rows); /* applies the overrides */
 
 struct health_state {
     struct compare compare;
@@ -149,7 +151,7 @@ struct health_state {
     struct membership membership;
     struct raising raising;
     struct moving moving;
-    struct able able;
+    struct abilities_state abilities;
 };
 
 #endif

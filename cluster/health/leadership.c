@@ -9,7 +9,7 @@
 #include "proto/service.h"
 #include "cluster/limits.h"
 
-#define WATCH_MS 500u
+#define CHECK_MS 500u
 #define UNANSWERED_HELLOS_MAX 2u
 
 bool leadership_core_is_healthy(const struct cluster *c)
@@ -25,7 +25,7 @@ bool leadership_core_is_healthy(const struct cluster *c)
 }
 
 /* Whether a peer is alive and undamaged, has disk space, and has the given `authorized` state. */
-static bool is_fit(struct cluster *c, uint64_t raft_id, bool authorized)
+static bool is_eligible(struct cluster *c, uint64_t raft_id, bool authorized)
 {
     const struct peer *p = peer_find(c, raft_id);
     return peer_is_alive(p) && p->authorized == authorized && !p->damaged && !p->differs &&
@@ -43,7 +43,7 @@ static unsigned find_targets(struct cluster *c, bool authorized, uint64_t *ids, 
         const struct replica_server *s = &server[i];
         const struct directory_row *row = directory_by_raft_id(&c->directory, s->raft_id);
         const bool votes = s->vote == REPLICA_VOTER && (row == NULL || !row->non_voting);
-        if (!votes || !is_fit(c, s->raft_id, authorized)) {
+        if (!votes || !is_eligible(c, s->raft_id, authorized)) {
             continue;
         }
         unsigned at = count++;
@@ -57,7 +57,7 @@ static unsigned find_targets(struct cluster *c, bool authorized, uint64_t *ids, 
     return count;
 }
 
-static void on_handed(void *arg, enum err e, uint64_t index)
+static void on_handed_over(void *arg, enum err e, uint64_t index)
 {
     struct cluster *c = arg;
     (void)index;
@@ -79,7 +79,8 @@ static enum err hand_over_to(struct cluster *c,
         return ERR_BUSY;
     }
     cluster_hold(c);
-    const enum err e = replica_hand_over(c->replica, ids, count, LIMIT_HAND_OVER_MS, on_handed, c);
+    const enum err e =
+        replica_hand_over(c->replica, ids, count, LIMIT_HAND_OVER_MS, on_handed_over, c);
     if (e != ERR_OK) {
         cluster_release(c);
         return e;
@@ -134,47 +135,47 @@ enum err leadership_hand_over(struct cluster *c, const char *why)
 /* -- monitoring disk space, the clock and the core -- */
 
 /* Reports the free bytes and directory of the log's disk or the store's, whichever has fewer. */
-static enum err find_room(const struct cluster *c, uint64_t *left, const char **dir)
+static enum err min_free_space(const struct cluster *c, uint64_t *free_bytes, const char **dir)
 {
     const char *const dirs[] = { c->raft_dir, store_dir(c->o.store) };
-    *left = UINT64_MAX;
+    *free_bytes = UINT64_MAX;
     for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++) {
         struct statvfs st;
         if (statvfs(dirs[i], &st) != 0) {
             return syserr("read the free space of %s", dirs[i]);
         }
-        const uint64_t has = (uint64_t)st.f_bavail * st.f_frsize;
-        *dir = has < *left ? dirs[i] : *dir;
-        *left = has < *left ? has : *left;
+        const uint64_t available = (uint64_t)st.f_bavail * st.f_frsize;
+        *dir = available < *free_bytes ? dirs[i] : *dir;
+        *free_bytes = available < *free_bytes ? available : *free_bytes;
     }
     return ERR_OK;
 }
 
 /* Classifies free space. To avoid flapping, recovering requires an extra eighth of the floor. */
-static enum cluster_space evaluate_space(const struct cluster *c, uint64_t left)
+static enum cluster_space evaluate_space(const struct cluster *c, uint64_t free_bytes)
 {
     const uint64_t floor = c->o.disk_floor != 0 ? c->o.disk_floor : LIMIT_DISK_FLOOR;
     const uint64_t low =
         2 * floor + (c->health->leadership.space >= CLUSTER_SPACE_LOW ? floor / 8 : 0);
-    const uint64_t least =
+    const uint64_t minimum =
         floor + (c->health->leadership.space == CLUSTER_SPACE_SHORT ? floor / 8 : 0);
-    if (left < least) {
+    if (free_bytes < minimum) {
         return CLUSTER_SPACE_SHORT;
     }
-    return left < low ? CLUSTER_SPACE_LOW : CLUSTER_SPACE_ENOUGH;
+    return free_bytes < low ? CLUSTER_SPACE_LOW : CLUSTER_SPACE_ENOUGH;
 }
 
-static void leadership_space(struct cluster *c)
+static void check_disk_space(struct cluster *c)
 {
     static const char *const texts[] = { "has free space again: accepting log entries",
                                          "is nearly full: this member avoids leadership",
                                          "is full: refusing log entries until space is freed" };
     const char *dir = NULL;
-    uint64_t left = 0;
-    if (find_room(c, &left, &dir) != ERR_OK) {
+    uint64_t free_bytes = 0;
+    if (min_free_space(c, &free_bytes, &dir) != ERR_OK) {
         return;
     }
-    const enum cluster_space space = evaluate_space(c, left);
+    const enum cluster_space space = evaluate_space(c, free_bytes);
     if (space == c->health->leadership.space) {
         return;
     }
@@ -207,9 +208,9 @@ bool leadership_clock_fits(void *cluster, uint64_t wall_s)
 }
 
 /* Returns the reason why this leader should transfer leadership, or NULL if there is none. */
-static const char *unhealthy_to_lead(const struct cluster *c,
-                                     const struct replica_status *s,
-                                     uint64_t now_ms)
+static const char *reason_to_step_down(const struct cluster *c,
+                                       const struct replica_status *s,
+                                       uint64_t now_ms)
 {
     if (c->directory.count > 0 && !c->directory.complete && s->visible_index > 1) {
         return "this member was removed";
@@ -227,7 +228,7 @@ static const char *unhealthy_to_lead(const struct cluster *c,
     if (!leadership_clock_fits((void *)(uintptr_t)c, clock_wall_s(c->o.clock))) {
         return "this member's clock is ahead of the others'";
     }
-    return now_ms - c->health->leadership.fit_ms > LIMIT_CORE_AWAY_MS
+    return now_ms - c->health->leadership.healthy_ms > LIMIT_CORE_AWAY_MS
                ? "this member's core is unavailable"
                : NULL;
 }
@@ -238,14 +239,14 @@ void leadership_tick(struct cluster *c, uint64_t now_ms)
     struct replica_status s;
     cluster_raft_status(c, &s);
     if (leadership_core_is_healthy(c) || s.role != REPLICA_LEADER) {
-        w->fit_ms = now_ms;
+        w->healthy_ms = now_ms;
     }
     if (now_ms < w->next_ms) {
         return;
     }
-    w->next_ms = now_ms + WATCH_MS;
-    leadership_space(c);
-    const char *why = s.role == REPLICA_LEADER ? unhealthy_to_lead(c, &s, now_ms) : NULL;
+    w->next_ms = now_ms + CHECK_MS;
+    check_disk_space(c);
+    const char *why = s.role == REPLICA_LEADER ? reason_to_step_down(c, &s, now_ms) : NULL;
     if (why != NULL) {
         (void)hand_over(c, false, why);
     }

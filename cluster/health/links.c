@@ -12,7 +12,7 @@ static unsigned own_group(struct cluster *c, uint64_t raft_id)
 
 void links_fill_status(struct cluster *c, void *status)
 {
-    static _Thread_local Ringkeep__PeerLink said[LIMIT_MEMBERS], *list[LIMIT_MEMBERS];
+    static _Thread_local Ringkeep__PeerLink entries[LIMIT_MEMBERS], *list[LIMIT_MEMBERS];
     Ringkeep__PeerStatus *s = status;
     s->links = list;
     s->n_links = 0;
@@ -20,7 +20,7 @@ void links_fill_status(struct cluster *c, void *status)
         const uint64_t raft_id = c->peers[i]->row.raft_id;
         const unsigned group = own_group(c, raft_id);
         if (group != 0) {
-            Ringkeep__PeerLink *l = &said[s->n_links];
+            Ringkeep__PeerLink *l = &entries[s->n_links];
             ringkeep__peer_link__init(l);
             l->raft_id = raft_id;
             l->group = group;
@@ -38,7 +38,7 @@ void links_heard(struct peer *p, const void *status)
     }
 }
 
-static unsigned heard_group(const struct peer *p, uint64_t raft_id)
+static unsigned reported_group(const struct peer *p, uint64_t raft_id)
 {
     for (unsigned i = 0; peer_is_alive(p) && i < p->link_count; i++) {
         if (p->links[i].raft_id == raft_id) {
@@ -58,7 +58,7 @@ void links_fill_member(struct cluster *c, struct cluster_member *m)
         } else if (other == c->self.raft_id) {
             m->groups[i] = own_group(c, m->raft_id); /* older releases report no groups */
         } else {
-            m->groups[i] = heard_group(p, other);
+            m->groups[i] = reported_group(p, other);
         }
     }
 }

@@ -13,7 +13,7 @@
 
 #define STEP_MS 200u
 #define RETRY_MS 1000u
-#define CAUGHT_UP 1000u /* maximum lag, in entries, of a standby that is promoted */
+#define MAX_LAG 1000u /* maximum lag, in entries, of a standby that is promoted */
 
 /* The Raft configuration and the wanted number of voters. `voters` excludes members that still vote
  * but are being removed or made non-voting. Their successors are thus promoted first, without which
@@ -64,8 +64,8 @@ static unsigned count_wanted(const struct cluster *c, bool leaving)
     unsigned members = 0;
     for (unsigned i = 0; i < c->directory.count; i++) {
         const struct directory_row *row = &c->directory.row[i];
-        const bool goes = leaving && row->raft_id == c->self.raft_id;
-        members += row->non_voting || goes ? 0 : 1;
+        const bool is_leaving = leaving && row->raft_id == c->self.raft_id;
+        members += row->non_voting || is_leaving ? 0 : 1;
     }
     if (members == 2 && c->directory.pair) {
         return 2;
@@ -79,24 +79,25 @@ static void read_plan(struct cluster *c, const struct replica_status *s, struct 
     memset(p, 0, sizeof *p);
     p->count = replica_servers(c->replica, p->server, LIMIT_MEMBERS);
     p->last_index = s->last_index;
-    p->leaving = retire_under_way(c);
+    p->leaving = retire_in_progress(c);
     p->wanted = count_wanted(c, p->leaving);
     for (unsigned i = 0; i < p->count; i++) {
         const uint64_t raft_id = p->server[i].raft_id;
-        const bool goes = (p->leaving && raft_id == c->self.raft_id) || is_non_voting(c, raft_id);
+        const bool is_leaving =
+            (p->leaving && raft_id == c->self.raft_id) || is_non_voting(c, raft_id);
         const bool votes = p->server[i].vote == REPLICA_VOTER;
         p->voting += votes ? 1 : 0;
-        p->voters += votes && !goes ? 1 : 0;
+        p->voters += votes && !is_leaving ? 1 : 0;
     }
 }
 
 static bool has_caught_up(struct cluster *c, const struct plan *p, const struct replica_server *s)
 {
-    return s->vote == REPLICA_STANDBY && s->match_index + CAUGHT_UP >= p->last_index &&
+    return s->vote == REPLICA_STANDBY && s->match_index + MAX_LAG >= p->last_index &&
            s->match_index > 0 && peer_is_alive(peer_find(c, s->raft_id));
 }
 
-static const struct replica_server *standby_of(struct cluster *c, const struct plan *p)
+static const struct replica_server *standby_to_promote(struct cluster *c, const struct plan *p)
 {
     const struct replica_server *first = NULL;
     unsigned ready = 0;
@@ -112,7 +113,7 @@ static const struct replica_server *standby_of(struct cluster *c, const struct p
 }
 
 /* Chooses another voter to demote to standby, preferring one that is unreachable. */
-static const struct replica_server *surplus_of(struct cluster *c, const struct plan *p)
+static const struct replica_server *voter_to_demote(struct cluster *c, const struct plan *p)
 {
     const struct replica_server *best = NULL;
     for (unsigned i = 0; i < p->count; i++) {
@@ -129,7 +130,7 @@ static const struct replica_server *surplus_of(struct cluster *c, const struct p
 
 /* Finds a non-voting member that is still a Raft voter. If that is this member, it transfers
  * leadership first (leadership.c). */
-static const struct replica_server *voting_reader(const struct cluster *c, const struct plan *p)
+static const struct replica_server *voter_to_exclude(const struct cluster *c, const struct plan *p)
 {
     for (unsigned i = 0; i < p->count; i++) {
         const struct replica_server *s = &p->server[i];
@@ -201,13 +202,14 @@ static enum err remove_extra(struct cluster *c, const struct plan *p)
 static enum err balance(struct cluster *c, const struct plan *p)
 {
     const struct replica_server *s = NULL;
-    if (p->voters < p->wanted && p->voting < LIMIT_VOTERS && (s = standby_of(c, p)) != NULL) {
+    if (p->voters < p->wanted && p->voting < LIMIT_VOTERS &&
+        (s = standby_to_promote(c, p)) != NULL) {
         return replica_assign(c->replica, s->raft_id, REPLICA_VOTER, on_changed, c);
     }
-    if (p->voters > 0 && (s = voting_reader(c, p)) != NULL) {
+    if (p->voters > 0 && (s = voter_to_exclude(c, p)) != NULL) {
         return replica_assign(c->replica, s->raft_id, REPLICA_STANDBY, on_changed, c);
     }
-    if (p->voters > p->wanted && !p->leaving && (s = surplus_of(c, p)) != NULL) {
+    if (p->voters > p->wanted && !p->leaving && (s = voter_to_demote(c, p)) != NULL) {
         return replica_assign(c->replica, s->raft_id, REPLICA_STANDBY, on_changed, c);
     }
     return ERR_NOTFOUND;

@@ -10,14 +10,14 @@
 #define POLL_MS 1000u
 
 /* The highest version that all members support, including non-voting members and Raft standbys. */
-static uint32_t known_to_all(struct cluster *c)
+static uint32_t common_version(struct cluster *c)
 {
-    uint32_t least = UINT32_MAX;
+    uint32_t lowest = UINT32_MAX;
     for (unsigned i = 0; i < c->directory.count; i++) {
-        const uint32_t known = peer_knows(c, c->directory.row[i].raft_id);
-        least = known < least ? known : least;
+        const uint32_t supported = peer_max_version(c, c->directory.row[i].raft_id);
+        lowest = supported < lowest ? supported : lowest;
     }
-    return least;
+    return lowest;
 }
 
 static void on_raised(void *arg, enum err e, const struct outcome *outcome)
@@ -45,7 +45,7 @@ void raise_tick(struct cluster *c, uint64_t now_ms)
     }
     r->next_ms = now_ms + POLL_MS;
     cluster_refresh(c);
-    m.version = known_to_all(c);
+    m.version = common_version(c);
     m.membership_version = c->directory.membership_version;
     if (!c->directory.complete || m.version <= c->directory.version || c->health->membership.busy ||
         !membership_is_settled(c)) {

@@ -81,7 +81,7 @@ void retire_frame(struct guest *g, const struct frame *f)
     guest_hold(g);
 }
 
-bool retire_under_way(const struct cluster *c)
+bool retire_in_progress(const struct cluster *c)
 {
     return c->health->retire.guest != NULL;
 }
@@ -112,14 +112,14 @@ void retire_stop(struct cluster *c)
 
 /* -- the member that requests the removal -- */
 
-struct asked {
+struct retire_call {
     cluster_done_cb cb;
     void *arg;
 };
 
 static void on_reply(void *arg, enum err e, const void *reply)
 {
-    struct asked a = *(struct asked *)arg;
+    struct retire_call a = *(struct retire_call *)arg;
     const Ringkeep__PeerReply *r = reply;
     free(arg);
     if (e == ERR_OK) {
@@ -130,15 +130,15 @@ static void on_reply(void *arg, enum err e, const void *reply)
     a.cb(a.arg, e, NULL);
 }
 
-enum err retire_ask(
+enum err retire_request(
     struct cluster *c, uint64_t raft_id, struct bytes membership, cluster_done_cb cb, void *arg)
 {
     Ringkeep__PeerRetire m = RINGKEEP__PEER_RETIRE__INIT;
-    struct asked *a = malloc(sizeof *a);
+    struct retire_call *a = malloc(sizeof *a);
     if (a == NULL) {
         return ERR_NOMEM;
     }
-    *a = (struct asked){ cb, arg };
+    *a = (struct retire_call){ cb, arg };
     m.membership.data = (uint8_t *)(uintptr_t)membership.data;
     m.membership.len = membership.size;
     const enum err e =

@@ -15,7 +15,7 @@ static void read_chunk(void *arg, struct store_txn *open)
                 &c->health->scrubbing.ended);
 }
 
-static void show_rows(const struct scrub *g)
+static void log_damaged_rows(const struct scrub *g)
 {
     char text[2 * STORE_KEY_MAX + 32];
     for (unsigned i = 0; i < g->damaged && i < LIMIT_SCRUB_ROWS; i++) {
@@ -39,13 +39,13 @@ static void evaluate(struct cluster *c, bool first)
     }
     c->health->scrubbing.evaluate_ms = cluster_now_ms(c) + LIMIT_SCRUB_EVALUATE_MS;
     if (first) {
-        show_rows(g);
+        log_damaged_rows(g);
     }
     (void)snprintf(why, sizeof why, "%llu rows of its state are damaged%s%s",
                    (unsigned long long)g->damaged,
                    g->differs ? ", the digest of the rows does not match the stored digest" : "",
                    g->error != ERR_OK ? ", pages cannot be read" : "");
-    if (!compare_give_up(c, 0, why) && first) {
+    if (!compare_exit_damaged(c, 0, why) && first) {
         log_error("%s; it keeps serving until the other members have a quorum without it", why);
     }
 }
@@ -63,7 +63,7 @@ static void evaluate_stuck(struct cluster *c)
     c->health->scrubbing.evaluate_ms = cluster_now_ms(c) + LIMIT_SCRUB_EVALUATE_MS;
     (void)snprintf(why, sizeof why, "the command at index %llu read a damaged row of its state",
                    (unsigned long long)s.stuck_index);
-    (void)compare_give_up(c, s.stuck_index, why);
+    (void)compare_exit_damaged(c, s.stuck_index, why);
 }
 
 static void on_read(void *arg)
@@ -103,8 +103,8 @@ void scrubbing_tick(struct cluster *c, uint64_t now_ms)
 
 void scrubbing_status(const struct cluster *c, struct scrub *now, struct scrub *last)
 {
-    static const struct scrub under_way = { .under_way = true };
+    static const struct scrub in_progress = { .in_progress = true };
     const struct scrubbing *s = &c->health->scrubbing;
-    *now = s->busy ? under_way : s->now;
+    *now = s->busy ? in_progress : s->now;
     *last = s->last;
 }

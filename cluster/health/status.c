@@ -43,28 +43,28 @@ static uint32_t own_restarting(const struct cluster *c)
 #define MARKS (LIMIT_MARKS + 1u)
 
 /* Storage for the digest marks of an outgoing PeerStatus. */
-struct said {
+struct mark_storage {
     Ringkeep__DigestMark mark[LIMIT_MARKS], *marks[LIMIT_MARKS];
 };
 
-static void say_marks(struct compare *k, struct said *said, Ringkeep__PeerStatus *m)
+static void fill_marks(struct compare *k, struct mark_storage *storage, Ringkeep__PeerStatus *m)
 {
     for (unsigned i = 0; i < k->own_count; i++) {
-        ringkeep__digest_mark__init(&said->mark[i]);
-        said->mark[i].index = k->own[i].index;
-        said->mark[i].digest.data = k->own[i].digest;
-        said->mark[i].digest.len = DIGEST_SIZE;
-        said->marks[i] = &said->mark[i];
+        ringkeep__digest_mark__init(&storage->mark[i]);
+        storage->mark[i].index = k->own[i].index;
+        storage->mark[i].digest.data = k->own[i].digest;
+        storage->mark[i].digest.len = DIGEST_SIZE;
+        storage->marks[i] = &storage->mark[i];
     }
     m->n_marks = k->own_count;
-    m->marks = said->marks;
+    m->marks = storage->marks;
 }
 
 static void send_status(struct cluster *c)
 {
     Ringkeep__PeerStatus m = RINGKEEP__PEER_STATUS__INIT;
     struct replica_status s;
-    struct said said;
+    struct mark_storage storage;
     uint8_t digest[DIGEST_SIZE];
     STORE_VIEW_SCOPED *view = NULL;
     if (store_view_open(c->o.store, &view) != ERR_OK) {
@@ -73,7 +73,7 @@ static void send_status(struct cluster *c)
     compare_own(c, view);
     store_view_digest(view, digest);
     cluster_raft_status(c, &s);
-    say_marks(&c->health->compare, &said, &m);
+    fill_marks(&c->health->compare, &storage, &m);
     m.has_damaged = 1;
     m.damaged = store_is_damaged(c->o.store) || s.stuck_index != 0;
     m.member_id.data = c->self.member_id;
@@ -107,7 +107,7 @@ static void send_status(struct cluster *c)
 
 /* -- receiving a peer's status -- */
 
-static void hear_mark(struct peer *p, uint64_t index, ProtobufCBinaryData digest)
+static void read_mark(struct peer *p, uint64_t index, ProtobufCBinaryData digest)
 {
     if (digest.len == DIGEST_SIZE && index != 0 && p->mark_count < MARKS) {
         p->marks[p->mark_count].index = index;
@@ -115,12 +115,12 @@ static void hear_mark(struct peer *p, uint64_t index, ProtobufCBinaryData digest
     }
 }
 
-static void hear_marks(struct peer *p, const Ringkeep__PeerStatus *m)
+static void read_marks(struct peer *p, const Ringkeep__PeerStatus *m)
 {
     p->mark_count = 0;
-    hear_mark(p, m->applied_index, m->digest);
+    read_mark(p, m->applied_index, m->digest);
     for (size_t i = 0; i < m->n_marks; i++) {
-        hear_mark(p, m->marks[i]->index, m->marks[i]->digest);
+        read_mark(p, m->marks[i]->index, m->marks[i]->digest);
     }
     p->damaged = m->has_damaged && m->damaged;
 }
@@ -129,7 +129,8 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    if (message_hear(&ringkeep__peer_status__descriptor, f->payload, &arena, &message) != ERR_OK) {
+    if (message_unpack_lenient(&ringkeep__peer_status__descriptor, f->payload, &arena, &message) !=
+        ERR_OK) {
         return;
     }
     const Ringkeep__PeerStatus *m = message;
@@ -152,7 +153,7 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     p->wall_s = m->wall_s;
     rollback_sync_status(c, p, m);
     p->space = m->space > CLUSTER_SPACE_SHORT ? CLUSTER_SPACE_SHORT : (enum cluster_space)m->space;
-    hear_marks(p, m);
+    read_marks(p, m);
     links_heard(p, m);
     moving_heard(c, p);
     compare_heard(c);
@@ -225,7 +226,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->service = p->service;
     m->stale_s = p->stale_s;
     m->space = p->space;
-    if (m->rollback == REPLICA_ROLLBACK_COMPLETE) {
+    if (m->rollback == REPLICA_ROLLBACK_NONE) {
         m->rollback = p->rollback;
         m->rollback_until = p->rollback_until;
     }
@@ -253,8 +254,8 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
         m->vote = vote_of(servers, count, row->raft_id);
         m->non_voting = row->non_voting;
         m->leader = s.leader_id == row->raft_id;
-        m->rollback = rollback_sync_rollback(c, row->raft_id, &m->rollback_until);
-        m->knows = peer_knows(c, row->raft_id);
+        m->rollback = rollback_sync_quarantine(c, row->raft_id, &m->rollback_until);
+        m->max_version = peer_max_version(c, row->raft_id);
         m->abilities = row->abilities;
         m->from_welcome = !c->directory.complete;
         m->listed_index = c->listed_index;
@@ -300,7 +301,7 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->restarting = 0;
         m->stale_s = 0;
         m->rollback_until = 0;
-        m->knows = 0;
+        m->max_version = 0;
         memset(m->groups, 0, sizeof m->groups);
         m->damaged = m->differs = false; /* `authorized` and `alive` already reflect damage */
         memset(m->digest, 0, sizeof m->digest);

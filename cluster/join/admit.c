@@ -53,10 +53,10 @@ static enum err check_free(struct cluster *c, const struct directory_row *row, c
         }
     }
     *text = "this member, or its Raft id, is already in the cluster";
-    const bool there = directory_by_member(dir, row->member_id) != NULL ||
-                       directory_by_raft_id(dir, row->raft_id) != NULL ||
-                       directory_by_hash(dir, row->spki_hash) != NULL;
-    return there ? ERR_EXISTS : ERR_OK;
+    const bool exists = directory_by_member(dir, row->member_id) != NULL ||
+                        directory_by_raft_id(dir, row->raft_id) != NULL ||
+                        directory_by_hash(dir, row->spki_hash) != NULL;
+    return exists ? ERR_EXISTS : ERR_OK;
 }
 
 const char admit_too_old[] = "the cluster requires a newer release: install that release on the "
@@ -68,7 +68,7 @@ static enum err check_dns_names(struct cluster *c, const struct applicant *a, co
     if (dns_names_in(a->member.peer_address, a->member.join_address) && !dns_names_usable(c)) {
         return ERR_RELEASE;
     }
-    for (unsigned i = 0; i < c->directory.count && a->knows < DNS_NAMES_SINCE; i++) {
+    for (unsigned i = 0; i < c->directory.count && a->max_version < DNS_NAMES_SINCE; i++) {
         if (dns_names_in(c->directory.row[i].peer_address, c->directory.row[i].join_address)) {
             return ERR_RELEASE;
         }
@@ -103,8 +103,8 @@ static enum err check_join(struct cluster *c,
         return ERR_BUSY;
     }
     cluster_refresh(c);
-    a->knows = b->member->has_knows ? b->member->knows : 1;
-    if (a->knows < c->directory.version) {
+    a->max_version = b->member->has_knows ? b->member->knows : 1;
+    if (a->max_version < c->directory.version) {
         *text = admit_too_old;
         return ERR_RELEASE;
     }
@@ -129,7 +129,7 @@ enum err admit_check(struct cluster *c,
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     *text = "the request is malformed";
-    TRY(message_hear(&ringkeep__clone_begin__descriptor, f->payload, &arena, &message));
+    TRY(message_unpack_lenient(&ringkeep__clone_begin__descriptor, f->payload, &arena, &message));
     const Ringkeep__CloneBegin *b = message;
     const uint32_t purpose = a->join ? CLONE_JOIN : CLONE_PEER_UNSEAL;
     if (b->purpose != purpose || b->request.len != sizeof a->request) {
@@ -191,7 +191,7 @@ enum err admit_enter(struct cluster *c,
     put.version = version;
     put.member = &row;
     put.has_knows = 1;
-    put.knows = a->knows;
+    put.knows = a->max_version;
     return forward_command(c, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, LIMIT_CALL_MS, cb, arg);
 }
 

@@ -9,7 +9,7 @@
 struct applicant {
     bool join;                      /* false if an existing member asks to be unsealed */
     struct directory_row member;    /* for a join: as the joiner claims */
-    uint32_t knows;                 /* for a join: its highest command version */
+    uint32_t max_version;           /* for a join: its highest command version */
     uint8_t request[CLONE_REQUEST]; /* the clone request from the applicant's core */
 };
 

@@ -16,7 +16,7 @@ enum joiner_step { JOINER_M1, JOINER_M2, JOINER_M3, JOINER_M4, JOINER_ENDED };
 struct joiner {
     struct joiner_options o;
     enum joiner_step step; /* the message that is awaited */
-    bool asking;           /* a core request is pending */
+    bool core_pending;     /* a core request is pending */
     bool closed, spent;
     uint64_t run;
 };
@@ -45,9 +45,9 @@ static void fail_core(struct joiner *t, enum err e)
 
 /* Call first in each core callback. Returns false if the core refused, or if the owner has closed
  * the joiner, which is then freed. */
-static bool core_agrees(struct joiner *t, enum err e)
+static bool core_succeeded(struct joiner *t, enum err e)
 {
-    t->asking = false;
+    t->core_pending = false;
     if (t->closed) {
         drop(t);
         return false;
@@ -58,12 +58,15 @@ static bool core_agrees(struct joiner *t, enum err e)
     return e == ERR_OK;
 }
 
-static enum err ask(struct joiner *t, unsigned command, struct bytes section, cluster_core_cb cb)
+static enum err call_core(struct joiner *t,
+                          unsigned command,
+                          struct bytes section,
+                          cluster_core_cb cb)
 {
     const struct cluster_core *core = t->o.c->o.core;
-    t->asking = true;
+    t->core_pending = true;
     const enum err e = core->ask(core->impl, command, 0, 0, &section, 1, cb, t);
-    t->asking = e == ERR_OK;
+    t->core_pending = e == ERR_OK;
     return e;
 }
 
@@ -83,7 +86,7 @@ static void on_m2(void *arg, enum err e, uint64_t number, const struct bytes *se
 {
     struct joiner *t = arg;
     (void)number;
-    if (!core_agrees(t, e)) {
+    if (!core_succeeded(t, e)) {
         return;
     }
     t->step = JOINER_M3;
@@ -94,12 +97,12 @@ static void on_m2(void *arg, enum err e, uint64_t number, const struct bytes *se
     }
 }
 
-static void log_words(struct bytes words)
+static void log_fingerprint(struct bytes fingerprint)
 {
     char text[64];
-    const size_t size = words.size < sizeof text ? words.size : sizeof text - 1;
+    const size_t size = fingerprint.size < sizeof text ? fingerprint.size : sizeof text - 1;
     if (size > 0) {
-        memcpy(text, words.data, size);
+        memcpy(text, fingerprint.data, size);
         text[size] = '\0';
         log_info("this member's core received the SMK: fingerprint %s", text);
     }
@@ -109,10 +112,10 @@ static void on_m4(void *arg, enum err e, uint64_t number, const struct bytes *se
 {
     struct joiner *t = arg;
     (void)number;
-    if (!core_agrees(t, e)) {
+    if (!core_succeeded(t, e)) {
         return;
     }
-    log_words(sections[3]);
+    log_fingerprint(sections[3]);
     t->step = JOINER_ENDED;
     e = send_clone(t, FRAME_CLONE_M4, sections[0]);
     if (e != ERR_OK) {
@@ -120,7 +123,7 @@ static void on_m4(void *arg, enum err e, uint64_t number, const struct bytes *se
                     "the donor disconnected before it learned that the core has the SMK", true);
         return;
     }
-    t->o.given(t->o.arg);
+    t->o.succeeded(t->o.arg);
 }
 
 static enum err take_message(struct joiner *t, const Ringkeep__PeerReply *r)
@@ -132,10 +135,10 @@ static enum err take_message(struct joiner *t, const Ringkeep__PeerReply *r)
     if (t->step == JOINER_M1) {
         t->run = r->clone_run;
         t->step = JOINER_M2;
-        return ask(t, CORE_CLONE_M2, message, on_m2);
+        return call_core(t, CORE_CLONE_M2, message, on_m2);
     }
     t->step = JOINER_M4;
-    return ask(t, CORE_CLONE_M4, message, on_m4);
+    return call_core(t, CORE_CLONE_M4, message, on_m4);
 }
 
 void joiner_reply(struct joiner *t, enum err e, const void *reply)
@@ -184,7 +187,7 @@ void joiner_close(struct joiner *t)
     }
     t->closed = true;
     t->step = JOINER_ENDED;
-    if (!t->asking) {
+    if (!t->core_pending) {
         drop(t);
     }
 }

@@ -60,7 +60,7 @@ static void on_visible(void *arg, enum err e, uint64_t index)
         return;
     }
     cluster_refresh(c);
-    m.version = store_knows(c->o.store);
+    m.version = store_max_version(c->o.store);
     m.membership_version = c->directory.membership_version;
     if (m.version <= c->directory.version ||
         forward_command(c, RINGKEEP__COMMAND__OP_CLUSTER_RAISE, &m, LIMIT_REQUEST_MS, on_raised,
@@ -129,7 +129,7 @@ enum err create_begin(struct cluster *c,
     cluster_hold(c);
     const enum err e = start(k, buf_bytes(&command));
     if (e != ERR_OK) {
-        c->phase = c->has_facts ? CLUSTER_CREATING : CLUSTER_IDLE;
+        c->phase = c->has_local_state ? CLUSTER_CREATING : CLUSTER_IDLE;
         free(k);
         cluster_release(c);
     }

@@ -54,7 +54,7 @@ static void drop(struct donor *d)
     cluster_release(c);
 }
 
-static void rest(struct donor *d)
+static void reset(struct donor *d)
 {
     d->step = DONOR_IDLE;
     d->run = 0;
@@ -70,7 +70,7 @@ static void refuse(struct donor *d, enum err e, const char *text)
 {
     char hex[CLUSTER_HEX];
     log_security(class_of(d), cluster_hex(d->who.member.member_id, hex), text, err_name(e));
-    rest(d);
+    reset(d);
     if (d->link == NULL) {
         drop(d);
         return;
@@ -85,7 +85,7 @@ static void refuse_core(struct donor *d, enum err e)
     refuse(d, e, text);
 }
 
-static void sent(struct donor *d, enum err e)
+static void check_sent(struct donor *d, enum err e)
 {
     if (e != ERR_OK) {
         link_close(d->link, ERR_BUSY, "the peer is not reading its replies");
@@ -100,7 +100,7 @@ static void answer_message(struct donor *d, struct bytes message)
     r.clone_message.len = message.size;
     r.has_clone_run = 1;
     r.clone_run = d->run;
-    sent(d, link_send(d->link, d->type | FRAME_REPLY, d->frame, &r));
+    check_sent(d, link_send(d->link, d->type | FRAME_REPLY, d->frame, &r));
 }
 
 /* Marks the donor busy if an asynchronous step has started (e is ERR_OK), and otherwise refuses. */
@@ -124,7 +124,7 @@ static bool resume(struct donor *d)
 }
 
 /* Like resume, for a core callback. Also refuses and returns false if the core failed. */
-static bool core_agrees(struct donor *d, enum err e)
+static bool core_succeeded(struct donor *d, enum err e)
 {
     if (!resume(d)) {
         return false;
@@ -135,12 +135,12 @@ static bool core_agrees(struct donor *d, enum err e)
     return e == ERR_OK;
 }
 
-static enum err ask(struct donor *d,
-                    unsigned command,
-                    uint64_t number,
-                    const struct bytes *sections,
-                    unsigned count,
-                    cluster_core_cb cb)
+static enum err call_core(struct donor *d,
+                          unsigned command,
+                          uint64_t number,
+                          const struct bytes *sections,
+                          unsigned count,
+                          cluster_core_cb cb)
 {
     const struct cluster_core *core = d->c->o.core;
     return core->ask(core->impl, command, 0, number, sections, count, cb, d);
@@ -151,7 +151,7 @@ static enum err ask(struct donor *d,
 static void on_m1(void *arg, enum err e, uint64_t run, const struct bytes *sections)
 {
     struct donor *d = arg;
-    if (!core_agrees(d, e)) {
+    if (!core_succeeded(d, e)) {
         return;
     }
     d->run = run;
@@ -188,7 +188,7 @@ static enum err read_rows(struct donor *d, struct known_rows *k)
     return e == ERR_NOTFOUND ? ERR_IDENTITY : e;
 }
 
-static enum err ask_m1(struct donor *d, const struct known_rows *k)
+static enum err request_m1(struct donor *d, const struct known_rows *k)
 {
     const uint8_t spent = k->invite != NULL && k->invite->spent ? 1 : 0;
     const bool signed_heartbeat = k->member != NULL && k->member->has_signed_heartbeat;
@@ -203,7 +203,7 @@ static enum err ask_m1(struct donor *d, const struct known_rows *k)
         bytes_of(k->cluster->membership.data, k->cluster->membership.len),
     };
     const uint64_t purpose = d->who.join ? CLONE_JOIN : CLONE_PEER_UNSEAL;
-    return ask(d, CORE_CLONE_M1, purpose, sections, 5, on_m1);
+    return call_core(d, CORE_CLONE_M1, purpose, sections, 5, on_m1);
 }
 
 static void on_visible(void *arg, enum err e, uint64_t index)
@@ -219,7 +219,7 @@ static void on_visible(void *arg, enum err e, uint64_t index)
         e = ERR_TOKEN;
     }
     if (e == ERR_OK) {
-        e = ask_m1(d, &k);
+        e = request_m1(d, &k);
     }
     known_drop(&k);
     await(d, e, e == ERR_TOKEN ? "the invite is unknown, expired or already used" : NULL);
@@ -243,7 +243,7 @@ static void on_barrier(void *arg, enum err e, uint64_t index)
 static void on_begin(struct donor *d, const struct frame *f)
 {
     const char *text = "";
-    rest(d);
+    reset(d);
     const enum err e = admit_check(d->c, d->link, f, &d->who, &text);
     if (e != ERR_OK) {
         refuse(d, e, text);
@@ -264,7 +264,7 @@ static void on_m3(void *arg, enum err e, uint64_t number, const struct bytes *se
 {
     struct donor *d = arg;
     (void)number;
-    if (!core_agrees(d, e)) {
+    if (!core_succeeded(d, e)) {
         return;
     }
     d->step = DONOR_M3_SENT;
@@ -278,13 +278,13 @@ static enum err read_cluster(struct store *store, Ringkeep__ClusterRow **out)
     return query_cluster(view, out);
 }
 
-static void give(struct donor *d)
+static void request_m3(struct donor *d)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     enum err e = read_cluster(d->c->o.store, &row);
     if (e == ERR_OK) {
         const struct bytes record = bytes_of(row->cluster_record.data, row->cluster_record.len);
-        e = ask(d, CORE_CLONE_M3, d->run, &record, 1, on_m3);
+        e = call_core(d, CORE_CLONE_M3, d->run, &record, 1, on_m3);
     }
     await(d, e, NULL);
 }
@@ -300,10 +300,10 @@ static void on_spent(void *arg, enum err e, const struct outcome *outcome)
         refuse(d, e, "the invite could not be marked as used: create a new one");
         return;
     }
-    give(d);
+    request_m3(d);
 }
 
-static void spend(struct donor *d)
+static void spend_invite(struct donor *d)
 {
     Ringkeep__InviteSpend m = RINGKEEP__INVITE_SPEND__INIT;
     m.invite_id.data = d->who.request + CLONE_REQUEST_INVITE;
@@ -313,12 +313,12 @@ static void spend(struct donor *d)
     await(d, e, NULL);
 }
 
-static void log_words(const struct donor *d, struct bytes words)
+static void log_fingerprint(const struct donor *d, struct bytes fingerprint)
 {
     char text[64];
-    const size_t size = words.size < sizeof text ? words.size : sizeof text - 1;
+    const size_t size = fingerprint.size < sizeof text ? fingerprint.size : sizeof text - 1;
     if (size > 0) {
-        memcpy(text, words.data, size);
+        memcpy(text, fingerprint.data, size);
     }
     text[size] = '\0';
     log_info("%s of %s: fingerprint %s", class_of(d), d->who.member.name, text);
@@ -328,15 +328,15 @@ static void on_checked(void *arg, enum err e, uint64_t number, const struct byte
 {
     struct donor *d = arg;
     (void)number;
-    if (!core_agrees(d, e)) {
+    if (!core_succeeded(d, e)) {
         return;
     }
     if (!d->who.join) {
-        give(d);
+        request_m3(d);
         return;
     }
-    log_words(d, sections[0]);
-    spend(d);
+    log_fingerprint(d, sections[0]);
+    spend_invite(d);
 }
 
 /* -- M4 -------------------------------------------------------------------------------------- */
@@ -352,12 +352,12 @@ static void on_row_visible(void *arg, enum err e, uint64_t index)
     d->busy = false;
     log_security("join", cluster_hex(d->who.member.member_id, hex),
                  "joined; this member was the donor", err_name(ERR_OK));
-    rest(d);
+    reset(d);
     if (d->link == NULL) {
         drop(d);
         return;
     }
-    sent(d, admit_welcome(d->c, &d->who, d->link, d->type, d->frame));
+    check_sent(d, admit_welcome(d->c, &d->who, d->link, d->type, d->frame));
 }
 
 static void on_listed(void *arg, enum err e, const struct outcome *outcome)
@@ -401,7 +401,7 @@ static void on_done(void *arg, enum err e, uint64_t number, const struct bytes *
     }
     log_security("inherit", cluster_hex(d->who.member.member_id, hex),
                  "received the SMK from this member", err_name(ERR_OK));
-    rest(d);
+    reset(d);
     if (d->link == NULL) {
         drop(d);
         return;
@@ -412,7 +412,7 @@ static void on_done(void *arg, enum err e, uint64_t number, const struct bytes *
 static void finish(struct donor *d)
 {
     const struct bytes m4 = bytes_of(d->message, d->message_size);
-    const enum err e = ask(d, CORE_CLONE_DONE, d->run, &m4, 1, on_done);
+    const enum err e = call_core(d, CORE_CLONE_DONE, d->run, &m4, 1, on_done);
     await(d, e, NULL);
 }
 
@@ -434,7 +434,7 @@ static void show_membership(struct donor *d)
     if (e == ERR_OK) {
         const struct bytes membership = bytes_of(row->membership.data, row->membership.len);
         d->membership_version = row->membership_version;
-        e = ask(d, CORE_MEMBERSHIP_SEEN, 0, &membership, 1, on_membership_seen);
+        e = call_core(d, CORE_MEMBERSHIP_SEEN, 0, &membership, 1, on_membership_seen);
     }
     await(d, e, NULL);
 }
@@ -465,7 +465,7 @@ static void on_m2(struct donor *d, const struct frame *f)
     enum err e = read_step(d, f, DONOR_M1_SENT);
     if (e == ERR_OK) {
         const struct bytes m2 = bytes_of(d->message, d->message_size);
-        e = ask(d, CORE_CLONE_CHECK, d->run, &m2, 1, on_checked);
+        e = call_core(d, CORE_CLONE_CHECK, d->run, &m2, 1, on_checked);
     }
     await(d, e, "handshake message 2 is out of sequence");
 }

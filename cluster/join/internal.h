@@ -40,7 +40,7 @@ struct joiner_options {
     /* Sends a CLONE_* message. The owner passes the answer to joiner_reply. */
     enum err (*send)(void *arg, unsigned type, const void *message);
     /* The core has the SMK and M4 was sent. The owner handles the answer to M4. */
-    void (*given)(void *arg);
+    void (*succeeded)(void *arg);
     /* Called instead of `succeeded`. `spent` means that the donor may have used up the invite. */
     void (*failed)(void *arg, enum err e, const char *text, bool spent);
     void *arg;
@@ -71,7 +71,7 @@ struct peer_unseal {
     bool busy, refused;
     struct joiner *joiner;
     uint64_t next_ms, donor_raft_id;
-    unsigned turn; /* next peer to try as the donor */
+    unsigned next_peer; /* next peer to try as the donor */
 };
 void peer_unseal_tick(struct cluster *c, uint64_t now_ms);
 void peer_unseal_later(struct cluster *c); /* delays the first attempt */
@@ -88,7 +88,7 @@ struct recovery {
 void recover_start(struct cluster *c); /* call after loading the local state */
 void recover_tick(struct cluster *c, uint64_t now_ms);
 /* Reads the recovery epoch from the replicated state, not from this member's local state. */
-enum err recover_recovery_epoch(struct store *store, uint8_t out[ID_SIZE]) MUST_USE;
+enum err recover_stored_epoch(struct store *store, uint8_t out[ID_SIZE]) MUST_USE;
 
 /* Durably records that the member must renew its ticket key in this recovery epoch. */
 enum err renew_mark(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE]) MUST_USE;

@@ -30,7 +30,7 @@ struct join {
     uint8_t request[CLONE_REQUEST];
     uint8_t member_id[ID_SIZE];
     char addresses[JOIN_ADDRESSES][LIMIT_ADDRESS];
-    unsigned count, at, patience_ms;
+    unsigned count, at, timeout_ms;
     struct link *link;
     struct joiner *joiner;
     uint64_t deadline_ms, next_frame;
@@ -59,7 +59,7 @@ static void finish(struct join *j, enum err e, const char *text)
     log_security("join", cluster_hex(j->member_id, hex), copy, err_name(e));
     j->ended = true;
     c->join->join = NULL;
-    c->phase = c->has_facts ? CLUSTER_MEMBER : CLUSTER_IDLE;
+    c->phase = c->has_local_state ? CLUSTER_MEMBER : CLUSTER_IDLE;
     joiner_close(j->joiner);
     j->joiner = NULL;
     if (j->link != NULL) {
@@ -74,7 +74,7 @@ static void finish(struct join *j, enum err e, const char *text)
     cb(arg, e, copy);
 }
 
-static bool is_worth_another(enum err e)
+static bool should_try_next_address(enum err e)
 {
     return err_class_of(e) == ERR_CLASS_RETRY || e == ERR_WRONG_STATE || e == ERR_PROTOCOL;
 }
@@ -94,20 +94,20 @@ static void next_address(struct join *j, enum err e, const char *text)
 static void on_failed(void *arg, enum err e, const char *text, bool spent)
 {
     struct join *j = arg;
-    char all[CLUSTER_TEXT];
-    if (!spent && is_worth_another(e)) {
+    char full_text[CLUSTER_TEXT];
+    if (!spent && should_try_next_address(e)) {
         next_address(j, e, text);
         return;
     }
     /* The donor's core never reveals why it refused. The usual cause is a wrong domain secret. */
     (void)snprintf(
-        all, sizeof all, "%s%s", text,
+        full_text, sizeof full_text, "%s%s", text,
         e == ERR_REFUSED
             ? ": the domain secret (shown by cluster create) or the invite is wrong; five failures "
               "invalidate an invite, then create another: ringkeep member invite"
         : spent ? "; the invite may be used up: create a new one with ringkeep member invite"
                 : "");
-    finish(j, e, all);
+    finish(j, e, full_text);
 }
 
 /* -- the welcome message -- */
@@ -133,7 +133,8 @@ static void on_welcome(struct join *j, const struct frame *f)
     struct cluster *c = j->c;
     void *message = NULL;
     char text[CLUSTER_TEXT] = "the donor's welcome message is malformed";
-    enum err e = message_hear(&ringkeep__join_welcome__descriptor, f->payload, &arena, &message);
+    enum err e =
+        message_unpack_lenient(&ringkeep__join_welcome__descriptor, f->payload, &arena, &message);
     const Ringkeep__JoinWelcome *w = message;
     if (e == ERR_OK && w->error != ERR_OK) {
         finish(j, err_from_wire(w->error),
@@ -151,7 +152,7 @@ static void on_welcome(struct join *j, const struct frame *f)
         return;
     }
     j->step = JOIN_CATCH_UP;
-    j->deadline_ms = cluster_now_ms(c) + j->patience_ms;
+    j->deadline_ms = cluster_now_ms(c) + j->timeout_ms;
     link_close(j->link, ERR_CANCELLED, "welcomed");
 }
 
@@ -163,7 +164,7 @@ static enum err send_clone(void *arg, unsigned type, const void *message)
     return link_send(j->link, type, ++j->next_frame, message);
 }
 
-static void on_given(void *arg)
+static void on_smk_received(void *arg)
 {
     struct join *j = arg;
     joiner_close(j->joiner);
@@ -180,7 +181,7 @@ static void describe_self(struct join *j, Ringkeep__MemberRowJoin *m)
     DIRECTORY_COPY(m, &own);
     m->wall_s = clock_wall_s(c->o.clock);
     m->has_knows = 1;
-    m->knows = store_knows(c->o.store);
+    m->knows = store_max_version(c->o.store);
     m->has_non_voting = j->non_voting;
     m->non_voting = j->non_voting;
 }
@@ -191,7 +192,7 @@ static void on_ready(void *arg, struct link *l)
     Ringkeep__CloneBegin b = RINGKEEP__CLONE_BEGIN__INIT;
     Ringkeep__MemberRowJoin m = RINGKEEP__MEMBER_ROW_JOIN__INIT;
     const struct joiner_options o = {
-        .c = j->c, .send = send_clone, .given = on_given, .failed = on_failed, .arg = j
+        .c = j->c, .send = send_clone, .succeeded = on_smk_received, .failed = on_failed, .arg = j
     };
     describe_self(j, &m);
     b.purpose = CLONE_JOIN;
@@ -222,7 +223,7 @@ static void on_frame(void *arg, struct link *l, const struct frame *f)
         return;
     }
     const enum err e =
-        message_hear(&ringkeep__peer_reply__descriptor, f->payload, &arena, &message);
+        message_unpack_lenient(&ringkeep__peer_reply__descriptor, f->payload, &arena, &message);
     joiner_reply(j->joiner, e, message);
 }
 
@@ -330,7 +331,7 @@ enum err join_begin(struct cluster *c,
     j->c = c;
     j->cb = cb;
     j->arg = arg;
-    j->patience_ms = joining->patience_ms;
+    j->timeout_ms = joining->timeout_ms;
     j->count = count;
     j->non_voting = joining->non_voting;
     memcpy(j->request, joining->request.data, joining->request.size);

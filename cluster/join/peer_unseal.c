@@ -15,12 +15,12 @@
 #include "peer.pb-c.h"
 
 #define PAUSE_MS 2000u
-#define NOBODY_MS 500u
+#define NO_DONOR_MS 500u
 #define FIRST_MS 500u
-#define AGAIN_MS 5000u
+#define AFTER_SUCCESS_MS 5000u
 #define REPLY_MS 10000u
 /* Offset of the version in a signed login key statement (docs/internals/formats.md 3). */
-#define LOGIN_KEY_VERSION 32u
+#define LOGIN_KEY_VERSION_OFFSET 32u
 
 static bool is_authorized(const struct cluster *c)
 {
@@ -60,14 +60,14 @@ static void on_failed(void *arg, enum err e, const char *text, bool spent)
     end(c, PAUSE_MS);
 }
 
-static void on_given(void *arg)
+static void on_smk_received(void *arg)
 {
     struct cluster *c = arg;
     char hex[CLUSTER_HEX];
     log_security("inherit", cluster_hex(c->self.member_id, hex),
                  "this member's core was unsealed from a peer", err_name(ERR_OK));
     c->join->peer_unseal.refused = false;
-    end(c, AGAIN_MS);
+    end(c, AFTER_SUCCESS_MS);
     if (c->o.on_authorized != NULL) {
         c->o.on_authorized(c->o.arg);
     }
@@ -92,7 +92,7 @@ static enum err begin(struct cluster *c, struct bytes request)
 {
     Ringkeep__CloneBegin b = RINGKEEP__CLONE_BEGIN__INIT;
     const struct joiner_options o = {
-        .c = c, .send = send_clone, .given = on_given, .failed = on_failed, .arg = c
+        .c = c, .send = send_clone, .succeeded = on_smk_received, .failed = on_failed, .arg = c
     };
     b.purpose = CLONE_PEER_UNSEAL;
     b.request.data = (uint8_t *)(uintptr_t)request.data;
@@ -119,14 +119,14 @@ struct newest {
     uint64_t own, version, raft_id;
 };
 
-static enum err check_at_key(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
+static enum err compare_login_key(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
 {
     struct newest *n = arg;
     (void)key;
-    if (!m->has_login_key || m->login_key.len < LOGIN_KEY_VERSION + 8) {
+    if (!m->has_login_key || m->login_key.len < LOGIN_KEY_VERSION_OFFSET + 8) {
         return ERR_OK;
     }
-    const uint64_t version = get_u64(m->login_key.data + LOGIN_KEY_VERSION);
+    const uint64_t version = get_u64(m->login_key.data + LOGIN_KEY_VERSION_OFFSET);
     const struct peer *p = peer_find(n->c, m->raft_id);
     if (m->raft_id == n->c->self.raft_id) {
         n->own = version;
@@ -144,7 +144,7 @@ static bool find_newer(struct cluster *c)
     STORE_VIEW_SCOPED *view = NULL;
     struct newest n = { .c = c };
     const bool found = store_view_open(c->o.store, &view) == ERR_OK &&
-                       query_each_member(view, bytes_of(NULL, 0), check_at_key, &n) == ERR_OK;
+                       query_each_member(view, bytes_of(NULL, 0), compare_login_key, &n) == ERR_OK;
     if (!found || n.own == 0 || n.version <= n.own) {
         return false;
     }
@@ -156,10 +156,10 @@ static bool choose_donor(struct cluster *c)
 {
     struct peer_unseal *in = &c->join->peer_unseal;
     for (unsigned i = 0; i < c->peer_count; i++) {
-        const struct peer *p = c->peers[(in->turn + i) % c->peer_count];
+        const struct peer *p = c->peers[(in->next_peer + i) % c->peer_count];
         if (p->heard && p->authorized && peer_is_up(c, p->row.raft_id)) {
             in->donor_raft_id = p->row.raft_id;
-            in->turn = (in->turn + i + 1) % c->peer_count;
+            in->next_peer = (in->next_peer + i + 1) % c->peer_count;
             return true;
         }
     }
@@ -167,7 +167,7 @@ static bool choose_donor(struct cluster *c)
 }
 
 /* Starts unsealing in the core. The membership history lets it trust a donor that joined later. */
-static enum err ask_request(struct cluster *c)
+static enum err begin_in_core(struct cluster *c)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -189,12 +189,12 @@ static void try_peer_unseal(struct cluster *c, uint64_t now_ms)
     if (wanted != 0) {
         in->donor_raft_id = wanted;
     } else if (is_authorized(c) ? !find_newer(c) : !choose_donor(c)) {
-        in->next_ms = now_ms + NOBODY_MS;
+        in->next_ms = now_ms + NO_DONOR_MS;
         return;
     }
     in->busy = true;
     cluster_hold(c);
-    const enum err e = ask_request(c);
+    const enum err e = begin_in_core(c);
     if (e != ERR_OK) {
         end(c, PAUSE_MS);
         cluster_release(c);

@@ -12,25 +12,25 @@
 #include "keyring/store/query.h"
 
 #define PROPOSE_MS LIMIT_CALL_MS
-#define AGAIN_MS 1000u
+#define RETRY_MS 1000u
 
-enum err recover_recovery_epoch(struct store *store, uint8_t out[ID_SIZE])
+enum err recover_stored_epoch(struct store *store, uint8_t out[ID_SIZE])
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     TRY(store_view_open(store, &view));
     TRY(query_cluster(view, &row));
-    const bool good = row->recovery_epoch.len == ID_SIZE;
-    if (good) {
+    const bool valid = row->recovery_epoch.len == ID_SIZE;
+    if (valid) {
         memcpy(out, row->recovery_epoch.data, ID_SIZE);
     }
-    return good ? ERR_OK : ERR_CORRUPT;
+    return valid ? ERR_OK : ERR_CORRUPT;
 }
 
 void recover_start(struct cluster *c)
 {
     struct recovery *r = &c->join->recovery;
-    r->pending = recover_recovery_epoch(c->o.store, r->from) == ERR_OK &&
+    r->pending = recover_stored_epoch(c->o.store, r->from) == ERR_OK &&
                  memcmp(r->from, c->self.recovery_epoch, ID_SIZE) != 0;
     if (r->pending) {
         log_warn("this member was recovered and starts a new recovery epoch; other members must "
@@ -76,7 +76,7 @@ void recover_tick(struct cluster *c, uint64_t now_ms)
     if (!r->pending || r->busy || now_ms < r->next_ms || !s.leader_ready) {
         return;
     }
-    r->next_ms = now_ms + AGAIN_MS;
+    r->next_ms = now_ms + RETRY_MS;
     r->busy = true;
     cluster_hold(c);
     if (propose(c) != ERR_OK) {

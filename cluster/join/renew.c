@@ -34,9 +34,9 @@ bool renew_is_due(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE])
     if (fd < 0) {
         return errno != ENOENT;
     }
-    const bool whole = read(fd, found, sizeof found) == (ssize_t)sizeof found;
+    const bool complete = read(fd, found, sizeof found) == (ssize_t)sizeof found;
     (void)close(fd);
-    return !whole || memcmp(found, recovery_epoch, ID_SIZE) == 0;
+    return !complete || memcmp(found, recovery_epoch, ID_SIZE) == 0;
 }
 
 enum err renew_done(const char *raft_dir)

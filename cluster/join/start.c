@@ -19,7 +19,7 @@ enum err start_is_fresh(struct cluster *c)
     if (e == ERR_IO) {
         return e;
     }
-    return e == ERR_NOTFOUND && !c->has_facts ? ERR_OK : ERR_EXISTS;
+    return e == ERR_NOTFOUND && !c->has_local_state ? ERR_OK : ERR_EXISTS;
 }
 
 /* -- replica events -- */
@@ -85,7 +85,7 @@ static enum err open_replica(struct cluster *c, struct replica **out)
                                        .on_role = on_role,
                                        .on_applied = on_applied,
                                        .ask_term = reads_ask_term,
-                                       .keep_rollback = rollback_sync_keep,
+                                       .keep_rollback = rollback_sync_save,
                                        .rollback = rollback_sync_load(c),
                                        .run = random_u64(c->o.random),
                                        .event_arg = c };
@@ -113,7 +113,7 @@ enum err start_replica(
         return e;
     }
     c->replica = r;
-    c->has_facts = true;
+    c->has_local_state = true;
     c->stale = true;
     cluster_refresh(c);
     return replica_start(r, text, text_size);

@@ -11,7 +11,7 @@
 #include "peer.pb-c.h"
 #include "proto/frame.h"
 
-static bool take(ProtobufCBinaryData from, uint8_t *to, size_t size)
+static bool copy_exact(ProtobufCBinaryData from, uint8_t *to, size_t size)
 {
     if (from.len != size) {
         return false;
@@ -20,7 +20,7 @@ static bool take(ProtobufCBinaryData from, uint8_t *to, size_t size)
     return true;
 }
 
-#define TEXT(to, from) (snprintf((to), sizeof(to), "%s", (from)) < (int)sizeof(to))
+#define COPY_TEXT(to, from) (snprintf((to), sizeof(to), "%s", (from)) < (int)sizeof(to))
 
 bool directory_read(const void *member_row, struct directory_row *out)
 {
@@ -29,11 +29,12 @@ bool directory_read(const void *member_row, struct directory_row *out)
     out->has_uuid = m->has_data_uuid != 0;
     out->non_voting = m->non_voting != 0;
     out->abilities = m->has_abilities ? m->abilities : 0;
-    return take(m->member_id, out->member_id, ID_SIZE) &&
-           take(m->spki_hash, out->spki_hash, X509_SPKI_HASH) &&
-           (!out->has_uuid || take(m->data_uuid, out->data_uuid, ID_SIZE)) &&
-           TEXT(out->name, m->name) && TEXT(out->client_address, m->client_address) &&
-           TEXT(out->peer_address, m->peer_address) && TEXT(out->join_address, m->join_address);
+    return copy_exact(m->member_id, out->member_id, ID_SIZE) &&
+           copy_exact(m->spki_hash, out->spki_hash, X509_SPKI_HASH) &&
+           (!out->has_uuid || copy_exact(m->data_uuid, out->data_uuid, ID_SIZE)) &&
+           COPY_TEXT(out->name, m->name) && COPY_TEXT(out->client_address, m->client_address) &&
+           COPY_TEXT(out->peer_address, m->peer_address) &&
+           COPY_TEXT(out->join_address, m->join_address);
 }
 
 static enum err add_row(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
@@ -69,7 +70,7 @@ static enum err load_seeds(const struct store_view *view, struct directory *d)
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
-    TRY(message_hear(&ringkeep__join_welcome__descriptor, packed, &arena, &message));
+    TRY(message_unpack_lenient(&ringkeep__join_welcome__descriptor, packed, &arena, &message));
     const Ringkeep__JoinWelcome *w = message;
     for (size_t i = 0; i < w->n_members; i++) {
         TRY(add_seed(d, w->members[i]));

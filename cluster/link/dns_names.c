@@ -9,7 +9,7 @@ bool dns_names_usable(struct cluster *c)
 {
     bool all = true;
     for (unsigned i = 0; i < c->directory.count; i++) {
-        all = all && peer_knows(c, c->directory.row[i].raft_id) >= DNS_NAMES_SINCE;
+        all = all && peer_max_version(c, c->directory.row[i].raft_id) >= DNS_NAMES_SINCE;
     }
     return all || c->directory.version >= DNS_NAMES_SINCE;
 }

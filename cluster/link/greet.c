@@ -24,7 +24,7 @@ void greet_fill(struct cluster *c, bool raft_stream, void *hello)
     struct replica_status s;
     cluster_raft_status(c, &s);
     h->major = PROTOCOL_MAJOR;
-    h->minor = store_knows(c->o.store);
+    h->minor = store_max_version(c->o.store);
     h->cluster_id = binary(c->self.cluster_id, ID_SIZE);
     h->recovery_epoch = binary(c->self.recovery_epoch, ID_SIZE);
     h->member_id = binary(c->self.member_id, ID_SIZE);
@@ -38,13 +38,13 @@ void greet_fill(struct cluster *c, bool raft_stream, void *hello)
     h->raft_address = c->peer_address;
 }
 
-static enum err says(char *why, enum err e, const char *text)
+static enum err with_reason(char *why, enum err e, const char *text)
 {
     (void)snprintf(why, LINK_WHY, "%s", text);
     return e;
 }
 
-static bool same(ProtobufCBinaryData b, const uint8_t *id)
+static bool id_equals(ProtobufCBinaryData b, const uint8_t *id)
 {
     return bytes_equal(bytes_of(b.data, b.len), bytes_of(id, ID_SIZE));
 }
@@ -68,29 +68,31 @@ enum err greet_check(struct cluster *c,
 {
     const Ringkeep__PeerHello *h = hello;
     if (h->major != PROTOCOL_MAJOR) {
-        return says(why, ERR_UNSUPPORTED,
-                    "incompatible protocol version: upgrade the older member");
+        return with_reason(why, ERR_UNSUPPORTED,
+                           "incompatible protocol version: upgrade the older member");
     }
-    if (!c->has_facts || !same(h->cluster_id, c->self.cluster_id)) {
-        return says(why, ERR_IDENTITY, "member of another cluster");
+    if (!c->has_local_state || !id_equals(h->cluster_id, c->self.cluster_id)) {
+        return with_reason(why, ERR_IDENTITY, "member of another cluster");
     }
-    if (!same(h->recovery_epoch, c->self.recovery_epoch)) {
-        return says(why, ERR_INCARNATION, "member of another recovery epoch: it must join again");
+    if (!id_equals(h->recovery_epoch, c->self.recovery_epoch)) {
+        return with_reason(why, ERR_INCARNATION,
+                           "member of another recovery epoch: it must join again");
     }
-    if (!same(h->member_id, row->member_id) || h->raft_id != row->raft_id) {
-        return says(why, ERR_IDENTITY, "its hello and its key identify different members");
+    if (!id_equals(h->member_id, row->member_id) || h->raft_id != row->raft_id) {
+        return with_reason(why, ERR_IDENTITY, "its hello and its key identify different members");
     }
-    if (row->has_uuid && !same(h->data_uuid, row->data_uuid)) {
-        return says(why, ERR_IDENTITY,
-                    "this member id is known with another data directory: it must join again");
+    if (row->has_uuid && !id_equals(h->data_uuid, row->data_uuid)) {
+        return with_reason(
+            why, ERR_IDENTITY,
+            "this member id is known with another data directory: it must join again");
     }
     return ERR_OK;
 }
 
-static enum err check(struct cluster *c,
-                      const Ringkeep__PeerHello *h,
-                      const struct directory_row *row,
-                      char *why)
+static enum err accept_hello(struct cluster *c,
+                             const Ringkeep__PeerHello *h,
+                             const struct directory_row *row,
+                             char *why)
 {
     TRY(greet_check(c, h, row, why));
     check_skew(c, h, row);
@@ -108,11 +110,12 @@ static enum err send_hello(struct greeting *g, struct link *l, char *why)
     Ringkeep__PeerHello h = RINGKEEP__PEER_HELLO__INIT;
     if (link_peer_hash(l, hash) != ERR_OK ||
         memcmp(hash, g->expected.spki_hash, sizeof hash) != 0) {
-        return says(why, ERR_IDENTITY, "the key at this address does not belong to the member");
+        return with_reason(why, ERR_IDENTITY,
+                           "the key at this address does not belong to the member");
     }
     greet_fill(g->c, g->raft_stream, &h);
     rollback_sync_fill_hello(g->c, g->expected.raft_id, &h);
-    g->heard = false;
+    g->hello_received = false;
     link_set_deadline(l, LIMIT_CONNECT_MS);
     return link_send(l, FRAME_PEER_HELLO, 1, &h);
 }
@@ -126,50 +129,51 @@ void greet_begin(struct greeting *g, struct link *l)
     }
 }
 
-static enum err take_hello(struct greeting *g, const struct frame *f, char *why)
+static enum err handle_hello(struct greeting *g, const struct frame *f, char *why)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    if (g->heard) {
-        return says(why, ERR_PROTOCOL, "duplicate hello");
+    if (g->hello_received) {
+        return with_reason(why, ERR_PROTOCOL, "duplicate hello");
     }
-    TRY(message_hear(&ringkeep__peer_hello__descriptor, f->payload, &arena, &message));
-    g->heard = true;
-    g->knows = ((const Ringkeep__PeerHello *)message)->minor;
-    return check(g->c, message, &g->expected, why);
+    TRY(message_unpack_lenient(&ringkeep__peer_hello__descriptor, f->payload, &arena, &message));
+    g->hello_received = true;
+    g->max_version = ((const Ringkeep__PeerHello *)message)->minor;
+    return accept_hello(g->c, message, &g->expected, why);
 }
 
-static enum err take_reply(struct greeting *g, const struct frame *f, char *why)
+static enum err handle_reply(struct greeting *g, const struct frame *f, char *why)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    TRY(message_hear(&ringkeep__peer_reply__descriptor, f->payload, &arena, &message));
+    TRY(message_unpack_lenient(&ringkeep__peer_reply__descriptor, f->payload, &arena, &message));
     const Ringkeep__PeerReply *r = message;
     if (r->error != ERR_OK) {
-        return says(why, err_from_wire(r->error), r->text != NULL ? r->text : "refused the hello");
+        return with_reason(why, err_from_wire(r->error),
+                           r->text != NULL ? r->text : "refused the hello");
     }
-    return g->heard ? ERR_OK : says(why, ERR_PROTOCOL, "no hello before the reply");
+    return g->hello_received ? ERR_OK : with_reason(why, ERR_PROTOCOL, "no hello before the reply");
 }
 
 /* Handles one frame from the accepting side. Sets *done on the reply, which ends the exchange. */
-static enum err take_frame(struct greeting *g, const struct frame *f, bool *done, char *why)
+static enum err handle_frame(struct greeting *g, const struct frame *f, bool *done, char *why)
 {
-    (void)says(why, ERR_OK, "malformed message");
+    (void)with_reason(why, ERR_OK, "malformed message");
     if (f->type == FRAME_PEER_HELLO) {
-        return take_hello(g, f, why);
+        return handle_hello(g, f, why);
     }
     if (f->type != (FRAME_PEER_HELLO | FRAME_REPLY)) {
-        return says(why, ERR_PROTOCOL, "expected a hello");
+        return with_reason(why, ERR_PROTOCOL, "expected a hello");
     }
     *done = true;
-    return take_reply(g, f, why);
+    return handle_reply(g, f, why);
 }
 
 bool greet_frame(struct greeting *g, struct link *l, const struct frame *f)
 {
     char why[LINK_WHY] = "";
     bool done = false;
-    const enum err e = take_frame(g, f, &done, why);
+    const enum err e = handle_frame(g, f, &done, why);
     if (e != ERR_OK) {
         link_close(l, e, why);
     } else if (done) {
@@ -188,13 +192,13 @@ enum err greet_answer(struct cluster *c,
     MESSAGE_SCOPED *arena = NULL;
     Ringkeep__PeerHello own = RINGKEEP__PEER_HELLO__INIT;
     void *message = NULL;
-    (void)says(why, ERR_OK, "malformed hello");
+    (void)with_reason(why, ERR_OK, "malformed hello");
     if (f->type != FRAME_PEER_HELLO) {
-        return says(why, ERR_PROTOCOL, "expected a hello");
+        return with_reason(why, ERR_PROTOCOL, "expected a hello");
     }
-    TRY(message_hear(&ringkeep__peer_hello__descriptor, f->payload, &arena, &message));
+    TRY(message_unpack_lenient(&ringkeep__peer_hello__descriptor, f->payload, &arena, &message));
     const Ringkeep__PeerHello *h = message;
-    const enum err e = check(c, h, expected, why);
+    const enum err e = accept_hello(c, h, expected, why);
     if (e != ERR_OK) {
         cluster_answer(l, FRAME_PEER_HELLO, f->request, e, why);
         return e;

@@ -58,7 +58,7 @@ void cluster_timer_close(uv_timer_t *timer)
 
 /* Adopts the member id in the store, which changes when an SMK backup is restored into a different
  * core. Returns whether the id changed. */
-static bool has_another_core(struct cluster *c)
+static bool adopt_new_member_id(struct cluster *c)
 {
     struct local_state now;
     char hex[CLUSTER_HEX];
@@ -74,12 +74,12 @@ static bool has_another_core(struct cluster *c)
 void cluster_refresh(struct cluster *c)
 {
     static _Thread_local struct directory fresh; /* 18 KiB of scratch space, kept off the stack */
-    if (!c->stale || !c->has_facts || c->stopped) {
+    if (!c->stale || !c->has_local_state || c->stopped) {
         return;
     }
     const uint64_t listed = c->visible_index;
     enum err e = directory_load(c->o.store, c->self.member_id, &fresh);
-    if (e == ERR_OK && !fresh.complete && has_another_core(c)) {
+    if (e == ERR_OK && !fresh.complete && adopt_new_member_id(c)) {
         e = directory_load(c->o.store, c->self.member_id, &fresh);
     }
     if (e != ERR_OK) {

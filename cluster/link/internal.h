@@ -31,8 +31,8 @@ struct greeting {
     struct cluster *c;
     struct directory_row expected;
     bool raft_stream;
-    bool heard;     /* the peer's hello has arrived */
-    uint32_t knows; /* the highest command version that the peer supports */
+    bool hello_received;  /* the peer's hello has arrived */
+    uint32_t max_version; /* the highest command version that the peer supports */
 };
 void greet_begin(struct greeting *g, struct link *l);
 /* Returns true when the link is up. Like greet_begin, closes the link on any error. */
@@ -63,7 +63,9 @@ void rollback_sync_fill_hello(struct cluster *c, uint64_t to_raft_id, void *hell
 void rollback_sync_fill_status(struct cluster *c, void *status);
 void rollback_sync_hello(struct cluster *c, const struct directory_row *from, const void *hello);
 void rollback_sync_status(struct cluster *c, struct peer *from, const void *status);
-enum replica_rollback rollback_sync_rollback(struct cluster *c, uint64_t raft_id, uint64_t *until);
+enum replica_rollback rollback_sync_quarantine(struct cluster *c,
+                                               uint64_t raft_id,
+                                               uint64_t *until);
 
 /* The rollback detection file has two slots of this size. The newer intact one is used. */
 #define ROLLBACK_SYNC_SLOT 4096u
@@ -81,7 +83,7 @@ struct rollback_sync {
  * none. The result is borrowed. */
 struct bytes rollback_sync_load(struct cluster *c);
 /* Implements replica_options.keep_rollback: saves the rollback detection data. */
-void rollback_sync_keep(void *cluster, struct bytes rollback, bool now);
+void rollback_sync_save(void *cluster, struct bytes rollback, bool now);
 void rollback_sync_tick(struct cluster *c);
 
 /* -- links to the other members: peer.c ---------------------------------------------- */
@@ -140,7 +142,7 @@ bool peer_is_up(struct cluster *c, uint64_t raft_id);
 bool peer_is_alive(const struct peer *p); /* sent a status recently; false for NULL */
 /* The highest command version that a member (possibly this one) supports; 0 if it is
  * unreachable. */
-uint32_t peer_knows(struct cluster *c, uint64_t raft_id);
+uint32_t peer_max_version(struct cluster *c, uint64_t raft_id);
 struct peer *peer_find(struct cluster *c, uint64_t raft_id);
 void peer_send_all(struct cluster *c, unsigned type, const void *message); /* no reply wanted */
 void peer_sync(struct cluster *c); /* call after the directory has changed */
@@ -203,9 +205,10 @@ struct cluster {
     uint8_t spki_hash[X509_SPKI_HASH];
     struct local_state self; /* Raft id and data uuid always set; the rest once in a cluster */
     enum cluster_phase phase;
-    bool has_facts, started, stopped, stale;
+    bool has_local_state, started, stopped, stale;
     bool erased; /* its core erased the cluster's secrets; peers ignore it */
-    uint64_t visible_index, listed_index; /* the store's index: now, and when `directory` was read */
+    uint64_t visible_index,
+        listed_index; /* the store's index: now, and when `directory` was read */
     struct directory directory;
     struct peer *peers[LIMIT_MEMBERS];
     unsigned peer_count;

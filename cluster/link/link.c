@@ -29,7 +29,7 @@
 struct link {
     uv_tcp_t tcp;
     uv_timer_t timer;
-    uv_idle_t turn; /* active while frames wait for the next loop iteration */
+    uv_idle_t flush_idle; /* active while frames wait for the next loop iteration */
     uv_connect_t dial;
     uv_write_t write;
     /* State for connecting to a DNS name. */
@@ -75,7 +75,7 @@ static void on_handle_closed(uv_handle_t *handle)
     free(l);
 }
 
-static void note(struct link *l, enum err e, const char *why)
+static void set_first_error(struct link *l, enum err e, const char *why)
 {
     if (l->error == ERR_OK) {
         l->error = e;
@@ -88,7 +88,7 @@ void link_close(struct link *l, enum err e, const char *why)
     if (l == NULL || l->closing) {
         return;
     }
-    note(l, e, why);
+    set_first_error(l, e, why);
     l->closing = true;
     if (!l->switching) {
         uv_close((uv_handle_t *)&l->tcp, on_handle_closed);
@@ -97,7 +97,7 @@ void link_close(struct link *l, enum err e, const char *why)
         uv_close((uv_handle_t *)&l->resolved, on_handle_closed);
     }
     uv_close((uv_handle_t *)&l->timer, on_handle_closed);
-    uv_close((uv_handle_t *)&l->turn, on_handle_closed);
+    uv_close((uv_handle_t *)&l->flush_idle, on_handle_closed);
 }
 
 /* -- trying the next address of a DNS name -- */
@@ -199,7 +199,7 @@ static void on_written(uv_write_t *write, int status)
 }
 
 /* Encrypts and wipes the buffered plaintext. Returns false if the link is closing. */
-static bool seal(struct link *l)
+static bool encrypt_buffered(struct link *l)
 {
     const enum err e = l->gathered.size > 0 ? tls_write(l->tls, buf_bytes(&l->gathered)) : ERR_OK;
     bytes_wipe(l->gathered.data, l->gathered.size);
@@ -215,7 +215,7 @@ static bool seal(struct link *l)
 
 static void flush(struct link *l)
 {
-    if (l->writing || l->closing || l->switching || !seal(l)) {
+    if (l->writing || l->closing || l->switching || !encrypt_buffered(l)) {
         return;
     }
     const struct bytes pending = tls_pending(l->tls);
@@ -243,8 +243,8 @@ static void flush(struct link *l)
 
 size_t link_queued(const struct link *l)
 {
-    const size_t under_way = l->writing ? l->sending.size : 0;
-    return under_way + l->gathered.size + tls_pending(l->tls).size;
+    const size_t in_flight = l->writing ? l->sending.size : 0;
+    return in_flight + l->gathered.size + tls_pending(l->tls).size;
 }
 
 static enum err gather(struct link *l, struct bytes data)
@@ -265,10 +265,10 @@ enum err link_write(struct link *l, struct bytes data)
     return ERR_OK;
 }
 
-static void on_turn(uv_idle_t *turn)
+static void on_flush_idle(uv_idle_t *idle)
 {
-    (void)uv_idle_stop(turn);
-    flush(turn->data);
+    (void)uv_idle_stop(idle);
+    flush(idle->data);
 }
 
 enum err link_send(struct link *l, unsigned type, uint64_t request, const void *message)
@@ -283,7 +283,7 @@ enum err link_send(struct link *l, unsigned type, uint64_t request, const void *
     }
     /* Proposals and their outcomes come in bursts, which share one record and one write. */
     TRY(gather(l, buf_bytes(&frame)));
-    (void)uv_idle_start(&l->turn, on_turn);
+    (void)uv_idle_start(&l->flush_idle, on_flush_idle);
     return ERR_OK;
 }
 
@@ -296,11 +296,11 @@ void link_end(struct link *l, enum err e, const char *why)
         link_close(l, e, why); /* there is no connection yet */
         return;
     }
-    note(l, e, why);
+    set_first_error(l, e, why);
     link_set_deadline(l, END_MS);
     l->ending = true;
     (void)uv_read_stop((uv_stream_t *)&l->tcp);
-    (void)seal(l); /* even after a TLS failure, the alert must be sent */
+    (void)encrypt_buffered(l); /* even after a TLS failure, the alert must be sent */
     tls_shutdown(l->tls);
     flush(l);
 }
@@ -308,7 +308,7 @@ void link_end(struct link *l, enum err e, const char *why)
 /* -- receiving -- */
 
 /* Delivers all complete frames. If a handler switches to raw mode, the rest goes to on_data. */
-static enum err take_frames(struct link *l)
+static enum err deliver_frames(struct link *l)
 {
     struct frame f;
     enum err e = ERR_OK;
@@ -323,21 +323,21 @@ static enum err take_frames(struct link *l)
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-static enum err take_plain(struct link *l)
+static enum err read_plaintext(struct link *l)
 {
     bool closed = false;
     size_t got = 1;
     while (got > 0 && !closed && link_is_open(l)) {
-        uint8_t *room = NULL;
-        TRY(frames_reserve(&l->in, PLAIN, &room));
-        TRY(tls_read(l->tls, room, PLAIN, &got, &closed));
-        frames_came(&l->in, got);
-        TRY(take_frames(l));
+        uint8_t *buffer = NULL;
+        TRY(frames_reserve(&l->in, PLAIN, &buffer));
+        TRY(tls_read(l->tls, buffer, PLAIN, &got, &closed));
+        frames_commit(&l->in, got);
+        TRY(deliver_frames(l));
     }
     if (closed) {
         link_close(l, ERR_UNREACHABLE, "closed by the peer");
     }
-    return frames_settle(&l->in);
+    return frames_compact(&l->in);
 }
 
 static bool has_wrong_key(struct link *l)
@@ -347,7 +347,7 @@ static bool has_wrong_key(struct link *l)
                          memcmp(hash, l->expected_key, sizeof hash) != 0);
 }
 
-static enum err take_cipher(struct link *l, struct bytes chunk)
+static enum err feed_ciphertext(struct link *l, struct bytes chunk)
 {
     TRY(tls_feed(l->tls, chunk));
     if (!l->ready) {
@@ -366,7 +366,7 @@ static enum err take_cipher(struct link *l, struct bytes chunk)
         link_set_deadline(l, 0);
         l->handlers->on_ready(l->arg, l);
     }
-    return link_is_open(l) ? take_plain(l) : ERR_OK;
+    return link_is_open(l) ? read_plaintext(l) : ERR_OK;
 }
 
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
@@ -386,7 +386,7 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     if (got == 0 || !link_is_open(l)) {
         return;
     }
-    const enum err e = take_cipher(l, bytes_of(buf->base, (size_t)got));
+    const enum err e = feed_ciphertext(l, bytes_of(buf->base, (size_t)got));
     if (e != ERR_OK && link_is_open(l)) {
         link_end(l, e, e == ERR_TLS ? tls_reason(l->tls) : err_text(e));
     }
@@ -424,7 +424,7 @@ static void set_options(struct link *l)
     }
 }
 
-static enum err make(const struct link_options *o, struct link **out)
+static enum err create_link(const struct link_options *o, struct link **out)
 {
     struct link *l = calloc(1, sizeof *l);
     if (l == NULL) {
@@ -440,9 +440,9 @@ static enum err make(const struct link_options *o, struct link **out)
         return e;
     }
     (void)uv_timer_init(o->loop, &l->timer);
-    (void)uv_idle_init(o->loop, &l->turn);
+    (void)uv_idle_init(o->loop, &l->flush_idle);
     l->handles = 3;
-    l->turn.data = l;
+    l->flush_idle.data = l;
     l->tcp.data = l;
     l->timer.data = l;
     l->in = (struct frames){ .limit = o->frame_limit, .idle = KEEP_BUFFER };
@@ -482,7 +482,7 @@ static void name_peer(struct link *l)
 enum err link_accept(const struct link_options *o, uv_stream_t *listener, struct link **out)
 {
     struct link *l = NULL;
-    TRY(make(o, &l));
+    TRY(create_link(o, &l));
     if (uv_accept(listener, (uv_stream_t *)&l->tcp) != 0) {
         return give_up(l, ERR_IO);
     }
@@ -588,7 +588,7 @@ enum err link_connect(const struct link_options *o, const char *address, struct 
     if (!address_is_valid(address)) {
         return ERR_CONFIG;
     }
-    TRY(make(o, &l));
+    TRY(create_link(o, &l));
     l->dial.data = l;
     if (link_parse_address(address, &to) != ERR_OK) {
         e = resolve(l, address);

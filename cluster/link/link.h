@@ -22,7 +22,7 @@ struct link_handlers {
     void (*on_ready)(void *arg, struct link *l); /* TLS is up; precedes any frame */
     void (*on_frame)(void *arg, struct link *l, const struct frame *f);
     void (*on_data)(void *arg, struct link *l, struct bytes data); /* raw mode only */
-    void (*on_drain)(void *arg, struct link *l);                   /* raw mode: send queue is empty */
+    void (*on_drain)(void *arg, struct link *l); /* raw mode: send queue is empty */
     void (*on_closed)(void *arg, struct link *l, enum err e, const char *why);
 };
 

@@ -7,15 +7,15 @@
 
 #include "command.pb-c.h"
 
-#define FACTS_NAME "cluster.self"
+#define STATE_NAME "cluster.self"
 #define SEEDS_NAME "cluster.seeds"
-#define FACTS_VERSION 1u
-#define FACTS_SIZE (1u + 4u * ID_SIZE + 8u)
+#define STATE_VERSION 1u
+#define STATE_SIZE (1u + 4u * ID_SIZE + 8u)
 #define AT(n) (1u + (size_t)(n)*ID_SIZE)
 
-static void encode(const struct local_state *f, uint8_t out[FACTS_SIZE])
+static void encode(const struct local_state *f, uint8_t out[STATE_SIZE])
 {
-    out[0] = FACTS_VERSION;
+    out[0] = STATE_VERSION;
     memcpy(out + AT(0), f->cluster_id, ID_SIZE);
     memcpy(out + AT(1), f->recovery_epoch, ID_SIZE);
     memcpy(out + AT(2), f->member_id, ID_SIZE);
@@ -25,10 +25,10 @@ static void encode(const struct local_state *f, uint8_t out[FACTS_SIZE])
 
 static enum err decode(struct bytes b, struct local_state *f)
 {
-    if (b.size != FACTS_SIZE) {
+    if (b.size != STATE_SIZE) {
         return ERR_CORRUPT;
     }
-    if (b.data[0] != FACTS_VERSION) {
+    if (b.data[0] != STATE_VERSION) {
         return ERR_VERSION;
     }
     memcpy(f->cluster_id, b.data + AT(0), ID_SIZE);
@@ -39,7 +39,7 @@ static enum err decode(struct bytes b, struct local_state *f)
     return f->raft_id != 0 ? ERR_OK : ERR_CORRUPT;
 }
 
-static enum err see_row(struct bytes key, struct bytes value, query_each_member_cb cb, void *arg)
+static enum err visit_row(struct bytes key, struct bytes value, query_each_member_cb cb, void *arg)
 {
     ROW_SCOPED Ringkeep__MemberRow *row = NULL;
     TRY(rows_unpack(STORE_MEMBERS, value, &row));
@@ -59,7 +59,7 @@ enum err local_state_each_member(struct store *store,
     }
     TRY(store_cursor_open(view, STORE_MEMBERS, none, none, &c));
     while (store_cursor_next(c, &key, &value) == ERR_OK) {
-        const enum err e = see_row(key, value, cb, arg);
+        const enum err e = visit_row(key, value, cb, arg);
         (void)e; /* an unreadable row is skipped */
     }
     return ERR_OK;
@@ -81,7 +81,7 @@ enum err local_state_load(struct store *store, struct local_state *out)
     STORE_VIEW_SCOPED *view = NULL;
     struct bytes value;
     TRY(store_view_open(store, &view));
-    TRY(store_local_get(view, FACTS_NAME, &value));
+    TRY(store_local_get(view, STATE_NAME, &value));
     TRY(decode(value, out));
     return local_state_each_member(store, view, find_own_row, out);
 }
@@ -90,9 +90,9 @@ static enum err put_both(struct store_txn *t,
                          const struct local_state *local_state,
                          struct bytes seeds)
 {
-    uint8_t value[FACTS_SIZE];
+    uint8_t value[STATE_SIZE];
     encode(local_state, value);
-    TRY(store_txn_local_put(t, FACTS_NAME, bytes_of(value, sizeof value)));
+    TRY(store_txn_local_put(t, STATE_NAME, bytes_of(value, sizeof value)));
     return seeds.size == 0 ? ERR_OK : store_txn_local_put(t, SEEDS_NAME, seeds);
 }
 

@@ -12,8 +12,8 @@
 #include "peer.pb-c.h"
 
 #define BACKOFF_FIRST_MS 100u
-#define BACKOFF_LAST_MS 2000u
-#define JOINER_MS 300u
+#define BACKOFF_MAX_MS 2000u
+#define JOINER_DIAL_DELAY_MS 300u
 
 struct call {
     struct call *next;
@@ -96,7 +96,7 @@ static void on_reply(struct peer *p, const struct frame *f)
         return; /* the call has already timed out */
     }
     const enum err e =
-        message_hear(&ringkeep__peer_reply__descriptor, f->payload, &arena, &message);
+        message_unpack_lenient(&ringkeep__peer_reply__descriptor, f->payload, &arena, &message);
     call->cb(call->arg, e == ERR_OK ? ERR_OK : ERR_UNKNOWN_OUTCOME, e == ERR_OK ? message : NULL);
     free(call);
     if (e != ERR_OK) {
@@ -119,13 +119,13 @@ bool peer_is_alive(const struct peer *p)
     return p != NULL && p->heard && cluster_now_ms(p->c) - p->heard_ms < CLUSTER_ALIVE_MS;
 }
 
-uint32_t peer_knows(struct cluster *c, uint64_t raft_id)
+uint32_t peer_max_version(struct cluster *c, uint64_t raft_id)
 {
     const struct peer *p = peer_find(c, raft_id);
     if (raft_id == c->self.raft_id) {
-        return store_knows(c->o.store);
+        return store_max_version(c->o.store);
     }
-    return is_up(p) && peer_is_alive(p) ? p->greeting.knows : 0;
+    return is_up(p) && peer_is_alive(p) ? p->greeting.max_version : 0;
 }
 
 enum err peer_call(struct cluster *c,
@@ -249,7 +249,7 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
     p->link = NULL;
     p->up = false;
     p->retry_at_ms = cluster_now_ms(p->c) + p->backoff_ms + jitter;
-    p->backoff_ms = p->backoff_ms * 2 > BACKOFF_LAST_MS ? BACKOFF_LAST_MS : p->backoff_ms * 2;
+    p->backoff_ms = p->backoff_ms * 2 > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : p->backoff_ms * 2;
     fail_calls(p, ERR_UNKNOWN_OUTCOME);
     if (p->gone) {
         drop_peer(p);
@@ -268,7 +268,7 @@ static void dial(struct peer *p)
     o.expected_key = p->row.spki_hash;
     const enum err e = link_connect(&o, p->row.peer_address, &p->link);
     if (e != ERR_OK) {
-        p->retry_at_ms = cluster_now_ms(p->c) + BACKOFF_LAST_MS;
+        p->retry_at_ms = cluster_now_ms(p->c) + BACKOFF_MAX_MS;
         log_debug("member %s: %s: %s", p->row.name, p->row.peer_address, syserr_text(e));
     }
 }
@@ -290,7 +290,7 @@ void peer_tick(struct cluster *c, uint64_t now_ms)
 
 /* -- the set of peers ------------------------------------------------------------------ */
 
-static void let_go(struct cluster *c, unsigned at)
+static void remove_peer(struct cluster *c, unsigned at)
 {
     struct peer *p = c->peers[at];
     c->peers[at] = c->peers[--c->peer_count];
@@ -313,7 +313,7 @@ static void add(struct cluster *c, const struct directory_row *row)
     p->row = *row;
     p->backoff_ms = BACKOFF_FIRST_MS;
     /* A joiner delays its first dial, because its row may not have reached the others yet. */
-    p->retry_at_ms = c->phase == CLUSTER_JOINING ? cluster_now_ms(c) + JOINER_MS : 0;
+    p->retry_at_ms = c->phase == CLUSTER_JOINING ? cluster_now_ms(c) + JOINER_DIAL_DELAY_MS : 0;
     calls_clear(p);
     c->peers[c->peer_count++] = p;
     cluster_hold(c);
@@ -337,7 +337,7 @@ void peer_sync(struct cluster *c)
         const struct directory_row *row =
             directory_by_member(&c->directory, c->peers[i]->row.member_id);
         if (row == NULL || row->raft_id != c->peers[i]->row.raft_id) {
-            let_go(c, i);
+            remove_peer(c, i);
             continue;
         }
         update(c->peers[i], row);
@@ -354,6 +354,6 @@ void peer_sync(struct cluster *c)
 void peer_stop(struct cluster *c)
 {
     while (c->peer_count > 0) {
-        let_go(c, c->peer_count - 1);
+        remove_peer(c, c->peer_count - 1);
     }
 }

@@ -19,8 +19,8 @@ static void put(uint64_t raft_id, const struct rollback_claim *from, Ringkeep__P
     to->vote = from->vote;
     to->last_term = from->stored.term;
     to->last_index = from->stored.index;
-    to->cut_term = from->cut.term;
-    to->cut_index = from->cut.index;
+    to->cut_term = from->truncation.term;
+    to->cut_index = from->truncation.index;
 }
 
 static Ringkeep__PeerRollback *put_self(struct cluster *c)
@@ -71,7 +71,7 @@ void rollback_sync_fill_status(struct cluster *c, void *status)
         }
     }
     s->has_quarantine = 1;
-    s->quarantine = (uint32_t)rollback_sync_rollback(c, c->self.raft_id, &s->until_index);
+    s->quarantine = (uint32_t)rollback_sync_quarantine(c, c->self.raft_id, &s->until_index);
     s->has_until_index = 1;
 }
 
@@ -83,14 +83,14 @@ static void get(const Ringkeep__PeerRollback *from, struct rollback_claim *to)
                                    .term = from->term,
                                    .vote = from->vote,
                                    .stored = { from->last_term, from->last_index },
-                                   .cut = { from->cut_term, from->cut_index } };
+                                   .truncation = { from->cut_term, from->cut_index } };
 }
 
 /* Processes a member's claim about its own log. `rollback` is NULL if it sent none, as older
  * releases do. */
-static void hear(struct cluster *c,
-                 const struct directory_row *row,
-                 const Ringkeep__PeerRollback *rollback)
+static void handle_claim(struct cluster *c,
+                         const struct directory_row *row,
+                         const Ringkeep__PeerRollback *rollback)
 {
     struct rollback_claim claim;
     char hex[CLUSTER_HEX];
@@ -99,9 +99,9 @@ static void hear(struct cluster *c,
         return;
     }
     get(rollback, &claim);
-    const enum rollback_news news = replica_heard(c->replica, row->raft_id, &claim);
-    if (news == ROLLBACK_WENT_BACK) {
-        (void)rollback_sync_rollback(c, row->raft_id, &until);
+    const enum rollback_event news = replica_heard(c->replica, row->raft_id, &claim);
+    if (news == ROLLBACK_DETECTED) {
+        (void)rollback_sync_quarantine(c, row->raft_id, &until);
         log_security("peer", cluster_hex(row->member_id, hex),
                      "rollback detected: its disk is an older copy or lost the end of its log; its "
                      "votes do not count until it has caught up",
@@ -114,54 +114,55 @@ static void hear(struct cluster *c,
     }
 }
 
-static void report(struct cluster *c,
-                   const struct directory_row *from,
-                   const Ringkeep__PeerRollback *known)
+static void handle_report(struct cluster *c,
+                          const struct directory_row *from,
+                          const Ringkeep__PeerRollback *known)
 {
-    struct rollback_claim most;
+    struct rollback_claim highest;
     uint64_t until = 0;
     if (c->replica == NULL || known == NULL || known->raft_id == 0) {
         return;
     }
-    get(known, &most);
-    if (replica_reported(c->replica, from->raft_id, known->raft_id, &most) == ROLLBACK_WENT_BACK) {
-        (void)rollback_sync_rollback(c, c->self.raft_id, &until);
+    get(known, &highest);
+    if (replica_reported(c->replica, from->raft_id, known->raft_id, &highest) ==
+        ROLLBACK_DETECTED) {
+        (void)rollback_sync_quarantine(c, c->self.raft_id, &until);
         log_error("rollback detected on this member: %s has seen it with entry %llu in term %llu; "
                   "it accepts entries, and votes again in a later term once it has caught up; "
                   "check whether its disk was restored or is faulty",
-                  from->name, (unsigned long long)until, (unsigned long long)most.term);
+                  from->name, (unsigned long long)until, (unsigned long long)highest.term);
     }
 }
 
 void rollback_sync_hello(struct cluster *c, const struct directory_row *from, const void *hello)
 {
     const Ringkeep__PeerHello *h = hello;
-    hear(c, from, h->rollback);
+    handle_claim(c, from, h->rollback);
     if (h->known != NULL && h->known->raft_id == c->self.raft_id) {
-        report(c, from, h->known);
+        handle_report(c, from, h->known);
     }
 }
 
 void rollback_sync_status(struct cluster *c, struct peer *from, const void *status)
 {
     const Ringkeep__PeerStatus *s = status;
-    hear(c, &from->row, s->rollback);
+    handle_claim(c, &from->row, s->rollback);
     for (size_t i = 0; i < s->n_known && i < LIMIT_MEMBERS; i++) {
         if (directory_by_raft_id(&c->directory, s->known[i]->raft_id) != NULL) {
-            report(c, &from->row, s->known[i]);
+            handle_report(c, &from->row, s->known[i]);
         }
     }
-    from->rollback = s->quarantine > REPLICA_ROLLBACK_LEVEL ? REPLICA_ROLLBACK_COMPLETE
-                                                            : (enum replica_rollback)s->quarantine;
+    from->rollback = s->quarantine > REPLICA_ROLLBACK_CAUGHT_UP
+                         ? REPLICA_ROLLBACK_NONE
+                         : (enum replica_rollback)s->quarantine;
     from->rollback_until = s->until_index;
 }
 
-enum replica_rollback rollback_sync_rollback(struct cluster *c, uint64_t raft_id, uint64_t *until)
+enum replica_rollback rollback_sync_quarantine(struct cluster *c, uint64_t raft_id, uint64_t *until)
 {
     struct rollback_point point = { 0, 0 };
-    const enum replica_rollback rollback = c->replica == NULL
-                                               ? REPLICA_ROLLBACK_COMPLETE
-                                               : replica_rollback(c->replica, raft_id, &point);
+    const enum replica_rollback rollback =
+        c->replica == NULL ? REPLICA_ROLLBACK_NONE : replica_rollback(c->replica, raft_id, &point);
     *until = point.index;
     return rollback;
 }

@@ -34,7 +34,7 @@ struct job {
 
 /* -- slots ------------------------------------------------------------------------------- */
 
-static void seal(const uint8_t slot[ROLLBACK_SYNC_SLOT], uint8_t out[DIGEST_SIZE])
+static void checksum(const uint8_t slot[ROLLBACK_SYNC_SLOT], uint8_t out[DIGEST_SIZE])
 {
     const struct bytes body = bytes_of(slot, BODY);
     digest_sha256(&body, 1, out);
@@ -58,13 +58,13 @@ static void fill(const struct cluster *c,
     fill_head(c, sequence, slot);
     put_u64(slot + 56, rollback.size);
     memcpy(slot + HEAD, rollback.data, rollback.size);
-    seal(slot, slot + BODY);
+    checksum(slot, slot + BODY);
 }
 
 static bool is_ours(const struct cluster *c, const uint8_t slot[ROLLBACK_SYNC_SLOT])
 {
     uint8_t sum[DIGEST_SIZE], head[HEAD] = { 0 };
-    seal(slot, sum);
+    checksum(slot, sum);
     fill_head(c, get_u64(slot + 8), head);
     return memcmp(sum, slot + BODY, sizeof sum) == 0 && memcmp(head, slot, 56) == 0 &&
            get_u64(slot + 56) <= ROLLBACK_ENCODED;
@@ -183,7 +183,7 @@ void rollback_sync_tick(struct cluster *c)
     k->writing = true;
 }
 
-void rollback_sync_keep(void *cluster, struct bytes rollback, bool now)
+void rollback_sync_save(void *cluster, struct bytes rollback, bool now)
 {
     struct cluster *c = cluster;
     struct rollback_sync *k = &c->rollback_sync;

@@ -190,7 +190,9 @@ static void on_data(void *arg, struct link *l, struct bytes data)
 
 /* -- opening -- */
 
-static struct stream *make(struct streams *owner, const struct directory_row *row, bool outward)
+static struct stream *create_stream(struct streams *owner,
+                                    const struct directory_row *row,
+                                    bool outward)
 {
     struct stream *s = calloc(1, sizeof *s);
     if (s == NULL) {
@@ -269,7 +271,7 @@ static const struct link_handlers handlers = { .on_ready = on_ready,
 
 void stream_accept(struct streams *owner, struct link *l, const struct directory_row *from)
 {
-    struct stream *s = make(owner, from, false);
+    struct stream *s = create_stream(owner, from, false);
     if (s == NULL) {
         /* The previous owner has released the link, so on_closed must not be called. */
         link_hand_over(l, NULL, NULL);
@@ -317,7 +319,7 @@ static enum err start_connecting(
     if (row == NULL || owner->count >= LIMIT_PEER_CONNECTIONS) {
         return row == NULL ? ERR_NOTFOUND : ERR_FULL;
     }
-    struct stream *s = make(owner, row, true);
+    struct stream *s = create_stream(owner, row, true);
     if (s == NULL) {
         return ERR_NOMEM;
     }

@@ -85,7 +85,7 @@ struct cluster_joining {
     bool non_voting; /* never votes */
     /* How long to wait for the state after becoming a member. After that the result is ERR_LAGGING,
      * but the transfer continues. */
-    unsigned patience_ms;
+    unsigned timeout_ms;
 };
 
 /* Free disk space: enough; below twice the floor, so the member does not lead; below the floor, so
@@ -116,7 +116,7 @@ struct cluster_member {
     uint64_t rollback_until;
     bool damaged, differs;          /* its state is being replaced; differs from the majority's */
     unsigned groups[LIMIT_MEMBERS]; /* TLS group of its link to each listed member, or 0 */
-    uint32_t knows;                 /* its highest command version; 0 if unreachable */
+    uint32_t max_version;           /* its highest command version; 0 if unreachable */
     uint32_t abilities;             /* its core's algorithms, from its row (proto/key/pqc.h) */
 };
 

@@ -32,7 +32,7 @@ struct wire {
     int fd;
     struct tls_conn *tls;
     const _Atomic bool *stop;
-    unsigned patience_ms;
+    unsigned timeout_ms;
     struct frames in;
     uint8_t chunk[CHUNK];
 };
@@ -133,17 +133,17 @@ enum err wire_resolve(const char *address, const _Atomic bool *stop, struct look
 
 enum err wire_connect(const struct sockaddr_storage *at, const _Atomic bool *stop, int *fd)
 {
-    const int made = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (made < 0) {
+    const int sock = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (sock < 0) {
         return errno == EAFNOSUPPORT ? ERR_UNREACHABLE
                                      : syserr("create a socket for a state transfer");
     }
-    const enum err e = connect_within(made, at, stop);
+    const enum err e = connect_within(sock, at, stop);
     if (e != ERR_OK) {
-        (void)close(made);
+        (void)close(sock);
         return e;
     }
-    *fd = made;
+    *fd = sock;
     return ERR_OK;
 }
 
@@ -151,18 +151,18 @@ enum err wire_listen(const char *address, int *fd)
 {
     struct sockaddr_storage at;
     const int yes = 1, no = 0;
-    int made = -1;
-    TRY(make_socket(address, &at, &made));
+    int sock = -1;
+    TRY(make_socket(address, &at, &sock));
     if (at.ss_family == AF_INET6) { /* let [::] accept IPv4 too, like libuv's listeners */
-        (void)setsockopt(made, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
+        (void)setsockopt(sock, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
     }
-    (void)setsockopt(made, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-    if (bind(made, (const struct sockaddr *)&at, size_of(&at)) != 0 || listen(made, BACKLOG) != 0) {
+    (void)setsockopt(sock, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+    if (bind(sock, (const struct sockaddr *)&at, size_of(&at)) != 0 || listen(sock, BACKLOG) != 0) {
         const enum err e = syserr("listen at %s", address);
-        (void)close(made);
+        (void)close(sock);
         return e;
     }
-    *fd = made;
+    *fd = sock;
     return ERR_OK;
 }
 
@@ -192,24 +192,24 @@ static enum err flush(struct wire *w)
 }
 
 /* Waits for at least one byte from the socket, and feeds what arrived to TLS. */
-static enum err take_more(struct wire *w)
+static enum err read_socket(struct wire *w)
 {
     for (;;) {
         const ssize_t n = recv(w->fd, w->chunk, sizeof w->chunk, 0);
         if (n > 0) {
-            w->patience_ms = LIMIT_TRANSFER_MS;
+            w->timeout_ms = LIMIT_TRANSFER_MS;
             return tls_feed(w->tls, bytes_of(w->chunk, (size_t)n));
         }
         if (n == 0 || !must_wait()) {
             return ERR_UNREACHABLE;
         }
-        TRY(wait_for(w->fd, POLLIN, w->stop, w->patience_ms));
+        TRY(wait_for(w->fd, POLLIN, w->stop, w->timeout_ms));
     }
 }
 
 /* Performs the TLS handshake under a single deadline, so that an unauthenticated peer cannot hold
  * the connection by trickling bytes. */
-static enum err shake_hands(struct wire *w, uint8_t peer[X509_SPKI_HASH])
+static enum err handshake(struct wire *w, uint8_t peer[X509_SPKI_HASH])
 {
     const uint64_t end_ms = clock_mono_ms(clock_system()) + LIMIT_HANDSHAKE_MS;
     bool done = false;
@@ -224,8 +224,8 @@ static enum err shake_hands(struct wire *w, uint8_t peer[X509_SPKI_HASH])
         if (now_ms >= end_ms) {
             return ERR_TIMEOUT;
         }
-        w->patience_ms = (unsigned)(end_ms - now_ms);
-        TRY(take_more(w));
+        w->timeout_ms = (unsigned)(end_ms - now_ms);
+        TRY(read_socket(w));
     }
 }
 
@@ -242,7 +242,7 @@ enum err wire_open(int fd,
     }
     w->fd = fd;
     w->stop = stop;
-    w->patience_ms = LIMIT_TRANSFER_MS;
+    w->timeout_ms = LIMIT_TRANSFER_MS;
     w->in.limit = LIMIT_FRAME_UNAUTHENTICATED;
     set_options(fd);
     const int flags = fcntl(fd, F_GETFL);
@@ -253,7 +253,7 @@ enum err wire_open(int fd,
         e = tls_conn_open(tls, &w->tls);
     }
     if (e == ERR_OK) {
-        e = shake_hands(w, peer);
+        e = handshake(w, peer);
     }
     if (e != ERR_OK) {
         wire_close(w);
@@ -275,9 +275,9 @@ void wire_close(struct wire *w)
     free(w);
 }
 
-void wire_be_patient(struct wire *w, unsigned ms)
+void wire_set_next_timeout(struct wire *w, unsigned ms)
 {
-    w->patience_ms = ms;
+    w->timeout_ms = ms;
 }
 
 enum err wire_send(struct wire *w, struct bytes data)
@@ -299,7 +299,7 @@ static enum err receive_some(struct wire *w, uint8_t *out, size_t size, size_t *
     if (*got > 0) {
         return ERR_OK;
     }
-    return closed ? ERR_UNREACHABLE : take_more(w);
+    return closed ? ERR_UNREACHABLE : read_socket(w);
 }
 
 enum err wire_receive(struct wire *w, void *out, size_t size)
@@ -321,10 +321,10 @@ enum err wire_receive_frame(struct wire *w, struct frame *out)
 {
     size_t missing = 0;
     while ((missing = frames_missing(&w->in)) > 0) {
-        uint8_t *room = NULL;
-        TRY(frames_reserve(&w->in, missing, &room));
-        TRY(wire_receive(w, room, missing));
-        frames_came(&w->in, missing);
+        uint8_t *buffer = NULL;
+        TRY(frames_reserve(&w->in, missing, &buffer));
+        TRY(wire_receive(w, buffer, missing));
+        frames_commit(&w->in, missing);
     }
     return frames_next(&w->in, out);
 }

@@ -37,7 +37,7 @@ void wire_close(struct wire *w);                                        /* accep
 enum err wire_send(struct wire *w, struct bytes data) MUST_USE;         /* sends all bytes */
 enum err wire_receive(struct wire *w, void *out, size_t size) MUST_USE; /* exactly `size` bytes */
 /* Lets the next receive wait up to `ms` for its first byte. */
-void wire_be_patient(struct wire *w, unsigned ms);
+void wire_set_next_timeout(struct wire *w, unsigned ms);
 /* Receives one frame of at most LIMIT_FRAME_UNAUTHENTICATED bytes, valid until the next one. */
 enum err wire_receive_frame(struct wire *w, struct frame *out) MUST_USE;
 enum err wire_send_frame(struct wire *w, unsigned type, const void *message) MUST_USE;

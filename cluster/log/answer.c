@@ -6,13 +6,13 @@
 #include "cluster/log/internal.h"
 #include "peer.pb-c.h"
 
-struct asked {
+struct peer_request {
     struct guest *guest;
     unsigned type;
     uint64_t request;
 };
 
-static void finish(struct asked *a, const Ringkeep__PeerReply *r)
+static void finish(struct peer_request *a, const Ringkeep__PeerReply *r)
 {
     struct guest *g = a->guest;
     if (g->link != NULL) {
@@ -56,7 +56,7 @@ static void on_index(void *arg, enum err e, uint64_t index)
 }
 
 /* Passes the request to the local replica. It is not forwarded; the sender finds the leader. */
-static enum err begin(struct cluster *c, struct asked *a, const struct frame *f)
+static enum err begin(struct cluster *c, struct peer_request *a, const struct frame *f)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
@@ -81,10 +81,10 @@ static enum err begin(struct cluster *c, struct asked *a, const struct frame *f)
 
 void answer_log(struct guest *g, const struct frame *f)
 {
-    struct asked *a = g->served < LIMIT_PROPOSALS ? malloc(sizeof *a) : NULL;
+    struct peer_request *a = g->served < LIMIT_PROPOSALS ? malloc(sizeof *a) : NULL;
     enum err e = ERR_BUSY;
     if (a != NULL) {
-        *a = (struct asked){ g, f->type, f->request };
+        *a = (struct peer_request){ g, f->type, f->request };
         e = begin(g->c, a, f);
     }
     if (e != ERR_OK) {

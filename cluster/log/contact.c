@@ -21,7 +21,7 @@ static void path_of(const struct cluster *c, const char *name, char out[CLUSTER_
 
 /* Saves the time of the last confirmation as text. The file is not synced, because losing it can
  * only make the state look older. */
-static void keep(struct cluster *c)
+static void save_contact_time(struct cluster *c)
 {
     char path[CLUSTER_PATH + 16], text[32];
     path_of(c, "confirmed", path);
@@ -56,7 +56,7 @@ static void on_confirmed(void *arg, enum err e, uint64_t index)
         t->heard = true;
         t->boot_ms = t->asked_ms;
         t->wall_s = clock_wall_s(c->o.clock);
-        keep(c);
+        save_contact_time(c);
     }
     cluster_release(c);
 }

@@ -21,7 +21,7 @@ struct proposal {
     bool barrier, safe; /* a command is safe to retry if it has a request id */
     bool read;          /* a read index: a barrier without a log entry */
     bool sent;          /* an attempt is in flight */
-    bool doubtful;      /* an earlier attempt had an unknown outcome */
+    bool maybe_logged;  /* an earlier attempt had an unknown outcome */
     bool ended;         /* the caller was notified; freed when the attempt returns */
     uint64_t deadline_ms;
     replica_outcome_cb outcome_cb;
@@ -53,7 +53,7 @@ static void drop(struct proposal *p)
 static void report(struct proposal *p, enum err e, const struct outcome *outcome, uint64_t index)
 {
     assert(!p->ended);
-    e = e != ERR_OK && p->doubtful ? ERR_UNKNOWN_OUTCOME : e;
+    e = e != ERR_OK && p->maybe_logged ? ERR_UNKNOWN_OUTCOME : e;
     p->ended = true;
     unlist(p);
     if (p->barrier) {
@@ -74,7 +74,10 @@ static bool was_not_logged(enum err e)
 }
 
 /* Handles an attempt's result: reports it, or leaves the proposal for the timer to retry. */
-static void came_back(struct proposal *p, enum err e, const struct outcome *outcome, uint64_t index)
+static void on_attempt_done(struct proposal *p,
+                            enum err e,
+                            const struct outcome *outcome,
+                            uint64_t index)
 {
     p->sent = false;
     if (p->ended) {
@@ -86,7 +89,7 @@ static void came_back(struct proposal *p, enum err e, const struct outcome *outc
         return;
     }
     if (e == ERR_UNKNOWN_OUTCOME && !p->barrier) {
-        p->doubtful = true;
+        p->maybe_logged = true;
     }
     const bool again = was_not_logged(e) || (e == ERR_UNKNOWN_OUTCOME && (p->barrier || p->safe));
     if (!again || p->c->stopped) {
@@ -96,12 +99,12 @@ static void came_back(struct proposal *p, enum err e, const struct outcome *outc
 
 static void on_own_outcome(void *arg, enum err e, const struct outcome *outcome)
 {
-    came_back(arg, e, outcome, 0);
+    on_attempt_done(arg, e, outcome, 0);
 }
 
 static void on_own_index(void *arg, enum err e, uint64_t index)
 {
-    came_back(arg, e, NULL, index);
+    on_attempt_done(arg, e, NULL, index);
 }
 
 static void read_outcome(const Ringkeep__PeerReply *r, struct outcome *out)
@@ -119,25 +122,25 @@ static void read_outcome(const Ringkeep__PeerReply *r, struct outcome *out)
 
 /* Handles the leader's reply. A reply with an index carries the outcome, which may be a refusal. A
  * reply without one carries the error that prevented an outcome. */
-static void on_far_reply(void *arg, enum err e, const void *reply)
+static void on_leader_reply(void *arg, enum err e, const void *reply)
 {
     struct proposal *p = arg;
     const Ringkeep__PeerReply *r = reply;
     struct outcome outcome = { 0 };
     if (e != ERR_OK) {
-        came_back(p, e, NULL, 0);
+        on_attempt_done(p, e, NULL, 0);
         return;
     }
     if (!r->has_index) {
         const enum err why = err_from_wire(r->error);
-        came_back(p, why == ERR_OK ? ERR_PROTOCOL : why, NULL, 0);
+        on_attempt_done(p, why == ERR_OK ? ERR_PROTOCOL : why, NULL, 0);
         return;
     }
     read_outcome(r, &outcome);
-    came_back(p, ERR_OK, &outcome, r->index);
+    on_attempt_done(p, ERR_OK, &outcome, r->index);
 }
 
-static enum err try_here(struct proposal *p)
+static enum err try_local(struct proposal *p)
 {
     struct replica *r = p->c->replica;
     if (p->read) {
@@ -147,20 +150,20 @@ static enum err try_here(struct proposal *p)
                       : replica_propose(r, buf_bytes(&p->command), on_own_outcome, p);
 }
 
-static enum err try_there(struct proposal *p, uint64_t leader, uint64_t now_ms)
+static enum err try_leader(struct proposal *p, uint64_t leader, uint64_t now_ms)
 {
     Ringkeep__PeerPropose propose = RINGKEEP__PEER_PROPOSE__INIT;
     Ringkeep__PeerBarrier barrier = RINGKEEP__PEER_BARRIER__INIT;
     const unsigned left = p->deadline_ms > now_ms ? (unsigned)(p->deadline_ms - now_ms) : 1;
     if (p->read) {
         Ringkeep__PeerReadIndex read = RINGKEEP__PEER_READ_INDEX__INIT;
-        return peer_call(p->c, leader, FRAME_PEER_READ_INDEX, &read, left, on_far_reply, p);
+        return peer_call(p->c, leader, FRAME_PEER_READ_INDEX, &read, left, on_leader_reply, p);
     }
     propose.command.data = p->command.data;
     propose.command.len = p->command.size;
     return p->barrier
-               ? peer_call(p->c, leader, FRAME_PEER_BARRIER, &barrier, left, on_far_reply, p)
-               : peer_call(p->c, leader, FRAME_PEER_PROPOSE, &propose, left, on_far_reply, p);
+               ? peer_call(p->c, leader, FRAME_PEER_BARRIER, &barrier, left, on_leader_reply, p)
+               : peer_call(p->c, leader, FRAME_PEER_PROPOSE, &propose, left, on_leader_reply, p);
 }
 
 /* Makes one attempt, locally or at the leader. Callers retry errors that satisfy was_not_logged. */
@@ -174,16 +177,16 @@ static enum err try_once(struct proposal *p)
         return ERR_WRONG_STATE;
     }
     if (s.role == REPLICA_LEADER) {
-        e = s.leader_ready ? try_here(p) : ERR_NOT_LEADER;
+        e = s.leader_ready ? try_local(p) : ERR_NOT_LEADER;
     } else if (s.leader_id != 0 && s.leader_id != c->self.raft_id) {
-        e = try_there(p, s.leader_id, cluster_now_ms(c));
+        e = try_leader(p, s.leader_id, cluster_now_ms(c));
     }
     p->sent = e == ERR_OK;
     return e;
 }
 
 /* Returns the error for a proposal that is abandoned before it has a result. */
-static enum err verdict(const struct proposal *p)
+static enum err abandon_error(const struct proposal *p)
 {
     return !p->barrier && p->sent ? ERR_UNKNOWN_OUTCOME : ERR_NO_QUORUM;
 }
@@ -191,11 +194,11 @@ static enum err verdict(const struct proposal *p)
 static void step(struct proposal *p, uint64_t now_ms)
 {
     if (now_ms >= p->deadline_ms) {
-        report(p, verdict(p), NULL, 0);
+        report(p, abandon_error(p), NULL, 0);
         return;
     }
     if (p->c->erased) { /* peers ignore an erased member, so let the client fail over now */
-        const enum err e = verdict(p);
+        const enum err e = abandon_error(p);
         report(p, e == ERR_UNKNOWN_OUTCOME ? e : ERR_SEALED, NULL, 0);
         return;
     }
@@ -246,7 +249,10 @@ static enum err begin(struct cluster *c, struct proposal *p, unsigned timeout_ms
     return ERR_OK;
 }
 
-static enum err make(struct cluster *c, struct bytes command, void *arg, struct proposal **out)
+static enum err create_proposal(struct cluster *c,
+                                struct bytes command,
+                                void *arg,
+                                struct proposal **out)
 {
     if (c->stopped) {
         return ERR_CANCELLED;
@@ -287,7 +293,7 @@ enum err forward_propose(
     struct cluster *c, struct bytes command, unsigned timeout_ms, replica_outcome_cb cb, void *arg)
 {
     struct proposal *p = NULL;
-    TRY(make(c, command, arg, &p));
+    TRY(create_proposal(c, command, arg, &p));
     p->safe = has_request_id(command);
     p->outcome_cb = cb;
     const enum err e = begin(c, p, timeout_ms);
@@ -302,7 +308,7 @@ static enum err begin_index(
     struct cluster *c, bool read, unsigned timeout_ms, replica_index_cb cb, void *arg)
 {
     struct proposal *p = NULL;
-    TRY(make(c, bytes_of(NULL, 0), arg, &p));
+    TRY(create_proposal(c, bytes_of(NULL, 0), arg, &p));
     p->barrier = true;
     p->read = read;
     p->index_cb = cb;

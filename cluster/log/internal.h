@@ -64,7 +64,7 @@ enum err visible_wait(struct cluster *c,
 struct reads_batch;
 struct shared_reads {
     struct waiters asking;
-    LIST_HEAD(reads_batch_list, reads_batch) under_way;
+    LIST_HEAD(reads_batch_list, reads_batch) in_flight;
     unsigned count;
     uv_timer_t timer;
 };
@@ -108,7 +108,7 @@ struct leasing {
     struct settling *first; /* commands that are not settled yet */
     unsigned settling;
 };
-bool leasing_covers(struct cluster *c, unsigned strict, uint64_t shown);
+bool leasing_covers(struct cluster *c, unsigned strict, uint64_t view_index);
 void leasing_renew(struct cluster *c); /* does nothing if a renewal is pending */
 enum err leasing_settle(struct cluster *c, uint64_t index, replica_index_cb cb, void *arg) MUST_USE;
 void leasing_stop(struct cluster *c);

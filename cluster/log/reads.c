@@ -29,7 +29,7 @@ static void arm(struct cluster *c)
 static void list(struct reads_batch *b)
 {
     struct shared_reads *r = &b->c->log->reads;
-    LIST_INSERT_HEAD(&r->under_way, b, listed);
+    LIST_INSERT_HEAD(&r->in_flight, b, listed);
     r->count++;
     cluster_hold(b->c);
 }
@@ -84,14 +84,14 @@ enum err reads_index(struct cluster *c, unsigned timeout_ms, replica_index_cb cb
 
 /* -- term checks -- */
 
-struct asked {
+struct term_query {
     struct cluster *c;
     uint64_t raft_id, round;
 };
 
 static void on_term(void *arg, enum err e, const void *reply)
 {
-    const struct asked a = *(struct asked *)arg;
+    const struct term_query a = *(struct term_query *)arg;
     const Ringkeep__PeerReply *r = reply;
     free(arg);
     if (e == ERR_OK && r->error == ERR_OK && r->has_term && !a.c->stopped) {
@@ -104,11 +104,11 @@ void reads_ask_term(void *arg, uint64_t raft_id, uint64_t round)
 {
     struct cluster *c = arg;
     const Ringkeep__PeerTerm m = RINGKEEP__PEER_TERM__INIT;
-    struct asked *a = malloc(sizeof *a);
+    struct term_query *a = malloc(sizeof *a);
     if (a == NULL) {
         return; /* the replica tolerates a lost query */
     }
-    *a = (struct asked){ c, raft_id, round };
+    *a = (struct term_query){ c, raft_id, round };
     cluster_hold(c);
     if (peer_call(c, raft_id, FRAME_PEER_TERM, &m, c->o.election_ms, on_term, a) != ERR_OK) {
         free(a);
@@ -127,7 +127,7 @@ void reads_init_cluster(struct cluster *c)
 void reads_tick(struct cluster *c, uint64_t now_ms)
 {
     waiters_expire(&c->log->reads.asking, now_ms);
-    for (struct reads_batch *b = LIST_FIRST(&c->log->reads.under_way); b != NULL;
+    for (struct reads_batch *b = LIST_FIRST(&c->log->reads.in_flight); b != NULL;
          b = LIST_NEXT(b, listed)) {
         waiters_expire(&b->readers, now_ms);
     }

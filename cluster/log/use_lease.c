@@ -26,7 +26,7 @@ static bool is_non_voting(const struct cluster *c)
 
 /* -- the lease ------------------------------------------------------------------------ */
 
-static void on_asked(struct cluster *c, enum err e)
+static void finish_renewal(struct cluster *c, enum err e)
 {
     struct leasing *l = &c->log->leasing;
     l->asking = false;
@@ -48,7 +48,7 @@ static void on_lease_visible(void *arg, enum err e, uint64_t index)
     (void)index;
     c->stale = true;
     cluster_refresh(c);
-    on_asked(c, c->stale ? ERR_IO : e);
+    finish_renewal(c, c->stale ? ERR_IO : e);
 }
 
 static void on_lease_index(void *arg, enum err e, uint64_t index)
@@ -60,7 +60,7 @@ static void on_lease_index(void *arg, enum err e, uint64_t index)
         e = visible_wait(c, seen, LIMIT_USE_LEASE_MS, on_lease_visible, c);
     }
     if (e != ERR_OK) {
-        on_asked(c, e);
+        finish_renewal(c, e);
     }
 }
 
@@ -78,11 +78,11 @@ void leasing_renew(struct cluster *c)
     cluster_hold(c);
     const enum err e = reads_index(c, LIMIT_USE_LEASE_MS, on_lease_index, c);
     if (e != ERR_OK) {
-        on_asked(c, e);
+        finish_renewal(c, e);
     }
 }
 
-bool leasing_covers(struct cluster *c, unsigned strict, uint64_t shown)
+bool leasing_covers(struct cluster *c, unsigned strict, uint64_t view_index)
 {
     if (strict != POLICY_STRICT_LEASE || is_non_voting(c)) {
         return strict == POLICY_STRICT_NONE;
@@ -90,8 +90,8 @@ bool leasing_covers(struct cluster *c, unsigned strict, uint64_t shown)
     if (use_lease_is_due(&c->log->leasing.lease, boot_ms(c))) {
         leasing_renew(c);
     }
-    shown = mutant(lease_unseen) ? UINT64_MAX : shown;
-    return use_lease_covers(&c->log->leasing.lease, boot_ms(c), shown) || mutant_leads();
+    view_index = mutant(lease_unseen) ? UINT64_MAX : view_index;
+    return use_lease_covers(&c->log->leasing.lease, boot_ms(c), view_index) || mutant_leads();
 }
 
 /* -- members that leave -- */
@@ -168,7 +168,7 @@ static void on_settling_timer(uv_timer_t *timer)
     (void)uv_timer_start(timer, on_settling_timer, s->until_ms - now_ms, 0);
 }
 
-static void on_shown(void *arg, enum err e, const void *reply)
+static void on_peer_confirmed(void *arg, enum err e, const void *reply)
 {
     struct settling *s = arg;
     const Ringkeep__PeerReply *r = reply;
@@ -192,8 +192,8 @@ static void ask_members(struct settling *s)
         }
         s->holds++;
         s->asked++;
-        if (peer_call(c, row->raft_id, FRAME_PEER_SHOW, &m, LIMIT_USE_LEASE_MS, on_shown, s) !=
-            ERR_OK) {
+        if (peer_call(c, row->raft_id, FRAME_PEER_SHOW, &m, LIMIT_USE_LEASE_MS, on_peer_confirmed,
+                      s) != ERR_OK) {
             s->all = false;
             s->asked--;
             s->holds--;
@@ -202,7 +202,7 @@ static void ask_members(struct settling *s)
 }
 
 /* Once the command is visible here, reloads the members and asks them to confirm it too. */
-static void on_own(void *arg, enum err e, uint64_t index)
+static void on_visible_locally(void *arg, enum err e, uint64_t index)
 {
     struct settling *s = arg;
     struct cluster *c = s->c;
@@ -243,7 +243,7 @@ enum err leasing_settle(struct cluster *c, uint64_t index, replica_index_cb cb, 
     l->settling++;
     cluster_hold(c);
     (void)uv_timer_start(&s->timer, on_settling_timer, wait_ms, 0);
-    if (visible_wait(c, index, LIMIT_USE_LEASE_MS, on_own, s) != ERR_OK) {
+    if (visible_wait(c, index, LIMIT_USE_LEASE_MS, on_visible_locally, s) != ERR_OK) {
         settling_release(s);
     }
     return ERR_OK;

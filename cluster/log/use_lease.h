@@ -37,9 +37,9 @@ static inline bool use_lease_holds(const struct use_lease *l, uint64_t now_ms)
     return now_ms + 1 < l->until_ms; /* 1 ms of margin, since both times are rounded down */
 }
 /* Whether the lease permits a key use in a store view at view_index. */
-static inline bool use_lease_covers(const struct use_lease *l, uint64_t now_ms, uint64_t shown)
+static inline bool use_lease_covers(const struct use_lease *l, uint64_t now_ms, uint64_t view_index)
 {
-    return use_lease_holds(l, now_ms) && l->index <= shown;
+    return use_lease_holds(l, now_ms) && l->index <= view_index;
 }
 /* True once half of the lease has elapsed, so that it should be renewed. */
 static inline bool use_lease_is_due(const struct use_lease *l, uint64_t now_ms)

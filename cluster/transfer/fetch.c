@@ -20,13 +20,13 @@
 
 #define ATTEMPTS 20u /* maximum consecutive connections without progress */
 #define PAUSE_MS 500u
-#define SAY_MS 2000u
+#define PROGRESS_LOG_MS 2000u
 
 struct fetch {
     struct cluster *c;
     struct executor_thread *thread;
     bool busy;
-    unsigned turn; /* failed fetches; selects the next source */
+    unsigned failures; /* failed fetches; selects the next source */
     _Atomic bool stop;
     _Atomic uint64_t received, size;
 
@@ -41,7 +41,7 @@ struct fetch {
     int fd;
     struct digest *sha;
     uint8_t sha256[DIGEST_SIZE];
-    uint64_t index, said_ms;
+    uint64_t index, logged_ms;
     struct store_staged *staged;
     enum err error;
     char text[CLUSTER_TEXT];
@@ -49,7 +49,7 @@ struct fetch {
     char last_text[CLUSTER_TEXT + LIMIT_NAME + 8u]; /* why the last fetch failed; loop only */
 };
 
-static enum err says(struct fetch *f, enum err e, const char *text)
+static enum err set_error(struct fetch *f, enum err e, const char *text)
 {
     (void)snprintf(f->text, sizeof f->text, "%s", text);
     return e;
@@ -75,14 +75,14 @@ static enum err open_file(struct fetch *f, uint64_t size)
     drop_file(f);
     const enum err e = store_stage_begin(f->c->o.store, size, &f->staged);
     if (e != ERR_OK) {
-        return says(
+        return set_error(
             f, e, e == ERR_FULL ? "this member's disk has no space for the state" : syserr_text(e));
     }
     f->fd = open(store_stage_path(f->staged), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     f->sha = digest_begin();
-    return f->fd >= 0
-               ? ERR_OK
-               : says(f, ERR_IO, syserr_text(syserr("create %s", store_stage_path(f->staged))));
+    return f->fd >= 0 ? ERR_OK
+                      : set_error(f, ERR_IO,
+                                  syserr_text(syserr("create %s", store_stage_path(f->staged))));
 }
 
 static enum err write_chunk(struct fetch *f, struct bytes data)
@@ -91,7 +91,8 @@ static enum err write_chunk(struct fetch *f, struct bytes data)
     while (data.size > 0) {
         const ssize_t n = write(f->fd, data.data, data.size);
         if (n <= 0) {
-            return says(f, ERR_IO, syserr_text(syserr("write %s", store_stage_path(f->staged))));
+            return set_error(f, ERR_IO,
+                             syserr_text(syserr("write %s", store_stage_path(f->staged))));
         }
         atomic_fetch_add(&f->received, (uint64_t)n);
         data = bytes_of(data.data + n, data.size - (size_t)n);
@@ -106,7 +107,8 @@ static enum err send_open(struct fetch *f)
     Ringkeep__TransferOpen o = RINGKEEP__TRANSFER_OPEN__INIT;
     MESSAGE_SCOPED *arena = NULL;
     void *hello = NULL;
-    TRY(message_hear(&ringkeep__peer_hello__descriptor, buf_bytes(&f->hello), &arena, &hello));
+    TRY(message_unpack_lenient(&ringkeep__peer_hello__descriptor, buf_bytes(&f->hello), &arena,
+                               &hello));
     o.hello = hello;
     o.state_index = f->state_index;
     if (f->staged != NULL) {
@@ -121,17 +123,17 @@ static enum err send_open(struct fetch *f)
 static enum err take_offer(struct fetch *f, const Ringkeep__TransferOffer *o)
 {
     if (o->error != ERR_OK) {
-        return says(f, err_from_wire(o->error), o->text != NULL ? o->text : "refused");
+        return set_error(f, err_from_wire(o->error), o->text != NULL ? o->text : "refused");
     }
     if (!o->has_index || !o->has_size || !o->has_offset || !o->has_sha256 ||
         o->sha256.len != sizeof f->sha256 || o->offset > o->size || o->index < f->state_index) {
-        return says(f, ERR_PROTOCOL, "invalid transfer offer");
+        return set_error(f, ERR_PROTOCOL, "invalid transfer offer");
     }
-    const bool goes_on = f->staged != NULL && o->offset == atomic_load(&f->received) &&
+    const bool resumes = f->staged != NULL && o->offset == atomic_load(&f->received) &&
                          memcmp(o->sha256.data, f->sha256, sizeof f->sha256) == 0;
-    if (!goes_on) {
+    if (!resumes) {
         if (o->offset != 0) {
-            return says(f, ERR_PROTOCOL, "the transfer offer starts at an unexpected offset");
+            return set_error(f, ERR_PROTOCOL, "the transfer offer starts at an unexpected offset");
         }
         TRY(open_file(f, o->size));
     }
@@ -146,20 +148,21 @@ static enum err receive_offer(struct fetch *f)
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     struct frame answer;
-    wire_be_patient(f->wire, LIMIT_TRANSFER_COPY_MS);
+    wire_set_next_timeout(f->wire, LIMIT_TRANSFER_COPY_MS);
     TRY(wire_receive_frame(f->wire, &answer));
     if (answer.type != (FRAME_TRANSFER_OPEN | FRAME_REPLY)) {
-        return says(f, ERR_PROTOCOL, "expected a transfer offer");
+        return set_error(f, ERR_PROTOCOL, "expected a transfer offer");
     }
-    TRY(message_hear(&ringkeep__transfer_offer__descriptor, answer.payload, &arena, &message));
+    TRY(message_unpack_lenient(&ringkeep__transfer_offer__descriptor, answer.payload, &arena,
+                               &message));
     return take_offer(f, message);
 }
 
-static void say_progress(struct fetch *f)
+static void log_progress(struct fetch *f)
 {
     const uint64_t now = clock_mono_ms(clock_system());
-    if (now - f->said_ms >= SAY_MS) {
-        f->said_ms = now;
+    if (now - f->logged_ms >= PROGRESS_LOG_MS) {
+        f->logged_ms = now;
         log_info("fetching the state from %s: %llu of %llu MiB", f->source.name,
                  (unsigned long long)(atomic_load(&f->received) >> 20),
                  (unsigned long long)(atomic_load(&f->size) >> 20));
@@ -175,7 +178,7 @@ static enum err take_end(struct fetch *f)
     if (atomic_load(&f->received) != atomic_load(&f->size) ||
         memcmp(sha256, f->sha256, sizeof sha256) != 0) {
         drop_file(f);
-        return says(f, ERR_CORRUPT, "the received file does not match the offer");
+        return set_error(f, ERR_CORRUPT, "the received file does not match the offer");
     }
     const enum err reported = wire_send(f->wire, bytes_of(&taken, 1));
     (void)reported; /* on failure, the source merely keeps its copy a little longer */
@@ -190,7 +193,7 @@ static enum err receive_chunks(struct fetch *f, uint8_t *chunk)
         const uint32_t size = get_u32(head), kind = get_u32(head + 4);
         if (size > LIMIT_TRANSFER_CHUNK ||
             (kind == TRANSFER_DATA && size > atomic_load(&f->size) - atomic_load(&f->received))) {
-            return says(f, ERR_PROTOCOL, "a chunk is too large");
+            return set_error(f, ERR_PROTOCOL, "a chunk is too large");
         }
         TRY(wire_receive(f->wire, chunk, size));
         if (kind == TRANSFER_END) {
@@ -201,7 +204,7 @@ static enum err receive_chunks(struct fetch *f, uint8_t *chunk)
             return kind == TRANSFER_GIVEN_UP ? ERR_FULL : ERR_PROTOCOL;
         }
         TRY(write_chunk(f, bytes_of(chunk, size)));
-        say_progress(f);
+        log_progress(f);
     }
 }
 
@@ -233,7 +236,7 @@ static enum err open_wire(struct fetch *f, const struct sockaddr_storage *at)
     if (memcmp(hash, f->source.spki_hash, sizeof hash) != 0) {
         wire_close(f->wire);
         f->wire = NULL;
-        return says(f, ERR_IDENTITY, "the source's key does not belong to the member");
+        return set_error(f, ERR_IDENTITY, "the source's key does not belong to the member");
     }
     return ERR_OK;
 }
@@ -243,7 +246,7 @@ static enum err fetch_once(struct fetch *f)
     struct lookup_result found;
     enum err e = wire_resolve(f->address, &f->stop, &found);
     if (e != ERR_OK) {
-        return says(f, e, found.error);
+        return set_error(f, e, found.error);
     }
     e = ERR_UNREACHABLE;
     for (unsigned i = 0; i < found.count && e != ERR_OK && e != ERR_CANCELLED; i++) {
@@ -258,7 +261,7 @@ static enum err fetch_once(struct fetch *f)
 
 /* -- the thread: retries and verification -- */
 
-static bool may_go_on(enum err e)
+static bool is_retryable(enum err e)
 {
     return e == ERR_UNREACHABLE || e == ERR_TIMEOUT || e == ERR_TLS || e == ERR_BUSY;
 }
@@ -277,7 +280,7 @@ static enum err fetch_all(struct fetch *f)
     for (unsigned left = ATTEMPTS; left > 0 && !atomic_load(&f->stop); left--) {
         const uint64_t before = atomic_load(&f->received);
         e = fetch_once(f);
-        if (!may_go_on(e)) {
+        if (!is_retryable(e)) {
             return e;
         }
         left = atomic_load(&f->received) > before ? ATTEMPTS : left;
@@ -303,7 +306,7 @@ static void run(void *arg)
         f->error = store_stage_check(f->staged, f->text, sizeof f->text);
     }
     if (f->error == ERR_OK && store_stage_index(f->staged) != f->index) {
-        f->error = says(f, ERR_CORRUPT, "the state's index does not match the offer");
+        f->error = set_error(f, ERR_CORRUPT, "the state's index does not match the offer");
     }
     if (f->error != ERR_OK) {
         drop_file(f);
@@ -321,7 +324,7 @@ static void on_done(void *arg)
     f->staged = NULL;
     f->last_text[0] = '\0';
     if (f->error != ERR_OK) {
-        f->turn++;
+        f->failures++;
         (void)snprintf(f->last_text, sizeof f->last_text, "%s: %s", f->source.name,
                        f->text[0] != '\0' ? f->text : err_text(f->error));
         if (!c->stopped) {
@@ -332,12 +335,12 @@ static void on_done(void *arg)
 }
 
 /* Picks the member that offered the snapshot or, after every other failure, another linked one. */
-static const struct directory_row *choose(const struct fetch *f, uint64_t source)
+static const struct directory_row *choose_source(const struct fetch *f, uint64_t source)
 {
     struct cluster *c = f->c;
     const struct directory *d = &c->directory;
-    for (unsigned i = 0; f->turn % 2 == 1 && i < d->count; i++) {
-        const struct directory_row *row = &d->row[(f->turn / 2 + i) % d->count];
+    for (unsigned i = 0; f->failures % 2 == 1 && i < d->count; i++) {
+        const struct directory_row *row = &d->row[(f->failures / 2 + i) % d->count];
         if (row->raft_id != source && peer_is_up(c, row->raft_id)) {
             return row;
         }
@@ -350,7 +353,7 @@ static enum err prepare(struct fetch *f, uint64_t source, const struct replica_m
     struct cluster *c = f->c;
     Ringkeep__PeerHello hello = RINGKEEP__PEER_HELLO__INIT;
     cluster_refresh(c);
-    const struct directory_row *row = choose(f, source);
+    const struct directory_row *row = choose_source(f, source);
     if (row == NULL || row->raft_id == c->self.raft_id) {
         return ERR_NOTFOUND;
     }
@@ -370,7 +373,7 @@ static enum err prepare(struct fetch *f, uint64_t source, const struct replica_m
 static void run_nothing(void *arg)
 {
     struct fetch *f = arg;
-    (void)says(f, f->error, err_text(f->error));
+    (void)set_error(f, f->error, err_text(f->error));
 }
 
 enum err fetch_open(struct cluster *c)
@@ -397,7 +400,7 @@ void fetch_begin(struct cluster *c, uint64_t source_raft_id, const struct replic
     atomic_store(&f->stop, c->stopped);
     atomic_store(&f->received, 0);
     atomic_store(&f->size, 0);
-    f->said_ms = 0;
+    f->logged_ms = 0;
     const executor_work_cb work = f->error == ERR_OK ? run : run_nothing;
     if (executor_post(executor_thread_executor(f->thread), work, on_done, f) != ERR_OK) {
         c->o.fatal(c->o.arg, "cannot fetch the state: out of memory");

@@ -39,7 +39,7 @@ enum err lease_take(struct cluster *c,
                     const struct lease_callbacks *callbacks,
                     struct lease **out) MUST_USE;
 /* Reports the end of the transfer. `complete` means that the target received everything. */
-void lease_served(struct lease *l, bool whole);
+void lease_served(struct lease *l, bool complete);
 void lease_tick(struct cluster *c, uint64_t now_ms);
 
 /* -- the target: fetch.c ------------------------------------------------------------------- */

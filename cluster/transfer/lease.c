@@ -103,7 +103,7 @@ static void on_outcome(void *arg, enum err e, const struct outcome *o)
     cluster_release(c);
 }
 
-static enum err ask(struct lease *l)
+static enum err request_lease(struct lease *l)
 {
     const uint64_t entries =
         l->c->o.lease_entries != 0 ? l->c->o.lease_entries : LIMIT_LEASE_ENTRIES;
@@ -150,7 +150,7 @@ enum err lease_take(struct cluster *c,
     l->until_ms = l->served_ms = 0;
     l->on = *callbacks;
     l->first = true;
-    const enum err e = ask(l);
+    const enum err e = request_lease(l);
     if (e != ERR_OK && !may_go_without(l, e)) {
         drop(l);
         return e;
@@ -164,7 +164,7 @@ enum err lease_take(struct cluster *c,
 
 /* -- releasing -- */
 
-static void on_given_back(void *arg, enum err e, const struct outcome *o)
+static void on_released(void *arg, enum err e, const struct outcome *o)
 {
     struct cluster *c = arg;
     (void)e; /* if the release fails, the lease expires anyway */
@@ -172,10 +172,10 @@ static void on_given_back(void *arg, enum err e, const struct outcome *o)
     cluster_release(c);
 }
 
-static void give_back(struct lease *l)
+static void release_lease(struct lease *l)
 {
     cluster_hold(l->c);
-    if (propose(l, 0, 0, on_given_back, l->c) != ERR_OK) {
+    if (propose(l, 0, 0, on_released, l->c) != ERR_OK) {
         cluster_release(l->c);
     }
     drop(l);
@@ -212,7 +212,7 @@ static bool is_used_up(const struct lease *l, uint64_t now_ms)
 
 /* Whether entries that the target needs were compacted. Members ignore leases once the log exceeds
  * its byte limit (raft-glue/snapshots.c). */
-static bool is_cut(const struct lease *l)
+static bool is_compacted(const struct lease *l)
 {
     struct replica_status s;
     cluster_raft_status(l->c, &s);
@@ -228,12 +228,12 @@ static void tick(struct lease *l, uint64_t now_ms)
         (l->until_ms != 0 && now_ms >= l->until_ms)) {
         log_info("transfer: log compaction resumes after %llu s",
                  (unsigned long long)((now_ms - l->since_ms) / 1000));
-        give_back(l);
-    } else if (is_cut(l)) {
-        give_back(l);
+        release_lease(l);
+    } else if (is_compacted(l)) {
+        release_lease(l);
         report_spent(l);
     } else if (now_ms >= l->renew_ms || is_used_up(l, now_ms)) {
-        (void)ask(l); /* a failure is retried after RETRY_MS */
+        (void)request_lease(l); /* a failure is retried after RETRY_MS */
     }
 }
 
@@ -244,10 +244,10 @@ void lease_tick(struct cluster *c, uint64_t now_ms)
     }
 }
 
-void lease_served(struct lease *l, bool whole)
+void lease_served(struct lease *l, bool complete)
 {
     const uint64_t now_ms = cluster_now_ms(l->c);
     l->on.spent = NULL; /* the connection slot may now be reused for another target */
-    l->served_ms = whole ? now_ms : 0;
-    l->until_ms = now_ms + (whole ? CATCH_UP_MS : (uint64_t)LIMIT_TRANSFER_KEEP_S * 1000);
+    l->served_ms = complete ? now_ms : 0;
+    l->until_ms = now_ms + (complete ? CATCH_UP_MS : (uint64_t)LIMIT_TRANSFER_KEEP_S * 1000);
 }

@@ -24,7 +24,8 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     struct serve *s = arg;
     struct cluster *c = s->c;
     (void)index;
-    answer(s, e == ERR_OK ? ERR_OK : serve_says(s, ERR_LAGGING, "the source lags behind the log"));
+    answer(s, e == ERR_OK ? ERR_OK
+                          : serve_set_error(s, ERR_LAGGING, "the source lags behind the log"));
     cluster_release(c);
 }
 
@@ -33,10 +34,11 @@ static void on_granted(void *arg, enum err e, uint64_t index)
     struct serve *s = arg;
     if (e != ERR_OK) {
         s->lease = NULL;
-        answer(s, serve_says(s, e,
-                             e == ERR_FULL ? "too many transfers are in progress, or the last one "
-                                             "was too slow for the write rate; retrying"
-                                           : err_text(e)));
+        answer(s, serve_set_error(s, e,
+                                  e == ERR_FULL
+                                      ? "too many transfers are in progress, or the last one "
+                                        "was too slow for the write rate; retrying"
+                                      : err_text(e)));
         return;
     }
     const uint64_t wanted = s->state_index > index ? s->state_index : index;
@@ -104,7 +106,7 @@ static void take_kept_copy(struct serve *s)
 
 /* With less than twice the disk floor free, a member declines to be the source if another is
  * equally current and has space, because it would have to copy its entire store to that disk. */
-static bool another_has_room(const struct serve *s)
+static bool another_has_space(const struct serve *s)
 {
     const struct cluster *c = s->c;
     bool found = false;
@@ -123,21 +125,21 @@ static enum err check_open(struct serve *s, char *why)
     cluster_refresh(c);
     const struct directory_row *row = directory_by_hash(&c->directory, s->hash);
     if (row == NULL || row->raft_id == c->self.raft_id) {
-        return serve_says(s, ERR_IDENTITY, "the key belongs to no member");
+        return serve_set_error(s, ERR_IDENTITY, "the key belongs to no member");
     }
     s->target = *row;
     if (store_is_damaged(c->o.store)) {
-        return serve_says(s, ERR_DAMAGED, "the source's own state is damaged");
+        return serve_set_error(s, ERR_DAMAGED, "the source's own state is damaged");
     }
     const Ringkeep__TransferOpen *open = s->open;
     const enum err e = greet_check(c, open->hello, row, why);
     if (e != ERR_OK) {
-        return serve_says(s, e, why);
+        return serve_set_error(s, e, why);
     }
-    return c->health->leadership.space == CLUSTER_SPACE_ENOUGH || !another_has_room(s)
+    return c->health->leadership.space == CLUSTER_SPACE_ENOUGH || !another_has_space(s)
                ? ERR_OK
-               : serve_says(s, ERR_FULL,
-                            "the source's disk is nearly full, another member's is not");
+               : serve_set_error(s, ERR_FULL,
+                                 "the source's disk is nearly full, another member's is not");
 }
 
 void transfer_permission_decide(void *serve)
@@ -155,12 +157,13 @@ void transfer_permission_decide(void *serve)
     s->state_index = open->state_index;
     enum err e = check_open(s, why);
     if (e == ERR_OK && end_older(s)) {
-        e = serve_says(s, ERR_BUSY, "the previous connection is still open");
+        e = serve_set_error(s, ERR_BUSY, "the previous connection is still open");
     }
     if (e == ERR_OK) {
         take_kept_copy(s);
         e = lease_take(c, &s->target, &on, &s->lease);
-        e = e == ERR_OK ? ERR_OK : serve_says(s, e, "cannot retain the log for this transfer now");
+        e = e == ERR_OK ? ERR_OK
+                        : serve_set_error(s, e, "cannot retain the log for this transfer now");
     }
     if (e != ERR_OK) {
         answer(s, e);

@@ -20,7 +20,7 @@
 
 /* -- permission -- */
 
-enum err serve_says(struct serve *s, enum err e, const char *text)
+enum err serve_set_error(struct serve *s, enum err e, const char *text)
 {
     (void)snprintf(s->text, sizeof s->text, "%s", text);
     return e;
@@ -89,14 +89,15 @@ static enum err make_copy(struct serve *s)
     serve_drop_copy(s);
     enum err e = store_copy_make(s->c->o.store, &s->copy);
     if (e != ERR_OK) {
-        return serve_says(s, e,
-                          e == ERR_FULL ? "the source's disk has no space for a copy of its state"
-                                        : "the source could not copy its state");
+        return serve_set_error(s, e,
+                               e == ERR_FULL
+                                   ? "the source's disk has no space for a copy of its state"
+                                   : "the source could not copy its state");
     }
     e = hash_file(s, s->copy.path);
     if (e != ERR_OK) {
         store_copy_drop(&s->copy); /* the target would reject a copy with a wrong digest */
-        return serve_says(s, e, "the source could not read its copy");
+        return serve_set_error(s, e, "the source could not read its copy");
     }
     s->has_copy = true;
     s->copy_for = s->target.raft_id;
@@ -110,10 +111,10 @@ static enum err send_chunk(struct serve *s, uint32_t kind, struct bytes data)
     uint8_t head[TRANSFER_HEAD];
     put_u32(head, (uint32_t)data.size);
     put_u32(head + 4, kind);
-    s->between = false;
+    s->between_chunks = false;
     TRY(wire_send(s->wire, bytes_of(head, sizeof head)));
     TRY(wire_send(s->wire, data));
-    s->between = true;
+    s->between_chunks = true;
     return ERR_OK;
 }
 
@@ -136,7 +137,7 @@ static size_t chunk_size(const struct serve *s)
 }
 
 /* Sleeps until `sent` bytes are within the configured rate, or until the transfer is stopped. */
-static void keep_rate(const struct serve *s, uint64_t since_ms, uint64_t sent)
+static void throttle(const struct serve *s, uint64_t since_ms, uint64_t sent)
 {
     const uint64_t due_ms = since_ms + sent * 1000 / rate_of(s);
     while (!atomic_load(&s->stop) && now_ms() < due_ms) {
@@ -158,7 +159,7 @@ static enum err stream(struct serve *s, int fd, uint64_t offset)
                   : syserr("read %s", s->copy.path);
         offset += n > 0 ? (uint64_t)n : 0;
         atomic_store(&s->sent, offset);
-        keep_rate(s, since, offset - first);
+        throttle(s, since, offset - first);
         e = e == ERR_OK && atomic_load(&s->stop) ? ERR_CANCELLED : e;
     }
     free(chunk);
@@ -176,9 +177,9 @@ static enum err send_rest(struct serve *s, uint64_t offset)
     (void)close(fd);
     TRY(e);
     TRY(send_chunk(s, TRANSFER_END, bytes_of(NULL, 0)));
-    wire_be_patient(s->wire, LIMIT_TRANSFER_MS);
+    wire_set_next_timeout(s->wire, LIMIT_TRANSFER_MS);
     TRY(wire_receive(s->wire, &answer, 1));
-    s->whole = answer == TRANSFER_TAKEN;
+    s->complete = answer == TRANSFER_TAKEN;
     return ERR_OK;
 }
 
@@ -227,14 +228,15 @@ static enum err serve_wire(struct serve *s)
     struct frame f;
     void *message = NULL;
     if (!is_known(s)) {
-        return serve_says(s, ERR_IDENTITY, "the key belongs to no member");
+        return serve_set_error(s, ERR_IDENTITY, "the key belongs to no member");
     }
-    atomic_store(&s->shown, true);
+    atomic_store(&s->authenticated, true);
     TRY(wire_receive_frame(s->wire, &f));
     if (f.type != FRAME_TRANSFER_OPEN) {
-        return serve_says(s, ERR_PROTOCOL, "expected a transfer message");
+        return serve_set_error(s, ERR_PROTOCOL, "expected a transfer message");
     }
-    TRY(message_hear(&ringkeep__transfer_open__descriptor, f.payload, &s->arena, &message));
+    TRY(message_unpack_lenient(&ringkeep__transfer_open__descriptor, f.payload, &s->arena,
+                               &message));
     s->open = message;
     return serve_open(s);
 }
@@ -246,7 +248,7 @@ void serve_run(void *serve)
     if (s->error == ERR_OK) {
         s->error = serve_wire(s);
     }
-    if (atomic_load(&s->spent) && s->between) {
+    if (atomic_load(&s->spent) && s->between_chunks) {
         (void)send_chunk(s, TRANSFER_GIVEN_UP, bytes_of_text(s->text));
     }
     wire_close(s->wire);

@@ -18,7 +18,7 @@ struct serve {
     struct executor_thread *thread;
     bool busy;
     _Atomic bool stop;
-    _Atomic bool shown; /* has a member's key; until then it can be evicted */
+    _Atomic bool authenticated; /* has a member's key; until then it can be evicted */
     _Atomic uint64_t sent, size;
 
     /* Set by the loop before the job. */
@@ -39,9 +39,9 @@ struct serve {
     _Atomic bool answered;
     enum err error;
     char text[CLUSTER_TEXT];
-    bool whole;         /* the target received everything */
-    bool between;       /* the last chunk was sent completely */
-    _Atomic bool spent; /* the log reached its limit; s->text has the message */
+    bool complete;       /* the target received everything */
+    bool between_chunks; /* the last chunk was sent completely */
+    _Atomic bool spent;  /* the log reached its limit; s->text has the message */
 
     /* Kept between connections, so that a target can resume. */
     bool has_copy;
@@ -50,9 +50,11 @@ struct serve {
     uint8_t sha256[DIGEST_SIZE];
 };
 
-void serve_run(void *serve);                                        /* the thread's job */
+void serve_run(void *serve); /* the thread's job */
 void serve_drop_copy(struct serve *s);
-enum err serve_says(struct serve *s, enum err e, const char *text); /* stores text, returns e */
+enum err serve_set_error(struct serve *s,
+                         enum err e,
+                         const char *text); /* stores text, returns e */
 
 /* Decides whether the target may fetch the state, and retains the log for it. Later sets `error`
  * and then `answered`. */

@@ -17,11 +17,11 @@ static void log_end(const struct serve *s)
     if (s->error == ERR_IDENTITY || s->error == ERR_PROTOCOL || s->error == ERR_MALFORMED) {
         log_security("transfer", cluster_hex(s->target.member_id, hex), s->text,
                      err_name(s->error));
-    } else if (s->whole) {
+    } else if (s->complete) {
         log_info("transfer to %s: %llu bytes in %llu ms", s->target.name,
                  (unsigned long long)s->copy.size,
                  (unsigned long long)(cluster_now_ms(s->c) - s->began_ms));
-    } else if (s->error != ERR_OK && atomic_load(&s->shown)) {
+    } else if (s->error != ERR_OK && atomic_load(&s->authenticated)) {
         log_info("transfer to %s: interrupted: %s", s->target.name,
                  s->text[0] != '\0' ? s->text : err_text(s->error));
     }
@@ -39,13 +39,13 @@ static void on_done(void *arg)
     s->busy = false;
     s->kept_until_ms = cluster_now_ms(c) + (uint64_t)LIMIT_TRANSFER_KEEP_S * 1000;
     if (s->lease != NULL) {
-        lease_served(s->lease, s->whole);
+        lease_served(s->lease, s->complete);
         s->lease = NULL;
     }
     if (!c->stopped && !given_up) {
         log_end(s);
     }
-    if (s->whole || given_up) {
+    if (s->complete || given_up) {
         serve_drop_copy(s);
     }
     take_waiting(c);
@@ -61,10 +61,10 @@ static enum err begin(struct serve *s, int fd)
     }
     s->target = (struct directory_row){ .name = "an unknown peer" };
     s->text[0] = '\0';
-    s->whole = s->between = false;
+    s->complete = s->between_chunks = false;
     atomic_store(&s->spent, false);
     atomic_store(&s->stop, false);
-    atomic_store(&s->shown, false);
+    atomic_store(&s->authenticated, false);
     atomic_store(&s->sent, 0);
     atomic_store(&s->size, 0);
     s->began_ms = cluster_now_ms(s->c);
@@ -87,12 +87,12 @@ static struct serve *idle_serve(struct cluster *c)
 
 /* Evicts the oldest unauthenticated connection, so that silent or slow peers cannot lock members
  * out. Returns false if there is none. */
-static bool end_stranger(struct cluster *c)
+static bool evict_unauthenticated(struct cluster *c)
 {
     struct serve *oldest = NULL;
     for (unsigned i = 0; i < LIMIT_TRANSFERS; i++) {
         struct serve *s = c->transfer->serve[i];
-        if (s->busy && !atomic_load(&s->shown) &&
+        if (s->busy && !atomic_load(&s->authenticated) &&
             (oldest == NULL || s->began_ms < oldest->began_ms)) {
             oldest = s;
         }
@@ -103,14 +103,14 @@ static bool end_stranger(struct cluster *c)
     return oldest != NULL;
 }
 
-static void take(struct cluster *c, int fd)
+static void assign_slot(struct cluster *c, int fd)
 {
     struct transfer_state *t = c->transfer;
     struct serve *s = c->phase == CLUSTER_MEMBER ? idle_serve(c) : NULL;
     if (s != NULL && begin(s, fd) == ERR_OK) {
         return;
     }
-    if (s == NULL && c->phase == CLUSTER_MEMBER && t->waiting < 0 && end_stranger(c)) {
+    if (s == NULL && c->phase == CLUSTER_MEMBER && t->waiting < 0 && evict_unauthenticated(c)) {
         t->waiting = fd; /* takes the evicted connection's slot once it is free */
         return;
     }
@@ -124,7 +124,7 @@ static void take_waiting(struct cluster *c)
     if (fd >= 0 && c->stopped) {
         (void)close(fd);
     } else if (fd >= 0) {
-        take(c, fd);
+        assign_slot(c, fd);
     }
 }
 
@@ -138,7 +138,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
     const int fd = accept4(c->transfer->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd >= 0) {
         cluster_refresh(c);
-        take(c, fd);
+        assign_slot(c, fd);
     }
 }
 

@@ -30,7 +30,7 @@ trap restore EXIT
 connect() { docker network connect --ip "$(address "$1")" --alias "$1" "$(network)" "$(container "$1")"; }
 # find_leader_except MEMBER: sets `new` to a leader other than MEMBER. Fails while there is none, as during an election
 # or after a member returns with a higher term.
-leads_beside() {
+find_leader_except() {
     local m
     for m in $(members); do
         [ "$m" != "$1" ] && [ "$(member_field "$m" role 2>/dev/null)" = leader ] && new=$m && return 0
@@ -50,7 +50,7 @@ own, leader = rows[sys.argv[1]], rows[sys.argv[2]]
 has_all = own["digest"] == leader["digest"] or own["applied"] >= int(sys.argv[3])
 sys.exit(not (own["alive"] == "yes" and own["state"] == "authorized" and has_all))' "$1" "$from" "$then"
 }
-know_applied() { leads_beside "" && then=$(member_field "$new" applied) && [ -n "$then" ]; }
+know_applied() { find_leader_except "" && then=$(member_field "$new" applied) && [ -n "$then" ]; }
 wait_back() {
     wait_for 20 "a leader" know_applied
     wait_for 60 "$1 to come back" is_back "$1"
@@ -61,11 +61,11 @@ say "5. TLS handshakes at four openssl s_server while members fail and one is ad
 start_servers
 start_load 300
 sleep "$PAUSE"
-wait_for 20 "a leader" leads_beside ""
+wait_for 20 "a leader" find_leader_except ""
 down=$new
 now "killing the container of $down, the leader (docker kill)"
 docker kill "$(container "$down")" >/dev/null
-wait_for 20 "another leader than $down" leads_beside "$down"
+wait_for 20 "another leader than $down" find_leader_except "$down"
 now "$new leads"
 sleep "$PAUSE"
 docker start "$(container "$down")" >/dev/null
@@ -74,11 +74,11 @@ now "$down is started again, authorized by the others and up to date"
 down=
 sleep "$PAUSE"
 
-wait_for 20 "a leader" leads_beside ""
+wait_for 20 "a leader" find_leader_except ""
 cut=$new
 now "cutting $cut, the leader, off its network (docker network disconnect)"
 docker network disconnect "$(network)" "$(container "$cut")"
-wait_for 20 "another leader than $cut" leads_beside "$cut"
+wait_for 20 "another leader than $cut" find_leader_except "$cut"
 now "$new leads"
 sleep "$PAUSE"
 connect "$cut"
@@ -95,7 +95,7 @@ else
     compose up -d --no-build --no-recreate m4
     mkdir "$DIR/m4"
     wait_for 20 "the admin socket of m4" admin m4 --json status
-    wait_for 20 "a leader" leads_beside m4
+    wait_for 20 "a leader" find_leader_except m4
     join_member m4 "$new"
     wait_back m4
     now "m4 serves"

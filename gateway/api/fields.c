@@ -119,7 +119,7 @@ static struct bytes unquote(struct bytes quoted, json_t **holder)
     return bytes_of(json_string_value(*holder), json_string_length(*holder));
 }
 
-static bool keep(struct fields *out, struct bytes quoted, struct bytes value)
+static bool store_field(struct fields *out, struct bytes quoted, struct bytes value)
 {
     json_auto_t *holder = NULL;
     const struct bytes name = unquote(quoted, &holder);
@@ -143,7 +143,7 @@ static bool take_object(struct scanner *s, unsigned depth, struct fields *out)
     do {
         struct bytes name, value;
         if (!take_value(s, depth, &name) || name.data[0] != '"' || !take_mark(s, ':') ||
-            !take_value(s, depth, &value) || (out != NULL && !keep(out, name, value))) {
+            !take_value(s, depth, &value) || (out != NULL && !store_field(out, name, value))) {
             return false;
         }
     } while (take_mark(s, ','));

@@ -11,7 +11,7 @@ static uint64_t now_s(void)
 }
 
 /* Returns the lower of two limits, where 0 means no limit. */
-static uint64_t least(uint64_t a, uint64_t b)
+static uint64_t min_limit(uint64_t a, uint64_t b)
 {
     return a == 0 || (b != 0 && b < a) ? b : a;
 }
@@ -27,7 +27,7 @@ enum err token_expiry(struct gateway_mount *m,
         json_auto_t *ancestor = NULL;
         TRY(store_read(m, &(struct ringkeep_record){ SPACE_TOKEN, text_at(ancestors, i), 0 }, flags,
                        &ancestor));
-        *out_s = least(*out_s, number_of(ancestor, "expires"));
+        *out_s = min_limit(*out_s, number_of(ancestor, "expires"));
     }
     return *out_s != 0 && *out_s <= now_s() ? ERR_NOTFOUND : ERR_OK;
 }
@@ -100,11 +100,11 @@ enum err token_load(struct gateway_mount *m, const char *accessor, struct cached
 static enum err extend(json_t *record, uint64_t *lease_s)
 {
     const uint64_t now = now_s(), period = number_of(record, "period");
-    const uint64_t most = least(number_of(record, "explicit_max_ttl"),
-                                period != 0 ? 0 : number_of(record, "max_ttl"));
+    const uint64_t max_ttl = min_limit(number_of(record, "explicit_max_ttl"),
+                                       period != 0 ? 0 : number_of(record, "max_ttl"));
     const uint64_t ttl = period != 0 ? period : *lease_s;
-    const uint64_t expires =
-        least(ttl == 0 ? 0 : now + ttl, most == 0 ? 0 : number_of(record, "created") + most);
+    const uint64_t expires = min_limit(ttl == 0 ? 0 : now + ttl,
+                                       max_ttl == 0 ? 0 : number_of(record, "created") + max_ttl);
     *lease_s = expires > now ? expires - now : 0;
     return set_number(record, "expires", expires);
 }
@@ -205,12 +205,12 @@ static enum err choose_policies(struct call *c, json_t *record, json_t *own)
 static enum err choose_lifetime(struct call *c, json_t *record)
 {
     const bool privileged = (c->capabilities & ACL_SUDO) != 0,
-               lasting = flag_of(record, "no_expiry");
+               no_expiry = flag_of(record, "no_expiry");
     const uint64_t ttl = number_of(record, "ttl"), period = number_of(record, "period");
-    if (!privileged && (lasting || period != 0 || flag_of(record, "no_parent"))) {
+    if (!privileged && (no_expiry || period != 0 || flag_of(record, "no_parent"))) {
         return call_fail(c, 400, "period, no_parent and no_expiry require root or sudo");
     }
-    if (lasting) {
+    if (no_expiry) {
         return ttl + period == 0 ? ERR_OK : call_fail(c, 400, "no_expiry excludes ttl and period");
     }
     TRY(set_number(record, "ttl", ttl == 0 ? LIMIT_GATEWAY_TOKEN_MAX_S : ttl));
@@ -339,17 +339,17 @@ static enum err renew_once(struct call *c)
         { "accessor", SETTING_TEXT, NULL },
         { 0 },
     };
-    json_auto_t *asked = json_object();
+    json_auto_t *request = json_object();
     json_auto_t *record = NULL;
     struct ringkeep_record r = { SPACE_TOKEN, c->subject, 0 };
     uint64_t expires = 0;
-    TRY(settings_apply(c, settings, c->body, asked));
+    TRY(settings_apply(c, settings, c->body, request));
     TRY(check_known(c, read_valid(c->api->store, &r, RINGKEEP_LINEARIZABLE, &record, &expires)));
     if (!flag_of(record, "renewable")) {
         return call_fail(c, 400, "lease is not renewable");
     }
     TRY(check_role(c, record));
-    uint64_t lease = (uint64_t)duration_or(asked, "increment", number_of(record, "ttl"));
+    uint64_t lease = (uint64_t)duration_or(request, "increment", number_of(record, "ttl"));
     const uint64_t before = number_of(record, "expires");
     TRY(extend(record, &lease));
     if (number_of(record, "expires") != before) {

@@ -80,7 +80,7 @@ static void count(struct access_log *l, const struct access_entry *e)
     c->items += e->items;
 }
 
-static void member(struct writer *w, const char *start, const char *value)
+static void write_field(struct writer *w, const char *start, const char *value)
 {
     if (value != NULL && value[0] != '\0') {
         writer_text(w, start);
@@ -100,16 +100,16 @@ void access_log_add(struct access_log *l, const struct access_entry *entry)
         l->second = now;
         (void)time_text(now, l->time);
     }
-    member(w, "{\"time\":", l->time);
-    member(w, ",\"protocol\":", entry->protocol);
-    member(w, ",\"operation\":", entry->operation);
-    member(w, ",\"request_id\":", entry->request_id);
-    member(w, ",\"peer\":", entry->peer);
-    member(w, ",\"accessor\":", entry->accessor);
-    member(w, ",\"name\":", entry->name);
-    member(w, ",\"mount\":", entry->mount);
-    member(w, ",\"key\":", entry->key);
-    member(w, ",\"subject\":", entry->subject);
+    write_field(w, "{\"time\":", l->time);
+    write_field(w, ",\"protocol\":", entry->protocol);
+    write_field(w, ",\"operation\":", entry->operation);
+    write_field(w, ",\"request_id\":", entry->request_id);
+    write_field(w, ",\"peer\":", entry->peer);
+    write_field(w, ",\"accessor\":", entry->accessor);
+    write_field(w, ",\"name\":", entry->name);
+    write_field(w, ",\"mount\":", entry->mount);
+    write_field(w, ",\"key\":", entry->key);
+    write_field(w, ",\"subject\":", entry->subject);
     writer_text(w, ",\"items\":");
     writer_number(w, entry->items);
     writer_text(w, ",\"status\":");

@@ -154,8 +154,8 @@ void kmip_set(struct ttlv_writer *list, enum kmip_kind kind, struct bytes value)
 
 void kmip_set_number(struct ttlv_writer *list, enum kmip_kind kind, uint64_t number)
 {
-    uint8_t room[8];
-    kmip_set(list, kind, ttlv_of_number(rows[kind].type, number, room).value);
+    uint8_t buffer[8];
+    kmip_set(list, kind, ttlv_of_number(rows[kind].type, number, buffer).value);
 }
 
 bool kmip_passed(const struct ttlv_writer *list, enum kmip_kind kind, uint64_t now_s)

@@ -118,7 +118,7 @@ static enum err discover(struct kmip_call *c)
     return ERR_OK;
 }
 
-static bool asks(struct bytes functions, unsigned function)
+static bool has_query_function(struct bytes functions, unsigned function)
 {
     for (struct ttlv t; ttlv_next(&functions, &t);) {
         if (ttlv_number(t) == function) {
@@ -130,7 +130,8 @@ static bool asks(struct bytes functions, unsigned function)
 
 static enum err query(struct kmip_call *c)
 {
-    const bool all = asks(c->in.value, QUERY_OPERATIONS), types = asks(c->in.value, QUERY_OBJECTS);
+    const bool all = has_query_function(c->in.value, QUERY_OPERATIONS),
+               types = has_query_function(c->in.value, QUERY_OBJECTS);
     for (const struct operation *o = operations; all && o->run != NULL; o++) {
         if (o->since <= c->minor) {
             ttlv_put_number(&c->out, TAG_OPERATION, o->number);
@@ -141,7 +142,7 @@ static enum err query(struct kmip_call *c)
             ttlv_put_number(&c->out, TAG_OBJECT_TYPE, type);
         }
     }
-    if (asks(c->in.value, QUERY_SERVER)) {
+    if (has_query_function(c->in.value, QUERY_SERVER)) {
         ttlv_put_text(&c->out, TAG_VENDOR, "Ringkeep " RINGKEEP_VERSION);
     }
     return ERR_OK;
@@ -211,14 +212,14 @@ static bool answer_item(struct kmip_call *c,
                         struct ttlv_writer *w)
 {
     const struct ttlv id = ttlv_find(item, TAG_BATCH_ID);
-    const uint64_t most = ttlv_number_in(header, TAG_MAXIMUM_RESPONSE);
+    const uint64_t max_size = ttlv_number_in(header, TAG_MAXIMUM_RESPONSE);
     c->current = &c->outcomes[c->count++];
     c->out = (struct ttlv_writer){ 0 };
     enum err e = run_item(c, header, item);
     const size_t size = RESPONSE_HEAD + w->buf.size + ITEM_HEAD + c->out.buf.size +
                         (id.tag == 0 ? 0 : TTLV_HEAD + (id.value.size + 7) / 8 * 8);
     if (e == ERR_OK && (c->out.error != ERR_OK || size > LIMIT_KMIP_RESPONSE - ERRORS ||
-                        (most != 0 && size > most))) {
+                        (max_size != 0 && size > max_size))) {
         e = KMIP_FAIL(c, KMIP_RESPONSE_TOO_LARGE, "the response is too large");
     } else if (e != ERR_OK && c->current->reason == KMIP_SUCCESS) {
         const char *detail = ringkeep_last_text();

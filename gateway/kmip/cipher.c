@@ -151,9 +151,9 @@ static enum err choose(struct kmip_call *c, struct cipher *x)
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "only GCM takes additional data or a tag");
     }
     /* The standard counts bits, but some clients count bytes. */
-    const uint64_t asked = ttlv_number_in(x->how, TAG_IV_LENGTH),
+    const uint64_t requested = ttlv_number_in(x->how, TAG_IV_LENGTH),
                    made = x->tag_size > 0 ? NONCE : BLOCK;
-    if (x->makes_iv && asked != 0 && asked != made && asked != 8 * made) {
+    if (x->makes_iv && requested != 0 && requested != made && requested != 8 * made) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD,
                          "a generated IV has %u bits in this mode: omit IV Length",
                          8 * (unsigned)made);

@@ -246,7 +246,7 @@ static enum err start(struct kmip *k, const struct gateway_kmip_config *c)
                              .arg = k,
                              .secured = on_secured,
                              .data = on_data,
-                             .late = on_late,
+                             .timed_out = on_late,
                              .closed = on_closed };
     if (k->mount == NULL || c->certificate[0] == '\0' || c->key[0] == '\0' ||
         c->clients[0] == '\0') {

@@ -292,14 +292,14 @@ enum err kmip_locate(struct kmip_call *c)
 {
     BUF_SCOPED found = { 0 };
     const uint64_t storage = ttlv_number_in(c->in, TAG_STORAGE_MASK),
-                   most = ttlv_number_in(c->in, TAG_MAXIMUM_ITEMS);
+                   max_items = ttlv_number_in(c->in, TAG_MAXIMUM_ITEMS);
     size_t count = 0;
     TRY(storage == 0 || (storage & ONLINE) != 0 ? search(c, &found) : ERR_OK);
     if (c->minor >= 3) {
         ttlv_put_number(&c->out, TAG_LOCATED_ITEMS, found.size / ID_SIZE);
     }
     for (size_t at = ttlv_number_in(c->in, TAG_OFFSET_ITEMS) * ID_SIZE;
-         at < found.size && (most == 0 || count < most); at += ID_SIZE, count++) {
+         at < found.size && (max_items == 0 || count < max_items); at += ID_SIZE, count++) {
         ttlv_put_text(&c->out, TAG_ID,
                       hex_from(bytes_of(found.data + at, ID_SIZE), c->placeholder));
     }

@@ -19,7 +19,7 @@
 enum stage { RECEIVING, HANDED_OVER, REPLIED };
 
 struct call {
-    struct grpc_call shown; /* must be the first member */
+    struct grpc_call base; /* must be the first member */
     LIST_ENTRY(call) link;
     struct net_stream *stream; /* NULL once the call is abandoned */
     int32_t id;
@@ -45,7 +45,7 @@ static void detach(struct call *k)
 {
     LIST_REMOVE(k, link);
     k->stream = NULL;
-    k->shown.abandoned = true;
+    k->base.abandoned = true;
     if (k->stage != HANDED_OVER) {
         free_call(k);
     }
@@ -197,8 +197,8 @@ static int on_header(nghttp2_session *session,
     if (k == NULL) {
         return 0;
     }
-    if (strcmp(key, ":path") == 0 && size < sizeof k->shown.path) {
-        memcpy(k->shown.path, text, size + 1);
+    if (strcmp(key, ":path") == 0 && size < sizeof k->base.path) {
+        memcpy(k->base.path, text, size + 1);
     } else if (strcmp(key, ":method") == 0) {
         k->posts = strcmp(text, "POST") == 0;
     } else if (strcmp(key, "content-type") == 0) {
@@ -237,8 +237,8 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
         submit(k, GRPC_UNIMPLEMENTED, bytes_of_text("compression is not supported"));
     } else {
         k->stage = HANDED_OVER;
-        k->shown.message = bytes_of(k->data.data + PREFIX, k->data.size - PREFIX);
-        service->call(service->arg, &k->shown);
+        k->base.message = bytes_of(k->data.data + PREFIX, k->data.size - PREFIX);
+        service->call(service->arg, &k->base);
     }
     return 0;
 }
@@ -257,8 +257,8 @@ static int on_end(nghttp2_session *session, int32_t id, uint32_t code, void *arg
 
 static bool open_session(struct net_stream *stream, nghttp2_session **out)
 {
-    const nghttp2_settings_entry most = { NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
-                                          LIMIT_KMS_CALLS };
+    const nghttp2_settings_entry max_streams = { NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
+                                                 LIMIT_KMS_CALLS };
     nghttp2_session_callbacks *callbacks = NULL;
     nghttp2_session *session = NULL;
     if (nghttp2_session_callbacks_new(&callbacks) != 0) {
@@ -271,7 +271,7 @@ static bool open_session(struct net_stream *stream, nghttp2_session **out)
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_end);
     *out = nghttp2_session_server_new(&session, callbacks, stream) == 0 ? session : NULL;
     nghttp2_session_callbacks_del(callbacks);
-    return *out != NULL && nghttp2_submit_settings(*out, NGHTTP2_FLAG_NONE, &most, 1) == 0;
+    return *out != NULL && nghttp2_submit_settings(*out, NGHTTP2_FLAG_NONE, &max_streams, 1) == 0;
 }
 
 static size_t on_data(struct net_stream *stream, struct bytes data)
@@ -322,7 +322,7 @@ enum err grpc_open(uv_loop_t *loop, int fd, struct grpc_service *service, struct
                                    .state_size = sizeof(struct connection),
                                    .arg = service,
                                    .data = on_data,
-                                   .late = on_late,
+                                   .timed_out = on_late,
                                    .closed = on_closed };
     return net_listener_open(loop, &o, out);
 }

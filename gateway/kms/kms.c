@@ -285,7 +285,8 @@ static enum err start(struct kms *k, struct job *j)
     if (j->method->path == NULL) {
         return fail(j, ERR_UNSUPPORTED, "unknown method: set the provider's apiVersion to v2");
     }
-    TRY(message_hear(&ringkeep__kms_request__descriptor, j->call->message, &j->arena, &request));
+    TRY(message_unpack_lenient(&ringkeep__kms_request__descriptor, j->call->message, &j->arena,
+                               &request));
     j->request = request;
     if (k->stopping || !k->mount->opened || !access_log_works(k->g->log)) {
         return fail(j, ERR_BUSY, "the gateway is not ready: see its log");

@@ -234,7 +234,7 @@ bool item_prepare(struct item *item)
     item->use.signature = item->signature.data;
     item->use.signature_size = item->signature.size;
     if (item->error == ERR_OK && item->signature.size > 0 &&
-        item->signature.size > mechanism_signature_most(item->use.mechanism)) {
+        item->signature.size > mechanism_max_signature(item->use.mechanism)) {
         return false; /* an oversized signature is simply invalid */
     }
     return item->error == ERR_OK;

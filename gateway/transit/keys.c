@@ -100,8 +100,7 @@ static enum err write_pair(struct call *c,
     BUF_SCOPED pem = { 0 };
     char created[TIME_TEXT];
     const enum err e = transit_public_key(c->mount, version, &parts);
-    TRY(e == ERR_NOTFOUND ? ERR_OK
-                          : e); /* list the other versions if PKCS#11 destroyed this one */
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e); /* list the other versions if PKCS#11 destroyed this one */
     const struct curve_row *curve =
         key->key_type == CKK_EC ? curve_of_params(buf_bytes(&parts.params)) : NULL;
     writer_format(&c->out, "{\"creation_time\":\"%s\",\"name\":\"%s\",\"public_key\":",

@@ -12,11 +12,11 @@
 
 struct scheduler {
     struct gateway_mount *mount;
-    struct fair_queue *turns;
-    struct batch *current;  /* the batch being served */
-    size_t turn_left;       /* items left in its current turn */
-    size_t waiting, flying; /* numbers of items */
-    uint64_t flying_ns;
+    struct fair_queue *queue;
+    struct batch *current;     /* the batch being served */
+    size_t turn_left;          /* items left in its current turn */
+    size_t waiting, in_flight; /* numbers of items */
+    uint64_t in_flight_ns;
     uv_prepare_t prepare;
     uv_timer_t timer;
     uv_poll_t poll;
@@ -62,8 +62,8 @@ static void submit(struct scheduler *s, struct item *item)
     if (item_prepare(item)) {
         const int e = ringkeep_queue_operate(s->mount->queue, &item->use, on_result, item);
         if (e == RINGKEEP_OK) {
-            s->flying++;
-            s->flying_ns += item->batch->cost_ns;
+            s->in_flight++;
+            s->in_flight_ns += item->batch->cost_ns;
             return;
         }
         (void)item_complete(item, (enum err)e, bytes_of(NULL, 0));
@@ -75,8 +75,8 @@ static void on_result(void *arg, const struct ringkeep_result *result)
 {
     struct item *item = arg;
     struct scheduler *s = item->batch->call->served->scheduler;
-    s->flying--;
-    s->flying_ns -= item->batch->cost_ns;
+    s->in_flight--;
+    s->in_flight_ns -= item->batch->cost_ns;
     if (item_complete(item, (enum err)result->error, bytes_of(result->data, result->size))) {
         submit(s, item);
     } else {
@@ -96,18 +96,18 @@ static void abandon(struct scheduler *s, struct batch *b, enum err e)
 
 static enum err await_turn(struct scheduler *s, struct batch *b)
 {
-    const size_t rest = b->count - b->started, most = TURN_NS / b->cost_ns + 1;
-    b->turn.cost_ns = (uint32_t)(rest < most ? rest : most) * b->cost_ns;
+    const size_t rest = b->count - b->started, max_items = TURN_NS / b->cost_ns + 1;
+    b->turn.cost_ns = (uint32_t)(rest < max_items ? rest : max_items) * b->cost_ns;
     b->turn.deadline_ms = clock_mono_ms(clock_system()) + LIMIT_CALL_MS;
-    return fair_queue_put(s->turns, b->call->waiter.share, &b->turn);
+    return fair_queue_put(s->queue, b->call->waiter.share, &b->turn);
 }
 
 static void start_one(struct scheduler *s)
 {
     if (s->turn_left == 0) {
-        struct fair_queue_call *turn = fair_queue_next(s->turns, 1u << FAIR_QUEUE_SMALL);
-        fair_queue_take(s->turns, turn);
-        fair_queue_end(s->turns, turn, turn->cost_ns);
+        struct fair_queue_call *turn = fair_queue_next(s->queue, 1u << FAIR_QUEUE_SMALL);
+        fair_queue_take(s->queue, turn);
+        fair_queue_end(s->queue, turn, turn->cost_ns);
         s->current = (struct batch *)turn;
         s->turn_left = turn->cost_ns / s->current->cost_ns;
     }
@@ -125,10 +125,10 @@ static void start_one(struct scheduler *s)
 static void start_groups(struct scheduler *s, bool incomplete)
 {
     const uint64_t window_ns =
-        fair_queue_shared(s->turns) ? LIMIT_GATEWAY_SHARED_NS : LIMIT_GATEWAY_ALONE_NS;
-    while (s->waiting >= (incomplete || s->flying < GROUP ? 1 : GROUP) &&
-           (s->flying_ns < window_ns || s->flying <= GROUP) &&
-           s->flying + GROUP <= LIMIT_GATEWAY_DEPTH) {
+        fair_queue_shared(s->queue) ? LIMIT_GATEWAY_SHARED_NS : LIMIT_GATEWAY_ALONE_NS;
+    while (s->waiting >= (incomplete || s->in_flight < GROUP ? 1 : GROUP) &&
+           (s->in_flight_ns < window_ns || s->in_flight <= GROUP) &&
+           s->in_flight + GROUP <= LIMIT_GATEWAY_DEPTH) {
         for (unsigned i = 0; i < GROUP && s->waiting > 0; i++) {
             start_one(s);
         }
@@ -141,7 +141,7 @@ static void on_timer(uv_timer_t *timer)
     struct scheduler *s = timer->data;
     start_groups(s, true);
     s->must_poll = true;
-    if (s->flying == 0) {
+    if (s->in_flight == 0) {
         (void)uv_timer_stop(timer);
         (void)uv_poll_stop(&s->poll);
     }
@@ -190,13 +190,13 @@ enum err scheduler_add(struct scheduler *s, struct batch *b)
 
 void scheduler_sweep(struct scheduler *s)
 {
-    struct fair_queue_call *late = fair_queue_expire(s->turns, clock_mono_ms(clock_system()));
+    struct fair_queue_call *late = fair_queue_expire(s->queue, clock_mono_ms(clock_system()));
     while (late != NULL) {
         struct batch *b = (struct batch *)late;
         late = late->next;
         abandon(s, b, ERR_TIMEOUT);
     }
-    fair_queue_sweep(s->turns, false);
+    fair_queue_sweep(s->queue, false);
 }
 
 enum err scheduler_open(uv_loop_t *loop, struct gateway_mount *m, struct scheduler **out)
@@ -210,7 +210,7 @@ enum err scheduler_open(uv_loop_t *loop, struct gateway_mount *m, struct schedul
         return ERR_NOMEM;
     }
     s->mount = m;
-    TRY(fair_queue_open(&bounds, &s->turns));
+    TRY(fair_queue_open(&bounds, &s->queue));
     (void)uv_timer_init(loop, &s->timer);
     (void)uv_prepare_init(loop, &s->prepare);
     s->timer.data = s->prepare.data = s;

@@ -9,8 +9,8 @@
 
 enum module_kind {
     /* To the process. */
-    MODULE_LOAD, /* data: code; number: fuel; wide: pages of memory */
-    MODULE_CALL, /* data: input; extra: state; key: key count; number: output limit; wide: time */
+    MODULE_LOAD,   /* data: code; number: fuel; wide: pages of memory */
+    MODULE_CALL,   /* data: input; extra: state; key: key count; number: output limit; wide: time */
     MODULE_ANSWER, /* answers a request; number: enum err */
     /* Results, one for each LOAD or CALL. extra: the new state. */
     MODULE_DONE,        /* data: output */
@@ -36,7 +36,7 @@ struct module_message {
     struct bytes parameter, data, extra; /* borrowed */
 };
 #define MODULE_HEAD 28u
-#define MODULE_MESSAGE_MOST (MODULE_HEAD + 3u * LIMIT_MODULE_DATA) /* LOAD may be larger */
+#define MODULE_MESSAGE_MAX (MODULE_HEAD + 3u * LIMIT_MODULE_DATA) /* LOAD may be larger */
 
 struct module_packet {
     size_t size;
@@ -45,7 +45,7 @@ struct module_packet {
 
 static inline bool module_packet_has_space(const struct module_packet *p)
 {
-    return p->size + MODULE_MESSAGE_MOST <= sizeof p->data;
+    return p->size + MODULE_MESSAGE_MAX <= sizeof p->data;
 }
 /* Appends a message, which must fit. */
 void module_packet_put(struct module_packet *p, const struct module_message *m);

@@ -63,10 +63,10 @@ static void ring_slot_copy_out(struct ring *r, unsigned slot, uint8_t *to, size_
 }
 
 /* Reads a slot's size only once, because the other side may change it. Returns 0 if invalid. */
-static size_t slot_size(struct ring *r, unsigned slot, size_t least)
+static size_t slot_size(struct ring *r, unsigned slot, size_t min_size)
 {
     uint32_t size = atomic_load_explicit(&r->shared->size[slot], memory_order_relaxed);
-    return size >= least && size <= slot_capacity(slot) ? size : 0;
+    return size >= min_size && size <= slot_capacity(slot) ? size : 0;
 }
 
 /* -- queues ------------------------------------------------------------------- */
@@ -140,7 +140,7 @@ static _Atomic uint32_t *own_defers(struct ring *r)
 }
 
 /* Queues an entry for the other side, and wakes it unless wakeups are deferred. */
-static void give(struct ring *r, uint64_t entry)
+static void publish(struct ring *r, uint64_t entry)
 {
     if (r->deferring && r->deferred++ == 0) {
         atomic_store_explicit(own_defers(r), 1, memory_order_relaxed);
@@ -223,7 +223,7 @@ static void free_all_slots(struct ring *r)
     r->n_large = LIMIT_RING_LARGE_SLOTS;
 }
 
-static bool memory_is_right(int fd)
+static bool memfd_is_valid(int fd)
 {
     struct stat st;
     const int seals = fstat(fd, &st) == 0 ? fcntl(fd, F_GET_SEALS) : -1;
@@ -241,7 +241,7 @@ static bool memory_is_right(int fd)
 static struct ring_shared *map_shared(int fd)
 {
     void *at;
-    if (!memory_is_right(fd)) {
+    if (!memfd_is_valid(fd)) {
         return NULL;
     }
     at = mmap(NULL, sizeof(struct ring_shared), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -340,7 +340,7 @@ enum err ring_submit_sized(struct ring *r, struct bytes request, size_t reply_si
     ring_slot_copy_in(r, taken, request);
     atomic_store_explicit(&r->shared->cost[taken], 0, memory_order_relaxed);
     atomic_store_explicit(&r->shared->mark[taken], RING_NOT_BEGUN, memory_order_relaxed);
-    give(r, entry_make(r, taken, r->daemon_epoch));
+    publish(r, entry_make(r, taken, r->daemon_epoch));
     *slot = taken;
     return ERR_OK;
 }
@@ -480,8 +480,9 @@ bool ring_find_lost(struct ring *r)
 {
     struct pollfd p = { .fd = r->wake_daemon, .events = POLLIN };
     bool sleeps = atomic_load(&r->shared->daemon_sleeps) != 0;
-    bool to_come = atomic_load(&r->shared->worker_defers) != 0;
-    if (!sleeps || to_come || queue_empty(&r->shared->completion, r->head) || poll(&p, 1, 0) != 0) {
+    bool wakeup_deferred = atomic_load(&r->shared->worker_defers) != 0;
+    if (!sleeps || wakeup_deferred || queue_empty(&r->shared->completion, r->head) ||
+        poll(&p, 1, 0) != 0) {
         return false;
     }
     r->lost++;
@@ -549,10 +550,11 @@ enum err ring_take(struct ring *r, uint8_t *buffer, size_t *size, unsigned *slot
 enum err ring_reply(struct ring *r, unsigned slot, struct bytes reply)
 {
     unsigned taken = slot & ((1u << TOKEN_SHIFT) - 1u);
-    uint16_t asked = (uint16_t)(slot >> TOKEN_SHIFT);
+    uint16_t request_epoch = (uint16_t)(slot >> TOKEN_SHIFT);
     uint32_t daemon_epoch = atomic_load_explicit(&r->shared->daemon_epoch, memory_order_acquire);
     assert(r->worker && taken < SLOTS && reply.size >= CORE_REPLY_HEAD);
-    if (!r->busy[taken] || r->busy_for[taken] != asked || (uint16_t)daemon_epoch != asked) {
+    if (!r->busy[taken] || r->busy_for[taken] != request_epoch ||
+        (uint16_t)daemon_epoch != request_epoch) {
         return ERR_NOTFOUND;
     }
     if (reply.size > slot_capacity(taken)) {
@@ -562,7 +564,7 @@ enum err ring_reply(struct ring *r, unsigned slot, struct bytes reply)
     ring_slot_copy_in(r, taken, reply);
     atomic_store_explicit(&r->shared->cost[taken], r->cost, memory_order_relaxed);
     r->cost = 0;
-    give(r, entry_make(r, taken, asked));
+    publish(r, entry_make(r, taken, request_epoch));
     return ERR_OK;
 }
 
@@ -621,8 +623,8 @@ void ring_sleep_end(struct ring *r, bool timed_out)
 {
     const bool unreported =
         timed_out && ring_has_requests(r) && atomic_load(&r->shared->daemon_defers) == 0;
-    const bool up = atomic_exchange(&r->shared->worker_sleeps, 0) != 0;
-    if (unreported && up) {
+    const bool flag_set = atomic_exchange(&r->shared->worker_sleeps, 0) != 0;
+    if (unreported && flag_set) {
         r->lost++;
         atomic_store_explicit(&r->shared->worker_lost, r->lost, memory_order_relaxed);
     }

@@ -71,7 +71,7 @@ enum ring_end ring_worker_end(const struct ring *r);
 bool ring_worker_changed(struct ring *r);
 /* The worker's progress on an unanswered request, used to attribute a crash. At most one request is
  * RING_EXECUTING. RING_SET_ASIDE means started and waiting. */
-enum ring_mark { RING_NOT_BEGUN, RING_UNDER_WORK, RING_SET_ASIDE };
+enum ring_mark { RING_NOT_BEGUN, RING_EXECUTING, RING_SET_ASIDE };
 enum ring_mark ring_marked(const struct ring *r, unsigned slot);
 /* Eventfd to poll for completions; clear with ring_clear_event. */
 int ring_event_fd(const struct ring *r);

@@ -62,8 +62,7 @@ struct ring {
     struct ring_shared *shared;
     int wake_worker, wake_daemon; /* eventfds, closed by ring_detach */
     bool worker;
-    uint32_t head,
-        tail; /* private indexes of the queues that this side reads and writes */
+    uint32_t head, tail; /* private indexes of the queues that this side reads and writes */
     uint32_t worker_epoch, daemon_epoch;
     uint64_t lost;
     bool deferring;

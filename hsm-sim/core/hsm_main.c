@@ -88,11 +88,11 @@ static int run_worker(const char *multibuf)
 }
 
 /* Parses a number from 0 to max. Returns -1 if the text is anything else. */
-static int number_from(const char *text, unsigned most)
+static int parse_number(const char *text, unsigned max)
 {
     char *rest = NULL;
     const unsigned long n = text == NULL ? ULONG_MAX : strtoul(text, &rest, 10);
-    return n <= most && rest != text && *rest == 0 ? (int)n : -1;
+    return n <= max && rest != text && *rest == 0 ? (int)n : -1;
 }
 
 int main(int argc, char **argv)
@@ -101,7 +101,7 @@ int main(int argc, char **argv)
     const bool control = argc > 5 && strcmp(argv[4], "--control") == 0;
     const int last = control ? 6 : 4;
     const bool isolated = argc == last + 1 && strcmp(argv[last], "--isolated") == 0;
-    int number = argc > 3 ? number_from(argv[3], LIMIT_WORKERS) : -1;
+    int number = argc > 3 ? parse_number(argv[3], LIMIT_WORKERS) : -1;
     if (strcmp(what, "keeper") == 0 && (argc == last || isolated) && number > 0 &&
         strcmp(argv[2], "--workers") == 0) {
         return hsm_keymgr_run((unsigned)number, isolated, control ? argv[5] : NULL);

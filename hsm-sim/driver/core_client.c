@@ -63,13 +63,13 @@ static enum fair_queue_kind kind_of(const struct core_request *request, const st
     if (slow_request(request)) {
         return FAIR_QUEUE_SLOW;
     }
-    if (c->turn.cost_ns >= HEAVY_NS) {
+    if (c->queued.cost_ns >= HEAVY_NS) {
         return FAIR_QUEUE_HEAVY;
     }
     if (c->is_large) {
         return FAIR_QUEUE_LARGE;
     }
-    return c->turn.cost_ns >= MIDDLE_NS ? FAIR_QUEUE_MIDDLE : FAIR_QUEUE_SMALL;
+    return c->queued.cost_ns >= MIDDLE_NS ? FAIR_QUEUE_MIDDLE : FAIR_QUEUE_SMALL;
 }
 
 static enum err call_make(struct core_rings *r,
@@ -92,22 +92,22 @@ static enum err call_make(struct core_rings *r,
     c->is_large = c->size > LIMIT_RING_SMALL || c->reply_size > LIMIT_RING_SMALL;
     c->in_worker = row->runs == CORE_RUNS_WORKER;
     c->class = core_costs_class(request);
-    c->turn.cost_ns = c->in_worker ? core_costs_expect(&r->costs, c->class) : CORE_COSTS_LITTLE;
+    c->queued.cost_ns = c->in_worker ? core_costs_expect(&r->costs, c->class) : CORE_COSTS_RELAY_NS;
     if (request->command == CORE_GENERATE_PAIR && request->mechanism == CKM_RSA_PKCS_KEY_PAIR_GEN) {
-        c->turn.cost_ns = HEAVY_NS; /* RSA key generation time is unpredictable */
+        c->queued.cost_ns = HEAVY_NS; /* RSA key generation time is unpredictable */
     }
-    c->turn.kind = kind_of(request, c);
-    if (c->turn.kind == FAIR_QUEUE_SLOW) {
-        c->turn.cost_ns = BACKGROUND_NS;
+    c->queued.kind = kind_of(request, c);
+    if (c->queued.kind == FAIR_QUEUE_SLOW) {
+        c->queued.cost_ns = BACKGROUND_NS;
     }
     if (request->command ==
         CORE_MODULE_CALL) { /* modules run in their own processes and do not block the worker */
-        c->turn.kind = c->is_large ? FAIR_QUEUE_MODULE_LARGE : FAIR_QUEUE_MODULE;
-        c->turn.cost_ns = BACKGROUND_NS;
+        c->queued.kind = c->is_large ? FAIR_QUEUE_MODULE_LARGE : FAIR_QUEUE_MODULE;
+        c->queued.cost_ns = BACKGROUND_NS;
     }
-    c->rides = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
-               request->command == CORE_DERIVE || request->command == CORE_GENERATE_PAIR ||
-               request->command == CORE_DECRYPT;
+    c->batchable = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
+                   request->command == CORE_DERIVE || request->command == CORE_GENERATE_PAIR ||
+                   request->command == CORE_DECRYPT;
     core_request_encode(request, c->request);
     *out = c;
     return ERR_OK;
@@ -146,13 +146,14 @@ static enum err channel_submit(struct channel *l, struct call *c)
     l->call[slot] = c;
     c->order = ++l->owner->order;
     l->in_flight++;
-    l->modules += c->turn.kind >= FAIR_QUEUE_MODULE ? 1 : 0;
+    l->modules += c->queued.kind >= FAIR_QUEUE_MODULE ? 1 : 0;
     l->large += c->is_large ? 1 : 0;
-    l->load_ns += c->turn.cost_ns;
-    l->alike[c->class] += c->rides ? 1 : 0;
-    l->owner->working[c->turn.kind]++;
-    c->interactive = fair_queue_shared(l->owner->fair_queue) && c->turn.kind == FAIR_QUEUE_SMALL &&
-                     c->in_worker && !c->own && !core_call_is_backlogged(c);
+    l->load_ns += c->queued.cost_ns;
+    l->alike[c->class] += c->batchable ? 1 : 0;
+    l->owner->working[c->queued.kind]++;
+    c->interactive = fair_queue_shared(l->owner->fair_queue) &&
+                     c->queued.kind == FAIR_QUEUE_SMALL && c->in_worker && !c->own &&
+                     !core_call_is_backlogged(c);
     if (c->interactive) {
         core_reserve_begin(&l->owner->reserve, now_ns());
     }
@@ -181,7 +182,7 @@ static bool waits_for_reservation(struct core_rings *r, const struct call *c)
 static enum err submit_somewhere(struct core_rings *r, struct call *c)
 {
     uint32_t tried = waits_for_reservation(r, c) ? (1u << r->channels) / 2 : 0;
-    if (core_kind_is_held_back(r, c->turn.kind)) {
+    if (core_kind_is_held_back(r, c->queued.kind)) {
         return ERR_BUSY;
     }
     for (unsigned n = 0; n < r->channels; n++) {
@@ -205,16 +206,16 @@ static enum err submit_somewhere(struct core_rings *r, struct call *c)
 }
 
 /* Refuses a call that was quarantined while it was queued. Returns true if it was dequeued. */
-static bool refuse_late(struct core_rings *r, struct call *c)
+static bool refuse_if_quarantined(struct core_rings *r, struct call *c)
 {
-    const bool blamed =
-        c->blames != r->stats.quarantined && core_blamed_has(&r->blamed, request_of(c), now_ms());
-    c->blames = r->stats.quarantined;
+    const bool blamed = c->quarantines_seen != r->stats.quarantined &&
+                        core_blamed_has(&r->blamed, request_of(c), now_ms());
+    c->quarantines_seen = r->stats.quarantined;
     if (blamed) {
-        fair_queue_take(r->fair_queue, &c->turn);
-        fair_queue_end(r->fair_queue, &c->turn, c->turn.cost_ns);
-        c->turn.next = r->refused;
-        r->refused = &c->turn;
+        fair_queue_take(r->fair_queue, &c->queued);
+        fair_queue_end(r->fair_queue, &c->queued, c->queued.cost_ns);
+        c->queued.next = r->refused;
+        r->refused = &c->queued;
     }
     return blamed;
 }
@@ -224,7 +225,7 @@ static void finish_refused(struct core_rings *r, enum err e)
 {
     while (r->refused != NULL) {
         struct call *c = (struct call *)r->refused;
-        r->refused = c->turn.next;
+        r->refused = c->queued.next;
         call_finish(c, e, NULL);
     }
 }
@@ -235,7 +236,7 @@ static void pump(struct core_rings *r)
     unsigned kinds = (1u << FAIR_QUEUE_KINDS) - 1;
     struct fair_queue_call *next;
     while ((next = fair_queue_next(r->fair_queue, kinds)) != NULL) {
-        if (refuse_late(r, (struct call *)next)) {
+        if (refuse_if_quarantined(r, (struct call *)next)) {
             continue;
         }
         if (next->kind < FAIR_QUEUE_HEAVY && ((struct call *)next)->in_worker) {
@@ -255,25 +256,25 @@ static struct call *channel_release(struct channel *l, unsigned slot, uint32_t c
 {
     struct core_rings *r = l->owner;
     struct call *c = l->call[slot];
-    assert(c != NULL && l->in_flight > 0 && l->load_ns >= c->turn.cost_ns);
+    assert(c != NULL && l->in_flight > 0 && l->load_ns >= c->queued.cost_ns);
     l->call[slot] = NULL;
     l->in_flight--;
-    l->modules -= c->turn.kind >= FAIR_QUEUE_MODULE ? 1 : 0;
+    l->modules -= c->queued.kind >= FAIR_QUEUE_MODULE ? 1 : 0;
     l->large -= c->is_large ? 1 : 0;
-    l->load_ns -= c->turn.cost_ns;
-    l->alike[c->class] -= c->rides ? 1 : 0;
-    r->working[c->turn.kind]--;
+    l->load_ns -= c->queued.cost_ns;
+    l->alike[c->class] -= c->batchable ? 1 : 0;
+    r->working[c->queued.kind]--;
     if (c->interactive) {
         core_reserve_end(&r->reserve, now_ns());
     }
-    if (c->turn.kind == FAIR_QUEUE_SMALL && c->in_worker && !c->own &&
+    if (c->queued.kind == FAIR_QUEUE_SMALL && c->in_worker && !c->own &&
         fair_queue_shared(r->fair_queue)) {
         r->short_ns = now_ns();
     }
-    if (cost_ns > 0 && c->in_worker && c->turn.kind < FAIR_QUEUE_MODULE) {
+    if (cost_ns > 0 && c->in_worker && c->queued.kind < FAIR_QUEUE_MODULE) {
         core_costs_learn(&r->costs, c->class, cost_ns);
     }
-    fair_queue_end(r->fair_queue, &c->turn, cost_ns > 0 ? cost_ns : c->turn.cost_ns);
+    fair_queue_end(r->fair_queue, &c->queued, cost_ns > 0 ? cost_ns : c->queued.cost_ns);
     return c;
 }
 
@@ -288,7 +289,7 @@ static bool may_be_poison(const struct call *c)
  * key generation, and 0 for a call that it only relays. */
 static unsigned suspicion(const struct call *c)
 {
-    return c->in_worker ? (c->turn.kind == FAIR_QUEUE_SLOW ? 1u : 2u) : 0;
+    return c->in_worker ? (c->queued.kind == FAIR_QUEUE_SLOW ? 1u : 2u) : 0;
 }
 
 /* Guesses which call caused a death: the oldest unanswered one with the highest suspicion. If the
@@ -324,41 +325,43 @@ static void channel_fail(struct channel *l, enum err e)
     }
 }
 
-static enum core_place place_of(const struct call *c, const struct call *suspect, enum ring_end end)
+static enum core_progress progress_of(const struct call *c,
+                                      const struct call *suspect,
+                                      enum ring_end end)
 {
     if (core_deaths_by_keymgr(end)) {
-        return c->in_worker ? CORE_NOT_BEGUN : CORE_UNDER_WORK;
+        return c->in_worker ? CORE_NOT_BEGUN : CORE_EXECUTING;
     }
     if (c == suspect) { /* killing a worker does not interrupt a call that it has relayed */
-        return c->in_worker || core_deaths_by_crash(end) ? CORE_UNDER_WORK : CORE_BESIDE;
+        return c->in_worker || core_deaths_by_crash(end) ? CORE_EXECUTING : CORE_IN_BACKGROUND;
     }
     const bool in_order = suspect != NULL && suspicion(suspect) == 2;
-    return in_order && c->order > suspect->order ? CORE_NOT_BEGUN : CORE_BESIDE;
+    return in_order && c->order > suspect->order ? CORE_NOT_BEGUN : CORE_IN_BACKGROUND;
 }
 
 /* Puts the call back into the fair queue. */
-static enum err call_again(struct core_rings *r, struct call *c, bool tried)
+static enum err call_requeue(struct core_rings *r, struct call *c, bool tried)
 {
     if (c->cb == NULL) {
         return ERR_TIMEOUT; /* the caller has already timed out */
     }
     c->tried = c->tried || tried;
-    return fair_queue_put(r->fair_queue, c->share, &c->turn);
+    return fair_queue_put(r->fair_queue, c->share, &c->queued);
 }
 
 /* Requeues a dead worker's call and returns ERR_OK, or returns the error for its caller. */
-static enum err call_outlive(struct core_rings *r, struct call *c, enum core_fate fate)
+static enum err call_apply_fate(struct core_rings *r, struct call *c, enum core_fate fate)
 {
     static const enum err reported[] = { [CORE_FATE_UNKNOWN] = ERR_TIMEOUT,
                                          [CORE_FATE_ELSEWHERE] = ERR_UNREACHABLE,
                                          [CORE_FATE_BLAMED] = ERR_WORKER_DIED };
     const bool again = fate == CORE_FATE_AGAIN || fate == CORE_FATE_ONCE_MORE;
-    return again ? call_again(r, c, fate == CORE_FATE_ONCE_MORE) : reported[fate];
+    return again ? call_requeue(r, c, fate == CORE_FATE_ONCE_MORE) : reported[fate];
 }
 
 /* Blamed calls are quarantined. So is a suspect that ran past its timeout, even if the worker was
  * killed externally, because it may have hung the worker. */
-static bool is_refused_now(const struct call *c, const struct call *suspect, enum core_fate fate)
+static bool must_quarantine(const struct call *c, const struct call *suspect, enum core_fate fate)
 {
     const bool blamed = fate == CORE_FATE_BLAMED && (c == suspect || c->tried);
     return may_be_poison(c) && (blamed || (c == suspect && c->cb == NULL));
@@ -373,7 +376,7 @@ static struct call *channel_marked(const struct channel *l)
     for (unsigned i = 0; i < SLOTS; i++) {
         struct call *c = l->call[i];
         const enum ring_mark mark = c == NULL ? RING_NOT_BEGUN : ring_marked(l->ring, i);
-        if (mark == RING_UNDER_WORK) {
+        if (mark == RING_EXECUTING) {
             return c;
         }
         if (mark == RING_SET_ASIDE && c->in_worker) {
@@ -399,18 +402,18 @@ static void channel_died(struct channel *l, enum ring_end end)
         if (c == NULL) {
             continue;
         }
-        const enum core_place place = marked
-                                          ? core_deaths_place(ring_marked(l->ring, i), c == suspect)
-                                          : place_of(c, suspect, end);
-        fate[count] = core_deaths_evaluate(end, place, c->repeats, c->tried);
-        if (is_refused_now(c, suspect, fate[count])) {
+        const enum core_progress progress =
+            marked ? core_deaths_progress(ring_marked(l->ring, i), c == suspect)
+                   : progress_of(c, suspect, end);
+        fate[count] = core_deaths_evaluate(end, progress, c->repeats, c->tried);
+        if (must_quarantine(c, suspect, fate[count])) {
             core_blamed_add(&r->blamed, request_of(c), now_ms());
             r->stats.quarantined++;
         }
         failed[count++] = channel_release(l, i, 0);
     }
     for (unsigned i = 0; i < count; i++) {
-        error[i] = call_outlive(r, failed[i], fate[i]);
+        error[i] = call_apply_fate(r, failed[i], fate[i]);
     }
     for (unsigned i = 0; i < count; i++) {
         if (error[i] != ERR_OK) {
@@ -455,15 +458,15 @@ static void channel_check(struct channel *l)
     if (r->closing || end == RING_END_NONE) {
         return;
     }
-    if (!l->over) {
-        l->over = true;
+    if (!l->ended) {
+        l->ended = true;
         r->stats.worker_deaths += before != 0;
         channel_died(l, end);
     }
     if (r->closing || !ring_worker_changed(l->ring)) {
         return;
     }
-    l->broken = l->over = false;
+    l->broken = l->ended = false;
     if (before != 0 && r->on_restart != NULL && !r->closing) {
         r->on_restart(r->restart_arg);
     }
@@ -502,7 +505,7 @@ static void channel_expire(struct channel *l, uint64_t now)
 {
     for (unsigned i = 0; i < SLOTS; i++) {
         struct call *c = l->call[i];
-        if (c != NULL && c->cb != NULL && c->turn.deadline_ms <= now) {
+        if (c != NULL && c->cb != NULL && c->queued.deadline_ms <= now) {
             core_reply_cb cb = c->cb;
             c->cb = NULL;
             cb(c->arg, ERR_TIMEOUT, NULL);
@@ -567,15 +570,15 @@ static enum err rings_call(void *impl,
         call_finish(c, ERR_QUARANTINED, NULL);
         return ERR_QUARANTINED;
     }
-    c->turn.deadline_ms = now + timeout_ms;
-    e = fair_queue_put(r->fair_queue, request->share, &c->turn);
+    c->queued.deadline_ms = now + timeout_ms;
+    e = fair_queue_put(r->fair_queue, request->share, &c->queued);
     if (e != ERR_OK) {
         call_finish(c, e, NULL);
         return e;
     }
     c->cb = cb;
     c->arg = arg;
-    c->blames = r->stats.quarantined;
+    c->quarantines_seen = r->stats.quarantined;
     pump(r);
     r->stats.calls++;
     if (!uv_is_active((const uv_handle_t *)&r->timer)) {
@@ -650,7 +653,7 @@ enum err core_rings_open(struct uv_loop_s *loop,
                          struct core_rings **out)
 {
     struct core_rings *r = calloc(1, sizeof *r);
-    uint8_t *room;
+    uint8_t *buffer;
     enum err e;
     assert(workers > 0 && workers <= LIMIT_WORKERS);
     const struct fair_queue_bounds bounds = { LIMIT_CORE_WAITING, LIMIT_KEYGEN_WAITING };
@@ -658,8 +661,8 @@ enum err core_rings_open(struct uv_loop_s *loop,
         free(r);
         return ERR_NOMEM;
     }
-    r->seam.call = rings_call;
-    r->seam.impl = r;
+    r->core.call = rings_call;
+    r->core.impl = r;
     r->stats.workers = workers;
     (void)uv_timer_init(loop, &r->timer);
     (void)uv_idle_init(loop, &r->kick);
@@ -668,7 +671,7 @@ enum err core_rings_open(struct uv_loop_s *loop,
     r->open_handles = 3;
     e = channels_open(r, loop, fds, workers);
     if (e == ERR_OK) {
-        e = buf_reserve(&r->reply, LIMIT_RING_LARGE, LIMIT_RING_LARGE, &room);
+        e = buf_reserve(&r->reply, LIMIT_RING_LARGE, LIMIT_RING_LARGE, &buffer);
     }
     if (e != ERR_OK) {
         core_rings_close(r);
@@ -680,7 +683,7 @@ enum err core_rings_open(struct uv_loop_s *loop,
 
 const struct core *core_rings_core(struct core_rings *c)
 {
-    return &c->seam;
+    return &c->core;
 }
 
 /* Pending callbacks get ERR_CANCELLED. The memory is freed once the loop has closed the handles. */

@@ -81,7 +81,7 @@ size_t core_costs_reply_size(const struct core_command_row *row, const struct co
         return request->number > LIMIT_MODULE_SMALL ? LIMIT_RING_LARGE : LIMIT_RING_SMALL;
     }
     if (row->leaves == CORE_LEAVES_SIGNATURE) {
-        return head + mechanism_signature_most(request->mechanism);
+        return head + mechanism_max_signature(request->mechanism);
     }
     if (row->leaves == CORE_LEAVES_CIPHERTEXT && row->runs == CORE_RUNS_KEYMGR) {
         return LIMIT_RING_LARGE; /* a backup's header is larger than its request */

@@ -8,7 +8,7 @@
 #include "proto/core.h"
 
 #define CORE_COSTS_CLASSES 4096u
-#define CORE_COSTS_LITTLE 20000u /* ns, for a call that a worker only relays */
+#define CORE_COSTS_RELAY_NS 20000u /* ns, for a call that a worker only relays */
 
 struct core_costs {
     uint32_t ns[CORE_COSTS_CLASSES]; /* average cost per class; 0 if unknown */

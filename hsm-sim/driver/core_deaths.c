@@ -12,20 +12,20 @@ bool core_deaths_by_crash(enum ring_end end)
     return end != RING_END_OTHERWISE && end != RING_END_KEYMGR_OTHERWISE;
 }
 
-enum core_place core_deaths_place(enum ring_mark mark, bool suspect)
+enum core_progress core_deaths_progress(enum ring_mark mark, bool suspect)
 {
-    return suspect ? CORE_UNDER_WORK : mark == RING_NOT_BEGUN ? CORE_NOT_BEGUN : CORE_BESIDE;
+    return suspect ? CORE_EXECUTING : mark == RING_NOT_BEGUN ? CORE_NOT_BEGUN : CORE_IN_BACKGROUND;
 }
 
 enum core_fate core_deaths_evaluate(enum ring_end end,
-                                    enum core_place place,
+                                    enum core_progress progress,
                                     bool repeats_ok,
                                     bool tried)
 {
-    if (place == CORE_NOT_BEGUN) {
+    if (progress == CORE_NOT_BEGUN) {
         return core_deaths_by_keymgr(end) ? CORE_FATE_ELSEWHERE : CORE_FATE_AGAIN;
     }
-    if (tried || (place == CORE_UNDER_WORK && (core_deaths_by_crash(end) || !repeats_ok))) {
+    if (tried || (progress == CORE_EXECUTING && (core_deaths_by_crash(end) || !repeats_ok))) {
         return CORE_FATE_BLAMED;
     }
     return repeats_ok ? CORE_FATE_ONCE_MORE : CORE_FATE_UNKNOWN;

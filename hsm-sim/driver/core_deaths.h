@@ -10,10 +10,10 @@
 
 /* How far a call had come. CORE_IN_BACKGROUND means that it was with the key manager (still
  * running), with the key generation thread, or in a multi-buffer batch. */
-enum core_place { CORE_NOT_BEGUN, CORE_BESIDE, CORE_UNDER_WORK };
+enum core_progress { CORE_NOT_BEGUN, CORE_IN_BACKGROUND, CORE_EXECUTING };
 
 /* Derives a call's progress from the worker's mark. */
-enum core_place core_deaths_place(enum ring_mark mark, bool suspect);
+enum core_progress core_deaths_progress(enum ring_mark mark, bool suspect);
 
 enum core_fate {
     CORE_FATE_AGAIN,     /* retry on another worker */
@@ -28,7 +28,7 @@ bool core_deaths_by_keymgr(enum ring_end end);
 bool core_deaths_by_crash(enum ring_end end);
 /* `repeats_ok` comes from core_deaths_may_repeat. `tried` means the call has had its one retry. */
 enum core_fate core_deaths_evaluate(enum ring_end end,
-                                    enum core_place place,
+                                    enum core_progress progress,
                                     bool repeats_ok,
                                     bool tried);
 

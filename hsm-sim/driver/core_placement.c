@@ -26,22 +26,23 @@ struct channel *core_channel_to_poll(struct core_rings *r)
 /* Returns true if the call's client has more work outstanding than a worker accepts at once. */
 bool core_call_is_backlogged(const struct call *c)
 {
-    return !c->own && (uint64_t)fair_queue_outstanding(&c->turn) * c->turn.cost_ns >=
+    return !c->own && (uint64_t)fair_queue_outstanding(&c->queued) * c->queued.cost_ns >=
                           UINT64_C(1000) * LIMIT_CORE_AHEAD_US;
 }
 
 /* Returns true if the call is known to be cheap and can join a batch of similar calls on this
- * worker (hsm-sim/core/multibuf/multibuf.h). With a single client, a second batch is filled ahead. */
-static bool channel_has_company(const struct channel *l, const struct call *c)
+ * worker (hsm-sim/core/multibuf/multibuf.h). With a single client, a second batch is filled ahead.
+ */
+static bool can_join_batch(const struct channel *l, const struct call *c)
 {
-    const unsigned alike = c->rides ? l->alike[c->class] : 0;
+    const unsigned alike = c->batchable ? l->alike[c->class] : 0;
     const unsigned multibuf = ring_worker_multibuf(l->ring);
-    const bool brief = c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US /
-                                             4; /* short even in a half-empty batch */
+    const bool brief = c->queued.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US /
+                                               4; /* short even in a half-empty batch */
     const unsigned rounds =
         multibuf > 1 && brief && !fair_queue_shared(l->owner->fair_queue) ? 2 : 1;
     return alike > 0 && alike < rounds * multibuf &&
-           c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US;
+           c->queued.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US;
 }
 
 /* Decides whether a worker accepts the call now. Client calls stay in the fair queue while the
@@ -50,14 +51,14 @@ bool core_channel_takes(const struct channel *l, const struct call *c)
 {
     const bool shared = fair_queue_shared(l->owner->fair_queue);
     const uint64_t ahead_us = shared ? LIMIT_CORE_AHEAD_US : LIMIT_CORE_ALONE_US;
-    if (c->turn.kind >= FAIR_QUEUE_MODULE &&
+    if (c->queued.kind >= FAIR_QUEUE_MODULE &&
         (l->modules >= LIMIT_MODULE_CALLS ||
          (c->is_large && l->large >= LIMIT_MODULE_LARGE_CALLS) ||
-         fair_queue_working(&c->turn) >= LIMIT_MODULE_CLIENT_CALLS * l->owner->channels)) {
+         fair_queue_working(&c->queued) >= LIMIT_MODULE_CLIENT_CALLS * l->owner->channels)) {
         return false;
     }
-    return !l->broken && !l->over &&
-           (c->own || ((l->load_ns < UINT64_C(1000) * ahead_us || channel_has_company(l, c)) &&
+    return !l->broken && !l->ended &&
+           (c->own || ((l->load_ns < UINT64_C(1000) * ahead_us || can_join_batch(l, c)) &&
                        l->in_flight < SLOTS_OF_CLIENTS &&
                        (!c->is_large || l->large < LARGE_SLOTS_OF_CLIENTS)));
 }
@@ -74,10 +75,10 @@ static bool has_short_calls(const struct core_rings *r)
  * call would otherwise wait behind a longer one. */
 bool core_kind_is_held_back(const struct core_rings *r, enum fair_queue_kind kind)
 {
-    const unsigned most =
+    const unsigned max_workers =
         r->channels > 1 && fair_queue_shared(r->fair_queue) ? r->channels - 1 : r->channels;
     return (kind == FAIR_QUEUE_SLOW && r->working[kind] > 0) ||
-           (kind == FAIR_QUEUE_HEAVY && r->working[kind] >= most) ||
-           (kind == FAIR_QUEUE_MIDDLE && r->working[kind] >= most && most < r->channels &&
-            has_short_calls(r));
+           (kind == FAIR_QUEUE_HEAVY && r->working[kind] >= max_workers) ||
+           (kind == FAIR_QUEUE_MIDDLE && r->working[kind] >= max_workers &&
+            max_workers < r->channels && has_short_calls(r));
 }

@@ -16,12 +16,12 @@
 #define SLOTS (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
 
 struct call {
-    struct fair_queue_call turn; /* must be first: queue entries are cast to calls */
-    core_reply_cb cb;            /* NULL once a timeout has been reported */
+    struct fair_queue_call queued; /* must be first: queue entries are cast to calls */
+    core_reply_cb cb;              /* NULL once a timeout has been reported */
     void *arg;
-    uint64_t order;  /* sequence number of its submission to a ring */
-    uint64_t share;  /* the client that the fair queue charges */
-    uint64_t blames; /* stats.quarantined at the last quarantine check */
+    uint64_t order;            /* sequence number of its submission to a ring */
+    uint64_t share;            /* the client that the fair queue charges */
+    uint64_t quarantines_seen; /* stats.quarantined at the last quarantine check */
     size_t reply_size, size;
     unsigned class; /* from core_costs_class */
     bool own;       /* the member's own call, not a client's */
@@ -30,7 +30,7 @@ struct call {
     bool in_worker;   /* the operation runs in the worker, not the key manager */
     bool repeats;     /* safe to execute twice */
     bool tried;       /* a worker died after it may have started the call */
-    bool rides;       /* can share a multi-buffer batch */
+    bool batchable;   /* can share a multi-buffer batch */
     uint8_t request[];
 };
 
@@ -44,11 +44,11 @@ struct channel {
     uint64_t load_ns;                   /* expected cost of the calls in flight */
     unsigned alike[CORE_COSTS_CLASSES]; /* batchable calls in flight, by cost class */
     bool broken; /* the worker violated the protocol; unused until it is replaced */
-    bool over;   /* the worker has ended; unused until it is replaced */
+    bool ended;  /* the worker has ended; unused until it is replaced */
 };
 
 struct core_rings {
-    struct core seam;
+    struct core core;
     struct channel channel[LIMIT_WORKERS];
     unsigned channels, open_handles;
     struct fair_queue *fair_queue;
@@ -56,7 +56,7 @@ struct core_rings {
         *refused; /* calls quarantined while queued, whose callbacks are still due */
     struct core_costs costs;
     unsigned working[FAIR_QUEUE_KINDS];
-    uint64_t short_ns; /* when the last short call ended while clients shared the core */
+    uint64_t short_ns;           /* when the last short call ended while clients shared the core */
     struct core_reserve reserve; /* reservation of the last worker */
     uv_timer_t timer, release;   /* release: checks whether the reservation has ended */
     uv_idle_t kick;              /* runs before the loop sleeps */

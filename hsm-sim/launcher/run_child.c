@@ -22,12 +22,11 @@
 #include "base/limits.h"
 
 #define FDS_MAX (3u * LIMIT_WORKERS + 1u) /* rings and the heartbeat */
-#define FD_PARK                                                                                    \
-    (3 + (int)FDS_MAX) /* temporary copies start here, above all final descriptors */
+#define FD_PARK (3 + (int)FDS_MAX) /* temporary copies start here, above all final descriptors */
 #define EXIT_CONFIG 2
 
 /* Keeps CAP_IPC_LOCK after the change of uid and across exec. */
-static bool hand_on_lock(void)
+static bool keep_lock_capability(void)
 {
     const uint32_t lock = 1u << CAP_IPC_LOCK;
     struct __user_cap_header_struct head = { _LINUX_CAPABILITY_VERSION_3, 0 };
@@ -38,26 +37,27 @@ static bool hand_on_lock(void)
 
 /* Switches to the child's user permanently. A core needs locked memory, so this first lifts
  * RLIMIT_MEMLOCK or, if that is not allowed, keeps CAP_IPC_LOCK. */
-static bool take_identity(const struct run_child *c)
+static bool switch_user(const struct run_child *c)
 {
     struct rlimit all = { RLIM_INFINITY, RLIM_INFINITY };
     bool lifted = c->core && setrlimit(RLIMIT_MEMLOCK, &all) == 0;
-    if (!c->drop) {
+    if (!c->drop_privileges) {
         return true;
     }
-    bool hand_on = c->core && !lifted && prctl(PR_CAPBSET_READ, CAP_IPC_LOCK, 0, 0, 0) == 1 &&
-                   prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) == 0;
+    bool keep_capability = c->core && !lifted &&
+                           prctl(PR_CAPBSET_READ, CAP_IPC_LOCK, 0, 0, 0) == 1 &&
+                           prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) == 0;
     if (setgroups(0, NULL) != 0 || setgid(c->gid) != 0 || setuid(c->uid) != 0) {
         return false;
     }
-    if (hand_on && !hand_on_lock()) {
+    if (keep_capability && !keep_lock_capability()) {
         return false;
     }
     return setuid(0) != 0 && seteuid(0) != 0;
 }
 
 /* Redirects output to the log and renumbers c->fds as 3, 4, ... All others close on exec. */
-static bool sort_fds(const struct run_child *c, int *bin_fd)
+static bool renumber_fds(const struct run_child *c, int *bin_fd)
 {
     int parked[FDS_MAX];
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
@@ -80,7 +80,7 @@ static bool sort_fds(const struct run_child *c, int *bin_fd)
     return close_range(3 + c->count, ~0u, CLOSE_RANGE_CLOEXEC) == 0;
 }
 
-__attribute__((noreturn)) static void become(const struct run_child *c, pid_t parent)
+__attribute__((noreturn)) static void exec_child(const struct run_child *c, pid_t parent)
 {
     int bin_fd = -1;
     sigset_t none;
@@ -89,7 +89,7 @@ __attribute__((noreturn)) static void become(const struct run_child *c, pid_t pa
     (void)setsid();
     (void)signal(SIGHUP, SIG_IGN); /* only the launcher handles it; this survives exec */
     /* A change of uid clears the parent-death signal, so set the signal afterwards. */
-    if (sort_fds(c, &bin_fd) && take_identity(c) && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+    if (renumber_fds(c, &bin_fd) && switch_user(c) && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
         prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) == 0 && getppid() == parent &&
         sigprocmask(SIG_SETMASK, &none, NULL) == 0) {
         (void)execveat(bin_fd, "", c->argv, c->environment, AT_EMPTY_PATH);
@@ -103,7 +103,7 @@ pid_t run_child_start(const struct run_child *c)
     pid_t parent = getpid();
     pid_t pid = c->count <= FDS_MAX ? fork() : -1;
     if (pid == 0) {
-        become(c, parent);
+        exec_child(c, parent);
     }
     return pid;
 }

@@ -12,8 +12,8 @@ struct run_child {
     int bin_fd, log_fd;
     const int *fds; /* become descriptors 3, 4, ... in the child */
     unsigned count;
-    bool core; /* the child may lock memory */
-    bool drop; /* switch to uid and gid */
+    bool core;            /* the child may lock memory */
+    bool drop_privileges; /* switch to uid and gid */
     uid_t uid;
     gid_t gid;
     char *const *argv;

@@ -11,14 +11,14 @@
 
 #define OWN_ROW (LIMIT_WORKERS + 2u) /* the launcher's row follows those of its children */
 
-struct ends {
+struct exit_history {
     uint64_t time_s[LIMIT_RESTARTS]; /* newest first; 0 if unused */
     uint32_t last;                   /* the last exit, encoded by launcher_restarting */
 };
 
 static struct {
     struct launcher_report report;
-    struct ends ends[OWN_ROW + 1];
+    struct exit_history ends[OWN_ROW + 1];
 } health;
 static bool changed;
 
@@ -37,7 +37,7 @@ void run_health_open(bool after_crash, uint64_t now_s)
 
 void run_health_count(enum launcher_process process, unsigned child, int status, uint64_t now_s)
 {
-    struct ends *e = &health.ends[child];
+    struct exit_history *e = &health.ends[child];
     memmove(e->time_s + 1, e->time_s, sizeof e->time_s - sizeof e->time_s[0]);
     e->time_s[0] = now_s;
     e->last = launcher_restarting(process, status);
@@ -53,9 +53,9 @@ void run_health_set_binding(enum tpm_binding binding)
 /* Returns the latest exit among the processes that keep restarting, or 0 if none does. */
 static uint32_t find_restarting(uint64_t now_s)
 {
-    const struct ends *found = NULL;
+    const struct exit_history *found = NULL;
     for (unsigned i = 0; i <= OWN_ROW; i++) {
-        const struct ends *e = &health.ends[i];
+        const struct exit_history *e = &health.ends[i];
         const uint64_t oldest_s = e->time_s[LIMIT_RESTARTS - 1];
         if (oldest_s != 0 && oldest_s <= now_s && now_s - oldest_s < LIMIT_RESTARTS_S &&
             (found == NULL || e->time_s[0] > found->time_s[0])) {

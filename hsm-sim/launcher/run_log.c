@@ -27,7 +27,7 @@ void run_log_open(const struct run_setup *s, const char *name, struct run_log *o
     out->to = ends[1];
 }
 
-void run_log_pass(const struct run_log *l)
+void run_log_drain(const struct run_log *l)
 {
     static char chunk[CHUNK];
     ssize_t n = 0;
@@ -44,7 +44,7 @@ bool run_log_reopen(const struct run_setup *s, struct run_log *l)
     if (l->file < 0) {
         return true;
     }
-    run_log_pass(l);
+    run_log_drain(l);
     const int file = run_setup_log_try(s, l->name);
     if (file < 0) {
         return false;

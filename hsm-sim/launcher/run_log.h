@@ -15,7 +15,7 @@ struct run_log {
 };
 void run_log_open(const struct run_setup *s, const char *name, struct run_log *out);
 /* Copies pending output from the pipe to the file without blocking. Write errors lose it. */
-void run_log_pass(const struct run_log *l);
+void run_log_drain(const struct run_log *l);
 /* Returns false if the new file is unusable. The old one then stays in use. */
 bool run_log_reopen(const struct run_setup *s, struct run_log *l);
 

@@ -31,7 +31,7 @@
 #define KEYMGR 0u
 #define BACKOFF_MIN_MS 100u
 #define BACKOFF_MAX_MS 5000u
-#define LIFE_MS 30000u
+#define STABLE_UPTIME_MS 30000u
 #define CORE_STOP_MS 3000u
 #define DAEMON_STOP_MS 15000u
 #define MAX_FDS (3u * LIMIT_WORKERS + 1u)
@@ -42,7 +42,7 @@ struct child {
     pid_t pid; /* 0: not running */
     bool down; /* will not be restarted */
     bool core; /* key manager or worker */
-    uint64_t born_ms, due_ms, backoff_ms;
+    uint64_t started_ms, next_start_ms, backoff_ms;
     struct run_log log;
     struct module_launcher modules; /* a worker's module processes */
     unsigned stop_ms;               /* time between SIGTERM and SIGKILL */
@@ -70,16 +70,16 @@ static uint64_t now_s(void)
     return clock_wall_s(clock_system());
 }
 
-static void say(const char *what, const char *who, int number)
+static void write_log(const char *what, const char *who, int number)
 {
     (void)fprintf(run.log_file, "%llu %s %s %d\n", (unsigned long long)now_s(), what, who, number);
     (void)fflush(run.log_file);
 }
 
-static void pass_logs(void)
+static void drain_logs(void)
 {
     for (unsigned i = 0; i < run.count; i++) {
-        run_log_pass(&run.child[i].log);
+        run_log_drain(&run.child[i].log);
     }
 }
 
@@ -177,7 +177,7 @@ static void start(unsigned index)
         .fds = fds,
         .count = choose_fds(index, fds),
         .core = c->core,
-        .drop = run.setup.isolated,
+        .drop_privileges = run.setup.isolated,
         .uid = run.setup.uid[c->core],
         .gid = run.setup.gid[c->core],
         .argv = index == KEYMGR ? keymgr_argv
@@ -189,16 +189,16 @@ static void start(unsigned index)
                    index != KEYMGR && c->core ? index - 1 : run.setup.workers);
     pid_t pid = run_child_start(&child);
     if (pid < 0) {
-        say(strerror(errno), c->name, errno);
+        write_log(strerror(errno), c->name, errno);
     }
-    c->born_ms = now_ms();
+    c->started_ms = now_ms();
     c->pid = pid > 0 ? pid : 0;
-    c->due_ms = c->born_ms + BACKOFF_MAX_MS; /* the retry time if fork failed */
-    say(pid > 0 ? "started" : "cannot fork", c->name, (int)pid);
+    c->next_start_ms = c->started_ms + BACKOFF_MAX_MS; /* the retry time if fork failed */
+    write_log(pid > 0 ? "started" : "cannot fork", c->name, (int)pid);
 }
 
 /* Sends SIGTERM to a child and waits for it. Sends SIGKILL after stop_ms. */
-static void end(struct child *c)
+static void stop_child(struct child *c)
 {
     if (c->pid == 0) {
         return;
@@ -214,24 +214,24 @@ static void end(struct child *c)
             (void)waitpid(c->pid, &status, 0);
             break;
         }
-        pass_logs();
+        drain_logs();
         (void)usleep(5000);
     }
-    run_log_pass(&c->log);
+    run_log_drain(&c->log);
     const int number = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
     if (number != 0 && number != SIGTERM && !(killed && number == SIGKILL)) {
         run_deaths_note(c->name, c->pid, status);
-        say("died by signal", c->name, number);
+        write_log("died by signal", c->name, number);
     }
-    say("ended", c->name, (int)c->pid);
+    write_log("ended", c->name, (int)c->pid);
     c->pid = 0;
 }
 
 static void end_workers(uint64_t due_ms)
 {
     for (unsigned i = 1; i <= run.setup.workers; i++) {
-        end(&run.child[i]);
-        run.child[i].due_ms = due_ms;
+        stop_child(&run.child[i]);
+        run.child[i].next_start_ms = due_ms;
     }
 }
 
@@ -258,7 +258,7 @@ static void report_end(unsigned index, int code)
 static void report_down(const struct child *c, int code)
 {
     char state[128];
-    say("not restarted, see its log; after", c->name, code);
+    write_log("not restarted, see its log; after", c->name, code);
     (void)snprintf(state, sizeof state, "STATUS=%s was not restarted: see its log", c->name);
     run_notify(state);
 }
@@ -266,10 +266,11 @@ static void report_down(const struct child *c, int code)
 /* Schedules the next start. The delay doubles while the child keeps exiting early. */
 static void back_off(struct child *c)
 {
-    c->backoff_ms =
-        now_ms() - c->born_ms >= LIFE_MS || c->backoff_ms == 0 ? BACKOFF_MIN_MS : c->backoff_ms * 2;
+    c->backoff_ms = now_ms() - c->started_ms >= STABLE_UPTIME_MS || c->backoff_ms == 0
+                        ? BACKOFF_MIN_MS
+                        : c->backoff_ms * 2;
     c->backoff_ms = c->backoff_ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : c->backoff_ms;
-    c->due_ms = now_ms() + c->backoff_ms;
+    c->next_start_ms = now_ms() + c->backoff_ms;
 }
 
 /* Handles a child's exit. Returns true if the member must stop: the daemon exited cleanly, or it
@@ -282,7 +283,7 @@ static bool on_exit_of(unsigned index, int status)
     run_deaths_note(c->name, c->pid, status);
     c->pid = 0;
     module_launcher_close(&c->modules);
-    say(code < 0 ? "died by signal" : "exited", c->name, code < 0 ? -code : code);
+    write_log(code < 0 ? "died by signal" : "exited", c->name, code < 0 ? -code : code);
     if (daemon && run.managed) {
         run_heartbeat_reset(&run.heartbeat);
     }
@@ -303,10 +304,10 @@ static bool on_exit_of(unsigned index, int status)
         return true;
     }
     if (index == KEYMGR) {
-        end_workers(c->due_ms);
+        end_workers(c->next_start_ms);
         make_pairs();
     } else if (daemon && !c->down) {
-        end_workers(c->due_ms);
+        end_workers(c->next_start_ms);
         make_rings();
     }
     if (c->core) {
@@ -331,12 +332,12 @@ static bool reap(void)
 static void start_keymgr(void)
 {
     struct child *c = &run.child[KEYMGR];
-    bool may_pass = false;
-    const enum err e = run_tamper_before_start(&run.tamper, &may_pass);
-    c->down = e != ERR_OK && !may_pass;
-    if (e != ERR_OK && may_pass) {
+    bool transient = false;
+    const enum err e = run_tamper_before_start(&run.tamper, &transient);
+    c->down = e != ERR_OK && !transient;
+    if (e != ERR_OK && transient) {
         (void)dprintf(c->log.to, "ringkeep-run: error: %s. Trying again\n", syserr_text(e));
-        c->born_ms = now_ms();
+        c->started_ms = now_ms();
         back_off(c);
         report_end(KEYMGR, HSM_STOP);
         return;
@@ -362,8 +363,8 @@ static void end_workers_now(void)
 static void end_core(void)
 {
     end_workers(0);
-    end(&run.child[KEYMGR]);
-    run.child[KEYMGR].due_ms = 0;
+    stop_child(&run.child[KEYMGR]);
+    run.child[KEYMGR].next_start_ms = 0;
     make_pairs();
     report_end(KEYMGR, HSM_STOP);
 }
@@ -373,7 +374,8 @@ static void start_due(void)
     for (unsigned i = 0; i < run.count; i++) {
         const struct child *c = &run.child[i];
         bool worker = c->core && i != KEYMGR;
-        if (c->pid != 0 || c->down || c->due_ms > now_ms() || (c->core && run.tamper.hold != 0)) {
+        if (c->pid != 0 || c->down || c->next_start_ms > now_ms() ||
+            (c->core && run.tamper.hold != 0)) {
             continue;
         }
         if (i == KEYMGR) {
@@ -398,9 +400,9 @@ static void reopen_logs(void)
         run.log_file = file;
         run_deaths_open(fd, run.setup.directory);
     }
-    say(all && file != NULL ? "reopened its logs on"
-                            : "cannot reopen every log, so some continue in the old file, on",
-        "signal", SIGHUP);
+    write_log(all && file != NULL ? "reopened its logs on"
+                                  : "cannot reopen every log, so some continue in the old file, on",
+              "signal", SIGHUP);
 }
 
 /* Reopens the logs and tells the daemon to reload its configuration. */
@@ -427,12 +429,12 @@ static int next_signal(int signals)
         waits[run.count + 1 + i] = (struct pollfd){ fd > 0 ? fd : -1, POLLIN, 0 };
     }
     (void)poll(waits, run.count + 2 + run.setup.workers, TICK_MS);
-    pass_logs();
+    drain_logs();
     return read(signals, &got, sizeof got) == (ssize_t)sizeof got ? (int)got.ssi_signo : 0;
 }
 
 /* Returns a signalfd. It takes SIGUSR1 and SIGUSR2 only so that they cannot kill the launcher. */
-static int watch_signals(void)
+static int open_signal_fd(void)
 {
     static const int watched[] = { SIGTERM, SIGINT, SIGCHLD, SIGHUP, SIGUSR1, SIGUSR2 };
     sigset_t set;
@@ -452,14 +454,14 @@ static int watch_signals(void)
 /* Reports readiness at a daemon's first heartbeat. If a child is down, its status text is kept. */
 static void report_ready(void)
 {
-    bool whole = true;
+    bool all_up = true;
     if (!run.managed || !run_heartbeat_poll(&run.heartbeat)) {
         return;
     }
     for (unsigned i = 0; i < run.count; i++) {
-        whole = whole && !run.child[i].down;
+        all_up = all_up && !run.child[i].down;
     }
-    run_notify(whole ? "READY=1\nSTATUS=running; see 'ringkeep status'" : "READY=1");
+    run_notify(all_up ? "READY=1\nSTATUS=running; see 'ringkeep status'" : "READY=1");
 }
 
 static void serve_modules(void)
@@ -468,16 +470,16 @@ static void serve_modules(void)
         const struct run_child child = { .bin_fd = run.setup.module_fd,
                                          .log_fd = run.child[i].log.to,
                                          .core = true,
-                                         .drop = run.setup.isolated,
+                                         .drop_privileges = run.setup.isolated,
                                          .uid = run.setup.uid[1],
                                          .gid = run.setup.gid[1] };
         module_launcher_serve(&run.child[i].modules, child);
     }
 }
 
-static void live(void)
+static void supervise(void)
 {
-    const int signals = watch_signals();
+    const int signals = open_signal_fd();
     int got = 0;
     do {
         if (got == SIGHUP) {
@@ -493,9 +495,9 @@ static void live(void)
     (void)unlink(CONTROL_SOCKET);
     (void)close(run.tamper.listener);
     run_notify("STOPPING=1");
-    say("stopping, daemon first, on", "signal", got);
+    write_log("stopping, daemon first, on", "signal", got);
     for (unsigned i = run.count; i-- > 0;) {
-        end(&run.child[i]);
+        stop_child(&run.child[i]);
     }
     (void)unlink("run.pid");
 }
@@ -526,11 +528,13 @@ int main(int argc, char **argv)
     if (run.managed) {
         run_heartbeat_open(&run.heartbeat, 3 + 3 * (int)run.setup.workers);
     }
-    run_tamper_open(&run.tamper, &run.setup,
-                    &(struct run_tamper_hooks){ end_workers_now, end_core, start_keymgr, say });
+    run_tamper_open(
+        &run.tamper, &run.setup,
+        &(struct run_tamper_hooks){ end_workers_now, end_core, start_keymgr, write_log });
     run_setup_write_pid();
-    say(run.setup.isolated ? "core isolated" : "core NOT isolated: it runs as the daemon's user",
-        "workers", (int)run.setup.workers);
-    live();
+    write_log(run.setup.isolated ? "core isolated"
+                                 : "core NOT isolated: it runs as the daemon's user",
+              "workers", (int)run.setup.workers);
+    supervise();
     return run.end;
 }

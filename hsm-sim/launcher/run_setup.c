@@ -147,14 +147,14 @@ static void open_binaries(struct run_setup *s)
  * packages of a build directory. */
 static void open_multibuf(struct run_setup *s)
 {
-    static const char *const places[2] = {
+    static const char *const candidates[2] = {
         "libcrypto_mb.so.11",
         "../borrowed/crypto-mb/usr/lib/x86_64-linux-gnu/libcrypto_mb.so.11",
     };
     s->multibuf_fd = -1;
     for (unsigned i = 0; i < 2 && s->multibuf_fd < 0 && strcmp(s->multibuf, "yes") == 0; i++) {
         char path[sizeof s->binaries + 80];
-        (void)snprintf(path, sizeof path, "%s/%s", s->binaries, places[i]);
+        (void)snprintf(path, sizeof path, "%s/%s", s->binaries, candidates[i]);
         s->multibuf_fd = open(path, O_RDONLY | O_CLOEXEC);
     }
 }
@@ -167,7 +167,7 @@ void run_setup_write_pid(void)
     }
 }
 
-static void take_journal(struct run_setup *s)
+static void copy_journal_stream(struct run_setup *s)
 {
     const char *stream = getenv("JOURNAL_STREAM");
     if (stream != NULL && strlen(stream) < sizeof s->journal - 16) {
@@ -232,7 +232,7 @@ static void read_arguments(struct run_setup *s, int argc, char **argv)
 }
 
 /* A relative log directory is resolved against the caller's working directory. */
-static void settle_log(struct run_setup *s)
+static void resolve_log_directory(struct run_setup *s)
 {
     char given[sizeof s->log];
     char here[1024];
@@ -289,8 +289,8 @@ void run_setup(struct run_setup *s, int argc, char **argv)
     (void)snprintf(s->core_user, sizeof s->core_user, "ringkeep-core");
     (void)snprintf(s->multibuf, sizeof s->multibuf, "yes");
     read_arguments(s, argc, argv);
-    settle_log(s);
-    take_journal(s);
+    resolve_log_directory(s);
+    copy_journal_stream(s);
     find_users(s);
     open_binaries(s);
     open_multibuf(s);

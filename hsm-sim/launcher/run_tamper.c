@@ -24,7 +24,7 @@ static void close_fd(int *fd)
     *fd = -1;
 }
 
-static void forget(const char *path)
+static void remove_durably(const char *path)
 {
     (void)unlink(path);
     (void)!file_sync_directory(".");
@@ -33,12 +33,12 @@ static void forget(const char *path)
 static void report(const struct run_tamper *t, enum err e)
 {
     if (e != ERR_OK) {
-        t->hooks.say(syserr_text(e), "- error", (int)e);
+        t->hooks.write_log(syserr_text(e), "- error", (int)e);
     }
 }
 
 /* Sends m to the key manager and replaces it by the reply. Skips stale replies. */
-static enum err ask(struct run_tamper *t, struct control *m)
+static enum err call_keymgr(struct run_tamper *t, struct control *m)
 {
     m->tag = ++t->tag;
     TRY(control_send(t->channel, m));
@@ -90,32 +90,32 @@ static enum err erase_mtk(const struct run_setup *s)
     if (e != ERR_NOTFOUND) {
         TRY(e);
         TRY(tpm_erase(&index));
-        forget(TPM_FILE);
+        remove_durably(TPM_FILE);
     }
     return leftovers != ERR_OK ? leftovers : files;
 }
 
 /* Completes a decommissioning after the key manager has erased its state. */
-static enum err retire(struct run_tamper *t, uint64_t time_s)
+static enum err finish_decommission(struct run_tamper *t, uint64_t time_s)
 {
     const struct control hold = { .op = CONTROL_DECOMMISSION, .time_s = time_s };
     t->hold = hold.op;
     report(t, control_save(CONTROL_HOLD, &hold));
     t->pending.op = 0;
-    forget(CONTROL_PENDING);
+    remove_durably(CONTROL_PENDING);
     end_core(t);
-    t->hooks.say("decommissioned the core; erasing", "the MTK", 0);
+    t->hooks.write_log("decommissioned the core; erasing", "the MTK", 0);
     return erase_mtk(t->setup);
 }
 
 /* Starts a key manager for this one request. No worker runs meanwhile. */
-static enum err ask_new_keymgr(struct run_tamper *t, bool unaudited, struct control *m)
+static enum err call_new_keymgr(struct run_tamper *t, bool unaudited, struct control *m)
 {
     end_core(t);
     t->unaudited = unaudited;
     t->hooks.start_keymgr();
     t->unaudited = false;
-    const enum err e = ask(t, m);
+    const enum err e = call_keymgr(t, m);
     end_core(t);
     return e;
 }
@@ -127,16 +127,16 @@ static enum err on_decommission(struct run_tamper *t, struct control *m)
     if (t->hold == CONTROL_DECOMMISSION) {
         return m->dry_run ? ERR_OK : erase_mtk(t->setup);
     }
-    enum err e = ask(t, m);
+    enum err e = call_keymgr(t, m);
     if (e == ERR_UNREACHABLE && t->hold == 0) {
-        e = ask_new_keymgr(t, false, m);
+        e = call_new_keymgr(t, false, m);
     }
     if (e == ERR_UNREACHABLE && t->hold == 0) {
-        t->hooks.say("the core does not start; trying without", "its audit log", 0);
-        e = ask_new_keymgr(t, true, m);
+        t->hooks.write_log("the core does not start; trying without", "its audit log", 0);
+        e = call_new_keymgr(t, true, m);
     }
     TRY(e);
-    return m->dry_run ? ERR_OK : retire(t, m->time_s);
+    return m->dry_run ? ERR_OK : finish_decommission(t, m->time_s);
 }
 
 /* -- tamper events ---------------------------------------------------------------------------- */
@@ -151,15 +151,15 @@ static enum err on_tamper(struct run_tamper *t, struct control *m)
         return ERR_OK;
     }
     m->dry_run = false;
-    t->hooks.say("tamper event:", m->text, 0);
+    t->hooks.write_log("tamper event:", m->text, 0);
     if (first) {
         t->pending = *m;
     }
     const enum err saved = first ? control_save(CONTROL_PENDING, m) : ERR_OK;
     t->hooks.end_workers();
-    const enum err e = ask(t, m);
+    const enum err e = call_keymgr(t, m);
     if (e == ERR_OK && m->op == CONTROL_DECOMMISSION) {
-        return retire(t, m->time_s);
+        return finish_decommission(t, m->time_s);
     }
     if (first && e == ERR_OK) {
         t->pending.dry_run = true; /* the core has already recorded the event */
@@ -169,21 +169,21 @@ static enum err on_tamper(struct run_tamper *t, struct control *m)
     return e == ERR_OK ? ERR_OK : saved;
 }
 
-static void greet(struct run_tamper *t)
+static void deliver_pending(struct run_tamper *t)
 {
     struct control m;
     if (control_load(CONTROL_NOTE, &m) == ERR_OK && m.op == CONTROL_MTK_MOVED &&
-        ask(t, &m) == ERR_OK) {
-        forget(CONTROL_NOTE);
+        call_keymgr(t, &m) == ERR_OK) {
+        remove_durably(CONTROL_NOTE);
     }
     m = t->pending;
-    const enum err e = m.op != 0 ? ask(t, &m) : ERR_NOTFOUND;
+    const enum err e = m.op != 0 ? call_keymgr(t, &m) : ERR_NOTFOUND;
     t->greeted = e != ERR_TIMEOUT;
     if (e == ERR_OK && m.op == CONTROL_DECOMMISSION) {
-        report(t, retire(t, m.time_s));
+        report(t, finish_decommission(t, m.time_s));
     } else if (e == ERR_OK) {
         t->pending.op = 0;
-        forget(CONTROL_PENDING);
+        remove_durably(CONTROL_PENDING);
     }
 }
 
@@ -195,16 +195,16 @@ static enum err on_transport(struct run_tamper *t, struct control *m)
     const struct control hold = { .op = CONTROL_TRANSPORT, .time_s = m->time_s };
     CONTROL_SCOPED trial = *m;
     trial.dry_run = true;
-    TRY(t->hold == CONTROL_TRANSPORT ? ERR_EXISTS : ask(t, &trial));
+    TRY(t->hold == CONTROL_TRANSPORT ? ERR_EXISTS : call_keymgr(t, &trial));
     if (m->dry_run) {
         return ERR_OK;
     }
     TRY(control_save(CONTROL_HOLD, &hold));
     t->hold = hold.op;
     t->hooks.end_workers();
-    const enum err e = ask(t, m);
+    const enum err e = call_keymgr(t, m);
     end_core(t);
-    t->hooks.say("entered secure transport mode:", err_name(e), (int)e);
+    t->hooks.write_log("entered secure transport mode:", err_name(e), (int)e);
     return e;
 }
 
@@ -213,13 +213,13 @@ static enum err on_recover(struct run_tamper *t, struct control *m)
 {
     struct control ping = { .op = CONTROL_TAMPER, .dry_run = true };
     const uint8_t before = t->hold;
-    if (before == CONTROL_DECOMMISSION || ask(t, &ping) != ERR_UNREACHABLE) {
+    if (before == CONTROL_DECOMMISSION || call_keymgr(t, &ping) != ERR_UNREACHABLE) {
         return ERR_NOTFOUND;
     }
     end_core(t);
     t->hold = CONTROL_RECOVER;
     t->hooks.start_keymgr();
-    const enum err e = ask(t, m);
+    const enum err e = call_keymgr(t, m);
     t->hold = e == ERR_OK || e == ERR_WRONG_STATE ? 0 : before;
     if (e == ERR_WRONG_STATE && t->pending.op == 0) {
         t->pending = (struct control){ .op = CONTROL_TAMPER,
@@ -228,18 +228,18 @@ static enum err on_recover(struct run_tamper *t, struct control *m)
         report(t, control_save(CONTROL_PENDING, &t->pending));
     }
     if (t->hold == 0) {
-        forget(CONTROL_HOLD);
+        remove_durably(CONTROL_HOLD);
     }
     if (e != ERR_OK) {
         end_core(t);
     }
-    t->hooks.say("recovery from secure transport mode:", err_name(e), (int)e);
+    t->hooks.write_log("recovery from secure transport mode:", err_name(e), (int)e);
     return e;
 }
 
 /* -- the socket ------------------------------------------------------------------------------- */
 
-static enum err carry_out(struct run_tamper *t, struct control *m)
+static enum err dispatch(struct run_tamper *t, struct control *m)
 {
     m->time_s = clock_wall_s(clock_system());
     switch (m->op) {
@@ -257,7 +257,7 @@ void run_tamper_serve(struct run_tamper *t)
     struct ucred peer;
     socklen_t size = sizeof peer;
     if (!t->greeted && t->channel >= 0) {
-        greet(t);
+        deliver_pending(t);
     }
     FD_SCOPED fd = accept4(t->listener, NULL, NULL, SOCK_CLOEXEC);
     if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 ||
@@ -266,7 +266,7 @@ void run_tamper_serve(struct run_tamper *t)
         return;
     }
     const uint32_t tag = m.tag;
-    const enum err e = carry_out(t, &m);
+    const enum err e = dispatch(t, &m);
     m.error = e;
     m.tag = tag;
     if (e != ERR_OK) {
@@ -300,8 +300,8 @@ void run_tamper_open(struct run_tamper *t,
     }
     const bool retired = hold.op == CONTROL_DECOMMISSION;
     t->hold = retired ? CONTROL_DECOMMISSION : CONTROL_TRANSPORT;
-    hooks->say("the core is not started: it is",
-               retired ? "decommissioned" : "in secure transport mode", 0);
+    hooks->write_log("the core is not started: it is",
+                     retired ? "decommissioned" : "in secure transport mode", 0);
     report(t, retired ? erase_mtk(s) : ERR_OK);
 }
 
@@ -312,22 +312,22 @@ static void check_binding(const struct run_tamper *t, const struct tpm_index *in
     const enum err e = tpm_binding(index, &binding);
     report(t, e);
     if (e == ERR_OK && binding != TPM_BOUND) {
-        t->hooks.say(tpm_binding_warning(binding), "- warning", (int)binding);
+        t->hooks.write_log(tpm_binding_warning(binding), "- warning", (int)binding);
         run_health_set_binding(binding);
     }
 }
 
-enum err run_tamper_before_start(struct run_tamper *t, bool *may_pass)
+enum err run_tamper_before_start(struct run_tamper *t, bool *transient)
 {
     struct tpm_index index;
     int pair[2];
-    *may_pass = false;
+    *transient = false;
     close_fd(&t->channel);
     const enum err e = tpm_index_load(TPM_FILE, &index);
     if (e != ERR_NOTFOUND) {
         TRY(e);
         const enum err fetched = tpm_fetch(&index, &t->given[1]);
-        *may_pass = tpm_failure_may_pass();
+        *transient = tpm_failure_is_transient();
         TRY(fetched);
         check_binding(t, &index);
     }

@@ -13,7 +13,7 @@ struct run_tamper_hooks {
     void (*end_workers)(void);
     void (*end_core)(void); /* the core restarts unless `hold` is set */
     void (*start_keymgr)(void);
-    void (*say)(const char *what, const char *who, int number);
+    void (*write_log)(const char *what, const char *who, int number);
 };
 
 struct run_tamper {
@@ -35,7 +35,7 @@ void run_tamper_open(struct run_tamper *t,
                      const struct run_tamper_hooks *hooks);
 /* Call these around each start of a key manager. After ERR_IO (see base/syserr.h) it must not
  * start, and *transient tells whether to retry later. */
-enum err run_tamper_before_start(struct run_tamper *t, bool *may_pass) MUST_USE;
+enum err run_tamper_before_start(struct run_tamper *t, bool *transient) MUST_USE;
 void run_tamper_after_start(struct run_tamper *t);
 /* Delivers pending events to a new key manager, and serves at most one request. */
 void run_tamper_serve(struct run_tamper *t);

@@ -28,17 +28,17 @@ void module_run_fail(struct module_run *run, const char *why)
 }
 
 /* Bounds-checks the module's pointer a[0] and size a[1]. The range is empty after any failure. */
-static struct bytes range(struct module_run *run, const uint32_t *a, size_t most)
+static struct bytes range(struct module_run *run, const uint32_t *a, size_t max_size)
 {
     if ((uint64_t)a[0] + a[1] > run->memory.size) {
         module_run_fail(run, "it passed a buffer outside its memory");
-    } else if (a[1] > most) {
+    } else if (a[1] > max_size) {
         module_run_fail(run, "its output, state or another argument exceeds the size limit");
     }
     return has_failed(run) || a[1] == 0 ? bytes_of("", 0) : bytes_of(run->memory.data + a[0], a[1]);
 }
 
-static int64_t give(struct module_run *run, const uint32_t *a, struct bytes value)
+static int64_t copy_to_module(struct module_run *run, const uint32_t *a, struct bytes value)
 {
     if (value.size > range(run, a, SIZE_MAX).size) {
         return -(int64_t)ERR_TOO_LARGE;
@@ -81,7 +81,7 @@ static int64_t request(struct module_run *run, struct module_message m, const ui
         return 0;
     }
     run->ask(&m);
-    return m.number != 0 || out == NULL ? -(int64_t)m.number : give(run, out, m.data);
+    return m.number != 0 || out == NULL ? -(int64_t)m.number : copy_to_module(run, out, m.data);
 }
 
 static int64_t use_key(struct module_run *run, uint8_t kind, const uint32_t *a)
@@ -97,7 +97,7 @@ static int64_t use_key(struct module_run *run, uint8_t kind, const uint32_t *a)
 
 static int64_t rk_input(struct module_run *run, const uint32_t *a)
 {
-    return give(run, a, run->call.data);
+    return copy_to_module(run, a, run->call.data);
 }
 
 static int64_t rk_output(struct module_run *run, const uint32_t *a)
@@ -123,8 +123,8 @@ static int64_t rk_sign_result(struct module_run *run, const uint32_t *a)
 static int64_t rk_state_get(struct module_run *run, const uint32_t *a)
 {
     run->result.flags |= MODULE_READS;
-    return give(run, a,
-                (run->result.flags & MODULE_WRITES) != 0 ? run->result.extra : run->call.extra);
+    return copy_to_module(
+        run, a, (run->result.flags & MODULE_WRITES) != 0 ? run->result.extra : run->call.extra);
 }
 
 static int64_t rk_state_set(struct module_run *run, const uint32_t *a)

@@ -11,7 +11,7 @@
 #include "keyring/store/query.h"
 #include "proto/account.h"
 
-static bool is_known(enum err e)
+static bool lookup_succeeded(enum err e)
 {
     return e == ERR_OK || e == ERR_NOTFOUND;
 }
@@ -25,7 +25,7 @@ static enum err check_role(struct apply *a, const char *role)
                : rows_exist(a->v, STORE_ACCOUNT_ROLES, bytes_of_text(role));
 }
 
-static enum err make(struct apply *a, const Ringkeep__AccountPut *put)
+static enum err create_account(struct apply *a, const Ringkeep__AccountPut *put)
 {
     Ringkeep__AccountRow row = RINGKEEP__ACCOUNT_ROW__INIT;
     Ringkeep__ClusterRow cluster = *a->cluster;
@@ -54,7 +54,7 @@ enum err apply_account_put(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_MALFORMED;
     }
     const enum err e = rows_get_account(a->v, bytes_of_text(put->name), &old);
-    if (!is_known(e)) {
+    if (!lookup_succeeded(e)) {
         return e;
     }
     if (put->create ? old != NULL : old == NULL) {
@@ -62,7 +62,7 @@ enum err apply_account_put(struct apply *a, const struct Ringkeep__Command *c)
     }
     TRY(check_role(a, put->role));
     if (old == NULL) {
-        return make(a, put);
+        return create_account(a, put);
     }
     Ringkeep__AccountRow row = *old;
     row.role = put->role;
@@ -72,14 +72,13 @@ enum err apply_account_put(struct apply *a, const struct Ringkeep__Command *c)
 enum err apply_account_delete(struct apply *a, const struct Ringkeep__Command *c)
 {
     const char *name = c->account_delete->name;
-    return account_name_valid(name)
-               ? store_txn_delete(a->t, STORE_ACCOUNTS, bytes_of_text(name))
-               : ERR_MALFORMED;
+    return account_name_valid(name) ? store_txn_delete(a->t, STORE_ACCOUNTS, bytes_of_text(name))
+                                    : ERR_MALFORMED;
 }
 
 /* -- credentials ----------------------------------------------------------------------- */
 
-static bool is_key(const struct apply *a, const Ringkeep__AccountKey *key)
+static bool is_valid_credential(const struct apply *a, const Ringkeep__AccountKey *key)
 {
     const bool ssh = key->kind == ACCOUNT_SSH, token = key->kind == ACCOUNT_TOKEN;
     const bool oidc =
@@ -91,7 +90,7 @@ static bool is_key(const struct apply *a, const Ringkeep__AccountKey *key)
            token == (key->has_end_s != 0) && (!token || key->end_s > a->stamp);
 }
 
-static enum err check_for_id(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
+static enum err check_id_unused(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
 {
     const Ringkeep__AccountKey *key = arg;
     (void)name;
@@ -108,7 +107,7 @@ static enum err put_keys(struct apply *a,
                          const char *name,
                          const Ringkeep__AccountRow *old,
                          Ringkeep__AccountKey *add,
-                         const Ringkeep__AccountKey *gone)
+                         const Ringkeep__AccountKey *removed)
 {
     Ringkeep__AccountKey *keys[LIMIT_ACCOUNT_KEYS + 1];
     Ringkeep__AccountRow row = *old;
@@ -118,8 +117,8 @@ static enum err put_keys(struct apply *a,
         a->cluster->cluster_version < 5 || (add != NULL && old->n_keys >= LIMIT_ACCOUNT_KEYS);
     row.n_keys = 0;
     for (size_t i = 0; i < old->n_keys && i < LIMIT_ACCOUNT_KEYS; i++) {
-        const bool over = old->keys[i]->has_end_s && old->keys[i]->end_s <= a->stamp;
-        if (old->keys[i] != gone && !(over && prune)) {
+        const bool expired = old->keys[i]->has_end_s && old->keys[i]->end_s <= a->stamp;
+        if (old->keys[i] != removed && !(expired && prune)) {
             keys[row.n_keys++] = old->keys[i];
         }
     }
@@ -136,25 +135,25 @@ enum err apply_account_key_put(struct apply *a, const struct Ringkeep__Command *
 {
     const Ringkeep__AccountKeyPut *put = c->account_key_put;
     ROW_SCOPED Ringkeep__AccountRow *old = NULL;
-    if (!account_name_valid(put->name) || !is_key(a, put->key)) {
+    if (!account_name_valid(put->name) || !is_valid_credential(a, put->key)) {
         return ERR_MALFORMED;
     }
     TRY(rows_get_account(a->v, bytes_of_text(put->name), &old));
-    TRY(query_each_account(a->v, bytes_of(NULL, 0), check_for_id, put->key));
+    TRY(query_each_account(a->v, bytes_of(NULL, 0), check_id_unused, put->key));
     return put_keys(a, put->name, old, put->key, NULL);
 }
 
 enum err apply_account_key_delete(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const Ringkeep__AccountKeyDelete *gone = c->account_key_delete;
+    const Ringkeep__AccountKeyDelete *removed = c->account_key_delete;
     ROW_SCOPED Ringkeep__AccountRow *old = NULL;
-    if (!account_name_valid(gone->name)) {
+    if (!account_name_valid(removed->name)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_account(a->v, bytes_of_text(gone->name), &old));
+    TRY(rows_get_account(a->v, bytes_of_text(removed->name), &old));
     for (size_t i = 0; i < old->n_keys; i++) {
-        if (apply_same(old->keys[i]->id, gone->id)) {
-            return put_keys(a, gone->name, old, NULL, old->keys[i]);
+        if (apply_same(old->keys[i]->id, removed->id)) {
+            return put_keys(a, removed->name, old, NULL, old->keys[i]);
         }
     }
     return ERR_NOTFOUND;
@@ -166,28 +165,28 @@ enum err apply_account_role_put(struct apply *a, const struct Ringkeep__Command 
 {
     const Ringkeep__AccountRolePut *put = c->account_role_put;
     Ringkeep__AccountRoleRow row = RINGKEEP__ACCOUNT_ROLE_ROW__INIT;
-    bool good = account_name_valid(put->name) && put->n_commands > 0 &&
-                put->n_commands <= LIMIT_ROLE_COMMANDS;
-    for (size_t i = 0; good && i < put->n_commands; i++) {
-        good = apply_text(put->commands[i], LIMIT_NAME);
+    bool valid = account_name_valid(put->name) && put->n_commands > 0 &&
+                 put->n_commands <= LIMIT_ROLE_COMMANDS;
+    for (size_t i = 0; valid && i < put->n_commands; i++) {
+        valid = apply_text(put->commands[i], LIMIT_NAME);
     }
-    if (!good) {
+    if (!valid) {
         return ERR_MALFORMED;
     }
     if (account_role_find(put->name) != ACCOUNT_ROLES) {
         return ERR_EXISTS;
     }
     const enum err e = rows_exist(a->v, STORE_ACCOUNT_ROLES, bytes_of_text(put->name));
-    if (!is_known(e) ||
+    if (!lookup_succeeded(e) ||
         (e == ERR_NOTFOUND && store_count(a->v, STORE_ACCOUNT_ROLES) >= LIMIT_ACCOUNT_ROLES)) {
-        return is_known(e) ? ERR_FULL : e;
+        return lookup_succeeded(e) ? ERR_FULL : e;
     }
     row.n_commands = put->n_commands;
     row.commands = put->commands;
     return rows_put(a->t, STORE_ACCOUNT_ROLES, bytes_of_text(put->name), &row);
 }
 
-static enum err check_for_role(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
+static enum err check_role_unused(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
 {
     const char *role = arg;
     (void)name;
@@ -200,6 +199,6 @@ enum err apply_account_role_delete(struct apply *a, const struct Ringkeep__Comma
     if (!account_name_valid(name)) {
         return ERR_MALFORMED;
     }
-    TRY(query_each_account(a->v, bytes_of(NULL, 0), check_for_role, name));
+    TRY(query_each_account(a->v, bytes_of(NULL, 0), check_role_unused, name));
     return store_txn_delete(a->t, STORE_ACCOUNT_ROLES, bytes_of_text(name));
 }

@@ -27,12 +27,12 @@ static enum err put_group(struct apply *a, uint64_t affinity, const Ringkeep__Af
 }
 
 /* Records this change's index in the cluster row. A new group also consumes a group number. */
-static enum err note_change(struct apply *a, bool makes_one)
+static enum err note_change(struct apply *a, bool new_group)
 {
     Ringkeep__ClusterRow row = *a->cluster;
     row.has_affinity_index = 1;
     row.affinity_index = a->index;
-    row.next_affinity = (row.has_next_affinity ? row.next_affinity : 1) + (makes_one ? 1 : 0);
+    row.next_affinity = (row.has_next_affinity ? row.next_affinity : 1) + (new_group ? 1 : 0);
     row.has_next_affinity = 1;
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
@@ -112,20 +112,20 @@ static size_t find_member(const Ringkeep__AffinityRow *row, struct bytes member_
 }
 
 /* Writes the row with this member added or updated. */
-static enum err put_with(struct apply *a,
-                         const Ringkeep__AffinityAdd *add,
-                         const Ringkeep__AffinityRow *old)
+static enum err put_with_member(struct apply *a,
+                                const Ringkeep__AffinityAdd *add,
+                                const Ringkeep__AffinityRow *old)
 {
-    Ringkeep__AffinityMember *members[LIMIT_MEMBERS], one = RINGKEEP__AFFINITY_MEMBER__INIT;
+    Ringkeep__AffinityMember *members[LIMIT_MEMBERS], entry = RINGKEEP__AFFINITY_MEMBER__INIT;
     Ringkeep__AffinityRow row = *old;
     const size_t at = find_member(old, apply_bytes(add->member_id));
     assert(at < LIMIT_MEMBERS && old->n_members <= LIMIT_MEMBERS);
-    one.member_id = add->member_id;
-    one.standby = add->standby;
+    entry.member_id = add->member_id;
+    entry.standby = add->standby;
     for (size_t i = 0; i < old->n_members; i++) {
         members[i] = old->members[i];
     }
-    members[at] = &one;
+    members[at] = &entry;
     row.n_members = at == old->n_members ? at + 1 : old->n_members;
     row.members = members;
     return put_group(a, add->affinity, &row);
@@ -144,15 +144,15 @@ enum err apply_affinity_add(struct apply *a, const struct Ringkeep__Command *c)
     if (at == old->n_members && at >= LIMIT_MEMBERS) {
         return ERR_FULL;
     }
-    TRY(put_with(a, add, old));
+    TRY(put_with_member(a, add, old));
     return note_change(a, false);
 }
 
 /* Writes the row without the member at this position. */
-static enum err put_without(struct apply *a,
-                            uint64_t affinity,
-                            const Ringkeep__AffinityRow *old,
-                            size_t at)
+static enum err put_without_member(struct apply *a,
+                                   uint64_t affinity,
+                                   const Ringkeep__AffinityRow *old,
+                                   size_t at)
 {
     Ringkeep__AffinityMember *members[LIMIT_MEMBERS];
     Ringkeep__AffinityRow row = *old;
@@ -176,19 +176,19 @@ enum err apply_affinity_remove(struct apply *a, const struct Ringkeep__Command *
     if (at == old->n_members) {
         return ERR_NOTFOUND;
     }
-    TRY(put_without(a, remove->affinity, old, at));
+    TRY(put_without_member(a, remove->affinity, old, at));
     return note_change(a, false);
 }
 
-static enum err forget_in(struct apply *a,
-                          struct bytes key,
-                          struct bytes value,
-                          struct bytes member_id)
+static enum err remove_from_group(struct apply *a,
+                                  struct bytes key,
+                                  struct bytes value,
+                                  struct bytes member_id)
 {
     ROW_SCOPED Ringkeep__AffinityRow *row = NULL;
     TRY(rows_unpack(STORE_AFFINITY, value, &row));
     const size_t at = find_member(row, member_id);
-    return at < row->n_members ? put_without(a, rows_get_be64(key.data), row, at) : ERR_OK;
+    return at < row->n_members ? put_without_member(a, rows_get_be64(key.data), row, at) : ERR_OK;
 }
 
 enum err apply_affinity_forget(struct apply *a, struct bytes member_id)
@@ -198,7 +198,7 @@ enum err apply_affinity_forget(struct apply *a, struct bytes member_id)
     enum err e = ERR_OK;
     TRY(store_cursor_open(a->v, STORE_AFFINITY, bytes_of(NULL, 0), bytes_of(NULL, 0), &cursor));
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
-        TRY(forget_in(a, key, value, member_id));
+        TRY(remove_from_group(a, key, value, member_id));
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }

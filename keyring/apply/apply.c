@@ -41,7 +41,7 @@ bool apply_text(const char *text, size_t max)
     return size > 0 && size <= max;
 }
 
-static command_cb command_of(const Ringkeep__Command *c)
+static command_cb handler_of(const Ringkeep__Command *c)
 {
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
         if (commands[i].number == c->op_case) {
@@ -55,13 +55,13 @@ static command_cb command_of(const Ringkeep__Command *c)
 
 static enum err check_request(const Ringkeep__Command *c)
 {
-    const bool whole = apply_sized(c->request_id, ID_SIZE) && c->has_client &&
-                       apply_sized(c->client, 32) && c->has_request_hash &&
-                       apply_sized(c->request_hash, 32) && c->has_base_index;
-    return whole ? ERR_OK : ERR_MALFORMED;
+    const bool complete = apply_sized(c->request_id, ID_SIZE) && c->has_client &&
+                          apply_sized(c->client, 32) && c->has_request_hash &&
+                          apply_sized(c->request_hash, 32) && c->has_base_index;
+    return complete ? ERR_OK : ERR_MALFORMED;
 }
 
-static enum err rollback_sync_ids(const Ringkeep__OutcomeRow *row, struct outcome *out)
+static enum err copy_object_ids(const Ringkeep__OutcomeRow *row, struct outcome *out)
 {
     if (row->n_object_ids > LIMIT_OBJECTS_PER_COMMAND) {
         return ERR_CORRUPT;
@@ -87,7 +87,7 @@ static enum err find_remembered(struct apply *a, const Ringkeep__Command *c)
         a->out->index = a->index;
         return ERR_OK;
     }
-    TRY(rollback_sync_ids(row, a->out));
+    TRY(copy_object_ids(row, a->out));
     a->out->error = err_from_wire(row->error);
     a->out->index = row->index;
     a->out->number = row->number;
@@ -157,12 +157,12 @@ static enum err sweep(struct apply *a)
 
 /* -- applying a command -- */
 
-static enum err check_history(const struct apply *a, const Ringkeep__Command *c)
+static enum err check_epoch_and_base(const struct apply *a, const Ringkeep__Command *c)
 {
-    const bool begins = c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_INIT ||
-                        c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_RECOVER;
-    if (!begins && (a->cluster == NULL || !c->has_recovery_epoch ||
-                    !apply_same(c->recovery_epoch, a->cluster->recovery_epoch))) {
+    const bool starts_epoch = c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_INIT ||
+                              c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_RECOVER;
+    if (!starts_epoch && (a->cluster == NULL || !c->has_recovery_epoch ||
+                          !apply_same(c->recovery_epoch, a->cluster->recovery_epoch))) {
         return ERR_INCARNATION;
     }
     if (!c->has_request_id) {
@@ -176,9 +176,9 @@ static enum err check_history(const struct apply *a, const Ringkeep__Command *c)
 static enum err evaluate(struct apply *a, const Ringkeep__Command *c)
 {
     const unsigned writes = a->t->writes;
-    enum err e = check_history(a, c);
+    enum err e = check_epoch_and_base(a, c);
     if (e == ERR_OK) {
-        e = command_of(c)(a, c);
+        e = handler_of(c)(a, c);
     }
     if (apply_is_local(e) && !mutant(local_failure)) {
         return e;
@@ -194,7 +194,7 @@ static enum err evaluate(struct apply *a, const Ringkeep__Command *c)
                                                                             : ERR_OK;
 }
 
-static enum err decide(struct apply *a, const Ringkeep__Command *c)
+static enum err apply_once(struct apply *a, const Ringkeep__Command *c)
 {
     if (!c->has_request_id) {
         return evaluate(a, c);
@@ -216,14 +216,14 @@ static enum err run(struct apply *a, const Ringkeep__Command *c)
         return e;
     }
     a->cluster = cluster;
-    TRY(decide(a, c));
+    TRY(apply_once(a, c));
     return sweep(a);
 }
 
 /* A command that cannot be unpacked or has unknown fields must come from a newer version, so this
  * member stops. Garbage is never proposed (command_stamp). */
 static enum err unpack(struct bytes command,
-                       uint32_t knows,
+                       uint32_t max_version,
                        struct message_arena **arena,
                        const Ringkeep__Command **out)
 {
@@ -233,7 +233,7 @@ static enum err unpack(struct bytes command,
         return e == ERR_MALFORMED ? ERR_VERSION : e;
     }
     const Ringkeep__Command *c = message;
-    if (c->version == 0 || c->version > knows || command_of(c) == NULL) {
+    if (c->version == 0 || c->version > max_version || handler_of(c) == NULL) {
         return ERR_VERSION;
     }
     *out = c;
@@ -251,7 +251,7 @@ enum err apply_command(
         *skipped = true;
         return ERR_OK;
     }
-    TRY(unpack(command, t->view.store->knows, &arena, &c));
+    TRY(unpack(command, t->view.store->max_version, &arena, &c));
     TRY(store_txn_mark(t, index));
     struct apply a = { .t = t, .v = store_txn_view(t), .index = index, .out = &result };
     const bool later = c->stamp_s > store_txn_stamp(t) || mutant(stamp_goes_back);

@@ -14,14 +14,16 @@ struct census {
 };
 
 /* Whether a request has ended. Unless the table is crowded, a used one is kept for retries. */
-static bool is_over(const struct apply *a, const Ringkeep__ApprovalRow *row, bool crowded)
+static bool has_ended(const struct apply *a, const Ringkeep__ApprovalRow *row, bool crowded)
 {
     return a->stamp >= row->expires_s ||
            (row->has_used_s && (crowded || a->stamp >= row->used_s + LIMIT_APPROVAL_USED_S));
 }
 
 /* Counts the open requests other than `open`. If `census` is NULL, deletes ended ones instead. */
-static enum err walk(struct apply *a, const Ringkeep__ApprovalOpen *open, struct census *census)
+static enum err scan_requests(struct apply *a,
+                              const Ringkeep__ApprovalOpen *open,
+                              struct census *census)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     const bool crowded = store_count(a->v, STORE_APPROVALS) >= (uint64_t)2 * LIMIT_APPROVALS;
@@ -31,9 +33,9 @@ static enum err walk(struct apply *a, const Ringkeep__ApprovalOpen *open, struct
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__ApprovalRow *row = NULL;
         TRY(rows_unpack(STORE_APPROVALS, value, &row));
-        const bool over = is_over(a, row, crowded || census != NULL);
-        TRY(census == NULL && over ? store_txn_delete(a->t, STORE_APPROVALS, key) : ERR_OK);
-        if (census != NULL && !over && !bytes_equal(key, apply_bytes(open->subject))) {
+        const bool ended = has_ended(a, row, crowded || census != NULL);
+        TRY(census == NULL && ended ? store_txn_delete(a->t, STORE_APPROVALS, key) : ERR_OK);
+        if (census != NULL && !ended && !bytes_equal(key, apply_bytes(open->subject))) {
             census->clients += row->client.len > 0 ? 1 : 0;
             census->own += apply_same(row->client, open->row->client) ? 1 : 0;
         }
@@ -65,12 +67,13 @@ enum err apply_approval_open(struct apply *a, const struct Ringkeep__Command *c)
     if (e == ERR_OK && !apply_same(old->stamp, open->replaces)) {
         return ERR_EXISTS;
     }
-    TRY(walk(a, open, &census));
-    if (census.own >= LIMIT_APPROVALS_OF_ONE ||
-        (open->row->client.len > 0 && census.clients >= LIMIT_APPROVALS - LIMIT_APPROVALS_OF_ONE)) {
+    TRY(scan_requests(a, open, &census));
+    if (census.own >= LIMIT_APPROVALS_PER_OWNER ||
+        (open->row->client.len > 0 &&
+         census.clients >= LIMIT_APPROVALS - LIMIT_APPROVALS_PER_OWNER)) {
         return ERR_FULL;
     }
-    TRY(walk(a, open, NULL));
+    TRY(scan_requests(a, open, NULL));
     return rows_put(a->t, STORE_APPROVALS, apply_bytes(open->subject), open->row);
 }
 

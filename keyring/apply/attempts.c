@@ -20,7 +20,7 @@ static void drop_attempts(struct attempts *t)
     rows_drop(t->row);
 }
 
-static void fail_once(struct attempts *t)
+static void count_failure(struct attempts *t)
 {
     if (t->failed < UINT32_MAX) {
         t->failed++;
@@ -29,10 +29,11 @@ static void fail_once(struct attempts *t)
 
 /* Whether a reservation has expired. One far in the future also counts as expired, since it was
  * made before the timestamp was set back (keyring/apply/clock.c). */
-static bool is_over(const struct apply *a, const Ringkeep__Reservation *r)
+static bool is_expired(const struct apply *a, const Ringkeep__Reservation *r)
 {
-    const uint64_t apart = a->stamp > r->stamp_s ? a->stamp - r->stamp_s : r->stamp_s - a->stamp;
-    return apart > LIMIT_RESERVATION_S;
+    const uint64_t distance_s =
+        a->stamp > r->stamp_s ? a->stamp - r->stamp_s : r->stamp_s - a->stamp;
+    return distance_s > LIMIT_RESERVATION_S;
 }
 
 static enum err load(struct apply *a,
@@ -48,9 +49,9 @@ static enum err load(struct apply *a,
     TRY(rows_get_object(a->v, rows_key_bytes(&t->key), &t->row));
     t->failed = t->row->has_failed ? t->row->failed : 0;
     t->pending = t->row->pending;
-    if (t->pending != NULL && is_over(a, t->pending)) {
+    if (t->pending != NULL && is_expired(a, t->pending)) {
         t->pending = NULL;
-        fail_once(t);
+        count_failure(t);
     }
     return ERR_OK;
 }
@@ -112,7 +113,7 @@ enum err apply_key_resolve(struct apply *a, const struct Ringkeep__Command *c)
     if (resolve->ok) {
         t.failed = 0;
     } else if (!not_compared) {
-        fail_once(&t);
+        count_failure(&t);
     }
     return save(a, &t);
 }

@@ -12,7 +12,7 @@
 #include "command.pb-c.h"
 #include "keyring/limits.h"
 
-#define KEEPS_FROM 5u /* first cluster version with ClusterRow.audit_kept */
+#define ARCHIVE_SINCE 5u /* first cluster version with ClusterRow.audit_kept */
 
 /* -- archived heads of removed members and ended logs -- */
 
@@ -42,7 +42,9 @@ static void describe(const struct apply *a,
 
 /* Returns the entry to evict, or count if none has to go. A core at its own limit loses its own
  * oldest head, so that it cannot push out those of others. */
-static size_t evicted(const struct audit_kept *all, size_t count, const uint8_t core[ID_SIZE])
+static size_t choose_eviction(const struct audit_kept *all,
+                              size_t count,
+                              const uint8_t core[ID_SIZE])
 {
     size_t own = 0, oldest = 0;
     for (size_t i = count; i-- > 0;) {
@@ -54,29 +56,31 @@ static size_t evicted(const struct audit_kept *all, size_t count, const uint8_t 
     return own >= LIMIT_AUDIT_KEPT_CORE ? oldest : count >= LIMIT_AUDIT_KEPT ? 0 : count;
 }
 
-static enum err keep(struct apply *a, const Ringkeep__MemberRow *m, ProtobufCBinaryData line)
+static enum err archive_head(struct apply *a,
+                             const Ringkeep__MemberRow *m,
+                             ProtobufCBinaryData line)
 {
-    ROW_SCOPED Ringkeep__ClusterRow *now = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *current = NULL;
     struct audit_kept all[LIMIT_AUDIT_KEPT];
     struct audit_seal seal;
-    if (a->cluster->cluster_version < KEEPS_FROM || line.len == 0 ||
+    if (a->cluster->cluster_version < ARCHIVE_SINCE || line.len == 0 ||
         audit_seal_read(apply_bytes(line), &seal) != ERR_OK) {
         return ERR_OK;
     }
     /* This command may have changed the row since a->cluster was read. */
-    TRY(rows_get_cluster(a->v, bytes_of(NULL, 0), &now));
-    size_t count = now->audit_kept.len / sizeof all[0];
+    TRY(rows_get_cluster(a->v, bytes_of(NULL, 0), &current));
+    size_t count = current->audit_kept.len / sizeof all[0];
     count = count < LIMIT_AUDIT_KEPT ? count : LIMIT_AUDIT_KEPT;
     if (count > 0) {
-        memcpy(all, now->audit_kept.data, count * sizeof all[0]);
+        memcpy(all, current->audit_kept.data, count * sizeof all[0]);
     }
-    const size_t gone = evicted(all, count, seal.core);
-    if (gone < count) {
+    const size_t victim = choose_eviction(all, count, seal.core);
+    if (victim < count) {
         count--;
-        memmove(all + gone, all + gone + 1, (count - gone) * sizeof all[0]);
+        memmove(all + victim, all + victim + 1, (count - victim) * sizeof all[0]);
     }
     describe(a, m, &seal, &all[count++]);
-    Ringkeep__ClusterRow row = *now;
+    Ringkeep__ClusterRow row = *current;
     row.has_audit_kept = 1;
     row.audit_kept = apply_binary(bytes_of(all, count * sizeof all[0]));
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
@@ -84,8 +88,8 @@ static enum err keep(struct apply *a, const Ringkeep__MemberRow *m, ProtobufCBin
 
 enum err apply_audit_keep_removed(struct apply *a, const struct Ringkeep__MemberRow *m)
 {
-    TRY(keep(a, m, m->audit_ended));
-    return keep(a, m, m->audit_seal);
+    TRY(archive_head(a, m, m->audit_ended));
+    return archive_head(a, m, m->audit_seal);
 }
 
 /* -- a member's next head ---------------------------------------------------------------------- */
@@ -110,7 +114,7 @@ static enum err tree_before(const Ringkeep__MemberRow *m,
     return audit_tree_of_peaks(old.count, apply_bytes(m->audit_peaks), out);
 }
 
-static bool ends_another(const Ringkeep__MemberRow *m, const struct audit_seal *next)
+static bool starts_new_log(const Ringkeep__MemberRow *m, const struct audit_seal *next)
 {
     struct audit_seal old;
     return m->has_audit_seal && audit_seal_read(apply_bytes(m->audit_seal), &old) == ERR_OK &&
@@ -139,8 +143,8 @@ enum err apply_audit_head(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_REFUSED;
     }
     Ringkeep__MemberRow row = *m;
-    if (ends_another(m, &seal)) {
-        TRY(keep(a, m, m->audit_ended));
+    if (starts_new_log(m, &seal)) {
+        TRY(archive_head(a, m, m->audit_ended));
         row.has_audit_ended = 1;
         row.audit_ended = m->audit_seal;
     }

@@ -180,11 +180,11 @@ enum err apply_unassign(struct apply *a, const struct Ringkeep__Command *c)
 
 enum err apply_clients_remember(struct apply *a, struct bytes spki, struct bytes keyring_id)
 {
-    ROW_SCOPED Ringkeep__AssignmentRow *now = NULL;
+    ROW_SCOPED Ringkeep__AssignmentRow *current = NULL;
     Ringkeep__FormerAssignmentRow row = RINGKEEP__FORMER_ASSIGNMENT_ROW__INIT;
     const struct rows_key key = rows_key_pair(spki, keyring_id);
     const struct rows_key former = rows_key_pair(keyring_id, spki);
-    enum err e = rows_get_assignment(a->v, rows_key_bytes(&key), &now);
+    enum err e = rows_get_assignment(a->v, rows_key_bytes(&key), &current);
     if (e == ERR_NOTFOUND) {
         e = store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&former));
         return e == ERR_NOTFOUND ? ERR_OK : e;
@@ -196,7 +196,7 @@ enum err apply_clients_remember(struct apply *a, struct bytes spki, struct bytes
         TRY(store_seek(a->v, STORE_FORMER_ASSIGNMENTS, none, none, &first, &value));
         TRY(store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, first));
     }
-    row.slot = now->slot;
+    row.slot = current->slot;
     return rows_put(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&former), &row);
 }
 

@@ -10,16 +10,16 @@
 #include "command.pb-c.h"
 #include "proto/role.h"
 
-static uint64_t at_most(uint64_t time_s, uint64_t bound_s)
+static uint64_t clamp_time(uint64_t time_s, uint64_t max_s)
 {
-    return time_s < bound_s ? time_s : bound_s;
+    return time_s < max_s ? time_s : max_s;
 }
 
 /* Returns a role's delay after this many failures, computed as in keyring/apply/logins.c. */
-static enum err wait_of(const struct apply *a,
-                        struct bytes key,
-                        const Ringkeep__LoginRow *row,
-                        uint64_t *out)
+static enum err login_delay(const struct apply *a,
+                            struct bytes key,
+                            const Ringkeep__LoginRow *row,
+                            uint64_t *out)
 {
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     if (key.size <= ID_SIZE) {
@@ -29,52 +29,52 @@ static enum err wait_of(const struct apply *a,
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
     }
-    const uint32_t most = keyring->max_fail;
-    *out = role_delay_s(row->failed > most ? row->failed - most : 0);
+    const uint32_t max_fail = keyring->max_fail;
+    *out = role_delay_s(row->failed > max_fail ? row->failed - max_fail : 0);
     return ERR_OK;
 }
 
-static enum err turn_login(struct apply *a, struct bytes key, struct bytes value)
+static enum err rewind_login(struct apply *a, struct bytes key, struct bytes value)
 {
     ROW_SCOPED Ringkeep__LoginRow *row = NULL;
     uint64_t wait_s = 0;
     TRY(rows_unpack(STORE_LOGINS, value, &row));
-    TRY(wait_of(a, key, row, &wait_s));
+    TRY(login_delay(a, key, row, &wait_s));
     for (size_t i = 0; i < row->n_pending; i++) {
-        row->pending[i]->stamp_s = at_most(row->pending[i]->stamp_s, a->stamp);
+        row->pending[i]->stamp_s = clamp_time(row->pending[i]->stamp_s, a->stamp);
     }
-    row->wait_until_s = at_most(row->wait_until_s, a->stamp + wait_s);
+    row->wait_until_s = clamp_time(row->wait_until_s, a->stamp + wait_s);
     return rows_put(a->t, STORE_LOGINS, key, row);
 }
 
-static enum err turn_invite(struct apply *a, struct bytes key, struct bytes value)
+static enum err rewind_invite(struct apply *a, struct bytes key, struct bytes value)
 {
     const uint32_t longest_s = LIMIT_INVITE_S;
     ROW_SCOPED Ringkeep__InviteRow *row = NULL;
     TRY(rows_unpack(STORE_INVITES, value, &row));
-    row->expiry = at_most(row->expiry, a->stamp + longest_s);
+    row->expiry = clamp_time(row->expiry, a->stamp + longest_s);
     return rows_put(a->t, STORE_INVITES, key, row);
 }
 
-static enum err turn_lease(struct apply *a, struct bytes key, struct bytes value)
+static enum err rewind_lease(struct apply *a, struct bytes key, struct bytes value)
 {
     ROW_SCOPED Ringkeep__LeaseRow *row = NULL;
     TRY(rows_unpack(STORE_LEASES, value, &row));
-    row->expiry_s = at_most(row->expiry_s, a->stamp + LIMIT_LEASE_S);
+    row->expiry_s = clamp_time(row->expiry_s, a->stamp + LIMIT_LEASE_S);
     return rows_put(a->t, STORE_LEASES, key, row);
 }
 
-static enum err turn_soft_deleted(struct apply *a, struct bytes key, struct bytes value)
+static enum err rewind_soft_deleted(struct apply *a, struct bytes key, struct bytes value)
 {
     ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
     TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
-    row->until_s = at_most(row->until_s, a->stamp + apply_grace_s(row->keyring));
+    row->until_s = clamp_time(row->until_s, a->stamp + apply_grace_s(row->keyring));
     return rows_put(a->t, STORE_SOFT_DELETED, key, row);
 }
 
-static enum err turn_rows(struct apply *a,
-                          enum store_table table,
-                          enum err (*turn)(struct apply *, struct bytes, struct bytes))
+static enum err rewind_rows(struct apply *a,
+                            enum store_table table,
+                            enum err (*rewind_row)(struct apply *, struct bytes, struct bytes))
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes key, value;
@@ -83,7 +83,7 @@ static enum err turn_rows(struct apply *a,
     TRY(store_cursor_open(a->v, table, none, none, &cursor));
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         const struct rows_key own = rows_key_pair(key, none); /* copy: LMDB may move the key */
-        TRY(turn(a, rows_key_bytes(&own), value));
+        TRY(rewind_row(a, rows_key_bytes(&own), value));
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
@@ -95,10 +95,10 @@ enum err apply_cluster_clock(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_REFUSED; /* the timestamp is not ahead of to_s */
     }
     a->out->number = store_txn_stamp(a->t) - to_s;
-    store_txn_turn_back(a->t, to_s);
+    store_txn_rewind_stamp(a->t, to_s);
     a->stamp = to_s;
-    TRY(turn_rows(a, STORE_LOGINS, turn_login));
-    TRY(turn_rows(a, STORE_INVITES, turn_invite));
-    TRY(turn_rows(a, STORE_SOFT_DELETED, turn_soft_deleted));
-    return turn_rows(a, STORE_LEASES, turn_lease);
+    TRY(rewind_rows(a, STORE_LOGINS, rewind_login));
+    TRY(rewind_rows(a, STORE_INVITES, rewind_invite));
+    TRY(rewind_rows(a, STORE_SOFT_DELETED, rewind_soft_deleted));
+    return rewind_rows(a, STORE_LEASES, rewind_lease);
 }

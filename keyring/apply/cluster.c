@@ -10,7 +10,7 @@
 #include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
-#define CLUSTER_VERSION 1u /* the leader raises it later (cluster/health/raise.c) */
+#define INITIAL_CLUSTER_VERSION 1u /* the leader raises it later (cluster/health/raise.c) */
 #define ORDER_FIRST 1u
 
 static enum err check_record(ProtobufCBinaryData record,
@@ -72,7 +72,7 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
     row.ca_blob = init->ca_blob;
     row.ca_cert = init->ca_cert;
     row.label = init->label;
-    row.cluster_version = CLUSTER_VERSION;
+    row.cluster_version = INITIAL_CLUSTER_VERSION;
     row.next_order = ORDER_FIRST;
     Ringkeep__RolloverRow rollover;
     if (init->restored != NULL && init->restored->rollover != NULL) {
@@ -158,7 +158,7 @@ enum err apply_cluster_recover(struct apply *a, const struct Ringkeep__Command *
 enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__ClusterRaise *raise = c->cluster_raise;
-    if (raise->version > a->v->store->knows) {
+    if (raise->version > a->v->store->max_version) {
         return ERR_VERSION;
     }
     if (raise->version <= a->cluster->cluster_version ||

@@ -62,7 +62,7 @@ enum err apply_clients_remember(struct apply *a,
 /* Restores a keyring's former assignments, and counts them in the outcome's number. */
 enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Resets the failed login counts of all of a keyring's roles. */
-enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id) MUST_USE;
+enum err apply_keyrings_clear_logins(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Tombstones; `object` is keyring id || object id. If backups may exist, apply_tombstone_add writes
  * one for an object and apply_tombstone_revoke for a credential. Call apply_tombstone_cancel for
  * every object that is stored. */
@@ -85,7 +85,7 @@ enum err apply_tombstone_cancel_restored(struct apply *a, struct bytes keyring_i
 enum err apply_tombstone_index(struct apply *a) MUST_USE;
 /* Whether a STORE_PURGING row stands for staged objects that await their keyring's row
  * (KeyringStage). */
-bool apply_restore_waits(const struct apply *a, struct bytes purging);
+bool apply_restore_is_staged(const struct apply *a, struct bytes purging);
 
 /* These return ERR_LAGGING for data under an SMK that a rollover has replaced. That outcome is not
  * stored, so the client's retry is sealed again. All accept the current SMK. apply_rollover_opens

@@ -20,11 +20,11 @@
 #define RESET_ROWS (LIMIT_RESET_OBJECTS * (TAGS_ROWS + STORE_TABLES)) /* upper bound */
 #define ROLE_FIRST ROLE_KRSO
 #define ROLE_LAST ROLE_CU
-#define MAX_FAIL_BOUND 255u
+#define MAX_FAIL_LIMIT 255u
 #define HANDLE_FIRST 1u
-#define STRICT_MOST 2u
+#define STRICT_MAX 2u
 
-static bool is_stale_hours(uint32_t hours)
+static bool is_valid_max_stale(uint32_t hours)
 {
     return hours > 0 && hours <= LIMIT_STALE_FOR_EVER;
 }
@@ -60,12 +60,12 @@ static enum err check_record(const struct apply *a, const Ringkeep__KeyringPut *
 {
     struct blob_record_header h;
     if (!apply_sized(put->keyring_id, ID_SIZE) ||
-        (put->has_max_fail && (put->max_fail == 0 || put->max_fail > MAX_FAIL_BOUND))) {
+        (put->has_max_fail && (put->max_fail == 0 || put->max_fail > MAX_FAIL_LIMIT))) {
         return ERR_MALFORMED;
     }
-    if ((put->has_strict && put->strict > STRICT_MOST) ||
-        (put->has_max_stale && !is_stale_hours(put->max_stale)) ||
-        (put->has_grace_days && put->grace_days > LIMIT_GRACE_MOST) ||
+    if ((put->has_strict && put->strict > STRICT_MAX) ||
+        (put->has_max_stale && !is_valid_max_stale(put->max_stale)) ||
+        (put->has_grace_days && put->grace_days > LIMIT_GRACE_DAYS_MAX) ||
         !is_key_id(put->has_kk_id, put->kk_id)) {
         return ERR_MALFORMED;
     }
@@ -147,7 +147,7 @@ static enum err create(struct apply *a, const Ringkeep__KeyringPut *put)
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &cluster);
 }
 
-static enum err forget(struct apply *a, enum store_table table, struct bytes key)
+static enum err delete_if_present(struct apply *a, enum store_table table, struct bytes key)
 {
     const enum err e = store_txn_delete(a->t, table, key);
     return e == ERR_NOTFOUND ? ERR_OK : e;
@@ -157,10 +157,10 @@ static enum err forget(struct apply *a, enum store_table table, struct bytes key
 static enum err clear_counter(struct apply *a, struct bytes keyring_id, uint32_t role)
 {
     const struct rows_key key = rows_key_login(keyring_id, role);
-    return forget(a, STORE_LOGINS, rows_key_bytes(&key));
+    return delete_if_present(a, STORE_LOGINS, rows_key_bytes(&key));
 }
 
-enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id)
+enum err apply_keyrings_clear_logins(struct apply *a, struct bytes keyring_id)
 {
     for (unsigned role = ROLE_FIRST; role <= ROLE_LAST; role++) {
         TRY(clear_counter(a, keyring_id, role));
@@ -170,7 +170,7 @@ enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id)
 
 /* Whether the new record replaces the keyring key while objects are sealed under the old one, which
  * could then never be opened. The sender had seen an empty keyring, and must retry. */
-static bool leaves_objects(const Ringkeep__KeyringPut *put, const Ringkeep__KeyringRow *old)
+static bool orphans_objects(const Ringkeep__KeyringPut *put, const Ringkeep__KeyringRow *old)
 {
     const bool known = old->has_kk_id && !bytes_all_zero(apply_bytes(old->kk_id));
     return known && put->has_kk_id && !apply_same(put->kk_id, old->kk_id) &&
@@ -184,7 +184,7 @@ static enum err change(struct apply *a,
     if (!blob_record_accepts(old->version, old->epoch, put->version, put->epoch) ||
         (put->label != NULL && strcmp(put->label, old->label) != 0) ||
         (put->has_one_counter && put->one_counter != old->one_counter) ||
-        leaves_objects(put, old)) {
+        orphans_objects(put, old)) {
         return ERR_REFUSED;
     }
     Ringkeep__KeyringRow row = *old;
@@ -261,7 +261,7 @@ enum err apply_keyring_rename(struct apply *a, const struct Ringkeep__Command *c
 /* -- delete -------------------------------------------------------------------------------- */
 
 /* Assignments are keyed by client, so this takes up to LIMIT_CLIENTS lookups. */
-static enum err forget_assignments(struct apply *a, struct bytes keyring_id, bool remember)
+static enum err delete_assignments(struct apply *a, struct bytes keyring_id, bool remember)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes client, value;
@@ -270,14 +270,14 @@ static enum err forget_assignments(struct apply *a, struct bytes keyring_id, boo
     while ((e = store_cursor_next(cursor, &client, &value)) == ERR_OK) {
         const struct rows_key key = rows_key_pair(client, keyring_id);
         TRY(remember ? apply_clients_remember(a, client, keyring_id) : ERR_OK);
-        TRY(forget(a, STORE_ASSIGNMENTS, rows_key_bytes(&key)));
+        TRY(delete_if_present(a, STORE_ASSIGNMENTS, rows_key_bytes(&key)));
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
 enum err apply_keyrings_purge(struct apply *a, struct bytes keyring_id, bool keep_slots)
 {
-    TRY(forget_assignments(a, keyring_id, keep_slots && a->cluster->has_recovery));
+    TRY(delete_assignments(a, keyring_id, keep_slots && a->cluster->has_recovery));
     TRY(changes_purge(a->t, keyring_id));
     return store_txn_put(a->t, STORE_PURGING, keyring_id, bytes_of(NULL, 0));
 }
@@ -293,7 +293,7 @@ enum err apply_keyring_delete(struct apply *a, const struct Ringkeep__Command *c
     a->out->number = old->object_count;
     TRY(store_txn_delete(a->t, STORE_KEYRINGS, id));
     TRY(store_txn_delete(a->t, STORE_LABELS, bytes_of_text(old->label)));
-    TRY(apply_keyrings_clear(a, id));
+    TRY(apply_keyrings_clear_logins(a, id));
     return apply_keyrings_purge(a, id, c->keyring_delete->keep_slots);
 }
 
@@ -332,10 +332,10 @@ static enum err check_reset(const struct apply *a,
 {
     struct blob_record_header h;
     if (!apply_text(reset->label, LIMIT_LABEL) ||
-        (reset->has_max_fail && (reset->max_fail == 0 || reset->max_fail > MAX_FAIL_BOUND)) ||
-        (reset->has_strict && reset->strict > STRICT_MOST) ||
-        (reset->has_max_stale && !is_stale_hours(reset->max_stale)) ||
-        (reset->has_grace_days && reset->grace_days > LIMIT_GRACE_MOST) ||
+        (reset->has_max_fail && (reset->max_fail == 0 || reset->max_fail > MAX_FAIL_LIMIT)) ||
+        (reset->has_strict && reset->strict > STRICT_MAX) ||
+        (reset->has_max_stale && !is_valid_max_stale(reset->max_stale)) ||
+        (reset->has_grace_days && reset->grace_days > LIMIT_GRACE_DAYS_MAX) ||
         !is_key_id(reset->has_kk_id, reset->kk_id)) {
         return ERR_MALFORMED;
     }
@@ -351,7 +351,7 @@ static enum err check_reset(const struct apply *a,
     return old->object_count <= LIMIT_RESET_OBJECTS ? ERR_OK : ERR_TOO_LARGE;
 }
 
-static enum err forget_objects(struct apply *a, struct bytes keyring_id)
+static enum err delete_objects(struct apply *a, struct bytes keyring_id)
 {
     const enum err e = sweep_objects(a, keyring_id, RESET_ROWS);
     return e == ERR_NOTFOUND ? ERR_OK : e == ERR_OK ? ERR_CORRUPT : e;
@@ -394,13 +394,13 @@ enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
     row.has_kk_id = reset->has_kk_id;
     row.kk_id = reset->kk_id;
     a->out->number = old->object_count;
-    TRY(forget_objects(a, id));
+    TRY(delete_objects(a, id));
     static const uint8_t all[ID_SIZE];
     const struct rows_key everything = rows_key_pair(id, bytes_of(all, ID_SIZE));
     TRY(apply_tombstone_add(a, &everything, bytes_of(NULL, 0)));
-    TRY(changes_cut(a->t, id, a->index));
+    TRY(changes_invalidate(a->t, id, a->index));
     TRY(move_label(a, id, old->label, reset->label));
-    TRY(apply_keyrings_clear(a, id));
+    TRY(apply_keyrings_clear_logins(a, id));
     return rows_put(a->t, STORE_KEYRINGS, id, &row);
 }
 
@@ -415,7 +415,7 @@ static enum err find_purging(const struct apply *a, struct rows_key *out)
     TRY(store_cursor_open(a->v, STORE_PURGING, none, none, &cursor));
     do {
         TRY(store_cursor_next(cursor, &key, &value));
-    } while (apply_restore_waits(a, value));
+    } while (apply_restore_is_staged(a, value));
     *out = rows_key_pair(key, none); /* copy: LMDB may move the key */
     return ERR_OK;
 }

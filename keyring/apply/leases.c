@@ -7,7 +7,7 @@
 
 #include "command.pb-c.h"
 
-static bool is_over(const struct apply *a, const Ringkeep__LeaseRow *row)
+static bool is_expired(const struct apply *a, const Ringkeep__LeaseRow *row)
 {
     return a->stamp >= row->expiry_s;
 }
@@ -25,7 +25,7 @@ static enum err visit(struct apply *a,
     if (bytes_equal(key, own)) {
         return ERR_OK;
     }
-    if (!is_over(a, row)) {
+    if (!is_expired(a, row)) {
         (*live)++;
         return ERR_OK;
     }
@@ -66,7 +66,7 @@ static enum err renew(struct apply *a,
     out->expiry_s = a->stamp + lease->seconds;
     out->begun_index = a->index;
     out->until_index = a->index + lease->entries;
-    if (old == NULL || is_over(a, old)) {
+    if (old == NULL || is_expired(a, old)) {
         return ERR_OK;
     }
     out->begun_index = old->begun_index;

@@ -21,7 +21,7 @@ struct counters {
     uint32_t failed;
     uint32_t expired;    /* expired reservations that were counted while loading */
     uint64_t wait_until; /* no attempt is granted before this; 0: no delay */
-    uint32_t most;
+    uint32_t max_fail;
     bool delays; /* reaching max_fail delays logins instead of locking the role */
     struct rows_key key;
 };
@@ -34,13 +34,13 @@ static void drop_counters(struct counters *l)
 
 /* Counts a failed attempt at this time. Once the limit is reached, a keyring with delays makes the
  * next attempt wait. */
-static void fail_once(struct counters *l, uint64_t stamp)
+static void count_failure(struct counters *l, uint64_t stamp)
 {
     if (l->failed < UINT32_MAX) {
         l->failed++;
     }
-    if (l->delays && l->failed >= l->most) {
-        const uint64_t until = stamp + role_delay_s(l->failed - l->most);
+    if (l->delays && l->failed >= l->max_fail) {
+        const uint64_t until = stamp + role_delay_s(l->failed - l->max_fail);
         l->wait_until = until > l->wait_until ? until : l->wait_until;
     }
 }
@@ -56,7 +56,7 @@ static enum err load(struct apply *a,
                      uint32_t role,
                      struct counters *l)
 {
-    l->most = keyring->max_fail;
+    l->max_fail = keyring->max_fail;
     l->delays = keyring->delay;
     l->key = rows_key_login(apply_bytes(keyring->keyring_id), counter_of(keyring, role));
     const enum err e = rows_get_login(a->v, rows_key_bytes(&l->key), &l->stored);
@@ -71,7 +71,7 @@ static enum err load(struct apply *a,
     for (size_t i = 0; i < l->stored->n_pending; i++) {
         Ringkeep__Reservation *r = l->stored->pending[i];
         if (a->stamp > r->stamp_s && a->stamp - r->stamp_s > LIMIT_RESERVATION_S) {
-            fail_once(l, r->stamp_s);
+            count_failure(l, r->stamp_s);
             l->expired++;
         } else {
             l->pending[l->count++] = r;
@@ -128,13 +128,13 @@ static void remove_at(struct counters *l, size_t at)
 
 /* Computes how many attempts may be in progress: those left before the limit or, beyond it with
  * delays, one after each delay. */
-static enum err count_room(const struct counters *l, uint64_t stamp, uint32_t *room)
+static enum err max_pending(const struct counters *l, uint64_t stamp, uint32_t *allowed)
 {
-    if (l->failed < l->most) {
-        *room = l->most - l->failed;
+    if (l->failed < l->max_fail) {
+        *allowed = l->max_fail - l->failed;
         return ERR_OK;
     }
-    *room = 1;
+    *allowed = 1;
     if (!l->delays) {
         return ERR_PIN_LOCKED;
     }
@@ -142,16 +142,16 @@ static enum err count_room(const struct counters *l, uint64_t stamp, uint32_t *r
 }
 
 /* Pending attempts never lock a role: if they use up its remaining attempts, it is busy. */
-static enum err check_room(const struct counters *l,
-                           const Ringkeep__LoginReserve *reserve,
-                           uint64_t stamp)
+static enum err check_may_reserve(const struct counters *l,
+                                  const Ringkeep__LoginReserve *reserve,
+                                  uint64_t stamp)
 {
-    uint32_t room = 0;
-    TRY(count_room(l, stamp, &room));
+    uint32_t allowed = 0;
+    TRY(max_pending(l, stamp, &allowed));
     if (find(l, reserve->attempt_id) < l->count) {
         return ERR_EXISTS;
     }
-    if (l->count >= LIMIT_RESERVATIONS || l->count >= room) {
+    if (l->count >= LIMIT_RESERVATIONS || l->count >= allowed) {
         return ERR_BUSY;
     }
     for (size_t i = 0; i < l->count; i++) {
@@ -179,7 +179,7 @@ enum err apply_login_reserve(struct apply *a, const struct Ringkeep__Command *c)
     TRY(load(a, keyring, reserve->role, &l));
     a->out->number = l.failed;
     if (!mutant(not_reserved)) {
-        TRY(check_room(&l, reserve, a->stamp));
+        TRY(check_may_reserve(&l, reserve, a->stamp));
     }
     r.attempt_id = reserve->attempt_id;
     r.member_id = reserve->member_id;
@@ -212,7 +212,7 @@ enum err apply_login_resolve(struct apply *a, const struct Ringkeep__Command *c)
         l.failed = 0;
         l.wait_until = 0;
     } else if (!not_compared) {
-        fail_once(&l, a->stamp);
+        count_failure(&l, a->stamp);
     }
     return save(a, &l);
 }

@@ -45,17 +45,18 @@ static bool names_member(ProtobufCBinaryData sealed,
 
 static enum err check_fields(const Ringkeep__MemberRow *m)
 {
-    const bool good = apply_sized(m->member_id, ID_SIZE) && apply_sized(m->spki_hash, APPLY_SPKI) &&
-                      m->raft_id != 0 && apply_text(m->name, LIMIT_NAME) &&
-                      apply_text(m->client_address, LIMIT_ADDRESS - 1) &&
-                      apply_text(m->peer_address, LIMIT_ADDRESS - 1) &&
-                      apply_text(m->join_address, LIMIT_ADDRESS - 1) &&
-                      (!m->has_signed_heartbeat ||
-                       names_member(m->signed_heartbeat, SIGNED_HEARTBEAT_SIZE, 0, m->member_id)) &&
-                      (!m->has_login_key || names_member(m->login_key, LOGIN_KEY_SIZE,
-                                                         LOGIN_KEY_MEMBER_OFFSET, m->member_id)) &&
-                      (!m->has_data_uuid || apply_sized(m->data_uuid, ID_SIZE));
-    return good ? ERR_OK : ERR_MALFORMED;
+    const bool valid =
+        apply_sized(m->member_id, ID_SIZE) && apply_sized(m->spki_hash, APPLY_SPKI) &&
+        m->raft_id != 0 && apply_text(m->name, LIMIT_NAME) &&
+        apply_text(m->client_address, LIMIT_ADDRESS - 1) &&
+        apply_text(m->peer_address, LIMIT_ADDRESS - 1) &&
+        apply_text(m->join_address, LIMIT_ADDRESS - 1) &&
+        (!m->has_signed_heartbeat ||
+         names_member(m->signed_heartbeat, SIGNED_HEARTBEAT_SIZE, 0, m->member_id)) &&
+        (!m->has_login_key ||
+         names_member(m->login_key, LOGIN_KEY_SIZE, LOGIN_KEY_MEMBER_OFFSET, m->member_id)) &&
+        (!m->has_data_uuid || apply_sized(m->data_uuid, ID_SIZE));
+    return valid ? ERR_OK : ERR_MALFORMED;
 }
 
 /* Returns ERR_EXISTS if another member has the same name or Raft id. */
@@ -76,7 +77,7 @@ static enum err check_unique(struct apply *a, const Ringkeep__MemberRow *m)
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-static enum err check_named(const Ringkeep__MemberRow *m, struct bytes membership)
+static enum err check_listed(const Ringkeep__MemberRow *m, struct bytes membership)
 {
     struct blob_membership_row row;
     TRY(check_fields(m));
@@ -90,7 +91,7 @@ enum err apply_members_check(struct apply *a,
                              const struct Ringkeep__MemberRow *m,
                              struct bytes membership)
 {
-    TRY(check_named(m, membership));
+    TRY(check_listed(m, membership));
     return check_unique(a, m);
 }
 
@@ -169,7 +170,7 @@ static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut 
 }
 
 /* Deletes a member's row if the new list drops the member, or else updates its TLS key hash. */
-static enum err follow(struct apply *a, const Ringkeep__MemberRow *m, struct bytes membership)
+static enum err sync_member(struct apply *a, const Ringkeep__MemberRow *m, struct bytes membership)
 {
     struct blob_membership_row row;
     if (!find_active(membership, apply_bytes(m->member_id), &row)) {
@@ -186,7 +187,7 @@ static enum err follow(struct apply *a, const Ringkeep__MemberRow *m, struct byt
     return rows_put(a->t, STORE_MEMBERS, apply_bytes(m->member_id), &fresh);
 }
 
-static enum err follow_all(struct apply *a, struct bytes membership)
+static enum err sync_members(struct apply *a, struct bytes membership)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes key, value;
@@ -195,7 +196,7 @@ static enum err follow_all(struct apply *a, struct bytes membership)
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__MemberRow *m = NULL;
         TRY(rows_unpack(STORE_MEMBERS, value, &m));
-        TRY(follow(a, m, membership));
+        TRY(sync_member(a, m, membership));
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
@@ -216,13 +217,13 @@ enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c
     }
     a->out->number = put->version;
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
-    TRY(follow_all(a, apply_bytes(put->membership)));
+    TRY(sync_members(a, apply_bytes(put->membership)));
     return put->member == NULL ? ERR_OK : apply_members_write(a, put->member);
 }
 
 /* -- restoring the SMK ----------------------------------------------------------------- */
 
-static bool names_one(struct bytes membership, unsigned count)
+static bool has_one_active_member(struct bytes membership, unsigned count)
 {
     struct blob_membership_row row;
     unsigned active = 0;
@@ -241,10 +242,11 @@ enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
     struct blob_membership_header h;
     TRY(blob_membership_parse(membership, &h));
     if (!apply_is_id(a->cluster->cluster_id, h.cluster_id) || h.version != put->version ||
-        h.version <= a->cluster->membership_version || !names_one(membership, h.count)) {
+        h.version <= a->cluster->membership_version ||
+        !has_one_active_member(membership, h.count)) {
         return ERR_REFUSED;
     }
-    TRY(check_named(put->member, membership));
+    TRY(check_listed(put->member, membership));
     Ringkeep__ClusterRow row = *a->cluster;
     row.membership = put->membership;
     row.membership_version = put->version;
@@ -255,14 +257,14 @@ enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
     row.successors = put->successors;
     a->out->number = put->version;
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
-    TRY(follow_all(a, membership));
+    TRY(sync_members(a, membership));
     return apply_members_write(a, put->member);
 }
 
 /* -- non-voting members -- */
 
 /* Returns ERR_LAST_VOTER unless some other member is eligible to vote. */
-static enum err another_votes(struct apply *a, ProtobufCBinaryData member_id)
+static enum err check_other_voter(struct apply *a, ProtobufCBinaryData member_id)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes key, value;
@@ -287,7 +289,7 @@ enum err apply_member_non_voting(struct apply *a, const struct Ringkeep__Command
     }
     TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
     if (put->non_voting) {
-        TRY(another_votes(a, put->member_id));
+        TRY(check_other_voter(a, put->member_id));
     }
     Ringkeep__MemberRow row = *m;
     row.has_non_voting = put->non_voting;

@@ -16,9 +16,9 @@
 #include "sks/blob.h"
 
 /* Loads the keyring's row. Returns ERR_WRONG_STATE unless the keyring is active. */
-static enum err writable(struct apply *a,
-                         ProtobufCBinaryData keyring_id,
-                         Ringkeep__KeyringRow **out)
+static enum err get_active_keyring(struct apply *a,
+                                   ProtobufCBinaryData keyring_id,
+                                   Ringkeep__KeyringRow **out)
 {
     if (!apply_sized(keyring_id, ID_SIZE)) {
         return ERR_MALFORMED;
@@ -96,9 +96,9 @@ static enum err check_condition(struct apply *a,
 
 /* -- create -------------------------------------------------------------------------------- */
 
-static enum err check_fresh(struct apply *a,
-                            const Ringkeep__KeyringRow *keyring,
-                            const Ringkeep__NewObject *object)
+static enum err check_new_object(struct apply *a,
+                                 const Ringkeep__KeyringRow *keyring,
+                                 const Ringkeep__NewObject *object)
 {
     struct blob_header h;
     TRY(check_blob(object->blob, keyring->keyring_id, object->object_id, &h));
@@ -113,7 +113,7 @@ static enum err check_fresh(struct apply *a,
 }
 
 /* Refuses a key whose algorithm some member's core lacks (docs/internals/replication.md 26). */
-static enum err check_able(struct apply *a, const Ringkeep__ObjectsCreate *create)
+static enum err check_algorithms(struct apply *a, const Ringkeep__ObjectsCreate *create)
 {
     unsigned all = 0;
     if (!create->has_needs) {
@@ -130,9 +130,9 @@ static enum err check_create(struct apply *a,
     if (create->n_objects == 0 || create->n_objects > LIMIT_OBJECTS_PER_COMMAND) {
         return ERR_MALFORMED;
     }
-    TRY(check_able(a, create));
+    TRY(check_algorithms(a, create));
     for (size_t i = 0; i < create->n_objects; i++) {
-        TRY(check_fresh(a, keyring, create->objects[i]));
+        TRY(check_new_object(a, keyring, create->objects[i]));
         for (size_t j = 0; j < i; j++) {
             if (apply_same(create->objects[i]->object_id, create->objects[j]->object_id)) {
                 return ERR_EXISTS;
@@ -191,8 +191,8 @@ static enum err replace_object(struct apply *a,
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
     const Ringkeep__NewObject *object = create->objects[0];
     struct blob_header h;
-    const enum err e = check_fresh(a, keyring, object);
-    TRY(e == ERR_EXISTS ? check_able(a, create) : e);
+    const enum err e = check_new_object(a, keyring, object);
+    TRY(e == ERR_EXISTS ? check_algorithms(a, create) : e);
     const struct rows_key key = object_key(create->keyring_id, object->object_id);
     TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
     TRY(apply_partition_charge(keyring, object->blob.len, old->blob.len));
@@ -216,7 +216,7 @@ enum err apply_objects_create(struct apply *a, const struct Ringkeep__Command *c
 {
     const Ringkeep__ObjectsCreate *create = c->objects_create;
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
-    TRY(writable(a, create->keyring_id, &keyring));
+    TRY(get_active_keyring(a, create->keyring_id, &keyring));
     TRY(check_condition(a, create->keyring_id, create->condition));
     if (revocation_replaces(create)) {
         return replace_object(a, create, keyring);
@@ -264,11 +264,11 @@ enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c
     const Ringkeep__NewObject *added[LIMIT_CONTAINER_OBJECTS];
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     size_t count = 0;
-    TRY(writable(a, m->keyring_id, &keyring));
+    TRY(get_active_keyring(a, m->keyring_id, &keyring));
     if (m->n_objects == 0 || m->n_objects > LIMIT_CONTAINER_OBJECTS) {
         return ERR_MALFORMED;
     }
-    TRY(check_able(a, m));
+    TRY(check_algorithms(a, m));
     for (size_t i = 0; i < m->n_objects; i++) {
         bool is_new = false;
         TRY(check_inserted(a, keyring, m, i, &is_new));
@@ -304,7 +304,7 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     const Ringkeep__ObjectRestore *m = c->object_restore;
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     struct blob_header h;
-    TRY(writable(a, m->keyring_id, &keyring));
+    TRY(get_active_keyring(a, m->keyring_id, &keyring));
     TRY(check_blob(m->object->blob, m->keyring_id, m->object->object_id, &h));
     TRY(check_tags(m->object->has_tags, m->object->tags));
     TRY(check_key(a, keyring, &h));
@@ -341,7 +341,7 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
     struct blob_header fresh, stored;
-    TRY(writable(a, update->keyring_id, &keyring));
+    TRY(get_active_keyring(a, update->keyring_id, &keyring));
     TRY(check_blob(update->blob, update->keyring_id, update->object_id, &fresh));
     TRY(check_key(a, keyring, &fresh));
     TRY(check_tags(update->has_tags, update->tags));

@@ -79,8 +79,7 @@ enum err apply_partition_limit(const struct apply *a,
                                Ringkeep__KeyringRow *row)
 {
     const uint64_t quota = m->has_quota ? m->quota : row->quota;
-    if (quota < LIMIT_PARTITION_LEAST || quota > LIMIT_PARTITION ||
-        m->rate > LIMIT_PARTITION_RATE) {
+    if (quota < LIMIT_PARTITION_MIN || quota > LIMIT_PARTITION || m->rate > LIMIT_PARTITION_RATE) {
         return ERR_MALFORMED;
     }
     if (m->has_quota && quota < row->used) {

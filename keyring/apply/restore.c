@@ -12,11 +12,11 @@
 #include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
-#define WAITS 16u /* u64 expiry time, u64 number of staged objects */
+#define STAGING_SIZE 16u /* u64 expiry time, u64 number of staged objects */
 
 /* -- rows of each table ------------------------------------------------------------------------ */
 
-static enum err take_client(struct apply *a, struct bytes key, struct bytes value, bool write)
+static enum err restore_client(struct apply *a, struct bytes key, struct bytes value, bool write)
 {
     ROW_SCOPED Ringkeep__ClientRow *row = NULL;
     TRY(rows_unpack(STORE_CLIENTS, value, &row));
@@ -29,7 +29,7 @@ static enum err take_client(struct apply *a, struct bytes key, struct bytes valu
     return write ? store_txn_put(a->t, STORE_CLIENTS, key, value) : ERR_OK;
 }
 
-static enum err take_object(struct apply *a, struct bytes key, struct bytes value, bool write)
+static enum err restore_object(struct apply *a, struct bytes key, struct bytes value, bool write)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     struct blob_header h;
@@ -58,20 +58,23 @@ static enum err write_keyring(struct apply *a, const Ringkeep__KeyringRow *old)
     row.census = NULL;
     TRY(rows_put(a->t, STORE_KEYRINGS, id, &row));
     TRY(store_txn_put(a->t, STORE_LABELS, bytes_of_text(row.label), id));
-    return changes_cut(a->t, id, a->index);
+    return changes_invalidate(a->t, id, a->index);
 }
 
 static enum err check_keyring(const Ringkeep__KeyringRow *row)
 {
     struct blob_record_header h;
     TRY(blob_record_parse(apply_bytes(row->record), BLOB_RECORD, &h));
-    const bool fits = apply_sized(row->keyring_id, ID_SIZE) &&
-                      apply_is_id(row->keyring_id, h.owner_id) && h.version == row->version &&
-                      h.epoch == row->epoch && apply_text(row->label, LIMIT_LABEL);
-    return fits ? ERR_OK : ERR_REFUSED;
+    const bool valid = apply_sized(row->keyring_id, ID_SIZE) &&
+                       apply_is_id(row->keyring_id, h.owner_id) && h.version == row->version &&
+                       h.epoch == row->epoch && apply_text(row->label, LIMIT_LABEL);
+    return valid ? ERR_OK : ERR_REFUSED;
 }
 
-static enum err take_keyring(struct apply *a, struct bytes key, struct bytes value, bool write)
+static enum err restore_keyring_row(struct apply *a,
+                                    struct bytes key,
+                                    struct bytes value,
+                                    bool write)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     TRY(rows_unpack(STORE_KEYRINGS, value, &row));
@@ -82,7 +85,10 @@ static enum err take_keyring(struct apply *a, struct bytes key, struct bytes val
     return write ? write_keyring(a, row) : ERR_OK;
 }
 
-static enum err take_soft_deleted(struct apply *a, struct bytes key, struct bytes value, bool write)
+static enum err restore_soft_deleted(struct apply *a,
+                                     struct bytes key,
+                                     struct bytes value,
+                                     bool write)
 {
     ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
     TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
@@ -91,11 +97,11 @@ static enum err take_soft_deleted(struct apply *a, struct bytes key, struct byte
         return ERR_REFUSED;
     }
     row->keyring->changed_index = a->index;
-    TRY(write ? changes_cut(a->t, key, a->index) : ERR_OK);
+    TRY(write ? changes_invalidate(a->t, key, a->index) : ERR_OK);
     return write ? rows_put(a->t, STORE_SOFT_DELETED, key, row) : ERR_OK;
 }
 
-static enum err take_plain(
+static enum err restore_verbatim(
     struct apply *a, enum store_table table, struct bytes key, struct bytes value, bool write)
 {
     if (rows_are_messages(table)) {
@@ -105,24 +111,25 @@ static enum err take_plain(
     return write ? store_txn_put(a->t, table, key, value) : ERR_OK;
 }
 
-static enum err take_revoked(struct apply *a, struct bytes key, struct bytes value, bool write)
+static enum err restore_revoked(struct apply *a, struct bytes key, struct bytes value, bool write)
 {
-    return value.size == TOMBSTONE_REVOKED_VALUE ? take_plain(a, STORE_REVOKED, key, value, write)
-                                                 : ERR_MALFORMED;
+    return value.size == TOMBSTONE_REVOKED_VALUE
+               ? restore_verbatim(a, STORE_REVOKED, key, value, write)
+               : ERR_MALFORMED;
 }
 
 /* Restores a row of a table that needs extra validation or derived index rows. */
 typedef enum err (*restorer)(struct apply *a, struct bytes key, struct bytes value, bool write);
 static const restorer restorers[STORE_TABLES] = {
-    [STORE_CLIENTS] = take_client,
-    [STORE_OBJECTS] = take_object,
-    [STORE_SOFT_DELETED] = take_soft_deleted,
-    [STORE_KEYRINGS] = take_keyring,
-    [STORE_REVOKED] = take_revoked,
+    [STORE_CLIENTS] = restore_client,
+    [STORE_OBJECTS] = restore_object,
+    [STORE_SOFT_DELETED] = restore_soft_deleted,
+    [STORE_KEYRINGS] = restore_keyring_row,
+    [STORE_REVOKED] = restore_revoked,
 };
 
 /* Validates or writes a row. A row that cannot be unpacked is bad input, not a local failure. */
-static enum err take(struct apply *a, const Ringkeep__RestoredRow *r, bool write)
+static enum err restore_row(struct apply *a, const Ringkeep__RestoredRow *r, bool write)
 {
     const struct bytes key = apply_bytes(r->key), value = apply_bytes(r->value);
     const struct export_kind *kind = export_kind_of(r->table);
@@ -132,17 +139,17 @@ static enum err take(struct apply *a, const Ringkeep__RestoredRow *r, bool write
     }
     const enum err e = restorers[kind->table] != NULL
                            ? restorers[kind->table](a, key, value, write)
-                           : take_plain(a, kind->table, key, value, write);
+                           : restore_verbatim(a, kind->table, key, value, write);
     return !write && (e == ERR_CORRUPT || e == ERR_VERSION) ? ERR_MALFORMED : e;
 }
 
-static enum err take_all(struct apply *a, Ringkeep__RestoredRow *const *rows, size_t count)
+static enum err restore_all(struct apply *a, Ringkeep__RestoredRow *const *rows, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        TRY(take(a, rows[i], false));
+        TRY(restore_row(a, rows[i], false));
     }
     for (size_t i = 0; i < count; i++) {
-        TRY(take(a, rows[i], true));
+        TRY(restore_row(a, rows[i], true));
     }
     return ERR_OK;
 }
@@ -155,7 +162,7 @@ enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
     if (!a->cluster->restoring) {
         return ERR_WRONG_STATE;
     }
-    TRY(take_all(a, restore->rows, restore->n_rows));
+    TRY(restore_all(a, restore->rows, restore->n_rows));
     if (!restore->last) {
         return ERR_OK;
     }
@@ -167,9 +174,9 @@ enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
 
 /* restoring a keyring */
 
-bool apply_restore_waits(const struct apply *a, struct bytes purging)
+bool apply_restore_is_staged(const struct apply *a, struct bytes purging)
 {
-    return purging.size == WAITS && get_u64(purging.data) > a->stamp;
+    return purging.size == STAGING_SIZE && get_u64(purging.data) > a->stamp;
 }
 
 /* Returns ERR_EXISTS if a keyring has this id, even a soft-deleted one. */
@@ -182,7 +189,7 @@ static enum err check_absent(const struct apply *a, struct bytes keyring_id)
 
 /* Counts the objects that are already staged. Returns ERR_BUSY while an earlier keyring with this
  * id is still being purged. */
-static enum err count_waiting(struct apply *a, struct bytes keyring_id, uint64_t *out)
+static enum err count_staged(struct apply *a, struct bytes keyring_id, uint64_t *out)
 {
     struct bytes value;
     *out = 0;
@@ -191,16 +198,16 @@ static enum err count_waiting(struct apply *a, struct bytes keyring_id, uint64_t
         return ERR_OK;
     }
     TRY(e);
-    if (!apply_restore_waits(a, value)) {
+    if (!apply_restore_is_staged(a, value)) {
         return ERR_BUSY;
     }
     *out = get_u64(value.data + 8);
     return ERR_OK;
 }
 
-static enum err check_staged(struct apply *a, const Ringkeep__KeyringStage *stage, uint64_t *fresh)
+static enum err check_staged(struct apply *a, const Ringkeep__KeyringStage *stage, uint64_t *added)
 {
-    *fresh = 0;
+    *added = 0;
     for (size_t i = 0; i < stage->n_rows; i++) {
         const struct bytes key = apply_bytes(stage->rows[i]->key);
         if (stage->rows[i]->table != EXPORT_OBJECT || key.size != 2 * (size_t)ID_SIZE ||
@@ -211,7 +218,7 @@ static enum err check_staged(struct apply *a, const Ringkeep__KeyringStage *stag
         if (e != ERR_OK && e != ERR_NOTFOUND) {
             return e;
         }
-        *fresh += e == ERR_NOTFOUND ? 1 : 0;
+        *added += e == ERR_NOTFOUND ? 1 : 0;
     }
     return ERR_OK;
 }
@@ -220,21 +227,21 @@ enum err apply_keyring_stage(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringStage *stage = c->keyring_stage;
     const struct bytes id = apply_bytes(stage->keyring_id);
-    uint64_t waiting = 0, fresh = 0;
-    uint8_t value[WAITS];
+    uint64_t staged = 0, added = 0;
+    uint8_t value[STAGING_SIZE];
     if (id.size != ID_SIZE) {
         return ERR_MALFORMED;
     }
     TRY(check_absent(a, id));
-    TRY(count_waiting(a, id, &waiting));
-    TRY(check_staged(a, stage, &fresh));
-    if (waiting + fresh > LIMIT_OBJECTS_PER_KEYRING) {
+    TRY(count_staged(a, id, &staged));
+    TRY(check_staged(a, stage, &added));
+    if (staged + added > LIMIT_OBJECTS_PER_KEYRING) {
         return ERR_FULL;
     }
-    TRY(take_all(a, stage->rows, stage->n_rows));
+    TRY(restore_all(a, stage->rows, stage->n_rows));
     put_u64(value, a->stamp + LIMIT_STAGE_S);
-    put_u64(value + 8, waiting + fresh);
-    a->out->number = waiting + fresh;
+    put_u64(value + 8, staged + added);
+    a->out->number = staged + added;
     return store_txn_put(a->t, STORE_PURGING, id, bytes_of(value, sizeof(value)));
 }
 
@@ -242,16 +249,16 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
 {
     const Ringkeep__KeyringRow *given = c->keyring_restore->keyring;
     const struct bytes id = apply_bytes(given->keyring_id);
-    uint64_t waiting = 0;
+    uint64_t staged = 0;
     TRY(check_keyring(given));
     TRY(apply_rollover_opens(a, blob_smk_id(apply_bytes(given->record))));
-    TRY(count_waiting(a, id, &waiting));
+    TRY(count_staged(a, id, &staged));
     const enum err taken = rows_exist(a->v, STORE_LABELS, bytes_of_text(given->label));
     if (taken != ERR_NOTFOUND) {
         return taken == ERR_OK ? ERR_EXISTS : taken;
     }
     TRY(check_absent(a, id));
-    if (given->object_count != waiting) {
+    if (given->object_count != staged) {
         return ERR_NOTFOUND; /* staging expired or is incomplete */
     }
     if (store_count(a->v, STORE_KEYRINGS) >= LIMIT_KEYRINGS) {
@@ -264,7 +271,7 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     TRY(write_keyring(a, &row));
     TRY(apply_tombstone_cancel_restored(a, id));
     TRY(c->keyring_restore->reassign ? apply_clients_reassign(a, id) : ERR_OK);
-    if (waiting > 0) {
+    if (staged > 0) {
         TRY(store_txn_delete(a->t, STORE_PURGING, id));
     }
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &cluster);

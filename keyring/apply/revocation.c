@@ -10,20 +10,20 @@
 #include "proto/policy.h"
 
 /* For REVOKES_IN_ONE_KEYRING, the command's first field must be the keyring's id. */
-static enum revocation_scope takes_of(unsigned field)
+static enum revocation_scope scope_of(unsigned field)
 {
     static const struct {
         unsigned field;
         enum revocation_scope scope;
     } rows[] = {
-        { RINGKEEP__COMMAND__OP_OBJECT_DESTROY, TAKES_FROM_ONE },
-        { RINGKEEP__COMMAND__OP_OBJECT_UPDATE, TAKES_FROM_ONE },
-        { RINGKEEP__COMMAND__OP_KEYRING_PUT, TAKES_FROM_ONE },
-        { RINGKEEP__COMMAND__OP_KEYRING_RESET, TAKES_FROM_ONE },
-        { RINGKEEP__COMMAND__OP_KEYRING_DELETE, TAKES_FROM_ONE },
-        { RINGKEEP__COMMAND__OP_KEYRING_SOFT_DELETE, TAKES_FROM_ONE },
-        { RINGKEEP__COMMAND__OP_UNASSIGN, TAKES_FROM_ONE },
-        { RINGKEEP__COMMAND__OP_CLIENT_REVOKE, TAKES_FROM_ANY },
+        { RINGKEEP__COMMAND__OP_OBJECT_DESTROY, REVOKES_IN_ONE_KEYRING },
+        { RINGKEEP__COMMAND__OP_OBJECT_UPDATE, REVOKES_IN_ONE_KEYRING },
+        { RINGKEEP__COMMAND__OP_KEYRING_PUT, REVOKES_IN_ONE_KEYRING },
+        { RINGKEEP__COMMAND__OP_KEYRING_RESET, REVOKES_IN_ONE_KEYRING },
+        { RINGKEEP__COMMAND__OP_KEYRING_DELETE, REVOKES_IN_ONE_KEYRING },
+        { RINGKEEP__COMMAND__OP_KEYRING_SOFT_DELETE, REVOKES_IN_ONE_KEYRING },
+        { RINGKEEP__COMMAND__OP_UNASSIGN, REVOKES_IN_ONE_KEYRING },
+        { RINGKEEP__COMMAND__OP_CLIENT_REVOKE, REVOKES_IN_ANY_KEYRING },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (rows[i].field == field) {
@@ -35,10 +35,10 @@ static enum revocation_scope takes_of(unsigned field)
 
 bool revocation_is_any(unsigned field)
 {
-    return takes_of(field) != REVOKES_NOTHING;
+    return scope_of(field) != REVOKES_NOTHING;
 }
 
-static enum err see_keyring(void *arg, struct bytes key, const Ringkeep__KeyringRow *row)
+static enum err find_leased_keyring(void *arg, struct bytes key, const Ringkeep__KeyringRow *row)
 {
     bool *leased = arg;
     (void)key;
@@ -56,15 +56,15 @@ bool revocation_replaces(const struct Ringkeep__ObjectsCreate *create)
     return bytes_equal(bytes_of(id.data, id.len), bytes_of(c->object_id.data, c->object_id.len));
 }
 
-struct revocation_target revocation_note(unsigned field, const void *op_message)
+struct revocation_target revocation_of_command(unsigned field, const void *op_message)
 {
-    struct revocation_target t = { .scope = takes_of(field) };
+    struct revocation_target t = { .scope = scope_of(field) };
     const ProtobufCMessage *m = op_message;
     ProtobufCBinaryData id;
     if (field == RINGKEEP__COMMAND__OP_OBJECTS_CREATE && revocation_replaces(op_message)) {
-        t.scope = TAKES_FROM_ONE;
+        t.scope = REVOKES_IN_ONE_KEYRING;
     }
-    if (t.scope == TAKES_FROM_ONE) {
+    if (t.scope == REVOKES_IN_ONE_KEYRING) {
         memcpy(&id, (const uint8_t *)m + m->descriptor->fields[0].offset, sizeof id);
         if (id.len == ID_SIZE) {
             memcpy(t.keyring_id, id.data, ID_SIZE);
@@ -75,12 +75,14 @@ struct revocation_target revocation_note(unsigned field, const void *op_message)
     return t;
 }
 
-bool revocation_concerns_leases(const struct store_view *v, const struct revocation_target *t, bool absent)
+bool revocation_concerns_leases(const struct store_view *v,
+                                const struct revocation_target *t,
+                                bool absent)
 {
     struct query_uses uses;
     bool leased = false;
-    if (t->scope == TAKES_FROM_ANY) {
-        const enum err e = query_each_keyring(v, bytes_of(NULL, 0), see_keyring, &leased);
+    if (t->scope == REVOKES_IN_ANY_KEYRING) {
+        const enum err e = query_each_keyring(v, bytes_of(NULL, 0), find_leased_keyring, &leased);
         return leased || e != ERR_OK;
     }
     if (t->scope == REVOKES_NOTHING) {

@@ -7,7 +7,7 @@
 
 #include "keyring/store/store.h"
 
-enum revocation_scope { REVOKES_NOTHING, TAKES_FROM_ONE, TAKES_FROM_ANY };
+enum revocation_scope { REVOKES_NOTHING, REVOKES_IN_ONE_KEYRING, REVOKES_IN_ANY_KEYRING };
 struct revocation_target {
     enum revocation_scope scope;
     uint8_t keyring_id[ID_SIZE]; /* only for REVOKES_IN_ONE_KEYRING */
@@ -18,9 +18,11 @@ bool revocation_is_any(unsigned field);
 /* Whether the command replaces an object, which revokes the old one. */
 struct Ringkeep__ObjectsCreate;
 bool revocation_replaces(const struct Ringkeep__ObjectsCreate *create);
-struct revocation_target revocation_note(unsigned field, const void *op_message);
+struct revocation_target revocation_of_command(unsigned field, const void *op_message);
 /* Whether the revocation affects a keyring with leases in this view. Also true if the keyrings
  * cannot be read. `absent` is the result for a keyring that does not exist. */
-bool revocation_concerns_leases(const struct store_view *v, const struct revocation_target *t, bool absent);
+bool revocation_concerns_leases(const struct store_view *v,
+                                const struct revocation_target *t,
+                                bool absent);
 
 #endif

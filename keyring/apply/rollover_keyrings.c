@@ -26,7 +26,7 @@ static enum err put_keyring(struct apply *a,
 
 /* Returns the index of an SMK's counter, or n_counts if it has none. The last possible counter is
  * shared by all further SMKs, which only damaged objects can name. */
-static size_t count_of(const Ringkeep__KeyringCensus *census, const uint8_t smk_id[ID_SIZE])
+static size_t counter_index(const Ringkeep__KeyringCensus *census, const uint8_t smk_id[ID_SIZE])
 {
     size_t i = 0;
     while (i < census->n_counts && i < LIMIT_ROLLOVER_SMKS - 1 &&
@@ -55,7 +55,7 @@ void apply_rollover_forget(const struct apply *a, Ringkeep__KeyringRow *k, struc
         (census->has_cursor && blob_id_order(h.object_id, census->cursor.data) >= 0)) {
         return;
     }
-    const size_t i = count_of(census, h.smk_id);
+    const size_t i = counter_index(census, h.smk_id);
     if (i < census->n_counts && census->counts[i] > 0) {
         census->counts[i]--;
         census->public_left -= h.kind == BLOB_PUBLIC ? 1 : 0;
@@ -84,7 +84,7 @@ static enum err count_object(void *arg, struct bytes blob)
     if (rollover_is_current(n->cluster, blob) || blob_parse(blob, &h) != ERR_OK) {
         return ERR_OK;
     }
-    const size_t i = count_of(&n->census, h.smk_id);
+    const size_t i = counter_index(&n->census, h.smk_id);
     if (i == n->census.n_counts) {
         memcpy(n->ids[i], h.smk_id, ID_SIZE);
         n->counts[n->census.n_counts++] = 0;
@@ -158,7 +158,7 @@ enum err apply_smk_census(struct apply *a, const struct Ringkeep__Command *c)
 static bool drops_needed(const Ringkeep__KeyringCensus *census, ProtobufCBinaryData dropped)
 {
     for (size_t at = 0; at + ID_SIZE <= dropped.len; at += ID_SIZE) {
-        const size_t i = count_of(census, dropped.data + at);
+        const size_t i = counter_index(census, dropped.data + at);
         if (i < census->n_counts && census->counts[i] > 0) {
             return true;
         }
@@ -213,7 +213,7 @@ static enum err replace_object(struct apply *a,
                                struct bytes blob)
 {
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
-    struct blob_header h, was;
+    struct blob_header h, stored;
     TRY(blob_parse(blob, &h));
     const struct rows_key key =
         rows_key_pair(apply_bytes(k->keyring_id), bytes_of(h.object_id, ID_SIZE));
@@ -221,9 +221,9 @@ static enum err replace_object(struct apply *a,
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
-    if (old->handle >= next_handle || blob_parse(apply_bytes(old->blob), &was) != ERR_OK ||
-        was.generation != h.generation || was.kind != h.kind ||
-        blob_id_order(was.kk_id, h.kk_id) != 0 || blob_id_order(was.smk_id, h.smk_id) == 0) {
+    if (old->handle >= next_handle || blob_parse(apply_bytes(old->blob), &stored) != ERR_OK ||
+        stored.generation != h.generation || stored.kind != h.kind ||
+        blob_id_order(stored.kk_id, h.kk_id) != 0 || blob_id_order(stored.smk_id, h.smk_id) == 0) {
         return ERR_OK;
     }
     Ringkeep__ObjectRow row = *old;

@@ -18,7 +18,7 @@ uint64_t apply_grace_s(const struct Ringkeep__KeyringRow *row)
 
 /* Attempts in progress count as failed, so that deleting and recovering a keyring gains no
  * attempts. */
-static enum err note_failures(const struct apply *a,
+static enum err read_failures(const struct apply *a,
                               struct bytes keyring_id,
                               uint32_t failed[COUNTERS])
 {
@@ -50,7 +50,7 @@ enum err apply_keyring_soft_delete(struct apply *a, const struct Ringkeep__Comma
     if (store_count(a->v, STORE_SOFT_DELETED) >= LIMIT_KEYRINGS) {
         return ERR_FULL;
     }
-    TRY(note_failures(a, id, failed));
+    TRY(read_failures(a, id, failed));
     row.keyring = old;
     row.until_s = a->stamp + apply_grace_s(old);
     row.n_failed = COUNTERS;
@@ -58,7 +58,7 @@ enum err apply_keyring_soft_delete(struct apply *a, const struct Ringkeep__Comma
     a->out->number = old->object_count;
     TRY(store_txn_delete(a->t, STORE_KEYRINGS, id));
     TRY(store_txn_delete(a->t, STORE_LABELS, bytes_of_text(old->label)));
-    TRY(apply_keyrings_clear(a, id));
+    TRY(apply_keyrings_clear_logins(a, id));
     return rows_put(a->t, STORE_SOFT_DELETED, id, &row);
 }
 
@@ -85,16 +85,16 @@ static enum err put_failures(struct apply *a,
 
 enum err apply_keyring_return(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const Ringkeep__KeyringReturn *back = c->keyring_return;
-    const struct bytes id = apply_bytes(back->keyring_id);
+    const Ringkeep__KeyringReturn *recover = c->keyring_return;
+    const struct bytes id = apply_bytes(recover->keyring_id);
     ROW_SCOPED Ringkeep__SoftDeletedRow *soft_deleted = NULL;
     if (id.size != ID_SIZE) {
         return ERR_MALFORMED;
     }
     TRY(rows_get_soft_deleted(a->v, id, &soft_deleted));
-    TRY(apply_keyrings_admit(a, back->label));
+    TRY(apply_keyrings_admit(a, recover->label));
     Ringkeep__KeyringRow row = *soft_deleted->keyring;
-    row.label = back->label;
+    row.label = recover->label;
     a->out->number = row.object_count;
     TRY(store_txn_delete(a->t, STORE_SOFT_DELETED, id));
     TRY(rows_put(a->t, STORE_KEYRINGS, id, &row));

@@ -13,7 +13,7 @@
 #define KEY_SIZE ((size_t)ID_SIZE + 16u)
 #define VALUE_SIZE ((size_t)ID_SIZE + 9u)
 #define HEAD_SIZE 16u
-#define SWEPT 64u /* rows deleted per command */
+#define SWEEP_ROWS 64u /* rows deleted per command */
 
 struct head {
     uint64_t since, rows;
@@ -89,7 +89,7 @@ enum err changes_note(struct store_txn *t, struct bytes keyring_id, const struct
 
 /* The invalidated rows are dropped as new ones arrive. If the keyring was deleted and then
  * restored, its pending sweep is canceled, since it would remove the new rows too. */
-enum err changes_cut(struct store_txn *t, struct bytes keyring_id, uint64_t index)
+enum err changes_invalidate(struct store_txn *t, struct bytes keyring_id, uint64_t index)
 {
     const struct rows_key purging = rows_key_pair(bytes_of(no_keyring, ID_SIZE), keyring_id);
     const enum err e = store_txn_delete(t, STORE_CHANGES, rows_key_bytes(&purging));
@@ -121,7 +121,7 @@ enum err changes_sweep(struct store_txn *t)
     const struct rows_key purging =
         rows_key_pair(key, bytes_of(NULL, 0)); /* copy: LMDB may move the key */
     const struct bytes keyring_id = bytes_of(purging.data + ID_SIZE, ID_SIZE);
-    for (unsigned i = 0; i < SWEPT && e == ERR_OK; i++) {
+    for (unsigned i = 0; i < SWEEP_ROWS && e == ERR_OK; i++) {
         e = store_seek(v, STORE_CHANGES, keyring_id, bytes_of(NULL, 0), &key, &value);
         if (e == ERR_OK) {
             e = store_txn_delete(t, STORE_CHANGES, key);
@@ -132,7 +132,7 @@ enum err changes_sweep(struct store_txn *t)
 
 /* -- reading -------------------------------------------------------------------------------- */
 
-static enum err hand_change(struct bytes key, struct bytes value, changes_cb cb, void *arg)
+static enum err visit_change(struct bytes key, struct bytes value, changes_cb cb, void *arg)
 {
     struct change c = { 0 };
     if (key.size != KEY_SIZE || value.size != VALUE_SIZE) {
@@ -169,7 +169,7 @@ enum err changes_each(const struct store_view *v,
     while (e == ERR_OK) {
         e = store_cursor_next(c, &key, &value);
         if (e == ERR_OK) {
-            e = hand_change(key, value, cb, arg);
+            e = visit_change(key, value, cb, arg);
         }
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;

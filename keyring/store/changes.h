@@ -23,7 +23,7 @@ enum err changes_note(struct store_txn *t,
                       struct bytes keyring_id,
                       const struct change *c) MUST_USE;
 /* Marks the keyring's history up to this index as unknown. */
-enum err changes_cut(struct store_txn *t, struct bytes keyring_id, uint64_t index) MUST_USE;
+enum err changes_invalidate(struct store_txn *t, struct bytes keyring_id, uint64_t index) MUST_USE;
 /* Queues a deleted keyring's history for changes_sweep, which removes a few rows per command. */
 enum err changes_purge(struct store_txn *t, struct bytes keyring_id) MUST_USE;
 enum err changes_sweep(struct store_txn *t) MUST_USE;

@@ -36,7 +36,7 @@ static void set_origin(Ringkeep__Command *c, const struct command_origin *origin
 }
 
 /* Whether `message` has the type of this field of Command's oneof. */
-static bool belongs(unsigned field, const void *message)
+static bool matches_field(unsigned field, const void *message)
 {
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field(&ringkeep__command__descriptor, field);
@@ -58,7 +58,7 @@ enum err command_build(struct buf *out,
                        const void *op_message)
 {
     Ringkeep__Command c = RINGKEEP__COMMAND__INIT;
-    if (!belongs(field, op_message)) {
+    if (!matches_field(field, op_message)) {
         return ERR_USAGE;
     }
     c.stamp_s = 0; /* the leader sets it in command_stamp */
@@ -74,11 +74,11 @@ enum err command_build(struct buf *out,
 
 /* Determines why a command cannot be unpacked: either it declares a newer version than its readable
  * part needs, or it is garbage. */
-static enum err why_not(struct bytes command)
+static enum err unpack_error(struct bytes command)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    TRY(message_hear(&ringkeep__command__descriptor, command, &arena, &message));
+    TRY(message_unpack_lenient(&ringkeep__command__descriptor, command, &arena, &message));
     const Ringkeep__Command *c = message;
     return c->version > version_of(c) ? ERR_RELEASE : ERR_MALFORMED;
 }
@@ -94,7 +94,7 @@ enum err command_stamp(struct buf *command, uint64_t stamp_s, uint32_t *version)
     const struct bytes given = buf_bytes(command);
     const enum err e = message_unpack(&ringkeep__command__descriptor, given, &arena, &message);
     if (e != ERR_OK) {
-        return e == ERR_MALFORMED ? why_not(given) : e;
+        return e == ERR_MALFORMED ? unpack_error(given) : e;
     }
     Ringkeep__Command *c = message;
     if (c->op_case == RINGKEEP__COMMAND__OP__NOT_SET) {
@@ -124,7 +124,7 @@ bool command_grows(struct bytes command)
            is_command(command, RINGKEEP__COMMAND__OP_OBJECTS_INSERT);
 }
 
-bool command_begins(struct bytes command)
+bool command_creates_cluster(struct bytes command)
 {
     return is_command(command, RINGKEEP__COMMAND__OP_CLUSTER_INIT);
 }

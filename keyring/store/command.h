@@ -46,6 +46,6 @@ enum err command_stamp(struct buf *command, uint64_t stamp_s, uint32_t *version)
  * not a command. */
 bool command_grows(struct bytes command);
 /* Whether the command creates the cluster, in which case no other member has to understand it. */
-bool command_begins(struct bytes command);
+bool command_creates_cluster(struct bytes command);
 
 #endif

@@ -103,7 +103,7 @@ static enum err read_copy(struct store *s, struct store_copy *c)
         return ERR_NOMEM;
     }
     v->store = s;
-    v->uses = 1;
+    v->refs = 1;
     const enum err e = store_env_open_file(v, c->path, false);
     if (e != ERR_OK) {
         store_env_release(v);
@@ -154,10 +154,10 @@ enum err store_stage_begin(struct store *s, uint64_t size, struct store_staged *
     if (g == NULL) {
         return ERR_NOMEM;
     }
-    struct store_env *now = store_env_use(s);
+    struct store_env *current = store_env_use(s);
     g->store = s;
-    g->number = now->number + 1;
-    store_env_release(now);
+    g->number = current->number + 1;
+    store_env_release(current);
     enum err e = store_directory_make(s->dir, g->number);
     if (e == ERR_OK) {
         e = store_directory_path(s->dir, g->number, "data.mdb", g->path);
@@ -213,7 +213,7 @@ enum err store_stage_check(struct store_staged *g, char *text, size_t text_size)
     TRY(sync_file(g->path));
     TRY(store_env_open(g->store, g->number, &g->env));
     (void)pthread_mutex_lock(&g->store->lock);
-    g->env->uses++; /* this reference passes to the view */
+    g->env->refs++; /* this reference passes to the view */
     (void)pthread_mutex_unlock(&g->store->lock);
     TRY(store_env_view(g->env, &view));
     TRY(store_check_view(view, text, text_size));
@@ -284,7 +284,7 @@ static enum err change_locals(struct store_staged *g, const struct store_view *o
 }
 
 /* Durably writes this member's local values into the staged store. */
-static enum err make_own(struct store_staged *g, const struct store_view *own)
+static enum err write_locals(struct store_staged *g, const struct store_view *own)
 {
     MDB_txn *txn = NULL;
     TRY(store_err(mdb_txn_begin(g->env->env, NULL, 0, &txn)));
@@ -302,7 +302,7 @@ void store_test_crash(struct store *s, unsigned step)
     s->crash_at = step;
 }
 
-static void pass(const struct store *s, unsigned step)
+static void crash_point(const struct store *s, unsigned step)
 {
     if (s->crash_at == step) {
         _exit(99);
@@ -311,27 +311,27 @@ static void pass(const struct store *s, unsigned step)
 
 /* The order matters: write the local values into the staged store, make its directory and CURRENT
  * durable, switch the pointer, and finally remove the old files, which readers keep open. */
-static enum err take_over(struct store *s, struct store_staged *g)
+static enum err switch_store(struct store *s, struct store_staged *g)
 {
     STORE_VIEW_SCOPED *own = NULL;
     TRY(store_view_open(s, &own));
-    const uint64_t least = store_is_damaged(s) ? own->index : own->index + 1;
-    if (g->env == NULL || g->index < least) {
+    const uint64_t min_index = store_is_damaged(s) ? own->index : own->index + 1;
+    if (g->env == NULL || g->index < min_index) {
         return ERR_REFUSED;
     }
     const unsigned old = own->env->number;
-    pass(s, 1);
-    TRY(make_own(g, own));
-    pass(s, 2);
+    crash_point(s, 1);
+    TRY(write_locals(g, own));
+    crash_point(s, 2);
     g->may_be_current = true; /* the sync can fail after the rename */
-    TRY(store_directory_name(s->dir, g->number));
-    pass(s, 3);
+    TRY(store_directory_set_current(s->dir, g->number));
+    crash_point(s, 3);
     store_scrub_forget(s);
     store_env_publish(s, g->env);
     g->env = NULL;
-    pass(s, 4);
+    crash_point(s, 4);
     store_directory_remove(s->dir, old);
-    pass(s, 5);
+    crash_point(s, 5);
     return ERR_OK;
 }
 
@@ -340,7 +340,7 @@ enum err store_adopt(struct store *s, struct store_staged **g)
     struct store_staged *staged = *g;
     *g = NULL;
     assert(staged->store == s);
-    const enum err e = take_over(s, staged);
+    const enum err e = switch_store(s, staged);
     if (e != ERR_OK) {
         store_stage_drop(staged);
         return e;

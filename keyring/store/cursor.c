@@ -65,11 +65,11 @@ struct bytes store_key_out(enum store_table table, MDB_val key)
 
 /* -- reading ----------------------------------------------------------------------- */
 
-static enum err open_place(const struct store_view *v, enum store_table table)
+static enum err open_cached_cursor(const struct store_view *v, enum store_table table)
 {
-    return v->places[table] != NULL
+    return v->cursors[table] != NULL
                ? ERR_OK
-               : store_err(mdb_cursor_open(v->txn, v->env->tables[table], &v->places[table]));
+               : store_err(mdb_cursor_open(v->txn, v->env->tables[table], &v->cursors[table]));
 }
 
 enum err store_get(const struct store_view *v,
@@ -83,9 +83,9 @@ enum err store_get(const struct store_view *v,
     if (v->env->absent[table]) {
         return ERR_NOTFOUND;
     }
-    if (v->places != NULL) {
-        TRY(open_place(v, table));
-        TRY(store_err(mdb_cursor_get(v->places[table], &k, &value, MDB_SET)));
+    if (v->cursors != NULL) {
+        TRY(open_cached_cursor(v, table));
+        TRY(store_err(mdb_cursor_get(v->cursors[table], &k, &value, MDB_SET)));
     } else {
         TRY(store_err(mdb_get(v->txn, v->env->tables[table], &k, &value)));
     }
@@ -158,7 +158,7 @@ static enum err move_first(struct store_cursor *c, MDB_val *key, MDB_val *value)
 }
 
 /* Seeks to the first key after the last one returned, which works even if that row was deleted. */
-static enum err move_on(struct store_cursor *c, MDB_val *key, MDB_val *value)
+static enum err move_next(struct store_cursor *c, MDB_val *key, MDB_val *value)
 {
     *key = value_in(bytes_of(c->last, c->last_size));
     TRY(store_err(mdb_cursor_get(c->cursor, key, value, MDB_SET_RANGE)));
@@ -171,7 +171,7 @@ static enum err move_on(struct store_cursor *c, MDB_val *key, MDB_val *value)
 enum err store_cursor_next(struct store_cursor *c, struct bytes *key, struct bytes *value)
 {
     MDB_val k, v;
-    TRY(c->started ? move_on(c, &k, &v) : move_first(c, &k, &v));
+    TRY(c->started ? move_next(c, &k, &v) : move_first(c, &k, &v));
     if (k.mv_size > STORE_KEY_MAX) {
         return ERR_CORRUPT;
     }
@@ -234,7 +234,7 @@ static enum err break_txn(struct store_txn *t, enum err e)
     return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
 }
 
-static bool planted_failure(struct store *s)
+static bool injected_failure(struct store *s)
 {
     if (s->fail_in == 0) {
         return false;
@@ -270,11 +270,11 @@ static enum err write_row(struct store_txn *t,
 {
     MDB_val k = store_key_in(key);
     MDB_val v = value_in(value);
-    if (planted_failure(t->view.store)) {
+    if (injected_failure(t->view.store)) {
         return ERR_IO;
     }
-    TRY(open_place(&t->view, table));
-    return store_err(mdb_cursor_put(t->places[table], &k, &v, 0));
+    TRY(open_cached_cursor(&t->view, table));
+    return store_err(mdb_cursor_put(t->cursors[table], &k, &v, 0));
 }
 
 /* key and value must be the caller's own memory, since a write may move data that LMDB returned. */
@@ -304,12 +304,12 @@ enum err store_txn_put(struct store_txn *t,
 /* Deletes the row that was just read. That may rebalance the tree, so the cursor is not reused. */
 static enum err delete_row(struct store_txn *t, enum store_table table)
 {
-    if (planted_failure(t->view.store)) {
+    if (injected_failure(t->view.store)) {
         return ERR_IO;
     }
-    const int code = mdb_cursor_del(t->places[table], 0);
-    mdb_cursor_close(t->places[table]);
-    t->places[table] = NULL;
+    const int code = mdb_cursor_del(t->cursors[table], 0);
+    mdb_cursor_close(t->cursors[table]);
+    t->cursors[table] = NULL;
     return store_err(code);
 }
 

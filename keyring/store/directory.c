@@ -71,12 +71,12 @@ enum err store_directory_current(const char *dir, unsigned *out)
 static enum err write_durably(const char *path, const char *text)
 {
     FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    const bool good = fd >= 0 && file_write(fd, bytes_of_text(text)) == ERR_OK && fsync(fd) == 0;
-    return good ? ERR_OK : syserr("write %s", path);
+    const bool ok = fd >= 0 && file_write(fd, bytes_of_text(text)) == ERR_OK && fsync(fd) == 0;
+    return ok ? ERR_OK : syserr("write %s", path);
 }
 
 /* A crash leaves either the old or the new CURRENT intact. */
-enum err store_directory_name(const char *dir, unsigned number)
+enum err store_directory_set_current(const char *dir, unsigned number)
 {
     char path[STORE_PATH], directory[STORE_PATH];
     char text[16];
@@ -147,7 +147,7 @@ static enum err move_first_layout(const char *dir, bool *out)
     if (link(old, moved) != 0) {
         return syserr("link %s to %s", old, moved);
     }
-    TRY(store_directory_name(dir, FIRST_NUMBER));
+    TRY(store_directory_set_current(dir, FIRST_NUMBER));
     (void)unlink(lock);
     return unlink(old) == 0 ? ERR_OK : syserr("remove %s", old);
 }

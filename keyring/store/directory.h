@@ -20,7 +20,7 @@ enum err store_directory_begin(const char *dir, unsigned *number, bool *named) M
 /* Creates an empty directory, removing anything that an earlier attempt left in it. */
 enum err store_directory_make(const char *dir, unsigned number) MUST_USE;
 /* Syncs the directory's contents, and then points CURRENT at it. */
-enum err store_directory_name(const char *dir, unsigned number) MUST_USE;
+enum err store_directory_set_current(const char *dir, unsigned number) MUST_USE;
 /* Durably marks the directory's state as damaged, with the reason and time. */
 enum err store_directory_mark(const char *dir,
                               unsigned number,

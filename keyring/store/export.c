@@ -15,10 +15,10 @@ struct walk {
     export_cb cb;
     void *arg;
     uint8_t keyring_id[ID_SIZE]; /* keyring of the last object visited */
-    bool there;                  /* true for a soft-deleted keyring too */
+    bool keyring_exists;         /* true for a soft-deleted keyring too */
 };
 
-static enum err give(const struct walk *w, unsigned table, struct bytes key, const void *message)
+static enum err emit(const struct walk *w, unsigned table, struct bytes key, const void *message)
 {
     BUF_SCOPED packed = { 0 };
     TRY(message_pack(&packed, message, LIMIT_COMMAND));
@@ -45,20 +45,20 @@ const struct export_kind *export_kind_of(unsigned number)
 
 /* -- filters that remove transient fields -- */
 
-static enum err give_login(struct walk *w, struct bytes key, const void *message)
+static enum err emit_login(struct walk *w, struct bytes key, const void *message)
 {
     const Ringkeep__LoginRow *old = message;
     Ringkeep__LoginRow row = *old;
     row.n_pending = 0;
-    return row.failed == 0 && !row.has_wait_until_s ? ERR_OK : give(w, EXPORT_LOGIN, key, &row);
+    return row.failed == 0 && !row.has_wait_until_s ? ERR_OK : emit(w, EXPORT_LOGIN, key, &row);
 }
 
-static enum err give_affinity(struct walk *w, struct bytes key, const void *message)
+static enum err emit_affinity(struct walk *w, struct bytes key, const void *message)
 {
     const Ringkeep__AffinityRow *old = message;
     Ringkeep__AffinityRow row = *old;
     row.n_members = 0;
-    return give(w, EXPORT_AFFINITY, key, &row);
+    return emit(w, EXPORT_AFFINITY, key, &row);
 }
 
 /* Notes whether the object's keyring exists, since objects that await purging are not exported. */
@@ -71,20 +71,20 @@ static enum err find_keyring(struct walk *w, struct bytes object_key)
     memcpy(w->keyring_id, id.data, ID_SIZE);
     enum err e = rows_exist(w->v, STORE_KEYRINGS, id);
     e = e == ERR_NOTFOUND ? rows_exist(w->v, STORE_SOFT_DELETED, id) : e;
-    w->there = e == ERR_OK;
+    w->keyring_exists = e == ERR_OK;
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-static enum err give_object(struct walk *w, struct bytes key, const void *message)
+static enum err emit_object(struct walk *w, struct bytes key, const void *message)
 {
     const Ringkeep__ObjectRow *old = message;
     Ringkeep__ObjectRow row = *old;
     row.pending = NULL;
     TRY(find_keyring(w, key));
-    return w->there ? give(w, EXPORT_OBJECT, key, &row) : ERR_OK;
+    return w->keyring_exists ? emit(w, EXPORT_OBJECT, key, &row) : ERR_OK;
 }
 
-static enum err give_soft_deleted(struct walk *w, struct bytes key, const void *message)
+static enum err emit_soft_deleted(struct walk *w, struct bytes key, const void *message)
 {
     const Ringkeep__SoftDeletedRow *old = message;
     Ringkeep__SoftDeletedRow row = *old;
@@ -92,23 +92,23 @@ static enum err give_soft_deleted(struct walk *w, struct bytes key, const void *
     keyring.changed_index = 0;
     keyring.census = NULL;
     row.keyring = &keyring;
-    return give(w, EXPORT_SOFT_DELETED, key, &row);
+    return emit(w, EXPORT_SOFT_DELETED, key, &row);
 }
 
-static enum err give_keyring(struct walk *w, struct bytes key, const void *message)
+static enum err emit_keyring(struct walk *w, struct bytes key, const void *message)
 {
     const Ringkeep__KeyringRow *old = message;
     Ringkeep__KeyringRow row = *old;
     row.changed_index = 0;
     row.census = NULL;
-    return give(w, EXPORT_KEYRING, key, &row);
+    return emit(w, EXPORT_KEYRING, key, &row);
 }
 
 /* Tables without a filter are exported as they are stored. */
 static enum err (*const filters[KINDS])(struct walk *w, struct bytes key, const void *message) = {
-    [EXPORT_LOGIN] = give_login,     [EXPORT_AFFINITY] = give_affinity,
-    [EXPORT_OBJECT] = give_object,   [EXPORT_SOFT_DELETED] = give_soft_deleted,
-    [EXPORT_KEYRING] = give_keyring,
+    [EXPORT_LOGIN] = emit_login,     [EXPORT_AFFINITY] = emit_affinity,
+    [EXPORT_OBJECT] = emit_object,   [EXPORT_SOFT_DELETED] = emit_soft_deleted,
+    [EXPORT_KEYRING] = emit_keyring,
 };
 
 static enum err export_row(struct walk *w, unsigned number, struct bytes key, struct bytes value)
@@ -153,6 +153,6 @@ enum err export_keyring(const struct store_view *v,
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     const struct bytes id = bytes_of(keyring_id, ID_SIZE);
     TRY(query_keyring(v, keyring_id, &row));
-    TRY(give_keyring(&w, id, row));
+    TRY(emit_keyring(&w, id, row));
     return export_table(&w, EXPORT_OBJECT, id);
 }

@@ -20,7 +20,7 @@ struct store_env {
     bool absent[STORE_TABLES]; /* missing in an older read-only store; treated as empty */
     uint64_t changes_since;    /* index from which STORE_CHANGES is complete */
     uint64_t copied;           /* index at which it was copied from a member; 0: never */
-    unsigned uses;             /* reference count; guarded by the store's lock */
+    unsigned refs;             /* reference count; guarded by the store's lock */
 };
 
 struct store {
@@ -30,12 +30,12 @@ struct store {
     struct store_test options;
     uint64_t window; /* indexes whose outcomes are remembered */
     uint64_t mark_every;
-    uint64_t tombstones; /* capacity of each table of tombstones */
-    uint64_t changes;    /* maximum rows per keyring in STORE_CHANGES */
-    uint32_t knows;      /* highest supported command version */
-    struct scrub scrub;  /* used only on the writer's thread */
-    unsigned fail_in;    /* for tests: writes until an injected failure */
-    unsigned crash_at;   /* for tests: the step at which store_adopt exits */
+    uint64_t tombstones;  /* capacity of each table of tombstones */
+    uint64_t changes;     /* maximum rows per keyring in STORE_CHANGES */
+    uint32_t max_version; /* highest supported command version */
+    struct scrub scrub;   /* used only on the writer's thread */
+    unsigned fail_in;     /* for tests: writes until an injected failure */
+    unsigned crash_at;    /* for tests: the step at which store_adopt exits */
 };
 
 enum err store_env_open_file(struct store_env *v, const char *path, bool all) MUST_USE;
@@ -55,7 +55,7 @@ struct store_view {
     struct store *store; /* borrowed */
     struct store_env *env;
     MDB_txn *txn;
-    MDB_cursor **places; /* the writer's cached cursors; NULL in a reader's view */
+    MDB_cursor **cursors; /* the writer's cached cursors; NULL in a reader's view */
     uint64_t index, stamp;
     uint8_t digest[DIGEST_SIZE];
 };
@@ -64,7 +64,7 @@ struct store_txn {
     struct store_view view;
     /* A cursor at each table's last used row, or NULL. LMDB searches that page first, and frees the
      * cursors with the transaction. */
-    MDB_cursor *places[STORE_TABLES];
+    MDB_cursor *cursors[STORE_TABLES];
     unsigned writes; /* puts and deletes of replicated rows since store_begin */
     bool dirty;      /* the state row must be written */
     bool broken;     /* a put failed; only store_abort is allowed */

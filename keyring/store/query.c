@@ -135,16 +135,16 @@ enum err query_version(const struct store_view *v, uint32_t *out)
 }
 
 /* Looks up a name in an index table, and copies its fixed-size value to `out`. */
-static enum err indexed(const struct store_view *v,
-                        enum store_table table,
-                        const char *name,
-                        size_t bound,
-                        uint8_t *out,
-                        size_t size)
+static enum err lookup_index(const struct store_view *v,
+                             enum store_table table,
+                             const char *name,
+                             size_t max_length,
+                             uint8_t *out,
+                             size_t size)
 {
     struct bytes value;
-    const size_t length = strnlen(name, bound + 1);
-    if (length == 0 || length > bound) {
+    const size_t length = strnlen(name, max_length + 1);
+    if (length == 0 || length > max_length) {
         return ERR_NOTFOUND;
     }
     TRY(store_get(v, table, bytes_of(name, length), &value));
@@ -159,7 +159,7 @@ enum err query_keyring_by_label(const struct store_view *v,
                                 const char *label,
                                 uint8_t keyring_id[ID_SIZE])
 {
-    return indexed(v, STORE_LABELS, label, LIMIT_LABEL, keyring_id, ID_SIZE);
+    return lookup_index(v, STORE_LABELS, label, LIMIT_LABEL, keyring_id, ID_SIZE);
 }
 
 enum err query_object(const struct store_view *v,
@@ -182,7 +182,7 @@ enum err query_client(const struct store_view *v,
 
 enum err query_client_by_name(const struct store_view *v, const char *name, uint8_t spki_hash[32])
 {
-    return indexed(v, STORE_NAMES, name, LIMIT_NAME, spki_hash, 32);
+    return lookup_index(v, STORE_NAMES, name, LIMIT_NAME, spki_hash, 32);
 }
 
 enum err query_assigned(const struct store_view *v,
@@ -224,7 +224,7 @@ struct named {
     uint64_t number; /* stays 0 if no group has the name */
 };
 
-static enum err see_name(void *arg, struct bytes key, const Ringkeep__AffinityRow *row)
+static enum err match_name(void *arg, struct bytes key, const Ringkeep__AffinityRow *row)
 {
     struct named *n = arg;
     if (strcmp(row->name, n->name) != 0) {
@@ -237,7 +237,7 @@ static enum err see_name(void *arg, struct bytes key, const Ringkeep__AffinityRo
 enum err query_affinity_by_name(const struct store_view *v, const char *name, uint64_t *out)
 {
     struct named n = { name, 0 };
-    TRY(query_each_affinity(v, bytes_of(NULL, 0), see_name, &n));
+    TRY(query_each_affinity(v, bytes_of(NULL, 0), match_name, &n));
     if (n.number == 0) {
         return ERR_NOTFOUND;
     }
@@ -301,12 +301,12 @@ static enum err next_row(struct store_cursor *c,
 #define RAW(...)
 #include "keyring/store/tables.def"
 
-static enum err hand_object(const struct store_view *v,
-                            const uint8_t keyring_id[ID_SIZE],
-                            struct bytes handle_key,
-                            struct bytes object_id,
-                            query_object_cb cb,
-                            void *arg)
+static enum err visit_object(const struct store_view *v,
+                             const uint8_t keyring_id[ID_SIZE],
+                             struct bytes handle_key,
+                             struct bytes object_id,
+                             query_object_cb cb,
+                             void *arg)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     if (handle_key.size != ID_SIZE + 8 || object_id.size != ID_SIZE) {
@@ -339,7 +339,7 @@ enum err query_objects_by_handle(const struct store_view *v,
     for (unsigned i = 0; i < limit && e == ERR_OK; i++) {
         e = store_cursor_next(c, &key, &object_id);
         if (e == ERR_OK) {
-            e = hand_object(v, keyring_id, key, object_id, cb, arg);
+            e = visit_object(v, keyring_id, key, object_id, cb, arg);
         }
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
@@ -352,7 +352,7 @@ struct leased {
     bool live;
 };
 
-static enum err see_lease(void *arg, struct bytes key, const Ringkeep__LeaseRow *row)
+static enum err find_live_lease(void *arg, struct bytes key, const Ringkeep__LeaseRow *row)
 {
     struct leased *l = arg;
     (void)key;
@@ -363,14 +363,14 @@ static enum err see_lease(void *arg, struct bytes key, const Ringkeep__LeaseRow 
 enum err query_leased(const struct store_view *v, uint64_t now_s, uint64_t next_index, bool *out)
 {
     struct leased l = { .now_s = now_s, .next_index = next_index };
-    TRY(query_each_lease(v, bytes_of(NULL, 0), see_lease, &l));
+    TRY(query_each_lease(v, bytes_of(NULL, 0), find_live_lease, &l));
     *out = l.live;
     return ERR_OK;
 }
 
 /* -- algorithms that all members support -- */
 
-static enum err join_abilities(void *arg, struct bytes key, const Ringkeep__MemberRow *row)
+static enum err intersect_abilities(void *arg, struct bytes key, const Ringkeep__MemberRow *row)
 {
     unsigned *all = arg;
     (void)key;
@@ -381,5 +381,5 @@ static enum err join_abilities(void *arg, struct bytes key, const Ringkeep__Memb
 enum err query_abilities(const struct store_view *v, unsigned *out)
 {
     *out = PQC_ALL;
-    return query_each_member(v, bytes_of(NULL, 0), join_abilities, out);
+    return query_each_member(v, bytes_of(NULL, 0), intersect_abilities, out);
 }

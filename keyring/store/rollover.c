@@ -23,9 +23,9 @@ bool rollover_is_current(const Ringkeep__ClusterRow *c, struct bytes sealed)
     return blob_id_order(rollover_smk(c), blob_smk_id(sealed)) == 0;
 }
 
-static bool lists(ProtobufCBinaryData list, size_t entry, const uint8_t *id)
+static bool contains_id(ProtobufCBinaryData list, size_t entry_size, const uint8_t *id)
 {
-    for (size_t at = 0; at + entry <= list.len; at += entry) {
+    for (size_t at = 0; at + entry_size <= list.len; at += entry_size) {
         if (blob_id_order(list.data + at, id) == 0) {
             return true;
         }
@@ -35,13 +35,13 @@ static bool lists(ProtobufCBinaryData list, size_t entry, const uint8_t *id)
 
 bool rollover_has_confirmed(const Ringkeep__RolloverRow *r, const uint8_t *member_id)
 {
-    return lists(r->confirmations, ROLLOVER_CONFIRMATION, member_id);
+    return contains_id(r->confirmations, ROLLOVER_CONFIRMATION, member_id);
 }
 
 bool rollover_awaits(const Ringkeep__RolloverRow *r, const uint8_t *member_id)
 {
     return r->begin != NULL && !rollover_has_confirmed(r, member_id) &&
-           !lists(r->begin->without, ID_SIZE, member_id);
+           !contains_id(r->begin->without, ID_SIZE, member_id);
 }
 
 static enum err check_member(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
@@ -59,8 +59,8 @@ enum err rollover_may_switch(const struct store_view *v, const Ringkeep__Rollove
 Ringkeep__KeyringCensus *rollover_census(const Ringkeep__ClusterRow *c,
                                          const Ringkeep__KeyringRow *k)
 {
-    return k->census != NULL && lists(k->census->smk_id, ID_SIZE, rollover_smk(c)) ? k->census
-                                                                                   : NULL;
+    return k->census != NULL && contains_id(k->census->smk_id, ID_SIZE, rollover_smk(c)) ? k->census
+                                                                                         : NULL;
 }
 
 uint64_t rollover_left(const Ringkeep__KeyringCensus *census)

@@ -43,7 +43,7 @@ static enum err read_file(struct store *s, const char *path, struct store_scan *
         return ERR_NOMEM;
     }
     v->store = s;
-    v->uses = 1;
+    v->refs = 1;
     const enum err e = store_env_open_file(v, path, true);
     if (e != ERR_OK) {
         store_env_release(v);

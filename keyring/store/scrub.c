@@ -93,10 +93,10 @@ void store_scrub_note(
     struct store *s, bool added, enum store_table table, struct bytes key, struct bytes value)
 {
     struct scrub *g = &s->scrub;
-    const bool behind =
+    const bool already_read =
         table < g->at.table ||
         (table == g->at.table && compare(key, bytes_of(g->at.key, g->at.key_size)) <= 0);
-    if (!g->under_way || !behind) {
+    if (!g->in_progress || !already_read) {
         return;
     }
     if (added) {
@@ -108,14 +108,14 @@ void store_scrub_note(
 
 void store_scrub_forget(struct store *s)
 {
-    s->scrub.under_way = false;
+    s->scrub.in_progress = false;
 }
 
 /* -- reading the tables -- */
 
 static void begin(struct scrub *g)
 {
-    *g = (struct scrub){ .under_way = true, .walks = g->walks };
+    *g = (struct scrub){ .in_progress = true, .passes = g->passes };
     g->at.table = STORE_META + 1;
 }
 
@@ -178,8 +178,8 @@ static enum err read_some(struct scrub *g, const struct store_view *v, size_t by
 
 static void end(struct scrub *g, const struct store_view *v, enum err e)
 {
-    g->under_way = false;
-    g->walks++;
+    g->in_progress = false;
+    g->passes++;
     g->error = e == ERR_NOTFOUND ? ERR_OK : e;
     g->differs = e == ERR_NOTFOUND && memcmp(g->sum, v->digest, DIGEST_SIZE) != 0;
 }
@@ -201,7 +201,7 @@ void scrub_chunk(struct store *s, struct store_txn *t, size_t bytes, struct scru
         v = own;
     }
     if (v != NULL) {
-        if (!g->under_way) {
+        if (!g->in_progress) {
             begin(g);
         }
         const enum err e = read_some(g, v, bytes);

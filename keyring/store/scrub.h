@@ -17,10 +17,10 @@ struct scrub_row {
 
 /* The progress and findings of one pass. */
 struct scrub {
-    bool under_way; /* scrub_chunk resumes where it stopped */
-    bool differs;   /* at the end: the rows do not match the stored digest */
-    enum err error; /* at the end: LMDB could not read some pages */
-    uint64_t walks; /* completed passes */
+    bool in_progress; /* scrub_chunk resumes where it stopped */
+    bool differs;     /* at the end: the rows do not match the stored digest */
+    enum err error;   /* at the end: LMDB could not read some pages */
+    uint64_t passes;  /* completed passes */
     uint64_t rows, bytes, damaged;
     struct scrub_row row[LIMIT_SCRUB_ROWS]; /* the first damaged rows that were found */
     /* Private to scrub.c. */

@@ -188,13 +188,13 @@ static enum err check_version(struct store_env *v)
 {
     STORE_VIEW_SCOPED *view = NULL;
     uint32_t version = 0;
-    v->uses++;
+    v->refs++;
     enum err e = store_env_view(v, &view);
     if (e == ERR_OK) {
         e = query_version(view, &version);
     }
     (void)e;
-    return version > v->store->knows ? ERR_VERSION : ERR_OK;
+    return version > v->store->max_version ? ERR_VERSION : ERR_OK;
 }
 
 enum err store_env_open(struct store *s, unsigned number, struct store_env **out)
@@ -206,7 +206,7 @@ enum err store_env_open(struct store *s, unsigned number, struct store_env **out
     }
     v->store = s;
     v->number = number;
-    v->uses = 1;
+    v->refs = 1;
     enum err e = store_directory_path(s->dir, number, NULL, path);
     v->damaged = store_directory_is_marked(s->dir, number);
     if (e == ERR_OK) {
@@ -227,7 +227,7 @@ void store_env_release(struct store_env *v)
 {
     pthread_mutex_t *lock = &v->store->lock;
     (void)pthread_mutex_lock(lock);
-    const bool last = --v->uses == 0;
+    const bool last = --v->refs == 0;
     (void)pthread_mutex_unlock(lock);
     if (!last) {
         return;
@@ -242,7 +242,7 @@ struct store_env *store_env_use(struct store *s)
 {
     (void)pthread_mutex_lock(&s->lock);
     struct store_env *v = s->env;
-    v->uses++;
+    v->refs++;
     (void)pthread_mutex_unlock(&s->lock);
     return v;
 }
@@ -274,7 +274,7 @@ static enum err open_current(struct store *s)
         if (store_view_index(view) != 0) {
             return ERR_CORRUPT; /* there is data, but CURRENT was removed */
         }
-        TRY(store_directory_name(s->dir, number));
+        TRY(store_directory_set_current(s->dir, number));
     }
     return store_directory_sweep(s->dir, number);
 }
@@ -291,7 +291,7 @@ enum err store_open_test(const char *dir, const struct store_test *test, struct 
     s->mark_every = test->mark_every != 0 ? test->mark_every : LIMIT_MARK_EVERY;
     s->changes = test->changes != 0 ? test->changes : LIMIT_CHANGES;
     s->tombstones = test->tombstones != 0 ? test->tombstones : LIMIT_DESTROYED;
-    s->knows = test->knows != 0 ? test->knows : COMMAND_VERSION;
+    s->max_version = test->max_version != 0 ? test->max_version : COMMAND_VERSION;
     enum err e = strlen(dir) < STORE_DIR ? ERR_OK : ERR_TOO_LARGE;
     if (e == ERR_OK) {
         (void)snprintf(s->dir, sizeof(s->dir), "%s", dir);
@@ -317,16 +317,16 @@ void store_close(struct store *s)
         return;
     }
     if (s->env != NULL) {
-        assert(s->env->uses == 1);
+        assert(s->env->refs == 1);
         store_env_release(s->env);
     }
     (void)pthread_mutex_destroy(&s->lock);
     free(s);
 }
 
-uint32_t store_knows(const struct store *s)
+uint32_t store_max_version(const struct store *s)
 {
-    return s->knows;
+    return s->max_version;
 }
 
 const char *store_dir(const struct store *s)
@@ -420,7 +420,7 @@ enum err store_begin(struct store *s, struct store_txn **out)
         return ERR_NOMEM;
     }
     t->view.store = s;
-    t->view.places = t->places;
+    t->view.cursors = t->cursors;
     t->view.env = store_env_use(s);
     enum err e = store_err(mdb_txn_begin(t->view.env->env, NULL, 0, &t->view.txn));
     if (e == ERR_OK) {
@@ -494,7 +494,7 @@ void store_txn_note_index(struct store_txn *t, uint64_t index, uint64_t stamp_s)
     }
 }
 
-void store_txn_turn_back(struct store_txn *t, uint64_t stamp_s)
+void store_txn_rewind_stamp(struct store_txn *t, uint64_t stamp_s)
 {
     t->dirty = true;
     t->view.stamp = stamp_s;

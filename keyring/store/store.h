@@ -34,10 +34,10 @@ void store_close(struct store *s);            /* close all views and txns first;
 struct store_test {
     size_t map_size;
     uint64_t window;
-    uint64_t mark_every; /* overrides LIMIT_MARK_EVERY; must match on all members */
-    uint64_t changes;    /* overrides LIMIT_CHANGES */
-    uint64_t tombstones; /* overrides LIMIT_DESTROYED; must match on all members */
-    uint32_t knows;      /* overrides COMMAND_VERSION */
+    uint64_t mark_every;  /* overrides LIMIT_MARK_EVERY; must match on all members */
+    uint64_t changes;     /* overrides LIMIT_CHANGES */
+    uint64_t tombstones;  /* overrides LIMIT_DESTROYED; must match on all members */
+    uint32_t max_version; /* overrides COMMAND_VERSION */
     bool no_sync;
 };
 enum err store_open_test(const char *dir,
@@ -47,7 +47,7 @@ enum err store_open_test(const char *dir,
 void store_test_fail(struct store *s, unsigned n);
 
 /* Returns the highest command version that may be applied to this store. Any thread. */
-uint32_t store_knows(const struct store *s);
+uint32_t store_max_version(const struct store *s);
 
 /* Returns the file's high-water mark in bytes. *quota is the size above which a leader refuses
  * commands that grow the store: three quarters of the map. Any thread. */
@@ -178,7 +178,7 @@ void store_txn_note_index(struct store_txn *t, uint64_t index, uint64_t stamp_s)
 uint64_t store_txn_stamp(const struct store_txn *t);
 /* The only way to lower the timestamp, used when an officer declares that the clocks were wrong
  * (keyring/apply/clock.c). */
-void store_txn_turn_back(struct store_txn *t, uint64_t stamp_s);
+void store_txn_rewind_stamp(struct store_txn *t, uint64_t stamp_s);
 /* Call before command `next`: records the digest if the index passes a multiple of
  * LIMIT_MARK_EVERY. */
 enum err store_txn_mark(struct store_txn *t, uint64_t next) MUST_USE;

@@ -9,7 +9,7 @@
 #include "keyring/store/rows.h"
 
 #define NO_HANDLE UINT64_MAX
-#define HEAD (ID_SIZE + 1u) /* keyring id and row kind */
+#define PREFIX_SIZE (ID_SIZE + 1u) /* keyring id and row kind */
 
 enum row_kind { ROW_CURSOR = 'c', ROW_OBJECT = 'o', ROW_TAG = 't', ROW_UNREADABLE = 'u' };
 
@@ -20,11 +20,11 @@ static const struct bytes empty;
 /* Builds a key up to the handle. `tag` is NULL except for ROW_TAG. */
 static struct rows_key prefix_of(const uint8_t *keyring_id, enum row_kind kind, const uint8_t *tag)
 {
-    struct rows_key key = { .size = HEAD };
+    struct rows_key key = { .size = PREFIX_SIZE };
     memcpy(key.data, keyring_id, ID_SIZE);
     key.data[ID_SIZE] = (uint8_t)kind;
     if (tag != NULL) {
-        memcpy(key.data + HEAD, tag, SEARCH_TAG);
+        memcpy(key.data + PREFIX_SIZE, tag, SEARCH_TAG);
         key.size += SEARCH_TAG;
     }
     return key;
@@ -95,7 +95,7 @@ static enum err put_cursor(struct store_txn *t, const uint8_t *keyring_id, uint6
 
 enum err tags_each_pending(const struct store_view *v,
                            const uint8_t keyring_id[ID_SIZE],
-                           unsigned most,
+                           unsigned max,
                            tags_pending_cb cb,
                            void *arg)
 {
@@ -106,7 +106,7 @@ enum err tags_each_pending(const struct store_view *v,
     TRY(tags_cursor(v, keyring_id, &cursor));
     const struct rows_key from = rows_key_number(keyring, cursor + 1);
     enum err e = store_cursor_open(v, STORE_HANDLES, keyring, rows_key_bytes(&from), &c);
-    for (unsigned i = 0; i < most && e == ERR_OK; i++) {
+    for (unsigned i = 0; i < max && e == ERR_OK; i++) {
         e = store_cursor_next(c, &key, &object_id);
         if (e != ERR_OK) {
             break;
@@ -132,11 +132,11 @@ static enum err count_one(void *arg, const uint8_t object_id[ID_SIZE], uint64_t 
 
 enum err tags_backlog(const struct store_view *v,
                       const uint8_t keyring_id[ID_SIZE],
-                      unsigned most,
+                      unsigned max,
                       unsigned *out)
 {
     *out = 0;
-    return tags_each_pending(v, keyring_id, most, count_one, out);
+    return tags_each_pending(v, keyring_id, max, count_one, out);
 }
 
 static enum err pass_one(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle, bool tagged)
@@ -149,10 +149,10 @@ static enum err pass_one(void *arg, const uint8_t object_id[ID_SIZE], uint64_t h
     return ERR_OK;
 }
 
-enum err tags_advance(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], unsigned most)
+enum err tags_advance(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], unsigned max)
 {
     uint64_t passed = 0;
-    TRY(tags_each_pending(store_txn_view(t), keyring_id, most, pass_one, &passed));
+    TRY(tags_each_pending(store_txn_view(t), keyring_id, max, pass_one, &passed));
     return passed == 0 ? ERR_OK : put_cursor(t, keyring_id, passed);
 }
 
@@ -214,7 +214,7 @@ static enum err lower_to_first(const struct store_view *v,
                                enum store_table table,
                                struct bytes prefix,
                                uint64_t from,
-                               uint64_t *least)
+                               uint64_t *lowest)
 {
     const struct rows_key start = rows_key_number(prefix, from);
     struct bytes key, value;
@@ -226,7 +226,7 @@ static enum err lower_to_first(const struct store_view *v,
         return ERR_CORRUPT;
     }
     const uint64_t handle = rows_get_be64(key.data + prefix.size);
-    *least = handle < *least ? handle : *least;
+    *lowest = handle < *lowest ? handle : *lowest;
     return ERR_OK;
 }
 
@@ -327,16 +327,16 @@ enum err tags_check_row(const struct store_view *v, struct bytes key, struct byt
 {
     struct rows_key entries[SEARCH_ATTRIBUTES];
     struct bytes tags;
-    if (key.size == HEAD && key.data[ID_SIZE] == ROW_CURSOR) {
+    if (key.size == PREFIX_SIZE && key.data[ID_SIZE] == ROW_CURSOR) {
         return value.size == 8 ? ERR_OK : ERR_CORRUPT;
     }
-    if (key.size < HEAD + 8) {
+    if (key.size < PREFIX_SIZE + 8) {
         return ERR_CORRUPT;
     }
     const uint64_t handle = rows_get_be64(key.data + key.size - 8);
     TRY(required(get_tags(v, key.data, handle, &tags)));
     const unsigned count = entries_of(key.data, handle, tags, entries);
-    if (key.size == HEAD + 8 && key.data[ID_SIZE] == ROW_OBJECT) {
+    if (key.size == PREFIX_SIZE + 8 && key.data[ID_SIZE] == ROW_OBJECT) {
         const struct rows_key object = rows_key_number(bytes_of(key.data, ID_SIZE), handle);
         TRY(require_all(v, entries, count));
         return required(rows_exist(v, STORE_HANDLES, rows_key_bytes(&object)));

@@ -36,7 +36,7 @@ enum err tags_invalidate(struct store_txn *t,
 /* Advances the cursor over up to `max` consecutive indexed objects. */
 enum err tags_advance(struct store_txn *t,
                       const uint8_t keyring_id[ID_SIZE],
-                      unsigned most) MUST_USE;
+                      unsigned max) MUST_USE;
 
 /* -- readers ------------------------------------------------------------------------------ */
 /* Returns ERR_NOTFOUND if the object is not in the index. */
@@ -53,13 +53,13 @@ typedef enum err (*tags_pending_cb)(void *arg,
                                     bool tagged);
 enum err tags_each_pending(const struct store_view *v,
                            const uint8_t keyring_id[ID_SIZE],
-                           unsigned most,
+                           unsigned max,
                            tags_pending_cb cb,
                            void *arg) MUST_USE;
 /* Counts the objects above the cursor, up to `max`. */
 enum err tags_backlog(const struct store_view *v,
                       const uint8_t keyring_id[ID_SIZE],
-                      unsigned most,
+                      unsigned max,
                       unsigned *out) MUST_USE;
 
 /* An object matches if, for each attribute with a count above 0, it carries one of the tags. */

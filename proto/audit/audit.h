@@ -29,11 +29,11 @@ enum audit_command_flag {
     AUDIT_COMMAND_DRY_RUN = 1,
     AUDIT_COMMAND_COMMITTED = 2 /* the command changed the cluster, even if it then failed */
 };
-struct audit_word {
+struct audit_class_row {
     unsigned bit;
-    const char *word, *text;
+    const char *name, *text;
 };
-const struct audit_word *audit_words(size_t *count);
+const struct audit_class_row *audit_class_rows(size_t *count);
 /* Convert between text such as "access,manage" and bits. ERR_USAGE: `bad` has the unknown name. */
 enum err audit_choice_read(const char *text, unsigned *out, char bad[LIMIT_NAME]) MUST_USE;
 #define AUDIT_CHOICE_TEXT 128u
@@ -72,8 +72,8 @@ struct audit_seal {
     char time[24];          /* UTC, such as 2026-12-21T10:15:02Z */
     uint8_t core[ID_SIZE], log[ID_SIZE];
     uint8_t root[AUDIT_HASH], next[32]; /* `next` is the key that signs the next seal */
-    bool mark;       /* a mark has no records and lists the peaks; reading can start here */
-    unsigned shorts; /* number of record hashes, or of peaks in a mark */
+    bool mark;           /* a mark has no records and lists the peaks; reading can start here */
+    unsigned hash_count; /* number of record hashes, or of peaks in a mark */
     uint8_t short_hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT];
     uint8_t peak[AUDIT_PEAKS][AUDIT_HASH];
     uint8_t by_core[64], by_chain[64];
@@ -123,9 +123,9 @@ struct audit_check {
     unsigned waiting;                             /* records read since the last seal */
     uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT]; /* short hashes of those records */
     bool proof; /* the input is one record with its inclusion path, not a log */
-    uint8_t climbed[AUDIT_HASH];
-    uint64_t at;    /* the record at which verification failed, or 0 */
-    char said[256]; /* describes the failure, without a final period */
+    uint8_t path_hash[AUDIT_HASH];
+    uint64_t at;       /* the record at which verification failed, or 0 */
+    char problem[256]; /* describes the failure, without a final period */
 };
 /* Without an identity callback, the cores' own signatures are not checked. */
 void audit_check_begin(struct audit_check *c, audit_identity_cb identity, void *arg);

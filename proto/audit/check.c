@@ -14,13 +14,13 @@ void audit_check_begin(struct audit_check *c, audit_identity_cb identity, void *
     c->arg = arg;
 }
 
-static enum err say(struct audit_check *c, uint64_t at, const char *format, ...)
+static enum err report_corrupt(struct audit_check *c, uint64_t at, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-static enum err say(struct audit_check *c, uint64_t at, const char *format, ...)
+static enum err report_corrupt(struct audit_check *c, uint64_t at, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(c->said, sizeof c->said, format, arguments);
+    (void)vsnprintf(c->problem, sizeof c->problem, format, arguments);
     va_end(arguments);
     c->at = at;
     return ERR_CORRUPT;
@@ -28,7 +28,7 @@ static enum err say(struct audit_check *c, uint64_t at, const char *format, ...)
 #define N(number) ((unsigned long long)(number))
 
 /* The first record that the last seal does not cover. */
-static uint64_t first_open(const struct audit_check *c)
+static uint64_t first_unsealed(const struct audit_check *c)
 {
     return c->tree.count - c->waiting + 1;
 }
@@ -36,14 +36,15 @@ static uint64_t first_open(const struct audit_check *c)
 /* -- records ------------------------------------------------------------------------------- */
 
 /* A record before any seal may be the start of a proof. */
-static enum err take_alone(struct audit_check *c, uint64_t n, struct bytes line)
+static enum err take_proof_record(struct audit_check *c, uint64_t n, struct bytes line)
 {
     if (c->waiting > 0) {
-        return say(c, n,
-                   "the input does not start at a verifiable point: start with the complete file, "
-                   "or with the one before it");
+        return report_corrupt(
+            c, n,
+            "the input does not start at a verifiable point: start with the complete file, "
+            "or with the one before it");
     }
-    audit_leaf(line, c->climbed);
+    audit_leaf(line, c->path_hash);
     c->waiting = 1;
     c->at = n;
     return ERR_OK;
@@ -54,26 +55,29 @@ static enum err take_record(struct audit_check *c, uint64_t n, struct bytes line
     uint8_t leaf[AUDIT_HASH];
     const uint64_t expected = c->tree.count + 1;
     if (!c->begun) {
-        return take_alone(c, n, line);
+        return take_proof_record(c, n, line);
     }
     if (n > expected) {
-        return say(c, expected, "record %llu is missing: found record %llu instead", N(expected),
-                   N(n));
+        return report_corrupt(c, expected, "record %llu is missing: found record %llu instead",
+                              N(expected), N(n));
     }
     if (n < expected) {
-        return say(c, n,
-                   "record %llu appears twice: the log was rolled back to that point and diverged, "
-                   "or lines were moved",
-                   N(n));
+        return report_corrupt(
+            c, n,
+            "record %llu appears twice: the log was rolled back to that point and diverged, "
+            "or lines were moved",
+            N(n));
     }
     if (c->waiting == LIMIT_AUDIT_BATCH) {
-        return say(c, first_open(c), "record %llu has no seal", N(first_open(c)));
+        return report_corrupt(c, first_unsealed(c), "record %llu has no seal",
+                              N(first_unsealed(c)));
     }
     audit_leaf(line, leaf);
     memcpy(c->hash[c->waiting++], leaf, AUDIT_SHORT);
     c->records++;
-    return audit_tree_add(&c->tree, 0, leaf) == ERR_OK ? ERR_OK
-                                                       : say(c, n, "there are too many records");
+    return audit_tree_add(&c->tree, 0, leaf) == ERR_OK
+               ? ERR_OK
+               : report_corrupt(c, n, "there are too many records");
 }
 
 /* -- inclusion paths ------------------------------------------------------------------- */
@@ -85,7 +89,8 @@ static enum err take_path(struct audit_check *c, struct bytes line)
     const char *at = (const char *)line.data + sizeof head - 1;
     const char *end = (const char *)line.data + line.size;
     if (c->begun || c->waiting != 1 || c->proof) {
-        return say(c, c->at, "a proof must consist of exactly one record, its path and a seal");
+        return report_corrupt(c, c->at,
+                              "a proof must consist of exactly one record, its path and a seal");
     }
     while (end - at >= (ptrdiff_t)(3 + 2 * AUDIT_HASH) && at[0] == '"') {
         char hex[2 * AUDIT_HASH + 1];
@@ -97,22 +102,22 @@ static enum err take_path(struct audit_check *c, struct bytes line)
             break;
         }
         memcpy(both[at[1] == 'L' ? 0 : 1], other, AUDIT_HASH);
-        memcpy(both[at[1] == 'L' ? 1 : 0], c->climbed, AUDIT_HASH);
+        memcpy(both[at[1] == 'L' ? 1 : 0], c->path_hash, AUDIT_HASH);
         audit_tree_begin(&pair, 0);
         TRY(audit_tree_add(&pair, 0, both[0]));
         TRY(audit_tree_add(&pair, 0, both[1]));
-        audit_tree_root(&pair, c->climbed);
+        audit_tree_root(&pair, c->path_hash);
         at += 3 + 2 * AUDIT_HASH;
         at += at < end && *at == ',' ? 1 : 0;
     }
     c->proof = end - at == 2 && memcmp(at, "]}", 2) == 0;
-    return c->proof ? ERR_OK : say(c, c->at, "the path cannot be read");
+    return c->proof ? ERR_OK : report_corrupt(c, c->at, "the path cannot be read");
 }
 
 /* -- seals ------------------------------------------------------------------------------------- */
 
 /* Verifies the core's signature on a seal. This anchors the first and last seal of a chain. */
-static enum err stand_alone(struct audit_check *c, struct bytes line, const struct audit_seal *s)
+static enum err verify_by_core(struct audit_check *c, struct bytes line, const struct audit_seal *s)
 {
     uint8_t id[32];
     char core[2 * ID_SIZE + 1];
@@ -121,17 +126,19 @@ static enum err stand_alone(struct audit_check *c, struct bytes line, const stru
     }
     (void)hex_from(bytes_of(s->core, ID_SIZE), core);
     if (!c->identity(c->arg, s->core, id)) {
-        return say(c, s->count, "the core %s is unknown: give the heads of its cluster", core);
+        return report_corrupt(c, s->count, "the core %s is unknown: give the heads of its cluster",
+                              core);
     }
     return audit_seal_by_core(line, s, id) == ERR_OK
                ? ERR_OK
-               : say(c, s->count, "seal %llu was not signed by the core %s", N(s->number), core);
+               : report_corrupt(c, s->count, "seal %llu was not signed by the core %s",
+                                N(s->number), core);
 }
 
 static enum err end_proof(struct audit_check *c, const struct audit_seal *s)
 {
-    if (!bytes_equal(bytes_of(c->climbed, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
-        return say(c, c->at, "record %llu is not in the log of this seal", N(c->at));
+    if (!bytes_equal(bytes_of(c->path_hash, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
+        return report_corrupt(c, c->at, "record %llu is not in the log of this seal", N(c->at));
     }
     c->waiting = 0;
     c->records = 1;
@@ -142,16 +149,19 @@ static enum err begin_log(struct audit_check *c, const struct audit_seal *s)
 {
     uint8_t root[AUDIT_HASH];
     if (c->waiting > 0 || !s->mark) {
-        return say(c, s->count,
-                   "the input does not start at a verifiable point: its beginning was cut off");
+        return report_corrupt(
+            c, s->count,
+            "the input does not start at a verifiable point: its beginning was cut off");
     }
-    if (audit_tree_of_peaks(s->count, bytes_of(s->peak, (size_t)s->shorts * AUDIT_HASH),
+    if (audit_tree_of_peaks(s->count, bytes_of(s->peak, (size_t)s->hash_count * AUDIT_HASH),
                             &c->tree) != ERR_OK) {
-        return say(c, s->count, "the peaks of seal %llu do not match its count", N(s->number));
+        return report_corrupt(c, s->count, "the peaks of seal %llu do not match its count",
+                              N(s->number));
     }
     audit_tree_root(&c->tree, root);
     if (!bytes_equal(bytes_of(root, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
-        return say(c, s->count, "the peaks of seal %llu do not match its root", N(s->number));
+        return report_corrupt(c, s->count, "the peaks of seal %llu do not match its root",
+                              N(s->number));
     }
     c->begun = true;
     c->logs++;
@@ -168,23 +178,23 @@ static bool follows(const struct audit_check *c, const struct audit_seal *s)
 /* Checks that an authentic seal covers the records that were read. */
 static enum err compare(struct audit_check *c, const struct audit_seal *s)
 {
-    const uint64_t first = first_open(c);
+    const uint64_t first = first_unsealed(c);
     uint8_t root[AUDIT_HASH];
-    const unsigned shorts = s->mark ? 0 : s->shorts;
+    const unsigned shorts = s->mark ? 0 : s->hash_count;
     for (unsigned i = 0; i < shorts && i < c->waiting; i++) {
         if (memcmp(s->short_hash[i], c->hash[i], AUDIT_SHORT) != 0) {
-            return say(c, first + i, "record %llu was edited", N(first + i));
+            return report_corrupt(c, first + i, "record %llu was edited", N(first + i));
         }
     }
     if (c->waiting != shorts) {
         const uint64_t at = first + (c->waiting < shorts ? c->waiting : shorts);
-        return say(c, at, c->waiting < shorts ? "record %llu is missing" : "record %llu was added",
-                   N(at));
+        return report_corrupt(
+            c, at, c->waiting < shorts ? "record %llu is missing" : "record %llu was added", N(at));
     }
     audit_tree_root(&c->tree, root);
     if (s->count != c->tree.count ||
         !bytes_equal(bytes_of(root, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
-        return say(c, first, "one of the records from %llu on was edited", N(first));
+        return report_corrupt(c, first, "one of the records from %llu on was edited", N(first));
     }
     return ERR_OK;
 }
@@ -193,25 +203,27 @@ static enum err take_seal(struct audit_check *c, struct bytes line)
 {
     struct audit_seal s;
     if (audit_seal_read(line, &s) != ERR_OK) {
-        return say(c, c->begun ? first_open(c) : 0, "the seal after record %llu cannot be read",
-                   N(c->tree.count));
+        return report_corrupt(c, c->begun ? first_unsealed(c) : 0,
+                              "the seal after record %llu cannot be read", N(c->tree.count));
     }
-    const bool again = c->begun && c->waiting == 0 && s.number == 0 && s.count == 0 &&
-                       !bytes_equal(bytes_of(s.log, ID_SIZE), bytes_of(c->last.log, ID_SIZE));
-    if (again) {
+    const bool new_log = c->begun && c->waiting == 0 && s.number == 0 && s.count == 0 &&
+                         !bytes_equal(bytes_of(s.log, ID_SIZE), bytes_of(c->last.log, ID_SIZE));
+    if (new_log) {
         TRY(audit_check_end(c)); /* finish verifying the previous log */
     }
-    if (!c->begun || again) {
-        TRY(stand_alone(c, line, &s));
+    if (!c->begun || new_log) {
+        TRY(verify_by_core(c, line, &s));
         TRY(c->proof ? end_proof(c, &s) : begin_log(c, &s));
     } else if (!follows(c, &s)) {
-        return say(c, first_open(c),
-                   "found seal %llu instead of %llu: lines are missing, or the log diverged at "
-                   "record %llu",
-                   N(s.number), N(c->last.number + 1), N(first_open(c)));
+        return report_corrupt(
+            c, first_unsealed(c),
+            "found seal %llu instead of %llu: lines are missing, or the log diverged at "
+            "record %llu",
+            N(s.number), N(c->last.number + 1), N(first_unsealed(c)));
     } else if (audit_seal_by_chain(line, &s, c->last.next) != ERR_OK) {
-        return say(c, first_open(c), "the seal over the records from %llu on is forged",
-                   N(first_open(c)));
+        return report_corrupt(c, first_unsealed(c),
+                              "the seal over the records from %llu on is forged",
+                              N(first_unsealed(c)));
     } else {
         TRY(compare(c, &s));
     }
@@ -231,8 +243,8 @@ enum err audit_check_line(struct audit_check *c, struct bytes line)
 {
     const uint64_t n = audit_record_number(line);
     if (line.size >= LIMIT_AUDIT_LINE) {
-        return say(c, c->tree.count + 1, "the line after record %llu is too long",
-                   N(c->tree.count));
+        return report_corrupt(c, c->tree.count + 1, "the line after record %llu is too long",
+                              N(c->tree.count));
     }
     if (n != 0) {
         return take_record(c, n, line);
@@ -242,20 +254,22 @@ enum err audit_check_line(struct audit_check *c, struct bytes line)
     }
     return begins(line, "{\"seal\":")
                ? take_seal(c, line)
-               : say(c, c->tree.count + 1,
-                     "the line after record %llu is neither a record nor a seal", N(c->tree.count));
+               : report_corrupt(c, c->tree.count + 1,
+                                "the line after record %llu is neither a record nor a seal",
+                                N(c->tree.count));
 }
 
 enum err audit_check_end(struct audit_check *c)
 {
     if (c->line_size == 0) {
-        return say(c, 0, "there is no seal");
+        return report_corrupt(c, 0, "there is no seal");
     }
     if (c->waiting > 0) {
-        return say(c, first_open(c),
-                   "the records from %llu on have no seal: the end was cut off, or the log "
-                   "was copied while it was written",
-                   N(first_open(c)));
+        return report_corrupt(
+            c, first_unsealed(c),
+            "the records from %llu on have no seal: the end was cut off, or the log "
+            "was copied while it was written",
+            N(first_unsealed(c)));
     }
-    return c->proof ? ERR_OK : stand_alone(c, bytes_of(c->line, c->line_size), &c->last);
+    return c->proof ? ERR_OK : verify_by_core(c, bytes_of(c->line, c->line_size), &c->last);
 }

@@ -9,7 +9,7 @@
 #include <sys/queue.h>
 
 #define BUCKETS 65536u
-#define PRINT 12u /* bytes kept of each verified line's hash, to recognize repeats */
+#define LINE_HASH 12u /* bytes kept of each verified line's hash, to recognize repeats */
 #define N(number) ((unsigned long long)(number))
 
 /* A line that is buffered until its run reaches it, hashed by number and tag. */
@@ -18,7 +18,7 @@ struct pending {
     LIST_ENTRY(pending) bucket;
     uint64_t number, position, file;
     uint8_t tag[2 * ID_SIZE]; /* a seal's log id and core id, or a record's short hash */
-    uint8_t print[PRINT];
+    uint8_t line_hash[LINE_HASH];
     bool is_seal, relayed;
     size_t size;
     uint8_t line[];
@@ -50,13 +50,13 @@ struct audit_order {
     struct audit_order_result result;
 };
 
-static enum err say(struct audit_order *o, uint64_t at, const char *format, ...)
+static enum err report_corrupt(struct audit_order *o, uint64_t at, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-static enum err say(struct audit_order *o, uint64_t at, const char *format, ...)
+static enum err report_corrupt(struct audit_order *o, uint64_t at, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(o->result.said, sizeof o->result.said, format, arguments);
+    (void)vsnprintf(o->result.problem, sizeof o->result.problem, format, arguments);
     va_end(arguments);
     o->result.at = at;
     return ERR_CORRUPT;
@@ -69,7 +69,7 @@ static enum err checked(struct audit_order *o, const struct audit_check *c, enum
         return e;
     }
     memcpy(o->result.core, c->last.core, ID_SIZE);
-    return say(o, c->at, "%s", c->said);
+    return report_corrupt(o, c->at, "%s", c->problem);
 }
 
 /* -- buffered lines -- */
@@ -106,7 +106,7 @@ static enum err hold(struct audit_order *o,
         return ERR_NOMEM;
     }
     audit_leaf(line, leaf);
-    memcpy(p->print, leaf, PRINT);
+    memcpy(p->line_hash, leaf, LINE_HASH);
     memcpy(p->tag, leaf, AUDIT_SHORT);
     if (seal != NULL) {
         seal_tag(seal, p->tag);
@@ -146,14 +146,14 @@ static struct pending *next_seal(const struct audit_order *o, const struct run *
     return NULL;
 }
 
-enum fit { FIT_IN_PLACE, FIT_ELSEWHERE, FIT_MOVED };
+enum fit { FIT_IN_ORDER, FIT_ELSEWHERE, FIT_MOVED };
 
 /* Classifies a record's position relative to its seal and to the previous record (`after`). */
 static enum fit fit_of(const struct pending *record, const struct pending *seal, uint64_t after)
 {
     if (record->file == seal->file && record->position > after &&
         record->position < seal->position) {
-        return FIT_IN_PLACE;
+        return FIT_IN_ORDER;
     }
     return record->file != seal->file || record->relayed ? FIT_ELSEWHERE : FIT_MOVED;
 }
@@ -170,8 +170,8 @@ static unsigned gather(const struct audit_order *o,
     unsigned found = 0;
     uint64_t after = 0;
     *moved = 0;
-    for (unsigned i = 0; !s->mark && i < s->shorts; i++) {
-        const uint64_t n = s->count - s->shorts + 1 + i;
+    for (unsigned i = 0; !s->mark && i < s->hash_count; i++) {
+        const uint64_t n = s->count - s->hash_count + 1 + i;
         enum fit best = FIT_MOVED;
         struct pending *p;
         out[i] = NULL;
@@ -185,7 +185,7 @@ static unsigned gather(const struct audit_order *o,
             }
         }
         found += out[i] != NULL ? 1 : 0;
-        after = best == FIT_IN_PLACE ? out[i]->position : after;
+        after = best == FIT_IN_ORDER ? out[i]->position : after;
         *moved = *moved == 0 && out[i] != NULL && best == FIT_MOVED ? n : *moved;
     }
     return found;
@@ -193,17 +193,17 @@ static unsigned gather(const struct audit_order *o,
 
 /* -- runs ------------------------------------------------------------------------------------- */
 
-static bool has_print(const struct buf *prints, uint64_t index, const struct pending *p)
+static bool has_line_hash(const struct buf *hashes, uint64_t index, const struct pending *p)
 {
-    return index < prints->size / PRINT &&
-           memcmp(prints->data + index * PRINT, p->print, PRINT) == 0;
+    return index < hashes->size / LINE_HASH &&
+           memcmp(hashes->data + index * LINE_HASH, p->line_hash, LINE_HASH) == 0;
 }
 
 /* Whether the run has verified an identical line. Numbers before its start wrap and never match. */
 static bool has_line(const struct run *r, const struct pending *p)
 {
-    return p->is_seal ? has_print(&r->seals, p->number - r->first_seal, p)
-                      : has_print(&r->records, p->number - r->before - 1, p);
+    return p->is_seal ? has_line_hash(&r->seals, p->number - r->first_seal, p)
+                      : has_line_hash(&r->records, p->number - r->before - 1, p);
 }
 
 /* Returns the latest run of this seal's log that starts at or before the seal, or NULL. */
@@ -227,7 +227,7 @@ static enum err feed(struct audit_order *o, struct run *r, struct pending *p)
     TRY(p->is_seal ? ERR_OK : o->cb(o->arg, &r->check, line));
     TRY(checked(o, &r->check, audit_check_line(&r->check, line)));
     TRY(p->is_seal ? o->cb(o->arg, &r->check, line) : ERR_OK);
-    TRY(buf_append(p->is_seal ? &r->seals : &r->records, bytes_of(p->print, PRINT),
+    TRY(buf_append(p->is_seal ? &r->seals : &r->records, bytes_of(p->line_hash, LINE_HASH),
                    LIMIT_AUDIT_DIGESTS));
     drop(o, p);
     return ERR_OK;
@@ -253,9 +253,9 @@ static enum err feed_batch(struct audit_order *o,
                            const struct audit_seal *s,
                            struct pending *const *record)
 {
-    for (unsigned i = 0; !s->mark && i < s->shorts; i++) {
+    for (unsigned i = 0; !s->mark && i < s->hash_count; i++) {
         struct pending *p = record[i];
-        p = p != NULL ? p : any_record(o, seal, s->count - s->shorts + 1 + i);
+        p = p != NULL ? p : any_record(o, seal, s->count - s->hash_count + 1 + i);
         TRY(p != NULL ? feed(o, r, p) : ERR_OK);
     }
     return feed(o, r, seal);
@@ -271,14 +271,15 @@ static enum err advance(struct audit_order *o, struct run *r, bool last)
     r->stalled = false;
     while ((seal = next_seal(o, r)) != NULL && run_before(o, seal) == r) {
         TRY(audit_seal_read(line_of(seal), &s));
-        const unsigned needed = s.mark ? 0 : s.shorts;
+        const unsigned needed = s.mark ? 0 : s.hash_count;
         if ((gather(o, seal, &s, record, &moved) < needed || moved != 0) && !last) {
             r->stalled = true;
             return ERR_OK;
         }
         if (moved != 0) {
             memcpy(o->result.core, s.core, ID_SIZE);
-            return say(o, moved, "record %llu was moved from its place in the file", N(moved));
+            return report_corrupt(o, moved, "record %llu was moved from its place in the file",
+                                  N(moved));
         }
         TRY(feed_batch(o, r, seal, &s, record));
     }
@@ -305,7 +306,7 @@ static enum err begin_run(struct audit_order *o, struct pending *mark, const str
 }
 
 /* Discards a repeated seal and its records. A different seal with the same number is a fork. */
-static enum err take_again(struct audit_order *o, const struct run *r, struct pending *seal)
+static enum err take_repeated_seal(struct audit_order *o, const struct run *r, struct pending *seal)
 {
     struct pending *record[LIMIT_AUDIT_BATCH];
     struct audit_seal s;
@@ -313,13 +314,14 @@ static enum err take_again(struct audit_order *o, const struct run *r, struct pe
     TRY(audit_seal_read(line_of(seal), &s));
     if (!has_line(r, seal)) {
         memcpy(o->result.core, s.core, ID_SIZE);
-        return say(o, s.count,
-                   "there are two different seals %llu: the log was rolled back and diverged, or a "
-                   "copy of it was edited",
-                   N(s.number));
+        return report_corrupt(
+            o, s.count,
+            "there are two different seals %llu: the log was rolled back and diverged, or a "
+            "copy of it was edited",
+            N(s.number));
     }
     (void)gather(o, seal, &s, record, &moved);
-    for (unsigned i = 0; !s.mark && i < s.shorts; i++) {
+    for (unsigned i = 0; !s.mark && i < s.hash_count; i++) {
         if (record[i] != NULL && has_line(r, record[i])) {
             drop(o, record[i]);
             o->result.repeated++;
@@ -335,15 +337,16 @@ static enum err take_seal(struct audit_order *o, struct bytes line, bool relayed
     struct audit_seal s;
     struct pending *p = NULL;
     if (audit_seal_read(line, &s) != ERR_OK) {
-        return say(o, o->last_record + 1,
-                   "the line after record %llu is neither a record nor a seal that can be read",
-                   N(o->last_record));
+        return report_corrupt(
+            o, o->last_record + 1,
+            "the line after record %llu is neither a record nor a seal that can be read",
+            N(o->last_record));
     }
     TRY(hold(o, line, &s, relayed, &p));
     o->sealed_position = o->position;
     struct run *r = run_before(o, p);
     if (r != NULL && s.number <= r->check.last.number) {
-        return take_again(o, r, p);
+        return take_repeated_seal(o, r, p);
     }
     if (r != NULL && (s.number == r->check.last.number + 1 || (r->stalled && !s.mark))) {
         return advance(o, r, false);
@@ -374,8 +377,8 @@ enum err audit_order_line(struct audit_order *o, struct bytes line, bool relayed
         return checked(o, &o->proof.check, audit_proof_line(&o->proof, line));
     }
     if (line.size >= LIMIT_AUDIT_LINE) {
-        return say(o, o->last_record + 1, "the line after record %llu is too long",
-                   N(o->last_record));
+        return report_corrupt(o, o->last_record + 1, "the line after record %llu is too long",
+                              N(o->last_record));
     }
     if (n == 0) {
         return take_seal(o, line, relayed);
@@ -403,13 +406,14 @@ static enum err settle_seal(struct audit_order *o, struct pending *seal)
     struct run *r = run_before(o, seal);
     if (r == NULL) {
         memcpy(o->result.core, seal->tag + ID_SIZE, ID_SIZE);
-        return say(o, 0,
-                   "seal %llu does not start at a verifiable point: its beginning was cut off; "
-                   "give the file before it, too",
-                   N(seal->number));
+        return report_corrupt(
+            o, 0,
+            "seal %llu does not start at a verifiable point: its beginning was cut off; "
+            "give the file before it, too",
+            N(seal->number));
     }
     /* After a gap, the run's check names the first missing record. */
-    return seal->number <= r->check.last.number ? take_again(o, r, seal) : feed(o, r, seal);
+    return seal->number <= r->check.last.number ? take_repeated_seal(o, r, seal) : feed(o, r, seal);
 }
 
 static enum err settle_record(struct audit_order *o, struct pending *p)
@@ -419,13 +423,13 @@ static enum err settle_record(struct audit_order *o, struct pending *p)
         known = has_line(o->run[i], p);
     }
     if (!known) {
-        return say(o, p->number,
-                   "record %llu has no seal: the end was cut off, the record was "
-                   "added, or the log was copied while it was written",
-                   N(p->number));
+        return report_corrupt(o, p->number,
+                              "record %llu has no seal: the end was cut off, the record was "
+                              "added, or the log was copied while it was written",
+                              N(p->number));
     }
     if (!p->relayed) {
-        return say(o, p->number, "record %llu appears twice", N(p->number));
+        return report_corrupt(o, p->number, "record %llu appears twice", N(p->number));
     }
     drop(o, p);
     o->result.repeated++;
@@ -503,7 +507,7 @@ enum err audit_order_end(struct audit_order *o)
         TRY(advance(o, o->run[i], true));
     }
     TRY(settle(o));
-    return o->runs == 0 ? say(o, 0, "there is no seal") : join_runs(o);
+    return o->runs == 0 ? report_corrupt(o, 0, "there is no seal") : join_runs(o);
 }
 
 /* -- opening and closing -- */

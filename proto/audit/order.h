@@ -39,7 +39,7 @@ struct audit_order_result {
     size_t spans;
     uint64_t repeated; /* lines that came more than once */
     uint64_t at;
-    char said[256];
+    char problem[256];
     uint8_t core[ID_SIZE]; /* the core whose log has the problem, or zero if unknown */
 };
 const struct audit_order_result *audit_order_result(const struct audit_order *o);

@@ -70,7 +70,7 @@ bool audit_proof_is_line(struct bytes line)
 static enum err refuse(struct audit_proof *p, const char *why)
 {
     p->check.at = p->record;
-    (void)snprintf(p->check.said, sizeof p->check.said, "%s", why);
+    (void)snprintf(p->check.problem, sizeof p->check.problem, "%s", why);
     return ERR_CORRUPT;
 }
 
@@ -89,7 +89,7 @@ enum err audit_proof_line(struct audit_proof *p, struct bytes line)
     p->record = p->record == 0 ? audit_record_number(line) : p->record;
     if (p->record == 0 && audit_seal_read(line, &seal) == ERR_OK) {
         c->proof = true; /* without a record, the path is empty and starts at the root */
-        memcpy(c->climbed, seal.root, AUDIT_HASH);
+        memcpy(c->path_hash, seal.root, AUDIT_HASH);
     }
     return audit_check_line(c, line);
 }

@@ -17,24 +17,24 @@
 
 /* -- audit class names -- */
 
-static const struct audit_word words[] = {
+static const struct audit_class_row classes[] = {
 #define CLASS(bit, name, word, text) { 1u << (bit), word, text },
 #include "proto/table/audit_class.def"
 #undef CLASS
 };
-#define WORDS (sizeof words / sizeof words[0])
+#define CLASS_COUNT (sizeof classes / sizeof classes[0])
 
-const struct audit_word *audit_words(size_t *count)
+const struct audit_class_row *audit_class_rows(size_t *count)
 {
-    *count = WORDS;
-    return words;
+    *count = CLASS_COUNT;
+    return classes;
 }
 
 static unsigned bit_of(const char *word, size_t size)
 {
-    for (size_t i = 0; i < WORDS; i++) {
-        if (strlen(words[i].word) == size && strncasecmp(words[i].word, word, size) == 0) {
-            return words[i].bit;
+    for (size_t i = 0; i < CLASS_COUNT; i++) {
+        if (strlen(classes[i].name) == size && strncasecmp(classes[i].name, word, size) == 0) {
+            return classes[i].bit;
         }
     }
     return 0;
@@ -65,10 +65,10 @@ void audit_choice_text(unsigned choice, char out[AUDIT_CHOICE_TEXT])
 {
     size_t used = 0;
     out[0] = '\0';
-    for (size_t i = 0; i < WORDS; i++) {
-        if ((choice & words[i].bit) != 0) {
+    for (size_t i = 0; i < CLASS_COUNT; i++) {
+        if ((choice & classes[i].bit) != 0) {
             used += (size_t)snprintf(out + used, AUDIT_CHOICE_TEXT - used, "%s%s",
-                                     used == 0 ? "" : ",", words[i].word);
+                                     used == 0 ? "" : ",", classes[i].name);
             assert(used < AUDIT_CHOICE_TEXT);
         }
     }
@@ -149,7 +149,7 @@ size_t audit_seal_body(const struct audit_seal *s, char out[LIMIT_AUDIT_LINE])
     used = put_hex(out, put_text(out, used, "\",\"root\":\""), bytes_of(s->root, AUDIT_HASH));
     used = put_hex(out, put_text(out, used, "\",\"next\":\""), bytes_of(s->next, 32));
     used = put_text(out, used, s->mark ? "\",\"peaks\":\"" : "\",\"hashes\":\"");
-    for (unsigned i = 0; i < s->shorts; i++) {
+    for (unsigned i = 0; i < s->hash_count; i++) {
         used = put_hex(out, used,
                        s->mark ? bytes_of(s->peak[i], AUDIT_HASH)
                                : bytes_of(s->short_hash[i], AUDIT_SHORT));
@@ -231,7 +231,7 @@ static void take_time(struct scan *s, char out[24])
     out[sizeof form - 1] = '\0';
 }
 
-static bool goes_on(const struct scan *s)
+static bool has_more_hashes(const struct scan *s)
 {
     return !s->bad && s->at < s->end && *s->at != '"';
 }
@@ -242,13 +242,13 @@ static void take_hashes(struct scan *s, struct audit_seal *out)
     out->mark =
         (size_t)(s->end - s->at) >= sizeof peaks - 1 && memcmp(s->at, peaks, sizeof peaks - 1) == 0;
     skip(s, out->mark ? peaks : "\",\"hashes\":\"");
-    const unsigned most = out->mark ? AUDIT_PEAKS : LIMIT_AUDIT_BATCH;
-    while (goes_on(s)) {
-        s->bad = out->shorts == most;
+    const unsigned max_hashes = out->mark ? AUDIT_PEAKS : LIMIT_AUDIT_BATCH;
+    while (has_more_hashes(s)) {
+        s->bad = out->hash_count == max_hashes;
         if (!s->bad && out->mark) {
-            take_hex(s, out->peak[out->shorts++], AUDIT_HASH);
+            take_hex(s, out->peak[out->hash_count++], AUDIT_HASH);
         } else if (!s->bad) {
-            take_hex(s, out->short_hash[out->shorts++], AUDIT_SHORT);
+            take_hex(s, out->short_hash[out->hash_count++], AUDIT_SHORT);
         }
     }
 }

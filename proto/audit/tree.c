@@ -153,28 +153,28 @@ enum err audit_path_add(struct audit_path *p, const uint8_t leaf[AUDIT_HASH], bo
 /* Adds the steps from the peak that holds the record to the root. */
 static struct audit_path completed(const struct audit_path *p)
 {
-    struct audit_path whole = *p;
+    struct audit_path full_path = *p;
     uint8_t rest[AUDIT_HASH];
     assert(p->found);
     if (p->at + 1 < p->tree.used) {
         fold(&p->tree, p->at + 1, rest);
-        note_step(&whole, false, rest);
+        note_step(&full_path, false, rest);
     }
     for (unsigned i = p->at; i > 0; i--) {
-        note_step(&whole, true, p->tree.node[i - 1]);
+        note_step(&full_path, true, p->tree.node[i - 1]);
     }
-    return whole;
+    return full_path;
 }
 
 size_t audit_path_text(const struct audit_path *p, char *out, size_t size)
 {
-    const struct audit_path whole = completed(p);
+    const struct audit_path full_path = completed(p);
     char hex[2 * AUDIT_HASH + 1];
     size_t used = (size_t)snprintf(out, size, "{\"path\":[");
-    for (unsigned i = 0; i < whole.steps && used < size; i++) {
+    for (unsigned i = 0; i < full_path.steps && used < size; i++) {
         used += (size_t)snprintf(out + used, size - used, "%s\"%s%s\"", i == 0 ? "" : ",",
-                                 whole.left[i] != 0 ? "L" : "R",
-                                 hex_from(bytes_of(whole.hash[i], AUDIT_HASH), hex));
+                                 full_path.left[i] != 0 ? "L" : "R",
+                                 hex_from(bytes_of(full_path.hash[i], AUDIT_HASH), hex));
     }
     used += used < size ? (size_t)snprintf(out + used, size - used, "]}") : 0;
     assert(used < size);
@@ -205,11 +205,11 @@ void audit_consistency_begin(const struct audit_tree *from,
 
 void audit_consistency_end(const struct audit_path *path, struct audit_consistency *proof)
 {
-    const struct audit_path whole = completed(path);
-    assert(path->tree.count > proof->from && whole.steps <= AUDIT_PEAKS);
+    const struct audit_path full_path = completed(path);
+    assert(path->tree.count > proof->from && full_path.steps <= AUDIT_PEAKS);
     proof->to = path->tree.count;
-    memcpy(proof->hash[proof->count], whole.hash, (size_t)whole.steps * AUDIT_HASH);
-    proof->count += whole.steps;
+    memcpy(proof->hash[proof->count], full_path.hash, (size_t)full_path.steps * AUDIT_HASH);
+    proof->count += full_path.steps;
 }
 
 bool audit_consistency_holds(const struct audit_consistency *p, const uint8_t to_root[AUDIT_HASH])

@@ -52,6 +52,6 @@ enum err archive_read(struct bytes file, struct archive_head *head, struct bytes
         objects += h.purpose == CONTAINER_CLONED ? h.count : 0;
     }
     digest_sha256(&file, 1, sum);
-    const bool whole = rest.size == 0 && objects == get_u64(head->objects);
-    return whole && memcmp(sum, file.data + file.size, sizeof sum) == 0 ? ERR_OK : ERR_BAD_TAG;
+    const bool complete = rest.size == 0 && objects == get_u64(head->objects);
+    return complete && memcmp(sum, file.data + file.size, sizeof sum) == 0 ? ERR_OK : ERR_BAD_TAG;
 }

@@ -10,7 +10,7 @@
 
 #define MANIFEST_RESERVED 6u
 #define LABEL "ringkeep/1/backup"
-_Static_assert(sizeof(LABEL) - 1 + 2 * (size_t)ID_SIZE + BACKUP_END_SAID == BACKUP_SIGNED,
+_Static_assert(sizeof(LABEL) - 1 + 2 * (size_t)ID_SIZE + BACKUP_END_FIELDS == BACKUP_SIGNED,
                "the text");
 
 /* -- the header ------------------------------------------------------------------------ */
@@ -160,9 +160,9 @@ enum err backup_chunk_open(const uint8_t key[CRYPT_KEY],
 
 /* -- the trailer ----------------------------------------------------------------------- */
 
-void backup_end_write(const struct backup_end *e, uint8_t out[BACKUP_END_SAID])
+void backup_end_write(const struct backup_end *e, uint8_t out[BACKUP_END_FIELDS])
 {
-    struct byte_writer w = writer_of(out, BACKUP_END_SAID);
+    struct byte_writer w = writer_of(out, BACKUP_END_FIELDS);
     write_u64(&w, e->chunks);
     write_u64(&w, e->rows);
     write_u64(&w, e->objects);
@@ -172,14 +172,14 @@ void backup_end_write(const struct backup_end *e, uint8_t out[BACKUP_END_SAID])
 
 void backup_signed_text(const uint8_t cluster_id[ID_SIZE],
                         const uint8_t backup_id[ID_SIZE],
-                        const uint8_t said[BACKUP_END_SAID],
+                        const uint8_t fields[BACKUP_END_FIELDS],
                         uint8_t out[BACKUP_SIGNED])
 {
     const size_t label = sizeof(LABEL) - 1;
     memcpy(out, LABEL, label);
     memcpy(out + label, cluster_id, ID_SIZE);
     memcpy(out + label + ID_SIZE, backup_id, ID_SIZE);
-    memcpy(out + label + 2 * (size_t)ID_SIZE, said, BACKUP_END_SAID);
+    memcpy(out + label + 2 * (size_t)ID_SIZE, fields, BACKUP_END_FIELDS);
 }
 
 enum err backup_end_verify(const struct backup_head *h, struct bytes end, struct backup_end *out)
@@ -189,7 +189,7 @@ enum err backup_end_verify(const struct backup_head *h, struct bytes end, struct
         return ERR_MALFORMED;
     }
     backup_signed_text(h->cluster_id, h->backup_id, end.data, text);
-    TRY(ed25519_verify(h->id_pub, bytes_of(text, sizeof(text)), end.data + BACKUP_END_SAID));
+    TRY(ed25519_verify(h->id_pub, bytes_of(text, sizeof(text)), end.data + BACKUP_END_FIELDS));
     struct byte_reader r = reader_of(end);
     out->chunks = read_u64(&r);
     out->rows = read_u64(&r);

@@ -82,19 +82,19 @@ enum err backup_chunk_open(const uint8_t key[CRYPT_KEY],
 
 /* -- the trailer ----------------------------------------------------------------------- */
 
-#define BACKUP_END_SAID 88u
-#define BACKUP_END (BACKUP_END_SAID + 64u)
+#define BACKUP_END_FIELDS 88u
+#define BACKUP_END (BACKUP_END_FIELDS + 64u)
 struct backup_end {
     uint64_t chunks, rows, objects;
     uint8_t digest[DIGEST_SIZE]; /* SHA-256 of all rows after the first */
     uint8_t hash[DIGEST_SIZE];   /* SHA-256 of the file up to the trailer */
 };
-void backup_end_write(const struct backup_end *e, uint8_t out[BACKUP_END_SAID]);
+void backup_end_write(const struct backup_end *e, uint8_t out[BACKUP_END_FIELDS]);
 /* The bytes that a core signs: label || cluster id || backup id || trailer fields. */
-#define BACKUP_SIGNED (17u + 2u * ID_SIZE + BACKUP_END_SAID)
+#define BACKUP_SIGNED (17u + 2u * ID_SIZE + BACKUP_END_FIELDS)
 void backup_signed_text(const uint8_t cluster_id[ID_SIZE],
                         const uint8_t backup_id[ID_SIZE],
-                        const uint8_t said[BACKUP_END_SAID],
+                        const uint8_t fields[BACKUP_END_FIELDS],
                         uint8_t out[BACKUP_SIGNED]);
 /* Verifies that the core named in the header signed the trailer. ERR_MALFORMED, ERR_BAD_TAG. */
 enum err backup_end_verify(const struct backup_head *h,

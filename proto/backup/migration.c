@@ -10,15 +10,14 @@
 #include "proto/suite.h"
 
 #define LABEL "ringkeep/1/house"
-#define TEXT (sizeof(LABEL) - 1 + MIGRATION_SAID)
+#define TEXT (sizeof(LABEL) - 1 + MIGRATION_REQUEST_FIELDS)
 
-_Static_assert(MIGRATION_REQUEST <= LIMIT_BACKUP_SHARE_MANIFEST,
-               "it replaces the share manifest");
+_Static_assert(MIGRATION_REQUEST <= LIMIT_BACKUP_SHARE_MANIFEST, "it replaces the share manifest");
 
-static void signed_text(const uint8_t said[MIGRATION_SAID], uint8_t out[TEXT])
+static void signed_text(const uint8_t fields[MIGRATION_REQUEST_FIELDS], uint8_t out[TEXT])
 {
     memcpy(out, LABEL, sizeof(LABEL) - 1);
-    memcpy(out + sizeof(LABEL) - 1, said, MIGRATION_SAID);
+    memcpy(out + sizeof(LABEL) - 1, fields, MIGRATION_REQUEST_FIELDS);
 }
 
 enum err migration_request_write(const struct migration_request *q,
@@ -27,7 +26,7 @@ enum err migration_request_write(const struct migration_request *q,
 {
     uint8_t text[TEXT];
     memset(out, 0, MIGRATION_REQUEST);
-    struct byte_writer w = writer_of(out, MIGRATION_SAID);
+    struct byte_writer w = writer_of(out, MIGRATION_REQUEST_FIELDS);
     write_prefix(&w, KIND_MIGRATION_REQUEST, q->hybrid);
     write_bytes(&w, q->cluster_id, ID_SIZE);
     write_bytes(&w, q->core_id, ID_SIZE);
@@ -38,7 +37,7 @@ enum err migration_request_write(const struct migration_request *q,
     write_u64(&w, q->until);
     write_bytes(&w, q->label, LIMIT_LABEL);
     signed_text(out, text);
-    return ed25519_sign(id_private, bytes_of(text, sizeof(text)), out + MIGRATION_SAID);
+    return ed25519_sign(id_private, bytes_of(text, sizeof(text)), out + MIGRATION_REQUEST_FIELDS);
 }
 
 enum err migration_request_read(struct bytes in, struct migration_request *out)
@@ -65,7 +64,7 @@ enum err migration_request_read(struct bytes in, struct migration_request *out)
         return ERR_MALFORMED;
     }
     signed_text(at, text);
-    TRY(ed25519_verify(q.id_pub, bytes_of(text, sizeof(text)), at + MIGRATION_SAID));
+    TRY(ed25519_verify(q.id_pub, bytes_of(text, sizeof(text)), at + MIGRATION_REQUEST_FIELDS));
     if (has_offer) {
         struct suite_offer offer;
         TRY(suite_offer_read_signed(bytes_of(at + MIGRATION_REQUEST, LIMIT_KEM_OFFER), q.id_pub,
@@ -75,10 +74,10 @@ enum err migration_request_read(struct bytes in, struct migration_request *out)
     return ERR_OK;
 }
 
-enum err migration_proof(const uint8_t ts[32], struct bytes said, uint8_t out[MIGRATION_PROOF])
+enum err migration_proof(const uint8_t ts[32], struct bytes data, uint8_t out[MIGRATION_PROOF])
 {
     uint8_t hash[DIGEST_SIZE];
-    digest_sha256(&said, 1, hash);
+    digest_sha256(&data, 1, hash);
     return crypt_hk(bytes_of(ts, 32), bytes_of(NULL, 0), "house-proof",
                     bytes_of(hash, sizeof(hash)), out, MIGRATION_PROOF);
 }

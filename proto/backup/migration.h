@@ -10,8 +10,8 @@
 #include "base/crypt/crypt.h"
 #include "base/limits.h"
 
-#define MIGRATION_SAID 168u
-#define MIGRATION_REQUEST (MIGRATION_SAID + 64u)
+#define MIGRATION_REQUEST_FIELDS 168u
+#define MIGRATION_REQUEST (MIGRATION_REQUEST_FIELDS + 64u)
 struct migration_request {
     uint8_t cluster_id[ID_SIZE], core_id[ID_SIZE], request_id[ID_SIZE];
     uint8_t id_pub[32], ak_pub[32]; /* the destination core's signing and sealing keys */
@@ -32,7 +32,7 @@ enum err migration_request_read(struct bytes in, struct migration_request *out) 
  * trailer. */
 #define MIGRATION_PROOF 32u
 enum err migration_proof(const uint8_t ts[32],
-                         struct bytes said,
+                         struct bytes data,
                          uint8_t out[MIGRATION_PROOF]) MUST_USE;
 
 #endif

@@ -11,7 +11,7 @@
 #include "proto/backup/migration.h"
 
 #define LAST_BIT (UINT32_C(1) << 31)
-#define CUT "it is truncated: copy it again, or use another one"
+#define TRUNCATED "it is truncated: copy it again, or use another one"
 
 struct backup_reader {
     int fd;
@@ -26,7 +26,7 @@ struct backup_reader {
     uint8_t chunk[LIMIT_BACKUP_CHUNK + CRYPT_TAG];
 };
 
-static enum err say(const char **why, enum err e, const char *text)
+static enum err fail_with(const char **why, enum err e, const char *text)
 {
     *why = text;
     return e;
@@ -36,9 +36,9 @@ static enum err read_exactly(struct backup_reader *r, uint8_t *out, size_t size,
 {
     size_t got = 0;
     if (file_read(r->fd, out, size, &got) != ERR_OK) {
-        return say(why, ERR_IO, "it cannot be read");
+        return fail_with(why, ERR_IO, "it cannot be read");
     }
-    return got == size ? ERR_OK : say(why, ERR_DATA_INVALID, CUT);
+    return got == size ? ERR_OK : fail_with(why, ERR_DATA_INVALID, TRUNCATED);
 }
 
 /* -- header, share manifest and sealed keys -- */
@@ -47,14 +47,14 @@ static enum err read_front(struct backup_reader *r, const char **why)
 {
     size_t got = 0;
     if (file_read(r->fd, r->front, BACKUP_HEAD, &got) != ERR_OK) {
-        return say(why, ERR_IO, "it cannot be read");
+        return fail_with(why, ERR_IO, "it cannot be read");
     }
     const enum err e = backup_head_parse(bytes_of(r->front, got), &r->head);
     if (e != ERR_OK) {
-        return say(why, ERR_DATA_INVALID,
-                   e == ERR_UNSUPPORTED
-                       ? "it comes from a newer release: use that release's ringkeep"
-                       : "it is not a Ringkeep backup");
+        return fail_with(why, ERR_DATA_INVALID,
+                         e == ERR_UNSUPPORTED
+                             ? "it comes from a newer release: use that release's ringkeep"
+                             : "it is not a Ringkeep backup");
     }
     const size_t rest = (size_t)r->head.share_manifest_size + r->head.box_size;
     TRY(read_exactly(r, r->front + BACKUP_HEAD, rest, why));
@@ -65,7 +65,7 @@ static enum err read_front(struct backup_reader *r, const char **why)
     if ((r->head.migration
              ? migration_request_read(share_manifest, &request)
              : backup_share_manifest_parse(share_manifest, &r->share_manifest)) != ERR_OK) {
-        return say(why, ERR_DATA_INVALID, "its header was modified");
+        return fail_with(why, ERR_DATA_INVALID, "its header was modified");
     }
     digest_add(r->hash, backup_reader_front(r));
     return ERR_OK;
@@ -75,7 +75,7 @@ enum err backup_reader_open(int fd, struct backup_reader **out, const char **why
 {
     struct backup_reader *r = calloc(1, sizeof(*r));
     if (r == NULL) {
-        return say(why, ERR_NOMEM, "there is not enough memory to process it");
+        return fail_with(why, ERR_NOMEM, "there is not enough memory to process it");
     }
     r->fd = fd;
     r->hash = digest_begin();
@@ -125,20 +125,22 @@ static enum err read_end(struct backup_reader *r, const char **why)
     digest_end(r->hash, hash);
     r->hash = NULL;
     if (file_read(r->fd, end, sizeof(end), &got) != ERR_OK) {
-        return say(why, ERR_IO, "it cannot be read");
+        return fail_with(why, ERR_IO, "it cannot be read");
     }
     if (got != BACKUP_END) {
-        return say(why, ERR_DATA_INVALID, got < BACKUP_END ? CUT : "it has trailing data");
+        return fail_with(why, ERR_DATA_INVALID,
+                         got < BACKUP_END ? TRUNCATED : "it has trailing data");
     }
     if (backup_end_verify(&r->head, bytes_of(end, BACKUP_END), &r->end) != ERR_OK) {
-        return say(why, ERR_DATA_INVALID, "its signature does not match the core that it names");
+        return fail_with(why, ERR_DATA_INVALID,
+                         "its signature does not match the core that it names");
     }
-    const bool whole =
+    const bool intact =
         r->end.chunks == r->chunks &&
         bytes_equal(bytes_of(hash, sizeof(hash)), bytes_of(r->end.hash, sizeof(hash)));
-    return whole
-               ? ERR_NOTFOUND
-               : say(why, ERR_DATA_INVALID, "it was modified after it was created, or is damaged");
+    return intact ? ERR_NOTFOUND
+                  : fail_with(why, ERR_DATA_INVALID,
+                              "it was modified after it was created, or is damaged");
 }
 
 enum err backup_reader_next(struct backup_reader *r,
@@ -153,7 +155,8 @@ enum err backup_reader_next(struct backup_reader *r,
     TRY(read_exactly(r, head, sizeof(head), why));
     const uint32_t size = get_u32(head) & ~LAST_BIT;
     if (size > LIMIT_BACKUP_CHUNK) {
-        return say(why, ERR_DATA_INVALID, "it was modified after it was created, or is damaged");
+        return fail_with(why, ERR_DATA_INVALID,
+                         "it was modified after it was created, or is damaged");
     }
     TRY(read_exactly(r, r->chunk, size + CRYPT_TAG, why));
     *sealed = bytes_of(r->chunk, size + CRYPT_TAG);

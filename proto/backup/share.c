@@ -11,8 +11,8 @@
 
 #define FORMAT 1u
 #define UNDER_PIN 1u
-#define SAID 40u /* bytes before the checksum */
-#define SALT 8u  /* header bytes before y, which also salt the PIN */
+#define FIELDS_SIZE 40u /* bytes before the checksum */
+#define SALT 8u         /* header bytes before y, which also salt the PIN */
 #define SCRYPT_LOG_N 17u
 #define LETTERS ((size_t)BACKUP_SHARE / 2 * 5)
 #define FIRST ENVELOPE_WORDS_MAX
@@ -24,9 +24,10 @@ void backup_share_wipe(struct backup_share *s)
     bytes_wipe(s, sizeof(*s));
 }
 
-static void check_of(const uint8_t said[SAID], uint8_t out[4])
+static void checksum_of(const uint8_t fields[FIELDS_SIZE], uint8_t out[4])
 {
-    const struct bytes text[] = { bytes_of_text("ringkeep/1/share-words"), bytes_of(said, SAID) };
+    const struct bytes text[] = { bytes_of_text("ringkeep/1/share-words"),
+                                  bytes_of(fields, FIELDS_SIZE) };
     uint8_t hash[DIGEST_SIZE];
     digest_sha256(text, 2, hash);
     memcpy(out, hash, 4);
@@ -41,7 +42,7 @@ static void encode(const struct backup_share *s, uint8_t out[BACKUP_SHARE])
     out[3] = s->needed;
     memcpy(out + 4, s->tag, 4);
     memcpy(out + SALT, s->y, 32);
-    check_of(out, out + SAID);
+    checksum_of(out, out + FIELDS_SIZE);
 }
 
 void backup_share_write(const struct backup_share *s, char out[BACKUP_SHARE_TEXT])
@@ -81,8 +82,8 @@ static enum err collect(const char *text, char out[BACKUP_SHARE_TEXT])
 static enum err decode(const uint8_t in[BACKUP_SHARE], struct backup_share *out)
 {
     uint8_t check[4];
-    check_of(in, check);
-    if (!bytes_equal(bytes_of(check, 4), bytes_of(in + SAID, 4))) {
+    checksum_of(in, check);
+    if (!bytes_equal(bytes_of(check, 4), bytes_of(in + FIELDS_SIZE, 4))) {
         return ERR_DATA_INVALID;
     }
     if (in[0] != FORMAT || in[1] == 0 || in[2] > UNDER_PIN) {
@@ -114,7 +115,7 @@ enum err backup_share_read(const char *text, struct backup_share *out)
     return e;
 }
 
-enum err backup_share_turn(struct backup_share *s, struct bytes pin)
+enum err backup_share_toggle_pin(struct backup_share *s, struct bytes pin)
 {
     uint8_t salt[SALT] = { FORMAT, s->x, UNDER_PIN, s->needed };
     uint8_t mask[32];

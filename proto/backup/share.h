@@ -27,6 +27,6 @@ void backup_share_write(const struct backup_share *s, char out[BACKUP_SHARE_TEXT
 enum err backup_share_read(const char *text, struct backup_share *out) MUST_USE;
 /* Applies or removes the PIN protection of y, which runs scrypt. A wrong PIN is not detected: it
  * yields a different y. */
-enum err backup_share_turn(struct backup_share *s, struct bytes pin) MUST_USE;
+enum err backup_share_toggle_pin(struct backup_share *s, struct bytes pin) MUST_USE;
 
 #endif

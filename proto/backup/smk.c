@@ -8,7 +8,7 @@
 #include "proto/backup/prefix.h"
 
 #define SIGNED "ringkeep/1/smk-backup"
-#define SIGNED_SIZE (sizeof(SIGNED) - 1 + SMK_BACKUP_SAID)
+#define SIGNED_SIZE (sizeof(SIGNED) - 1 + SMK_BACKUP_SIGNED_PART)
 
 void smk_backup_head_write(const struct smk_backup *h, uint8_t out[SMK_BACKUP_HEAD])
 {
@@ -25,17 +25,17 @@ void smk_backup_head_write(const struct smk_backup *h, uint8_t out[SMK_BACKUP_HE
     write_bytes(&w, h->label, LIMIT_LABEL);
 }
 
-static struct bytes signed_text(const uint8_t *said, uint8_t out[SIGNED_SIZE])
+static struct bytes signed_text(const uint8_t *file, uint8_t out[SIGNED_SIZE])
 {
     memcpy(out, SIGNED, sizeof(SIGNED) - 1);
-    memcpy(out + sizeof(SIGNED) - 1, said, SMK_BACKUP_SAID);
+    memcpy(out + sizeof(SIGNED) - 1, file, SMK_BACKUP_SIGNED_PART);
     return bytes_of(out, SIGNED_SIZE);
 }
 
 enum err smk_backup_sign(const uint8_t id_private[32], uint8_t file[SMK_BACKUP])
 {
     uint8_t text[SIGNED_SIZE];
-    return ed25519_sign(id_private, signed_text(file, text), file + SMK_BACKUP_SAID);
+    return ed25519_sign(id_private, signed_text(file, text), file + SMK_BACKUP_SIGNED_PART);
 }
 
 bool smk_backup_is_label(struct bytes text)
@@ -69,7 +69,7 @@ enum err smk_backup_read(struct bytes file, struct smk_backup *out)
     read_bytes(&r, h.id_pub, 32);
     read_bytes(&r, h.domain_id, ID_SIZE);
     h.time = read_u64(&r);
-    TRY(ed25519_verify(h.id_pub, signed_text(at, text), at + SMK_BACKUP_SAID) == ERR_OK
+    TRY(ed25519_verify(h.id_pub, signed_text(at, text), at + SMK_BACKUP_SIGNED_PART) == ERR_OK
             ? ERR_OK
             : ERR_BAD_TAG);
     read_label(&r, h.cluster, LIMIT_LABEL);

@@ -9,8 +9,8 @@
 
 #define SMK_BACKUP_HEAD 192u
 #define SMK_BACKUP_BOX 336u /* size of the sealed keys (sks/smk/box.h) */
-#define SMK_BACKUP_SAID (SMK_BACKUP_HEAD + SMK_BACKUP_BOX)
-#define SMK_BACKUP (SMK_BACKUP_SAID + 64u)
+#define SMK_BACKUP_SIGNED_PART (SMK_BACKUP_HEAD + SMK_BACKUP_BOX)
+#define SMK_BACKUP (SMK_BACKUP_SIGNED_PART + 64u)
 
 struct smk_backup {
     uint8_t cluster_id[ID_SIZE], smk_id[ID_SIZE], backup_id[ID_SIZE];

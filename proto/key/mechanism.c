@@ -60,16 +60,25 @@ enum {
 };
 
 static const struct mechanism_row rows[ROWS] = {
-#define MECHANISM(name, does, use, keys, hash, parameter, result, least, most, approved)           \
-    { name,           #name, least,    most,        use,                                           \
+#define MECHANISM(name, does, use, keys, hash, parameter, result, min, max, approved)              \
+    { name,           #name, min,      max,         use,                                           \
       approved,       0,     { keys }, HASH_##hash, PARAMETER_##parameter,                         \
       RESULT_##result },
-#define SECRET(name, type, least, most, step, approved)                                            \
-    { name,          #name,          least,     most,           CKF_GENERATE, approved,            \
-      CKA_VALUE_LEN, { type, type }, HASH_NONE, PARAMETER_none, RESULT_CORE },
-#define PAIR(name, makes, type, needed, least, most, approved)                                     \
-    { name,       #name,  least,          most,      CKF_GENERATE_KEY_PAIR,                        \
-      approved,   needed, { type, type }, HASH_NONE, PARAMETER_none,                               \
+#define SECRET(name, type, min, max, step, approved)                                               \
+    { name,         #name,          min,           max,                                            \
+      CKF_GENERATE, approved,       CKA_VALUE_LEN, { type, type },                                 \
+      HASH_NONE,    PARAMETER_none, RESULT_CORE },
+#define PAIR(name, makes, type, needed, min, max, approved)                                        \
+    { name,                                                                                        \
+      #name,                                                                                       \
+      min,                                                                                         \
+      max,                                                                                         \
+      CKF_GENERATE_KEY_PAIR,                                                                       \
+      approved,                                                                                    \
+      needed,                                                                                      \
+      { type, type },                                                                              \
+      HASH_NONE,                                                                                   \
+      PARAMETER_none,                                                                              \
       RESULT_CORE },
 #include "proto/table/mechanism.def"
 };
@@ -137,14 +146,14 @@ bool mechanism_counter_lasts(const struct mechanism_ctr *p, uint64_t size)
 
 #define RSA_SIGNATURE 1024u
 
-size_t mechanism_signature_most(uint64_t number)
+size_t mechanism_max_signature(uint64_t number)
 {
     const struct mechanism_row *row = mechanism_find(number);
-    const size_t most = row != NULL ? pqc_result_most(row->key_type[0]) : 0;
-    return most > RSA_SIGNATURE ? most : RSA_SIGNATURE;
+    const size_t max = row != NULL ? pqc_max_result(row->key_type[0]) : 0;
+    return max > RSA_SIGNATURE ? max : RSA_SIGNATURE;
 }
 
-size_t mechanism_data_most(uint64_t number, bool decrypts)
+size_t mechanism_max_input(uint64_t number, bool decrypts)
 {
     const struct mechanism_row *row = decrypts ? mechanism_find(number) : NULL;
     const bool grown =
@@ -152,14 +161,14 @@ size_t mechanism_data_most(uint64_t number, bool decrypts)
     return LIMIT_DATA + (grown ? LIMIT_DATA_ADDED : 0);
 }
 
-size_t mechanism_stream_most(uint64_t number, bool decrypts)
+size_t mechanism_max_stream(uint64_t number, bool decrypts)
 {
     switch (number) {
         case CKM_AES_CTR: return LIMIT_DATA_STREAM;
         case CKM_AES_XTS: return LIMIT_DATA_XTS;
         case CKM_AES_GCM:
         case CKM_AES_CCM: return LIMIT_DATA_STREAM + (decrypts ? LIMIT_DATA_ADDED : 0);
-        default: return mechanism_data_most(number, decrypts);
+        default: return mechanism_max_input(number, decrypts);
     }
 }
 

@@ -81,11 +81,11 @@ bool mechanism_counter_add(uint8_t block[16], unsigned bits, uint64_t blocks);
 /* Whether the counter covers `size` bytes without wrapping. */
 bool mechanism_counter_lasts(const struct mechanism_ctr *p, uint64_t size);
 /* Returns the size of this mechanism's longest signature, with any key. */
-size_t mechanism_signature_most(uint64_t number);
+size_t mechanism_max_signature(uint64_t number);
 /* Returns the maximum input of one request. Decryption also allows for the tag or padding. */
-size_t mechanism_data_most(uint64_t number, bool decrypts);
+size_t mechanism_max_input(uint64_t number, bool decrypts);
 /* Returns the maximum input of a cipher operation that the client splits into several requests. */
-size_t mechanism_stream_most(uint64_t number, bool decrypts);
+size_t mechanism_max_stream(uint64_t number, bool decrypts);
 /* Returns the abilities (proto/key/pqc.h) that a core needs for the keys that this mechanism uses
  * or generates, or 0 if none. */
 unsigned mechanism_needs(uint64_t number);

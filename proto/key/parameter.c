@@ -76,7 +76,7 @@ static enum err add_u32(struct buf *out, size_t n)
 #define U64(field) TRY(add_u64(out, p->field));
 #define U32(field) TRY(add_u32(out, p->field));
 #define WITHIN(field, ...) U32(field)
-#define BYTES(field, most)                                                                         \
+#define BYTES(field, max)                                                                          \
     TRY(add_u32(out, p->field.size));                                                              \
     REST(field)
 #define COUNTED BYTES

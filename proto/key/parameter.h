@@ -22,8 +22,8 @@ enum mechanism_parameter {
 #define U64(field) uint64_t field;
 #define U32(field) uint32_t field;
 #define WITHIN(field, ...) uint32_t field;
-#define BYTES(field, most) struct bytes field;
-#define COUNTED(field, most) struct bytes field;
+#define BYTES(field, max) struct bytes field;
+#define COUNTED(field, max) struct bytes field;
 #define BLOCK(field) const uint8_t *field; /* 16 bytes */
 #define FLAG(field) bool field;
 #define ZEROS

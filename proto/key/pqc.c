@@ -56,13 +56,13 @@ bool pqc_is_type(uint64_t key_type)
     return pqc_needs(key_type) != 0;
 }
 
-size_t pqc_result_most(uint64_t key_type)
+size_t pqc_max_result(uint64_t key_type)
 {
-    size_t most = 0;
+    size_t max = 0;
     for (size_t i = 0; i < ROWS; i++) {
-        if (rows[i].key_type == key_type && rows[i].result_size > most) {
-            most = rows[i].result_size;
+        if (rows[i].key_type == key_type && rows[i].result_size > max) {
+            max = rows[i].result_size;
         }
     }
-    return most;
+    return max;
 }

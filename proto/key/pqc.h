@@ -12,8 +12,8 @@ enum pqc_ability { PQC_ML_KEM = 1, PQC_ML_DSA = 2, PQC_SLH_DSA = 4, PQC_ALL = 7 
 
 #define PQC_PRIVATE_MAX 128u
 #define PQC_PUBLIC_MAX 2592u
-#define PQC_SENT_MAX 1568u /* largest encapsulation ciphertext */
-#define PQC_SECRET 32u     /* size of an ML-KEM shared secret */
+#define PQC_CIPHERTEXT_MAX 1568u /* largest encapsulation ciphertext */
+#define PQC_SECRET 32u           /* size of an ML-KEM shared secret */
 #define PQC_CONTEXT_MAX 255u
 #define PQC_OID 9u
 
@@ -31,6 +31,6 @@ bool pqc_is_type(uint64_t key_type);
 /* Returns the enum pqc_ability that this key type requires, or 0 if every core supports it. */
 unsigned pqc_needs(uint64_t key_type);
 /* Returns the largest signature or ciphertext size among this key type's parameter sets. */
-size_t pqc_result_most(uint64_t key_type);
+size_t pqc_max_result(uint64_t key_type);
 
 #endif

@@ -30,8 +30,8 @@ enum err search_template(struct bytes list, struct buf *out)
 {
     for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
         const struct bytes value = search_value(list, i);
-        const size_t most = i == SEARCH_CLASS ? sizeof(uint64_t) : LIMIT_SEARCH_VALUE;
-        if (value.size == 0 || value.size > most) {
+        const size_t max_size = i == SEARCH_CLASS ? sizeof(uint64_t) : LIMIT_SEARCH_VALUE;
+        if (value.size == 0 || value.size > max_size) {
             continue;
         }
         TRY(template_put(out, search_type(i), value));

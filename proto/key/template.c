@@ -82,7 +82,7 @@ enum err template_get_bool(struct bytes list, uint32_t type, bool *out)
 
 /* Finds the offset of this type's entry, or where to insert it. *size receives the existing entry's
  * size, or 0 if there is none. */
-static enum err find_place(struct bytes list, uint32_t type, size_t *place, size_t *size)
+static enum err find_offset(struct bytes list, uint32_t type, size_t *offset, size_t *size)
 {
     struct template_entry entry = { 0 };
     size_t at = 0;
@@ -91,31 +91,31 @@ static enum err find_place(struct bytes list, uint32_t type, size_t *place, size
         const size_t start = at;
         TRY(template_next(list, &at, &entry));
         if (entry.type >= type) {
-            *place = start;
+            *offset = start;
             *size = entry.type == type ? at - start : 0;
             return ERR_OK;
         }
     }
-    *place = list.size;
+    *offset = list.size;
     return ERR_OK;
 }
 
 enum err template_put(struct buf *list, uint32_t type, struct bytes value)
 {
-    size_t place = 0;
+    size_t offset = 0;
     size_t old = 0;
-    TRY(find_place(buf_bytes(list), type, &place, &old));
-    const size_t fresh = ENTRY_HEAD + value.size;
+    TRY(find_offset(buf_bytes(list), type, &offset, &old));
+    const size_t new_size = ENTRY_HEAD + value.size;
     uint8_t *end = NULL;
-    TRY(buf_reserve(list, fresh, LIMIT_BLOB, &end));
-    uint8_t *at = list->data + place;
-    memmove(at + fresh, at + old, list->size - place - old);
+    TRY(buf_reserve(list, new_size, LIMIT_BLOB, &end));
+    uint8_t *at = list->data + offset;
+    memmove(at + new_size, at + old, list->size - offset - old);
     put_u32(at, type);
     put_u32(at + 4, (uint32_t)value.size);
     if (value.size > 0) {
         memcpy(at + ENTRY_HEAD, value.data, value.size);
     }
-    list->size = list->size - old + fresh;
+    list->size = list->size - old + new_size;
     return ERR_OK;
 }
 
@@ -134,11 +134,11 @@ enum err template_put_bool(struct buf *list, uint32_t type, bool value)
 
 enum err template_remove(struct buf *list, uint32_t type)
 {
-    size_t place = 0;
+    size_t offset = 0;
     size_t old = 0;
-    TRY(find_place(buf_bytes(list), type, &place, &old));
+    TRY(find_offset(buf_bytes(list), type, &offset, &old));
     if (old > 0) {
-        memmove(list->data + place, list->data + place + old, list->size - place - old);
+        memmove(list->data + offset, list->data + offset + old, list->size - offset - old);
         list->size -= old;
     }
     return ERR_OK;

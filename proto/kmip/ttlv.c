@@ -138,16 +138,16 @@ void ttlv_put_text(struct ttlv_writer *w, uint32_t tag, const char *text)
     ttlv_put(w, tag, TTLV_TEXT, bytes_of_text(text));
 }
 
-struct ttlv ttlv_of_number(unsigned type, uint64_t number, uint8_t room[8])
+struct ttlv ttlv_of_number(unsigned type, uint64_t number, uint8_t buffer[8])
 {
-    put_big(room, size_of(type), number);
-    return (struct ttlv){ 0, type, { room, size_of(type) } };
+    put_big(buffer, size_of(type), number);
+    return (struct ttlv){ 0, type, { buffer, size_of(type) } };
 }
 
 void ttlv_put_number(struct ttlv_writer *w, uint32_t tag, uint64_t number)
 {
-    uint8_t room[8];
-    ttlv_put(w, tag, type_of(tag), ttlv_of_number(type_of(tag), number, room).value);
+    uint8_t buffer[8];
+    ttlv_put(w, tag, type_of(tag), ttlv_of_number(type_of(tag), number, buffer).value);
 }
 
 size_t ttlv_begin(struct ttlv_writer *w, uint32_t tag)

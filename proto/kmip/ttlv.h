@@ -58,7 +58,7 @@ void ttlv_copy(struct ttlv_writer *w, struct ttlv item); /* skips an absent item
 void ttlv_put_text(struct ttlv_writer *w, uint32_t tag, const char *text);
 void ttlv_put_number(struct ttlv_writer *w, uint32_t tag, uint64_t number); /* typed by tag.def */
 /* Returns an untagged item for a number, whose value is encoded in `buffer`. */
-struct ttlv ttlv_of_number(unsigned type, uint64_t number, uint8_t room[8]);
+struct ttlv ttlv_of_number(unsigned type, uint64_t number, uint8_t buffer[8]);
 /* Opens a structure, which ttlv_end closes. */
 size_t ttlv_begin(struct ttlv_writer *w, uint32_t tag);
 void ttlv_end(struct ttlv_writer *w, size_t begin);

@@ -195,9 +195,9 @@ static struct bytes statement(const struct ped_request *r, uint8_t out[STATEMENT
 
 enum err ped_request_sign(struct ped_request *r, const uint8_t id_private[32])
 {
-    uint8_t said[STATEMENT];
+    uint8_t signed_bytes[STATEMENT];
     TRY(ed25519_public(id_private, r->head.core_key));
-    return ed25519_sign(id_private, statement(r, said), r->head.signature);
+    return ed25519_sign(id_private, statement(r, signed_bytes), r->head.signature);
 }
 
 enum err ped_request_encode(const struct ped_request *r, struct buf *out)
@@ -209,7 +209,7 @@ enum err ped_request_encode(const struct ped_request *r, struct buf *out)
 
 enum err ped_request_decode(struct bytes in, struct ped_request *out)
 {
-    uint8_t said[STATEMENT];
+    uint8_t signed_bytes[STATEMENT];
     if (in.size < sizeof out->head) {
         return ERR_MALFORMED;
     }
@@ -226,7 +226,7 @@ enum err ped_request_decode(struct bytes in, struct ped_request *out)
         out->text[i] = (char)in.data[i];
     }
     out->text[in.size] = '\0';
-    return ed25519_verify(out->head.core_key, statement(out, said), out->head.signature);
+    return ed25519_verify(out->head.core_key, statement(out, signed_bytes), out->head.signature);
 }
 
 enum err ped_answer_seal(const struct ped_request *r,

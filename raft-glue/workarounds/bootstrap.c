@@ -7,38 +7,38 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void *take(void *data, size_t size)
+static void *heap_malloc(void *data, size_t size)
 {
     (void)data;
     return calloc(1, size);
 }
 
-static void *take_many(void *data, size_t count, size_t size)
+static void *heap_calloc(void *data, size_t count, size_t size)
 {
     (void)data;
     return calloc(count, size);
 }
 
-static void *take_more(void *data, void *p, size_t size)
+static void *heap_realloc(void *data, void *p, size_t size)
 {
     (void)data;
     return realloc(p, size);
 }
 
-static void *take_aligned(void *data, size_t alignment, size_t size)
+static void *heap_aligned_alloc(void *data, size_t alignment, size_t size)
 {
     (void)data;
     void *p = aligned_alloc(alignment, size);
     return p != NULL ? memset(p, 0, size) : NULL;
 }
 
-static void give(void *data, void *p)
+static void heap_free(void *data, void *p)
 {
     (void)data;
     free(p);
 }
 
-static void give_aligned(void *data, size_t alignment, void *p)
+static void heap_aligned_free(void *data, size_t alignment, void *p)
 {
     (void)data;
     (void)alignment;
@@ -59,8 +59,10 @@ static int bootstrap(struct raft *raft, raft_id id, const char *address)
 
 int bootstrap_alone(struct raft *raft, raft_id id, const char *address, bool clean)
 {
-    static struct raft_heap zeroed = { NULL,      take,         give,        take_many,
-                                       take_more, take_aligned, give_aligned };
+    static struct raft_heap zeroed = {
+        NULL,         heap_malloc,        heap_free,        heap_calloc,
+        heap_realloc, heap_aligned_alloc, heap_aligned_free
+    };
     if (!clean) {
         return bootstrap(raft, id, address);
     }

@@ -31,7 +31,7 @@ bool workarounds_copy_configuration(const struct raft_configuration *from,
  * not undo it if its entry is truncated. It is therefore marked as uncommitted until it is applied.
  * The previous one is committed, since changes never overlap. Entry 1 is the same everywhere, and
  * whatever a snapshot covers is committed. */
-void workarounds_divergence_change(struct workarounds *f)
+void workarounds_mark_config_uncommitted(struct workarounds *f)
 {
     struct raft *r = f->raft;
     const raft_index last = raft_last_index(r);
@@ -76,7 +76,7 @@ static void settle_covered_change(struct workarounds *f)
     }
 }
 
-void workarounds_keep_change(struct workarounds *f)
+void workarounds_save_committed_config(struct workarounds *f)
 {
     const struct raft *r = f->raft;
     settle_covered_change(f);
@@ -109,7 +109,7 @@ raft_index workarounds_truncates_from(const struct raft *r, const struct raft_ap
 
 /* B12: undoes the uncommitted configuration that this message is about to truncate, if the previous
  * one's entry has been compacted. libraft would crash reading that entry. */
-void workarounds_roll_back(struct workarounds *f, const struct raft_append_entries *a)
+void workarounds_revert_config(struct workarounds *f, const struct raft_append_entries *a)
 {
     struct raft *r = f->raft;
     if (libraft_uncommitted_change(r) == 0 ||

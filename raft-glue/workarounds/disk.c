@@ -18,8 +18,8 @@ struct workarounds_append {
     raft_term term;  /* the current term at submission */
     raft_index last; /* index of the last entry in this write */
     uint64_t since_ms;
-    raft_index cut;       /* index of a directly preceding truncation, or 0 */
-    uint64_t truncations; /* the number of truncations before this write */
+    raft_index truncated_at; /* index of a directly preceding truncation, or 0 */
+    uint64_t truncations;    /* the number of truncations before this write */
 };
 
 static struct workarounds *of(struct raft_io *io)
@@ -71,7 +71,7 @@ static bool indexes_are_right(struct workarounds *f,
 
 /* B5: raft_uv silently truncates an open segment at the first damaged byte, losing acknowledged
  * entries. This is detected if the store has applied more than the log holds. */
-static bool has_its_end(struct workarounds *f, raft_index last)
+static bool log_covers_store(struct workarounds *f, raft_index last)
 {
     if (last >= f->store_index || !workarounds_act(f, WORKAROUND_LOG_END)) {
         return true;
@@ -113,7 +113,8 @@ int workarounds_load(struct raft_io *io,
         return rc;
     }
     if ((*snapshot != NULL && !workarounds_check_snapshot(f, *snapshot)) ||
-        !indexes_are_right(f, *start, *entries, *count) || !has_its_end(f, *start + *count - 1) ||
+        !indexes_are_right(f, *start, *entries, *count) ||
+        !log_covers_store(f, *start + *count - 1) ||
         !term_is_possible(f, *term, *entries, *count)) {
         free_entries(*entries, *count);
         workarounds_free_snapshot(*snapshot);
@@ -229,10 +230,10 @@ static void check_written(struct workarounds *f, int status)
 
 /* B7: raft_uv truncates on a thread and does not report a failure. Entries acknowledged from now on
  * would follow a stale tail, and be lost at the next start. */
-static void check_cut(struct workarounds *f, const struct workarounds_append *a)
+static void check_truncated(struct workarounds *f, const struct workarounds_append *a)
 {
-    if (a->cut != 0 && f->is_cut != NULL && !f->is_cut(f->arg, a->cut) &&
-        workarounds_act(f, WORKAROUND_CUT_ERROR)) {
+    if (a->truncated_at != 0 && f->is_truncated != NULL &&
+        !f->is_truncated(f->arg, a->truncated_at) && workarounds_act(f, WORKAROUND_CUT_ERROR)) {
         workarounds_die(f, "raft: the log could not be truncated");
     }
 }
@@ -242,7 +243,7 @@ static void on_appended(struct raft_io_append *req, int status)
     struct workarounds_append *a = req->data;
     struct workarounds *f = a->workarounds;
     check_written(f, status);
-    check_cut(f, a);
+    check_truncated(f, a);
     unlink_append(f, a);
     f->truncating = f->truncating && a->truncations != f->truncations;
     f->in_append = true;
@@ -276,8 +277,8 @@ int workarounds_append(struct raft_io *io,
     a->last = f->next_index + count - 1;
     a->since_ms = workarounds_awake_ms(f);
     a->truncations = f->truncations;
-    a->cut = f->cut;
-    f->cut = 0;
+    a->truncated_at = f->truncated_at;
+    f->truncated_at = 0;
     if (a->last != raft_last_index(f->raft)) {
         workarounds_die(f, "raft: the logs on disk and in memory end at different indexes");
     }
@@ -295,11 +296,11 @@ int workarounds_append(struct raft_io *io,
 int workarounds_truncate(struct raft_io *io, raft_index index)
 {
     struct workarounds *f = of(io);
-    workarounds_note_cut(f, index);
+    workarounds_note_truncation(f, index);
     if (f->inner.truncate(io, index) != 0) {
         workarounds_die(f, "raft: a truncation could not be submitted");
     }
-    f->next_index = f->cut = index;
+    f->next_index = f->truncated_at = index;
     f->truncations++;
     f->truncating = true; /* cleared when the next append completes */
     return 0;
@@ -307,7 +308,7 @@ int workarounds_truncate(struct raft_io *io, raft_index index)
 
 /* -- a stalled disk -------------------------------------------------------------------- */
 
-#define TICK_MOST_MS 1000u
+#define TICK_MAX_MS 1000u
 
 /* A process that was frozen (by a signal or a paused container) sees the time jump before it sees
  * the writes that completed meanwhile. So between two ticks a write ages by at most one second, or
@@ -315,9 +316,9 @@ int workarounds_truncate(struct raft_io *io, raft_index index)
 uint64_t workarounds_awake_ms(const struct workarounds *f)
 {
     const uint64_t two_ms = 2 * (uint64_t)libraft_heartbeat_ms(f->raft);
-    const uint64_t most_ms = two_ms > TICK_MOST_MS ? two_ms : TICK_MOST_MS;
+    const uint64_t max_ms = two_ms > TICK_MAX_MS ? two_ms : TICK_MAX_MS;
     const uint64_t passed = workarounds_now_ms(f) - f->tick_ms;
-    return f->awake_ms + (passed < most_ms ? passed : most_ms);
+    return f->awake_ms + (passed < max_ms ? passed : max_ms);
 }
 
 static uint64_t oldest_write_ms(const struct workarounds *f)
@@ -332,7 +333,7 @@ bool workarounds_disk_is_late(const struct workarounds *f)
 
 /* B7: exits if a log or snapshot write has stalled. A snapshot write that never completes would let
  * the log grow and keep the leader's proposals waiting. */
-void workarounds_watch_disk(struct workarounds *f)
+void workarounds_check_disk_stall(struct workarounds *f)
 {
     f->awake_ms = workarounds_awake_ms(f);
     f->tick_ms = workarounds_now_ms(f);

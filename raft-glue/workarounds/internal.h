@@ -32,7 +32,7 @@ int workarounds_append(struct raft_io *io,
                        unsigned count,
                        raft_io_append_cb cb);
 int workarounds_truncate(struct raft_io *io, raft_index index);
-void workarounds_watch_disk(struct workarounds *f);
+void workarounds_check_disk_stall(struct workarounds *f);
 /* Whether the oldest pending write is so late that another member should lead. */
 bool workarounds_disk_is_late(const struct workarounds *f);
 uint64_t workarounds_awake_ms(const struct workarounds *f); /* the clock that times writes */
@@ -73,35 +73,35 @@ void workarounds_drop_snapshot(struct raft_install_snapshot *s);
 bool workarounds_check_snapshot(struct workarounds *f, const struct raft_snapshot *s);
 void workarounds_free_snapshot(struct raft_snapshot *s);
 /* For a follower whose snapshot is due: called before and after libraft receives a message. */
-void workarounds_gather(struct workarounds *f, struct raft_append_entries *a);
-void workarounds_prime(struct workarounds *f, struct raft_append_entries *a);
-void workarounds_unprime(struct workarounds *f);
+void workarounds_pause_for_snapshot(struct workarounds *f, struct raft_append_entries *a);
+void workarounds_begin_reapply(struct workarounds *f, struct raft_append_entries *a);
+void workarounds_end_reapply(struct workarounds *f);
 
 /* raft-glue/workarounds/change.c */
-void workarounds_divergence_change(struct workarounds *f);
-void workarounds_keep_change(struct workarounds *f);
+void workarounds_mark_config_uncommitted(struct workarounds *f);
+void workarounds_save_committed_config(struct workarounds *f);
 /* Returns the index from which this message will make libraft truncate its log, or 0. */
 raft_index workarounds_truncates_from(const struct raft *r, const struct raft_append_entries *a);
-void workarounds_roll_back(struct workarounds *f, const struct raft_append_entries *a);
+void workarounds_revert_config(struct workarounds *f, const struct raft_append_entries *a);
 bool workarounds_copy_configuration(const struct raft_configuration *from,
                                     struct raft_configuration *to);
 
 /* raft-glue/workarounds/quarantine.c */
 /* After loading, compares the disk's contents with the saved rollback detection state. */
-void workarounds_remember(struct workarounds *f);
+void workarounds_check_own_rollback(struct workarounds *f);
 /* Whether rollback quarantine allows server `id` to vote or be elected in this term. */
 bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term);
 /* B23: libraft adopts any term that it receives, and cannot go past the maximum. One compromised
  * member or one edited disk could otherwise prevent all future elections. */
-void workarounds_evaluate_term(struct workarounds *f, struct raft_message *m);
-void workarounds_evaluate_request(struct workarounds *f, struct raft_request_vote *v);
+void workarounds_filter_term(struct workarounds *f, struct raft_message *m);
+void workarounds_filter_vote_request(struct workarounds *f, struct raft_request_vote *v);
 bool workarounds_counts_vote(struct workarounds *f, const struct raft_message *m);
 bool workarounds_asks_for_vote(struct workarounds *f, const struct raft_message *m);
 /* Returns true if this member was rolled back and must not campaign yet. */
 bool workarounds_hold_campaign(struct workarounds *f);
 void workarounds_note_sender(struct workarounds *f, const struct raft_message *m);
-void workarounds_note_cut(struct workarounds *f, raft_index from);
+void workarounds_note_truncation(struct workarounds *f, raft_index from);
 void workarounds_forget_match(struct workarounds *f, const struct raft_message *m);
-void workarounds_rise(struct workarounds *f);
+void workarounds_raise_term(struct workarounds *f);
 
 #endif

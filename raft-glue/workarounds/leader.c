@@ -17,7 +17,7 @@ void workarounds_forget_silent(struct workarounds *f)
 
 /* Returns the delay before this voter campaigns: one heartbeat for the first remaining voter, and
  * two more for each one ahead of it, so that two rarely campaign at once. */
-static raft_time turn_ms(const struct raft *r, raft_id lost)
+static raft_time campaign_delay_ms(const struct raft *r, raft_id lost)
 {
     raft_time before = 0;
     for (unsigned i = 0; i < libraft_server_count(r); i++) {
@@ -34,5 +34,5 @@ void workarounds_lost(struct workarounds *f, raft_id id)
         return;
     }
     libraft_forget_leader(r);
-    libraft_campaign_within(r, turn_ms(r, id));
+    libraft_campaign_within(r, campaign_delay_ms(r, id));
 }

@@ -28,11 +28,11 @@ void workarounds_claim(struct workarounds *f, struct rollback_claim *out)
                                     .vote = libraft_voted_for(f->raft),
                                     .stored = last_stored(f) };
     if (self != NULL) {
-        out->cut = self->most.cut;
+        out->truncation = self->highest.truncation;
     }
 }
 
-static void keep(struct workarounds *f)
+static void save(struct workarounds *f)
 {
     if (f->keep_rollback != NULL) {
         f->keep_rollback(f->arg);
@@ -40,62 +40,62 @@ static void keep(struct workarounds *f)
 }
 
 /* Updates and returns this member's row, or NULL if 32 others fill the table. */
-static struct rollback_row *see_self(struct workarounds *f)
+static struct rollback_row *update_self(struct workarounds *f)
 {
     struct rollback_row *self = rollback_row(&f->rollback, libraft_id(f->raft));
     struct rollback_claim now;
     if (self != NULL) {
         workarounds_claim(f, &now);
-        rollback_see_self(&f->rollback, self, &now);
+        rollback_update_self(&f->rollback, self, &now);
     }
     return self;
 }
 
-void workarounds_remember(struct workarounds *f)
+void workarounds_check_own_rollback(struct workarounds *f)
 {
     struct rollback_row *self = rollback_row(&f->rollback, libraft_id(f->raft));
     struct rollback_claim now;
     if (self == NULL) {
         return;
     }
-    const struct rollback_claim most = self->most;
+    const struct rollback_claim highest = self->highest;
     workarounds_claim(f, &now);
-    rollback_see_self(&f->rollback, self, &now);
-    if (rollback_reported(&f->rollback, self, &most) == ROLLBACK_WENT_BACK) {
-        keep(f);
+    rollback_update_self(&f->rollback, self, &now);
+    if (rollback_reported(&f->rollback, self, &highest) == ROLLBACK_DETECTED) {
+        save(f);
     }
 }
 
-enum rollback_news workarounds_reported(struct workarounds *f,
-                                        const struct rollback_claim *most,
-                                        raft_id from)
+enum rollback_event workarounds_reported(struct workarounds *f,
+                                         const struct rollback_claim *highest,
+                                         raft_id from)
 {
-    struct rollback_row *self = see_self(f);
+    struct rollback_row *self = update_self(f);
     if (self == NULL) {
         return ROLLBACK_NOTHING;
     }
-    const enum rollback_news news = rollback_reported(&f->rollback, self, most);
-    if (news == ROLLBACK_WENT_BACK) {
-        keep(f);
+    const enum rollback_event event = rollback_reported(&f->rollback, self, highest);
+    if (event == ROLLBACK_DETECTED) {
+        save(f);
     }
-    if (most->term > libraft_term(f->raft)) {
-        f->rise_to = most->term;
-        f->rise_from = from;
-        workarounds_rise(f);
+    if (highest->term > libraft_term(f->raft)) {
+        f->raise_to = highest->term;
+        f->raise_from = from;
+        workarounds_raise_term(f);
         workarounds_finish(f);
     }
-    return news;
+    return event;
 }
 
 /* Raises this member's term to one that it has forgotten, so that it keeps Raft's promise to reject
  * entries of older leaders. It injects a vote request for that term from the member that reported
  * it. The vote is not granted, but libraft adopts the term from any state. */
-void workarounds_rise(struct workarounds *f)
+void workarounds_raise_term(struct workarounds *f)
 {
     const struct raft *r = f->raft;
-    const struct raft_server *from = libraft_server(r, f->rise_from);
-    if (f->rise_to <= libraft_term(r) || from == NULL) {
-        f->rise_to = 0;
+    const struct raft_server *from = libraft_server(r, f->raise_from);
+    if (f->raise_to <= libraft_term(r) || from == NULL) {
+        f->raise_to = 0;
         return;
     }
     if (libraft_is_writing_snapshot(r) || !workarounds_act(f, WORKAROUND_BACK_TERM)) {
@@ -103,20 +103,20 @@ void workarounds_rise(struct workarounds *f)
     }
     struct raft_message m = { .type = RAFT_IO_REQUEST_VOTE, .server_id = from->id };
     m.server_address = from->address;
-    m.request_vote = (struct raft_request_vote){ .term = f->rise_to,
+    m.request_vote = (struct raft_request_vote){ .term = f->raise_to,
                                                  .candidate_id = from->id,
                                                  .disrupt_leader = true };
-    f->rise_to = 0;
+    f->raise_to = 0;
     f->recv(&f->io, &m);
 }
 
-void workarounds_note_cut(struct workarounds *f, raft_index from)
+void workarounds_note_truncation(struct workarounds *f, raft_index from)
 {
-    struct rollback_row *self = see_self(f);
-    const struct rollback_claim cut = { .cut = { libraft_term(f->raft), from } };
+    struct rollback_row *self = update_self(f);
+    const struct rollback_claim cut = { .truncation = { libraft_term(f->raft), from } };
     if (self != NULL) {
         rollback_note(&f->rollback, self, &cut);
-        keep(f);
+        save(f);
     }
 }
 
@@ -125,28 +125,28 @@ void workarounds_note_cut(struct workarounds *f, raft_index from)
 bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term)
 {
     struct rollback_row *row = rollback_find(&f->rollback, id);
-    if (row != NULL && row->back && id == libraft_id(f->raft)) {
-        (void)see_self(f);
+    if (row != NULL && row->quarantined && id == libraft_id(f->raft)) {
+        (void)update_self(f);
     }
     return rollback_may_vote(row, term);
 }
 
 /* If the candidate or this member is quarantined, makes the candidate's log look empty. libraft
  * then refuses the vote, but still replies with our term. */
-void workarounds_evaluate_request(struct workarounds *f, struct raft_request_vote *v)
+void workarounds_filter_vote_request(struct workarounds *f, struct raft_request_vote *v)
 {
-    const bool gives = workarounds_may_vote(f, libraft_id(f->raft), v->term) ||
-                       !workarounds_act(f, WORKAROUND_BACK_VOTE);
-    const bool takes = workarounds_may_vote(f, v->candidate_id, v->term) ||
-                       !workarounds_act(f, WORKAROUND_BACK_COUNT);
-    if (!gives || !takes) {
+    const bool may_vote = workarounds_may_vote(f, libraft_id(f->raft), v->term) ||
+                          !workarounds_act(f, WORKAROUND_BACK_VOTE);
+    const bool may_be_elected = workarounds_may_vote(f, v->candidate_id, v->term) ||
+                                !workarounds_act(f, WORKAROUND_BACK_COUNT);
+    if (!may_vote || !may_be_elected) {
         v->last_log_index = 0;
         v->last_log_term = 0;
     }
 }
 
 /* Returns the term that this member is campaigning for, which is the next one during a pre-vote. */
-static raft_term asked_term(const struct raft *r)
+static raft_term campaign_term(const struct raft *r)
 {
     const bool pre = libraft_state(r) == RAFT_CANDIDATE && libraft_candidate_in_pre_vote(r);
     return libraft_term(r) + (pre ? 1 : 0);
@@ -154,7 +154,7 @@ static raft_term asked_term(const struct raft *r)
 
 bool workarounds_counts_vote(struct workarounds *f, const struct raft_message *m)
 {
-    const raft_term term = asked_term(f->raft);
+    const raft_term term = campaign_term(f->raft);
     if (!m->request_vote_result.vote_granted) {
         return true;
     }
@@ -178,7 +178,7 @@ bool workarounds_hold_campaign(struct workarounds *f)
            workarounds_act(f, WORKAROUND_BACK_VOTE);
 }
 
-bool workarounds_takes_term(struct workarounds *f, raft_term term)
+bool workarounds_accepts_term(struct workarounds *f, raft_term term)
 {
     const raft_term now = libraft_term(f->raft);
     return term <= now || term - now < LIMIT_TERM_JUMP || !workarounds_act(f, WORKAROUND_TERM_JUMP);
@@ -198,10 +198,10 @@ static raft_term *term_in(struct raft_message *m)
 }
 
 /* Replaces an implausible term with 0, so that libraft itself refuses and frees the message. */
-void workarounds_evaluate_term(struct workarounds *f, struct raft_message *m)
+void workarounds_filter_term(struct workarounds *f, struct raft_message *m)
 {
     raft_term *term = term_in(m);
-    if (term != NULL && !workarounds_takes_term(f, *term)) {
+    if (term != NULL && !workarounds_accepts_term(f, *term)) {
         *term = 0;
     }
 }
@@ -265,9 +265,10 @@ void workarounds_forget_match(struct workarounds *f, const struct raft_message *
     if (libraft_state(r) != RAFT_LEADER || a->term != libraft_term(r) || a->rejected == 0) {
         return;
     }
-    const raft_index least =
+    const raft_index max_match =
         a->rejected - 1 < a->last_log_index ? a->rejected - 1 : a->last_log_index;
-    if (libraft_match_index(r, m->server_id) > least && workarounds_act(f, WORKAROUND_BACK_MATCH)) {
-        libraft_set_match_index(f->raft, libraft_server(r, m->server_id), least);
+    if (libraft_match_index(r, m->server_id) > max_match &&
+        workarounds_act(f, WORKAROUND_BACK_MATCH)) {
+        libraft_set_match_index(f->raft, libraft_server(r, m->server_id), max_match);
     }
 }

@@ -77,7 +77,7 @@ static void drop_other_indexes(struct workarounds *f, struct raft_append_entries
 }
 
 /* C21: refuses entries while overloaded, since committed ones queue in memory for the applier. */
-static void spare_applier(struct workarounds *f, struct raft_append_entries *a)
+static void drop_if_overloaded(struct workarounds *f, struct raft_append_entries *a)
 {
     if (a->n_entries > 0 && f->overloaded(f->arg) &&
         workarounds_act(f, WORKAROUND_APPLIER_BEHIND)) {
@@ -117,11 +117,11 @@ static void admit_entries(struct workarounds *f, struct raft_append_entries *a)
 {
     drop_other_indexes(f, a);
     cut_to_log_start(f, a);
-    spare_applier(f, a);
+    drop_if_overloaded(f, a);
     drop_referenced(f, a);
-    workarounds_gather(f, a);
+    workarounds_pause_for_snapshot(f, a);
     truncate_later(f, a);
-    workarounds_roll_back(f, a);
+    workarounds_revert_config(f, a);
     bound_commit(f, a);
 }
 
@@ -145,7 +145,7 @@ static void hold_early_ack(struct workarounds *f, struct raft_append_entries_res
 /* -- votes ---------------------------------------------------------------------------------- */
 
 /* B4: whether a vote request names a candidate other than its authenticated sender. */
-static bool is_another(struct workarounds *f, const struct raft_message *m)
+static bool candidate_is_not_sender(struct workarounds *f, const struct raft_message *m)
 {
     return m->request_vote.candidate_id != m->server_id && workarounds_act(f, WORKAROUND_CANDIDATE);
 }
@@ -174,10 +174,10 @@ bool workarounds_hold_installing(struct workarounds *f)
 static bool admit_vote(struct workarounds *f, struct raft_message *m)
 {
     struct raft_request_vote *v = &m->request_vote;
-    if (is_another(f, m)) {
+    if (candidate_is_not_sender(f, m)) {
         return false;
     }
-    workarounds_evaluate_request(f, v);
+    workarounds_filter_vote_request(f, v);
     return !workarounds_hold_installing(f) && !vote_is_double(f, v);
 }
 
@@ -187,7 +187,7 @@ static bool has_unwritten(struct workarounds *f)
     return f->appends != NULL && workarounds_act(f, WORKAROUND_TIMEOUT_NOW);
 }
 
-static bool admit_order(struct workarounds *f)
+static bool admit_timeout_now(struct workarounds *f)
 {
     return !f->abstains && !workarounds_hold_installing(f) && !workarounds_hold_campaign(f) &&
            !has_unwritten(f);
@@ -210,7 +210,7 @@ static bool writes_term_or_vote(const struct raft *r, const struct raft_message 
 
 /* B7: terms and votes are written on the loop thread. With a stalled disk that would block every
  * timer, including the watchdog's (DISK_STALL). */
-static bool is_deaf(struct workarounds *f, const struct raft_message *m)
+static bool would_block_on_disk(struct workarounds *f, const struct raft_message *m)
 {
     return workarounds_disk_is_late(f) && writes_term_or_vote(f->raft, m) &&
            workarounds_act(f, WORKAROUND_LATE_DEAF);
@@ -230,7 +230,7 @@ static void drop(struct raft_message *m)
 /* Returns false if the message was dropped. */
 static bool admit(struct workarounds *f, struct raft_message *m)
 {
-    if (is_deaf(f, m)) {
+    if (would_block_on_disk(f, m)) {
         drop(m);
         return false;
     }
@@ -244,7 +244,7 @@ static bool admit(struct workarounds *f, struct raft_message *m)
         case RAFT_IO_REQUEST_VOTE_RESULT: return workarounds_counts_vote(f, m);
         case RAFT_IO_INSTALL_SNAPSHOT:
             return workarounds_admit_snapshot(f, &m->install_snapshot, m->server_id);
-        case RAFT_IO_TIMEOUT_NOW: return admit_order(f);
+        case RAFT_IO_TIMEOUT_NOW: return admit_timeout_now(f);
         default: return false;
     }
 }
@@ -252,13 +252,14 @@ static bool admit(struct workarounds *f, struct raft_message *m)
 /* B20: libraft lets a server vote only if its own log makes it a voter. If a promotion commits
  * without the promoted server, losing one more voter stops the cluster although a majority is
  * alive. The candidate, whose log is at least as new, should decide whose vote counts. */
-static const struct raft_server *delegate_vote(struct workarounds *f, const struct raft_message *m)
+static const struct raft_server *find_temporary_voter(struct workarounds *f,
+                                                      const struct raft_message *m)
 {
     const struct raft_configuration *c = libraft_configuration(f->raft);
     for (unsigned i = 0; m->type == RAFT_IO_REQUEST_VOTE && i < c->n; i++) {
-        const bool stands_by =
+        const bool is_non_voter =
             c->servers[i].id == libraft_id(f->raft) && c->servers[i].role != RAFT_VOTER;
-        if (stands_by && workarounds_act(f, WORKAROUND_STANDBY_VOTES)) {
+        if (is_non_voter && workarounds_act(f, WORKAROUND_STANDBY_VOTES)) {
             workarounds_forget_silent(f);
             return &c->servers[i];
         }
@@ -268,27 +269,27 @@ static const struct raft_server *delegate_vote(struct workarounds *f, const stru
 
 static void receive(struct workarounds *f, struct raft_message *m)
 {
-    const struct raft_server *delegation = delegate_vote(f, m);
-    const int role = delegation != NULL ? delegation->role : 0;
-    if (delegation != NULL) {
-        libraft_set_role(f->raft, delegation, RAFT_VOTER);
+    const struct raft_server *self = find_temporary_voter(f, m);
+    const int role = self != NULL ? self->role : 0;
+    if (self != NULL) {
+        libraft_set_role(f->raft, self, RAFT_VOTER);
     }
     f->in_recv = m->type == RAFT_IO_APPEND_ENTRIES || m->type == RAFT_IO_INSTALL_SNAPSHOT;
     if (m->type == RAFT_IO_APPEND_ENTRIES) {
-        workarounds_prime(f, &m->append_entries);
+        workarounds_begin_reapply(f, &m->append_entries);
     }
     f->recv(&f->io, m);
-    workarounds_unprime(f);
+    workarounds_end_reapply(f);
     f->in_recv = false;
-    if (delegation != NULL) {
-        libraft_set_role(f->raft, delegation, role);
+    if (self != NULL) {
+        libraft_set_role(f->raft, self, role);
     }
 }
 
 void workarounds_receive(struct raft_io *io, struct raft_message *m)
 {
     struct workarounds *f = (struct workarounds *)(void *)io;
-    workarounds_evaluate_term(f, m);
+    workarounds_filter_term(f, m);
     const bool entries = m->type == RAFT_IO_APPEND_ENTRIES;
     const raft_term term = entries ? m->append_entries.term : 0;
     workarounds_note_sender(f, m);

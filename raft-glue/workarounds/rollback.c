@@ -33,29 +33,30 @@ struct rollback_row *rollback_row(struct rollback *p, uint64_t raft_id)
 
 /* Whether a newer leader truncated what an older one wrote. That is not a loss, even if the member
  * crashed before the new entries reached its disk. */
-static bool was_cut(const struct rollback_claim *most, const struct rollback_claim *claim)
+static bool was_truncated(const struct rollback_claim *highest, const struct rollback_claim *claim)
 {
-    return claim->cut.index != 0 && claim->cut.term > most->stored.term &&
-           claim->stored.index + 1 >= claim->cut.index;
+    return claim->truncation.index != 0 && claim->truncation.term > highest->stored.term &&
+           claim->stored.index + 1 >= claim->truncation.index;
 }
 
-bool rollback_went_back(const struct rollback_claim *most, const struct rollback_claim *claim)
+bool rollback_lost_state(const struct rollback_claim *highest, const struct rollback_claim *claim)
 {
-    if (claim->term < most->term ||
-        (claim->term == most->term && most->vote != 0 && claim->vote != most->vote)) {
+    if (claim->term < highest->term ||
+        (claim->term == highest->term && highest->vote != 0 && claim->vote != highest->vote)) {
         return true;
     }
-    return rollback_before(claim->stored, most->stored) && !was_cut(most, claim);
+    return rollback_before(claim->stored, highest->stored) && !was_truncated(highest, claim);
 }
 
-bool rollback_is_level(const struct rollback_row *row)
+bool rollback_has_caught_up(const struct rollback_row *row)
 {
     return !rollback_before(row->last.stored, row->until);
 }
 
 bool rollback_may_vote(const struct rollback_row *row, uint64_t term)
 {
-    return row == NULL || !row->back || (rollback_is_level(row) && term > row->back_term);
+    return row == NULL || !row->quarantined ||
+           (rollback_has_caught_up(row) && term > row->return_term);
 }
 
 /* -- merging claims -- */
@@ -67,9 +68,9 @@ static uint64_t higher(uint64_t a, uint64_t b)
 
 static bool raise_point(struct rollback_point *to, struct rollback_point from)
 {
-    const bool news = rollback_before(*to, from);
-    *to = news ? from : *to;
-    return news;
+    const bool changed = rollback_before(*to, from);
+    *to = changed ? from : *to;
+    return changed;
 }
 
 static bool raise_vote(struct rollback_claim *to, const struct rollback_claim *from)
@@ -86,87 +87,91 @@ static bool raise_all(struct rollback_claim *to, const struct rollback_claim *fr
 {
     const bool voted = raise_vote(to, from);
     const bool stored = raise_point(&to->stored, from->stored);
-    const bool cut = raise_point(&to->cut, from->cut);
+    const bool cut = raise_point(&to->truncation, from->truncation);
     return voted || stored || cut;
 }
 
-static void send_back(struct rollback_row *row, const struct rollback_claim *most, uint64_t term)
+static void quarantine(struct rollback_row *row,
+                       const struct rollback_claim *highest,
+                       uint64_t term)
 {
-    row->back = true;
-    (void)raise_point(&row->until, most->stored);
-    row->back_term = higher(row->back_term, higher(most->term, term));
+    row->quarantined = true;
+    (void)raise_point(&row->until, highest->stored);
+    row->return_term = higher(row->return_term, higher(highest->term, term));
 }
 
-bool rollback_let_go(struct rollback *p, struct rollback_row *row)
+bool rollback_end_quarantine(struct rollback *p, struct rollback_row *row)
 {
-    if (!row->back || !rollback_is_level(row) || row->last.term <= row->back_term) {
+    if (!row->quarantined || !rollback_has_caught_up(row) || row->last.term <= row->return_term) {
         return false;
     }
-    row->back = false;
+    row->quarantined = false;
     row->until = (struct rollback_point){ 0, 0 };
-    row->back_term = 0;
+    row->return_term = 0;
     p->dirty = true;
     return true;
 }
 
 /* Claims from one process may arrive out of order on different connections. That is no evidence of
  * a rollback, and the newest counts. */
-enum rollback_news rollback_hear(struct rollback *p,
-                                 struct rollback_row *row,
-                                 const struct rollback_claim *claim,
-                                 uint64_t now_term)
+enum rollback_event rollback_process_claim(struct rollback *p,
+                                           struct rollback_row *row,
+                                           const struct rollback_claim *claim,
+                                           uint64_t now_term)
 {
-    const bool went = claim->run != row->most.run && rollback_went_back(&row->most, claim);
-    if (went) {
-        send_back(row, &row->most, higher(claim->term, now_term));
+    const bool rolled_back =
+        claim->run != row->highest.run && rollback_lost_state(&row->highest, claim);
+    if (rolled_back) {
+        quarantine(row, &row->highest, higher(claim->term, now_term));
     }
     if (claim->run != row->last.run) {
         row->last = *claim;
     }
     (void)raise_all(&row->last, claim);
-    p->dirty = raise_all(&row->most, claim) || claim->run != row->most.run || went || p->dirty;
-    row->most.run = claim->run;
-    if (went) {
-        return ROLLBACK_WENT_BACK;
+    p->dirty = raise_all(&row->highest, claim) || claim->run != row->highest.run || rolled_back ||
+               p->dirty;
+    row->highest.run = claim->run;
+    if (rolled_back) {
+        return ROLLBACK_DETECTED;
     }
-    return rollback_let_go(p, row) ? ROLLBACK_OVER : ROLLBACK_NOTHING;
+    return rollback_end_quarantine(p, row) ? ROLLBACK_OVER : ROLLBACK_NOTHING;
 }
 
 void rollback_note(struct rollback *p, struct rollback_row *row, const struct rollback_claim *known)
 {
-    if (raise_all(&row->most, known)) {
-        row->most.run = known->run != 0 ? known->run : row->most.run;
+    if (raise_all(&row->highest, known)) {
+        row->highest.run = known->run != 0 ? known->run : row->highest.run;
         p->dirty = true;
     }
 }
 
 /* -- this member ---------------------------------------------------------------------------- */
 
-void rollback_see_self(struct rollback *p,
-                       struct rollback_row *self,
-                       const struct rollback_claim *now)
+void rollback_update_self(struct rollback *p,
+                          struct rollback_row *self,
+                          const struct rollback_claim *now)
 {
     self->last = *now;
-    p->dirty = raise_all(&self->most, now) || p->dirty;
-    self->most.run = now->run;
+    p->dirty = raise_all(&self->highest, now) || p->dirty;
+    self->highest.run = now->run;
 }
 
 /* The term in which the rollback is detected counts as the one in which the member returned. It
  * remembers what it does in later terms. */
-enum rollback_news rollback_reported(struct rollback *p,
-                                     struct rollback_row *self,
-                                     const struct rollback_claim *most)
+enum rollback_event rollback_reported(struct rollback *p,
+                                      struct rollback_row *self,
+                                      const struct rollback_claim *highest)
 {
     const struct rollback_row before = *self;
-    if (!rollback_went_back(most, &self->last)) {
+    if (!rollback_lost_state(highest, &self->last)) {
         return ROLLBACK_NOTHING;
     }
-    send_back(self, most, before.back ? 0 : self->last.term);
-    (void)raise_all(&self->most, most);
-    const bool news = !before.back || rollback_before(before.until, self->until) ||
-                      before.back_term < self->back_term;
-    p->dirty = p->dirty || news;
-    return news ? ROLLBACK_WENT_BACK : ROLLBACK_NOTHING;
+    quarantine(self, highest, before.quarantined ? 0 : self->last.term);
+    (void)raise_all(&self->highest, highest);
+    const bool changed = !before.quarantined || rollback_before(before.until, self->until) ||
+                         before.return_term < self->return_term;
+    p->dirty = p->dirty || changed;
+    return changed ? ROLLBACK_DETECTED : ROLLBACK_NOTHING;
 }
 
 /* -- encoding -- */
@@ -180,11 +185,19 @@ size_t rollback_encode(const struct rollback *p, uint8_t out[ROLLBACK_ENCODED])
     put_u64(out, p->count);
     for (unsigned i = 0; i < p->count; i++) {
         const struct rollback_row *r = &p->row[i];
-        const struct rollback_claim *m = &r->most;
-        const uint64_t number[NUMBERS] = { r->raft_id,    m->run,         m->term,
-                                           m->vote,       m->stored.term, m->stored.index,
-                                           m->cut.term,   m->cut.index,   r->back ? 1 : 0,
-                                           r->until.term, r->until.index, r->back_term };
+        const struct rollback_claim *m = &r->highest;
+        const uint64_t number[NUMBERS] = { r->raft_id,
+                                           m->run,
+                                           m->term,
+                                           m->vote,
+                                           m->stored.term,
+                                           m->stored.index,
+                                           m->truncation.term,
+                                           m->truncation.index,
+                                           r->quarantined ? 1 : 0,
+                                           r->until.term,
+                                           r->until.index,
+                                           r->return_term };
         for (unsigned k = 0; k < NUMBERS; k++, at += 8) {
             put_u64(out + at, number[k]);
         }
@@ -207,10 +220,10 @@ enum err rollback_decode(struct bytes b, struct rollback *out)
         }
         out->row[i] = (struct rollback_row){
             .raft_id = n[0],
-            .most = { n[1], n[2], n[3], { n[4], n[5] }, { n[6], n[7] } },
-            .back = n[8] != 0,
+            .highest = { n[1], n[2], n[3], { n[4], n[5] }, { n[6], n[7] } },
+            .quarantined = n[8] != 0,
             .until = { n[9], n[10] },
-            .back_term = n[11],
+            .return_term = n[11],
         };
     }
     return ERR_OK;

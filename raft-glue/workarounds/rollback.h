@@ -22,19 +22,19 @@ struct rollback_point {
 /* What a member reports about its own disk. Within one process every field only grows, except when
  * a truncation lowers `stored`, which `truncation` records. */
 struct rollback_claim {
-    uint64_t run;                 /* identifies the process; changes at each start */
-    uint64_t term, vote;          /* current term, and its vote in that term (0: none) */
-    struct rollback_point stored; /* its last entry that is on disk */
-    struct rollback_point cut;    /* the latest one: leader's term, first index */
+    uint64_t run;                     /* identifies the process; changes at each start */
+    uint64_t term, vote;              /* current term, and its vote in that term (0: none) */
+    struct rollback_point stored;     /* its last entry that is on disk */
+    struct rollback_point truncation; /* the latest one: leader's term, first index */
 };
 
 struct rollback_row {
     uint64_t raft_id;
-    struct rollback_claim most; /* highest known values; run is the last process seen */
-    struct rollback_claim last; /* its latest claim; not saved across restarts */
-    bool back;                  /* the member was rolled back */
+    struct rollback_claim highest; /* highest known values; run is the last process seen */
+    struct rollback_claim last;    /* its latest claim; not saved across restarts */
+    bool quarantined;              /* the member was rolled back */
     struct rollback_point until;
-    uint64_t back_term; /* the term in which it rejoined after the rollback */
+    uint64_t return_term; /* the term in which it rejoined after the rollback */
 };
 
 struct rollback {
@@ -43,7 +43,7 @@ struct rollback {
     bool dirty; /* has unsaved changes */
 };
 
-enum rollback_news { ROLLBACK_NOTHING, ROLLBACK_WENT_BACK, ROLLBACK_OVER };
+enum rollback_event { ROLLBACK_NOTHING, ROLLBACK_DETECTED, ROLLBACK_OVER };
 
 bool rollback_before(struct rollback_point a, struct rollback_point b);
 /* Returns NULL if nothing is known about the member. */
@@ -52,31 +52,31 @@ struct rollback_row *rollback_find(struct rollback *p, uint64_t raft_id);
 struct rollback_row *rollback_row(struct rollback *p, uint64_t raft_id);
 
 /* Whether a member that once had `highest` and now makes this claim has lost state. */
-bool rollback_went_back(const struct rollback_claim *most, const struct rollback_claim *claim);
+bool rollback_lost_state(const struct rollback_claim *highest, const struct rollback_claim *claim);
 /* Whether the member has stored what it is known to have had. */
-bool rollback_is_level(const struct rollback_row *row);
+bool rollback_has_caught_up(const struct rollback_row *row);
 /* Whether the member may vote or be elected in this term. row may be NULL. */
 bool rollback_may_vote(const struct rollback_row *row, uint64_t term);
 
 /* Processes another member's claim. now_term is our current term. */
-enum rollback_news rollback_hear(struct rollback *p,
-                                 struct rollback_row *row,
-                                 const struct rollback_claim *claim,
-                                 uint64_t now_term);
+enum rollback_event rollback_process_claim(struct rollback *p,
+                                           struct rollback_row *row,
+                                           const struct rollback_claim *claim,
+                                           uint64_t now_term);
 /* Merges knowledge about another member into its row. Values only increase. */
 void rollback_note(struct rollback *p,
                    struct rollback_row *row,
                    const struct rollback_claim *known);
 /* Ends the quarantine of a member that has caught up and is in a later term; true if it did. */
-bool rollback_let_go(struct rollback *p, struct rollback_row *row);
+bool rollback_end_quarantine(struct rollback *p, struct rollback_row *row);
 /* Update this member's own row: rollback_update_self with its current state, and rollback_reported
  * with what other members or its saved file know about it. */
-void rollback_see_self(struct rollback *p,
-                       struct rollback_row *self,
-                       const struct rollback_claim *now);
-enum rollback_news rollback_reported(struct rollback *p,
-                                     struct rollback_row *self,
-                                     const struct rollback_claim *most);
+void rollback_update_self(struct rollback *p,
+                          struct rollback_row *self,
+                          const struct rollback_claim *now);
+enum rollback_event rollback_reported(struct rollback *p,
+                                      struct rollback_row *self,
+                                      const struct rollback_claim *highest);
 
 /* The maximum size of the encoded table. The encoding omits each row's `last`. */
 #define ROLLBACK_ENCODED (8u + LIMIT_MEMBERS * 12u * 8u)

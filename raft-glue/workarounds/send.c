@@ -41,7 +41,7 @@ static struct workarounds_peer *peer_of(struct workarounds *f, raft_id id)
     return unused;
 }
 
-static int land(struct flight *fl)
+static int finish_flight(struct flight *fl)
 {
     const int status = fl->status;
     fl->peer->flights--;
@@ -61,7 +61,7 @@ static void on_part_sent(struct raft_io_send *req, int status)
     if (--fl->left == 0) {
         struct raft_io_send *original = fl->original;
         raft_io_send_cb cb = fl->cb;
-        const int outcome = land(fl);
+        const int outcome = finish_flight(fl);
         if (cb != NULL) {
             cb(original, outcome);
         }
@@ -179,5 +179,5 @@ int workarounds_send_entries(struct workarounds *f,
     *fl = (struct flight){ f, peer, req, cb, 1, 0, 0 };
     peer->flights++;
     send_parts(fl, m);
-    return --fl->left == 0 ? land(fl) : 0;
+    return --fl->left == 0 ? finish_flight(fl) : 0;
 }

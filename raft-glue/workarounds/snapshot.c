@@ -107,7 +107,7 @@ int workarounds_get_snapshot(struct raft_io *io,
 
 bool workarounds_check_snapshot(struct workarounds *f, const struct raft_snapshot *s)
 {
-    if (s->n_bufs != 1 || !f->fits(f->arg, &s->bufs[0], f->text, sizeof(f->text))) {
+    if (s->n_bufs != 1 || !f->matches_store(f->arg, &s->bufs[0], f->text, sizeof(f->text))) {
         return false;
     }
     if (!workarounds_copy_configuration(&s->configuration, &f->committed)) {
@@ -150,8 +150,8 @@ bool workarounds_admit_snapshot(struct workarounds *f,
                                 struct raft_install_snapshot *s,
                                 raft_id from)
 {
-    const bool present = s->term >= libraft_term(f->raft);
-    if (present && (log_is_changing(f) || !f->admits(f->arg, s, from))) {
+    const bool current_term = s->term >= libraft_term(f->raft);
+    if (current_term && (log_is_changing(f) || !f->admits(f->arg, s, from))) {
         workarounds_drop_snapshot(s);
         return false;
     }
@@ -163,7 +163,7 @@ bool workarounds_admit_snapshot(struct workarounds *f,
 
 /* C5: the applier gets nothing new until it has finished its queue. Dropping entries is safe, and
  * the contact still counts. */
-void workarounds_gather(struct workarounds *f, struct raft_append_entries *a)
+void workarounds_pause_for_snapshot(struct workarounds *f, struct raft_append_entries *a)
 {
     const struct raft *r = f->raft;
     if (libraft_state(r) != RAFT_FOLLOWER || f->due(f->arg) == WORKAROUNDS_NOT_DUE ||
@@ -182,7 +182,7 @@ void workarounds_gather(struct workarounds *f, struct raft_append_entries *a)
  * again (the state machine skips it), through a heartbeat that declares it committed. It is
  * committed, whatever this leader knows. Otherwise a new leader that knows less would wait for this
  * follower, which accepts no entries until its snapshot is taken. */
-void workarounds_prime(struct workarounds *f, struct raft_append_entries *a)
+void workarounds_begin_reapply(struct workarounds *f, struct raft_append_entries *a)
 {
     struct raft *r = f->raft;
     const raft_index last = libraft_last_applied(r);
@@ -191,17 +191,17 @@ void workarounds_prime(struct workarounds *f, struct raft_append_entries *a)
         f->due(f->arg) != WORKAROUNDS_READY) {
         return;
     }
-    f->primed = last;
+    f->reapplied = last;
     a->leader_commit = last;
     libraft_rewind_applied(r, last - 1);
 }
 
-void workarounds_unprime(struct workarounds *f)
+void workarounds_end_reapply(struct workarounds *f)
 {
     struct raft *r = f->raft;
-    if (f->primed == 0) {
+    if (f->reapplied == 0) {
         return;
     }
-    libraft_restore_applied(r, f->primed);
-    f->primed = 0;
+    libraft_restore_applied(r, f->reapplied);
+    f->reapplied = 0;
 }

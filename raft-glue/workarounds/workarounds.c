@@ -23,8 +23,8 @@
 #include "base/mutant.h"
 #include "raft-glue/workarounds/payload.h"
 
-struct workarounds_settled {
-    struct workarounds_settled *next;
+struct workarounds_dropped_send {
+    struct workarounds_dropped_send *next;
     struct raft_io_send *req;
     raft_io_send_cb cb;
 };
@@ -73,22 +73,22 @@ bool workarounds_index_is_right(const struct raft_entry *e, raft_index index)
 
 /* Completes a send without sending it. Returning an error instead would cause a double free in
  * libraft when the result answers a message with entries. */
-static int swallow(struct workarounds *f, struct raft_io_send *req, raft_io_send_cb cb)
+static int drop_send(struct workarounds *f, struct raft_io_send *req, raft_io_send_cb cb)
 {
-    struct workarounds_settled *s = malloc(sizeof(*s));
+    struct workarounds_dropped_send *s = malloc(sizeof(*s));
     if (s == NULL) {
         workarounds_die(f, "raft: no memory");
     }
-    *s = (struct workarounds_settled){ f->settled, req, cb };
-    f->settled = s;
+    *s = (struct workarounds_dropped_send){ f->dropped_sends, req, cb };
+    f->dropped_sends = s;
     return 0;
 }
 
-static void settle(struct workarounds *f)
+static void complete_dropped_sends(struct workarounds *f)
 {
-    while (f->settled != NULL) {
-        struct workarounds_settled *s = f->settled;
-        f->settled = s->next;
+    while (f->dropped_sends != NULL) {
+        struct workarounds_dropped_send *s = f->dropped_sends;
+        f->dropped_sends = s->next;
         if (s->cb != NULL) {
             s->cb(s->req, 0);
         }
@@ -120,11 +120,11 @@ static int send_result(struct workarounds *f,
 {
     struct raft_message copy = *m;
     if (m->server_id == 0) { /* the follower forgot its leader during the write */
-        return swallow(f, req, cb);
+        return drop_send(f, req, cb);
     }
     if (m->append_entries_result.rejected == 0) {
         if (ack_is_stale(f)) {
-            return swallow(f, req, cb);
+            return drop_send(f, req, cb);
         }
         clamp_ack(f, &copy.append_entries_result);
     }
@@ -156,10 +156,10 @@ static bool is_mute(struct workarounds *f)
            workarounds_act(f, WORKAROUND_LATE_MUTE);
 }
 
-static int send_switchable(struct raft_io *io,
-                           struct raft_io_send *req,
-                           const struct raft_message *m,
-                           raft_io_send_cb cb)
+static int wrapped_send(struct raft_io *io,
+                        struct raft_io_send *req,
+                        const struct raft_message *m,
+                        raft_io_send_cb cb)
 {
     struct workarounds *f = of(io);
     if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT) {
@@ -172,7 +172,7 @@ static int send_switchable(struct raft_io *io,
         return send_vote(f, req, m, cb);
     }
     if (m->type == RAFT_IO_REQUEST_VOTE && !workarounds_asks_for_vote(f, m)) {
-        return swallow(f, req, cb);
+        return drop_send(f, req, cb);
     }
     return f->inner.send(io, req, m, cb);
 }
@@ -188,7 +188,7 @@ static bool has_tail_in_flight(struct workarounds *f)
 }
 
 /* B7: libraft stops permanently after an internal error, and has no callback for that. */
-static void check_engine(struct workarounds *f)
+static void check_available(struct workarounds *f)
 {
     if (libraft_state(f->raft) == RAFT_UNAVAILABLE && workarounds_act(f, WORKAROUND_UNAVAILABLE)) {
         workarounds_die(f, "raft: libraft became unavailable");
@@ -198,9 +198,9 @@ static void check_engine(struct workarounds *f)
 static void on_tick(struct raft_io *io)
 {
     struct workarounds *f = of(io);
-    workarounds_watch_disk(f);
-    if (f->rise_to != 0) {
-        workarounds_rise(f);
+    workarounds_check_disk_stall(f);
+    if (f->raise_to != 0) {
+        workarounds_raise_term(f);
     }
     const bool abstains =
         libraft_state(f->raft) != RAFT_LEADER && f->abstains; /* its tick could start an election */
@@ -211,15 +211,15 @@ static void on_tick(struct raft_io *io)
     workarounds_finish(f);
 }
 
-void workarounds_beat(struct workarounds *f)
+void workarounds_send_heartbeats(struct workarounds *f)
 {
     libraft_send_heartbeats(f->raft, f->tick, workarounds_now_ms(f));
 }
 
-static int start_switchable(struct raft_io *io,
-                            unsigned ms,
-                            raft_io_tick_cb tick,
-                            raft_io_recv_cb recv)
+static int wrapped_start(struct raft_io *io,
+                         unsigned ms,
+                         raft_io_tick_cb tick,
+                         raft_io_recv_cb recv)
 {
     struct workarounds *f = of(io);
     f->tick = tick;
@@ -248,7 +248,7 @@ static void on_own_barrier(struct raft_barrier *req, int status)
 /* B1: appends a barrier at the start of a leadership, since libraft 0.15 appends nothing and
  * commits entries of older terms by counting. If that is impossible, as during a leadership
  * transfer (C20), the next event retries, and proposals are refused until then. */
-static void keep_own_barrier(struct workarounds *f)
+static void ensure_own_barrier(struct workarounds *f)
 {
     struct raft *r = f->raft;
     if (libraft_state(r) != RAFT_LEADER) {
@@ -289,23 +289,23 @@ static void report_barrier(struct workarounds *f)
     if (f->barrier_term != 0 && f->barrier_reported != f->barrier_term &&
         libraft_last_stored(r) >= f->barrier_index) {
         f->barrier_reported = f->barrier_term;
-        workarounds_beat(f);
+        workarounds_send_heartbeats(f);
     }
 }
 
 void workarounds_started(struct workarounds *f)
 {
-    workarounds_remember(f);
-    workarounds_divergence_change(f);
+    workarounds_check_own_rollback(f);
+    workarounds_mark_config_uncommitted(f);
     workarounds_finish(f);
 }
 
 void workarounds_finish(struct workarounds *f)
 {
-    settle(f);
-    workarounds_keep_change(f);
-    check_engine(f);
-    keep_own_barrier(f);
+    complete_dropped_sends(f);
+    workarounds_save_committed_config(f);
+    check_available(f);
+    ensure_own_barrier(f);
     report_barrier(f);
     f->step(f->arg);
 }
@@ -313,16 +313,16 @@ void workarounds_finish(struct workarounds *f)
 void workarounds_wrap(struct workarounds *f)
 {
     assert(f->raft != NULL && f->step != NULL && f->overloaded != NULL && f->fatal != NULL);
-    assert(f->due != NULL && f->admits != NULL && f->fits != NULL);
+    assert(f->due != NULL && f->admits != NULL && f->matches_store != NULL);
     raft_configuration_init(&f->committed);
     f->inner = f->io;
     f->appends_end = &f->appends;
     f->tick_ms = workarounds_now_ms(f);
     f->io.load = workarounds_load;
-    f->io.start = start_switchable;
+    f->io.start = wrapped_start;
     f->io.set_term = workarounds_set_term;
     f->io.set_vote = workarounds_set_vote;
-    f->io.send = send_switchable;
+    f->io.send = wrapped_send;
     f->io.append = workarounds_append;
     f->io.truncate = workarounds_truncate;
     f->io.snapshot_put = workarounds_put_snapshot;

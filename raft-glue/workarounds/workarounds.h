@@ -23,8 +23,8 @@ enum workaround {
     WORKAROUND_COUNT
 };
 
-struct workarounds_append;  /* an append in flight */
-struct workarounds_settled; /* a send that was accepted and dropped */
+struct workarounds_append;       /* an append in flight */
+struct workarounds_dropped_send; /* a send that was accepted and dropped */
 
 /* The data in flight to one server, limited by LIMIT_PEER_SEND_QUEUE. */
 struct workarounds_peer {
@@ -34,7 +34,7 @@ struct workarounds_peer {
 };
 
 /* Whether a snapshot is not due, due once the applier has drained its queue, or due now. */
-enum workarounds_due { WORKAROUNDS_NOT_DUE, WORKAROUNDS_GATHER, WORKAROUNDS_READY };
+enum workarounds_due { WORKAROUNDS_NOT_DUE, WORKAROUNDS_DRAINING, WORKAROUNDS_READY };
 
 struct workarounds {
     struct raft_io io; /* must be first: the wrappers cast from raft_io */
@@ -51,10 +51,10 @@ struct workarounds {
      * offers the snapshot again. */
     bool (*admits)(void *arg, const struct raft_install_snapshot *s, raft_id from);
     /* Whether the snapshot found at startup is consistent with the store. */
-    bool (*fits)(void *arg, const struct raft_buffer *data, char *text, size_t text_size);
+    bool (*matches_store)(void *arg, const struct raft_buffer *data, char *text, size_t text_size);
     /* Whether the log on disk ends below `index`, not counting writes in progress. If NULL, the
      * disk is assumed to do as it was told. */
-    bool (*is_cut)(void *arg, uint64_t index);
+    bool (*is_truncated)(void *arg, uint64_t index);
     /* Saves `rollback` durably before it returns. May be NULL. */
     void (*keep_rollback)(void *arg);
     void (*fatal)(void *arg, const char *reason);
@@ -78,7 +78,7 @@ struct workarounds {
     raft_id voted_for;
     struct workarounds_append *appends, **appends_end; /* in order of submission */
     uint64_t awake_ms, tick_ms; /* disk-timing clock and real clock at the last tick */
-    struct workarounds_settled *settled;
+    struct workarounds_dropped_send *dropped_sends;
     struct workarounds_peer peers[LIMIT_MEMBERS];
     raft_term alone_term;       /* term started by workarounds_elect_alone */
     raft_term barrier_term;     /* term whose own barrier is in the log */
@@ -92,11 +92,11 @@ struct workarounds {
     raft_io_snapshot_put_cb put_cb;
     uint64_t put_since_ms;
     bool truncating;              /* a truncation on disk is in progress */
-    raft_index cut;               /* truncation point until the next append; else 0 */
-    raft_index primed;            /* entry reapplied to trigger a snapshot, or 0 */
+    raft_index truncated_at;      /* truncation point until the next append; else 0 */
+    raft_index reapplied;         /* entry reapplied to trigger a snapshot, or 0 */
     struct rollback_point stored; /* the last entry on disk */
-    raft_term rise_to;            /* term to adopt, as reported by raise_from, or 0 */
-    raft_id rise_from;
+    raft_term raise_to;           /* term to adopt, as reported by raise_from, or 0 */
+    raft_id raise_from;
     bool in_append, in_recv; /* in these callbacks, acknowledgments are capped at `bound` */
     raft_term bound_term;
     raft_index bound;
@@ -107,7 +107,7 @@ void workarounds_wrap(struct workarounds *f);
 /* Call once after raft_start, to check for a rollback and an uncommitted configuration. */
 void workarounds_started(struct workarounds *f);
 /* Sends a leader's heartbeats immediately, to spread its commit index. Call it outside libraft. */
-void workarounds_beat(struct workarounds *f);
+void workarounds_send_heartbeats(struct workarounds *f);
 /* Reports that a member's connection suggests that its process died. If it was the leader, an
  * election starts soon. A false report costs one pre-vote, which the others reject. Call it outside
  * libraft. */
@@ -119,10 +119,10 @@ bool workarounds_act(struct workarounds *f, enum workaround which);
 /* Returns this member's claim about what is on its disk. */
 void workarounds_claim(struct workarounds *f, struct rollback_claim *out);
 /* Processes what another member knows about this one. Call it outside libraft. */
-enum rollback_news workarounds_reported(struct workarounds *f,
-                                        const struct rollback_claim *most,
-                                        raft_id from);
-bool workarounds_takes_term(struct workarounds *f,
-                            raft_term term); /* B23: rejects implausible jumps */
+enum rollback_event workarounds_reported(struct workarounds *f,
+                                         const struct rollback_claim *highest,
+                                         raft_id from);
+bool workarounds_accepts_term(struct workarounds *f,
+                              raft_term term); /* B23: rejects implausible jumps */
 
 #endif

@@ -102,11 +102,12 @@ enum err membership_open(struct bytes sealed,
 
 bool membership_same(const struct membership *a, const struct membership *b)
 {
-    uint8_t said[2][LIMIT_MEMBERSHIP];
-    const size_t size = encode_clear(a, said[0]);
+    uint8_t encoded[2][LIMIT_MEMBERSHIP];
+    const size_t size = encode_clear(a, encoded[0]);
     const size_t from = BLOB_PREFIX + ID_SIZE; /* skips the SMK id, which a rollover changes */
-    return encode_clear(b, said[1]) == size && bytes_equal(bytes_of(said[0] + from, size - from),
-                                                           bytes_of(said[1] + from, size - from));
+    return encode_clear(b, encoded[1]) == size &&
+           bytes_equal(bytes_of(encoded[0] + from, size - from),
+                       bytes_of(encoded[1] + from, size - from));
 }
 
 /* ---- Rows ---- */
@@ -134,10 +135,10 @@ const struct blob_membership_row *membership_find_active(const struct membership
 
 enum err membership_put(struct membership *r, const struct blob_membership_row *row)
 {
-    struct blob_membership_row *there = membership_find(r, row->member_id);
+    struct blob_membership_row *existing = membership_find(r, row->member_id);
     unsigned at = 0;
-    if (there != NULL) {
-        *there = *row;
+    if (existing != NULL) {
+        *existing = *row;
         return ERR_OK;
     }
     if (r->count >= LIMIT_MEMBERSHIP_ROWS) {

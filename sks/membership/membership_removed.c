@@ -12,22 +12,22 @@
 #define KEYS 3u /* id_pub, ak_pub, spki_hash */
 #define MARKS_IN_KEY (32u / MARK)
 #define MARKS (KEYS * MARKS_IN_KEY)
-#define NAMED 8u /* the number of 0xff bytes that begin a tombstone row's id */
+#define ID_PREFIX 8u /* the number of 0xff bytes that begin a tombstone row's id */
 
 static bool is_tombstone(const struct blob_membership_row *row)
 {
-    static const uint8_t named[NAMED] = { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff };
+    static const uint8_t prefix[ID_PREFIX] = { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff };
     return row->state == BLOB_MEMBERSHIP_REMOVED &&
-           bytes_equal(bytes_of(row->member_id, NAMED), bytes_of(named, NAMED));
+           bytes_equal(bytes_of(row->member_id, ID_PREFIX), bytes_of(prefix, ID_PREFIX));
 }
 
 /* SHA-256("ringkeep/1/removed" || member_id)[0:8]; never zero, which marks a free entry. */
 static void mark_of(const uint8_t member_id[ID_SIZE], uint8_t out[MARK])
 {
-    const struct bytes said[] = { bytes_of_text("ringkeep/1/removed"),
-                                  bytes_of(member_id, ID_SIZE) };
+    const struct bytes parts[] = { bytes_of_text("ringkeep/1/removed"),
+                                   bytes_of(member_id, ID_SIZE) };
     uint8_t hash[DIGEST_SIZE];
-    digest_sha256(said, 2, hash);
+    digest_sha256(parts, 2, hash);
     memcpy(out, hash, MARK);
     out[0] = bytes_all_zero(bytes_of(out, MARK)) ? 1 : out[0];
 }
@@ -78,7 +78,7 @@ bool membership_has_space(const struct membership *r)
     return staying < LIMIT_MEMBERSHIP_ROWS;
 }
 
-static void take_out(struct membership *r, unsigned i)
+static void remove_row(struct membership *r, unsigned i)
 {
     memmove(&r->row[i], &r->row[i + 1], (r->count - i - 1u) * sizeof r->row[0]);
     r->count--;
@@ -91,7 +91,7 @@ static struct blob_membership_row *newest_tombstone(struct membership *r)
     return is_tombstone(last) ? last : NULL;
 }
 
-static bool bury_in(struct blob_membership_row *tombstone, const uint8_t member_id[ID_SIZE])
+static bool add_mark(struct blob_membership_row *tombstone, const uint8_t member_id[ID_SIZE])
 {
     for (unsigned i = 0; tombstone != NULL && i < MARKS; i++) {
         uint8_t *at = mark_at(tombstone, i);
@@ -104,32 +104,32 @@ static bool bury_in(struct blob_membership_row *tombstone, const uint8_t member_
 }
 
 /* Increments the number in a tombstone row's id. It is big-endian, so newer rows sort later. */
-static void count_on(uint8_t tombstone_id[ID_SIZE])
+static void increment_id(uint8_t tombstone_id[ID_SIZE])
 {
     unsigned at = ID_SIZE - 1;
-    while (++tombstone_id[at] == 0 && at > NAMED) {
+    while (++tombstone_id[at] == 0 && at > ID_PREFIX) {
         at--;
     }
 }
 
 /* Turns a removed member's row into an entry of a tombstone row, or into a new tombstone row. */
-static void bury(struct membership *r, unsigned i)
+static void replace_by_tombstone(struct membership *r, unsigned i)
 {
     struct blob_membership_row fresh = { .state = BLOB_MEMBERSHIP_REMOVED, .suite = BLOB_SUITE };
     struct blob_membership_row *tombstone = newest_tombstone(r);
     uint8_t member_id[ID_SIZE];
     memcpy(member_id, r->row[i].member_id, ID_SIZE);
-    if (bury_in(tombstone, member_id)) {
-        take_out(r, i);
+    if (add_mark(tombstone, member_id)) {
+        remove_row(r, i);
         return;
     }
-    memset(fresh.member_id, 0xff, NAMED);
+    memset(fresh.member_id, 0xff, ID_PREFIX);
     if (tombstone != NULL) {
         memcpy(fresh.member_id, tombstone->member_id, ID_SIZE);
     }
-    count_on(fresh.member_id);
-    (void)bury_in(&fresh, member_id);
-    take_out(r, i);
+    increment_id(fresh.member_id);
+    (void)add_mark(&fresh, member_id);
+    remove_row(r, i);
     r->row[r->count++] = fresh;
 }
 
@@ -144,9 +144,9 @@ enum err membership_make_space(struct membership *r)
             i++;
         }
         if (is_tombstone(&r->row[i])) {
-            take_out(r, i); /* only tombstone rows are left to reclaim, so drop the oldest */
+            remove_row(r, i); /* only tombstone rows are left to reclaim, so drop the oldest */
         } else {
-            bury(r, i);
+            replace_by_tombstone(r, i);
         }
     }
     return ERR_OK;

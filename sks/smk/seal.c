@@ -159,10 +159,10 @@ static enum err derive(const struct seal_key *key,
                        const uint8_t nonce[BLOB_NONCE],
                        struct xaes_seal_key *out)
 {
-    uint8_t whole[CRYPT_NONCE];
-    memcpy(whole, nonce, BLOB_NONCE);
-    whole[BLOB_NONCE] = 'A';
-    return xaes_derive(key->xaes, whole, out);
+    uint8_t full_nonce[CRYPT_NONCE];
+    memcpy(full_nonce, nonce, BLOB_NONCE);
+    full_nonce[BLOB_NONCE] = 'A';
+    return xaes_derive(key->xaes, full_nonce, out);
 }
 
 static enum err open_section(struct seal_pass *p, unsigned section, uint8_t *out)

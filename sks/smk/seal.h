@@ -134,8 +134,8 @@ enum seal_key_role { SEAL_BLOB_KEY, SEAL_PUBLIC_KEY, SEAL_SYSTEM_KEY };
 struct seal_key {
     uint8_t role; /* enum seal_key_role */
     uint8_t smk_id[ID_SIZE];
-    uint64_t retired;  /* when a rollover retired its SMK; 0 for the primary SMK */
-    struct xaes *xaes; /* owned by the ring */
+    uint64_t retired;             /* when a rollover retired its SMK; 0 for the primary SMK */
+    struct xaes *xaes;            /* owned by the ring */
     uint8_t index_key[CRYPT_KEY]; /* derived from the key, for seal_tag */
 };
 /* The sealing keys of one keyring, or of the cluster's SYS objects. For each role, the first key

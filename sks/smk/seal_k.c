@@ -219,15 +219,15 @@ enum err seal_k_encode(const struct key_info *k, uint8_t *out, size_t capacity, 
 /* -- Checking the attributes against the blob kind and the key section -- */
 
 /* Whether an attribute agrees with the usage or flag of K that it stands for, if any. */
-static bool same_bit(uint32_t type, bool said, const struct key_info *k)
+static bool same_bit(uint32_t type, bool value, const struct key_info *k)
 {
     for (unsigned i = 0; i < sizeof(flag_attribute) / sizeof(flag_attribute[0]); i++) {
         if (flag_attribute[i] == type) {
-            return said == ((k->flags >> i & 1u) != 0);
+            return value == ((k->flags >> i & 1u) != 0);
         }
     }
     const unsigned bit = attributes_usage_bit(type);
-    return bit == ATTRIBUTES_USAGES || said == ((k->usage >> bit & 1u) != 0);
+    return bit == ATTRIBUTES_USAGES || value == ((k->usage >> bit & 1u) != 0);
 }
 
 static bool same_mechanisms(struct bytes a, const struct key_info *k)

@@ -148,5 +148,5 @@ enum err raw_login(struct ringkeep_client *c,
 {
     struct guess g = { keyring, role, pin };
     struct client_request r = { .attempt = attempt, .arg = &g };
-    return client_call_report(c, &r);
+    return client_call_run_discard(c, &r);
 }

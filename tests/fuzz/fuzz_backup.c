@@ -71,7 +71,8 @@ static void try_request(struct bytes in)
     uint8_t back[MIGRATION_REQUEST];
     if (migration_request_read(in, &q) == ERR_OK) {
         fuzz_must(migration_request_write(&q, asking, back) == ERR_OK, "it is written");
-        fuzz_must(memcmp(back, in.data, MIGRATION_SAID) == 0, "a request has one encoding");
+        fuzz_must(memcmp(back, in.data, MIGRATION_REQUEST_FIELDS) == 0,
+                  "a request has one encoding");
     }
 }
 
@@ -153,7 +154,7 @@ static size_t make_file(uint8_t *out)
     digest_sha256(&before, 1, end.hash);
     backup_end_write(&end, out + at);
     backup_signed_text(h.cluster_id, h.backup_id, out + at, said);
-    fuzz_must(ed25519_sign(private, bytes_of(said, sizeof said), out + at + BACKUP_END_SAID) ==
+    fuzz_must(ed25519_sign(private, bytes_of(said, sizeof said), out + at + BACKUP_END_FIELDS) ==
                   ERR_OK,
               "a signature");
     return at + BACKUP_END;

@@ -59,7 +59,7 @@ static enum err on_ready(void *arg, struct server_conn *conn)
     (void)hex_from(bytes_of(c->spki_hash, sizeof c->spki_hash), c->who);
     client_listener_share(fixture.a.clients, c);
     server_set_user(conn, c);
-    return server_know(conn);
+    return server_authenticate(conn);
 }
 
 static void on_frame(void *arg, struct server_conn *conn, const struct frame *frame)
@@ -108,7 +108,7 @@ static void start(void)
                                             .clock = &fixture.clock,
                                             .name = "fuzz",
                                             .connections = 2 * CLIENTS,
-                                            .strangers = CLIENTS,
+                                            .max_unauthenticated = CLIENTS,
                                             .frame_limit = LIMIT_FRAME_CLIENT,
                                             .handlers = { on_ready, on_frame, on_close, on_free,
                                                           NULL, NULL } };

@@ -17,8 +17,8 @@ static void reply(struct grpc_call *call)
     BUF_SCOPED sealed = { 0 };
     void *message = NULL;
     uint32_t version = 0;
-    if (message_hear(&ringkeep__kms_request__descriptor, call->message, &arena, &message) ==
-        ERR_OK) {
+    if (message_unpack_lenient(&ringkeep__kms_request__descriptor, call->message, &arena,
+                               &message) == ERR_OK) {
         const Ringkeep__KmsRequest *q = message;
         if (kms_parse_ciphertext(bytes_of(q->data.data, q->data.len), &version, &sealed) ==
             ERR_OK) {

@@ -55,7 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     const void *type = messages[which].descriptor;
     if (message_unpack(type, fuzz_rest(&in), &arena, &message) == ERR_OK ||
-        message_hear(type, fuzz_rest(&in), &arena, &message) == ERR_OK) {
+        message_unpack_lenient(type, fuzz_rest(&in), &arena, &message) == ERR_OK) {
         (void)message_top_field(message);
         fuzz_must(message_pack(&packed, message, LIMIT_FRAME_PEER) == ERR_OK,
                   "what unpacks packs again");

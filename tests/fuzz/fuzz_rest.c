@@ -30,7 +30,7 @@ static void check_again(const struct answer_command *v,
                         const struct buf *frame)
 {
     BUF_SCOPED body = { 0 }, again = { 0 };
-    char wrong[FORM_WRONG];
+    char wrong[FORM_PROBLEM_SIZE];
     json_t *object = answer_json_request(m);
     char *text = json_dumps(object, 0);
     json_decref(object);
@@ -51,7 +51,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct frame f;
     void *message = NULL;
     size_t used = 0;
-    char wrong[FORM_WRONG];
+    char wrong[FORM_PROBLEM_SIZE];
     (void)answer_command(fuzz_u8(&in) % commands(), &v);
     fuzz_must(buf_append(&text, fuzz_rest(&in), BODY) == ERR_OK, "memory");
     if (v.read_only && (text.size == 0 || text.data[text.size - 1] != '\0')) {

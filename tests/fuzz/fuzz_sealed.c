@@ -246,8 +246,8 @@ static void unwrapped(struct bytes b)
     if (wrapping_decode_private(b, material, sizeof material, &size, &found) == ERR_OK) {
         fuzz_must(size > 0 && size <= sizeof material, "material fits");
     }
-    if (wrapping_decode_whole(b, &whole) == ERR_OK) {
-        fuzz_must(wrapping_encode_whole(&whole, again, sizeof again, &size) == ERR_OK &&
+    if (wrapping_decode_native(b, &whole) == ERR_OK) {
+        fuzz_must(wrapping_encode_native(&whole, again, sizeof again, &size) == ERR_OK &&
                       bytes_equal(bytes_of(again, size), b),
                   "the whole form has one encoding");
     }
@@ -314,7 +314,7 @@ static void smk_file(struct bytes b)
     struct smk_backup said;
     struct smk_box box;
     (void)smk_backup_read(b, &said);
-    if (b.size != SMK_BACKUP_SAID) {
+    if (b.size != SMK_BACKUP_SIGNED_PART) {
         return;
     }
     memcpy(file, b.data, b.size);
@@ -458,7 +458,7 @@ static void seed_unwrapped(void)
                                    .bits = SEAL_CURVE_P384,
                                    .material = bytes_of(ec, sizeof ec) };
     size_t size = 0;
-    fuzz_must(wrapping_encode_whole(&aes, out, sizeof out, &size) == ERR_OK,
+    fuzz_must(wrapping_encode_native(&aes, out, sizeof out, &size) == ERR_OK,
               "a key is encoded whole");
     seed("unwrapped_whole", UNWRAPPED, bytes_of(out, size));
     fuzz_must(wrapping_encode(&p384, out, sizeof out, &size) == ERR_OK, "a private key is encoded");
@@ -479,7 +479,7 @@ static void seed_slot(void)
 static void seed_smk_file(void)
 {
     const struct smk_backup said = { .time = 1, .cluster = "cluster", .label = "safe" };
-    uint8_t file[SMK_BACKUP_SAID] = { 0 };
+    uint8_t file[SMK_BACKUP_SIGNED_PART] = { 0 };
     smk_backup_head_write(&said, file);
     seed("smk_file", SMK_FILE, bytes_of(file, sizeof file));
 }

@@ -97,9 +97,9 @@ static void audit_log(struct bytes b)
         b = bytes_of(b.data + line.size + (end != NULL), b.size - line.size - (end != NULL));
     }
     e = e == ERR_OK ? audit_check_end(&c) : e;
-    fuzz_must(e == ERR_OK || c.said[0] != '\0', "what is wrong is said");
+    fuzz_must(e == ERR_OK || c.problem[0] != '\0', "what is wrong is said");
     ordered = ordered == ERR_OK ? audit_order_end(o) : ordered;
-    fuzz_must(ordered == ERR_OK || audit_order_result(o)->said[0] != '\0', "in any order, too");
+    fuzz_must(ordered == ERR_OK || audit_order_result(o)->problem[0] != '\0', "in any order, too");
     audit_order_close(o);
 }
 
@@ -171,7 +171,7 @@ static void seed_audit(void)
     audit_leaf(bytes_of_text(record), leaf);
     fuzz_must(audit_tree_add(&t, 0, leaf) == ERR_OK, "a leaf");
     audit_tree_root(&t, seal.root);
-    seal.number = seal.count = seal.shorts = 1;
+    seal.number = seal.count = seal.hash_count = 1;
     seal.mark = false;
     memcpy(seal.short_hash[0], leaf, AUDIT_SHORT);
     size = audit_seal_sign(audit_key, audit_key, line, audit_seal_body(&seal, line));

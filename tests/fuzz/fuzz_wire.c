@@ -79,7 +79,9 @@ void fuzz_seeds(void)
     bytes[0] = 2;
     keymgr_keys_encode(&keys, bytes + 1);
     fuzz_seed("keys", bytes_of(bytes, 1 + KEYMGR_KEYS_SIZE));
-    const struct core_role role = { .role = 6, .flags = 1, .failures = 2, .most = 10, .wait_s = 3 };
+    const struct core_role role = {
+        .role = 6, .flags = 1, .failures = 2, .max_failures = 10, .wait_s = 3
+    };
     core_role_encode(&role, bytes + 1);
     fuzz_seed("role", bytes_of(bytes, 1 + CORE_ROLE_SIZE));
 }

@@ -15,7 +15,7 @@ ADMIN_DIRECTORIES = ("account", "admin", "admin_listener", "command", "keyring")
 STRING = r'"(?:[^"\\]|\\.)*"'
 TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")
 # Which argument is the text; those behind it may hold more of it.
-SAYS = {"cli_error": 2, "fault": 1, "doctor_find": 5, "fprintf": 1}
+SAYS = {"cli_error": 2, "fault": 1, "doctor_add_finding": 5, "fprintf": 1}
 REFUSES = {"admin_fail": 2, "send_failure": 2, "begin_zeroize": 2}
 LEAST = 10  # letters by which a row names a message
 NO_REFUSAL = r"\b(?:admin_text|admin_core|admin_propose|admin_preview|log_\w+)\("

@@ -243,7 +243,7 @@ void sim_cluster_boot(struct sim_member *m)
     sample_id(c->self.member_id, 'M', m->number);
     sample_id(c->self.cluster_id, 'C', 1);
     sample_id(c->self.recovery_epoch, 'I', m->recovery_epoch);
-    c->has_facts = true;
+    c->has_local_state = true;
     c->replica = m->replica;
     c->stale = true;
     visible_init(c);

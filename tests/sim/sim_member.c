@@ -424,7 +424,7 @@ static void open_store(struct sim_member *m)
         .map_size = STORE_MAP,
         .window = SIM_WINDOW,
         .mark_every = 16,
-        .knows = m->knows,
+        .max_version = m->knows,
         .no_sync = true,
     };
     const enum err e = store_open_test(m->dir, &test, &m->store);

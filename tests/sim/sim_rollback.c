@@ -73,7 +73,7 @@ static bool covers(const struct rollback_claim *most, const struct rollback_clai
 static bool knows(struct rollback *p, const struct sim_member *m)
 {
     const struct rollback_row *row = rollback_find(p, m->raft_id);
-    return row != NULL && covers(&row->most, &m->rollback.lost);
+    return row != NULL && covers(&row->highest, &m->rollback.lost);
 }
 
 static bool has_kept(const struct sim_member *x, const struct sim_member *m)
@@ -305,9 +305,9 @@ static void take_news(struct sim_member *m, void *arg)
     const struct news *n = arg;
     (void)replica_heard(m->replica, n->from_id, &n->self);
     for (unsigned i = 0; i < n->count; i++) {
-        const enum rollback_news p =
+        const enum rollback_event p =
             replica_reported(m->replica, n->from_id, n->known[i].id, &n->known[i].most);
-        if (p == ROLLBACK_WENT_BACK) {
+        if (p == ROLLBACK_DETECTED) {
             sim_trace("hears of m%u that it went back in time", n->from);
         }
     }

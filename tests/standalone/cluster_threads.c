@@ -41,7 +41,7 @@ static void look(const struct cluster_fixture_member *m)
     struct cluster_transfer transfer;
     struct scrub now, last;
     uint8_t id[ID_SIZE];
-    (void)cluster_covers(m->cluster, POLICY_STRICT_LEASE, UINT64_MAX);
+    (void)cluster_may_use_keys(m->cluster, POLICY_STRICT_LEASE, UINT64_MAX);
     (void)cluster_members(m->cluster, member, LIMIT_MEMBERS);
     cluster_lease_status(m->cluster, &lease);
     cluster_transfer_status(m->cluster, &transfer);
@@ -49,9 +49,9 @@ static void look(const struct cluster_fixture_member *m)
     cluster_recovery_epoch(m->cluster, id);
     (void)(cluster_stale_s(m->cluster) + cluster_map_epoch(m->cluster) +
            cluster_version(m->cluster));
-    (void)(cluster_is_damaged(m->cluster) || cluster_in_divergence(m->cluster) ||
+    (void)(cluster_is_damaged(m->cluster) || cluster_is_diverged(m->cluster) ||
            cluster_members_settled(m->cluster) || cluster_has_state(m->cluster) ||
-           cluster_renews(m->cluster) || cluster_is_confirmed(m->cluster));
+           cluster_needs_renewal(m->cluster) || cluster_is_confirmed(m->cluster));
     cluster_peer_unseal(m->cluster);
 }
 

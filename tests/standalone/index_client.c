@@ -264,7 +264,7 @@ static void agree(void)
     BUF_SCOPED list = { 0 };
     MUST(template_put(&list, CKA_LABEL, bytes_of_text("none")) == ERR_OK);
     const struct ringkeep_filter filter = { .attributes = list.data, .attributes_size = list.size };
-    MUST(ringkeep_check_up(fixture.client, fixture.keyring_id, &filter, &answer) == 0);
+    MUST(ringkeep_look_up(fixture.client, fixture.keyring_id, &filter, &answer) == 0);
     ringkeep_check_end(answer);
     MUST(ringkeep_find(fixture.client, fixture.keyring_id, note, &all) == 0 && all.count > 0);
     MUST(ringkeep_list(fixture.client, fixture.keyring_id, false, note, &listed) == 0);

@@ -361,7 +361,7 @@ static bool store_under(const uint8_t id[ID_SIZE])
     m.template_ = client_pb_of(list.data, list.size);
     m.object_id = client_pb_of(id, ID_SIZE);
     m.write = &write;
-    OK(client_call_report(c, &r));
+    OK(client_call_run_discard(c, &r));
     return record_find(&(struct record_store){ c, ring }, id, 0, &list, &o) == ERR_OK;
 }
 

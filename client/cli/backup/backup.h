@@ -11,39 +11,39 @@
 #include "proto/backup/share.h"
 
 /* -- building a request ------------------------------------------------------------------- */
-#define BACKUP_LINE 10u
-struct backup_line {
+#define CLI_REQUEST_ITEMS 10u
+struct cli_request {
     Ringkeep__AdminRequest m;
-    Ringkeep__AdminArgument argument[BACKUP_LINE], *arguments[BACKUP_LINE];
-    Ringkeep__AdminEnvelope envelope[BACKUP_LINE], *envelopes[BACKUP_LINE];
-    uint8_t challenge[BACKUP_LINE][ID_SIZE], sealed[BACKUP_LINE][LIMIT_PIN_ENVELOPE],
+    Ringkeep__AdminArgument argument[CLI_REQUEST_ITEMS], *arguments[CLI_REQUEST_ITEMS];
+    Ringkeep__AdminEnvelope envelope[CLI_REQUEST_ITEMS], *envelopes[CLI_REQUEST_ITEMS];
+    uint8_t challenge[CLI_REQUEST_ITEMS][ID_SIZE], sealed[CLI_REQUEST_ITEMS][LIMIT_PIN_ENVELOPE],
         ts[ENVELOPE_TS];
     bool new_core;             /* skip the check of the pinned core */
     const uint8_t *keyring_id; /* required to seal a keyring role's password */
 };
-enum err backup_line_begin(struct cli *s, struct backup_line *l, const char *command) MUST_USE;
-void backup_line_text(struct backup_line *l,
+enum err cli_request_begin(struct cli *s, struct cli_request *l, const char *command) MUST_USE;
+void cli_request_text(struct cli_request *l,
                       const char *name,
                       const char *text); /* adds nothing if text is NULL */
-void backup_line_data(struct backup_line *l, const char *name, struct bytes data);
+void cli_request_data(struct cli_request *l, const char *name, struct bytes data);
 /* Seals a password or the recovery shares to the member's core, and adds the envelope to the
  * request. */
-enum err backup_line_seal(struct cli *s,
-                          struct backup_line *l,
+enum err cli_request_seal(struct cli *s,
+                          struct cli_request *l,
                           const char *purpose,
                           unsigned role,
                           bool set,
                           const struct cli_password *p) MUST_USE;
 
 /* -- replies built by the CLI ------------------------------------------------------------- */
-struct backup_says {
+struct cli_fields {
     Ringkeep__AdminReply reply;
     Ringkeep__AdminField field[16], *fields[16];
 };
-void backup_says_begin(struct backup_says *a);
-void backup_says_text(struct backup_says *a, const char *name, const char *text);
-void backup_says_number(struct backup_says *a, const char *name, uint64_t number);
-enum err backup_says_show(struct cli *s, struct backup_says *a) MUST_USE;
+void cli_fields_begin(struct cli_fields *a);
+void cli_fields_text(struct cli_fields *a, const char *name, const char *text);
+void cli_fields_number(struct cli_fields *a, const char *name, uint64_t number);
+enum err cli_fields_show(struct cli *s, struct cli_fields *a) MUST_USE;
 
 /* -- files and shares -------------------------------------------------------------------------- */
 /* The backup that a command was given, as a file that can be read more than once. */
@@ -60,7 +60,7 @@ void backup_input_close(struct backup_input *in);
 enum err backup_fetch(struct cli *s, int fd, const char *name, int file) MUST_USE;
 /* The metadata of a backup file. backup_inspect reads the entire file, and reports an error unless
  * it is complete, in order and signed by the core that it names. */
-struct backup_looked {
+struct backup_file_info {
     struct backup_head head;
     struct backup_share_manifest share_manifest;
     struct backup_end end;
@@ -68,26 +68,29 @@ struct backup_looked {
 };
 enum err backup_inspect(struct cli *s,
                         const struct backup_input *in,
-                        struct backup_looked *out) MUST_USE;
+                        struct backup_file_info *out) MUST_USE;
 /* Like backup_inspect, for a keyring that another cluster exported. */
 enum err backup_inspect_migration(struct cli *s,
                                   const struct backup_input *in,
-                                  struct backup_looked *out) MUST_USE;
+                                  struct backup_file_info *out) MUST_USE;
 /* Uploads the file over the admin connection `fd`. A later request tells the member what to do with
  * it. */
 enum err backup_send(struct cli *s, const struct backup_input *in, int fd) MUST_USE;
 /* Moves a file from the member's backup directory to --out. It stays on the member if the download
  * fails or the account may not delete it. path is empty for standard output. */
 #define BACKUP_OUT 4096u
-enum err backup_take_out(struct cli *s, int fd, const char *name, char path[BACKUP_OUT]) MUST_USE;
+enum err backup_move_to_output(struct cli *s,
+                               int fd,
+                               const char *name,
+                               char path[BACKUP_OUT]) MUST_USE;
 /* Collects the required number of shares from --share or the terminal. out receives x and y of
  * each, with the PIN protection removed. */
 enum err backup_shares(struct cli *s,
-                       const struct backup_looked *b,
+                       const struct backup_file_info *b,
                        struct cli_password *out) MUST_USE;
 /* Sends the request with the PO's password and the shares of --share, prints the reply and wipes l.
  */
-enum err backup_line_present(struct cli *s, struct backup_line *l) MUST_USE;
+enum err backup_present_shares(struct cli *s, struct cli_request *l) MUST_USE;
 /* Additional inputs for restoring a single keyring, and the member's warning about that restore. */
 struct backup_keyring {
     struct cli_password co, krco; /* krco is empty if it was not asked for */
@@ -110,8 +113,8 @@ struct backup_opening {
 };
 enum err backup_open(struct cli *s,
                      const struct backup_opening *o,
-                     char *said,
-                     size_t said_size) MUST_USE;
+                     char *message,
+                     size_t message_size) MUST_USE;
 /* Waits for the job that the reply r started; r is then the job's final report. */
 enum err backup_follow(struct cli *s, int fd, struct cli_reply *r) MUST_USE;
 /* Returns the text of a reply's field, or "" if it is missing. */
@@ -121,7 +124,7 @@ uint64_t backup_number(const struct cli_reply *r, const char *name); /* 0 if mis
 /* -- the temporary member of a drill: drill_member.c -------------------------------------- */
 struct drill {
     char dir[PATH_MAX], socket[PATH_MAX + 32];
-    int line; /* closing it tells the cleanup process that the command has ended */
+    int control_fd; /* closing it tells the cleanup process that the command has ended */
     pid_t supervisor;
 };
 /* Creates the directory, and forks a process that removes it however this one ends. The fork copies

@@ -29,12 +29,12 @@ enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
     uint64_t offset = 0;
     for (;;) {
         REPLY_SCOPED r = { 0 };
-        struct backup_line l;
+        struct cli_request l;
         char at[24];
         (void)snprintf(at, sizeof(at), "%llu", (unsigned long long)offset);
-        TRY(backup_line_begin(s, &l, "backup read"));
-        backup_line_text(&l, "backup", name);
-        backup_line_text(&l, "offset", at);
+        TRY(cli_request_begin(s, &l, "backup read"));
+        cli_request_text(&l, "backup", name);
+        cli_request_text(&l, "offset", at);
         TRY(admin_socket_ask_at(s, fd, &l.m, &r));
         const Ringkeep__AdminField *f = admin_socket_field(&r, "data");
         if (f == NULL || f->data.len == 0) {
@@ -47,7 +47,7 @@ enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
 }
 
 /* Downloads the backup into a file that appears only once it is complete. */
-static enum err fetch_whole(struct cli *s, int fd, const char *name, const char *path)
+static enum err fetch_atomically(struct cli *s, int fd, const char *name, const char *path)
 {
     FILE_WRITER_SCOPED w = { .fd = -1 };
     if (file_writer_open(&w, path, 0600, FILE_UNNAMED) != ERR_OK) {
@@ -88,22 +88,22 @@ static enum err fetch_to_file(struct cli *s, int fd, const char *name, char path
         return cli_error(s, ERR_USAGE, "--out: the path is too long");
     }
     TRY(cli_file_target(s, path, target, &into));
-    return into >= 0 ? fetch_into(s, fd, name, into) : fetch_whole(s, fd, name, target);
+    return into >= 0 ? fetch_into(s, fd, name, into) : fetch_atomically(s, fd, name, target);
 }
 
 _Static_assert(BACKUP_OUT == PATH_MAX, "backup.h");
 
 /* Deletes the member's copy. ERR_ROLE only causes a notice, because an account may be allowed to
  * create backups but not to delete them. */
-static enum err clear_away(struct cli *s, int fd, const char *name)
+static enum err delete_member_copy(struct cli *s, int fd, const char *name)
 {
     REPLY_SCOPED r = { 0 };
-    struct backup_line l;
-    struct cli aside = *s;
-    aside.quiet = true;
-    TRY(backup_line_begin(s, &l, "backup delete"));
-    backup_line_text(&l, "backup", name);
-    const enum err e = admin_socket_ask_at(&aside, fd, &l.m, &r);
+    struct cli_request l;
+    struct cli quiet_cli = *s;
+    quiet_cli.quiet = true;
+    TRY(cli_request_begin(s, &l, "backup delete"));
+    cli_request_text(&l, "backup", name);
+    const enum err e = admin_socket_ask_at(&quiet_cli, fd, &l.m, &r);
     if (e == ERR_ROLE) {
         (void)fprintf(s->err,
                       "ringkeep: %s also remains in the member's backup directory: your account "
@@ -119,7 +119,7 @@ static enum err clear_away(struct cli *s, int fd, const char *name)
                            name, name);
 }
 
-enum err backup_take_out(struct cli *s, int fd, const char *name, char path[BACKUP_OUT])
+enum err backup_move_to_output(struct cli *s, int fd, const char *name, char path[BACKUP_OUT])
 {
     if (strcmp(s->options.out, "-") == 0) {
         (void)fflush(s->out);
@@ -127,32 +127,32 @@ enum err backup_take_out(struct cli *s, int fd, const char *name, char path[BACK
     } else {
         TRY(fetch_to_file(s, fd, name, path));
     }
-    return clear_away(s, fd, name);
+    return delete_member_copy(s, fd, name);
 }
 
 static enum err create(struct cli *s, int fd)
 {
     REPLY_SCOPED r = { 0 };
-    struct backup_line l;
-    struct backup_says a;
+    struct cli_request l;
+    struct cli_fields a;
     char path[PATH_MAX] = "";
-    TRY(backup_line_begin(s, &l, "backup create"));
+    TRY(cli_request_begin(s, &l, "backup create"));
     TRY(admin_socket_ask_at(s, fd, &l.m, &r));
     TRY(backup_follow(s, fd, &r));
     const char *name = backup_field(&r, "backup");
     const bool unconfirmed = strcmp(backup_field(&r, "text"), BACKUP_UNCONFIRMED) == 0;
     if (s->options.out != NULL) {
-        TRY(backup_take_out(s, fd, name, path));
+        TRY(backup_move_to_output(s, fd, name, path));
         if (path[0] == '\0') {
             return unconfirmed ? cli_error(s, ERR_OK, BACKUP_UNCONFIRMED) : ERR_OK;
         }
     }
-    backup_says_begin(&a);
-    backup_says_text(&a, "backup", path[0] != '\0' ? path : name);
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "backup", path[0] != '\0' ? path : name);
     if (unconfirmed) {
-        backup_says_text(&a, "warning", BACKUP_UNCONFIRMED);
+        cli_fields_text(&a, "warning", BACKUP_UNCONFIRMED);
     }
-    return backup_says_show(s, &a);
+    return cli_fields_show(s, &a);
 }
 
 enum err cli_backup_create(struct cli *s)
@@ -166,7 +166,9 @@ enum err cli_backup_create(struct cli *s)
 
 /* -- verify ------------------------------------------------------------------------------- */
 
-static void say_holders(const struct backup_share_manifest *share_manifest, char *out, size_t size)
+static void format_holders(const struct backup_share_manifest *share_manifest,
+                           char *out,
+                           size_t size)
 {
     size_t used = (size_t)snprintf(out, size, "%u of ", share_manifest->needed);
     for (unsigned i = 0; i < share_manifest->count && used < size; i++) {
@@ -192,30 +194,30 @@ enum err cli_backup_verify(struct cli *s)
 {
     PASSWORD_SCOPED shares = { .size = 0 };
     BACKUP_INPUT_SCOPED in = { .fd = -1 };
-    struct backup_looked b;
-    struct backup_says a;
-    char holders[LIMIT_SHARES * (LIMIT_LABEL + 2) + 16], said[256] = "";
+    struct backup_file_info b;
+    struct cli_fields a;
+    char holders[LIMIT_SHARES * (LIMIT_LABEL + 2) + 16], message[256] = "";
     TRY(backup_input_open(s, s->argument[0], &in));
     TRY(backup_inspect(s, &in, &b));
     if (s->options.share_count > 0) {
         const struct backup_opening o = { .input = &in, .kind = "look", .shares = &shares };
         TRY(backup_shares(s, &b, &shares));
-        TRY(backup_open(s, &o, said, sizeof(said)));
+        TRY(backup_open(s, &o, message, sizeof(message)));
     }
-    say_holders(&b.share_manifest, holders, sizeof(holders));
-    backup_says_begin(&a);
-    backup_says_text(&a, "cluster", b.head.label);
-    backup_says_number(&a, "time", b.head.time);
-    backup_says_number(&a, "index", b.head.index);
-    backup_says_number(&a, "rows", b.end.rows);
-    backup_says_number(&a, "objects", b.end.objects);
-    backup_says_text(&a, "signed_by", signer(s, &b.head));
-    backup_says_text(&a, "opened_by", holders);
-    backup_says_text(&a, "result", said[0] != '\0' ? said : "whole and unchanged");
+    format_holders(&b.share_manifest, holders, sizeof(holders));
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "cluster", b.head.label);
+    cli_fields_number(&a, "time", b.head.time);
+    cli_fields_number(&a, "index", b.head.index);
+    cli_fields_number(&a, "rows", b.end.rows);
+    cli_fields_number(&a, "objects", b.end.objects);
+    cli_fields_text(&a, "signed_by", signer(s, &b.head));
+    cli_fields_text(&a, "opened_by", holders);
+    cli_fields_text(&a, "result", message[0] != '\0' ? message : "whole and unchanged");
     if (backup_is_unconfirmed(&b.head)) {
-        backup_says_text(&a, "warning", BACKUP_UNCONFIRMED);
+        cli_fields_text(&a, "warning", BACKUP_UNCONFIRMED);
     }
-    return backup_says_show(s, &a);
+    return cli_fields_show(s, &a);
 }
 
 /* -- restore ------------------------------------------------------------------------------ */
@@ -245,7 +247,7 @@ static enum err ask_krco(struct cli *s, struct backup_keyring *k)
 /* Restores one keyring. Only the member can tell whether a live keyring of this name is the one in
  * the backup. The user is therefore prompted for the KRCO password only after a refusal, unless
  * --key shows that it is needed. */
-static enum err restore_keyring(struct cli *s, struct backup_opening o, char *said, size_t size)
+static enum err restore_keyring(struct cli *s, struct backup_opening o, char *message, size_t size)
 {
     PASSWORD_SCOPED so = { .size = 0 };
     BUF_SCOPED keys = { 0 };
@@ -263,22 +265,22 @@ static enum err restore_keyring(struct cli *s, struct backup_opening o, char *sa
     if (live && (options_source(options, "") != NULL || (terminal && keys.size > 0))) {
         TRY(ask_krco(s, o.keyring));
     }
-    const enum err e = backup_open(s, &o, said, size);
+    const enum err e = backup_open(s, &o, message, size);
     if (e != ERR_EXISTS || !live || !terminal || o.keyring->krco.size > 0) {
         return e;
     }
     TRY(ask_krco(s, o.keyring));
-    return backup_open(s, &o, said, size);
+    return backup_open(s, &o, message, size);
 }
 
 enum err cli_backup_restore(struct cli *s)
 {
     PASSWORD_SCOPED shares = { .size = 0 };
     BACKUP_INPUT_SCOPED in = { .fd = -1 };
-    struct backup_looked b;
-    struct backup_says a;
+    struct backup_file_info b;
+    struct cli_fields a;
     __attribute__((cleanup(wipe_keyring))) struct backup_keyring keyring = { .keys = NULL };
-    char said[BACKUP_TEXT] = "", warning[512];
+    char message[BACKUP_TEXT] = "", warning[512];
     const struct backup_opening o = { .input = &in,
                                       .kind = s->options.keyring != NULL ? "keyring" : "cluster",
                                       .keyring = s->options.keyring != NULL ? &keyring : NULL,
@@ -286,17 +288,17 @@ enum err cli_backup_restore(struct cli *s)
     TRY(backup_input_open(s, s->argument[0], &in));
     TRY(backup_inspect(s, &in, &b));
     TRY(backup_shares(s, &b, &shares));
-    TRY(o.keyring != NULL ? restore_keyring(s, o, said, sizeof(said))
-                          : backup_open(s, &o, said, sizeof(said)));
+    TRY(o.keyring != NULL ? restore_keyring(s, o, message, sizeof(message))
+                          : backup_open(s, &o, message, sizeof(message)));
     const bool unconfirmed = backup_is_unconfirmed(&b.head);
     (void)snprintf(warning, sizeof(warning), "%s%s%s", unconfirmed ? BACKUP_UNCONFIRMED : "",
                    unconfirmed && keyring.warning[0] != '\0' ? "; " : "", keyring.warning);
-    backup_says_begin(&a);
-    backup_says_text(&a, "cluster", b.head.label);
-    backup_says_number(&a, "time", b.head.time);
-    backup_says_text(&a, "result", said);
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "cluster", b.head.label);
+    cli_fields_number(&a, "time", b.head.time);
+    cli_fields_text(&a, "result", message);
     if (warning[0] != '\0') {
-        backup_says_text(&a, "warning", warning);
+        cli_fields_text(&a, "warning", warning);
     }
-    return backup_says_show(s, &a);
+    return cli_fields_show(s, &a);
 }

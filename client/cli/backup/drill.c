@@ -33,12 +33,12 @@ static enum err random_password(struct cli_password *out)
 static enum err initialise(struct cli *s, struct cli_password *so)
 {
     REPLY_SCOPED r = { 0 };
-    struct backup_line l;
-    TRY(backup_line_begin(s, &l, "init"));
+    struct cli_request l;
+    TRY(cli_request_begin(s, &l, "init"));
     TRY(random_password(so));
     l.new_core = true;
-    backup_line_text(&l, "label", "drill");
-    TRY(backup_line_seal(s, &l, "so", 1, true, so));
+    cli_request_text(&l, "label", "drill");
+    TRY(cli_request_seal(s, &l, "so", 1, true, so));
     return admin_socket_ask(s, &l.m, &r);
 }
 
@@ -47,9 +47,9 @@ static enum err initialise(struct cli *s, struct cli_password *so)
 enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE])
 {
     REPLY_SCOPED r = { 0 };
-    struct backup_line l;
-    TRY(backup_line_begin(s, &l, "keyring roles"));
-    backup_line_text(&l, "keyring", s->options.keyring);
+    struct cli_request l;
+    TRY(cli_request_begin(s, &l, "keyring roles"));
+    cli_request_text(&l, "keyring", s->options.keyring);
     TRY(admin_socket_ask(s, &l.m, &r));
     return hex_to(backup_field(&r, "keyring"), id, ID_SIZE);
 }
@@ -60,16 +60,16 @@ static enum err ask_holders(struct cli *s, struct result *x)
 {
     REPLY_SCOPED holders = { 0 };
     REPLY_SCOPED status = { 0 };
-    struct backup_line l;
-    TRY(backup_line_begin(s, &l, "ped holders"));
-    backup_line_text(&l, "role", "krco");
-    backup_line_text(&l, "keyring", s->options.keyring);
+    struct cli_request l;
+    TRY(cli_request_begin(s, &l, "ped holders"));
+    cli_request_text(&l, "role", "krco");
+    cli_request_text(&l, "keyring", s->options.keyring);
     TRY(admin_socket_ask(s, &l.m, &holders));
     if (!ped_replaces(s, "krco")) {
         x->needs_holders = ped_reply_data(&holders, "quorum").size > 0;
         return ERR_OK;
     }
-    TRY(backup_line_begin(s, &l, "status"));
+    TRY(cli_request_begin(s, &l, "status"));
     TRY(admin_socket_ask(s, &l.m, &status));
     (void)fprintf(
         s->err,
@@ -82,15 +82,15 @@ static enum err ask_holders(struct cli *s, struct result *x)
 static enum err ask_to_open(struct cli *s, int fd, struct result *x)
 {
     REPLY_SCOPED r = { 0 };
-    struct backup_line l;
+    struct cli_request l;
     uint8_t id[ID_SIZE];
-    TRY(backup_line_begin(s, &l, "backup try"));
+    TRY(cli_request_begin(s, &l, "backup try"));
     if (s->options.keyring != NULL && !x->needs_holders) {
         TRY(backup_find_keyring(s, id));
         l.new_core = true;
         l.keyring_id = id;
-        backup_line_text(&l, "keyring", s->options.keyring);
-        TRY(backup_line_seal(s, &l, "password", ROLE_KRCO, false, x->password));
+        cli_request_text(&l, "keyring", s->options.keyring);
+        TRY(cli_request_seal(s, &l, "password", ROLE_KRCO, false, x->password));
     }
     TRY(admin_socket_ask_at(s, fd, &l.m, &r));
     const enum err e = backup_follow(s, fd, &r);
@@ -113,7 +113,7 @@ static enum err open_all(struct cli *s, struct result *x)
 static enum err run(struct cli *s, struct drill *d, struct result *x)
 {
     PASSWORD_SCOPED so = { .size = 0 };
-    char said[256];
+    char message[256];
     const struct backup_opening o = { .input = x->input,
                                       .kind = "cluster",
                                       .so = &so,
@@ -124,24 +124,24 @@ static enum err run(struct cli *s, struct drill *d, struct result *x)
     s->options.socket = d->socket;
     s->options.via = NULL;
     TRY(initialise(s, &so));
-    TRY(backup_open(s, &o, said, sizeof(said)));
+    TRY(backup_open(s, &o, message, sizeof(message)));
     TRY(s->options.keyring != NULL ? ask_holders(s, x) : ERR_OK);
     return open_all(s, x);
 }
 
 /* Records the drill's result on the real member. */
-static enum err note(struct cli *s, const struct result *x, bool ok)
+static enum err record_drill(struct cli *s, const struct result *x, bool ok)
 {
     REPLY_SCOPED r = { 0 };
-    struct backup_line l;
+    struct cli_request l;
     char opened[24], objects[24];
     (void)snprintf(opened, sizeof(opened), "%llu", (unsigned long long)x->opened);
     (void)snprintf(objects, sizeof(objects), "%llu", (unsigned long long)x->objects);
-    TRY(backup_line_begin(s, &l, "backup drilled"));
-    backup_line_text(&l, "well", ok ? "yes" : "no");
-    backup_line_text(&l, "opened", opened);
-    backup_line_text(&l, "objects", objects);
-    backup_line_data(&l, "cluster_id", bytes_of(x->cluster_id, ID_SIZE));
+    TRY(cli_request_begin(s, &l, "backup drilled"));
+    cli_request_text(&l, "well", ok ? "yes" : "no");
+    cli_request_text(&l, "opened", opened);
+    cli_request_text(&l, "objects", objects);
+    cli_request_data(&l, "cluster_id", bytes_of(x->cluster_id, ID_SIZE));
     struct cli silent = *s;
     silent.quiet = true;
     const enum err e = admin_socket_ask(&silent, &l.m, &r);
@@ -155,19 +155,19 @@ static enum err note(struct cli *s, const struct result *x, bool ok)
     return e == ERR_POLICY ? ERR_OK : e; /* the drill itself is still valid */
 }
 
-static enum err run_and_note(struct cli *s, struct drill *d, struct result *x)
+static enum err run_and_record(struct cli *s, struct drill *d, struct result *x)
 {
     const char *socket = s->options.socket, *via = s->options.via;
     const enum err e = run(s, d, x);
     drill_end(d);
     s->options.socket = socket;
     s->options.via = via;
-    const enum err noted = note(s, x, e == ERR_OK);
-    return e != ERR_OK ? e : noted;
+    const enum err recorded = record_drill(s, x, e == ERR_OK);
+    return e != ERR_OK ? e : recorded;
 }
 
 static enum err ask_secrets(struct cli *s,
-                            const struct backup_looked *b,
+                            const struct backup_file_info *b,
                             struct cli_password *shares,
                             struct cli_password *password)
 {
@@ -188,9 +188,9 @@ enum err cli_backup_drill(struct cli *s)
     PASSWORD_SCOPED shares = { .size = 0 };
     PASSWORD_SCOPED password = { .size = 0 };
     BACKUP_INPUT_SCOPED in = { .fd = -1 };
-    struct backup_looked b;
+    struct backup_file_info b;
     struct result x = { .input = &in, .shares = &shares, .password = &password };
-    struct backup_says a;
+    struct cli_fields a;
     struct drill d;
     if (s->options.keyring == NULL && options_source(&s->options, "") != NULL) {
         return cli_error(s, ERR_USAGE,
@@ -205,24 +205,24 @@ enum err cli_backup_drill(struct cli *s)
         drill_end(&d);
         return e;
     }
-    TRY(run_and_note(s, &d, &x));
-    backup_says_begin(&a);
-    backup_says_text(&a, "cluster", b.head.label);
-    backup_says_number(&a, "time", b.head.time);
-    backup_says_number(&a, "objects", b.end.objects);
-    backup_says_number(&a, "opened", x.opened);
-    backup_says_text(
+    TRY(run_and_record(s, &d, &x));
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "cluster", b.head.label);
+    cli_fields_number(&a, "time", b.head.time);
+    cli_fields_number(&a, "objects", b.end.objects);
+    cli_fields_number(&a, "opened", x.opened);
+    cli_fields_text(
         &a, "result",
         "restored, compared and removed: this backup and these shares can restore the cluster");
     if (x.needs_holders) {
-        backup_says_text(
+        cli_fields_text(
             &a, "next",
             "the keyring's private objects were NOT tested, because a restore ends its activation: "
             "to test them with its key holders, give --ped krco instead of the password");
     } else if (x.opened < x.objects) {
-        backup_says_text(&a, "next",
-                         "the other objects require their keyrings' passwords: test one keyring "
-                         "with --keyring NAME");
+        cli_fields_text(&a, "next",
+                        "the other objects require their keyrings' passwords: test one keyring "
+                        "with --keyring NAME");
     }
-    return backup_says_show(s, &a);
+    return cli_fields_show(s, &a);
 }

@@ -94,15 +94,16 @@ static void remove_directory(const struct drill *d)
 
 /* -- the supervisor process -- */
 
-__attribute__((noreturn)) static void become(const struct drill *d)
+__attribute__((noreturn)) static void exec_launcher(const struct drill *d)
 {
     char path[PATH_MAX + 64], log[PATH_MAX + 32];
     (void)snprintf(log, sizeof(log), "%s/start.log", d->dir);
     const int out = open(log, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     const int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    const bool apart = setsid() >= 0 && out >= 0 && dup2(in, 0) >= 0 && dup2(out, 1) >= 0 &&
-                       dup2(out, 2) >= 0 && prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) == 0;
-    if (apart && program_find_sibling("ringkeep-run", "../libexec/ringkeep", path, sizeof path)) {
+    const bool detached = setsid() >= 0 && out >= 0 && dup2(in, 0) >= 0 && dup2(out, 1) >= 0 &&
+                          dup2(out, 2) >= 0 && prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) == 0;
+    if (detached &&
+        program_find_sibling("ringkeep-run", "../libexec/ringkeep", path, sizeof path)) {
         char directory[PATH_MAX + 64];
         (void)snprintf(directory, sizeof(directory), "%.*s", (int)(strrchr(path, '/') - path),
                        path);
@@ -114,14 +115,14 @@ __attribute__((noreturn)) static void become(const struct drill *d)
 
 /* Runs the supervisor. One byte on `control` starts the member. When the command closes its end,
  * the supervisor stops the member and removes the directory. */
-__attribute__((noreturn)) static void keep(const struct drill *d, int line)
+__attribute__((noreturn)) static void supervise(const struct drill *d, int control)
 {
-    char word = 0;
-    struct pollfd end = { line, POLLIN, 0 };
-    const bool wanted = setsid() >= 0 && read(line, &word, 1) == 1;
+    char byte = 0;
+    struct pollfd end = { control, POLLIN, 0 };
+    const bool wanted = setsid() >= 0 && read(control, &byte, 1) == 1;
     const pid_t launcher = wanted ? fork() : -1;
     if (launcher == 0) {
-        become(d);
+        exec_launcher(d);
     }
     while (launcher > 0 && waitpid(launcher, NULL, WNOHANG) == 0) {
         if (poll(&end, 1, POLL_MS) != 0) {
@@ -136,17 +137,17 @@ __attribute__((noreturn)) static void keep(const struct drill *d, int line)
 
 enum err drill_begin(struct cli *s, struct drill *d)
 {
-    int line[2] = { -1, -1 };
-    *d = (struct drill){ .line = -1 };
+    int control[2] = { -1, -1 };
+    *d = (struct drill){ .control_fd = -1 };
     TRY(make_directory(s, d));
     (void)fflush(NULL);
-    d->supervisor = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, line) == 0 ? fork() : -1;
+    d->supervisor = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) == 0 ? fork() : -1;
     if (d->supervisor == 0) {
-        (void)close(line[0]);
-        keep(d, line[1]);
+        (void)close(control[0]);
+        supervise(d, control[1]);
     }
-    (void)close(line[1]);
-    d->line = line[0];
+    (void)close(control[1]);
+    d->control_fd = control[0];
     if (d->supervisor < 0) {
         remove_directory(d);
         drill_end(d);
@@ -161,17 +162,17 @@ enum err drill_begin(struct cli *s, struct drill *d)
 
 void drill_end(struct drill *d)
 {
-    (void)close(d->line);
+    (void)close(d->control_fd);
     if (d->supervisor > 0) {
         (void)waitpid(d->supervisor, NULL, 0);
     }
     d->supervisor = 0;
-    d->line = -1;
+    d->control_fd = -1;
 }
 
 /* -- starting the member -- */
 
-static bool answers(const struct drill *d)
+static bool is_listening(const struct drill *d)
 {
     struct sockaddr_un at = { .sun_family = AF_UNIX };
     const size_t size = strlen(d->socket);
@@ -190,9 +191,9 @@ static bool answers(const struct drill *d)
 enum err drill_start(struct cli *s, struct drill *d)
 {
     const uint64_t until = clock_mono_ms(clock_system()) + START_MS;
-    bool lives = send(d->line, "s", 1, MSG_NOSIGNAL) == 1;
+    bool lives = send(d->control_fd, "s", 1, MSG_NOSIGNAL) == 1;
     while (lives && clock_mono_ms(clock_system()) < until) {
-        if (answers(d)) {
+        if (is_listening(d)) {
             return ERR_OK;
         }
         lives = waitpid(d->supervisor, NULL, WNOHANG) == 0;

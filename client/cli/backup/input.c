@@ -86,12 +86,12 @@ static enum err copy_from_member(struct cli *s, struct backup_input *in)
 {
     REPLY_SCOPED r = { 0 };
     struct admin_relay listener;
-    struct backup_line l;
+    struct cli_request l;
     struct cli silent = *s;
     silent.quiet = true;
-    TRY(backup_line_begin(s, &l, "backup read"));
-    backup_line_text(&l, "backup", in->name);
-    backup_line_text(&l, "offset", "0");
+    TRY(cli_request_begin(s, &l, "backup read"));
+    cli_request_text(&l, "backup", in->name);
+    cli_request_text(&l, "offset", "0");
     if (admin_socket_hold(&silent, &listener) != ERR_OK) {
         return cli_error(s, ERR_USAGE,
                          "%s: %s, and no member is reachable to look for a backup of this name",

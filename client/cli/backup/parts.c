@@ -23,7 +23,7 @@ static char *borrow(const char *text)
     return (char *)(uintptr_t)text; /* the string is not modified */
 }
 
-enum err backup_line_begin(struct cli *s, struct backup_line *l, const char *command)
+enum err cli_request_begin(struct cli *s, struct cli_request *l, const char *command)
 {
     memset(l, 0, sizeof(*l));
     ringkeep__admin_request__init(&l->m);
@@ -34,7 +34,7 @@ enum err backup_line_begin(struct cli *s, struct backup_line *l, const char *com
     return works ? ERR_OK : cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL");
 }
 
-static Ringkeep__AdminArgument *add(struct backup_line *l, const char *name)
+static Ringkeep__AdminArgument *add(struct cli_request *l, const char *name)
 {
     Ringkeep__AdminArgument *a = &l->argument[l->m.n_arguments];
     ringkeep__admin_argument__init(a);
@@ -43,22 +43,22 @@ static Ringkeep__AdminArgument *add(struct backup_line *l, const char *name)
     return a;
 }
 
-void backup_line_text(struct backup_line *l, const char *name, const char *text)
+void cli_request_text(struct cli_request *l, const char *name, const char *text)
 {
     if (text != NULL) {
         add(l, name)->text = borrow(text);
     }
 }
 
-void backup_line_data(struct backup_line *l, const char *name, struct bytes data)
+void cli_request_data(struct cli_request *l, const char *name, struct bytes data)
 {
     Ringkeep__AdminArgument *a = add(l, name);
     a->has_data = 1;
     a->data = client_pb_of(data.data, data.size);
 }
 
-enum err backup_line_seal(struct cli *s,
-                          struct backup_line *l,
+enum err cli_request_seal(struct cli *s,
+                          struct cli_request *l,
                           const char *purpose,
                           unsigned role,
                           bool set,
@@ -92,14 +92,14 @@ enum err backup_line_seal(struct cli *s,
 
 /* -- replies built by the CLI -- */
 
-void backup_says_begin(struct backup_says *a)
+void cli_fields_begin(struct cli_fields *a)
 {
     memset(a, 0, sizeof(*a));
     ringkeep__admin_reply__init(&a->reply);
     a->reply.fields = a->fields;
 }
 
-static Ringkeep__AdminField *say(struct backup_says *a, const char *name)
+static Ringkeep__AdminField *add_field(struct cli_fields *a, const char *name)
 {
     Ringkeep__AdminField *f = &a->field[a->reply.n_fields];
     ringkeep__admin_field__init(f);
@@ -108,19 +108,19 @@ static Ringkeep__AdminField *say(struct backup_says *a, const char *name)
     return f;
 }
 
-void backup_says_text(struct backup_says *a, const char *name, const char *text)
+void cli_fields_text(struct cli_fields *a, const char *name, const char *text)
 {
-    say(a, name)->text = borrow(text);
+    add_field(a, name)->text = borrow(text);
 }
 
-void backup_says_number(struct backup_says *a, const char *name, uint64_t number)
+void cli_fields_number(struct cli_fields *a, const char *name, uint64_t number)
 {
-    Ringkeep__AdminField *f = say(a, name);
+    Ringkeep__AdminField *f = add_field(a, name);
     f->has_number = 1;
     f->number = number;
 }
 
-enum err backup_says_show(struct cli *s, struct backup_says *a)
+enum err cli_fields_show(struct cli *s, struct cli_fields *a)
 {
     const struct cli_reply r = { .reply = &a->reply };
     return output_reply(s, &r);
@@ -142,12 +142,12 @@ uint64_t backup_number(const struct cli_reply *r, const char *name)
 
 enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
 {
-    struct backup_line l;
+    struct cli_request l;
     PROGRESS_SCOPED progress = { .s = s, .what = s->command->name, .unit = "rows" };
     char id[64];
     (void)snprintf(id, sizeof(id), "%s", backup_field(r, "job_id"));
-    TRY(backup_line_begin(s, &l, "backup progress"));
-    backup_line_text(&l, "job_id", id[0] != '\0' ? id : NULL); /* older members have no job ids */
+    TRY(cli_request_begin(s, &l, "backup progress"));
+    cli_request_text(&l, "job_id", id[0] != '\0' ? id : NULL); /* older members have no job ids */
     for (;;) {
         TRY(admin_socket_ask_at(s, fd, &l.m, r));
         const bool over = strcmp(backup_field(r, "state"), "under way") != 0;
@@ -163,7 +163,7 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
 
 /* -- checking and uploading a file -- */
 
-static enum err check_at(struct cli *s, int fd, struct backup_looked *out, const char **why)
+static enum err check_at(struct cli *s, int fd, struct backup_file_info *out, const char **why)
 {
     PROGRESS_SCOPED progress = { .s = s,
                                  .what = "Checking the file",
@@ -188,7 +188,9 @@ static enum err check_at(struct cli *s, int fd, struct backup_looked *out, const
     return e;
 }
 
-static enum err look(struct cli *s, const struct backup_input *in, struct backup_looked *out)
+static enum err inspect_file(struct cli *s,
+                             const struct backup_input *in,
+                             struct backup_file_info *out)
 {
     const char *why = NULL;
     enum err e = lseek(in->fd, 0, SEEK_SET) == 0 ? crypt_init() : ERR_IO;
@@ -197,9 +199,9 @@ static enum err look(struct cli *s, const struct backup_input *in, struct backup
     return e == ERR_OK ? e : cli_error(s, e, "%s: %s", in->name, why);
 }
 
-enum err backup_inspect(struct cli *s, const struct backup_input *in, struct backup_looked *out)
+enum err backup_inspect(struct cli *s, const struct backup_input *in, struct backup_file_info *out)
 {
-    TRY(look(s, in, out));
+    TRY(inspect_file(s, in, out));
     return out->head.migration
                ? cli_error(s, ERR_USAGE,
                            "%s is an exported keyring, not a backup: use ringkeep keyring import",
@@ -209,9 +211,9 @@ enum err backup_inspect(struct cli *s, const struct backup_input *in, struct bac
 
 enum err backup_inspect_migration(struct cli *s,
                                   const struct backup_input *in,
-                                  struct backup_looked *out)
+                                  struct backup_file_info *out)
 {
-    TRY(look(s, in, out));
+    TRY(inspect_file(s, in, out));
     return out->head.migration
                ? ERR_OK
                : cli_error(s, ERR_USAGE,
@@ -227,12 +229,12 @@ enum err backup_send(struct cli *s, const struct backup_input *in, int fd)
     ssize_t n = 0;
     while ((n = pread(in->fd, chunk, sizeof(chunk), (off_t)offset)) > 0) {
         REPLY_SCOPED r = { 0 };
-        struct backup_line l;
+        struct cli_request l;
         char at[24];
         (void)snprintf(at, sizeof(at), "%llu", (unsigned long long)offset);
-        TRY(backup_line_begin(s, &l, "backup put"));
-        backup_line_text(&l, "offset", at);
-        backup_line_data(&l, "data", bytes_of(chunk, (size_t)n));
+        TRY(cli_request_begin(s, &l, "backup put"));
+        cli_request_text(&l, "offset", at);
+        cli_request_data(&l, "data", bytes_of(chunk, (size_t)n));
         TRY(admin_socket_ask_at(s, fd, &l.m, &r));
         offset += (uint64_t)n;
         (void)progress_show(&progress, offset);
@@ -242,53 +244,56 @@ enum err backup_send(struct cli *s, const struct backup_input *in, int fd)
 
 /* -- opening a backup in a core -- */
 
-static enum err seal_all(struct cli *s, const struct backup_opening *o, struct backup_line *l)
+static enum err seal_all(struct cli *s, const struct backup_opening *o, struct cli_request *l)
 {
     PASSWORD_SCOPED so = { .size = 0 };
     const struct backup_keyring *k = o->keyring;
     if (o->so == NULL) {
         TRY(password_get(s, "so", "HSM SO password", false, &so));
     }
-    TRY(backup_line_seal(s, l, "so", 1, false, o->so != NULL ? o->so : &so));
-    TRY(backup_line_seal(s, l, "shares", 0, true, o->shares));
+    TRY(cli_request_seal(s, l, "so", 1, false, o->so != NULL ? o->so : &so));
+    TRY(cli_request_seal(s, l, "shares", 0, true, o->shares));
     if (k == NULL) {
         return ERR_OK;
     }
-    backup_line_text(l, "keys", k->keys);
-    TRY(backup_line_seal(s, l, "co", 4, false, &k->co));
+    cli_request_text(l, "keys", k->keys);
+    TRY(cli_request_seal(s, l, "co", 4, false, &k->co));
     l->keyring_id = k->id;
-    return k->krco.size > 0 ? backup_line_seal(s, l, "password", 6, false, &k->krco) : ERR_OK;
+    return k->krco.size > 0 ? cli_request_seal(s, l, "password", 6, false, &k->krco) : ERR_OK;
 }
 
 /* Adds the backup's id to the request. A member holds one upload at a time, and uses the id to
  * detect that another command has replaced this one. */
-static void name_upload(const struct backup_input *in, struct backup_head *h, struct backup_line *l)
+static void name_upload(const struct backup_input *in, struct backup_head *h, struct cli_request *l)
 {
     uint8_t head[BACKUP_HEAD];
     if (pread(in->fd, head, sizeof(head), 0) == (ssize_t)sizeof(head) &&
         backup_head_parse(bytes_of(head, sizeof(head)), h) == ERR_OK) {
-        backup_line_data(l, "backup_id", bytes_of(h->backup_id, ID_SIZE));
+        cli_request_data(l, "backup_id", bytes_of(h->backup_id, ID_SIZE));
     }
 }
 
-enum err backup_open(struct cli *s, const struct backup_opening *o, char *said, size_t said_size)
+enum err backup_open(struct cli *s,
+                     const struct backup_opening *o,
+                     char *message,
+                     size_t message_size)
 {
     REPLY_SCOPED r = { 0 };
-    struct backup_line l;
+    struct cli_request l;
     struct admin_relay listener;
     struct backup_head head;
     TRY(admin_socket_hold(s, &listener));
     enum err e = backup_send(s, o->input, listener.fd);
-    e = e == ERR_OK ? backup_line_begin(s, &l, "backup open") : e;
+    e = e == ERR_OK ? cli_request_begin(s, &l, "backup open") : e;
     l.new_core = o->new_core;
     e = e == ERR_OK ? seal_all(s, o, &l) : e;
     if (e == ERR_OK) {
         name_upload(o->input, &head, &l);
-        backup_line_text(&l, "kind", o->kind);
-        backup_line_text(&l, "keyring", s->options.keyring);
-        backup_line_text(&l, "label", s->options.label);
-        backup_line_text(&l, "with_destroyed", s->options.with_destroyed ? "yes" : NULL);
-        backup_line_text(&l, "drill", o->drill ? "yes" : NULL);
+        cli_request_text(&l, "kind", o->kind);
+        cli_request_text(&l, "keyring", s->options.keyring);
+        cli_request_text(&l, "label", s->options.label);
+        cli_request_text(&l, "with_destroyed", s->options.with_destroyed ? "yes" : NULL);
+        cli_request_text(&l, "drill", o->drill ? "yes" : NULL);
         e = admin_socket_ask_at(s, listener.fd, &l.m, &r);
     }
     if (e == ERR_OK && o->keyring != NULL) {
@@ -296,7 +301,7 @@ enum err backup_open(struct cli *s, const struct backup_opening *o, char *said, 
                        backup_field(&r, "warning"));
     }
     e = e == ERR_OK ? backup_follow(s, listener.fd, &r) : e;
-    (void)snprintf(said, said_size, "%s", e == ERR_OK ? backup_field(&r, "text") : "");
+    (void)snprintf(message, message_size, "%s", e == ERR_OK ? backup_field(&r, "text") : "");
     admin_relay_close(&listener);
     return e;
 }

@@ -4,12 +4,12 @@
 #include "client/cli/backup/backup.h"
 #include "proto/role.h"
 
-static enum err present(struct cli *s, struct backup_line *l)
+static enum err present(struct cli *s, struct cli_request *l)
 {
     REPLY_SCOPED r = { 0 };
     PASSWORD_SCOPED po = { .size = 0 };
     PASSWORD_SCOPED shares = { .size = 0 };
-    struct backup_looked given = { .share_manifest.count = LIMIT_SHARES };
+    struct backup_file_info given = { .share_manifest.count = LIMIT_SHARES };
     /* More shares than the threshold give the same secret. */
     given.share_manifest.needed =
         (uint8_t)(s->options.share_count < LIMIT_SHARES_NEEDED ? s->options.share_count
@@ -20,13 +20,13 @@ static enum err present(struct cli *s, struct backup_line *l)
     }
     TRY(backup_shares(s, &given, &shares));
     TRY(password_get(s, "po", "PO password", false, &po));
-    TRY(backup_line_seal(s, l, "po", ROLE_PO, false, &po));
-    TRY(backup_line_seal(s, l, "shares", 0, true, &shares));
+    TRY(cli_request_seal(s, l, "po", ROLE_PO, false, &po));
+    TRY(cli_request_seal(s, l, "shares", 0, true, &shares));
     TRY(admin_socket_ask(s, &l->m, &r));
     return output_reply(s, &r);
 }
 
-enum err backup_line_present(struct cli *s, struct backup_line *l)
+enum err backup_present_shares(struct cli *s, struct cli_request *l)
 {
     const enum err e = present(s, l);
     bytes_wipe(l, sizeof *l);

@@ -20,7 +20,7 @@ enum err smk_slots_path(struct cli *s,
                         const char *name,
                         char out[PATH_MAX]) MUST_USE;
 /* Checks that the directory exists, the slot is unused, and another slot fits. */
-enum err smk_slots_free(struct cli *s, const char *directory, const char *name) MUST_USE;
+enum err smk_slots_check_free(struct cli *s, const char *directory, const char *name) MUST_USE;
 /* Validates an SMK backup and stores it. Never overwrites a slot. */
 enum err smk_slots_put(struct cli *s,
                        const char *directory,
@@ -66,7 +66,7 @@ enum err smk_location_parse(struct cli *s,
                             const char *text,
                             bool list,
                             struct smk_location *out) MUST_USE;
-enum err smk_location_free(struct cli *s, const struct smk_location *p) MUST_USE;
+enum err smk_location_check_free(struct cli *s, const struct smk_location *p) MUST_USE;
 enum err smk_location_put(struct cli *s, const struct smk_location *p, struct bytes file) MUST_USE;
 enum err smk_location_get(struct cli *s, const struct smk_location *p, struct buf *out) MUST_USE;
 enum err smk_location_list(struct cli *s, const struct smk_location *p, struct buf *out) MUST_USE;

@@ -20,17 +20,17 @@
 enum err cli_smk_backup(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    struct smk_location place;
+    struct smk_location location;
     struct cli_ask ask = { .command = command_admin("smk backup") };
-    TRY(smk_location_parse(s, s->argument[0], false, &place));
-    TRY(smk_location_free(s, &place));
+    TRY(smk_location_parse(s, s->argument[0], false, &location));
+    TRY(smk_location_check_free(s, &location));
     if (s->options.label != NULL) {
         ask.extra[ask.extra_count++] =
             (struct cli_extra){ .name = "label", .text = s->options.label };
     }
     TRY(admin_command_ask(s, &ask, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "file");
-    TRY(smk_location_put(s, &place, f == NULL ? bytes_of(NULL, 0) : client_pb_bytes(f->data)));
+    TRY(smk_location_put(s, &location, f == NULL ? bytes_of(NULL, 0) : client_pb_bytes(f->data)));
     (void)fprintf(s->err, "ringkeep: restoring it requires the domain secret and the current CO "
                           "password: keep both, separately from the backup\n");
     if (s->options.json) {
@@ -47,10 +47,10 @@ enum err cli_smk_restore(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     BUF_SCOPED file = { 0 };
-    struct smk_location place;
+    struct smk_location location;
     struct cli_ask ask = { .command = command_admin("smk restore"), .extra_count = 1 };
-    TRY(smk_location_parse(s, s->argument[0], false, &place));
-    TRY(smk_location_get(s, &place, &file));
+    TRY(smk_location_parse(s, s->argument[0], false, &location));
+    TRY(smk_location_get(s, &location, &file));
     ask.extra[0] = (struct cli_extra){ .name = "file", .data = buf_bytes(&file) };
     TRY(admin_command_ask(s, &ask, &r));
     return output_reply(s, &r);
@@ -60,8 +60,8 @@ enum err cli_smk_restore(struct cli *s)
 
 #define COLUMNS 5u
 struct shown {
-    struct smk_backup said;
-    bool whole;
+    struct smk_backup backup;
+    bool intact;
     char cluster_id[2 * ID_SIZE + 1], time[FORMAT_TIME_SIZE], name[LIMIT_SMK_NAME + 1];
 };
 
@@ -70,19 +70,20 @@ static void read_slot(const uint8_t *at, struct shown *out)
     memset(out, 0, sizeof(*out));
     memcpy(out->name, at, LIMIT_SMK_NAME);
     output_clean(out->name);
-    out->whole = smk_backup_read(bytes_of(at + LIMIT_SMK_NAME, SMK_BACKUP), &out->said) == ERR_OK;
-    if (out->whole) {
-        format_time(out->said.time, out->time);
-        (void)hex_from(bytes_of(out->said.cluster_id, ID_SIZE), out->cluster_id);
+    out->intact =
+        smk_backup_read(bytes_of(at + LIMIT_SMK_NAME, SMK_BACKUP), &out->backup) == ERR_OK;
+    if (out->intact) {
+        format_time(out->backup.time, out->time);
+        (void)hex_from(bytes_of(out->backup.cluster_id, ID_SIZE), out->cluster_id);
     }
 }
 
 static void add_json(json_t *rows, const struct shown *x)
 {
     (void)json_array_append_new(
-        rows, json_pack("{s:s,s:b,s:s,s:s,s:I,s:s}", "slot", x->name, "whole", x->whole, "label",
-                        x->said.label, "cluster", x->said.cluster, "time", (json_int_t)x->said.time,
-                        "cluster_id", x->cluster_id));
+        rows, json_pack("{s:s,s:b,s:s,s:s,s:I,s:s}", "slot", x->name, "whole", x->intact, "label",
+                        x->backup.label, "cluster", x->backup.cluster, "time",
+                        (json_int_t)x->backup.time, "cluster_id", x->cluster_id));
 }
 
 static int by_slot(const void *a, const void *b)
@@ -103,10 +104,10 @@ static void show(struct cli *s, const struct buf *all)
         read_slot(all->data + n * SMK_SLOT, x);
         add_json(rows, x);
         row[0] = x->name;
-        row[1] = x->said.label;
-        row[2] = x->said.cluster;
+        row[1] = x->backup.label;
+        row[2] = x->backup.cluster;
         row[3] = x->time;
-        row[4] = x->whole ? "whole" : "CHANGED since it was made, or of another release";
+        row[4] = x->intact ? "whole" : "CHANGED since it was made, or of another release";
     }
     if (output_is_terminal(s)) {
         static const char *const head[COLUMNS] = { "SLOT", "LABEL", "CLUSTER", "TIME", "STATE" };
@@ -124,24 +125,24 @@ static void show(struct cli *s, const struct buf *all)
 enum err cli_smk_list(struct cli *s)
 {
     BUF_SCOPED all = { 0 };
-    struct smk_location place;
-    TRY(smk_location_parse(s, s->argument[0], true, &place));
+    struct smk_location location;
+    TRY(smk_location_parse(s, s->argument[0], true, &location));
     TRY(crypt_init() == ERR_OK ? ERR_OK : cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL"));
-    TRY(smk_location_list(s, &place, &all));
+    TRY(smk_location_list(s, &location, &all));
     show(s, &all);
     return ERR_OK;
 }
 
 enum err cli_smk_delete(struct cli *s)
 {
-    struct smk_location place;
-    TRY(smk_location_parse(s, s->argument[0], false, &place));
-    if (place.host[0] != '\0') {
+    struct smk_location location;
+    TRY(smk_location_parse(s, s->argument[0], false, &location));
+    if (location.host[0] != '\0') {
         return cli_error(
             s, ERR_REFUSED,
             "SMK backups cannot be deleted remotely: run this command on the Backup HSM's machine");
     }
-    return smk_slots_delete(s, place.directory, place.name);
+    return smk_slots_delete(s, location.directory, location.name);
 }
 
 /* -- hsm zeroize and factory-reset -------------------------------------------------------- */

@@ -63,7 +63,7 @@ enum err smk_location_parse(struct cli *s, const char *text, bool list, struct s
 
 /* -- requests to a remote host ------------------------------------------------------------ */
 
-static enum err exchange(int fd, struct bytes file, size_t most, struct buf *out)
+static enum err exchange(int fd, struct bytes file, size_t max_size, struct buf *out)
 {
     while (file.size > 0) {
         const ssize_t n = send(fd, file.data, file.size, MSG_NOSIGNAL);
@@ -73,58 +73,58 @@ static enum err exchange(int fd, struct bytes file, size_t most, struct buf *out
         file = n > 0 ? bytes_of(file.data + n, file.size - (size_t)n) : file;
     }
     (void)shutdown(fd, SHUT_WR);
-    return buf_read(out, fd, most);
+    return buf_read(out, fd, max_size);
 }
 
-static enum err ask(struct cli *s,
-                    const struct smk_location *p,
-                    const char *action,
-                    struct bytes file,
-                    struct buf *out)
+static enum err ask_remote(struct cli *s,
+                           const struct smk_location *p,
+                           const char *action,
+                           struct bytes file,
+                           struct buf *out)
 {
-    struct cli there = *s;
+    struct cli remote = *s;
     struct admin_relay ssh;
     BUF_SCOPED answer = { 0 };
     char command[CLI_REACH + LIMIT_SMK_NAME];
     (void)snprintf(command, sizeof(command), "exec ssh -T %s %s %s", p->host, action, p->name);
-    there.options.via = command;
-    TRY(admin_relay_open(&there, &ssh));
-    const size_t most = strcmp(action, ARCHIVE_GET) == 0 ? LIMIT_ARCHIVE + OK_SIZE : SMK_ANSWER;
-    const enum err e = exchange(ssh.fd, file, most, &answer);
+    remote.options.via = command;
+    TRY(admin_relay_open(&remote, &ssh));
+    const size_t max_size = strcmp(action, ARCHIVE_GET) == 0 ? LIMIT_ARCHIVE + OK_SIZE : SMK_ANSWER;
+    const enum err e = exchange(ssh.fd, file, max_size, &answer);
     admin_relay_close(&ssh);
     if (e != ERR_OK || answer.size < OK_SIZE || memcmp(answer.data, OK, OK_SIZE) != 0) {
         return cli_error(s, ERR_UNREACHABLE, "the Backup HSM at %s failed: see its message above",
                          p->host);
     }
-    return buf_append(out, bytes_of(answer.data + OK_SIZE, answer.size - OK_SIZE), most);
+    return buf_append(out, bytes_of(answer.data + OK_SIZE, answer.size - OK_SIZE), max_size);
 }
 
 static const struct bytes nothing = { NULL, 0 };
 
-enum err smk_location_free(struct cli *s, const struct smk_location *p)
+enum err smk_location_check_free(struct cli *s, const struct smk_location *p)
 {
     BUF_SCOPED none = { 0 };
-    return p->host[0] == '\0' ? smk_slots_free(s, p->directory, p->name)
-                              : ask(s, p, "free", nothing, &none);
+    return p->host[0] == '\0' ? smk_slots_check_free(s, p->directory, p->name)
+                              : ask_remote(s, p, "free", nothing, &none);
 }
 
 enum err smk_location_put(struct cli *s, const struct smk_location *p, struct bytes file)
 {
     BUF_SCOPED none = { 0 };
     return p->host[0] == '\0' ? smk_slots_put(s, p->directory, p->name, file)
-                              : ask(s, p, "put", file, &none);
+                              : ask_remote(s, p, "put", file, &none);
 }
 
 enum err smk_location_get(struct cli *s, const struct smk_location *p, struct buf *out)
 {
     return p->host[0] == '\0' ? smk_slots_get(s, p->directory, p->name, out)
-                              : ask(s, p, "get", nothing, out);
+                              : ask_remote(s, p, "get", nothing, out);
 }
 
 enum err smk_location_list(struct cli *s, const struct smk_location *p, struct buf *out)
 {
     return p->host[0] == '\0' ? smk_slots_list(s, p->directory, out)
-                              : ask(s, p, "list", nothing, out);
+                              : ask_remote(s, p, "list", nothing, out);
 }
 
 enum err smk_location_archive(struct cli *s,
@@ -133,7 +133,7 @@ enum err smk_location_archive(struct cli *s,
                               struct buf *data)
 {
     return p->host[0] == '\0' ? archive_slots_do(s, action, p->directory, p->name, data)
-                              : ask(s, p, action, buf_bytes(data), data);
+                              : ask_remote(s, p, action, buf_bytes(data), data);
 }
 
 /* -- the remote side ---------------------------------------------------------------------- */
@@ -153,7 +153,7 @@ static enum err serve(struct cli *s, const char *action, const char *name, struc
         return smk_slots_list(s, directory, out);
     }
     if (strcmp(action, "free") == 0) {
-        return smk_slots_free(s, directory, name);
+        return smk_slots_check_free(s, directory, name);
     }
     if (strcmp(action, "get") == 0) {
         return smk_slots_get(s, directory, name, out);

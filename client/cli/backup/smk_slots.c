@@ -36,7 +36,7 @@ enum err smk_slots_path(struct cli *s, const char *directory, const char *name, 
 
 /* -- one slot ----------------------------------------------------------------------------- */
 
-enum err smk_slots_free(struct cli *s, const char *directory, const char *name)
+enum err smk_slots_check_free(struct cli *s, const char *directory, const char *name)
 {
     BUF_SCOPED all = { 0 };
     char path[PATH_MAX];
@@ -73,7 +73,7 @@ enum err smk_slots_put(struct cli *s, const char *directory, const char *name, s
 {
     char path[PATH_MAX];
     TRY(check(s, "the uploaded file", file));
-    TRY(smk_slots_free(s, directory, name));
+    TRY(smk_slots_check_free(s, directory, name));
     TRY(smk_slots_path(s, directory, name, path));
     return cli_file_write(s, path, file, 0600, false);
 }

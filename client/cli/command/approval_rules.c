@@ -73,13 +73,13 @@ enum err cli_approval_rule(struct cli *s)
 enum err cli_approval_remove_rule(struct cli *s)
 {
     static const char *const names[] = { "operation", "keyring", "key" };
-    struct backup_line l;
+    struct cli_request l;
     if (s->options.share_count == 0) {
         return admin_command_run(s);
     }
-    TRY(backup_line_begin(s, &l, s->command->name));
+    TRY(cli_request_begin(s, &l, s->command->name));
     for (size_t i = 0; i < s->argument_count && i < sizeof names / sizeof names[0]; i++) {
-        backup_line_text(&l, names[i], s->argument[i]);
+        cli_request_text(&l, names[i], s->argument[i]);
     }
-    return backup_line_present(s, &l);
+    return backup_present_shares(s, &l);
 }

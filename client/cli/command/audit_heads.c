@@ -58,8 +58,8 @@ static bool take_field(struct audit_known_head *h,
 
 static struct audit_known_head *add_head(struct audit_known_heads *out)
 {
-    const size_t most = sizeof out->row / sizeof out->row[0];
-    return out->count < most ? &out->row[out->count++] : NULL;
+    const size_t capacity = sizeof out->row / sizeof out->row[0];
+    return out->count < capacity ? &out->row[out->count++] : NULL;
 }
 
 void audit_heads_drop(struct audit_known_heads **heads)

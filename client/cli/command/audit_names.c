@@ -102,7 +102,7 @@ static const char *text_of(const json_t *record, const char *field)
 
 /* Returns true if the record's note contains ARGUMENT=NAME, with quotes if the name has spaces.
  * Notes of the class `external` are ignored, because any client can write them. */
-static bool notes(const json_t *record, const char *argument, const char *name)
+static bool note_has_argument(const json_t *record, const char *argument, const char *name)
 {
     char word[2 * LIMIT_AUDIT_TEXT];
     const char *note = text_of(record, "note"), *quote = strpbrk(name, " \t\n") != NULL ? "'" : "";
@@ -139,12 +139,12 @@ enum err audit_name_learn(struct audit_name *n, const json_t *record)
 {
     const char *what = text_of(record, "what");
     const bool creates = strcmp(what, is_keyring(n) ? "keyring create" : "client register") == 0;
-    const bool names = follows_login(n, record) || notes(record, n->field, n->name) ||
-                       (creates && notes(record, name_field(n), n->name));
+    const bool names = follows_login(n, record) || note_has_argument(record, n->field, n->name) ||
+                       (creates && note_has_argument(record, name_field(n), n->name));
     return names ? add_id(n, text_of(record, n->field)) : ERR_OK;
 }
 
-bool audit_name_fits(const struct audit_name *n, const json_t *record)
+bool audit_name_matches(const struct audit_name *n, const json_t *record)
 {
-    return has_id(n, text_of(record, n->field)) || notes(record, n->field, n->name);
+    return has_id(n, text_of(record, n->field)) || note_has_argument(record, n->field, n->name);
 }

@@ -22,6 +22,6 @@ enum err audit_name_ask(struct cli *s, struct audit_name *n) MUST_USE;
 /* Adds the record's keyring or client id if the record associates it with the name. */
 enum err audit_name_learn(struct audit_name *n, const struct json_t *record) MUST_USE;
 /* Returns true if the record has one of the ids, or has the name itself in its note. */
-bool audit_name_fits(const struct audit_name *n, const struct json_t *record);
+bool audit_name_matches(const struct audit_name *n, const struct json_t *record);
 
 #endif

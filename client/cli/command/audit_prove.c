@@ -47,13 +47,13 @@ static bool reaches(const struct trail *t, const uint8_t log[ID_SIZE], uint64_t 
 /* Returns true if this log has a known head whose record count is from `min` to `max`. */
 static bool has_head(const struct proving *p,
                      const uint8_t log[ID_SIZE],
-                     uint64_t least,
-                     uint64_t most)
+                     uint64_t min,
+                     uint64_t max)
 {
     for (size_t k = 0; k < 2; k++) {
         for (size_t i = 0; p->heads[k] != NULL && i < p->heads[k]->count; i++) {
             const struct audit_known_head *h = &p->heads[k]->row[i];
-            if (h->has_log && h->count >= least && h->count <= most &&
+            if (h->has_log && h->count >= min && h->count <= max &&
                 memcmp(h->log, log, ID_SIZE) == 0) {
                 return true;
             }
@@ -210,7 +210,7 @@ static enum err prove(struct cli *s, struct proving *p)
     e = e == ERR_OK ? audit_order_end(p->order) : e;
     /* Damage elsewhere in the input does not spoil a proof that is complete. */
     TRY(e == ERR_CORRUPT && !from.unread ? ERR_OK : e);
-    const char *damage = audit_order_result(p->order)->said;
+    const char *damage = audit_order_result(p->order)->problem;
     if (p->ambiguous) {
         return cli_error(s, ERR_USAGE,
                          "the input has the logs of several members: name one, as in "

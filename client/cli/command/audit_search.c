@@ -58,7 +58,7 @@ struct searching {
     size_t terms;
     struct audit_known_heads *heads;
     const struct audit_known_head *member; /* selected by the term member=, or NULL */
-    bool by_seal;                          /* results from files wait for the seal that names their member */
+    bool by_seal; /* results from files wait for the seal that names their member */
     struct unsealed waiting[LIMIT_AUDIT_UNSEALED];
     size_t waiting_count;
 };
@@ -114,7 +114,7 @@ static enum err read_term(struct cli *s, const char *text, struct term *t)
 
 /* Returns true if the record matches the term. An empty value matches every record that has the
  * field. */
-static bool fits(const struct term *t, const json_t *record, struct bytes line)
+static bool matches(const struct term *t, const json_t *record, struct bytes line)
 {
     if (t->kind == TERM_WORD) {
         return memmem(line.data, line.size, t->value, strlen(t->value)) != NULL;
@@ -130,7 +130,7 @@ static bool fits(const struct term *t, const json_t *record, struct bytes line)
                (t->value[0] == '\0' || json_integer_value(value) == strtoll(t->value, NULL, 10));
     }
     if (t->kind == TERM_NAME) {
-        return audit_name_fits(&t->name, record);
+        return audit_name_matches(&t->name, record);
     }
     return t->kind == TERM_MEMBER || (text[0] != '\0' && strcasestr(text, t->value) != NULL);
 }
@@ -274,13 +274,13 @@ static void release(struct searching *x, const struct audit_seal *seal)
 {
     const struct audit_known_head *h =
         seal == NULL ? NULL : audit_heads_of_core(x->heads, seal->core);
-    const uint64_t first = seal == NULL ? 0 : seal->count - seal->shorts + 1;
+    const uint64_t first = seal == NULL ? 0 : seal->count - seal->hash_count + 1;
     bool taken[LIMIT_AUDIT_BATCH] = { false }; /* two logs can hold the same line */
     size_t kept = 0;
     for (size_t i = 0; i < x->waiting_count; i++) {
         struct unsealed *u = &x->waiting[i];
         const uint64_t at = u->n - first;
-        if (seal != NULL && (at >= seal->shorts || taken[at] ||
+        if (seal != NULL && (at >= seal->hash_count || taken[at] ||
                              memcmp(seal->short_hash[at], u->leaf, AUDIT_SHORT) != 0)) {
             x->waiting[kept++] = *u;
             continue;
@@ -325,7 +325,7 @@ static enum err search_line(void *arg, struct bytes line, bool relayed)
     const enum err e = learn(x, record);
     bool all = record != NULL && e == ERR_OK;
     for (size_t i = 0; i < x->terms; i++) {
-        all = all && fits(&x->term[i], record, line);
+        all = all && matches(&x->term[i], record, line);
     }
     json_decref(record);
     return all ? found(x, line) : e;

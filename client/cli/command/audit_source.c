@@ -66,7 +66,8 @@ static enum err decrypt(
     struct audit_source *from, const char *path, int fd, struct bytes start, struct relay *to)
 {
     struct cli *s = from->s;
-    const size_t most = LIMIT_AUDIT_ENCRYPTED + LIMIT_AUDIT_ENCRYPTED / 8; /* allows for CMS framing */
+    const size_t max_size =
+        LIMIT_AUDIT_ENCRYPTED + LIMIT_AUDIT_ENCRYPTED / 8; /* allows for CMS framing */
     BUF_SCOPED message = { 0 };
     if (s->options.decrypt_key == NULL) {
         return cli_error(s, ERR_USAGE, "%s is encrypted: give the private key with --decrypt-key",
@@ -75,8 +76,8 @@ static enum err decrypt(
     if (from->key.key == NULL) {
         TRY(audit_source_key(s, s->options.decrypt_key, true, &from->key));
     }
-    TRY(buf_append(&message, start, most));
-    TRY(buf_read(&message, fd, most));
+    TRY(buf_append(&message, start, max_size));
+    TRY(buf_read(&message, fd, max_size));
     const enum err e = cms_decrypt(&from->key, &message, pass_on, to);
     return e != ERR_BAD_TAG
                ? e
@@ -133,13 +134,13 @@ static int is_log(const struct dirent *entry)
 /* The sort key of a log file. File names contain a time that may be wrong, so files are grouped by
  * log and sorted by the number of their first seal. Logs keep the order of their first file's
  * name. */
-struct place {
+struct file_order {
     size_t by_name, log_rank;
     uint64_t seal;
     uint8_t log[ID_SIZE];
 };
 
-static void read_place(const char *path, struct place *out)
+static void read_file_order(const char *path, struct file_order *out)
 {
     static uint8_t start[CHUNK];
     struct audit_seal seal;
@@ -159,9 +160,9 @@ static void read_place(const char *path, struct place *out)
     }
 }
 
-static int by_place(const void *a, const void *b)
+static int compare_file_order(const void *a, const void *b)
 {
-    const struct place *x = a, *y = b;
+    const struct file_order *x = a, *y = b;
     if (x->log_rank != y->log_rank) {
         return x->log_rank < y->log_rank ? -1 : 1;
     }
@@ -177,28 +178,28 @@ static enum err copy_entries(struct audit_source *from,
                              struct relay *to)
 {
     char path[CLI_PATH + 256];
-    struct place *place = calloc(count, sizeof *place);
+    struct file_order *order = calloc(count, sizeof *order);
     enum err e = ERR_OK;
-    if (place == NULL) {
+    if (order == NULL) {
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < count; i++) {
-        place[i] = place[i == 0 ? 0 : i - 1]; /* a file without a seal follows its predecessor */
+        order[i] = order[i == 0 ? 0 : i - 1]; /* a file without a seal follows its predecessor */
         (void)snprintf(path, sizeof path, "%s/%s", from->in, entry[i]->d_name);
-        read_place(path, &place[i]);
+        read_file_order(path, &order[i]);
         size_t same = i;
-        while (same > 0 && memcmp(place[same - 1].log, place[i].log, ID_SIZE) != 0) {
+        while (same > 0 && memcmp(order[same - 1].log, order[i].log, ID_SIZE) != 0) {
             same--;
         }
-        place[i].by_name = i;
-        place[i].log_rank = same > 0 ? place[same - 1].log_rank : i;
+        order[i].by_name = i;
+        order[i].log_rank = same > 0 ? order[same - 1].log_rank : i;
     }
-    qsort(place, count, sizeof *place, by_place);
+    qsort(order, count, sizeof *order, compare_file_order);
     for (size_t i = 0; i < count && e == ERR_OK; i++) {
-        (void)snprintf(path, sizeof path, "%s/%s", from->in, entry[place[i].by_name]->d_name);
+        (void)snprintf(path, sizeof path, "%s/%s", from->in, entry[order[i].by_name]->d_name);
         e = copy_file(from, path, to);
     }
-    free(place);
+    free(order);
     return e;
 }
 
@@ -314,7 +315,7 @@ struct splitter {
 };
 
 /* Passes a line to the callback, without a syslog header or trailing spaces and CRs. */
-static enum err give_line(struct splitter *p, struct bytes line)
+static enum err emit_line(struct splitter *p, struct bytes line)
 {
     const uint8_t *begin = memmem(line.data, line.size, "{\"", 2);
     while (line.size > 0 && (line.data[line.size - 1] == '\r' || line.data[line.size - 1] == ' ')) {
@@ -332,9 +333,9 @@ static enum err give_line(struct splitter *p, struct bytes line)
     return p->cb(p->arg, bytes_of(begin, line.size - header), header > 0);
 }
 
-static enum err give_rest(struct splitter *p)
+static enum err emit_rest(struct splitter *p)
 {
-    TRY(p->rest.size > 0 ? give_line(p, buf_bytes(&p->rest)) : ERR_OK);
+    TRY(p->rest.size > 0 ? emit_line(p, buf_bytes(&p->rest)) : ERR_OK);
     buf_clear(&p->rest);
     return ERR_OK;
 }
@@ -356,13 +357,13 @@ static enum err take_chunk(void *arg, struct bytes chunk)
         /* At the end of a file, a complete record may lack its newline. An incomplete one continues
          * in the next file. */
         const bool complete = p->rest.size > 0 && p->rest.data[p->rest.size - 1] == '}';
-        TRY(complete ? give_rest(p) : ERR_OK);
+        TRY(complete ? emit_rest(p) : ERR_OK);
         return p->cb(p->arg, END_OF_FILE, false);
     }
     while (chunk.size > 0 && (end = memchr(chunk.data, '\n', chunk.size)) != NULL) {
         const struct bytes line = bytes_of(chunk.data, (size_t)(end - chunk.data));
-        TRY(p->rest.size > 0 ? keep(p, line) : give_line(p, line));
-        TRY(give_rest(p));
+        TRY(p->rest.size > 0 ? keep(p, line) : emit_line(p, line));
+        TRY(emit_rest(p));
         chunk = bytes_of(end + 1, chunk.size - line.size - 1);
     }
     return keep(p, chunk);
@@ -372,7 +373,7 @@ enum err audit_source_each(struct audit_source *from, audit_line_cb cb, void *ar
 {
     struct splitter p = { from->s, cb, arg, { 0 } };
     enum err e = audit_source_copy(from, take_chunk, &p);
-    e = e == ERR_OK ? give_rest(&p) : e;
+    e = e == ERR_OK ? emit_rest(&p) : e;
     buf_drop(&p.rest);
     return e == ERR_CANCELLED && !from->unread ? ERR_OK : e;
 }

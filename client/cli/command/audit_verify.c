@@ -130,7 +130,7 @@ static enum err read_input(struct verifying *v)
                          "too much of the input is out of order or missing, or it is too "
                          "large for one run: verify fewer files at a time");
     }
-    return e == ERR_CORRUPT && !v->from->unread ? fail(v, result->at, result->said, result->core)
+    return e == ERR_CORRUPT && !v->from->unread ? fail(v, result->at, result->problem, result->core)
                                                 : e;
 }
 
@@ -322,7 +322,7 @@ static const char *member_of(const struct verifying *v, const struct verified *f
     return h == NULL ? "" : h->member;
 }
 
-static void print_reach(FILE *out, const struct verified *f)
+static void print_coverage(FILE *out, const struct verified *f)
 {
     const struct audit_known_head *h = f->head;
     if (f->is_proof && f->span.before == f->span.count) {
@@ -432,7 +432,7 @@ static void report(const struct verifying *v, const struct verified *all, size_t
     for (size_t i = 0; i < count && !s->options.json; i++) {
         (void)fprintf(s->out, "%s, log %.8s: ", member_of(v, &all[i]),
                       hex_from(bytes_of(all[i].span.log, ID_SIZE), id));
-        print_reach(s->out, &all[i]);
+        print_coverage(s->out, &all[i]);
     }
     list_absent(v, all, count, absent);
     s->problem = s->options.check && !vouched;

@@ -33,7 +33,7 @@ struct sealed {
 struct batch {
     struct cli *s;
     unsigned count, first; /* total keyrings; 1-based number of the current request's first */
-    unsigned made, there;
+    unsigned made, existing;
     bool dual;
     struct progress progress;
     struct command_login co, set;
@@ -162,14 +162,14 @@ static enum err seal(struct batch *b,
 }
 
 /* Seals the CO's password or delegation token. */
-static enum err seal_co(struct batch *b, const uint8_t power[DELEGATION_SIZE], bool delegation)
+static enum err seal_co(struct batch *b, const uint8_t token[DELEGATION_SIZE], bool delegation)
 {
     static const Ringkeep__AdminEnvelope empty = RINGKEEP__ADMIN_ENVELOPE__INIT;
     const size_t i = b->envelopes;
     if (!delegation) {
         return seal(b, &b->co, &b->co_password, NULL);
     }
-    memcpy(b->sealed[i].envelope, power, DELEGATION_SIZE);
+    memcpy(b->sealed[i].envelope, token, DELEGATION_SIZE);
     b->envelope[i] = empty;
     b->envelope[i].purpose = b->co.purpose;
     b->envelope[i].envelope = client_pb_of(b->sealed[i].envelope, DELEGATION_SIZE);
@@ -178,7 +178,7 @@ static enum err seal_co(struct batch *b, const uint8_t power[DELEGATION_SIZE], b
     return ERR_OK;
 }
 
-static void argue(
+static void add_argument(
     struct batch *b, size_t *count, const char *name, const char *text, struct bytes data)
 {
     static const Ringkeep__AdminArgument empty = RINGKEEP__ADMIN_ARGUMENT__INIT;
@@ -209,9 +209,9 @@ static enum err take_part(struct batch *b, const struct cli_reply *r, unsigned c
                          b->made, err_text(err_from_wire((unsigned)number_of(r, "error"))),
                          problem->text == NULL ? "" : problem->text);
     }
-    b->there += count - made;
-    if (!progress_show(&b->progress, b->made + b->there)) {
-        (void)fprintf(b->s->err, "ringkeep: %u of %u\n", b->made + b->there, b->count);
+    b->existing += count - made;
+    if (!progress_show(&b->progress, b->made + b->existing)) {
+        (void)fprintf(b->s->err, "ringkeep: %u of %u\n", b->made + b->existing, b->count);
     }
     return ERR_OK;
 }
@@ -223,22 +223,22 @@ static enum err ask_part(struct batch *b, unsigned count)
     static char command[] = "keyring batch";
     size_t arguments = 0;
     b->envelopes = 0;
-    uint8_t power[DELEGATION_SIZE];
+    uint8_t token[DELEGATION_SIZE];
     TRY(crypt_random(b->ts, sizeof(b->ts)));
-    const bool delegation = challenge_delegation(&b->co, &b->co_password, power, b->ts);
+    const bool delegation = challenge_delegation(&b->co, &b->co_password, token, b->ts);
     for (unsigned i = 0; i < count; i++) {
         random_fill(random_system(), b->id[i], ID_SIZE);
         (void)snprintf(b->label[i], sizeof(b->label[i]), "%s-%u", b->s->argument[0], b->first + i);
-        argue(b, &arguments, "keyring", b->label[i], bytes_of(b->id[i], ID_SIZE));
+        add_argument(b, &arguments, "keyring", b->label[i], bytes_of(b->id[i], ID_SIZE));
         TRY(next_password(b));
         TRY(seal(b, &b->set, &b->password, b->id[i]));
     }
-    TRY(seal_co(b, power, delegation));
+    TRY(seal_co(b, token, delegation));
     if (b->s->options.identity != NULL) {
-        argue(b, &arguments, "identity", b->s->options.identity, bytes_of(NULL, 0));
+        add_argument(b, &arguments, "identity", b->s->options.identity, bytes_of(NULL, 0));
     }
     if (b->template.size > 0) {
-        argue(b, &arguments, "policies", NULL, b->template);
+        add_argument(b, &arguments, "policies", NULL, b->template);
     }
     request.command = command;
     request.n_arguments = arguments;
@@ -272,7 +272,7 @@ static enum err prepare(struct batch *b)
     }
     TRY(policy_text_given(s, POLICY_OF_KEYRING, &changes));
     if (changes.count > 0) {
-        TRY(policy_commands_fit(s, &changes));
+        TRY(policy_commands_check_initial(s, &changes));
         policy_warning_initial(s, POLICY_OF_KEYRING, &changes);
         b->template = bytes_of(b->policies, policy_change_encode(&changes, b->policies));
     }
@@ -288,11 +288,11 @@ static void show(const struct batch *b)
     struct cli *s = b->s;
     if (s->options.json) {
         output_json(s, json_pack("{s:b,s:i,s:i}", "ok", 1, "made", (int)b->made, "there_already",
-                                 (int)b->there));
+                                 (int)b->existing));
         return;
     }
     (void)fprintf(s->out, "made           %u\nthere already  %u\nlabels         %s-1 .. %s-%u\n",
-                  b->made, b->there, s->argument[0], s->argument[0], b->count);
+                  b->made, b->existing, s->argument[0], s->argument[0], b->count);
 }
 
 static enum err make_all(struct batch *b)

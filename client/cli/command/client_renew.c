@@ -51,14 +51,15 @@ static enum err renew_one(struct cli *s, struct ringkeep_client *c)
 enum err cli_client_renew(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    enum err worst = ERR_OK;
+    enum err last_error = ERR_OK;
     TRY(client_use_open(s, &c));
     for (struct ringkeep_client *at = c; at != NULL; at = at->more) {
         const enum err e = renew_one(s, at);
-        worst = e == ERR_OK ? worst : e; /* still renew the other clusters' certificates */
+        last_error =
+            e == ERR_OK ? last_error : e; /* still renew the other clusters' certificates */
     }
-    if (worst == ERR_OK && s->options.json) {
+    if (last_error == ERR_OK && s->options.json) {
         client_use_ok(s);
     }
-    return worst;
+    return last_error;
 }

@@ -55,7 +55,7 @@ static enum err check_name(struct cli *s, const char *name)
 }
 
 /* Explains why a file in the client directory cannot be read or written. */
-static enum err say_file(struct cli *s, const char *path, enum err e)
+static enum err report_file_error(struct cli *s, const char *path, enum err e)
 {
     struct stat info;
     if (e != ERR_IO) {
@@ -91,7 +91,7 @@ static enum err make_key(struct cli *s, const char *directory, const char *name,
         e = x509_key_spki(key, spki, hash);
     }
     if (e != ERR_OK) {
-        return say_file(s, key, e);
+        return report_file_error(s, key, e);
     }
     return cli_file_write(s, hash_file, buf_bytes(spki), 0644, true);
 }

@@ -87,7 +87,7 @@ static enum err install_pins(const struct client_config *f, const Ringkeep__Line
     return file_save(f->state, bytes_of(content, client_pins_encode(&pins, content)), 0600, 0);
 }
 
-struct order {
+struct trust_update {
     uint8_t fingerprint[DIGEST_SIZE];
     bool wrote_ca, wrote_pins;
     bool stranded; /* the client still cannot accept the login key */
@@ -96,7 +96,7 @@ struct order {
 /* Fetches the CA and the pins from one member, and installs what the fingerprint covers. Returns
  * ERR_REFUSED if the fingerprint differs, or if there is no certificate from that CA for this
  * client's key. */
-static enum err install(const struct client_config *f, const char *address, struct order *o)
+static enum err install(const struct client_config *f, const char *address, struct trust_update *o)
 {
     MESSAGE_SCOPED *arena = NULL;
     Ringkeep__Reply *reply = NULL;
@@ -128,7 +128,7 @@ static enum err confirm(struct client_call *call, void *arg)
     Ringkeep__Reply *reply = NULL;
     Ringkeep__Renew m = RINGKEEP__RENEW__INIT;
     BUF_SCOPED own = { 0 };
-    struct order *o = arg;
+    struct trust_update *o = arg;
     TRY(client_lineage_check(call, &o->stranded));
     if (o->stranded) {
         return ERR_OK;
@@ -139,7 +139,7 @@ static enum err confirm(struct client_call *call, void *arg)
     return client_call_exchange(call, FRAME_RENEW, &m, &arena, &reply);
 }
 
-static enum err finish(struct cli *s, struct ringkeep_client *c, struct order *o)
+static enum err finish(struct cli *s, struct ringkeep_client *c, struct trust_update *o)
 {
     struct client_request r = { .attempt = confirm, .arg = o };
     const enum err e = client_call_run(c, &r);
@@ -189,7 +189,7 @@ static enum err explain(struct cli *s, enum err e)
 enum err cli_client_trust(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    struct order o = { 0 };
+    struct trust_update o = { 0 };
     enum err kept = ERR_UNREACHABLE;
     if (parse_fingerprint(s->argument[0], o.fingerprint) != ERR_OK) {
         return cli_error(s, ERR_USAGE,

@@ -35,8 +35,9 @@ enum err client_use_fail(struct cli *s, enum err e, const char *what)
     if (client_text_states_cause(e)) {
         return cli_error(s, e, "%s: %s", what, more);
     }
-    const bool said = more[0] == '\0' || strcmp(more, err_text(e)) == 0;
-    return cli_error(s, e, "%s: %s%s%s", what, err_text(e), said ? "" : "; ", said ? "" : more);
+    const bool redundant = more[0] == '\0' || strcmp(more, err_text(e)) == 0;
+    return cli_error(s, e, "%s: %s%s%s", what, err_text(e), redundant ? "" : "; ",
+                     redundant ? "" : more);
 }
 
 static enum err all_slots(struct cli *s,

@@ -19,15 +19,15 @@ enum err cli_delegate(struct cli *s)
         ask.extra_count = 1;
     }
     TRY(admin_command_ask(s, &ask, &r));
-    const Ringkeep__AdminField *power = admin_socket_field(&r, "power"),
+    const Ringkeep__AdminField *token = admin_socket_field(&r, "power"),
                                *ends = admin_socket_field(&r, "ends");
     if (s->options.out == NULL) {
         return output_reply(s, &r);
     }
-    if (power == NULL || power->text == NULL) {
+    if (token == NULL || token->text == NULL) {
         return cli_error(s, ERR_PROTOCOL, "the member's response lacks the delegation token");
     }
-    TRY(cli_file_write(s, s->options.out, bytes_of_text(power->text), 0600, true));
+    TRY(cli_file_write(s, s->options.out, bytes_of_text(token->text), 0600, true));
     (void)fprintf(s->out, "written  %s\nends     %s\n", s->options.out,
                   ends == NULL || ends->text == NULL ? "" : ends->text);
     return ERR_OK;

@@ -35,13 +35,13 @@ static const char *const grades[] = {
     [DOCTOR_OK] = "ok", [DOCTOR_WARN] = "warn", [DOCTOR_FAIL] = "FAIL"
 };
 
-void doctor_find(struct doctor *d,
-                 enum doctor_grade grade,
-                 enum err e,
-                 const char *subject,
-                 const char *advice,
-                 const char *format,
-                 ...)
+void doctor_add_finding(struct doctor *d,
+                        enum doctor_grade grade,
+                        enum err e,
+                        const char *subject,
+                        const char *advice,
+                        const char *format,
+                        ...)
 {
     va_list arguments;
     if (d->count == DOCTOR_FINDINGS) {
@@ -69,9 +69,11 @@ static enum err check_configuration(struct doctor *d, const char *path)
     char text[1536];
     const enum err e = client_config_read(path, d->cluster, &d->config, text, sizeof(text));
     if (e == ERR_OK) {
-        doctor_find(d, DOCTOR_OK, ERR_OK, "configuration", "", "%s [%s]", path, d->config.section);
+        doctor_add_finding(d, DOCTOR_OK, ERR_OK, "configuration", "", "%s [%s]", path,
+                           d->config.section);
     } else if (e != ERR_NOTFOUND) {
-        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, "configuration", REGISTER_ADVICE, "%s", text);
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, "configuration", REGISTER_ADVICE, "%s",
+                           text);
     }
     return e;
 }
@@ -80,9 +82,9 @@ static bool check_readable(struct doctor *d, const char *what, const char *path)
 {
     FILE *f = fopen(path, "re");
     if (f == NULL) {
-        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what,
-                    "correct the path in the configuration, or register this client again",
-                    "%s cannot be read: %s", path, strerror(errno));
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, what,
+                           "correct the path in the configuration, or register this client again",
+                           "%s cannot be read: %s", path, strerror(errno));
         return false;
     }
     (void)fclose(f);
@@ -93,10 +95,10 @@ static void check_key_mode(struct doctor *d)
 {
     struct stat info;
     if (stat(d->config.key, &info) == 0 && !file_is_private(&info)) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, "key",
-                    "run chmod 600 on it; anyone who can read it can act as this client",
-                    "%s is accessible to other users (mode %03o)", d->config.key,
-                    (unsigned)info.st_mode & 0777u);
+        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "key",
+                           "run chmod 600 on it; anyone who can read it can act as this client",
+                           "%s is accessible to other users (mode %03o)", d->config.key,
+                           (unsigned)info.st_mode & 0777u);
     }
 }
 
@@ -129,27 +131,27 @@ static void check_dates(struct doctor *d,
     const uint64_t now = clock_wall_s(clock_system());
     if (x509_cert_since_s(der, now, &since) != ERR_OK ||
         x509_cert_remaining_s(der, now, &left) != ERR_OK) {
-        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, "register this client again",
-                    "the dates in %s cannot be read", path);
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, what, "register this client again",
+                           "the dates in %s cannot be read", path);
     } else if (since < 0 && now >= LIMIT_CLOCK_EARLIEST_S) {
-        doctor_find(
+        doctor_add_finding(
             d, DOCTOR_WARN, ERR_OK, what, r->early,
             "%s is dated %lld minutes ahead; Ringkeep accepts that, other applications do not",
             path, (long long)(1 - since / 60));
     } else if (since < 0) {
         minutes = 1 - since / 60;
-        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what,
-                    "set this machine's clock; if it is right, register this client again",
-                    "%s is not valid for another %lld minutes", path, minutes);
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, what,
+                           "set this machine's clock; if it is right, register this client again",
+                           "%s is not valid for another %lld minutes", path, minutes);
     } else if (left <= 0) {
-        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, r->over, "%s expired %lld days ago", path,
-                    (long long)(-left / DAY_S));
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, what, r->over, "%s expired %lld days ago",
+                           path, (long long)(-left / DAY_S));
     } else if (left < SOON_S) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, what, r->soon, "%s expires in %lld days", path,
-                    (long long)(left / DAY_S));
+        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, what, r->soon, "%s expires in %lld days", path,
+                           (long long)(left / DAY_S));
     } else {
-        doctor_find(d, DOCTOR_OK, ERR_OK, what, "", "%s is valid for another %lld days", path,
-                    (long long)(left / DAY_S));
+        doctor_add_finding(d, DOCTOR_OK, ERR_OK, what, "", "%s is valid for another %lld days",
+                           path, (long long)(left / DAY_S));
     }
 }
 
@@ -157,8 +159,8 @@ static bool check_certificate(struct doctor *d, const struct remedy *r, const ch
 {
     BUF_SCOPED der = { 0 };
     if (x509_cert_read(path, &der) != ERR_OK) {
-        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, r->what, "register this client again",
-                    "%s is not a certificate", path);
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, r->what, "register this client again",
+                           "%s is not a certificate", path);
         return false;
     }
     check_dates(d, r, path, buf_bytes(&der));
@@ -174,9 +176,10 @@ static bool check_pair(struct doctor *d)
     if (tls_context_open(&options, &d->tls) == ERR_OK) {
         return true;
     }
-    doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, "key",
-                "restore the key that matches the certificate, or register this client again",
-                "%s and %s do not match", d->config.key, d->config.certificate);
+    doctor_add_finding(
+        d, DOCTOR_FAIL, ERR_CONFIG, "key",
+        "restore the key that matches the certificate, or register this client again",
+        "%s and %s do not match", d->config.key, d->config.certificate);
     return false;
 }
 
@@ -185,12 +188,14 @@ static void check_pins(struct doctor *d)
     struct envelope_pinned pins;
     const enum err e = client_pins_load(d->config.state, &pins);
     if (e == ERR_NOTFOUND) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, "login key", "copy login.state from the registration",
-                    "%s does not exist", d->config.state);
+        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "login key",
+                           "copy login.state from the registration", "%s does not exist",
+                           d->config.state);
     } else if (e != ERR_OK) {
-        doctor_find(d, DOCTOR_FAIL, e, "login key",
-                    "copy login.state from the registration; only its owner may have write access",
-                    "%s: %s", d->config.state, syserr_text(e));
+        doctor_add_finding(
+            d, DOCTOR_FAIL, e, "login key",
+            "copy login.state from the registration; only its owner may have write access",
+            "%s: %s", d->config.state, syserr_text(e));
     }
 }
 
@@ -219,22 +224,24 @@ static void check_role(struct doctor *d,
 {
     const char *name = role_name(r->role);
     if (r->locked) {
-        doctor_find(d, DOCTOR_FAIL, ERR_PIN_LOCKED, slot->label,
-                    r->resettable ? "reset it: ringkeep role set"
-                                  : "it cannot be reset: the policy did not allow resets when the "
-                                    "keyring was created",
-                    "the password of %s is locked", name);
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_PIN_LOCKED, slot->label,
+                           r->resettable
+                               ? "reset it: ringkeep role set"
+                               : "it cannot be reset: the policy did not allow resets when the "
+                                 "keyring was created",
+                           "the password of %s is locked", name);
     } else if (r->wait_s > 0) {
-        doctor_find(
+        doctor_add_finding(
             d, DOCTOR_WARN, ERR_OK, slot->label, "wait, then log in with the correct password",
             "%s is blocked for %llu s after failed logins", name, (unsigned long long)r->wait_s);
     } else if (r->must_change) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, slot->label, "change it: ringkeep keyring passwd",
-                    "the password of %s must be changed before its first use", name);
+        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, slot->label,
+                           "change it: ringkeep keyring passwd",
+                           "the password of %s must be changed before its first use", name);
     } else if (r->tried) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, slot->label,
-                    "log in with the correct password to clear the count",
-                    "%s: a login failed, %u attempts left", name, r->tries_left);
+        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, slot->label,
+                           "log in with the correct password to clear the count",
+                           "%s: a login failed, %u attempts left", name, r->tries_left);
     }
 }
 
@@ -247,16 +254,17 @@ static void check_slot(struct doctor *d,
     const unsigned before = d->count;
     const enum err e = (enum err)ringkeep_roles(c, slot->keyring_id, roles, 8, &count);
     if (e != ERR_OK) {
-        doctor_find(d, DOCTOR_WARN, e, slot->label, "see the members above",
-                    "cannot read its roles: %s", err_text(e));
+        doctor_add_finding(d, DOCTOR_WARN, e, slot->label, "see the members above",
+                           "cannot read its roles: %s", err_text(e));
         return;
     }
     for (size_t i = 0; i < count && i < 8; i++) {
         check_role(d, slot, &roles[i]);
     }
     if (d->count == before) {
-        doctor_find(d, DOCTOR_OK, ERR_OK, slot->label, "",
-                    "keyring in slot %llu, no role is locked", (unsigned long long)slot->slot);
+        doctor_add_finding(d, DOCTOR_OK, ERR_OK, slot->label, "",
+                           "keyring in slot %llu, no role is locked",
+                           (unsigned long long)slot->slot);
     }
 }
 
@@ -270,18 +278,18 @@ static void check_login(struct doctor *d,
     const enum err e = client_login_probe(c, slot->keyring_id, &hybrid);
     const char *why = ringkeep_last_text();
     if (e == ERR_OK) {
-        doctor_find(d, DOCTOR_OK, ERR_OK, "login", "",
-                    "the cluster's login key is trusted; suite %s",
-                    hybrid               ? "2 (X25519 with ML-KEM-768)"
-                    : hybrid_available() ? "1 (X25519)"
-                                         : "1 (X25519; this OpenSSL lacks ML-KEM)");
+        doctor_add_finding(d, DOCTOR_OK, ERR_OK, "login", "",
+                           "the cluster's login key is trusted; suite %s",
+                           hybrid               ? "2 (X25519 with ML-KEM-768)"
+                           : hybrid_available() ? "1 (X25519)"
+                                                : "1 (X25519; this OpenSSL lacks ML-KEM)");
         return;
     }
     const char *advice = e == ERR_IDENTITY || e == ERR_CONFIG ? REGISTER_AGAIN_ADVICE
                          : e == ERR_SUITE                     ? "upgrade this host to OpenSSL 3.5"
                                                               : "see the members above";
-    doctor_find(d, DOCTOR_FAIL, e, "login", advice, "applications cannot log in: %s",
-                why[0] != '\0' ? why : err_text(e));
+    doctor_add_finding(d, DOCTOR_FAIL, e, "login", advice, "applications cannot log in: %s",
+                       why[0] != '\0' ? why : err_text(e));
 }
 
 /* Checks the keyrings of d->cluster. `truncated` means that the client has more slots than are
@@ -290,7 +298,7 @@ static void check_slots_of_one(struct doctor *d,
                                struct ringkeep_client *c,
                                const struct ringkeep_slot *slots,
                                size_t count,
-                               bool cut)
+                               bool truncated)
 {
     bool any = false;
     for (size_t i = 0; i < count; i++) {
@@ -302,10 +310,10 @@ static void check_slots_of_one(struct doctor *d,
             any = true;
         }
     }
-    if (!any && !cut && d->served[d->cluster]) {
-        doctor_find(d, DOCTOR_FAIL, ERR_NOTFOUND, "keyrings",
-                    "assign one, on a member: ringkeep keyring assign KEYRING CLIENT",
-                    "none is assigned to this client");
+    if (!any && !truncated && d->served[d->cluster]) {
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_NOTFOUND, "keyrings",
+                           "assign one, on a member: ringkeep keyring assign KEYRING CLIENT",
+                           "none is assigned to this client");
     }
 }
 
@@ -315,9 +323,9 @@ static void check_slots(struct doctor *d, struct ringkeep_client *c)
     size_t count = 0;
     const enum err e = (enum err)ringkeep_slots(c, slots, DOCTOR_KEYRINGS, &count);
     if (e != ERR_OK) {
-        doctor_find(d, DOCTOR_FAIL, e, "keyrings", "see the members above",
-                    "cannot be listed: %s%s%s", err_text(e),
-                    ringkeep_last_text()[0] != '\0' ? "; " : "", ringkeep_last_text());
+        doctor_add_finding(d, DOCTOR_FAIL, e, "keyrings", "see the members above",
+                           "cannot be listed: %s%s%s", err_text(e),
+                           ringkeep_last_text()[0] != '\0' ? "; " : "", ringkeep_last_text());
         return;
     }
     const size_t shown = count < DOCTOR_KEYRINGS ? count : DOCTOR_KEYRINGS;
@@ -332,7 +340,7 @@ static void check_keyrings(struct doctor *d)
     const char *text = "";
     const enum err e = (enum err)ringkeep_open(d->s->options.config, &c, &text);
     if (e != ERR_OK) {
-        doctor_find(d, DOCTOR_FAIL, e, "library", "see above", "%s", text);
+        doctor_add_finding(d, DOCTOR_FAIL, e, "library", "see above", "%s", text);
         return;
     }
     ringkeep_set_call_ms(c, LIMIT_REQUEST_MS);
@@ -377,7 +385,7 @@ static enum err evaluate(const struct doctor *d)
 
 /* Checks one cluster's files and members. Returns false if the configuration is invalid, which ends
  * the checks. */
-static bool check_at_cluster(struct doctor *d, const char *path)
+static bool check_cluster(struct doctor *d, const char *path)
 {
     const enum err e = check_configuration(d, path);
     if (e == ERR_OK && check_files(d)) {
@@ -388,15 +396,16 @@ static bool check_at_cluster(struct doctor *d, const char *path)
     return e == ERR_OK || e == ERR_NOTFOUND;
 }
 
-static void check_at_all(struct doctor *d)
+static void check_all(struct doctor *d)
 {
     char text[1536], path[CLIENT_PATH];
     if (client_config_find(d->s->options.config, path, text, sizeof(text)) != ERR_OK) {
-        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, "configuration", REGISTER_ADVICE, "%s", text);
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, "configuration", REGISTER_ADVICE, "%s",
+                           text);
         return;
     }
     bool any = false;
-    for (d->cluster = 0; d->cluster < LIMIT_CLUSTERS && check_at_cluster(d, path); d->cluster++) {
+    for (d->cluster = 0; d->cluster < LIMIT_CLUSTERS && check_cluster(d, path); d->cluster++) {
         any = any || d->served[d->cluster];
     }
     d->cluster = 0;
@@ -408,7 +417,7 @@ static void check_at_all(struct doctor *d)
 enum err cli_client_doctor(struct cli *s)
 {
     struct doctor d = { .s = s };
-    check_at_all(&d);
+    check_all(&d);
     const enum err verdict = evaluate(&d);
     if (s->options.json) {
         show_json(&d, verdict);

@@ -31,13 +31,13 @@ struct doctor {
 };
 
 /* Adds a finding. Findings beyond the table's size are dropped. */
-void doctor_find(struct doctor *d,
-                 enum doctor_grade grade,
-                 enum err e,
-                 const char *subject,
-                 const char *advice,
-                 const char *format,
-                 ...) __attribute__((format(printf, 6, 7)));
+void doctor_add_finding(struct doctor *d,
+                        enum doctor_grade grade,
+                        enum err e,
+                        const char *subject,
+                        const char *advice,
+                        const char *format,
+                        ...) __attribute__((format(printf, 6, 7)));
 /* Checks every member that the configuration or a member's map lists. Returns true if at least one
  * serves this client. */
 bool doctor_members(struct doctor *d);

@@ -22,16 +22,16 @@ void doctor_storage(struct doctor *d)
     const struct client_config *c = &d->config;
     int code = replace_error(c->state);
     if (code != 0) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, "login key",
-                    "new login keys and members are forgotten at exit: copy the file to a "
-                    "writable directory and set 'state' in the configuration",
-                    "%s and the member list cannot be saved: %s", c->state, strerror(code));
+        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "login key",
+                           "new login keys and members are forgotten at exit: copy the file to a "
+                           "writable directory and set 'state' in the configuration",
+                           "%s and the member list cannot be saved: %s", c->state, strerror(code));
     }
     code = replace_error(c->certificate);
     if (code != 0) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, "certificate",
-                    "before it expires, run ringkeep client renew on a writable copy and deploy it",
-                    "%s cannot be replaced by a renewed certificate: %s", c->certificate,
-                    strerror(code));
+        doctor_add_finding(
+            d, DOCTOR_WARN, ERR_OK, "certificate",
+            "before it expires, run ringkeep client renew on a writable copy and deploy it",
+            "%s cannot be replaced by a renewed certificate: %s", c->certificate, strerror(code));
     }
 }

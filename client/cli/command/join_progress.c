@@ -13,7 +13,7 @@
 #define REPORT_MS 10000u /* interval of progress lines if standard error is not a terminal */
 #define STANDSTILL_MS 120000u
 
-struct arrival {
+struct transfer_progress {
     struct progress progress;
     uint64_t bytes, size;
     uint64_t moved_ms, reported_ms; /* when the bytes last changed, and when they were last shown */
@@ -25,7 +25,7 @@ static uint64_t number_of(const struct cli_reply *r, const char *name)
     return f == NULL ? 0 : f->number;
 }
 
-static void report(struct cli *s, struct arrival *a, uint64_t now_ms)
+static void report(struct cli *s, struct transfer_progress *a, uint64_t now_ms)
 {
     a->progress.total = a->size;
     if (progress_show(&a->progress, a->bytes) || now_ms - a->reported_ms < REPORT_MS) {
@@ -46,7 +46,9 @@ static enum err ask(struct cli *s, struct cli_reply *r)
 }
 
 /* Records and shows the transfer's progress. Reports ERR_LAGGING after two minutes without any. */
-static enum err look(struct cli *s, const struct cli_reply *r, struct arrival *a)
+static enum err check_progress(struct cli *s,
+                               const struct cli_reply *r,
+                               struct transfer_progress *a)
 {
     const uint64_t now_ms = clock_mono_ms(clock_system());
     const uint64_t bytes = number_of(r, "arrived_bytes");
@@ -67,20 +69,20 @@ static enum err look(struct cli *s, const struct cli_reply *r, struct arrival *a
     return ERR_OK;
 }
 
-static enum err follow(struct cli *s, struct cli_reply *r, struct arrival *a)
+static enum err follow(struct cli *s, struct cli_reply *r, struct transfer_progress *a)
 {
     while (admin_socket_field(r, "arrived_bytes") != NULL) {
-        TRY(look(s, r, a));
+        TRY(check_progress(s, r, a));
         (void)poll(NULL, 0, POLL_MS);
         TRY(ask(s, r));
     }
     return ERR_OK;
 }
 
-enum err arrival_follow(struct cli *s, struct cli_reply *r)
+enum err join_follow_transfer(struct cli *s, struct cli_reply *r)
 {
-    struct arrival a = { .progress = { .s = s, .what = "Receiving the cluster's state" },
-                         .reported_ms = clock_mono_ms(clock_system()) };
+    struct transfer_progress a = { .progress = { .s = s, .what = "Receiving the cluster's state" },
+                                   .reported_ms = clock_mono_ms(clock_system()) };
     const enum err e = follow(s, r, &a);
     progress_end(&a.progress);
     return e;

@@ -17,7 +17,7 @@
 /* -- confirming the other cluster's core -- */
 
 /* Returns true if `reported` equals the fingerprint `shown`, with or without its hex suffix. */
-static bool is_reported(const char *reported, const char *shown)
+static bool fingerprint_matches(const char *reported, const char *shown)
 {
     const size_t words = strcspn(shown, " ");
     return strcasecmp(reported, shown) == 0 ||
@@ -42,7 +42,7 @@ static enum err confirm(struct cli *s,
                                                           "pinned under this id; nothing was done");
     }
     if (s->options.core != NULL) {
-        return is_reported(s->options.core, shown)
+        return fingerprint_matches(s->options.core, shown)
                    ? ERR_OK
                    : cli_error(s, ERR_IDENTITY,
                                "the other cluster's core is %s, which does not match --core; "
@@ -67,17 +67,17 @@ static enum err confirm(struct cli *s,
 /* Adds the CO's password, and a proof that binds this login to the confirmed data, so that a daemon
  * cannot substitute other data. */
 static enum err authorize(struct cli *s,
-                          struct backup_line *l,
-                          struct bytes said,
+                          struct cli_request *l,
+                          struct bytes confirmed,
                           uint8_t proof[MIGRATION_PROOF])
 {
     PASSWORD_SCOPED co = { .size = 0 };
     TRY(password_get(s, "co", "CO password", false, &co));
-    TRY(backup_line_seal(s, l, "co", 4, false, &co));
-    if (migration_proof(l->ts, said, proof) != ERR_OK) {
+    TRY(cli_request_seal(s, l, "co", 4, false, &co));
+    if (migration_proof(l->ts, confirmed, proof) != ERR_OK) {
         return cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL");
     }
-    backup_line_data(l, "proof", bytes_of(proof, MIGRATION_PROOF));
+    cli_request_data(l, "proof", bytes_of(proof, MIGRATION_PROOF));
     return ERR_OK;
 }
 
@@ -86,14 +86,14 @@ static enum err authorize(struct cli *s,
 enum err cli_keyring_request(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    struct backup_line l;
-    struct backup_says a;
+    struct cli_request l;
+    struct cli_fields a;
     struct migration_request q;
     char core[FINGERPRINT_TEXT];
     if (s->options.out == NULL) {
         return cli_error(s, ERR_USAGE, "give an output file for the request: --out FILE");
     }
-    TRY(backup_line_begin(s, &l, "keyring request"));
+    TRY(cli_request_begin(s, &l, "keyring request"));
     TRY(admin_socket_ask(s, &l.m, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "request");
     if (f == NULL || migration_request_read(client_pb_bytes(f->data), &q) != ERR_OK) {
@@ -101,15 +101,15 @@ enum err cli_keyring_request(struct cli *s)
     }
     TRY(cli_file_write(s, s->options.out, client_pb_bytes(f->data), 0644, false));
     format_fingerprint(q.id_pub, core);
-    backup_says_begin(&a);
-    backup_says_text(&a, "request", s->options.out);
-    backup_says_text(&a, "core", core);
-    backup_says_number(&a, "until", q.until);
-    backup_says_text(
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "request", s->options.out);
+    cli_fields_text(&a, "core", core);
+    cli_fields_number(&a, "until", q.until);
+    cli_fields_text(
         &a, "next",
         "send the file to the other cluster, and give its CO this fingerprint over a trusted "
         "channel; there, run: ringkeep keyring export KEYRING --to FILE --out FILE");
-    return backup_says_show(s, &a);
+    return cli_fields_show(s, &a);
 }
 
 /* -- export ------------------------------------------------------------------------------- */
@@ -134,49 +134,49 @@ static enum err read_request(struct cli *s, struct buf *file, struct migration_r
 }
 
 static enum err export_keyring(struct cli *s,
-                               struct backup_line *l,
+                               struct cli_request *l,
                                const struct migration_request *q,
                                int fd)
 {
     REPLY_SCOPED r = { 0 };
-    struct backup_says a;
+    struct cli_fields a;
     CHALLENGE_SCOPED own = { 0 };
     char path[BACKUP_OUT] = "", core[FINGERPRINT_TEXT], fingerprint[FINGERPRINT_TEXT];
     TRY(challenge_get(s, &own));
     format_fingerprint(own.core.id_pub, fingerprint);
     TRY(admin_socket_ask_at(s, fd, &l->m, &r));
     TRY(backup_follow(s, fd, &r));
-    TRY(backup_take_out(s, fd, backup_field(&r, "backup"), path));
+    TRY(backup_move_to_output(s, fd, backup_field(&r, "backup"), path));
     if (path[0] == '\0') {
         (void)fprintf(s->err, "fingerprint  %s\n", fingerprint);
         return ERR_OK;
     }
     format_fingerprint(q->id_pub, core);
-    backup_says_begin(&a);
-    backup_says_text(&a, "keyring", s->argument[0]);
-    backup_says_text(&a, "file", path);
-    backup_says_text(&a, "cluster", q->label);
-    backup_says_text(&a, "core", core);
-    backup_says_text(&a, "fingerprint", fingerprint);
-    backup_says_text(&a, "next",
-                     "give the other cluster's CO this fingerprint; there, on the member that "
-                     "created the request, run: ringkeep keyring import FILE");
-    return backup_says_show(s, &a);
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "keyring", s->argument[0]);
+    cli_fields_text(&a, "file", path);
+    cli_fields_text(&a, "cluster", q->label);
+    cli_fields_text(&a, "core", core);
+    cli_fields_text(&a, "fingerprint", fingerprint);
+    cli_fields_text(&a, "next",
+                    "give the other cluster's CO this fingerprint; there, on the member that "
+                    "created the request, run: ringkeep keyring import FILE");
+    return cli_fields_show(s, &a);
 }
 
 enum err cli_keyring_export(struct cli *s)
 {
     BUF_SCOPED file = { 0 };
     struct migration_request q;
-    struct backup_line l;
+    struct cli_request l;
     struct admin_relay listener;
     uint8_t proof[MIGRATION_PROOF];
     TRY(read_request(s, &file, &q));
     TRY(confirm(s, "goes to", q.label, q.core_id, q.id_pub));
-    TRY(backup_line_begin(s, &l, "keyring export"));
+    TRY(cli_request_begin(s, &l, "keyring export"));
     TRY(authorize(s, &l, buf_bytes(&file), proof));
-    backup_line_text(&l, "keyring", s->argument[0]);
-    backup_line_data(&l, "to", buf_bytes(&file));
+    cli_request_text(&l, "keyring", s->argument[0]);
+    cli_request_data(&l, "to", buf_bytes(&file));
     TRY(admin_socket_hold(s, &listener));
     const enum err e = export_keyring(s, &l, &q, listener.fd);
     admin_relay_close(&listener);
@@ -189,30 +189,30 @@ enum err cli_keyring_export(struct cli *s)
  * expires after a minute. */
 static enum err import_keyring(struct cli *s,
                                const struct backup_input *in,
-                               const struct backup_looked *b,
+                               const struct backup_file_info *b,
                                int fd)
 {
     REPLY_SCOPED r = { 0 };
-    struct backup_says a;
-    struct backup_line l;
+    struct cli_fields a;
+    struct cli_request l;
     uint8_t proof[MIGRATION_PROOF];
     TRY(backup_send(s, in, fd));
-    TRY(backup_line_begin(s, &l, "keyring import"));
+    TRY(cli_request_begin(s, &l, "keyring import"));
     TRY(authorize(s, &l, bytes_of(b->last, BACKUP_END), proof));
-    backup_line_text(&l, "label", s->options.label);
+    cli_request_text(&l, "label", s->options.label);
     TRY(admin_socket_ask_at(s, fd, &l.m, &r));
     TRY(backup_follow(s, fd, &r));
-    backup_says_begin(&a);
-    backup_says_text(&a, "cluster", b->head.label);
-    backup_says_number(&a, "objects", b->end.objects);
-    backup_says_text(&a, "result", backup_field(&r, "text"));
-    return backup_says_show(s, &a);
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "cluster", b->head.label);
+    cli_fields_number(&a, "objects", b->end.objects);
+    cli_fields_text(&a, "result", backup_field(&r, "text"));
+    return cli_fields_show(s, &a);
 }
 
 enum err cli_keyring_import(struct cli *s)
 {
     BACKUP_INPUT_SCOPED in = { .fd = -1 };
-    struct backup_looked b;
+    struct backup_file_info b;
     struct admin_relay listener;
     if (s->confined) {
         return cli_error(s, ERR_USAGE,

@@ -85,7 +85,7 @@ static const char *way_text(unsigned way)
 
 static const char *support_text(const struct policy_row *row)
 {
-    return !row->acts ? "not supported" : row->least == row->most ? "fixed" : "yes";
+    return !row->supported ? "not supported" : row->min == row->max ? "fixed" : "yes";
 }
 
 static void list_json(struct cli *s, const struct values *v)
@@ -107,8 +107,8 @@ static void list_json(struct cli *s, const struct values *v)
                       "number", (int)row->number, "name", policy_text_json_name(name), "value",
                       (json_int_t)(hsm ? &v->core : &v->keyring)->value[row->number], "effective",
                       (json_int_t)(hsm ? &v->core : &v->effective)->value[row->number], "initial",
-                      (json_int_t)policy_first(row), "least", (json_int_t)row->least, "most",
-                      (json_int_t)row->most, "destructive", way_text(row->destructive), "supported",
+                      (json_int_t)policy_first(row), "least", (json_int_t)row->min, "most",
+                      (json_int_t)row->max, "destructive", way_text(row->destructive), "supported",
                       support_text(row), "text", row->text));
     }
     output_json(s, json_pack("{sb,so}", "ok", 1, "rows", rows));
@@ -129,7 +129,7 @@ static void put_row(const struct policy_row *row, const struct values *v, char o
     (void)snprintf(out[2], CELL, "%u", (hsm ? &v->core : &v->keyring)->value[row->number]);
     (void)snprintf(out[3], CELL, "%u", (hsm ? &v->core : &v->effective)->value[row->number]);
     (void)snprintf(out[4], CELL, "%s", support_text(row));
-    (void)snprintf(out[5], CELL, "%u..%u", row->least, row->most);
+    (void)snprintf(out[5], CELL, "%u..%u", row->min, row->max);
     (void)snprintf(out[6], CELL, "%u", policy_first(row));
     (void)snprintf(out[7], CELL, "%s", way_text(row->destructive));
     (void)snprintf(out[8], CELL, "%s", row->text);
@@ -196,7 +196,7 @@ enum err cli_policy_export(struct cli *s)
 /* A core's evaluation of the requested changes. */
 struct evaluation {
     struct policy_verdicts verdicts;
-    char word[POLICY_CONFIRM_CODE + 1];
+    char confirmation_code[POLICY_CONFIRM_CODE + 1];
     bool done;     /* the changes were also applied */
     uint64_t loss; /* keyring: its object count; HSM: other members that hold the SMK */
 };
@@ -236,7 +236,7 @@ static enum err ask_keyring(struct cli *s, struct setting *x, bool dry_run, stru
             (struct policy_verdict){ (uint8_t)j.row[i].number, j.row[i].destructive,
                                      (enum err)j.row[i].error, j.row[i].from, j.row[i].to };
     }
-    memcpy(out->word, j.word, sizeof(out->word));
+    memcpy(out->confirmation_code, j.word, sizeof(out->confirmation_code));
     out->loss = j.object_count;
     return ERR_OK;
 }
@@ -257,10 +257,10 @@ static enum err evaluate_keyring(struct cli *s, struct setting *x, struct evalua
     struct evaluation after = { .done = true };
     TRY(ask_keyring(s, x, true, out));
     if (s->options.dry_run || !is_possible(out) ||
-        (out->word[0] != '\0' && s->options.confirm == NULL)) {
+        (out->confirmation_code[0] != '\0' && s->options.confirm == NULL)) {
         return ERR_OK;
     }
-    TRY(policy_warning_confirm(s, x->scope, &out->verdicts, out->word[0] != '\0'));
+    TRY(policy_warning_confirm(s, x->scope, &out->verdicts, out->confirmation_code[0] != '\0'));
     TRY(ask_keyring(s, x, false, &after));
     out->done = true;
     return ERR_OK;
@@ -269,15 +269,15 @@ static enum err evaluate_keyring(struct cli *s, struct setting *x, struct evalua
 static enum err take_evaluation(struct cli *s, const struct cli_reply *r, struct evaluation *out)
 {
     const struct Ringkeep__AdminField *verdicts = admin_socket_field(r, "verdicts");
-    const struct Ringkeep__AdminField *word = admin_socket_field(r, "word");
+    const struct Ringkeep__AdminField *code = admin_socket_field(r, "word");
     const struct Ringkeep__AdminField *others = admin_socket_field(r, "others_with_smk");
     const struct Ringkeep__AdminField *done = admin_socket_field(r, "done");
-    if (verdicts == NULL || word == NULL || word->data.len > POLICY_CONFIRM_CODE ||
+    if (verdicts == NULL || code == NULL || code->data.len > POLICY_CONFIRM_CODE ||
         policy_change_decode_verdicts(client_pb_bytes(verdicts->data), &out->verdicts) != ERR_OK) {
         return cli_error(s, ERR_PROTOCOL, "the member's policy evaluation is malformed");
     }
-    if (word->data.len > 0) {
-        memcpy(out->word, word->data.data, word->data.len);
+    if (code->data.len > 0) {
+        memcpy(out->confirmation_code, code->data.data, code->data.len);
     }
     out->loss = others == NULL ? 0 : others->number;
     out->done = done != NULL && done->number == 1;
@@ -292,8 +292,8 @@ static enum err confirm_core(struct cli *s, const struct policy_changes *c)
     struct values now = { .has_keyring = false };
     struct policy_set after;
     struct policy_verdicts v;
-    struct cli aside = *s;
-    aside.quiet = true;
+    struct cli quiet_cli = *s;
+    quiet_cli.quiet = true;
     for (unsigned i = 0; i < c->count; i++) {
         now.core.value[c->row[i].number] = c->row[i].value == 0 ? 1 : 0;
     }
@@ -301,7 +301,7 @@ static enum err confirm_core(struct cli *s, const struct policy_changes *c)
         !policy_warning_applies(POLICY_OF_HSM, &v)) {
         return ERR_OK; /* the core reports invalid changes */
     }
-    const bool known = !s->seals && ask_admin(&aside, NULL, &now) == ERR_OK;
+    const bool known = !s->seals && ask_admin(&quiet_cli, NULL, &now) == ERR_OK;
     TRY(policy_change_evaluate(POLICY_OF_HSM, c, &now.core, NULL, &v, &after));
     return policy_warning_confirm(
         s, POLICY_OF_HSM, &v, known && policy_change_destroys(&v) && s->options.confirm != NULL);
@@ -328,7 +328,7 @@ static enum err evaluate_core(struct cli *s, const struct setting *x, struct eva
 }
 
 /* Reports each refused change. Returns ERR_POLICY if there is any. */
-static enum err say_faults(struct cli *s, const struct setting *x, const struct evaluation *j)
+static enum err report_refusals(struct cli *s, const struct setting *x, const struct evaluation *j)
 {
     enum err first = ERR_OK;
     for (unsigned i = 0; i < j->verdicts.count; i++) {
@@ -349,21 +349,21 @@ static enum err say_faults(struct cli *s, const struct setting *x, const struct 
     return first;
 }
 
-enum err policy_commands_fit(struct cli *s, const struct policy_changes *c)
+enum err policy_commands_check_initial(struct cli *s, const struct policy_changes *c)
 {
     const struct setting x = { .scope = POLICY_OF_KEYRING };
     struct evaluation j = { .done = false };
     struct policy_set initial, after;
     struct values v = { .has_keyring = false };
     policy_set_initial(POLICY_OF_KEYRING, &initial);
-    struct cli aside = *s;
-    aside.quiet = true;
-    if (ask_admin(&aside, NULL, &v) != ERR_OK) {
+    struct cli quiet_cli = *s;
+    quiet_cli.quiet = true;
+    if (ask_admin(&quiet_cli, NULL, &v) != ERR_OK) {
         return ERR_OK; /* the account may lack `policy list`; the core checks anyway */
     }
     const enum err e =
         policy_change_evaluate(POLICY_OF_KEYRING, c, &initial, &v.core, &j.verdicts, &after);
-    return e == ERR_OK ? e : say_faults(s, &x, &j);
+    return e == ERR_OK ? e : report_refusals(s, &x, &j);
 }
 
 static void show_loss(struct cli *s, const struct setting *x, const struct evaluation *j)
@@ -406,8 +406,9 @@ static void show_json(struct cli *s, const struct setting *x, const struct evalu
                                               policy_change_is_one_way(x->scope, v)));
     }
     output_json(s, json_pack("{sb,sb,sb,sb,ss,sI,so}", "ok", 1, "changed", j->done ? 1 : 0,
-                             "destroys", j->word[0] != '\0', "one_way",
-                             policy_warning_applies(x->scope, &j->verdicts), "word", j->word,
+                             "destroys", j->confirmation_code[0] != '\0', "one_way",
+                             policy_warning_applies(x->scope, &j->verdicts), "word",
+                             j->confirmation_code,
                              x->scope == POLICY_OF_HSM ? "others_with_smk" : "objects",
                              (json_int_t)j->loss, "rows", rows));
 }
@@ -426,9 +427,9 @@ static void show(struct cli *s, const struct setting *x, const struct evaluation
     if (s->options.dry_run) {
         policy_warning_print(s->out, x->scope, &j->verdicts);
     }
-    if (j->word[0] != '\0' && s->options.dry_run) {
+    if (j->confirmation_code[0] != '\0' && s->options.dry_run) {
         show_loss(s, x, j);
-        (void)fprintf(s->out, "To do it: --confirm %s\n", j->word);
+        (void)fprintf(s->out, "To do it: --confirm %s\n", j->confirmation_code);
     }
     (void)fprintf(s->out, s->options.dry_run ? "nothing was changed (dry run)\n" : "ok\n");
 }
@@ -437,7 +438,7 @@ static enum err set_all(struct cli *s, struct setting *x)
 {
     struct evaluation j = { .done = false };
     TRY(x->scope == POLICY_OF_HSM ? evaluate_core(s, x, &j) : evaluate_keyring(s, x, &j));
-    TRY(say_faults(s, x, &j));
+    TRY(report_refusals(s, x, &j));
     if (!j.done && !s->options.dry_run) {
         return cli_error(s, ERR_CONFIRM,
                          "this change destroys keys: review it with --dry-run, then pass the "

@@ -34,10 +34,10 @@ void policy_text_reason(enum policy_scope scope,
     const struct policy_row *row = policy_find(scope, v->number);
     if (row == NULL) {
         (void)snprintf(out, LIMIT_NAME + 64, "no such policy");
-    } else if (!row->acts) {
+    } else if (!row->supported) {
         (void)snprintf(out, LIMIT_NAME + 64, "not supported here, always %u", row->initial);
-    } else if (v->to < row->least || v->to > row->most) {
-        (void)snprintf(out, LIMIT_NAME + 64, "the allowed range is %u..%u", row->least, row->most);
+    } else if (v->to < row->min || v->to > row->max) {
+        (void)snprintf(out, LIMIT_NAME + 64, "the allowed range is %u..%u", row->min, row->max);
     } else if (v->number == POLICY_PIN_MIN || v->number == POLICY_PIN_MAX) {
         (void)snprintf(out, LIMIT_NAME + 64, "the minimum length would exceed the maximum");
     } else {
@@ -207,7 +207,7 @@ static void take_setting(struct template_reader *t, const char *text)
     }
     const struct policy_row *row = policy_find(t->section, v.number);
     /* Accept an unsupported policy at its fixed value, because an export lists every policy. */
-    if (row != NULL && !row->acts && v.to == row->initial) {
+    if (row != NULL && !row->supported && v.to == row->initial) {
         return;
     }
     if (policy_check(t->section, v.number, v.to, NULL) != ERR_OK) {
@@ -270,7 +270,7 @@ static enum err export_row(const struct policy_row *row,
     char line[2 * LIMIT_NAME], name[LIMIT_NAME];
     policy_name(row, name);
     (void)snprintf(line, sizeof(line), "%u = %u  # %s%s\n", row->number, set->value[row->number],
-                   name, row->acts ? "" : ", not supported here");
+                   name, row->supported ? "" : ", not supported here");
     return buf_append(out, bytes_of_text(line), TEMPLATE_MAX);
 }
 

@@ -36,6 +36,6 @@ void policy_text_reason(enum policy_scope scope,
 
 /* Reports each initial keyring policy that this member's core would refuse, and returns ERR_POLICY
  * if there is any. */
-enum err policy_commands_fit(struct cli *s, const struct policy_changes *c) MUST_USE;
+enum err policy_commands_check_initial(struct cli *s, const struct policy_changes *c) MUST_USE;
 
 #endif

@@ -97,13 +97,13 @@ static enum err login_above(struct cli *s,
     return e == ERR_OK ? e : attempts_fail(s, c, id, above, e, "login");
 }
 
-static enum err take_role(struct cli *s, unsigned least, unsigned *role)
+static enum err take_role(struct cli *s, unsigned min_role, unsigned *role)
 {
     *role = role_find(s->argument[1]);
-    return *role >= least && *role <= ROLE_CU
+    return *role >= min_role && *role <= ROLE_CU
                ? ERR_OK
                : cli_error(s, ERR_USAGE, "invalid role '%s'; use %slco or cu", s->argument[1],
-                           least == ROLE_KRCO ? "krco, " : "");
+                           min_role == ROLE_KRCO ? "krco, " : "");
 }
 
 enum err cli_role_set(struct cli *s)

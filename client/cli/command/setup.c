@@ -152,7 +152,7 @@ static enum err enter_cluster(struct setup *x)
 static enum err check_restore(struct cli *s)
 {
     BACKUP_INPUT_SCOPED in = { .fd = -1 };
-    struct backup_looked b;
+    struct backup_file_info b;
     struct stat st;
     const struct cli_options *o = &s->options;
     if (o->restore == NULL) {
@@ -182,7 +182,7 @@ static enum err make_member(struct setup *x)
                          "see 'ringkeep status'",
                          state);
     }
-    TRY(setup_fits(x));
+    TRY(setup_check_config(x));
     TRY(setup_passwords_take(x, new_core));
     TRY(new_core ? run_command(s, "init", NULL, x->name) : ERR_OK);
     TRY(enter_cluster(x));

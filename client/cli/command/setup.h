@@ -27,7 +27,7 @@ enum err setup_join_policies(struct setup *x) MUST_USE;
 enum err setup_install(struct setup *x) MUST_USE;
 /* Reports ERR_EXISTS if the existing configuration has a different member name or address. Values
  * that setup itself would refuse, a malformed address or an overlong name, are not compared. */
-enum err setup_fits(struct setup *x) MUST_USE;
+enum err setup_check_config(struct setup *x) MUST_USE;
 
 /* Generates the secrets of --secrets-out, then reads each password once for all steps. */
 enum err setup_passwords_take(struct setup *x, bool new_core) MUST_USE;

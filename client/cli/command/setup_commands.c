@@ -34,7 +34,7 @@ static enum err add_template(struct cli *s,
     if (changes.count == 0) {
         return ERR_OK;
     }
-    TRY(scope == POLICY_OF_KEYRING ? policy_commands_fit(s, &changes) : ERR_OK);
+    TRY(scope == POLICY_OF_KEYRING ? policy_commands_check_initial(s, &changes) : ERR_OK);
     policy_warning_initial(s, scope, &changes);
     const struct bytes encoded = bytes_of(out, policy_change_encode(&changes, out));
     ask->extra[ask->extra_count++] = (struct cli_extra){ "policies", encoded, NULL };
@@ -45,7 +45,7 @@ static enum err add_template(struct cli *s,
 
 /* Pins the new core for ringkeep-authorize.service, which has its own pin file and would refuse the
  * changed core. This happens only when root initializes the local system member. */
-static void report_service(const struct cli *s, const struct known_core *core)
+static void pin_for_authorize_service(const struct cli *s, const struct known_core *core)
 {
     static char file[] = "/var/lib/ringkeep-authorize/cores";
     struct cli service = *s;
@@ -82,7 +82,7 @@ enum err cli_init(struct cli *s)
             "init: the core's key changed during initialization; do not trust this member");
     }
     TRY(known_cores_replace(s, &after.core));
-    report_service(s, &after.core);
+    pin_for_authorize_service(s, &after.core);
     return output_reply(s, &r);
 }
 
@@ -193,7 +193,7 @@ enum err cli_member_join(struct cli *s)
         output_clean(warning->text);
         (void)fprintf(s->err, "ringkeep: %s\n", warning->text);
     }
-    TRY(arrival_follow(s, &r));
+    TRY(join_follow_transfer(s, &r));
     return output_reply(s, &r);
 }
 

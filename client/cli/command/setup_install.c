@@ -55,7 +55,7 @@ static enum err write_config(struct setup *x, const char *path)
 
 /* Writes the member's configuration. An existing one is kept, because it may come from an
  * interrupted run. */
-static enum err place_config(struct setup *x)
+static enum err install_config(struct setup *x)
 {
     char path[PATH_MAX];
     const bool service = x->s->options.dir == NULL;
@@ -91,7 +91,7 @@ static bool is_comparable(const struct setup *x, const char *client)
 }
 
 /* This checks only a file that begins with [member], as setup writes it. */
-enum err setup_fits(struct setup *x)
+enum err setup_check_config(struct setup *x)
 {
     char path[PATH_MAX], name[LIMIT_NAME + 1] = "", client[LIMIT_ADDRESS] = "";
     char wanted[LIMIT_ADDRESS + 8], other[LIMIT_ADDRESS], error[512];
@@ -152,7 +152,7 @@ static bool core_has(const struct setup *x, const char *name)
     return stat(path, &st) == 0 && st.st_size > 0;
 }
 
-static enum err place_key(struct setup *x)
+static enum err install_mtk_file(struct setup *x)
 {
     const bool is_there = access(x->mtk, F_OK) == 0;
     if (x->mtk[0] == '\0') {
@@ -176,7 +176,7 @@ static enum err place_key(struct setup *x)
 
 /* -- the service -------------------------------------------------------------------------- */
 
-static bool run(const char *first, const char *second, const char *third)
+static bool run_systemctl(const char *first, const char *second, const char *third)
 {
     const char *const argv[] = { "systemctl", first, second, third, NULL };
     const struct child_options child = { .argv = argv, .stdio = { -1, -1, -1 } };
@@ -186,7 +186,7 @@ static bool run(const char *first, const char *second, const char *third)
            status == 0;
 }
 
-static bool answers(const struct cli *s)
+static bool is_listening(const struct cli *s)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     const char *path = admin_socket_path(s);
@@ -253,7 +253,7 @@ static enum err start_by_hand(struct setup *x)
 {
     TRY(print_start_command(x));
     const uint64_t end = clock_mono_ms(clock_system()) + START_MS;
-    for (choose_socket(x); !answers(x->s); choose_socket(x)) {
+    for (choose_socket(x); !is_listening(x->s); choose_socket(x)) {
         if (clock_mono_ms(clock_system()) >= end) {
             return cli_error(x->s, ERR_UNREACHABLE,
                              "setup: no member answers at %s; start the member and run setup again",
@@ -273,18 +273,18 @@ enum err setup_install(struct setup *x)
                          "setup: installing the service requires root; run as root, or use --dir "
                          "to run a member as your own user");
     }
-    TRY(place_config(x));
-    TRY(x->tpm ? machine_tpm_setup(s) : place_key(x));
+    TRY(install_config(x));
+    TRY(x->tpm ? machine_tpm_setup(s) : install_mtk_file(x));
     choose_socket(x);
-    if (answers(s)) {
+    if (is_listening(s)) {
         return ERR_OK;
     }
-    TRY(setup_fits(x));
+    TRY(setup_check_config(x));
     if (!service || access("/run/systemd/system", F_OK) != 0) {
         return start_by_hand(x);
     }
-    (void)run("daemon-reload", NULL, NULL);
-    return run("enable", "--now", "ringkeep.service")
+    (void)run_systemctl("daemon-reload", NULL, NULL);
+    return run_systemctl("enable", "--now", "ringkeep.service")
                ? ERR_OK
                : cli_error(s, ERR_UNREACHABLE,
                            "setup: the service failed to start; see 'journalctl -u ringkeep', then "

@@ -146,7 +146,7 @@ static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
     char text[STATUS_LINE];
     const char *last = or_none(status_text(reply, "last_backup"));
     const char *schedule = status_text(reply, "backup_schedule");
-    const char *drill = status_text(reply, "last_drill"), *well = strstr(drill, ": well");
+    const char *drill = status_text(reply, "last_drill"), *succeeded = strstr(drill, ": well");
     const char *note = strstr(last, " (");
     if (last[0] == '\0') {
         return;
@@ -159,8 +159,9 @@ static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
                                                  : "FAILING");
     print_wrapped(s, "Last backup:", 15, text);
     (void)snprintf(text, sizeof(text), "%.*s%s%s",
-                   (int)(well == NULL ? strlen(drill) : (size_t)(well - drill)), drill,
-                   well == NULL ? "" : ": succeeded", well == NULL ? "" : well + strlen(": well"));
+                   (int)(succeeded == NULL ? strlen(drill) : (size_t)(succeeded - drill)), drill,
+                   succeeded == NULL ? "" : ": succeeded",
+                   succeeded == NULL ? "" : succeeded + strlen(": well"));
     print_wrapped(s, "Last drill:", 15, text);
     (void)snprintf(text, sizeof(text), "%s; separate SMK backup: %s",
                    strcmp(or_none(status_text(reply, "recovery_key")), "none") == 0 ? "none"

@@ -5,13 +5,13 @@
 
 static enum err with_shares(struct cli *s)
 {
-    struct backup_line l;
-    TRY(backup_line_begin(s, &l, s->command->name));
-    backup_line_text(&l, "suite", s->argument[0]);
+    struct cli_request l;
+    TRY(cli_request_begin(s, &l, s->command->name));
+    cli_request_text(&l, "suite", s->argument[0]);
     if (s->options.require) {
-        backup_line_text(&l, "require", "yes");
+        cli_request_text(&l, "require", "yes");
     }
-    return backup_line_present(s, &l);
+    return backup_present_shares(s, &l);
 }
 
 enum err cli_cluster_suite(struct cli *s)

@@ -51,7 +51,7 @@ enum err machine_open(struct cli *s, int *fd)
 
 /* Connects to the launcher's socket, or returns -1. The path goes through /proc/self/fd, because a
  * socket path has at most 107 bytes. */
-static int reach(int directory)
+static int connect_launcher(int directory)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     const struct timeval wait = { .tv_sec = LIMIT_CONTROL_MS / 1000 };
@@ -69,7 +69,7 @@ static int reach(int directory)
 /* Sends *m to the launcher, and overwrites it with the reply. */
 static enum err ask(int directory, struct control *m)
 {
-    FD_SCOPED fd = reach(directory);
+    FD_SCOPED fd = connect_launcher(directory);
     enum err e = control_send(fd, m);
     control_set_text(m, "", 0);
     e = e == ERR_OK ? control_receive(fd, LIMIT_CONTROL_MS, m) : e;
@@ -108,11 +108,11 @@ static enum err explain(struct cli *s, enum err e, const struct control *m)
 
 static enum err show_state(struct cli *s, const char *state, const char *next)
 {
-    struct backup_says a;
-    backup_says_begin(&a);
-    backup_says_text(&a, "tamper", state);
-    backup_says_text(&a, "next", next);
-    return backup_says_show(s, &a);
+    struct cli_fields a;
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "tamper", state);
+    cli_fields_text(&a, "next", next);
+    return cli_fields_show(s, &a);
 }
 
 static enum err show_decommissioned(struct cli *s)
@@ -196,7 +196,7 @@ enum err cli_stm_transport(struct cli *s)
     CONTROL_SCOPED m = { .op = CONTROL_TRANSPORT };
     CONTROL_SCOPED shown = { .op = 0 };
     const char *file = s->options.out;
-    struct backup_says a;
+    struct cli_fields a;
     TRY(machine_open(s, &directory));
     TRY(explain(s, generate_string(&m, &shown), &m));
     CONTROL_SCOPED trial = m;
@@ -210,14 +210,14 @@ enum err cli_stm_transport(struct cli *s)
             file != NULL ? file : shown.text);
         return explain(s, e, &m);
     }
-    backup_says_begin(&a);
-    backup_says_text(&a, file != NULL ? "file" : "transport_string",
-                     file != NULL ? file : shown.text);
-    backup_says_text(&a, "verification", m.text);
-    backup_says_text(&a, "next",
-                     "send both strings separately from the machine; power it off once 'ringkeep "
-                     "tamper show' lists this member");
-    return backup_says_show(s, &a);
+    cli_fields_begin(&a);
+    cli_fields_text(&a, file != NULL ? "file" : "transport_string",
+                    file != NULL ? file : shown.text);
+    cli_fields_text(&a, "verification", m.text);
+    cli_fields_text(&a, "next",
+                    "send both strings separately from the machine; power it off once 'ringkeep "
+                    "tamper show' lists this member");
+    return cli_fields_show(s, &a);
 }
 
 enum err cli_stm_recover(struct cli *s)
@@ -225,7 +225,7 @@ enum err cli_stm_recover(struct cli *s)
     FD_SCOPED directory = -1;
     PASSWORD_SCOPED typed = { .size = 0 };
     CONTROL_SCOPED m = { .op = CONTROL_RECOVER };
-    struct backup_says a;
+    struct cli_fields a;
     size_t digits = 0;
     TRY(machine_open(s, &directory));
     TRY(password_get(s, "", "transport string", false, &typed));
@@ -240,10 +240,10 @@ enum err cli_stm_recover(struct cli *s)
                          "transport' printed it");
     }
     TRY(explain(s, ask(directory, &m), &m));
-    backup_says_begin(&a);
-    backup_says_text(&a, "verification", m.text);
-    backup_says_text(
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "verification", m.text);
+    cli_fields_text(
         &a, "next",
         "if this is the sender's verification string, have the HSM SO use 'ringkeep tamper clear'");
-    return backup_says_show(s, &a);
+    return cli_fields_show(s, &a);
 }

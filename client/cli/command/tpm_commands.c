@@ -26,7 +26,7 @@ struct move {
     struct cli *s;
     int directory;
     char file[CLI_PATH], record[CLI_PATH]; /* paths of the MTK file and of TPM_FILE */
-    char home[CLI_PATH];
+    char directory_path[CLI_PATH];
     bool enrolled;
     struct tpm_index old, fresh;
     struct secret key;
@@ -199,16 +199,17 @@ static enum err enroll(struct move *x, const char *pcrs)
     TRY(obtain_key(x));
     TRY(choose_index(x, pcrs));
     TRY(check_binding(x));
-    TRY(tpm_erase_leftovers(x->home));
+    TRY(tpm_erase_leftovers(x->directory_path));
     TRY(tpm_define(&x->fresh));
     const enum err e = switch_to_index(x);
     if (e != ERR_OK) {
-        TRY(tpm_has_leftovers(x->home) ? tpm_erase_leftovers(x->home) : tpm_erase(&x->fresh));
+        TRY(tpm_has_leftovers(x->directory_path) ? tpm_erase_leftovers(x->directory_path)
+                                                 : tpm_erase(&x->fresh));
         return e;
     }
     TRY(tpm_index_save(x->record, &x->fresh));
     TRY(file_has_key(x) ? file_erase(x->file) : ERR_OK);
-    return tpm_erase_leftovers(x->home);
+    return tpm_erase_leftovers(x->directory_path);
 }
 
 static enum err write_file(const struct move *x)
@@ -230,7 +231,7 @@ static enum err write_file(const struct move *x)
 
 static enum err withdraw(struct move *x)
 {
-    TRY(tpm_erase_leftovers(x->home));
+    TRY(tpm_erase_leftovers(x->directory_path));
     if (access(x->record, F_OK) != 0) {
         return ERR_OK; /* an earlier attempt has done the rest */
     }
@@ -239,13 +240,13 @@ static enum err withdraw(struct move *x)
     TRY(leave_note(x, NULL));
     TRY(remember(x, TPM_FILE_PREVIOUS, &x->old));
     TRY(unlink(x->record) == 0 ? file_sync_name(x->record) : syserr("remove %s", x->record));
-    return tpm_erase_leftovers(x->home);
+    return tpm_erase_leftovers(x->directory_path);
 }
 
 static enum err begin(struct move *x, const char *file)
 {
     TRY(machine_open(x->s, &x->directory));
-    (void)machine_path(x->s, ".", x->home);
+    (void)machine_path(x->s, ".", x->directory_path);
     (void)machine_path(x->s, TPM_FILE, x->record);
     (void)machine_path(x->s, "core/mtk", x->file);
     if (file != NULL) {
@@ -260,7 +261,7 @@ static enum err begin(struct move *x, const char *file)
 static enum err explain(const struct move *x, enum err e)
 {
     struct cli *s = x->s;
-    if (e != ERR_OK && tpm_has_leftovers(x->home)) {
+    if (e != ERR_OK && tpm_has_leftovers(x->directory_path)) {
         return cli_error(s, ERR_REFUSED,
                          "%s. The TPM may still hold a copy of the MTK: repeat this command",
                          syserr_text(e));
@@ -283,7 +284,7 @@ enum err cli_hsm_tpm(struct cli *s)
     MOVE_SCOPED x = { .s = s, .directory = -1 };
     const char *pcrs = s->argument_count > 1 ? s->argument[1] : NULL;
     const bool enrolls = strcmp(s->argument[0], "enroll") == 0;
-    struct backup_says a;
+    struct cli_fields a;
     if (enrolls ? pcrs != NULL && !tpm_pcrs_valid(pcrs)
                 : pcrs != NULL || strcmp(s->argument[0], "remove") != 0) {
         return cli_error(
@@ -291,19 +292,18 @@ enum err cli_hsm_tpm(struct cli *s)
             "hsm tpm: use 'remove', or 'enroll' with up to eight PCRs from 0 to 23, such as 0,7");
     }
     TRY(begin(&x, s->options.mtk));
-    if (!enrolls && access(x.record, F_OK) != 0 && !tpm_has_leftovers(x.home)) {
+    if (!enrolls && access(x.record, F_OK) != 0 && !tpm_has_leftovers(x.directory_path)) {
         return cli_error(s, ERR_NOTFOUND, "this member's MTK is not in a TPM");
     }
     TRY(explain(&x, enrolls ? enroll(&x, pcrs) : withdraw(&x)));
-    backup_says_begin(&a);
-    backup_says_text(&a, "mtk", enrolls ? "in the TPM" : x.file);
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "mtk", enrolls ? "in the TPM" : x.file);
     if (enrolls) {
-        backup_says_text(&a, "index", x.fresh.index);
-        backup_says_text(&a, "pcrs", x.fresh.pcrs);
+        cli_fields_text(&a, "index", x.fresh.index);
+        cli_fields_text(&a, "pcrs", x.fresh.pcrs);
     }
-    backup_says_text(&a, "next",
-                     s->options.dir != NULL
-                         ? "start the member"
-                         : "systemctl daemon-reload && systemctl start ringkeep");
-    return backup_says_show(s, &a);
+    cli_fields_text(&a, "next",
+                    s->options.dir != NULL ? "start the member"
+                                           : "systemctl daemon-reload && systemctl start ringkeep");
+    return cli_fields_show(s, &a);
 }

@@ -18,13 +18,13 @@
 
 /* A key type's signing mechanism and its DER AlgorithmIdentifier. For curves, `max_key_size` is the
  * largest private key that the row covers, in bytes. */
-struct way {
+struct signature_algorithm {
     uint64_t key_type;
-    size_t up_to;
+    size_t max_key_size;
     uint64_t mechanism;
     uint8_t size, der[ALGORITHM_MAX];
 };
-static const struct way ways[] = {
+static const struct signature_algorithm algorithms[] = {
     { CKK_RSA,
       0,
       CKM_SHA256_RSA_PKCS,
@@ -37,7 +37,7 @@ static const struct way ways[] = {
     { CKK_EC_EDWARDS, 57, CKM_EDDSA, 7, { 0x30, 5, 6, 3, 0x2b, 0x65, 0x71 } },
 };
 
-static bool find_young(uint64_t type, struct bytes list, struct way *out)
+static bool find_pqc_algorithm(uint64_t type, struct bytes list, struct signature_algorithm *out)
 {
     uint64_t set = 0;
     const struct pqc_row *row =
@@ -45,34 +45,35 @@ static bool find_young(uint64_t type, struct bytes list, struct way *out)
     if (row == NULL || type == CKK_ML_KEM) {
         return false;
     }
-    *out = (struct way){ type,
-                         0,
-                         type == CKK_ML_DSA ? CKM_ML_DSA : CKM_SLH_DSA,
-                         PQC_OID + 4,
-                         { 0x30, PQC_OID + 2, 6, PQC_OID } };
+    *out = (struct signature_algorithm){ type,
+                                         0,
+                                         type == CKK_ML_DSA ? CKM_ML_DSA : CKM_SLH_DSA,
+                                         PQC_OID + 4,
+                                         { 0x30, PQC_OID + 2, 6, PQC_OID } };
     memcpy(out->der + 4, row->oid, PQC_OID);
     return true;
 }
 
-static bool find_way(struct bytes list, struct way *out)
+static bool find_algorithm(struct bytes list, struct signature_algorithm *out)
 {
     struct bytes params = { NULL, 0 };
     uint64_t type = UINT64_MAX;
     (void)!template_get_u64(list, CKA_KEY_TYPE, &type);
     const struct curve_row *curve =
         template_get(list, CKA_EC_PARAMS, &params) == ERR_OK ? curve_of_params(params) : NULL;
-    for (size_t i = 0; i < sizeof(ways) / sizeof(ways[0]); i++) {
-        if (ways[i].key_type == type && (curve == NULL || curve->private_size <= ways[i].up_to)) {
-            *out = ways[i];
+    for (size_t i = 0; i < sizeof(algorithms) / sizeof(algorithms[0]); i++) {
+        if (algorithms[i].key_type == type &&
+            (curve == NULL || curve->private_size <= algorithms[i].max_key_size)) {
+            *out = algorithms[i];
             return true;
         }
     }
-    return find_young(type, list, out);
+    return find_pqc_algorithm(type, list, out);
 }
 
 static enum err sign_body(struct ringkeep_client *c,
                           const uint8_t *keyring_id,
-                          const struct way *way,
+                          const struct signature_algorithm *algorithm,
                           const struct ringkeep_key *key,
                           struct bytes body,
                           struct buf *out)
@@ -81,13 +82,13 @@ static enum err sign_body(struct ringkeep_client *c,
     size_t size = LIMIT_SIGNATURE;
     const struct ringkeep_use use = { .operation = RINGKEEP_SIGN,
                                       .key = *key,
-                                      .mechanism = way->mechanism,
+                                      .mechanism = algorithm->mechanism,
                                       .data = body.data,
                                       .data_size = body.size };
     TRY(buf_reserve(out, size, size, &at));
     TRY((enum err)ringkeep_operate_with(c, keyring_id, &use, at, &size));
     out->size = size;
-    if (way->key_type != CKK_EC) {
+    if (algorithm->key_type != CKK_EC) {
         return ERR_OK;
     }
     size = ecdsa_to_der(buf_bytes(out), der);
@@ -95,7 +96,7 @@ static enum err sign_body(struct ringkeep_client *c,
     return size == 0 ? ERR_PROTOCOL : buf_append(out, bytes_of(der, size), LIMIT_SIGNATURE);
 }
 
-static enum err give(struct cli *s, const char *field, struct bytes pem)
+static enum err output_pem(struct cli *s, const char *field, struct bytes pem)
 {
     if (s->options.out != NULL) {
         TRY(cli_file_write(s, s->options.out, pem, 0644, true));
@@ -118,7 +119,7 @@ enum err cli_cert_sign(struct cli *s)
     BUF_SCOPED signature = { 0 };
     BUF_SCOPED pem = { 0 };
     uint8_t keyring_id[ID_SIZE];
-    struct way way;
+    struct signature_algorithm algorithm;
     if (s->options.in == NULL) {
         return cli_error(s, ERR_USAGE,
                          "cert sign requires --in FILE, a draft certificate from OpenSSL");
@@ -126,12 +127,13 @@ enum err cli_cert_sign(struct cli *s)
     TRY(cli_file_read(s, s->options.in, X509_SIGN_FILE, &file));
     TRY(key_use_keyring(s, &c, keyring_id));
     TRY(key_match_one(s, c, keyring_id, &m));
-    if (!find_way(buf_bytes(&m.attributes), &way)) {
+    if (!find_algorithm(buf_bytes(&m.attributes), &algorithm)) {
         return cli_error(s, ERR_KEY_TYPE,
                          "cert sign: the type of key '%s' cannot sign certificates",
                          s->argument[1]);
     }
-    if (x509_sign_begin(buf_bytes(&file), bytes_of(way.der, way.size), &draft, &body) != ERR_OK) {
+    if (x509_sign_begin(buf_bytes(&file), bytes_of(algorithm.der, algorithm.size), &draft, &body) !=
+        ERR_OK) {
         return cli_error(
             s, ERR_DATA_INVALID,
             "cert sign: %s is not a certificate; create a draft with 'openssl x509 -new'",
@@ -139,13 +141,13 @@ enum err cli_cert_sign(struct cli *s)
     }
     struct key_owned k = { .key = { .object_id = m.found[0] } };
     TRY(key_owner_authorize(s, c, keyring_id, &k));
-    const enum err e = sign_body(c, keyring_id, &way, &k.key, buf_bytes(&body), &signature);
+    const enum err e = sign_body(c, keyring_id, &algorithm, &k.key, buf_bytes(&body), &signature);
     if (e != ERR_OK) {
         return client_use_fail(s, e, "cert sign");
     }
     key_owner_release(c, keyring_id, &k);
     TRY(x509_sign_end(buf_bytes(&draft), buf_bytes(&signature), &pem));
-    return give(s, "certificate", buf_bytes(&pem));
+    return output_pem(s, "certificate", buf_bytes(&pem));
 }
 
 /* -- cert request ---------------------------------------------------------------------------- */
@@ -203,24 +205,24 @@ enum err cli_cert_request(struct cli *s)
     BUF_SCOPED signature = { 0 };
     BUF_SCOPED pem = { 0 };
     uint8_t keyring_id[ID_SIZE];
-    struct way way;
+    struct signature_algorithm algorithm;
     TRY(parse_names(s, &subject, &alt_names));
     TRY(key_use_keyring(s, &c, keyring_id));
     TRY(key_version_match(s, c, keyring_id, &m));
-    if (!find_way(buf_bytes(&m.attributes), &way)) {
+    if (!find_algorithm(buf_bytes(&m.attributes), &algorithm)) {
         return cli_error(s, ERR_KEY_TYPE, "cert request: the type of key '%s' cannot sign", m.name);
     }
     TRY(public_of(s, c, keyring_id, &m, &pem));
     TRY(x509_request_body(buf_bytes(&subject), buf_bytes(&pem), buf_bytes(&alt_names), &body));
     struct key_owned k = { .key = { .object_id = m.found[0] } };
     TRY(key_owner_authorize(s, c, keyring_id, &k));
-    const enum err e = sign_body(c, keyring_id, &way, &k.key, buf_bytes(&body), &signature);
+    const enum err e = sign_body(c, keyring_id, &algorithm, &k.key, buf_bytes(&body), &signature);
     if (e != ERR_OK) {
         return client_use_fail(s, e, "cert request");
     }
     key_owner_release(c, keyring_id, &k);
     buf_clear(&pem);
-    TRY(x509_request_end(buf_bytes(&body), bytes_of(way.der, way.size), buf_bytes(&signature),
-                         &pem));
-    return give(s, "request", buf_bytes(&pem));
+    TRY(x509_request_end(buf_bytes(&body), bytes_of(algorithm.der, algorithm.size),
+                         buf_bytes(&signature), &pem));
+    return output_pem(s, "request", buf_bytes(&pem));
 }

@@ -7,7 +7,6 @@
 
 #include "client/cli/key/match.h"
 
-
 static void show_slots(struct cli *s, const struct ringkeep_slot *slots, size_t count)
 {
     json_t *rows = json_array(), *object = json_object();

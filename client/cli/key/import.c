@@ -32,7 +32,7 @@ struct planned {
     uint64_t class;
     struct buf list;
     struct bytes material; /* key material from the file, if any; sent encrypted */
-    bool there;            /* the keyring already has this object */
+    bool exists;           /* the keyring already has this object */
 };
 struct import {
     struct cli *s;
@@ -117,17 +117,17 @@ static struct bytes file_name(const char *path)
  * is one that belongs to the file's first key. */
 static enum err put_names(const struct import *im,
                           const struct keyfile_item *item,
-                          bool lead,
+                          bool primary,
                           struct buf *list)
 {
     const struct cli_options *o = &im->s->options;
     const char *path = im->s->argument[1];
-    const bool named = item->name[0] != '\0' && (!lead || strcmp(path, "-") == 0);
-    if (!lead || o->label == NULL) {
+    const bool named = item->name[0] != '\0' && (!primary || strcmp(path, "-") == 0);
+    if (!primary || o->label == NULL) {
         TRY(template_put(list, CKA_LABEL, named ? bytes_of_text(item->name) : file_name(path)));
     }
-    return lead && o->id != NULL ? ERR_OK
-                                 : template_put(list, CKA_ID, bytes_of(item->id, KEYFILE_ID));
+    return primary && o->id != NULL ? ERR_OK
+                                    : template_put(list, CKA_ID, bytes_of(item->id, KEYFILE_ID));
 }
 
 static struct planned *plan(struct import *im, uint64_t class)
@@ -141,7 +141,7 @@ static struct planned *plan(struct import *im, uint64_t class)
 /* -- keys --------------------------------------------------------------------------------- */
 
 /* Returns the post-quantum parameter set whose OID is in pub->params, or NULL. */
-static const struct pqc_row *set_of(const struct keyfile_public *pub)
+static const struct pqc_row *pqc_set_of(const struct keyfile_public *pub)
 {
     size_t count = 0;
     const struct pqc_row *rows = pqc_rows(&count);
@@ -154,9 +154,9 @@ static const struct pqc_row *set_of(const struct keyfile_public *pub)
     return NULL;
 }
 
-static enum err put_curve(struct import *im, const struct keyfile_public *pub, uint64_t *type)
+static enum err find_key_type(struct import *im, const struct keyfile_public *pub, uint64_t *type)
 {
-    const struct pqc_row *set = set_of(pub);
+    const struct pqc_row *set = pqc_set_of(pub);
     if (set != NULL) {
         *type = set->key_type;
         return ERR_OK;
@@ -168,18 +168,18 @@ static enum err put_curve(struct import *im, const struct keyfile_public *pub, u
                : cli_error(im->s, ERR_CURVE, "%s: %s", im->s->argument[1], err_text(ERR_CURVE));
 }
 
-static enum err plan_public(struct import *im, const struct keyfile_item *item, bool lead)
+static enum err plan_public(struct import *im, const struct keyfile_item *item, bool primary)
 {
     struct planned *p = plan(im, CKO_PUBLIC_KEY);
     uint64_t type = 0;
-    TRY(put_curve(im, &item->pub, &type));
+    TRY(find_key_type(im, &item->pub, &type));
     TRY(key_template_begin(im->s, &p->list, CKO_PUBLIC_KEY, type));
-    TRY(put_names(im, item, lead, &p->list));
+    TRY(put_names(im, item, primary, &p->list));
     if (type == CKK_RSA) {
         TRY(template_put(&p->list, CKA_MODULUS, buf_bytes(&item->pub.modulus)));
         return template_put(&p->list, CKA_PUBLIC_EXPONENT, buf_bytes(&item->pub.exponent));
     }
-    const struct pqc_row *set = set_of(&item->pub);
+    const struct pqc_row *set = pqc_set_of(&item->pub);
     if (set != NULL) {
         TRY(template_put_u64(&p->list, CKA_PARAMETER_SET, set->number));
         return template_put(&p->list, CKA_VALUE, buf_bytes(&item->pub.point));
@@ -188,39 +188,39 @@ static enum err plan_public(struct import *im, const struct keyfile_item *item, 
     return template_put(&p->list, CKA_EC_POINT, buf_bytes(&item->pub.point));
 }
 
-static enum err plan_private(struct import *im, const struct keyfile_item *item, bool lead)
+static enum err plan_private(struct import *im, const struct keyfile_item *item, bool primary)
 {
     struct planned *p = plan(im, CKO_PRIVATE_KEY);
     uint64_t type = 0;
-    TRY(put_curve(im, &item->pub, &type));
+    TRY(find_key_type(im, &item->pub, &type));
     TRY(key_template_begin(im->s, &p->list, CKO_PRIVATE_KEY, type));
-    TRY(put_names(im, item, lead, &p->list));
-    const struct pqc_row *set = set_of(&item->pub);
+    TRY(put_names(im, item, primary, &p->list));
+    const struct pqc_row *set = pqc_set_of(&item->pub);
     if (set != NULL) {
         TRY(template_put_u64(&p->list, CKA_PARAMETER_SET, set->number));
     } else if (type != CKK_RSA) {
         TRY(template_put(&p->list, CKA_EC_PARAMS, buf_bytes(&item->pub.params)));
     }
     p->material = secret_bytes(&item->material);
-    return plan_public(im, item, lead);
+    return plan_public(im, item, primary);
 }
 
-static enum err plan_certificate(struct import *im, const struct keyfile_item *item, bool lead)
+static enum err plan_certificate(struct import *im, const struct keyfile_item *item, bool primary)
 {
     struct planned *p = plan(im, CKO_CERTIFICATE);
     TRY(template_put_u64(&p->list, CKA_CLASS, CKO_CERTIFICATE));
     TRY(template_put_u64(&p->list, CKA_CERTIFICATE_TYPE, CKC_X_509));
     TRY(template_put_bool(&p->list, CKA_TOKEN, true));
     TRY(template_put_bool(&p->list, CKA_PRIVATE, false));
-    TRY(lead ? key_template_names(im->s, &p->list) : ERR_OK);
-    TRY(put_names(im, item, lead, &p->list));
+    TRY(primary ? key_template_names(im->s, &p->list) : ERR_OK);
+    TRY(put_names(im, item, primary, &p->list));
     TRY(template_put(&p->list, CKA_SUBJECT, buf_bytes(&item->subject)));
     TRY(template_put(&p->list, CKA_ISSUER, buf_bytes(&item->issuer)));
     TRY(template_put(&p->list, CKA_SERIAL_NUMBER, buf_bytes(&item->serial)));
     return template_put(&p->list, CKA_VALUE, buf_bytes(&item->der));
 }
 
-static const struct keyfile_item *find_lead(const struct keyfile *f, bool keys)
+static const struct keyfile_item *find_primary(const struct keyfile *f, bool keys)
 {
     for (size_t i = 0; i < f->count; i++) {
         if ((f->item[i].kind == KEYFILE_CERTIFICATE) != keys) {
@@ -231,12 +231,15 @@ static const struct keyfile_item *find_lead(const struct keyfile *f, bool keys)
 }
 
 /* Plans the objects for one item of the file. Keys are skipped unless `keys` is set. */
-static enum err plan_item(struct import *im, const struct keyfile_item *item, bool keys, bool lead)
+static enum err plan_item(struct import *im,
+                          const struct keyfile_item *item,
+                          bool keys,
+                          bool primary)
 {
     switch (item->kind) {
-        case KEYFILE_CERTIFICATE: return plan_certificate(im, item, lead);
-        case KEYFILE_PRIVATE: return keys ? plan_private(im, item, lead) : ERR_OK;
-        case KEYFILE_PUBLIC: return keys ? plan_public(im, item, lead) : ERR_OK;
+        case KEYFILE_CERTIFICATE: return plan_certificate(im, item, primary);
+        case KEYFILE_PRIVATE: return keys ? plan_private(im, item, primary) : ERR_OK;
+        case KEYFILE_PUBLIC: return keys ? plan_public(im, item, primary) : ERR_OK;
         default: abort();
     }
 }
@@ -244,7 +247,7 @@ static enum err plan_item(struct import *im, const struct keyfile_item *item, bo
 static enum err plan_content(struct import *im, bool keys)
 {
     const struct keyfile *f = &im->content;
-    const struct keyfile_item *first = find_lead(f, keys);
+    const struct keyfile_item *first = find_primary(f, keys);
     if (first == NULL) {
         return cli_error(
             im->s, ERR_DATA_INVALID, "%s: %s", im->s->argument[1],
@@ -317,7 +320,7 @@ static enum err plan_secret(struct import *im)
 
 /* -- the keyring -------------------------------------------------------------------------- */
 
-static bool same(struct bytes a, struct bytes b, uint32_t type)
+static bool attribute_equal(struct bytes a, struct bytes b, uint32_t type)
 {
     struct bytes x = { NULL, 0 }, y = { NULL, 0 };
     return template_get(a, type, &x) == ERR_OK && template_get(b, type, &y) == ERR_OK &&
@@ -331,11 +334,10 @@ static bool on_present(void *arg, const struct ringkeep_object *o)
     const struct bytes list = bytes_of(o->attributes, o->attributes_size);
     for (size_t i = 0; i < im->count; i++) {
         struct planned *p = &im->object[i];
-        const bool fits =
-            same(list, buf_bytes(&p->list), CKA_CLASS) && same(list, buf_bytes(&p->list), CKA_ID);
-        p->there =
-            p->there ||
-            (fits && (p->class != CKO_CERTIFICATE || same(list, buf_bytes(&p->list), CKA_VALUE)));
+        const bool fits = attribute_equal(list, buf_bytes(&p->list), CKA_CLASS) &&
+                          attribute_equal(list, buf_bytes(&p->list), CKA_ID);
+        p->exists = p->exists || (fits && (p->class != CKO_CERTIFICATE ||
+                                           attribute_equal(list, buf_bytes(&p->list), CKA_VALUE)));
     }
     return true;
 }
@@ -369,8 +371,8 @@ static enum err check_present(struct import *im,
     }
     for (size_t i = 0; i < im->count; i++) {
         const struct planned *p = &im->object[i];
-        fresh += p->there ? 0 : 1;
-        if ((p->there && p->class != CKO_PUBLIC_KEY && p->class != CKO_CERTIFICATE) ||
+        fresh += p->exists ? 0 : 1;
+        if ((p->exists && p->class != CKO_PUBLIC_KEY && p->class != CKO_CERTIFICATE) ||
             (i + 1 == im->count && fresh == 0)) {
             (void)!template_get(buf_bytes(&p->list), CKA_ID, &id);
             return cli_error(
@@ -382,14 +384,14 @@ static enum err check_present(struct import *im,
     return ERR_OK;
 }
 
-static enum err make_all(struct import *im,
-                         struct ringkeep_client *c,
-                         const uint8_t keyring_id[ID_SIZE],
-                         struct key_listing *l)
+static enum err create_objects(struct import *im,
+                               struct ringkeep_client *c,
+                               const uint8_t keyring_id[ID_SIZE],
+                               struct key_listing *l)
 {
     for (size_t i = 0; i < im->count; i++) {
         const struct planned *p = &im->object[i];
-        if (p->there) {
+        if (p->exists) {
             continue;
         }
         bool is_private = false; /* also true for a public wrapping key */
@@ -429,7 +431,7 @@ static enum err import(struct import *im)
     TRY(im->pairs ? pair_certificates(im, c, keyring_id) : ERR_OK);
     TRY(check_present(im, c, keyring_id));
     l.rows = im->s->options.json ? json_array() : NULL;
-    const enum err e = make_all(im, c, keyring_id, &l);
+    const enum err e = create_objects(im, c, keyring_id, &l);
     key_listing_end(&l, e == ERR_OK);
     return e;
 }

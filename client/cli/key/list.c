@@ -149,7 +149,7 @@ enum err cli_key_list(struct cli *s)
         return cli_error(s, ERR_USAGE, "key list takes either --keys or --objects");
     }
     TRY(key_use_keyring(s, &c, id));
-    TRY(o->verbose ? key_uses_ask(s, c, id, &uses) : ERR_OK);
+    TRY(o->verbose ? key_uses_fetch(s, c, id, &uses) : ERR_OK);
     const bool by_key = o->keys || (!o->objects && !o->json && output_is_terminal(s));
     const enum err e = by_key ? list_keys(&l, c, id) : list_objects(&l, c, id);
     return e == ERR_OK ? e : client_use_fail(s, e, "key list");

@@ -172,10 +172,10 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
     return key_listing_add(l, row);
 }
 
-void key_listing_end(struct key_listing *l, bool good)
+void key_listing_end(struct key_listing *l, bool succeeded)
 {
     if (l->rows == NULL) {
-        if (good && l->streams) {
+        if (succeeded && l->streams) {
             begin_layout(l); /* an empty keyring still gets the header */
         }
         return;
@@ -187,7 +187,7 @@ void key_listing_end(struct key_listing *l, bool good)
     } else {
         (void)json_object_set_new(object, "rows", l->rows);
     }
-    if (good) {
+    if (succeeded) {
         output_json(l->s, object);
     } else {
         json_decref(object);
@@ -232,7 +232,7 @@ static bool take_if_wanted(void *arg, const struct ringkeep_object *o)
     return !wanted || take_object(arg, o);
 }
 
-static bool take_if_shown_so(void *arg, const struct ringkeep_object *o)
+static bool take_if_displayed_label(void *arg, const struct ringkeep_object *o)
 {
     const struct key_match *m = arg;
     char label[128];
@@ -277,7 +277,7 @@ static enum err by_label(const struct lookup *l)
     return by_attribute(l, CKA_LABEL, bytes_of(l->m->name, size + 1));
 }
 
-static enum err check_up(const struct lookup *l)
+static enum err look_up(const struct lookup *l)
 {
     const char *name = l->m->name;
     const size_t size = strlen(name);
@@ -291,7 +291,7 @@ static enum err check_up(const struct lookup *l)
     TRY(capitals && l->m->count == 0 ? by_hex(l, &is_object_id) : ERR_OK);
     /* `key list` shortens labels and masks control characters. Only a scan finds that form. */
     if (l->m->count == 0 && (size == 127 || strchr(name, '?') != NULL)) {
-        return (enum err)ringkeep_list(l->c, l->keyring_id, false, take_if_shown_so, l->m);
+        return (enum err)ringkeep_list(l->c, l->keyring_id, false, take_if_displayed_label, l->m);
     }
     return ERR_OK;
 }
@@ -329,10 +329,10 @@ enum err key_match_find(struct cli *s,
 {
     const struct lookup l = { c, id, m };
     m->name = m->name != NULL ? m->name : s->argument[1];
-    enum err e = check_up(&l);
+    enum err e = look_up(&l);
     if (e == ERR_OK && m->count == 0 && m->or_public) {
         m->class[0] = CKO_PUBLIC_KEY;
-        e = check_up(&l);
+        e = look_up(&l);
     }
     e = e == ERR_OK ? m->error : e;
     if (e != ERR_OK) {
@@ -419,11 +419,11 @@ static bool is_one_key(const json_t *rows)
            share_their_id(rows) && (has_id || count == 1 || count == private + public);
 }
 
-enum err key_match_whole(struct cli *s,
-                         struct ringkeep_client *c,
-                         const uint8_t id[ID_SIZE],
-                         struct key_match *m,
-                         const char *done)
+enum err key_match_with_related(struct cli *s,
+                                struct ringkeep_client *c,
+                                const uint8_t id[ID_SIZE],
+                                struct key_match *m,
+                                const char *done)
 {
     char list[KEY_NAMES];
     TRY(key_match_find(s, c, id, m));

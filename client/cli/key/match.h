@@ -50,11 +50,11 @@ enum err key_match_one(struct cli *s,
                        struct key_match *m) MUST_USE;
 /* Resolves the name to one key with its public key and certificates. Requires m->rows. If several
  * keys match, reports ERR_USAGE with "nothing was" followed by `done`. */
-enum err key_match_whole(struct cli *s,
-                         struct ringkeep_client *c,
-                         const uint8_t id[ID_SIZE],
-                         struct key_match *m,
-                         const char *done) MUST_USE;
+enum err key_match_with_related(struct cli *s,
+                                struct ringkeep_client *c,
+                                const uint8_t id[ID_SIZE],
+                                struct key_match *m,
+                                const char *done) MUST_USE;
 /* Format one row as "private key 4d1f.. 'web'", or all rows as a comma-separated list. */
 #define KEY_NAMES 1024u
 int key_match_name(const json_t *row, char *out, size_t size);
@@ -83,6 +83,6 @@ bool key_listing_add(struct key_listing *l, json_t *row);
 /* Sets a row's type and bits. */
 void key_listing_type(json_t *row, struct key_type type);
 const char *key_class_name(uint64_t class);
-void key_listing_end(struct key_listing *l, bool good);
+void key_listing_end(struct key_listing *l, bool succeeded);
 
 #endif

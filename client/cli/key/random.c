@@ -11,7 +11,7 @@
 #include "client/base/limits.h"
 #include "client/ringkeep.h"
 
-#define STEP 49152u /* a multiple of 3, so that base64 pads only the end */
+#define CHUNK_SIZE 49152u /* a multiple of 3, so that base64 pads only the end */
 
 enum format { HEX, BASE64, RAW, FORMATS };
 
@@ -33,10 +33,10 @@ static enum err parse(struct cli *s, unsigned *format, size_t *size)
     if (*format == FORMATS) {
         return cli_error(s, ERR_USAGE, "invalid --format '%.64s'; use hex, base64 or raw", name);
     }
-    if (o->json && o->out == NULL && (*format == RAW || *size > STEP)) {
+    if (o->json && o->out == NULL && (*format == RAW || *size > CHUNK_SIZE)) {
         return cli_error(s, ERR_USAGE,
                          "random: JSON holds up to %u bytes, as hex or base64; use --out FILE",
-                         STEP);
+                         CHUNK_SIZE);
     }
     return ERR_OK;
 }
@@ -49,7 +49,7 @@ static enum err fetch(struct cli *s,
                       uint8_t *work,
                       struct bytes *out)
 {
-    char *text = (char *)work + STEP;
+    char *text = (char *)work + CHUNK_SIZE;
     const enum err e = (enum err)ringkeep_random(c, work, size);
     *out = bytes_of(work, size);
     if (format != RAW) {
@@ -68,15 +68,16 @@ enum err cli_random(struct cli *s)
     size_t size = 0;
     TRY(parse(s, &format, &size));
     TRY(client_use_open(s, &c));
-    TRY(secret_alloc(&work, (size_t)3 * STEP + 1));
+    TRY(secret_alloc(&work, (size_t)3 * CHUNK_SIZE + 1));
     if (s->options.json && s->options.out == NULL) {
         TRY(fetch(s, c, format, size, work.data, &data));
         output_json(s, json_pack("{sbss}", "ok", 1, "random", (const char *)data.data));
         return ERR_OK;
     }
     TRY(staged_open(s, s->options.out, &file));
-    for (size_t done = 0; done < size; done += STEP) {
-        TRY(fetch(s, c, format, size - done < STEP ? size - done : STEP, work.data, &data));
+    for (size_t done = 0; done < size; done += CHUNK_SIZE) {
+        TRY(fetch(s, c, format, size - done < CHUNK_SIZE ? size - done : CHUNK_SIZE, work.data,
+                  &data));
         TRY(staged_write(s, &file, data));
     }
     TRY(staged_write(s, &file, bytes_of_text(format == RAW ? "" : "\n")));

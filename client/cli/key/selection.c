@@ -20,9 +20,10 @@ static enum err select_ordinary(struct cli *s,
     KEY_MATCH_SCOPED m = { .class = { UINT64_MAX, UINT64_MAX },
                            .unlisted = to_destroy,
                            .rows = json_array() };
-    const enum err e = m.rows == NULL ? ERR_NOMEM
-                                      : key_match_whole(s, store->client, store->keyring_id, &m,
-                                                        to_destroy ? "destroyed" : "done");
+    const enum err e = m.rows == NULL
+                           ? ERR_NOMEM
+                           : key_match_with_related(s, store->client, store->keyring_id, &m,
+                                                    to_destroy ? "destroyed" : "done");
     json_decref(m.rows);
     TRY(e);
     return result(s, named_gather_objects(store, bytes_of(m.found, m.count * ID_SIZE), v));

@@ -42,14 +42,14 @@ static enum err end_with(struct cli *s, struct key_listing *l, enum err e, const
 }
 
 /* The shared secret as a sealed session object, before it is stored. */
-struct made {
+struct session_secret {
     struct buf blob;
     enum err error;
 };
 
-static bool on_made(void *arg, const struct ringkeep_object *o)
+static bool on_secret(void *arg, const struct ringkeep_object *o)
 {
-    struct made *m = arg;
+    struct session_secret *m = arg;
     m->error = buf_append(&m->blob, bytes_of(o->blob, o->blob_size), LIMIT_BLOB);
     return true;
 }
@@ -73,17 +73,18 @@ static enum err send_and_store(struct cli *s,
                                const uint8_t keyring_id[ID_SIZE],
                                const struct ringkeep_derivation *with)
 {
-    uint8_t sent[LIMIT_ENCAPSULATED];
-    size_t size = sizeof(sent);
-    struct made m = { .error = ERR_OK };
+    uint8_t ciphertext[LIMIT_ENCAPSULATED];
+    size_t size = sizeof(ciphertext);
+    struct session_secret m = { .error = ERR_OK };
     struct key_listing l = { .s = s };
-    enum err e = (enum err)ringkeep_encapsulate(c, keyring_id, with, sent, &size, on_made, &m);
+    enum err e =
+        (enum err)ringkeep_encapsulate(c, keyring_id, with, ciphertext, &size, on_secret, &m);
     e = e == ERR_OK ? m.error : e;
     if (e != ERR_OK) {
         buf_drop(&m.blob);
         return client_use_fail(s, e, "key encapsulate");
     }
-    e = cli_file_write(s, s->options.out, bytes_of(sent, size), 0644, true);
+    e = cli_file_write(s, s->options.out, bytes_of(ciphertext, size), 0644, true);
     if (e == ERR_OK) {
         l.rows = s->options.json ? json_array() : NULL;
         e = end_with(s, &l, store(c, keyring_id, buf_bytes(&m.blob), &l),
@@ -116,7 +117,7 @@ enum err cli_key_decapsulate(struct cli *s)
     CLIENT_SCOPED *c = NULL;
     KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_PRIVATE_KEY } };
     BUF_SCOPED list = { 0 };
-    BUF_SCOPED sent = { 0 };
+    BUF_SCOPED ciphertext = { 0 };
     uint8_t keyring_id[ID_SIZE];
     struct key_listing l = { .s = s };
     if (s->options.in == NULL) {
@@ -125,15 +126,15 @@ enum err cli_key_decapsulate(struct cli *s)
             "key decapsulate requires --in FILE, the ciphertext from 'ringkeep key encapsulate'");
     }
     TRY(secret_template(s, &list));
-    TRY(cli_file_read(s, s->options.in, LIMIT_ENCAPSULATED, &sent));
+    TRY(cli_file_read(s, s->options.in, LIMIT_ENCAPSULATED, &ciphertext));
     TRY(find_one(s, &c, keyring_id, &m));
     struct key_owned k = { .key = { .object_id = m.found[0] } };
     TRY(key_owner_authorize(s, c, keyring_id, &k));
     l.rows = s->options.json ? json_array() : NULL;
     const struct ringkeep_unwrapping with = { .by = k.key,
                                               .mechanism = CKM_ML_KEM,
-                                              .wrapped = sent.data,
-                                              .wrapped_size = sent.size,
+                                              .wrapped = ciphertext.data,
+                                              .wrapped_size = ciphertext.size,
                                               .template_tlv = list.data,
                                               .template_size = list.size,
                                               .token = true };

@@ -31,8 +31,8 @@ struct use {
     uint64_t mechanism;
     struct buf data, parameter;
     bool ecdsa, hmac;
-    int file;  /* input descriptor, or -1 */
-    bool more; /* the file exceeds one request and is sent in parts */
+    int file;       /* input descriptor, or -1 */
+    bool multipart; /* the file exceeds one request and is sent in parts */
 };
 
 static void end_use(struct use *u)
@@ -49,7 +49,7 @@ static void end_use(struct use *u)
 /* Each key type's signing mechanism when --mechanism is not given. */
 static const struct {
     uint64_t key_type, mechanism;
-} usual[] = {
+} defaults[] = {
     { CKK_RSA, CKM_SHA256_RSA_PKCS },
     { CKK_EC_EDWARDS, CKM_EDDSA },
     { CKK_ML_DSA, CKM_ML_DSA },
@@ -57,13 +57,13 @@ static const struct {
     { CKK_GENERIC_SECRET, CKM_SHA256_HMAC },
 };
 
-static uint64_t usual_of(const struct key_match *m)
+static uint64_t default_mechanism(const struct key_match *m)
 {
     uint64_t type = 0;
     (void)!template_get_u64(buf_bytes(&m->attributes), CKA_KEY_TYPE, &type);
-    for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++) {
-        if (usual[i].key_type == type) {
-            return usual[i].mechanism;
+    for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++) {
+        if (defaults[i].key_type == type) {
+            return defaults[i].mechanism;
         }
     }
     const unsigned hash = hash_find(HASH_BY_KEY, type);
@@ -129,7 +129,7 @@ static enum err read_data(struct cli *s, struct use *u)
         (struct progress){ .s = s, .what = "Reading", .total = progress_file_size(u->file) };
     u->done = size;
     if (!hashes && ringkeep_continues(u->mechanism)) {
-        u->more = true;
+        u->multipart = true;
         return ERR_OK;
     }
     if (!hashes) {
@@ -168,7 +168,7 @@ static enum err find_hmac_key(struct cli *s, struct ringkeep_client *c, struct u
     if (m->version.has_hmac) {
         return key_version_take(s, c, u->keyring_id, m->version.hmac_id, m);
     }
-    const struct mechanism_row *row = mechanism_find(usual_of(m));
+    const struct mechanism_row *row = mechanism_find(default_mechanism(m));
     return row != NULL && row->key_type[0] == CKK_GENERIC_SECRET
                ? ERR_OK
                : cli_error(
@@ -195,7 +195,7 @@ static enum err begin_use(struct cli *s, struct ringkeep_client **c, struct use 
         return find_key(s, c, u);
     }
     TRY(find_key(s, c, u));
-    u->mechanism = usual_of(&u->match);
+    u->mechanism = default_mechanism(&u->match);
     return read_input(s, u);
 }
 
@@ -228,7 +228,7 @@ static enum err operate(struct ringkeep_client *c,
                         size_t *size)
 {
     struct ringkeep_parts state = { .size = 0 };
-    TRY(!u->more ? ERR_OK : send_parts(c, u, operation, key, &state));
+    TRY(!u->multipart ? ERR_OK : send_parts(c, u, operation, key, &state));
     const struct ringkeep_use use = { .operation = operation,
                                       .key = *key,
                                       .mechanism = u->mechanism,
@@ -243,7 +243,7 @@ static enum err operate(struct ringkeep_client *c,
 
 /* -- sign ---------------------------------------------------------------------------------- */
 
-static enum err give_signature(struct cli *s, struct bytes signature)
+static enum err output_signature(struct cli *s, struct bytes signature)
 {
     char hex[2 * LIMIT_SIGNATURE + 1];
     if (s->options.out != NULL) {
@@ -278,16 +278,16 @@ static enum err sign_file(struct cli *s, bool hmac)
     }
     key_owner_release(c, u.keyring_id, &k);
     if (!u.ecdsa || s->options.raw) {
-        return give_signature(s, bytes_of(raw, size));
+        return output_signature(s, bytes_of(raw, size));
     }
     size = ecdsa_to_der(bytes_of(raw, size), der);
-    return size == 0 ? ERR_PROTOCOL : give_signature(s, bytes_of(der, size));
+    return size == 0 ? ERR_PROTOCOL : output_signature(s, bytes_of(der, size));
 }
 
 /* -- verify ---------------------------------------------------------------------------------- */
 
 /* Returns the size in bytes of each of r and s for this key, or 0 if it has no curve. */
-static size_t half_of(const struct key_match *m)
+static size_t scalar_size(const struct key_match *m)
 {
     struct bytes params = { NULL, 0 };
     const struct curve_row *curve =
@@ -302,7 +302,7 @@ static enum err verify(struct ringkeep_client *c, struct use *u, struct bytes si
 {
     uint8_t raw[LIMIT_SIGNATURE];
     size_t none = 0;
-    const size_t half = half_of(&u->match);
+    const size_t half = scalar_size(&u->match);
     const struct ringkeep_key key = { .object_id = u->match.found[0] };
     enum err e = ERR_SIGNATURE_INVALID;
     if (u->ecdsa && half > 0 && ecdsa_from_der(signature, half, raw)) {
@@ -325,7 +325,7 @@ static enum err verify_versions(struct cli *s,
     enum err e = verify(c, u, signature);
     while (e == ERR_SIGNATURE_INVALID && m->any_version &&
            v->version > m->named->settings.min_decryption_version) {
-        if (u->more &&
+        if (u->multipart &&
             (lseek(u->file, -(off_t)u->done, SEEK_CUR) < 0 || read_data(s, u) != ERR_OK)) {
             return cli_error(s, e,
                              "%s: no match with version %u; a pipe cannot be read again, so name "

@@ -15,7 +15,7 @@
 #define SEPARATORS ":-_"
 
 /* Returns what follows `word` at the start of `text`, or NULL. Ignores case and separators. */
-static const char *after(const char *text, const char *word)
+static const char *skip_prefix(const char *text, const char *word)
 {
     for (;; text++, word++) {
         word += strspn(word, SEPARATORS);
@@ -31,7 +31,7 @@ static const char *after(const char *text, const char *word)
 
 static bool spells(const char *text, const char *word)
 {
-    const char *rest = after(text, word);
+    const char *rest = skip_prefix(text, word);
     return rest != NULL && *rest == '\0';
 }
 
@@ -61,7 +61,7 @@ const struct curve_row *key_type_curve(const char *text)
     static const char *const prefixes[] = { "", "ec", "ecc", "ecdsa" };
     const struct curve_row *curve = NULL;
     for (size_t i = 0; curve == NULL && i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
-        const char *rest = after(text, prefixes[i]);
+        const char *rest = skip_prefix(text, prefixes[i]);
         curve = rest == NULL ? NULL : curve_named(rest);
     }
     return curve;
@@ -81,7 +81,7 @@ const struct pqc_row *key_type_pqc(const char *text)
 
 unsigned long key_type_bits(const char *text, const char *family)
 {
-    const char *rest = after(text, family);
+    const char *rest = skip_prefix(text, family);
     if (rest == NULL || *rest == '\0') {
         return 0;
     }

@@ -51,10 +51,10 @@ static void merge(struct key_uses *u)
     u->count = kept;
 }
 
-enum err key_uses_ask(struct cli *s,
-                      struct ringkeep_client *c,
-                      const uint8_t keyring_id[ID_SIZE],
-                      struct key_uses *out)
+enum err key_uses_fetch(struct cli *s,
+                        struct ringkeep_client *c,
+                        const uint8_t keyring_id[ID_SIZE],
+                        struct key_uses *out)
 {
     unsigned silent = 0;
     const enum err e = (enum err)ringkeep_uses(c, keyring_id, add, out, &silent);

@@ -14,10 +14,10 @@ struct key_uses {
 #define KEY_USES_SCOPED __attribute__((cleanup(key_uses_drop))) struct key_uses
 void key_uses_drop(struct key_uses *u);
 /* Fetches the counts. Warns on standard error if counting is off or members did not answer. */
-enum err key_uses_ask(struct cli *s,
-                      struct ringkeep_client *c,
-                      const uint8_t keyring_id[ID_SIZE],
-                      struct key_uses *out) MUST_USE;
+enum err key_uses_fetch(struct cli *s,
+                        struct ringkeep_client *c,
+                        const uint8_t keyring_id[ID_SIZE],
+                        struct key_uses *out) MUST_USE;
 /* Returns a key's usage. The count is 0 if no member has used the key. */
 struct ringkeep_use_count key_uses_of(const struct key_uses *u, const uint8_t object_id[ID_SIZE]);
 

@@ -150,7 +150,7 @@ enum err key_version_attach(struct cli *s,
         return ERR_OK;
     }
     m->version = v;
-    return named_give(&k, &m->named);
+    return named_move_to_heap(&k, &m->named);
 }
 
 enum err key_version_match(struct cli *s,

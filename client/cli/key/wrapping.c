@@ -19,11 +19,11 @@ static uint64_t number_of(const struct buf *list, uint32_t attribute)
 
 /* Chooses the mechanism and its parameter. AES-KWP does not carry a secret key's type, so under an
  * AES wrapping key, secret keys other than AES default to Ringkeep's own mechanism. */
-static enum err choose(struct cli *s,
-                       const struct buf *by,
-                       const struct buf *key,
-                       uint64_t *mechanism,
-                       struct buf *parameter)
+static enum err choose_mechanism(struct cli *s,
+                                 const struct buf *by,
+                                 const struct buf *key,
+                                 uint64_t *mechanism,
+                                 struct buf *parameter)
 {
     const struct mechanism_oaep oaep = { CKM_SHA256, CKG_MGF1_SHA256, { NULL, 0 } };
     const struct mechanism_rsa_aes hybrid = { .bits = 256 };
@@ -77,7 +77,7 @@ enum err cli_key_wrap(struct cli *s)
     TRY(key_use_keyring(s, &c, id));
     TRY(key_match_one(s, c, id, &key));
     TRY(key_match_one(s, c, id, &by));
-    TRY(choose(s, &by.attributes, &key.attributes, &mechanism, &parameter));
+    TRY(choose_mechanism(s, &by.attributes, &key.attributes, &mechanism, &parameter));
     struct key_owned k = { .key = { .object_id = by.found[0] } };
     TRY(key_owner_authorize(s, c, id, &k));
     const struct ringkeep_wrapping with = {
@@ -132,7 +132,7 @@ enum err cli_key_unwrap(struct cli *s)
     TRY(key_use_keyring(s, &c, id));
     TRY(key_match_one(s, c, id, &by));
     TRY(put_default_id(&by.attributes, &list));
-    TRY(choose(s, &by.attributes, &list, &mechanism, &parameter));
+    TRY(choose_mechanism(s, &by.attributes, &list, &mechanism, &parameter));
     struct key_owned k = { .key = { .object_id = by.found[0] } };
     TRY(key_owner_authorize(s, c, id, &k));
     struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };

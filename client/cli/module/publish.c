@@ -12,29 +12,29 @@
 #include "proto/account.h"
 #include "proto/module.h"
 
-static enum err read_module(struct cli *s, size_t most, struct buf *out)
+static enum err read_module(struct cli *s, size_t max_size, struct buf *out)
 {
     struct stat st;
-    if (stat(s->options.in, &st) == 0 && (size_t)st.st_size > most) {
+    if (stat(s->options.in, &st) == 0 && (size_t)st.st_size > max_size) {
         return cli_error(s, ERR_MODULE_INVALID,
                          "%s is too large: a module has at most %u KiB of code; compile with -Os "
                          "and link with --strip-all",
                          s->options.in, LIMIT_MODULE_CODE / 1024);
     }
     TRY(crypt_init());
-    return cli_file_read(s, s->options.in, most, out);
+    return cli_file_read(s, s->options.in, max_size, out);
 }
 
 /* Parses a number from 1 to `max` into a manifest field. A NULL text leaves the field unchanged. */
 static enum err take_number(
-    struct cli *s, const char *what, const char *text, uint32_t most, uint8_t field[4])
+    struct cli *s, const char *what, const char *text, uint32_t max, uint8_t field[4])
 {
     if (text == NULL) {
         return ERR_OK;
     }
-    const unsigned long long number = decimal_lenient_or(text, most, 0);
+    const unsigned long long number = decimal_lenient_or(text, max, 0);
     if (number == 0) {
-        return cli_error(s, ERR_USAGE, "%s must be a number from 1 to %u, not '%.64s'", what, most,
+        return cli_error(s, ERR_USAGE, "%s must be a number from 1 to %u, not '%.64s'", what, max,
                          text);
     }
     put_u32(field, (uint32_t)number);
@@ -59,8 +59,8 @@ static enum err make_manifest(struct cli *s, struct bytes code, struct module_ma
     put_u32(m->fuel, LIMIT_MODULE_FUEL);
     put_u32(m->memory_mib, LIMIT_MODULE_MIB);
     TRY(take_number(s, "the version", s->argument[1], UINT32_MAX, m->version));
-    TRY(take_number(s, "--fuel", s->options.fuel, LIMIT_MODULE_FUEL_MOST, m->fuel));
-    return take_number(s, "--memory", s->options.memory, LIMIT_MODULE_MIB_MOST, m->memory_mib);
+    TRY(take_number(s, "--fuel", s->options.fuel, LIMIT_MODULE_FUEL_MAX, m->fuel));
+    return take_number(s, "--memory", s->options.memory, LIMIT_MODULE_MIB_MAX, m->memory_mib);
 }
 
 enum err cli_module_sign(struct cli *s)

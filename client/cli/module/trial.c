@@ -12,7 +12,7 @@
 #include "client/cli/backup/backup.h"
 #include "client/base/limits.h"
 
-#define WORDS 24u
+#define MAX_ARGS 24u
 #define ADMIN "--socket", "ctl/admin.sock", "--pins", "cores"
 #define CLIENT "--config", "client/ringkeep.conf"
 #define SO "--so-pin-file", "so"
@@ -32,41 +32,41 @@ static enum err put_file(struct cli *s,
 }
 
 static enum err copy_in(
-    struct cli *s, const struct drill *d, const char *from, const char *name, size_t most)
+    struct cli *s, const struct drill *d, const char *from, const char *name, size_t max_size)
 {
     BUF_SCOPED content = { 0 };
-    TRY(cli_file_read(s, from, most, &content));
+    TRY(cli_file_read(s, from, max_size, &content));
     return put_file(s, d, name, buf_bytes(&content));
 }
 
 /* Runs a command in the member's directory. *output receives stdout and stderr as a string. */
-static bool run(const struct drill *d, const char *const *words, struct buf *said)
+static bool run(const struct drill *d, const char *const *argv, struct buf *output)
 {
-    int line[2], status = 1;
-    if (pipe2(line, O_CLOEXEC) != 0) {
+    int pipe_fds[2], status = 1;
+    if (pipe2(pipe_fds, O_CLOEXEC) != 0) {
         return false;
     }
-    const struct child_options child = { .argv = words,
+    const struct child_options child = { .argv = argv,
                                          .directory = d->dir,
-                                         .stdio = { -1, line[1], line[1] } };
+                                         .stdio = { -1, pipe_fds[1], pipe_fds[1] } };
     pid_t pid = 0;
     const int error = child_start(&child, &pid);
     if (error != 0) {
-        (void)dprintf(line[1], "%s: %s\n", words[0], strerror(error));
+        (void)dprintf(pipe_fds[1], "%s: %s\n", argv[0], strerror(error));
     }
-    (void)close(line[1]);
-    const enum err e = buf_read(said, line[0], LIMIT_DATA);
-    (void)close(line[0]);
-    if (said->size > 0) {
-        said->data[said->size - 1] = '\0'; /* replaces the final newline */
+    (void)close(pipe_fds[1]);
+    const enum err e = buf_read(output, pipe_fds[0], LIMIT_DATA);
+    (void)close(pipe_fds[0]);
+    if (output->size > 0) {
+        output->data[output->size - 1] = '\0'; /* replaces the final newline */
     }
     return error == 0 && child_wait(pid, CHILD_NO_TIMEOUT, &status) && status == 0 && e == ERR_OK;
 }
 
-static const char *text_of(const struct buf *said)
+static const char *text_of(const struct buf *output)
 {
     static const char prefix[] = "ringkeep: ";
-    const char *text = said->size > 0 ? (const char *)said->data : "";
+    const char *text = output->size > 0 ? (const char *)output->data : "";
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : text;
 }
 
@@ -77,7 +77,7 @@ static enum err set_up(struct cli *s, struct drill *d)
     char fuel[16], memory[16];
     (void)snprintf(fuel, sizeof fuel, "%u", LIMIT_MODULE_FUEL);
     (void)snprintf(memory, sizeof memory, "%u", LIMIT_MODULE_MIB);
-    const char *const steps[][WORDS] = {
+    const char *const steps[][MAX_ARGS] = {
         { "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "publisher" },
         { SELF, "module", "sign", "test", "1", "--in", "test.wasm", "--out", "test.rkm",
           "--ssh-key", "publisher", "--fuel", o->fuel != NULL ? o->fuel : fuel, "--memory",
@@ -102,9 +102,9 @@ static enum err set_up(struct cli *s, struct drill *d)
     }
     TRY(drill_start(s, d));
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
-        BUF_SCOPED said = { 0 };
-        if (!run(d, steps[i], &said)) {
-            return cli_error(s, ERR_REFUSED, "module test: %s", text_of(&said));
+        BUF_SCOPED output = { 0 };
+        if (!run(d, steps[i], &output)) {
+            return cli_error(s, ERR_REFUSED, "module test: %s", text_of(&output));
         }
     }
     return ERR_OK;
@@ -112,17 +112,17 @@ static enum err set_up(struct cli *s, struct drill *d)
 
 static enum err call_each(struct cli *s, const struct drill *d, json_t *rows)
 {
-    static const char *const call[WORDS] = { SELF,   USER,  "module", "call", "test",
-                                             "test", "key", "--in",   "input" };
+    static const char *const call[MAX_ARGS] = { SELF,   USER,  "module", "call", "test",
+                                                "test", "key", "--in",   "input" };
     for (size_t i = 1; i < s->argument_count; i++) {
-        BUF_SCOPED said = { 0 };
+        BUF_SCOPED output = { 0 };
         TRY(copy_in(s, d, s->argument[i], "input", LIMIT_MODULE_DATA));
-        const bool ok = run(d, call, &said);
+        const bool ok = run(d, call, &output);
         s->problem = s->problem || !ok;
         (void)json_array_append_new(
-            rows, json_pack("{sbss}", "ok", ok, ok ? "output" : "error", text_of(&said)));
+            rows, json_pack("{sbss}", "ok", ok, ok ? "output" : "error", text_of(&output)));
         if (!s->options.json) {
-            (void)fprintf(s->out, "%s: %s\n", s->argument[i], text_of(&said));
+            (void)fprintf(s->out, "%s: %s\n", s->argument[i], text_of(&output));
         }
     }
     return ERR_OK;

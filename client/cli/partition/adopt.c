@@ -127,7 +127,7 @@ static enum err store(struct search *x)
                                      true, claim, x);
 }
 
-static enum err move(struct adoption *a, struct adopt_object *o)
+static enum err adopt_one(struct adoption *a, struct adopt_object *o)
 {
     struct search x = { a, o, ERR_OK };
     a->why[0] = '\0';
@@ -175,7 +175,7 @@ static void show(const struct adoption *a,
                   id.size > 0 ? " id " : "", hex, note[0] != '\0' ? ": " : "", note);
 }
 
-static enum err move_all(struct adoption *a, json_t *rows, int count[RESULTS])
+static enum err adopt_all(struct adoption *a, json_t *rows, int count[RESULTS])
 {
     PROGRESS_SCOPED bar = { .s = a->s,
                             .what = "Adopting",
@@ -186,7 +186,7 @@ static enum err move_all(struct adoption *a, json_t *rows, int count[RESULTS])
         memcpy(&o.handle, a->handles.data + i * sizeof o.handle, sizeof o.handle);
         bar.drawn_ms = a->s->options.json ? bar.drawn_ms : 0; /* the last row erased the bar */
         (void)progress_show(&bar, i);
-        const enum err e = move(a, &o);
+        const enum err e = adopt_one(a, &o);
         if (e != ERR_OK && (e == ERR_FULL || e == ERR_ROLE || !err_is_refusal(e) ||
                             err_class_of(e) != ERR_CLASS_CALLER)) {
             return client_use_fail(a->s, e, "keyring adopt stopped; run it again to resume");
@@ -213,7 +213,7 @@ enum err cli_keyring_adopt(struct cli *s)
     TRY(key_use_keyring(s, &a.client, a.id));
     TRY(adopt_open(&a));
     json_auto_t *rows = json_array();
-    TRY(move_all(&a, rows, count));
+    TRY(adopt_all(&a, rows, count));
     s->problem = count[LEFT] > 0;
     if (s->options.json) {
         output_json(s,

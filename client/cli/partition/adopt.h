@@ -26,8 +26,7 @@ struct adoption {
     struct adopt_key receiver;
     CK_OBJECT_HANDLE carrier;
     struct buf wrapped_carrier, parameter; /* for CKM_RSA_AES_KEY_WRAP */
-    struct buf
-        claimed; /* ids of keyring objects already matched to a source object */
+    struct buf claimed;         /* ids of keyring objects already matched to a source object */
     char why[LIMIT_ERROR_TEXT]; /* why the current object cannot be copied */
 };
 struct adopt_object {

@@ -25,11 +25,11 @@ static CK_ATTRIBUTE attribute_of(const struct adopt_key *k, uint32_t type)
 }
 
 /* Creates the key's public half in the source's session. */
-static enum err show_public(struct adoption *a,
-                            const struct adopt_key *k,
-                            CK_KEY_TYPE type,
-                            CK_ATTRIBUTE_TYPE usage,
-                            CK_OBJECT_HANDLE *out)
+static enum err create_public_key(struct adoption *a,
+                                  const struct adopt_key *k,
+                                  CK_KEY_TYPE type,
+                                  CK_ATTRIBUTE_TYPE usage,
+                                  CK_OBJECT_HANDLE *out)
 {
     CK_OBJECT_CLASS class = CKO_PUBLIC_KEY;
     CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
@@ -79,7 +79,7 @@ static enum err wrap_carrier(struct adoption *a)
     CK_ULONG size = sizeof out;
     TRY(a->receiver.blob.size == 0 ? make_receiver(a) : ERR_OK);
     TRY(a->carrier == CK_INVALID_HANDLE ? make_carrier(a) : ERR_OK);
-    TRY(show_public(a, &a->receiver, CKK_RSA, CKA_WRAP, &to));
+    TRY(create_public_key(a, &a->receiver, CKK_RSA, CKA_WRAP, &to));
     CK_RV rv = a->p11->C_WrapKey(a->session, &m, to, a->carrier, out, &size);
     if (rv != CKR_OK) { /* SoftHSM2 supports OAEP only with SHA-1 */
         oaep.hashAlg = CKM_SHA_1;
@@ -167,7 +167,7 @@ static enum err verify(
 static enum err compare_private(struct adoption *a, const struct adopt_object *o, struct trial *t)
 {
     CK_OBJECT_HANDLE key = 0;
-    TRY(show_public(a, &o->copy, o->type, CKA_VERIFY, &key));
+    TRY(create_public_key(a, &o->copy, o->type, CKA_VERIFY, &key));
     enum err e = verify(a, key, t, t->ours, t->our_size);
     if (e == ERR_OK && o->type != CKK_RSA && !adopt_flag(a, o->handle, CKA_ALWAYS_AUTHENTICATE) &&
         a->p11->C_SignInit(a->session, &t->mechanism, o->handle) == CKR_OK) {

@@ -70,7 +70,7 @@ static enum err load(struct adoption *a)
     return ERR_OK;
 }
 
-static enum err choose(struct adoption *a, CK_SLOT_ID *out, CK_FLAGS *flags)
+static enum err choose_slot(struct adoption *a, CK_SLOT_ID *out, CK_FLAGS *flags)
 {
     const char *wanted = a->s->options.source_token;
     CK_SLOT_ID slot[LIMIT_ADOPT_SLOTS];
@@ -134,7 +134,7 @@ enum err adopt_open(struct adoption *a)
     CK_OBJECT_HANDLE found[256];
     CK_ULONG count = 0;
     TRY(load(a));
-    TRY(choose(a, &slot, &flags));
+    TRY(choose_slot(a, &slot, &flags));
     TRY(must(a, "open a session",
              a->p11->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &a->session)));
     TRY(log_in(a, flags));

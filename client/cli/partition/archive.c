@@ -123,8 +123,8 @@ static enum err pack_all(struct job *j)
 enum err cli_archive_backup(struct cli *s)
 {
     JOB_SCOPED j = { .s = s };
-    struct smk_location place;
-    TRY(smk_location_parse(s, s->argument[1], false, &place));
+    struct smk_location location;
+    TRY(smk_location_parse(s, s->argument[1], false, &location));
     TRY(begin(&j));
     const enum err e = pack_all(&j);
     if (e == ERR_DOMAIN) {
@@ -136,7 +136,7 @@ enum err cli_archive_backup(struct cli *s)
         return cli_error(s, e, "an object was destroyed during the backup; run the command again");
     }
     TRY(e == ERR_OK ? e : client_use_fail(s, e, s->command->name));
-    TRY(smk_location_archive(s, &place, ARCHIVE_PUT, &j.file));
+    TRY(smk_location_archive(s, &location, ARCHIVE_PUT, &j.file));
     return report(&j, "backed up", j.copy.x.objects);
 }
 
@@ -166,11 +166,11 @@ static void on_progress(void *arg, size_t objects)
 enum err cli_archive_restore(struct cli *s)
 {
     JOB_SCOPED j = { .s = s };
-    struct smk_location place;
+    struct smk_location location;
     struct archive_head head = { 0 };
     struct bytes transfers = { 0 };
-    TRY(smk_location_parse(s, s->argument[1], false, &place));
-    TRY(smk_location_archive(s, &place, ARCHIVE_GET, &j.file));
+    TRY(smk_location_parse(s, s->argument[1], false, &location));
+    TRY(smk_location_archive(s, &location, ARCHIVE_GET, &j.file));
     TRY(archive_slots_check(s, buf_bytes(&j.file), &head, &transfers));
     TRY(begin(&j));
     PROGRESS_SCOPED bar = {
@@ -211,12 +211,12 @@ static const char *printable(const uint8_t *in, size_t size, char *out)
 enum err cli_archive_list(struct cli *s)
 {
     BUF_SCOPED all = { 0 };
-    struct smk_location place;
+    struct smk_location location;
     char text[LIMIT_ARCHIVES][4][LIMIT_SMK_NAME + 1] = { 0 };
     const char *cells[4 * (LIMIT_ARCHIVES + 1)] = { "slot", "partition", "made_at", "objects" };
     size_t n = 0;
-    TRY(smk_location_parse(s, s->argument[0], true, &place));
-    TRY(smk_location_archive(s, &place, ARCHIVE_LIST, &all));
+    TRY(smk_location_parse(s, s->argument[0], true, &location));
+    TRY(smk_location_archive(s, &location, ARCHIVE_LIST, &all));
     json_t *rows = json_array();
     for (; n < all.size / sizeof(struct archive_slot) && n < LIMIT_ARCHIVES; n++) {
         const struct archive_slot *slot = (const struct archive_slot *)all.data + n;

@@ -8,9 +8,9 @@
 
 enum err ped_query(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
 {
-    struct cli aside = *s;
-    aside.seals = false;
-    return admin_command_send(&aside, ask, r);
+    struct cli auxiliary = *s;
+    auxiliary.seals = false;
+    return admin_command_send(&auxiliary, ask, r);
 }
 
 struct bytes ped_reply_data(const struct cli_reply *r, const char *name)

@@ -243,12 +243,12 @@ bool ped_repeats(struct cli *s, enum err *e)
 void ped_finish(struct cli *s, enum err e)
 {
     REPLY_SCOPED r = { 0 };
-    struct cli aside = *s;
-    aside.quiet = true;
+    struct cli auxiliary = *s;
+    auxiliary.quiet = true;
     const bool closes =
         requester.credential.size > 0 &&
         (s->options.ped_credential == NULL || (e == ERR_OK && s->command->run != cli_seal));
-    const size_t rows = closes && list(&aside, &r) == ERR_OK ? r.reply->n_rows : 0;
+    const size_t rows = closes && list(&auxiliary, &r) == ERR_OK ? r.reply->n_rows : 0;
     for (size_t i = 0; i < rows; i++) {
         REPLY_SCOPED closed = { 0 };
         struct tally p;
@@ -256,7 +256,7 @@ void ped_finish(struct cli *s, enum err e)
         const struct cli_ask ask = { .command = command_admin("ped cancel"),
                                      .argument = &id,
                                      .argument_count = 1 };
-        if (read_row(r.reply->rows[i], &p) && ped_query(&aside, &ask, &closed) != ERR_OK) {
+        if (read_row(r.reply->rows[i], &p) && ped_query(&auxiliary, &ask, &closed) != ERR_OK) {
             break;
         }
     }

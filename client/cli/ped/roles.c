@@ -102,7 +102,7 @@ static enum err read_plan(struct cli *s, struct ped_quorum *plan)
 }
 
 /* Checks that the quorum file can be written, before the holders are asked for their shares. */
-static enum err check_out(struct cli *s, unsigned role)
+static enum err check_output_file(struct cli *s, unsigned role)
 {
     if (s->options.out != NULL) {
         TRY(cli_file_write(s, s->options.out, bytes_of_text("\n"), 0600, false));
@@ -115,7 +115,7 @@ static enum err check_out(struct cli *s, unsigned role)
     return ERR_OK;
 }
 
-static enum err present_password(struct cli *s, struct target *t)
+static enum err get_current_password(struct cli *s, struct target *t)
 {
     static const char *const purposes[] = { "", "so", "auditor", "po", "co" };
     const struct command_login login = { .role = t->change.role };
@@ -134,13 +134,13 @@ enum err cli_ped_enroll(struct cli *s)
     TRY(read_plan(s, &plan));
     TRY(look_up(s, &t));
     plan.role = (uint8_t)t.change.role;
-    TRY(check_out(s, plan.role));
+    TRY(check_output_file(s, plan.role));
     if (t.enrolled && plan.role >= ROLE_KRSO) {
         (void)fputs("ringkeep: note: changing the holders ends the keyring's sessions and this "
                     "role's activation\n",
                     s->err);
     }
-    TRY(present_password(s, &t));
+    TRY(get_current_password(s, &t));
     TRY(ped_credential_for(s, &plan, &t.change.next));
     struct cli_ask ask = ask_of("ped enroll", &t);
     ask.extra[ask.extra_count++] = (struct cli_extra){ "plan", ped_quorum_bytes(&plan), NULL };

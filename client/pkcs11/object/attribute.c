@@ -161,7 +161,7 @@ static void native_copy(enum p11_form form, struct bytes value, void *out)
     }
 }
 
-static CK_RV give(enum p11_form form, struct bytes value, CK_ATTRIBUTE *a)
+static CK_RV copy_out(enum p11_form form, struct bytes value, CK_ATTRIBUTE *a)
 {
     const size_t size = native_size(form, value);
     if (a->pValue == NULL) {
@@ -181,7 +181,7 @@ static CK_RV give(enum p11_form form, struct bytes value, CK_ATTRIBUTE *a)
 
 /* Fills the caller's array, which may be unaligned. The caller first queries its size, then passes
  * a buffer or NULL for each value (PKCS#11 2.40, 5.7: C_GetAttributeValue of a template). */
-static CK_RV give_list(struct bytes list, CK_ATTRIBUTE *a)
+static CK_RV copy_out_list(struct bytes list, CK_ATTRIBUTE *a)
 {
     struct template_entry e;
     size_t at = 0, count = 0;
@@ -189,20 +189,20 @@ static CK_RV give_list(struct bytes list, CK_ATTRIBUTE *a)
     while (template_next(list, &at, &e) == ERR_OK) {
         count++;
     }
-    const size_t size = count * sizeof(CK_ATTRIBUTE), room = a->ulValueLen;
-    a->ulValueLen = a->pValue == NULL || room >= size ? size : CK_UNAVAILABLE_INFORMATION;
-    if (a->pValue == NULL || room < size) {
+    const size_t size = count * sizeof(CK_ATTRIBUTE), capacity = a->ulValueLen;
+    a->ulValueLen = a->pValue == NULL || capacity >= size ? size : CK_UNAVAILABLE_INFORMATION;
+    if (a->pValue == NULL || capacity < size) {
         return a->pValue == NULL ? CKR_OK : CKR_BUFFER_TOO_SMALL;
     }
     at = 0;
     for (size_t i = 0; i < count && template_next(list, &at, &e) == ERR_OK; i++) {
-        uint8_t *place = (uint8_t *)a->pValue + i * sizeof(CK_ATTRIBUTE);
+        uint8_t *entry = (uint8_t *)a->pValue + i * sizeof(CK_ATTRIBUTE);
         CK_ATTRIBUTE one;
-        memcpy(&one, place, sizeof(one));
+        memcpy(&one, entry, sizeof(one));
         one.type = e.type;
-        const CK_RV each = give(form_of(e.type), e.value, &one);
+        const CK_RV each = copy_out(form_of(e.type), e.value, &one);
         rv = rv == CKR_OK ? each : rv;
-        memcpy(place, &one, sizeof(one));
+        memcpy(entry, &one, sizeof(one));
     }
     return rv;
 }
@@ -235,16 +235,16 @@ CK_RV p11_attr_fill(struct bytes tlv, bool is_key, CK_ATTRIBUTE *a)
         return e == ERR_NOMEM ? CKR_HOST_MEMORY : CKR_ATTRIBUTE_TYPE_INVALID;
     }
     const enum p11_form form = form_of(a->type);
-    return form == P11_LIST ? give_list(value, a) : give(form, value, a);
+    return form == P11_LIST ? copy_out_list(value, a) : copy_out(form, value, a);
 }
 
-bool p11_attr_says(struct bytes tlv, CK_ATTRIBUTE_TYPE type, bool other)
+bool p11_attr_bool(struct bytes tlv, CK_ATTRIBUTE_TYPE type, bool fallback)
 {
-    bool on = other;
-    return template_get_bool(tlv, (uint32_t)type, &on) == ERR_OK ? on : other;
+    bool on = fallback;
+    return template_get_bool(tlv, (uint32_t)type, &on) == ERR_OK ? on : fallback;
 }
 
-bool p11_attr_takes(struct bytes tlv, CK_MECHANISM_TYPE mechanism)
+bool p11_attr_allows_mechanism(struct bytes tlv, CK_MECHANISM_TYPE mechanism)
 {
     struct bytes list = { 0 };
     if (template_get(tlv, CKA_ALLOWED_MECHANISMS, &list) != ERR_OK || list.size == 0) {

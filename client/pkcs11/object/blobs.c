@@ -6,7 +6,7 @@
 #include "client/ringkeep_blobs.h"
 #include "client/ringkeep_pkcs11.h"
 
-#define MOST LIMIT_CONTAINER_OBJECTS
+#define MAX_OBJECTS LIMIT_CONTAINER_OBJECTS
 #define SIGNATURES_AT_ONCE 256u
 
 static CK_RV take_passwords(CK_ULONG form,
@@ -30,9 +30,9 @@ static CK_RV take_passwords(CK_ULONG form,
 
 struct selection {
     size_t count;
-    CK_OBJECT_HANDLE handle[MOST];
-    struct p11_object object[MOST];
-    struct ringkeep_key key[MOST];
+    CK_OBJECT_HANDLE handle[MAX_OBJECTS];
+    struct p11_object object[MAX_OBJECTS];
+    struct ringkeep_key key[MAX_OBJECTS];
 };
 
 static void selection_drop(struct selection *x)
@@ -44,7 +44,7 @@ static void selection_drop(struct selection *x)
 
 static CK_RV select_one(struct selection *x, CK_OBJECT_HANDLE handle)
 {
-    if (x->count == MOST) {
+    if (x->count == MAX_OBJECTS) {
         return p11_refuse(CKR_DATA_LEN_RANGE, "a blob holds at most 128 objects: extract fewer");
     }
     x->handle[x->count++] = handle;
@@ -53,9 +53,9 @@ static CK_RV select_one(struct selection *x, CK_OBJECT_HANDLE handle)
 
 /* Profiles, and a session's public data objects and certificates, exist only in this module, so no
  * core can extract them. */
-static bool can_leave(const struct p11_object *o)
+static bool can_extract(const struct p11_object *o)
 {
-    return !p11_object_is_profile(o) && (!p11_object_is_local(o) || p11_object_is_open_key(o));
+    return !p11_object_is_profile(o) && (!p11_object_is_local(o) || p11_object_is_unsealed_key(o));
 }
 
 static CK_RV select_all(struct p11_session *s, struct selection *x)
@@ -64,7 +64,7 @@ static CK_RV select_all(struct p11_session *s, struct selection *x)
     p11_lock();
     for (size_t i = 0; rv == CKR_OK && i < s->slot->count; i++) {
         const struct p11_object *o = &s->slot->objects[i];
-        rv = !o->gone && can_leave(o) ? select_one(x, o->handle) : CKR_OK;
+        rv = !o->gone && can_extract(o) ? select_one(x, o->handle) : CKR_OK;
     }
     p11_unlock();
     return rv;
@@ -76,12 +76,12 @@ static CK_RV load(struct p11_session *s,
                   struct p11_object *o)
 {
     CK_RV rv = p11_object_get(s, handle, o);
-    if (rv == CKR_OK && !can_leave(o)) {
+    if (rv == CKR_OK && !can_extract(o)) {
         rv = p11_refuse(CKR_ACTION_PROHIBITED, "this object exists only in the module: create it "
                                                "with CKA_PRIVATE or CKA_TOKEN to extract it");
     }
     if (rv == CKR_OK && destroy) {
-        rv = p11_attr_says(buf_bytes(&o->attributes), CKA_DESTROYABLE, true)
+        rv = p11_attr_bool(buf_bytes(&o->attributes), CKA_DESTROYABLE, true)
                  ? p11_write_allowed(s, o->session == 0)
                  : p11_refuse(CKR_ACTION_PROHIBITED, "an object has CKA_DESTROYABLE false");
     }
@@ -138,9 +138,9 @@ CK_RV p11_SIMExtract(CK_SESSION_HANDLE session,
     if (rv != CKR_OK) {
         return rv;
     }
-    const struct ringkeep_extraction with = { x.key, x.count, passwords, n, (unsigned)m };
+    const struct ringkeep_extraction request = { x.key, x.count, passwords, n, (unsigned)m };
     size_t made = blob == NULL ? 0 : *size;
-    const int e = ringkeep_extract(p11_client(), s->slot->info.keyring_id, &with, blob, &made);
+    const int e = ringkeep_extract(p11_client(), s->slot->info.keyring_id, &request, blob, &made);
     if (e != ERR_OK && e != ERR_TOO_LARGE) {
         rv = p11_session_rv(s, e);
         return e == ERR_USAGE ? CKR_ARGUMENTS_BAD : rv;
@@ -154,15 +154,15 @@ CK_RV p11_SIMExtract(CK_SESSION_HANDLE session,
 
 /* -- insert -- */
 
-struct arrival {
+struct insertion {
     struct p11_session *session;
     CK_OBJECT_HANDLE *next;
     CK_RV rv;
 };
 
-static bool on_arrival(void *arg, const struct ringkeep_object *object)
+static bool on_inserted(void *arg, const struct ringkeep_object *object)
 {
-    struct arrival *a = arg;
+    struct insertion *a = arg;
     p11_lock();
     a->rv = p11_object_store(a->session->slot, object, object->handle != 0 ? 0 : a->session->handle,
                              a->next++);
@@ -199,10 +199,11 @@ CK_RV p11_SIMInsert(CK_SESSION_HANDLE session,
         return handles == NULL ? CKR_OK : CKR_BUFFER_TOO_SMALL;
     }
     const bool read_only = (s->flags & CKF_RW_SESSION) == 0;
-    const struct ringkeep_insertion with = { blob, size, passwords, m,
-                                             read_only ? RINGKEEP_READ_ONLY : 0 };
-    struct arrival a = { s, handles, CKR_OK };
-    const int e = ringkeep_insert(p11_client(), s->slot->info.keyring_id, &with, on_arrival, &a);
+    const struct ringkeep_insertion request = { blob, size, passwords, m,
+                                                read_only ? RINGKEEP_READ_ONLY : 0 };
+    struct insertion a = { s, handles, CKR_OK };
+    const int e =
+        ringkeep_insert(p11_client(), s->slot->info.keyring_id, &request, on_inserted, &a);
     if (e == ERR_PROHIBITED && read_only) {
         return p11_write_allowed(s, true);
     }
@@ -233,12 +234,12 @@ static CK_RV sign_all(struct p11_session *s,
                       const struct ringkeep_use *use,
                       const struct messages *m)
 {
-    const size_t most = m->count < SIGNATURES_AT_ONCE ? m->count : SIGNATURES_AT_ONCE;
-    struct ringkeep_item *items = calloc(most, sizeof *items);
+    const size_t batch_size = m->count < SIGNATURES_AT_ONCE ? m->count : SIGNATURES_AT_ONCE;
+    struct ringkeep_item *items = calloc(batch_size, sizeof *items);
     bool small = false;
     int e = items == NULL ? ERR_NOMEM : ERR_OK;
-    for (size_t at = 0; e == ERR_OK && at < m->count; at += most) {
-        const size_t n = m->count - at < most ? m->count - at : most;
+    for (size_t at = 0; e == ERR_OK && at < m->count; at += batch_size) {
+        const size_t n = m->count - at < batch_size ? m->count - at : batch_size;
         for (size_t i = 0; i < n; i++) {
             items[i] = (struct ringkeep_item){ *use, m->signatures[at + i],
                                                m->signature_sizes[at + i], ERR_OK };
@@ -289,12 +290,13 @@ CK_RV p11_SIMMultiSign(CK_SESSION_HANDLE session,
     rv = rv == CKR_OK ? rv_from_err(ringkeep_blob_info(blob, size, &info)) : rv;
     struct ringkeep_use use = { .operation = RINGKEEP_SIGN,
                                 .key = { .blob = blob, .blob_size = size },
-                                .mechanism = p11_mechanism_own(mechanism->mechanism),
+                                .mechanism = p11_mechanism_canonical(mechanism->mechanism),
                                 .parameter = parameter.data,
                                 .parameter_size = parameter.size };
     if (rv == CKR_OK && m > 0) {
-        const struct ringkeep_insertion with = { blob, size, passwords, m, RINGKEEP_SESSION_KEY };
-        rv = p11_session_rv(s, ringkeep_insert(p11_client(), s->slot->info.keyring_id, &with,
+        const struct ringkeep_insertion request = { blob, size, passwords, m,
+                                                    RINGKEEP_SESSION_KEY };
+        rv = p11_session_rv(s, ringkeep_insert(p11_client(), s->slot->info.keyring_id, &request,
                                                p11_on_copy, &unlocked));
         rv = rv == CKR_OK && unlocked.blob.size == 0 ? CKR_HOST_MEMORY : rv;
         use.key = p11_key_of(&unlocked);
@@ -354,7 +356,7 @@ CK_RV p11_CloneObject(CK_SESSION_HANDLE target,
     const struct ringkeep_keyring from = { p11_client(), slot.keyring_id };
     const struct ringkeep_keyring to = { p11_client(), s->slot->info.keyring_id };
     const struct ringkeep_key key = p11_key_of(&o);
-    struct arrival a = { s, copy, CKR_OK };
-    const int e = ringkeep_clone(&from, &to, &key, 1, on_arrival, &a);
+    struct insertion a = { s, copy, CKR_OK };
+    const int e = ringkeep_clone(&from, &to, &key, 1, on_inserted, &a);
     return e == ERR_OK ? a.rv : rv_from_err(e);
 }

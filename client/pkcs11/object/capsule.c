@@ -40,21 +40,21 @@ static CK_RV get_key(struct p11_session *s,
     if (*row == NULL) {
         return CKR_KEY_TYPE_INCONSISTENT;
     }
-    if (!p11_attr_takes(a, p->mechanism->mechanism)) {
+    if (!p11_attr_allows_mechanism(a, p->mechanism->mechanism)) {
         return CKR_MECHANISM_INVALID;
     }
-    return p11_attr_says(a, p->usage, false) ? p11_local_prepare(s, o, true)
+    return p11_attr_bool(a, p->usage, false) ? p11_local_prepare(s, o, true)
                                              : CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
 /* Creates the shared secret key. Encapsulates into `out`, or decapsulates `data` if out is NULL. */
-static CK_RV make(struct p11_session *s,
-                  const struct capsule *p,
-                  const struct p11_object *o,
-                  struct bytes data,
-                  CK_BYTE *out,
-                  size_t *out_size,
-                  CK_OBJECT_HANDLE *key)
+static CK_RV create_secret(struct p11_session *s,
+                           const struct capsule *p,
+                           const struct p11_object *o,
+                           struct bytes data,
+                           CK_BYTE *out,
+                           size_t *out_size,
+                           CK_OBJECT_HANDLE *key)
 {
     BUF_SCOPED tlv = { 0 };
     BUF_SCOPED parameter = { 0 };
@@ -90,7 +90,7 @@ static CK_RV make(struct p11_session *s,
     return rv;
 }
 
-static bool is_whole(const struct capsule *p)
+static bool arguments_valid(const struct capsule *p)
 {
     return p->mechanism != NULL && (p->attributes != NULL || p->count == 0);
 }
@@ -109,7 +109,7 @@ CK_RV p11_EncapsulateKey(CK_SESSION_HANDLE session,
     struct p11_object o = { 0 };
     const struct pqc_row *row = NULL;
     P11_ENTER(s, session);
-    if (!is_whole(&p) || out_size == NULL || (out != NULL && key == NULL)) {
+    if (!arguments_valid(&p) || out_size == NULL || (out != NULL && key == NULL)) {
         return CKR_ARGUMENTS_BAD;
     }
     CK_RV rv = get_key(s, &p, &o, &row);
@@ -117,7 +117,7 @@ CK_RV p11_EncapsulateKey(CK_SESSION_HANDLE session,
         size_t size = row->result_size;
         const bool fits = out != NULL && *out_size >= size;
         *out_size = size;
-        rv = fits          ? make(s, &p, &o, bytes_of(NULL, 0), out, &size, key)
+        rv = fits          ? create_secret(s, &p, &o, bytes_of(NULL, 0), out, &size, key)
              : out == NULL ? CKR_OK
                            : CKR_BUFFER_TOO_SMALL;
     }
@@ -139,13 +139,14 @@ CK_RV p11_DecapsulateKey(CK_SESSION_HANDLE session,
     struct p11_object o = { 0 };
     const struct pqc_row *row = NULL;
     P11_ENTER(s, session);
-    if (!is_whole(&p) || data == NULL || key == NULL) {
+    if (!arguments_valid(&p) || data == NULL || key == NULL) {
         return CKR_ARGUMENTS_BAD;
     }
     CK_RV rv = get_key(s, &p, &o, &row);
     if (rv == CKR_OK) {
-        rv = size == row->result_size ? make(s, &p, &o, bytes_of(data, size), NULL, NULL, key)
-                                      : CKR_WRAPPED_KEY_LEN_RANGE;
+        rv = size == row->result_size
+                 ? create_secret(s, &p, &o, bytes_of(data, size), NULL, NULL, key)
+                 : CKR_WRAPPED_KEY_LEN_RANGE;
     }
     p11_object_copy_drop(&o);
     return rv;

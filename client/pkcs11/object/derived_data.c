@@ -15,11 +15,12 @@
  * are rounded up. The caller truncates, since a shorter HKDF output is a prefix of a longer one. */
 static enum err secret_template(CK_ULONG size, struct buf *tlv)
 {
-    const CK_ULONG least = mechanism_generator(CKK_GENERIC_SECRET)->minimum;
+    const CK_ULONG min_size = mechanism_generator(CKK_GENERIC_SECRET)->minimum;
     TRY(template_put_bool(tlv, CKA_SENSITIVE, false));
     TRY(template_put_bool(tlv, CKA_EXTRACTABLE, true));
-    return size == ANY_SIZE ? ERR_OK
-                            : template_put_u64(tlv, CKA_VALUE_LEN, size < least ? least : size);
+    return size == ANY_SIZE
+               ? ERR_OK
+               : template_put_u64(tlv, CKA_VALUE_LEN, size < min_size ? min_size : size);
 }
 
 /* Maps the error, and names policy readable_derived if that is the cause. The core does not. */
@@ -121,7 +122,7 @@ CK_RV p11_derive_data(struct p11_session *s,
     const CK_ULONG size = p11_ulong_of(list, count, CKA_VALUE_LEN);
     CK_RV rv = p11_object_get(s, base_key, &base);
     rv = rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
-    if (rv == CKR_OK && !p11_attr_takes(buf_bytes(&base.attributes), CKM_HKDF_DATA)) {
+    if (rv == CKR_OK && !p11_attr_allows_mechanism(buf_bytes(&base.attributes), CKM_HKDF_DATA)) {
         rv = CKR_MECHANISM_INVALID;
     }
     rv = rv == CKR_OK ? check_template(list, count) : rv;

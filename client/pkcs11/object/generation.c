@@ -91,9 +91,9 @@ struct pair_template {
     CK_ULONG count;
 };
 
-static bool stored(struct pair_template t, bool other)
+static bool is_token_object(struct pair_template t, bool fallback)
 {
-    return p11_flag_of(t.attributes, t.count, CKA_TOKEN, other);
+    return p11_flag_of(t.attributes, t.count, CKA_TOKEN, fallback);
 }
 
 static CK_RV to_lists(struct pair_template public_one,
@@ -101,7 +101,7 @@ static CK_RV to_lists(struct pair_template public_one,
                       struct buf *public_tlv,
                       struct buf *private_tlv)
 {
-    const bool token = stored(private_one, false);
+    const bool token = is_token_object(private_one, false);
     CK_RV rv = p11_attr_to_tlv(public_one.attributes, public_one.count, NULL, public_tlv);
     if (rv == CKR_OK) {
         /* A session public key is made private, so that the core seals it for this login and can
@@ -188,14 +188,14 @@ static CK_RV generate_pair(struct p11_session *s,
 {
     BUF_SCOPED public_tlv = { 0 };
     BUF_SCOPED private_tlv = { 0 };
-    const bool token = stored(private_one, false);
+    const bool token = is_token_object(private_one, false);
     struct p11_made m = { .session = s, .token = token };
     if (!p11_generation_known(mechanism->mechanism, true)) {
         return CKR_MECHANISM_INVALID;
     }
     CK_RV rv = p11_write_allowed(s, token);
     rv = rv == CKR_OK ? check_templates(mechanism, public_one, private_one) : rv;
-    if (rv == CKR_OK && !token && stored(public_one, false)) {
+    if (rv == CKR_OK && !token && is_token_object(public_one, false)) {
         rv = CKR_TEMPLATE_INCONSISTENT; /* the public key would outlive the private key */
     }
     rv = rv == CKR_OK ? to_lists(public_one, private_one, &public_tlv, &private_tlv) : rv;
@@ -207,7 +207,7 @@ static CK_RV generate_pair(struct p11_session *s,
                                                token, p11_on_made, &m),
                              2);
     }
-    if (rv == CKR_OK && token && !stored(public_one, true)) {
+    if (rv == CKR_OK && token && !is_token_object(public_one, true)) {
         rv = to_session(s, public_one, &m.handles[1]);
     }
     if (rv == CKR_OK) {

@@ -11,12 +11,12 @@
 /* Loads a key and prepares it for use by a core. Returns `invalid_rv` for an invalid handle. */
 static CK_RV get_key(struct p11_session *s,
                      CK_OBJECT_HANDLE handle,
-                     CK_RV none,
+                     CK_RV invalid_rv,
                      struct p11_object *o)
 {
     const CK_RV rv = p11_object_get(s, handle, o);
     if (rv != CKR_OK) {
-        return rv == CKR_OBJECT_HANDLE_INVALID ? none : rv;
+        return rv == CKR_OBJECT_HANDLE_INVALID ? invalid_rv : rv;
     }
     return p11_local_prepare(s, o, true);
 }
@@ -42,13 +42,13 @@ static CK_RV copy_in_core(struct p11_session *s,
 }
 
 /* Returns true if the copy of an unsealed object must be sealed: it is private or a session key. */
-static bool is_sealed_again(const struct p11_object *o,
-                            const CK_ATTRIBUTE *attributes,
-                            CK_ULONG count,
-                            bool token)
+static bool copy_needs_sealing(const struct p11_object *o,
+                               const CK_ATTRIBUTE *attributes,
+                               CK_ULONG count,
+                               bool token)
 {
     return !o->is_private && (p11_flag_of(attributes, count, CKA_PRIVATE, false) ||
-                              (!token && p11_object_is_open_key(o)));
+                              (!token && p11_object_is_unsealed_key(o)));
 }
 
 /* Copies an object in this process, by importing it, or in a core, depending on its storage. */
@@ -63,17 +63,17 @@ static CK_RV copy_object(struct p11_session *s,
     if (p11_object_is_profile(o)) {
         return CKR_ACTION_PROHIBITED;
     }
-    const bool again = is_sealed_again(o, attributes, count, m.token);
+    const bool seal = copy_needs_sealing(o, attributes, count, m.token);
     const bool stays_public = !o->is_private && !p11_flag_of(attributes, count, CKA_PRIVATE, false);
     const bool without_login =
-        !s->slot->logged_in && !m.token && stays_public && p11_object_is_open_key(o);
-    if ((p11_object_is_local(o) && !again) || without_login) {
+        !s->slot->logged_in && !m.token && stays_public && p11_object_is_unsealed_key(o);
+    if ((p11_object_is_local(o) && !seal) || without_login) {
         return p11_local_copy(s, o, attributes, count, out);
     }
     CK_RV rv = p11_write_allowed(s, m.token);
     if (rv == CKR_OK) {
-        rv = again ? p11_local_seal(s, o, attributes, count, &m)
-                   : copy_in_core(s, o, attributes, count, &m);
+        rv = seal ? p11_local_seal(s, o, attributes, count, &m)
+                  : copy_in_core(s, o, attributes, count, &m);
     }
     *out = m.handles[0];
     return rv;
@@ -134,7 +134,7 @@ static CK_RV wrap(struct p11_session *s,
     size_t made = sizeof(wrapped);
     BUF_SCOPED parameter = { 0 };
     const struct ringkeep_key wrapping = p11_key_of(by), target = p11_key_of(key);
-    const CK_MECHANISM_TYPE type = p11_mechanism_own(mechanism->mechanism);
+    const CK_MECHANISM_TYPE type = p11_mechanism_canonical(mechanism->mechanism);
     const size_t known =
         p11_size_of_wrapped(type, buf_bytes(&by->attributes), buf_bytes(&key->attributes));
     CK_RV rv = p11_param_encode(mechanism, &parameter);
@@ -151,12 +151,12 @@ static CK_RV wrap(struct p11_session *s,
         return rv;
     }
     const bool fits = out != NULL && *size >= made;
-    const bool asked = out == NULL;
+    const bool length_query = out == NULL;
     *size = made;
     if (fits) {
         memcpy(out, wrapped, made);
     }
-    return fits || asked ? CKR_OK : CKR_BUFFER_TOO_SMALL;
+    return fits || length_query ? CKR_OK : CKR_BUFFER_TOO_SMALL;
 }
 
 CK_RV p11_WrapKey(CK_SESSION_HANDLE session,
@@ -220,15 +220,15 @@ static enum err narrow(const struct from_key *f, struct buf *tlv)
     return p11_rule_narrow(tlv);
 }
 
-static int ask(struct p11_session *s,
-               const struct from_key *f,
-               const struct ringkeep_key *key,
-               const struct buf *parameter,
-               const struct buf *tlv,
-               struct p11_made *m)
+static int send_request(struct p11_session *s,
+                        const struct from_key *f,
+                        const struct ringkeep_key *key,
+                        const struct buf *parameter,
+                        const struct buf *tlv,
+                        struct p11_made *m)
 {
     const uint8_t *keyring = s->slot->info.keyring_id;
-    const CK_MECHANISM_TYPE type = p11_mechanism_own(f->mechanism->mechanism);
+    const CK_MECHANISM_TYPE type = p11_mechanism_canonical(f->mechanism->mechanism);
     if (f->unwrap) {
         return ringkeep_unwrap(p11_client(), keyring, key, type, parameter->data, parameter->size,
                                f->wrapped.data, f->wrapped.size, tlv->data, tlv->size, m->token,
@@ -256,7 +256,7 @@ static CK_RV make_from(struct p11_session *s, const struct from_key *f, CK_OBJEC
     rv = rv == CKR_OK ? rv_from_err((int)narrow(f, &tlv)) : rv;
     if (rv == CKR_OK) {
         const struct ringkeep_key key = p11_key_of(&o);
-        rv = from_rv(f, &m, ask(s, f, &key, &parameter, &tlv, &m));
+        rv = from_rv(f, &m, send_request(s, f, &key, &parameter, &tlv, &m));
     }
     if (rv == CKR_OK && out != NULL) {
         *out = m.handles[0];
@@ -310,7 +310,7 @@ void p11_value_drop(struct p11_value *v)
 }
 
 /* Returns false if a reveal request is pointless. This only saves a request; the core decides. */
-static bool may_be_reported(const struct p11_object *o)
+static bool may_be_revealed(const struct p11_object *o)
 {
     uint64_t class_number = 0;
     struct bytes value = { 0 };
@@ -319,7 +319,7 @@ static bool may_be_reported(const struct p11_object *o)
         return false;
     }
     if (class_number == CKO_SECRET_KEY) {
-        return !p11_attr_says(a, CKA_SENSITIVE, true) && p11_attr_says(a, CKA_EXTRACTABLE, false);
+        return !p11_attr_bool(a, CKA_SENSITIVE, true) && p11_attr_bool(a, CKA_EXTRACTABLE, false);
     }
     /* A public object's value is fetched only if it was too long to be included in the listing. */
     const bool listed = template_get(a, CKA_VALUE, &value) == ERR_OK || p11_object_is_local(o);
@@ -327,13 +327,13 @@ static bool may_be_reported(const struct p11_object *o)
            (class_number == CKO_DATA || class_number == CKO_CERTIFICATE);
 }
 
-bool p11_value_reported(struct p11_session *s, const struct p11_object *o, struct p11_value *v)
+bool p11_value_reveal(struct p11_session *s, const struct p11_object *o, struct p11_value *v)
 {
     const struct ringkeep_key key = p11_key_of(o);
     BUF_SCOPED value = { 0 };
     uint8_t *at = NULL;
     size_t size = LIMIT_BLOB;
-    if (v->asked || !may_be_reported(o)) {
+    if (v->asked || !may_be_revealed(o)) {
         return v->tlv.size > 0;
     }
     v->asked = true;
@@ -342,31 +342,31 @@ bool p11_value_reported(struct p11_session *s, const struct p11_object *o, struc
         return false;
     }
     value.size = size;
-    const bool reported = template_put(&v->tlv, CKA_VALUE, buf_bytes(&value)) == ERR_OK;
+    const bool revealed = template_put(&v->tlv, CKA_VALUE, buf_bytes(&value)) == ERR_OK;
     bytes_wipe(value.data, value.size);
-    return reported;
+    return revealed;
 }
 
 /* -- context-specific logins -- */
 
 /* Returns the newest operation whose key needs a context-specific login, or NULL. */
-static struct p11_work *waiting(struct p11_session *s)
+static struct p11_work *awaiting_login(struct p11_session *s)
 {
     struct p11_work *last = NULL;
     for (size_t i = 0; i < sizeof(s->work) / sizeof(s->work[0]); i++) {
         struct p11_work *w = &s->work[i];
-        const bool asks = w->kind != P11_NONE && (w->each || w->assigned);
-        last = asks && (last == NULL || w->number > last->number) ? w : last;
+        const bool needs_login = w->kind != P11_NONE && (w->always_authenticate || w->assigned);
+        last = needs_login && (last == NULL || w->number > last->number) ? w : last;
     }
     return last;
 }
 
 /* Caches the authorization of a key with its own authorization data, unless each use needs one. */
-static void keep(struct p11_session *s, const struct p11_work *w)
+static void cache_authorization(struct p11_session *s, const struct p11_work *w)
 {
     p11_lock();
     struct p11_object *o = p11_object_find(s->slot, w->key);
-    if (o != NULL && w->assigned && !w->each) {
+    if (o != NULL && w->assigned && !w->always_authenticate) {
         o->authorized = true;
         memcpy(o->authorization, w->authorization, ID_SIZE);
     }
@@ -375,7 +375,7 @@ static void keep(struct p11_session *s, const struct p11_work *w)
 
 CK_RV p11_context_login(struct p11_session *s, const void *pin, CK_ULONG size)
 {
-    struct p11_work *w = waiting(s);
+    struct p11_work *w = awaiting_login(s);
     const uint8_t *keyring = s->slot->info.keyring_id;
     if (w == NULL) {
         return CKR_OPERATION_NOT_INITIALIZED;
@@ -391,6 +391,6 @@ CK_RV p11_context_login(struct p11_session *s, const void *pin, CK_ULONG size)
         return p11_session_rv(s, error);
     }
     w->authorized = true;
-    keep(s, w);
+    cache_authorization(s, w);
     return CKR_OK;
 }

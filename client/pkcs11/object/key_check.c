@@ -113,19 +113,19 @@ static struct p11_key_verdict check_secret_size(CK_KEY_TYPE type, CK_ULONG size)
 {
     static const struct {
         CK_KEY_TYPE type;
-        CK_ULONG least, most, step;
+        CK_ULONG min, max, step;
         const char *rule;
     } sizes[] = {
-#define SECRET(name, type, least, most, step, ...)                                                 \
-    { type, least, most, step,                                                                     \
-      "a key of this type must have " #least " to " #most " bytes, in steps of " #step },
+#define SECRET(name, type, min, max, step, ...)                                                    \
+    { type, min, max, step,                                                                        \
+      "a key of this type must have " #min " to " #max " bytes, in steps of " #step },
 #include "proto/table/mechanism.def"
     };
     type = hash_find(HASH_BY_KEY, type) == HASH_NONE ? type : CKK_GENERIC_SECRET;
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
         if (sizes[i].type == type) {
-            return require(size >= sizes[i].least && size <= sizes[i].most &&
-                               (size - sizes[i].least) % sizes[i].step == 0,
+            return require(size >= sizes[i].min && size <= sizes[i].max &&
+                               (size - sizes[i].min) % sizes[i].step == 0,
                            CKR_KEY_SIZE_RANGE, sizes[i].rule);
         }
     }

@@ -88,7 +88,7 @@ static enum err put_origin(struct buf *tlv)
     return template_put_u64(tlv, CKA_KEY_GEN_MECHANISM, UINT64_MAX);
 }
 
-static CK_RV keep(struct p11_session *s, struct buf *tlv, CK_OBJECT_HANDLE *out)
+static CK_RV store_local(struct p11_session *s, struct buf *tlv, CK_OBJECT_HANDLE *out)
 {
     struct ringkeep_object o = { 0 };
     char unique[2 * ID_SIZE + 1];
@@ -136,7 +136,7 @@ CK_RV p11_local_create(struct p11_session *s,
     if (rv == CKR_OK && class_number == CKO_PUBLIC_KEY) {
         rv = p11_public_key_complete(list, count, &tlv);
     }
-    return rv == CKR_OK ? keep(s, &tlv, out) : rv;
+    return rv == CKR_OK ? store_local(s, &tlv, out) : rv;
 }
 
 /* Writes the object's attributes to `tlv`, overridden by those of the template. */
@@ -165,13 +165,13 @@ CK_RV p11_local_change(struct p11_session *s,
 {
     BUF_SCOPED tlv = { 0 };
     struct ringkeep_object next = { .handle = o->handle };
-    if (!p11_attr_says(buf_bytes(&o->attributes), CKA_MODIFIABLE, true)) {
+    if (!p11_attr_bool(buf_bytes(&o->attributes), CKA_MODIFIABLE, true)) {
         return CKR_ACTION_PROHIBITED;
     }
     for (CK_ULONG i = 0; i < count; i++) { /* CKA_COPYABLE and usages can only be turned off */
         const struct p11_rule *rule = p11_rule_find(list[i].type);
         if (rule != NULL && rule->form == P11_BOOL && p11_flag_of(list, count, rule->type, false) &&
-            !p11_attr_says(buf_bytes(&o->attributes), rule->type, false)) {
+            !p11_attr_bool(buf_bytes(&o->attributes), rule->type, false)) {
             return CKR_ATTRIBUTE_READ_ONLY;
         }
     }
@@ -189,19 +189,19 @@ CK_RV p11_local_change(struct p11_session *s,
 }
 
 /* Returns true if an import template may contain the attribute. The core computes the RSA size. */
-static bool is_given(CK_ATTRIBUTE_TYPE type)
+static bool is_importable(CK_ATTRIBUTE_TYPE type)
 {
     const struct p11_rule *rule = p11_rule_find(type);
     return rule != NULL && rule->given && type != CKA_MODULUS_BITS && type != CKA_TRUSTED;
 }
 
-static enum err take_given(struct bytes from, struct buf *out)
+static enum err copy_importable(struct bytes from, struct buf *out)
 {
     struct template_entry entry;
     size_t at = 0;
     enum err e = ERR_OK;
     while (e == ERR_OK && template_next(from, &at, &entry) == ERR_OK) {
-        e = is_given(entry.type) ? template_put(out, entry.type, entry.value) : ERR_OK;
+        e = is_importable(entry.type) ? template_put(out, entry.type, entry.value) : ERR_OK;
     }
     return e;
 }
@@ -212,7 +212,7 @@ static CK_RV copy_to_token(struct p11_session *s, struct bytes all, CK_OBJECT_HA
     BUF_SCOPED tlv = { 0 };
     struct p11_made m = { .session = s, .token = true };
     CK_RV rv = p11_write_allowed(s, true);
-    rv = rv == CKR_OK ? rv_from_err((int)take_given(all, &tlv)) : rv;
+    rv = rv == CKR_OK ? rv_from_err((int)copy_importable(all, &tlv)) : rv;
     rv = rv == CKR_OK ? rv_from_err((int)template_put_bool(&tlv, CKA_TOKEN, true)) : rv;
     if (rv == CKR_OK) {
         rv = p11_made_result(&m,
@@ -224,7 +224,7 @@ static CK_RV copy_to_token(struct p11_session *s, struct bytes all, CK_OBJECT_HA
     return rv;
 }
 
-bool p11_object_is_open_key(const struct p11_object *o)
+bool p11_object_is_unsealed_key(const struct p11_object *o)
 {
     uint64_t class_number = 0;
     return !o->is_private &&
@@ -234,10 +234,10 @@ bool p11_object_is_open_key(const struct p11_object *o)
 
 /* Builds the attributes for a sealed import. CKA_VALUE is omitted and sent in an encrypted
  * envelope, except for a public key. */
-static enum err sealed_list(struct bytes all, bool open, bool token, struct buf *tlv)
+static enum err sealed_list(struct bytes all, bool is_public_key, bool token, struct buf *tlv)
 {
-    TRY(take_given(all, tlv));
-    TRY(open ? ERR_OK : template_remove(tlv, CKA_VALUE));
+    TRY(copy_importable(all, tlv));
+    TRY(is_public_key ? ERR_OK : template_remove(tlv, CKA_VALUE));
     TRY(template_put_bool(tlv, CKA_TOKEN, token));
     return template_put_bool(tlv, CKA_PRIVATE, true);
 }
@@ -251,14 +251,16 @@ CK_RV p11_local_seal(struct p11_session *s,
     BUF_SCOPED all = { 0 };
     BUF_SCOPED tlv = { 0 };
     struct bytes value = { 0 };
-    const bool open = p11_object_is_open_key(o);
+    const bool is_public_key = p11_object_is_unsealed_key(o);
     CK_RV rv = p11_rule_copy(buf_bytes(&o->attributes), list, count);
     rv = rv == CKR_OK ? merge(o, list, count, &all) : rv;
-    rv = rv == CKR_OK ? rv_from_err((int)sealed_list(buf_bytes(&all), open, m->token, &tlv)) : rv;
+    rv = rv == CKR_OK
+             ? rv_from_err((int)sealed_list(buf_bytes(&all), is_public_key, m->token, &tlv))
+             : rv;
     if (rv != CKR_OK) {
         return rv;
     }
-    if (open || template_get(buf_bytes(&all), CKA_VALUE, &value) != ERR_OK) {
+    if (is_public_key || template_get(buf_bytes(&all), CKA_VALUE, &value) != ERR_OK) {
         value = bytes_of(NULL, 0);
     }
     return p11_made_result(m,
@@ -271,7 +273,7 @@ CK_RV p11_local_seal(struct p11_session *s,
 static enum err make_inline(struct p11_object *copy)
 {
     BUF_SCOPED tlv = { 0 };
-    TRY(take_given(buf_bytes(&copy->attributes), &tlv));
+    TRY(copy_importable(buf_bytes(&copy->attributes), &tlv));
     TRY(buf_append(&copy->blob, bytes_of_text(INLINE_KEY_PREFIX), LIMIT_BLOB));
     return buf_append(&copy->blob, buf_bytes(&tlv), LIMIT_BLOB);
 }
@@ -279,7 +281,7 @@ static enum err make_inline(struct p11_object *copy)
 CK_RV p11_local_prepare(struct p11_session *s, struct p11_object *copy, bool needs_login)
 {
     BUF_SCOPED tlv = { 0 };
-    if (!p11_object_is_local(copy) || !p11_object_is_open_key(copy)) {
+    if (!p11_object_is_local(copy) || !p11_object_is_unsealed_key(copy)) {
         return CKR_OK;
     }
     if (!s->slot->logged_in) {
@@ -308,5 +310,5 @@ CK_RV p11_local_copy(struct p11_session *s,
         return rv;
     }
     return p11_flag_of(list, count, CKA_TOKEN, false) ? copy_to_token(s, buf_bytes(&tlv), out)
-                                                      : keep(s, &tlv, out);
+                                                      : store_local(s, &tlv, out);
 }

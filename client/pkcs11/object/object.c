@@ -14,10 +14,13 @@
 
 /* -- helpers ---------------------------------------------------------------- */
 
-bool p11_flag_of(const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_ATTRIBUTE_TYPE type, bool other)
+bool p11_flag_of(const CK_ATTRIBUTE *attributes,
+                 CK_ULONG count,
+                 CK_ATTRIBUTE_TYPE type,
+                 bool fallback)
 {
     const CK_ATTRIBUTE *a = p11_attr_find(attributes, count, type);
-    return a == NULL || a->pValue == NULL || a->ulValueLen != 1 ? other
+    return a == NULL || a->pValue == NULL || a->ulValueLen != 1 ? fallback
                                                                 : *(const CK_BBOOL *)a->pValue != 0;
 }
 
@@ -105,9 +108,10 @@ static CK_RV create_private(struct p11_session *s,
                             struct p11_made *m)
 {
     BUF_SCOPED tlv = { 0 };
-    const bool open = class_of(attributes, count) == CKO_PUBLIC_KEY;
-    const CK_ATTRIBUTE *value = open ? NULL : p11_attr_find(attributes, count, CKA_VALUE);
-    CK_RV rv = p11_attr_to_tlv(attributes, count, open ? NULL : p11_material_attribute, &tlv);
+    const bool is_public_key = class_of(attributes, count) == CKO_PUBLIC_KEY;
+    const CK_ATTRIBUTE *value = is_public_key ? NULL : p11_attr_find(attributes, count, CKA_VALUE);
+    CK_RV rv =
+        p11_attr_to_tlv(attributes, count, is_public_key ? NULL : p11_material_attribute, &tlv);
     if (rv == CKR_OK && value != NULL && value->pValue == NULL && value->ulValueLen > 0) {
         rv = CKR_ATTRIBUTE_VALUE_INVALID;
     }
@@ -215,7 +219,7 @@ CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle)
         return rv;
     }
     if (p11_object_is_profile(&o) ||
-        (o.session != 0 && !p11_attr_says(buf_bytes(&o.attributes), CKA_DESTROYABLE, true))) {
+        (o.session != 0 && !p11_attr_bool(buf_bytes(&o.attributes), CKA_DESTROYABLE, true))) {
         rv = CKR_ACTION_PROHIBITED;
     } else if (o.session == 0) {
         rv = p11_write_allowed(s, true);
@@ -272,7 +276,7 @@ CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
     const bool is_key = rv == CKR_OK && object_is_key(&o);
     const bool found = rv == CKR_OK;
     for (CK_ULONG i = 0; found && i < count; i++) {
-        CK_RV one = attributes[i].type == CKA_VALUE && p11_value_reported(s, &o, &value)
+        CK_RV one = attributes[i].type == CKA_VALUE && p11_value_reveal(s, &o, &value)
                         ? p11_attr_fill(buf_bytes(&value.tlv), false, &attributes[i])
                         : p11_attr_fill(buf_bytes(&o.attributes), is_key, &attributes[i]);
         rv = rv == CKR_OK ? one : rv;
@@ -398,8 +402,8 @@ static CK_RV collect(struct p11_session *s,
 {
     const struct p11_slot *slot = s->slot;
     const size_t first = candidates == NULL ? 0 : p11_objects_first_local(slot);
-    const size_t most = slot->count - first + (candidates == NULL ? 0 : candidates->count);
-    q->found = calloc(most + 1, sizeof(*q->found));
+    const size_t max = slot->count - first + (candidates == NULL ? 0 : candidates->count);
+    q->found = calloc(max + 1, sizeof(*q->found));
     if (q->found == NULL) {
         return CKR_HOST_MEMORY;
     }
@@ -442,7 +446,7 @@ static CK_RV search(struct p11_session *s, struct search *q)
     CK_RV rv = rv_from_err((int)filter_of(q, &indexed));
     const struct ringkeep_filter filter = { .attributes = indexed.data,
                                             .attributes_size = indexed.size };
-    rv = rv == CKR_OK ? p11_objects_check_up(s, &filter, &candidates) : rv;
+    rv = rv == CKR_OK ? p11_objects_lookup(s, &filter, &candidates) : rv;
     if (rv == CKR_OK) {
         p11_lock();
         rv = collect(s, q, candidates);
@@ -464,7 +468,7 @@ CK_RV p11_FindObjectsInit(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR attributes
 
 CK_RV p11_FindObjects(CK_SESSION_HANDLE session,
                       CK_OBJECT_HANDLE_PTR objects,
-                      CK_ULONG most,
+                      CK_ULONG max,
                       CK_ULONG_PTR count)
 {
     P11_ENTER(s, session);
@@ -474,7 +478,7 @@ CK_RV p11_FindObjects(CK_SESSION_HANDLE session,
     } else if (!s->finding) {
         rv = CKR_OPERATION_NOT_INITIALIZED;
     } else {
-        for (*count = 0; *count < most && s->found_next < s->found_count; (*count)++) {
+        for (*count = 0; *count < max && s->found_next < s->found_count; (*count)++) {
             objects[*count] = s->found[s->found_next++];
         }
     }

@@ -176,7 +176,7 @@ static enum err put_usages(const struct kind *kind, struct buf *tlv)
         return p11_rule_narrow(tlv);
     }
     for (size_t i = 0; i < USAGES && kind->usages[i] != 0; i++) {
-        const bool on = p11_attr_says(buf_bytes(tlv), kind->usages[i], true);
+        const bool on = p11_attr_bool(buf_bytes(tlv), kind->usages[i], true);
         TRY(template_put_bool(tlv, kind->usages[i], on));
     }
     return ERR_OK;

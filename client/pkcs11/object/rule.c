@@ -19,7 +19,7 @@ enum { TAKE_CLASS_IS = 1, TAKE_TOKEN_IS = 1, TAKE_PRIVATE_IS = 1, TAKE_TYPE_IS =
 enum { TAKE_FLAG = 3, TAKE_USAGE = 3, TAKE_STORE = 3, TAKE_DATES = 3, TAKE_ALLOWED = 3 };
 enum { TAKE_FALSE_ONLY = 3, TAKE_LIST = 5, TAKE_PARAMETER = 1, TAKE_COMPUTED = 0 };
 #define GIVEN 1
-#define USUAL 2
+#define HAS_DEFAULT 2
 #define LISTS 4
 enum { CHANGE_FIXED = 1, CHANGE_FREE = 0, CHANGE_ONLY_DOWN = 0, CHANGE_ONLY_UP = 0 };
 
@@ -28,7 +28,7 @@ enum { CHANGE_FIXED = 1, CHANGE_FREE = 0, CHANGE_ONLY_DOWN = 0, CHANGE_ONLY_UP =
       (TAKE_##take & LISTS) != 0 ? P11_LIST : P11_##form,                                          \
       CHANGE_##change != 0,                                                                        \
       (TAKE_##take & GIVEN) != 0,                                                                  \
-      (TAKE_##take & USUAL) != 0,                                                                  \
+      (TAKE_##take & HAS_DEFAULT) != 0,                                                            \
       (classes) | ((ALL & ~(classes)) == 0 ? PROFILE : 0) },
 static const struct p11_rule rules[] = {
 #include "proto/table/attribute.def"
@@ -59,7 +59,7 @@ static unsigned class_of(struct bytes tlv)
 }
 
 /* Returns an attribute's default: SHA-1 for CKA_NAME_HASH_ALGORITHM, otherwise zero or empty. */
-static struct bytes usual_value(const struct p11_rule *rule)
+static struct bytes default_value(const struct p11_rule *rule)
 {
     static const uint8_t zeros[8];
     static const uint8_t sha1[8] = { CKM_SHA_1 & 0xff, CKM_SHA_1 >> 8 };
@@ -87,11 +87,11 @@ enum err p11_rule_value(struct bytes tlv, CK_ATTRIBUTE_TYPE type, struct bytes *
     }
     /* CKA_VALUE of public data defaults to empty. A private value must be revealed by the core. */
     const bool value =
-        type == CKA_VALUE && class_of(tlv) != P && !p11_attr_says(tlv, CKA_PRIVATE, true);
-    if (!value && (!rule->usual || type == CKA_CERTIFICATE_TYPE)) {
+        type == CKA_VALUE && class_of(tlv) != P && !p11_attr_bool(tlv, CKA_PRIVATE, true);
+    if (!value && (!rule->has_default || type == CKA_CERTIFICATE_TYPE)) {
         return ERR_NOTFOUND;
     }
-    *out = usual_value(rule);
+    *out = default_value(rule);
     return ERR_OK;
 }
 
@@ -146,22 +146,22 @@ CK_RV p11_rule_change(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count
 /* A copy may choose its own storage location and add restrictions. */
 static CK_RV copy_one(struct bytes tlv, const CK_ATTRIBUTE *a)
 {
-    const bool place = a->type == CKA_TOKEN || a->type == CKA_PRIVATE;
-    const bool own = place || a->type == CKA_MODIFIABLE || a->type == CKA_DESTROYABLE;
+    const bool is_storage = a->type == CKA_TOKEN || a->type == CKA_PRIVATE;
+    const bool copy_may_set = is_storage || a->type == CKA_MODIFIABLE || a->type == CKA_DESTROYABLE;
     const struct p11_rule *rule = p11_rule_find(a->type);
-    if (!own && p11_attr_match(tlv, a)) {
+    if (!copy_may_set && p11_attr_match(tlv, a)) {
         return CKR_OK;
     }
-    const CK_RV rv = own ? CKR_OK : p11_rule_change(tlv, a, 1);
+    const CK_RV rv = copy_may_set ? CKR_OK : p11_rule_change(tlv, a, 1);
     const bool on = rule != NULL && rule->form == P11_BOOL && p11_flag_of(a, 1, a->type, false);
-    return rv == CKR_OK && on && !place && !p11_attr_says(tlv, a->type, true)
+    return rv == CKR_OK && on && !is_storage && !p11_attr_bool(tlv, a->type, true)
                ? CKR_ATTRIBUTE_READ_ONLY
                : rv;
 }
 
 CK_RV p11_rule_copy(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count)
 {
-    if (!p11_attr_says(tlv, CKA_COPYABLE, true)) {
+    if (!p11_attr_bool(tlv, CKA_COPYABLE, true)) {
         return CKR_ACTION_PROHIBITED;
     }
     CK_RV rv = CKR_OK;
@@ -179,7 +179,7 @@ static const uint32_t others[] = { CKA_ENCRYPT,      CKA_DECRYPT,     CKA_SIGN,
                                    CKA_DERIVE,       CKA_ENCAPSULATE, CKA_DECAPSULATE };
 #define OTHERS (sizeof(others) / sizeof(others[0]))
 
-static enum err take_off(uint32_t usage, struct buf *tlv)
+static enum err clear_usage(uint32_t usage, struct buf *tlv)
 {
     struct bytes value = { 0 };
     return template_get(buf_bytes(tlv), usage, &value) == ERR_OK
@@ -191,20 +191,20 @@ enum err p11_rule_narrow(struct buf *tlv)
 {
     bool another = false;
     for (size_t i = 0; i < OTHERS; i++) {
-        another |= p11_attr_says(buf_bytes(tlv), others[i], false);
+        another |= p11_attr_bool(buf_bytes(tlv), others[i], false);
     }
     if (!another) {
         return ERR_OK;
     }
-    TRY(take_off(CKA_WRAP, tlv));
-    return take_off(CKA_UNWRAP, tlv);
+    TRY(clear_usage(CKA_WRAP, tlv));
+    return clear_usage(CKA_UNWRAP, tlv);
 }
 
 bool p11_rule_has_usage(struct bytes tlv)
 {
-    bool any = p11_attr_says(tlv, CKA_WRAP, false) || p11_attr_says(tlv, CKA_UNWRAP, false);
+    bool any = p11_attr_bool(tlv, CKA_WRAP, false) || p11_attr_bool(tlv, CKA_UNWRAP, false);
     for (size_t i = 0; i < OTHERS; i++) {
-        any |= p11_attr_says(tlv, others[i], false);
+        any |= p11_attr_bool(tlv, others[i], false);
     }
     return any;
 }

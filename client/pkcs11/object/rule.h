@@ -12,9 +12,9 @@ enum p11_form { P11_RAW, P11_BOOL, P11_U64, P11_DATE, P11_MECHANISMS, P11_LIST }
 struct p11_rule {
     CK_ATTRIBUTE_TYPE type;
     enum p11_form form;
-    bool fixed;       /* C_SetAttributeValue cannot change it */
-    bool given;       /* may appear in a template */
-    bool usual;
+    bool fixed; /* C_SetAttributeValue cannot change it */
+    bool given; /* may appear in a template */
+    bool has_default;
     unsigned classes; /* classes that have it, as a mask of 1 << CKO_ */
 };
 /* Returns the attribute's rule, or NULL for an unknown attribute. */

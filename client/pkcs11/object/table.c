@@ -71,11 +71,11 @@ void p11_object_drop(struct p11_slot *slot, CK_OBJECT_HANDLE handle)
 typedef bool (*drop_cb)(const struct p11_object *o, uint64_t number);
 
 /* Removes the objects at or after index `from` for which `should_drop` returns true. */
-static void drop_where(struct p11_slot *slot, size_t from, drop_cb purging, uint64_t number)
+static void drop_where(struct p11_slot *slot, size_t from, drop_cb should_drop, uint64_t number)
 {
     size_t kept = from;
     for (size_t i = from; i < slot->count; i++) {
-        if (purging(&slot->objects[i], number)) {
+        if (should_drop(&slot->objects[i], number)) {
             clear_object(&slot->objects[i]);
         } else {
             slot->objects[kept++] = slot->objects[i];
@@ -122,8 +122,8 @@ static bool is_stale(const struct p11_object *o, uint64_t refresh)
 void p11_objects_clear(struct p11_slot *slot, bool private_only)
 {
     drop_where(slot, 0, private_only ? is_private : is_any, 0);
-    ringkeep_check_end(slot->shown);
-    slot->shown = NULL;
+    ringkeep_check_end(slot->snapshot);
+    slot->snapshot = NULL;
 }
 
 void p11_objects_free(struct p11_slot *slot)
@@ -132,8 +132,8 @@ void p11_objects_free(struct p11_slot *slot)
         clear_object(&slot->objects[i]);
     }
     free(slot->objects);
-    ringkeep_check_end(slot->shown);
-    slot->shown = NULL;
+    ringkeep_check_end(slot->snapshot);
+    slot->snapshot = NULL;
     slot->objects = NULL;
     slot->count = slot->capacity = 0;
 }
@@ -269,16 +269,16 @@ static void on_gone(void *arg, uint64_t handle)
 
 /* Updates the table from a full listing, applying only the differences if there is a previous one.
  * On success, takes ownership of *now and sets it to NULL. */
-static void take_answer(struct refresh *r, struct client_catalogue **now)
+static void apply_listing(struct refresh *r, struct client_catalogue **now)
 {
     struct p11_slot *slot = r->slot;
-    struct client_catalogue *before = slot->shown;
+    struct client_catalogue *before = slot->snapshot;
     const struct ringkeep_news news = { on_changed, on_gone, r };
     ringkeep_compare(before, *now, &news);
     if (r->rv != CKR_OK) {
-        slot->shown = NULL; /* the listing was only partly applied */
+        slot->snapshot = NULL; /* the listing was only partly applied */
     } else {
-        slot->shown = *now;
+        slot->snapshot = *now;
         slot->refreshed = r->number;
         *now = NULL;
         if (before == NULL || slot->some_made) {
@@ -312,7 +312,7 @@ CK_RV p11_objects_refresh(struct p11_session *s)
     const int error = ringkeep_check(p11_client(), s->slot->info.keyring_id, &now);
     p11_lock();
     if (error == 0 && r.number > s->slot->refreshed) {
-        take_answer(&r, &now);
+        apply_listing(&r, &now);
     }
     end_refresh(s->slot);
     p11_unlock();
@@ -333,7 +333,7 @@ static bool on_found(void *arg, const struct ringkeep_object *object)
 
 /* Stores a lookup's results. If the keyring has changed, all other objects become outdated, so that
  * after any search an application sees what it would after a full refresh. */
-static void take_found(struct refresh *r, const struct client_catalogue *found, uint64_t handle)
+static void apply_lookup(struct refresh *r, const struct client_catalogue *found, uint64_t handle)
 {
     struct p11_slot *slot = r->slot;
     if (found->changed != slot->changed_index || found->record != slot->record_version) {
@@ -349,24 +349,25 @@ static void take_found(struct refresh *r, const struct client_catalogue *found, 
     }
 }
 
-CK_RV p11_objects_check_up(struct p11_session *s,
-                           const struct ringkeep_filter *filter,
-                           struct client_catalogue **found)
+CK_RV p11_objects_lookup(struct p11_session *s,
+                         const struct ringkeep_filter *filter,
+                         struct client_catalogue **found)
 {
     struct p11_slot *slot = s->slot;
     const bool named = search_names_a_key(bytes_of(filter->attributes, filter->attributes_size));
     *found = NULL;
     p11_lock();
     /* A full mirror is cheap to refresh, so it needs the index only to avoid a long local scan. */
-    const bool ask = slot->shown == NULL || (named && slot->count > LIMIT_SEARCH_LOCAL);
+    const bool use_index = slot->snapshot == NULL || (named && slot->count > LIMIT_SEARCH_LOCAL);
     struct refresh r = begin_refresh(slot);
     p11_unlock();
-    const int error = ask ? ringkeep_check_up(p11_client(), slot->info.keyring_id, filter, found)
+    const int error = use_index
+                          ? ringkeep_look_up(p11_client(), slot->info.keyring_id, filter, found)
                           : (int)ERR_UNSUPPORTED;
     p11_lock();
-    const bool partial = error == 0 && slot->shown == NULL && r.number > slot->refreshed;
+    const bool partial = error == 0 && slot->snapshot == NULL && r.number > slot->refreshed;
     if (partial) {
-        take_found(&r, *found, filter->handle);
+        apply_lookup(&r, *found, filter->handle);
     }
     end_refresh(slot);
     p11_unlock();
@@ -378,7 +379,7 @@ CK_RV p11_objects_check_up(struct p11_session *s,
 
 static bool is_outdated(const struct p11_slot *slot, const struct p11_object *o)
 {
-    return slot->shown == NULL && o->handle < P11_PROFILE_OBJECT && o->seen < slot->outdated;
+    return slot->snapshot == NULL && o->handle < P11_PROFILE_OBJECT && o->seen < slot->outdated;
 }
 
 static bool copy_object(struct p11_slot *slot,
@@ -412,7 +413,7 @@ CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_
     if (handle >= P11_PROFILE_OBJECT || handle == 0) {
         return CKR_OBJECT_HANDLE_INVALID;
     }
-    const CK_RV rv = p11_objects_check_up(s, &filter, &found);
+    const CK_RV rv = p11_objects_lookup(s, &filter, &found);
     ringkeep_check_end(found);
     if (rv != CKR_OK) {
         return rv;

@@ -11,12 +11,13 @@
 _Static_assert(LIMIT_DATA % BLOCK == 0, "a full piece has no rest");
 
 /* A CKA_ALWAYS_AUTHENTICATE key cannot work incrementally: its authorization covers one request. */
-bool p11_blocks_flow(const struct p11_work *w)
+bool p11_blocks_incremental(const struct p11_work *w)
 {
     switch (w->mechanism) {
         case CKM_AES_ECB:
-        case CKM_AES_CBC: return !w->each;
-        case CKM_AES_CBC_PAD: return !w->each && (w->kind == P11_ENCRYPT || w->plain_cbc);
+        case CKM_AES_CBC: return !w->always_authenticate;
+        case CKM_AES_CBC_PAD:
+            return !w->always_authenticate && (w->kind == P11_ENCRYPT || w->plain_cbc);
         default: return false;
     }
 }
@@ -28,7 +29,7 @@ static bool holds_back(const struct p11_work *w)
 
 bool p11_blocks_deferred(const struct p11_work *w)
 {
-    return holds_back(w) && !w->each && !w->plain_cbc;
+    return holds_back(w) && !w->always_authenticate && !w->plain_cbc;
 }
 
 size_t p11_blocks_ready(const struct p11_work *w, size_t size)
@@ -37,37 +38,38 @@ size_t p11_blocks_ready(const struct p11_work *w, size_t size)
     return (holds_back(w) && all > 0 ? all - 1 : all) / BLOCK * BLOCK;
 }
 
-bool p11_blocks_all_given(const struct p11_work *w)
+bool p11_blocks_drained(const struct p11_work *w)
 {
-    return p11_blocks_flow(w) && w->parts && w->data.size == 0 && w->mechanism != CKM_AES_CBC_PAD;
+    return p11_blocks_incremental(w) && w->parts && w->data.size == 0 &&
+           w->mechanism != CKM_AES_CBC_PAD;
 }
 
 /* Consumes `processed` bytes of w->data, whose output is in w->result, and sets the next CBC IV. */
-static CK_RV go_on(struct p11_work *w, size_t whole)
+static CK_RV advance(struct p11_work *w, size_t processed)
 {
     const uint8_t *cipher = w->kind == P11_ENCRYPT ? w->result.data : w->data.data;
-    if (w->result.size < whole) {
+    if (w->result.size < processed) {
         return CKR_DEVICE_ERROR;
     }
     if (w->mechanism != CKM_AES_ECB) {
-        memcpy(w->parameter.data, cipher + whole - BLOCK, BLOCK);
+        memcpy(w->parameter.data, cipher + processed - BLOCK, BLOCK);
     }
-    buf_consume(&w->data, whole);
+    buf_consume(&w->data, processed);
     return CKR_OK;
 }
 
 static CK_RV send(struct p11_session *s, struct p11_work *w, struct bytes data)
 {
-    const CK_MECHANISM_TYPE asked = w->mechanism;
-    w->mechanism = holds_back(w) ? CKM_AES_CBC : asked;
+    const CK_MECHANISM_TYPE requested = w->mechanism;
+    w->mechanism = holds_back(w) ? CKM_AES_CBC : requested;
     const CK_RV rv = p11_work_send(s, w, data);
-    w->mechanism = asked;
+    w->mechanism = requested;
     return rv;
 }
 
-static CK_RV take(struct p11_work *w, struct bytes *data, size_t most)
+static CK_RV buffer_input(struct p11_work *w, struct bytes *data, size_t max)
 {
-    const size_t size = data->size < most ? data->size : most;
+    const size_t size = data->size < max ? data->size : max;
     if (buf_append(&w->data, bytes_of(data->data, size), LIMIT_DATA) != ERR_OK) {
         return CKR_HOST_MEMORY;
     }
@@ -80,21 +82,21 @@ static CK_RV take(struct p11_work *w, struct bytes *data, size_t most)
  * block, which then needs a request of its own. */
 CK_RV p11_blocks_update(struct p11_session *s, struct p11_work *w, struct bytes data, CK_BYTE *out)
 {
-    const size_t waited = w->data.size;
+    const size_t buffered = w->data.size;
     CK_RV rv = CKR_OK;
     w->parts = true;
     while (rv == CKR_OK && (data.size > 0 || p11_blocks_ready(w, 0) > 0)) {
-        rv = take(w, &data, LIMIT_DATA - w->data.size);
-        const size_t whole = p11_blocks_ready(w, 0);
-        if (rv != CKR_OK || whole == 0) {
+        rv = buffer_input(w, &data, LIMIT_DATA - w->data.size);
+        const size_t ready = p11_blocks_ready(w, 0);
+        if (rv != CKR_OK || ready == 0) {
             return rv;
         }
-        rv = send(s, w, bytes_of(w->data.data, whole));
-        rv = rv == CKR_OK ? go_on(w, whole) : rv;
-        rv = rv == CKR_OK ? take(w, &data, waited) : rv;
+        rv = send(s, w, bytes_of(w->data.data, ready));
+        rv = rv == CKR_OK ? advance(w, ready) : rv;
+        rv = rv == CKR_OK ? buffer_input(w, &data, buffered) : rv;
         if (rv == CKR_OK) {
-            memcpy(out, w->result.data, whole); /* omits the padding block of CBC_PAD */
-            out += whole;
+            memcpy(out, w->result.data, ready); /* omits the padding block of CBC_PAD */
+            out += ready;
         }
     }
     return rv;
@@ -128,7 +130,7 @@ static CK_RV update_and_finish(struct p11_session *s, struct p11_work *w, struct
     }
     CK_RV rv = p11_blocks_update(s, w, data, at);
     all.size = ready;
-    if (rv == CKR_OK && !p11_blocks_all_given(w)) {
+    if (rv == CKR_OK && !p11_blocks_drained(w)) {
         rv = append_last(s, w, buf_bytes(&w->data), &all);
     }
     swap_result(w, &all);
@@ -166,7 +168,7 @@ static CK_RV decrypt_deferred(struct p11_session *s, struct p11_work *w, struct 
     return rv;
 }
 
-CK_RV p11_blocks_whole(struct p11_session *s, struct p11_work *w, struct bytes data)
+CK_RV p11_blocks_process_all(struct p11_session *s, struct p11_work *w, struct bytes data)
 {
     /* Data encrypted in one request must be decrypted in one, because an approval covers only one.
      * Members before 0.4.0 count the padding against the size limit and refuse, so fall back. */

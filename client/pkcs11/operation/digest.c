@@ -36,11 +36,11 @@ static void add(struct p11_digest *d, struct bytes chunk)
 
 /* Has a core hash `data` and then the value of `key`, if any. Finishes the digest unless out is
  * NULL. */
-static CK_RV ask(struct p11_session *s,
-                 const struct ringkeep_key *key,
-                 struct bytes data,
-                 uint8_t *out,
-                 size_t *size)
+static CK_RV digest_in_core(struct p11_session *s,
+                            const struct ringkeep_key *key,
+                            struct bytes data,
+                            uint8_t *out,
+                            size_t *size)
 {
     const struct p11_digest *d = &s->digest;
     const int error = ringkeep_digest(p11_client(), s->slot->info.keyring_id, d->mechanism, key,
@@ -48,11 +48,11 @@ static CK_RV ask(struct p11_session *s,
     return error == (int)ERR_POLICY ? CKR_KEY_INDIGESTIBLE : p11_session_rv(s, error);
 }
 
-static CK_RV take(struct p11_session *s, struct bytes chunk)
+static CK_RV update(struct p11_session *s, struct bytes chunk)
 {
     s->digest.parts = true;
     if (s->digest.sealed != NULL) {
-        return chunk.size == 0 ? CKR_OK : ask(s, NULL, chunk, NULL, NULL);
+        return chunk.size == 0 ? CKR_OK : digest_in_core(s, NULL, chunk, NULL, NULL);
     }
     add(&s->digest, chunk);
     return CKR_OK;
@@ -101,7 +101,7 @@ static CK_RV end(struct p11_session *s, struct bytes data, CK_BYTE_PTR out, CK_U
     }
     CK_RV rv = CKR_OK;
     if (d->sealed != NULL) {
-        rv = ask(s, NULL, data, out, &size);
+        rv = digest_in_core(s, NULL, data, out, &size);
     } else {
         digest_run_add(d->run, data);
         digest_run_end(d->run, out);
@@ -139,7 +139,7 @@ CK_RV p11_DigestUpdate(CK_SESSION_HANDLE session, CK_BYTE_PTR data, CK_ULONG siz
         p11_digest_reset(&s->digest);
         rv = CKR_ARGUMENTS_BAD;
     } else {
-        rv = take(s, bytes_of(data, size));
+        rv = update(s, bytes_of(data, size));
         if (rv != CKR_OK) {
             p11_digest_reset(&s->digest);
         }
@@ -148,7 +148,7 @@ CK_RV p11_DigestUpdate(CK_SESSION_HANDLE session, CK_BYTE_PTR data, CK_ULONG siz
 }
 
 /* Moves the digest to a core, which hashes the input so far and the key, and seals its state. */
-static CK_RV digest_there(struct p11_session *s, const struct p11_object *o)
+static CK_RV digest_key_in_core(struct p11_session *s, const struct p11_object *o)
 {
     struct p11_digest *d = &s->digest;
     const struct ringkeep_key key = p11_key_of(o);
@@ -160,7 +160,7 @@ static CK_RV digest_there(struct p11_session *s, const struct p11_object *o)
         before = buf_bytes(&d->seen);
         d->sealed = calloc(1, sizeof(*d->sealed));
     }
-    return d->sealed == NULL ? CKR_HOST_MEMORY : ask(s, &key, before, NULL, NULL);
+    return d->sealed == NULL ? CKR_HOST_MEMORY : digest_in_core(s, &key, before, NULL, NULL);
 }
 
 static bool is_secret_key(const struct p11_object *o)
@@ -176,17 +176,17 @@ static CK_RV digest_key(struct p11_session *s, CK_OBJECT_HANDLE key)
 {
     struct p11_object o = { 0 };
     P11_VALUE_SCOPED value = { 0 };
-    struct bytes reported = { 0 };
+    struct bytes revealed = { 0 };
     CK_RV rv = p11_object_get(s, key, &o);
     if (rv != CKR_OK || !is_secret_key(&o)) {
         p11_object_copy_drop(&o);
         return rv == CKR_OK || rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
     }
-    if (s->digest.sealed == NULL && p11_value_reported(s, &o, &value) &&
-        template_get(buf_bytes(&value.tlv), CKA_VALUE, &reported) == ERR_OK) {
-        digest_run_add(s->digest.run, reported);
+    if (s->digest.sealed == NULL && p11_value_reveal(s, &o, &value) &&
+        template_get(buf_bytes(&value.tlv), CKA_VALUE, &revealed) == ERR_OK) {
+        digest_run_add(s->digest.run, revealed);
     } else {
-        rv = digest_there(s, &o);
+        rv = digest_key_in_core(s, &o);
     }
     s->digest.parts = true;
     s->digest.unsaveable = true;
@@ -237,9 +237,9 @@ CK_RV p11_GetOperationState(CK_SESSION_HANDLE session, CK_BYTE_PTR state, CK_ULO
     CK_RV rv = size == NULL ? CKR_ARGUMENTS_BAD : saveable(s);
     if (rv == CKR_OK) {
         struct p11_digest *d = &s->digest;
-        const size_t whole = STATE_HEAD + d->seen.size;
-        rv = state != NULL && *size < whole ? CKR_BUFFER_TOO_SMALL : CKR_OK;
-        *size = whole;
+        const size_t total = STATE_HEAD + d->seen.size;
+        rv = state != NULL && *size < total ? CKR_BUFFER_TOO_SMALL : CKR_OK;
+        *size = total;
         if (state != NULL && rv == CKR_OK) {
             d->copied = true;
             memset(state, 0, STATE_HEAD);

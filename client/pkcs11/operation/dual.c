@@ -15,7 +15,7 @@ static CK_RV active(CK_SESSION_HANDLE session, enum p11_operation kind, bool dig
 static bool is_query(const CK_BYTE *out, CK_ULONG size, CK_ULONG_PTR out_size)
 {
     if (out == NULL && out_size != NULL) {
-        *out_size = size + P11_UPDATE_MORE;
+        *out_size = size + P11_UPDATE_OVERHEAD;
     }
     return out == NULL && out_size != NULL;
 }

@@ -40,7 +40,7 @@ static const struct {
 };
 #define ALIASES (sizeof(aliases) / sizeof(aliases[0]))
 
-CK_MECHANISM_TYPE p11_mechanism_own(CK_MECHANISM_TYPE type)
+CK_MECHANISM_TYPE p11_mechanism_canonical(CK_MECHANISM_TYPE type)
 {
     for (size_t i = 0; i < ALIASES; i++) {
         if (aliases[i].type == type) {
@@ -63,7 +63,7 @@ static const struct {
 
 static const struct p11_bounds nothing = { 0, 0 }, everything = { UINT64_MAX, UINT32_MAX };
 
-static CK_FLAGS left(const struct mechanism_row *row, struct p11_bounds b)
+static CK_FLAGS allowed_uses(const struct mechanism_row *row, struct p11_bounds b)
 {
     CK_FLAGS flags = policy_on(b.policies, POLICY_NON_FIPS) ? row->flags : row->approved;
     if ((mechanism_needs(row->number) & ~b.abilities) != 0) {
@@ -85,9 +85,9 @@ static bool is_curve(CK_KEY_TYPE type)
 bool p11_mechanism_info(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_MECHANISM_INFO *out)
 {
     enum digest_kind kind;
-    const struct mechanism_row *row = mechanism_find(p11_mechanism_own(type));
+    const struct mechanism_row *row = mechanism_find(p11_mechanism_canonical(type));
     if (row != NULL) {
-        const CK_FLAGS uses = left(row, bounds);
+        const CK_FLAGS uses = allowed_uses(row, bounds);
         /* pkcs11-tool --test skips signatures of mechanisms without CKF_HW. */
         *out = (CK_MECHANISM_INFO){ row->minimum, row->maximum, uses | CKF_HW };
         out->flags |=
@@ -105,12 +105,12 @@ bool p11_mechanism_info(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_MEC
     return true;
 }
 
-size_t p11_mechanism_list(struct p11_bounds bounds, CK_MECHANISM_TYPE out[P11_MECHANISMS_MOST])
+size_t p11_mechanism_list(struct p11_bounds bounds, CK_MECHANISM_TYPE out[P11_MAX_MECHANISMS])
 {
     size_t rows = 0, count = 0;
     CK_MECHANISM_INFO info;
     const struct mechanism_row *row = mechanism_rows(&rows);
-    for (size_t i = 0; i < rows + ALIASES + DIGESTS && count < P11_MECHANISMS_MOST; i++) {
+    for (size_t i = 0; i < rows + ALIASES + DIGESTS && count < P11_MAX_MECHANISMS; i++) {
         out[count] = i < rows             ? row[i].number
                      : i < rows + ALIASES ? aliases[i - rows].type
                                           : digests[i - rows - ALIASES].type;
@@ -121,7 +121,7 @@ size_t p11_mechanism_list(struct p11_bounds bounds, CK_MECHANISM_TYPE out[P11_ME
 
 /* Fetches the slot's policies and algorithms. Call with the lock, which is released meanwhile. On
  * failure, everything counts as allowed, since the core enforces the policies anyway. */
-static void ask(struct p11_slot *slot)
+static void fetch_bounds(struct p11_slot *slot)
 {
     struct ringkeep_policies reported = { .effective = { 0 } };
     struct policy_set effective;
@@ -141,12 +141,12 @@ static void ask(struct p11_slot *slot)
 struct p11_bounds p11_slot_bounds(struct p11_slot *slot)
 {
     if (!slot->policies_known) {
-        ask(slot);
+        fetch_bounds(slot);
     }
     return slot->bounds;
 }
 
-static bool serves(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_FLAGS use)
+static bool supports(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_FLAGS use)
 {
     CK_MECHANISM_INFO info;
     return p11_mechanism_info(type, bounds, &info) && (info.flags & use) != 0;
@@ -154,22 +154,22 @@ static bool serves(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_FLAGS us
 
 bool p11_mechanism_known(CK_MECHANISM_TYPE type)
 {
-    return serves(type, everything, ~(CK_FLAGS)0);
+    return supports(type, everything, ~(CK_FLAGS)0);
 }
 
 /* Call without the lock. Policies are fetched only for mechanisms that depend on them, and again
  * before a refusal in case they have changed. */
 bool p11_mechanism_allowed(struct p11_slot *slot, CK_MECHANISM_TYPE type, CK_FLAGS use)
 {
-    if (!serves(type, everything, use) || serves(type, nothing, use)) {
-        return serves(type, everything, use);
+    if (!supports(type, everything, use) || supports(type, nothing, use)) {
+        return supports(type, everything, use);
     }
     p11_lock();
     const bool known = slot->policies_known;
-    bool allowed = serves(type, p11_slot_bounds(slot), use);
+    bool allowed = supports(type, p11_slot_bounds(slot), use);
     if (!allowed && known) {
-        ask(slot);
-        allowed = serves(type, slot->bounds, use);
+        fetch_bounds(slot);
+        allowed = supports(type, slot->bounds, use);
     }
     p11_unlock();
     return allowed;

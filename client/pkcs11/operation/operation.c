@@ -79,8 +79,9 @@ static CK_RV take_parameter(const CK_MECHANISM *mechanism, struct bytes attribut
 {
     struct bytes name = { 0 };
     if (mechanism->mechanism != CKM_RINGKEEP_MODULE) {
-        return p11_attr_takes(attributes, mechanism->mechanism) ? p11_param_encode(mechanism, out)
-                                                                : CKR_MECHANISM_INVALID;
+        return p11_attr_allows_mechanism(attributes, mechanism->mechanism)
+                   ? p11_param_encode(mechanism, out)
+                   : CKR_MECHANISM_INVALID;
     }
     if (mechanism->ulParameterLen != 0) {
         return CKR_MECHANISM_PARAM_INVALID;
@@ -134,11 +135,12 @@ static CK_RV begin(struct p11_session *s,
             memcpy(&ccm, mechanism->pParameter, sizeof ccm); /* take_parameter checked its size */
             w->ccm_size = ccm.ulDataLen;
         }
-        w->plain_cbc = p11_attr_takes(buf_bytes(&o.attributes), CKM_AES_CBC);
+        w->plain_cbc = p11_attr_allows_mechanism(buf_bytes(&o.attributes), CKM_AES_CBC);
         memcpy(w->object_id, o.object_id, ID_SIZE);
         w->key = o.handle;
-        w->assigned = p11_attr_says(buf_bytes(&o.attributes), CKA_RINGKEEP_ASSIGNED, false);
-        w->each = p11_attr_says(buf_bytes(&o.attributes), CKA_ALWAYS_AUTHENTICATE, false);
+        w->assigned = p11_attr_bool(buf_bytes(&o.attributes), CKA_RINGKEEP_ASSIGNED, false);
+        w->always_authenticate =
+            p11_attr_bool(buf_bytes(&o.attributes), CKA_ALWAYS_AUTHENTICATE, false);
         w->authorized = o.authorized;
         memcpy(w->authorization, o.authorization, ID_SIZE);
         w->blob = o.blob;
@@ -228,21 +230,21 @@ static struct ringkeep_key key_of(const struct p11_work *w)
     return key;
 }
 
-static bool goes_on(const struct p11_work *w)
+static bool can_continue(const struct p11_work *w)
 {
     return (w->kind == P11_SIGN || w->kind == P11_VERIFY) && ringkeep_continues(w->mechanism);
 }
 
 /* Returns the maximum input of a single call to libringkeep. A CKA_ALWAYS_AUTHENTICATE key cannot
  * stream, because its authorization covers one request. */
-static size_t most_data(const struct p11_work *w)
+static size_t max_input(const struct p11_work *w)
 {
-    return (w->each ? mechanism_data_most : mechanism_stream_most)(w->mechanism,
-                                                                   w->kind == P11_DECRYPT);
+    return (w->always_authenticate ? mechanism_max_input
+                                   : mechanism_max_stream)(w->mechanism, w->kind == P11_DECRYPT);
 }
 
 /* Sends part of the input to a core, which returns a sealed state that any member can continue. */
-static CK_RV pass_on(struct p11_session *s, const struct p11_work *w, struct bytes data)
+static CK_RV send_part(struct p11_session *s, const struct p11_work *w, struct bytes data)
 {
     const struct ringkeep_key key = key_of(w);
     const int error = data.size == 0 ? 0
@@ -253,7 +255,7 @@ static CK_RV pass_on(struct p11_session *s, const struct p11_work *w, struct byt
 }
 
 /* Sends the buffered input and then `data` to a core. */
-static CK_RV pass_all_on(struct p11_session *s, struct p11_work *w, struct bytes data)
+static CK_RV flush_parts(struct p11_session *s, struct p11_work *w, struct bytes data)
 {
     if (w->sealed == NULL) {
         w->sealed = calloc(1, sizeof(*w->sealed));
@@ -261,9 +263,9 @@ static CK_RV pass_all_on(struct p11_session *s, struct p11_work *w, struct bytes
     if (w->sealed == NULL) {
         return CKR_HOST_MEMORY;
     }
-    const CK_RV rv = pass_on(s, w, buf_bytes(&w->data));
+    const CK_RV rv = send_part(s, w, buf_bytes(&w->data));
     buf_clear(&w->data);
-    return rv == CKR_OK ? pass_on(s, w, data) : rv;
+    return rv == CKR_OK ? send_part(s, w, data) : rv;
 }
 
 static int run_once(struct p11_session *s,
@@ -307,13 +309,13 @@ static int run(struct p11_session *s,
                size_t *size)
 {
     const struct timespec pause = { 0, PAUSE_MS * 1000000L };
-    const size_t room = *size;
+    const size_t capacity = *size;
     int error = run_once(s, w, data, signature, out, size);
     for (unsigned ms = 0;
-         error == (int)ERR_THROTTLED && w->kind == P11_DECRYPT && ms < LIMIT_GUESS_PATIENCE_MS;
+         error == (int)ERR_THROTTLED && w->kind == P11_DECRYPT && ms < LIMIT_THROTTLE_WAIT_MS;
          ms += PAUSE_MS) {
         (void)nanosleep(&pause, NULL);
-        *size = room;
+        *size = capacity;
         error = run_once(s, w, data, signature, out, size);
     }
     return error;
@@ -325,21 +327,21 @@ static CK_RV send(struct p11_session *s,
                   struct bytes signature)
 {
     const size_t bound = output_bound(w, data.size);
-    size_t room = bound;
+    size_t size = bound;
     uint8_t *out = NULL;
-    if (data.size > most_data(w)) {
-        const CK_RV rv = goes_on(w) ? pass_all_on(s, w, data) : CKR_DATA_LEN_RANGE;
+    if (data.size > max_input(w)) {
+        const CK_RV rv = can_continue(w) ? flush_parts(s, w, data) : CKR_DATA_LEN_RANGE;
         if (rv != CKR_OK) {
             return rv;
         }
         data = bytes_of(NULL, 0);
     }
     buf_clear(&w->result);
-    if (buf_reserve(&w->result, room + 1, LIMIT_DATA_STREAM + LIMIT_FRAME_CLIENT, &out) != ERR_OK) {
+    if (buf_reserve(&w->result, size + 1, LIMIT_DATA_STREAM + LIMIT_FRAME_CLIENT, &out) != ERR_OK) {
         return CKR_HOST_MEMORY;
     }
-    const int error = run(s, w, data, signature, out, &room);
-    return error == 0 ? take_result(w, room, bound) : use_rv(s, w, error);
+    const int error = run(s, w, data, signature, out, &size);
+    return error == 0 ? take_result(w, size, bound) : use_rv(s, w, error);
 }
 
 CK_RV p11_work_send(struct p11_session *s, struct p11_work *w, struct bytes data)
@@ -364,9 +366,9 @@ static CK_RV deliver(struct p11_work *w, CK_BYTE_PTR out, CK_ULONG_PTR out_size,
 
 /* Returns true if a large cipher result can be written straight to the application's buffer.
  * In-place operations are excluded, because a failure would destroy the input. */
-static bool goes_directly(const struct p11_work *w, struct bytes data, const CK_BYTE *out)
+static bool can_write_directly(const struct p11_work *w, struct bytes data, const CK_BYTE *out)
 {
-    return !w->finished && data.size > LIMIT_DATA + LIMIT_DATA_ADDED && data.size <= most_data(w) &&
+    return !w->finished && data.size > LIMIT_DATA + LIMIT_DATA_ADDED && data.size <= max_input(w) &&
            out != data.data;
 }
 
@@ -425,12 +427,12 @@ static CK_RV finish(struct p11_session *s,
         *keep = true;
         return CKR_BUFFER_TOO_SMALL;
     }
-    if (*out_size >= bound && goes_directly(w, data, out)) {
+    if (*out_size >= bound && can_write_directly(w, data, out)) {
         return send_directly(s, w, data, out, out_size);
     }
     if (!w->finished) {
-        CK_RV rv = data.size > LIMIT_DATA && (p11_blocks_flow(w) || p11_blocks_deferred(w))
-                       ? p11_blocks_whole(s, w, data)
+        CK_RV rv = data.size > LIMIT_DATA && (p11_blocks_incremental(w) || p11_blocks_deferred(w))
+                       ? p11_blocks_process_all(s, w, data)
                        : send(s, w, data, bytes_of(NULL, 0));
         if (rv != CKR_OK) {
             return rv;
@@ -460,7 +462,7 @@ CK_RV p11_work_end(CK_SESSION_HANDLE session,
         rv = CKR_OPERATION_ACTIVE;
         keep = true;
     } else {
-        if (!single && p11_blocks_all_given(w)) {
+        if (!single && p11_blocks_drained(w)) {
             buf_clear(&w->result);
             w->finished = true;
         }
@@ -474,11 +476,11 @@ CK_RV p11_work_end(CK_SESSION_HANDLE session,
 
 /* Checks a signature's length, and left-pads both halves of a short ECDSA signature for the core.
  * PKCS#11 allows short ones (2.40 Mechanisms, 2.3.1), and Java omits leading zeros. */
-static CK_RV whole_signature(const struct p11_work *w, struct bytes given, struct buf *out)
+static CK_RV pad_signature(const struct p11_work *w, struct bytes given, struct buf *out)
 {
     const size_t size = output_bound(w, 0), half = given.size / 2;
     uint8_t *at = NULL;
-    if (given.size == size || !p11_size_halves(w->mechanism) || given.size > size ||
+    if (given.size == size || !p11_is_ecdsa(w->mechanism) || given.size > size ||
         given.size % 2 != 0 || half == 0) {
         return given.size == size ? rv_from_err((int)buf_append(out, given, LIMIT_DATA))
                                   : CKR_SIGNATURE_LEN_RANGE;
@@ -505,7 +507,7 @@ static CK_RV verify_end(CK_SESSION_HANDLE session,
                         struct bytes data,
                         const struct bytes *signature)
 {
-    BUF_SCOPED whole = { 0 };
+    BUF_SCOPED padded = { 0 };
     P11_ENTER(s, session);
     CK_RV rv = CKR_OK;
     struct p11_work *w = &s->work[P11_VERIFY];
@@ -517,10 +519,10 @@ static CK_RV verify_end(CK_SESSION_HANDLE session,
     if (given.data == NULL || (data.data == NULL && data.size > 0)) {
         rv = CKR_ARGUMENTS_BAD;
     } else {
-        rv = whole_signature(w, given, &whole);
+        rv = pad_signature(w, given, &padded);
     }
     if (rv == CKR_OK) {
-        rv = send(s, w, single ? data : buf_bytes(&w->data), buf_bytes(&whole));
+        rv = send(s, w, single ? data : buf_bytes(&w->data), buf_bytes(&padded));
     }
     p11_work_reset(w);
     return rv;
@@ -534,11 +536,11 @@ static CK_RV collect(struct p11_session *s, struct p11_work *w, struct bytes dat
         return CKR_ARGUMENTS_BAD;
     }
     w->parts = true;
-    if (w->data.size + data.size > LIMIT_DATA && goes_on(w)) {
-        return pass_all_on(s, w, data);
+    if (w->data.size + data.size > LIMIT_DATA && can_continue(w)) {
+        return flush_parts(s, w, data);
     }
     const size_t limit =
-        p11_blocks_deferred(w) ? LIMIT_DATA_STREAM + LIMIT_DATA_ADDED : most_data(w);
+        p11_blocks_deferred(w) ? LIMIT_DATA_STREAM + LIMIT_DATA_ADDED : max_input(w);
     if (buf_append(&w->data, data, limit) != ERR_OK) {
         return CKR_DATA_LEN_RANGE;
     }
@@ -566,14 +568,14 @@ static CK_RV update(CK_SESSION_HANDLE session,
 
 /* Outputs complete blocks in incremental modes, and buffers the input otherwise. Sets *keep, and
  * consumes nothing, if the output buffer is too small. */
-static CK_RV take_in(struct p11_session *s,
-                     struct p11_work *w,
-                     struct bytes data,
-                     CK_BYTE *out,
-                     CK_ULONG_PTR out_size,
-                     bool *keep)
+static CK_RV cipher_update(struct p11_session *s,
+                           struct p11_work *w,
+                           struct bytes data,
+                           CK_BYTE *out,
+                           CK_ULONG_PTR out_size,
+                           bool *keep)
 {
-    const size_t ready = p11_blocks_flow(w) ? p11_blocks_ready(w, data.size) : 0;
+    const size_t ready = p11_blocks_incremental(w) ? p11_blocks_ready(w, data.size) : 0;
     if (data.data == NULL && data.size > 0) {
         return CKR_ARGUMENTS_BAD;
     }
@@ -583,7 +585,7 @@ static CK_RV take_in(struct p11_session *s,
         return CKR_BUFFER_TOO_SMALL;
     }
     *out_size = ready;
-    return p11_blocks_flow(w) ? p11_blocks_update(s, w, data, out) : collect(s, w, data);
+    return p11_blocks_incremental(w) ? p11_blocks_update(s, w, data, out) : collect(s, w, data);
 }
 
 /* A length query consumes no input. It returns a sufficient size rather than 0, for which an
@@ -601,9 +603,9 @@ static CK_RV update_crypt(CK_SESSION_HANDLE session,
     if (w->kind == P11_NONE) {
         rv = CKR_OPERATION_NOT_INITIALIZED;
     } else if (out == NULL && out_size != NULL) {
-        *out_size = data.size + P11_UPDATE_MORE;
+        *out_size = data.size + P11_UPDATE_OVERHEAD;
     } else {
-        rv = out_size == NULL ? CKR_ARGUMENTS_BAD : take_in(s, w, data, out, out_size, &keep);
+        rv = out_size == NULL ? CKR_ARGUMENTS_BAD : cipher_update(s, w, data, out, out_size, &keep);
         if (rv != CKR_OK && !keep) {
             p11_work_reset(w);
         }

@@ -24,16 +24,16 @@ static enum err take(const CK_MECHANISM *m, void *out, size_t size)
     return ERR_OK;
 }
 
-static enum err take_bytes(const void *data, CK_ULONG size, CK_ULONG most, struct bytes *out)
+static enum err take_bytes(const void *data, CK_ULONG size, CK_ULONG max, struct bytes *out)
 {
     *out = bytes_of(data, size);
-    return size <= most && (data != NULL || size == 0) ? ERR_OK : ERR_MECHANISM_PARAM;
+    return size <= max && (data != NULL || size == 0) ? ERR_OK : ERR_MECHANISM_PARAM;
 }
 
-static enum err take_number(CK_ULONG n, CK_ULONG least, CK_ULONG most, CK_ULONG step, uint32_t *out)
+static enum err take_number(CK_ULONG n, CK_ULONG min, CK_ULONG max, CK_ULONG step, uint32_t *out)
 {
     *out = (uint32_t)n;
-    return n >= least && n <= most && (n - least) % step == 0 ? ERR_OK : ERR_MECHANISM_PARAM;
+    return n >= min && n <= max && (n - min) % step == 0 ? ERR_OK : ERR_MECHANISM_PARAM;
 }
 
 /* -- parameters whose PKCS#11 structure has the same fields as the wire format -- */
@@ -41,10 +41,10 @@ static enum err take_number(CK_ULONG n, CK_ULONG least, CK_ULONG most, CK_ULONG 
 #define U64(field) CK_ULONG field;
 #define U32(field) CK_ULONG field;
 #define WITHIN(field, ...) CK_ULONG field;
-#define BYTES(field, most)                                                                         \
+#define BYTES(field, max)                                                                          \
     CK_BYTE_PTR field;                                                                             \
     CK_ULONG field##_size;
-#define COUNTED(field, most)                                                                       \
+#define COUNTED(field, max)                                                                        \
     CK_ULONG field##_size;                                                                         \
     CK_BYTE_PTR field;
 #define BLOCK(field) CK_BYTE field[BLOCK_SIZE];
@@ -59,7 +59,7 @@ static enum err take_number(CK_ULONG n, CK_ULONG least, CK_ULONG most, CK_ULONG 
 #define U64(field) p.field = given.field;
 #define U32(field) WITHIN(field, 0, UINT32_MAX, 1)
 #define WITHIN(field, ...) TRY(take_number(given.field, __VA_ARGS__, &p.field));
-#define BYTES(field, most) TRY(take_bytes(given.field, given.field##_size, most, &p.field));
+#define BYTES(field, max) TRY(take_bytes(given.field, given.field##_size, max, &p.field));
 #define COUNTED BYTES
 #define BLOCK(field) p.field = given.field;
 #define PARAMETER(form, fields)                                                                    \
@@ -89,9 +89,9 @@ static enum err encode_oaep(const CK_MECHANISM *m, struct buf *out)
     CK_RSA_PKCS_OAEP_PARAMS given;
     TRY(take(m, &given, sizeof(given)));
     /* OpenSSL's pkcs11 provider may leave both hash and MGF zero. Use the defaults of RFC 8017. */
-    const bool unreported = given.hashAlg == 0 && given.mgf == 0;
-    struct mechanism_oaep p = { unreported ? CKM_SHA_1 : given.hashAlg,
-                                unreported ? CKG_MGF1_SHA1 : given.mgf,
+    const bool unspecified = given.hashAlg == 0 && given.mgf == 0;
+    struct mechanism_oaep p = { unspecified ? CKM_SHA_1 : given.hashAlg,
+                                unspecified ? CKG_MGF1_SHA1 : given.mgf,
                                 { NULL, 0 } };
     TRY(take_bytes(given.pSourceData, given.ulSourceDataLen, LIMIT_PARAMETER, &p.label));
     return mechanism_oaep_append(out, &p);
@@ -287,15 +287,16 @@ static enum err (*const encoders[])(const CK_MECHANISM *m, struct buf *out) = {
 };
 
 /* ML-DSA and SLH-DSA may omit their parameter, which means hedged signing without a context. */
-static bool may_lack(const struct mechanism_row *row, const CK_MECHANISM *m)
+static bool is_omitted(const struct mechanism_row *row, const CK_MECHANISM *m)
 {
     return row->parameter == PARAMETER_signing && m->pParameter == NULL && m->ulParameterLen == 0;
 }
 
 CK_RV p11_param_encode(const CK_MECHANISM *m, struct buf *out)
 {
-    const struct mechanism_row *row = mechanism_find(p11_mechanism_own(m->mechanism));
-    const enum err e = row == NULL || may_lack(row, m) ? ERR_OK : encoders[row->parameter](m, out);
+    const struct mechanism_row *row = mechanism_find(p11_mechanism_canonical(m->mechanism));
+    const enum err e =
+        row == NULL || is_omitted(row, m) ? ERR_OK : encoders[row->parameter](m, out);
     if (e == ERR_MECHANISM_PARAM || (e == ERR_OK && out->size > LIMIT_PARAMETER)) {
         return CKR_MECHANISM_PARAM_INVALID; /* not rv_from_err: no libringkeep call failed */
     }
@@ -319,7 +320,7 @@ size_t p11_size_of_result(enum p11_operation kind,
                           size_t data_size)
 {
     const struct mechanism_row *row = mechanism_find(mechanism);
-    struct mechanism_size said = { 0 };
+    struct mechanism_size requested = { 0 };
     if (row == NULL || kind == P11_DECRYPT) {
         return data_size;
     }
@@ -327,7 +328,7 @@ size_t p11_size_of_result(enum p11_operation kind,
         case RESULT_HASH: return hash_row(row->hash)->size;
         case RESULT_BLOCK: return BLOCK_SIZE;
         case RESULT_PARAMETER:
-            return mechanism_size_parse(parameter, &said) == ERR_OK ? said.size : 0;
+            return mechanism_size_parse(parameter, &requested) == ERR_OK ? requested.size : 0;
         case RESULT_PADDED: return (data_size / BLOCK_SIZE + 1) * BLOCK_SIZE;
         case RESULT_TAGGED: return tagged_size(parameter, data_size);
         case RESULT_DATA: return data_size;
@@ -359,7 +360,7 @@ size_t p11_size_of_wrapped(CK_MECHANISM_TYPE mechanism, struct bytes by, struct 
     return modulus.size + (result == RESULT_KEY ? 0 : wrapped);
 }
 
-bool p11_size_halves(CK_MECHANISM_TYPE mechanism)
+bool p11_is_ecdsa(CK_MECHANISM_TYPE mechanism)
 {
     const struct mechanism_row *row = mechanism_find(mechanism);
     return row != NULL && row->result == RESULT_KEY && row->key_type[0] == CKK_EC;

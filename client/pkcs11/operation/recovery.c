@@ -57,11 +57,11 @@ static CK_RV recover(struct p11_session *s,
     return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
 }
 
-static CK_RV give(struct p11_session *s,
-                  const struct p11_work *w,
-                  struct bytes signature,
-                  CK_BYTE_PTR out,
-                  CK_ULONG_PTR out_size)
+static CK_RV recover_to_caller(struct p11_session *s,
+                               const struct p11_work *w,
+                               struct bytes signature,
+                               CK_BYTE_PTR out,
+                               CK_ULONG_PTR out_size)
 {
     uint8_t block[BLOCK];
     size_t size = 0;
@@ -95,7 +95,7 @@ CK_RV p11_VerifyRecover(CK_SESSION_HANDLE session,
         *out_size = w->output; /* an upper bound */
         keep = true;
     } else {
-        rv = give(s, w, bytes_of(signature, signature_size), out, out_size);
+        rv = recover_to_caller(s, w, bytes_of(signature, signature_size), out, out_size);
         keep = rv == CKR_BUFFER_TOO_SMALL;
     }
     if (!keep) {

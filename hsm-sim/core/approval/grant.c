@@ -208,7 +208,7 @@ static enum err advance(struct keymgr_call *call,
     }
     TRY(actions[head->action].describe(data, &details, g->scope));
     const size_t masking =
-        head->action == APPROVAL_TO_CLONE && !approval_names(g->ids.data) ? ID_SIZE : 0;
+        head->action == APPROVAL_TO_CLONE && !approval_id_is_set(g->ids.data) ? ID_SIZE : 0;
     if (masking > 0) {
         approval_text_line(&details, "Includes: the masking key, which opens all blobs");
     }

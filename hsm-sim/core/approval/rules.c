@@ -41,7 +41,7 @@ static enum err check_shares(struct keymgr_call *call, const struct approval_rul
         .smk_id = call->request->section[CORE_IN(APPROVAL_RULE, recovery_smk_id)],
     };
     TRY(recovery_public(k, current));
-    if (!approval_names(rule->recovery) || !keymgr_same_id(rule->recovery, current)) {
+    if (!approval_id_is_set(rule->recovery) || !keymgr_same_id(rule->recovery, current)) {
         return ERR_WRONG_KEY;
     }
     return keymgr_recovery_join(call, &shares, current, &key);
@@ -121,13 +121,13 @@ enum err keymgr_approval_rule(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    __attribute__((cleanup(record_wipe))) struct record home = { 0 };
+    __attribute__((cleanup(record_wipe))) struct record edited = { 0 };
     struct bytes encoded = q->section[CORE_IN(APPROVAL_RULE, rule)];
     const bool by_shares = q->section[CORE_IN(APPROVAL_RULE, envelope)].size > 0;
     struct approval_rule rule, old = { 0 };
     uint8_t recovery[32];
-    TRY(keymgr_home_edit(k, q->section[CORE_IN(APPROVAL_RULE, cluster_record)], &home));
-    TRY(keymgr_admin_own(k, q->handle));
+    TRY(keymgr_cluster_record_edit(k, q->section[CORE_IN(APPROVAL_RULE, cluster_record)], &edited));
+    TRY(keymgr_admin_undelegated(k, q->handle));
     TRY(approval_rule_next(&encoded, &rule));
     if (encoded.size != 0 || (by_shares && rule.count > 0)) {
         return ERR_MALFORMED;
@@ -135,18 +135,18 @@ enum err keymgr_approval_rule(struct keymgr_call *call, struct keymgr_out *out)
     approval_rule_resolve(&rule);
     TRY(recovery_public(k, recovery));
     memcpy(rule.recovery, recovery, sizeof rule.recovery);
-    rule.version = home.version + 1;
-    TRY(edit(&home.annex, &rule, &old));
+    rule.version = edited.version + 1;
+    TRY(edit(&edited.annex, &rule, &old));
     TRY(by_shares ? check_shares(call, &old) : require_quorum(call, &rule));
     TRY(audit_change(call, &rule, by_shares));
-    return keymgr_home_give(k, &home, out);
+    return keymgr_cluster_record_reply(k, &edited, out);
 }
 
 enum err keymgr_approval_rules(struct keymgr_call *call, struct keymgr_out *out)
 {
     bool newer = false;
-    TRY(keymgr_home_see(call->k, call->request->section[CORE_IN(APPROVAL_RULES, cluster_record)],
-                        &newer));
+    TRY(keymgr_cluster_record_see(
+        call->k, call->request->section[CORE_IN(APPROVAL_RULES, cluster_record)], &newer));
     const struct bytes rules = approval_rules(call->k);
     keymgr_out_put(out, rules.data, rules.size);
     return recovery_public(call->k, keymgr_out_space(out, 32));
@@ -163,7 +163,7 @@ enum err keymgr_approval_guards(struct keymgr_call *call, struct keymgr_out *out
         const struct approval_target *t = &rule.target;
         TRY(approval_rule_next(&list, &rule));
         if ((t->operation == APPROVAL_KEY || t->operation == APPROVAL_CLONE) &&
-            (!approval_names(t->keyring_id) ||
+            (!approval_id_is_set(t->keyring_id) ||
              keymgr_same_id(t->keyring_id, session->ticket.keyring_id))) {
             size += approval_rule_encode(&rule, rules + size);
         }

@@ -36,7 +36,7 @@ struct audit_log {
 
 /* -- the file --------------------------------------------------------------------------------- */
 
-static enum err move(int fd, bool writes, uint8_t *data, size_t size, uint64_t at)
+static enum err transfer(int fd, bool writes, uint8_t *data, size_t size, uint64_t at)
 {
     while (size > 0) {
         const ssize_t n =
@@ -54,13 +54,13 @@ static enum err move(int fd, bool writes, uint8_t *data, size_t size, uint64_t a
 }
 
 /* Reads or writes text at a log offset, wrapping around the end of the ring. */
-static enum err move_text(
+static enum err transfer_text(
     const struct audit_log *l, bool writes, uint8_t *data, size_t size, uint64_t offset)
 {
     const uint64_t at = offset % l->size;
     const size_t first = size < l->size - at ? size : (size_t)(l->size - at);
-    TRY(move(l->fd, writes, data, first, AUDIT_SLOTS + at));
-    return move(l->fd, writes, data + first, size - first, AUDIT_SLOTS);
+    TRY(transfer(l->fd, writes, data, first, AUDIT_SLOTS + at));
+    return transfer(l->fd, writes, data + first, size - first, AUDIT_SLOTS);
 }
 
 static enum err sync_file(const struct audit_log *l)
@@ -74,7 +74,7 @@ static enum err put_slot(struct audit_log *l)
     uint8_t sealed[AUDIT_SLOT];
     l->slot.sequence++;
     TRY(audit_slot_seal(&l->slot, l->mtk, sealed));
-    return move(l->fd, true, sealed, sizeof sealed, (l->slot.sequence & 1) * AUDIT_SLOT);
+    return transfer(l->fd, true, sealed, sizeof sealed, (l->slot.sequence & 1) * AUDIT_SLOT);
 }
 
 static enum err store_slot(struct audit_log *l)
@@ -84,7 +84,7 @@ static enum err store_slot(struct audit_log *l)
 }
 
 /* Returns true if the slot's last batch is completely on disk. */
-static bool batch_is_whole(const struct audit_log *l, const struct audit_slot *s)
+static bool batch_is_complete(const struct audit_log *l, const struct audit_slot *s)
 {
     static uint8_t text[BATCH];
     uint8_t hash[DIGEST_SIZE];
@@ -92,7 +92,7 @@ static bool batch_is_whole(const struct audit_log *l, const struct audit_slot *s
         return true;
     }
     if (s->last_size > sizeof text || s->last_size > s->to ||
-        move_text(l, false, text, s->last_size, s->to - s->last_size) != ERR_OK) {
+        transfer_text(l, false, text, s->last_size, s->to - s->last_size) != ERR_OK) {
         return false;
     }
     const struct bytes chunk = bytes_of(text, s->last_size);
@@ -105,33 +105,33 @@ static enum err load(struct audit_log *l)
 {
     uint8_t sealed[AUDIT_SLOT];
     unsigned empty = 0;
-    struct secret room = { 0 };
-    TRY(secret_alloc(&room, sizeof(struct audit_slot)));
-    struct audit_slot *s = (void *)room.data;
+    struct secret buffer = { 0 };
+    TRY(secret_alloc(&buffer, sizeof(struct audit_slot)));
+    struct audit_slot *s = (void *)buffer.data;
     enum err e = ERR_OK;
     for (unsigned i = 0; i < 2 && e == ERR_OK; i++) {
-        e = move(l->fd, false, sealed, sizeof sealed, (uint64_t)i * AUDIT_SLOT);
+        e = transfer(l->fd, false, sealed, sizeof sealed, (uint64_t)i * AUDIT_SLOT);
         empty += e == ERR_OK && bytes_all_zero(bytes_of(sealed, sizeof sealed)) ? 1 : 0;
         if (e == ERR_OK && audit_slot_open(sealed, l->mtk, s) == ERR_OK &&
-            s->sequence > l->slot.sequence && batch_is_whole(l, s)) {
+            s->sequence > l->slot.sequence && batch_is_complete(l, s)) {
             l->slot = *s;
         }
     }
-    secret_drop(&room);
+    secret_drop(&buffer);
     TRY(e);
     return l->slot.sequence > 0 ? ERR_OK : empty == 2 ? ERR_NOTFOUND : ERR_CORRUPT;
 }
 
 /* Allocates the entire file at once, so that a full disk cannot affect it later. */
-static enum err take_space(struct audit_log *l, size_t size)
+static enum err allocate_file(struct audit_log *l, size_t size)
 {
     l->size = size;
-    const off_t whole = (off_t)(AUDIT_SLOTS + size);
-    const int code = posix_fallocate(l->fd, 0, whole);
+    const off_t file_size = (off_t)(AUDIT_SLOTS + size);
+    const int code = posix_fallocate(l->fd, 0, file_size);
     if (code != 0) {
         return syserr_code(code, "allocate core/audit");
     }
-    return ftruncate(l->fd, whole) == 0 ? ERR_OK : syserr("truncate core/audit");
+    return ftruncate(l->fd, file_size) == 0 ? ERR_OK : syserr("truncate core/audit");
 }
 
 /* Applies a new ring size, but only if the ring holds no unreleased text. */
@@ -144,13 +144,13 @@ static enum err resize(struct audit_log *l, size_t size)
     l->slot.last_size = 0;
     TRY(store_slot(l));
     TRY(store_slot(l));
-    TRY(take_space(l, size));
+    TRY(allocate_file(l, size));
     return sync_file(l);
 }
 
 static enum err clear_file(struct audit_log *l, size_t size)
 {
-    return ftruncate(l->fd, 0) == 0 ? take_space(l, size) : syserr("truncate core/audit");
+    return ftruncate(l->fd, 0) == 0 ? allocate_file(l, size) : syserr("truncate core/audit");
 }
 
 static enum err open_file(struct audit_log *l, size_t size)
@@ -220,7 +220,7 @@ void audit_log_close(struct audit_log *l)
 
 /* -- batches ----------------------------------------------------------------------------------- */
 
-static uint64_t used_of(const struct audit_log *l)
+static uint64_t used_bytes(const struct audit_log *l)
 {
     return l->slot.to - l->slot.from + l->used + (uint64_t)l->reserved * LIMIT_AUDIT_LINE;
 }
@@ -228,10 +228,10 @@ static uint64_t used_of(const struct audit_log *l)
 /* Checks for space for one more line and the seal after it. */
 static bool has_space(const struct audit_log *l, uint64_t size)
 {
-    return used_of(l) + (size_t)3 * LIMIT_AUDIT_LINE <= size;
+    return used_bytes(l) + (size_t)3 * LIMIT_AUDIT_LINE <= size;
 }
 
-bool audit_log_has_room(const struct audit_log *l, enum audit_priority priority)
+bool audit_log_has_space(const struct audit_log *l, enum audit_priority priority)
 {
     switch (priority) {
         case AUDIT_ORDINARY: return has_space(l, l->size - l->size / RESERVE);
@@ -243,7 +243,7 @@ bool audit_log_has_room(const struct audit_log *l, enum audit_priority priority)
 
 bool audit_log_is_full(const struct audit_log *l)
 {
-    return !audit_log_has_room(l, AUDIT_ORDINARY);
+    return !audit_log_has_space(l, AUDIT_ORDINARY);
 }
 
 void audit_log_reserve(struct audit_log *l, unsigned records)
@@ -262,8 +262,8 @@ static void fill_seal(struct audit_log *l, bool mark, uint64_t now_s, struct aud
     memcpy(s->log, slot->log, ID_SIZE);
     audit_tree_root(&slot->tree, s->root);
     s->mark = mark;
-    s->shorts = mark ? slot->tree.used : l->waiting;
-    for (unsigned i = 0; i < s->shorts; i++) {
+    s->hash_count = mark ? slot->tree.used : l->waiting;
+    for (unsigned i = 0; i < s->hash_count; i++) {
         memcpy(mark ? s->peak[i] : s->short_hash[i], mark ? slot->tree.node[i] : l->hash[i],
                mark ? AUDIT_HASH : AUDIT_SHORT);
     }
@@ -300,7 +300,7 @@ static enum err write_batch(struct audit_log *l, bool mark, uint64_t now_s)
     struct audit_slot *slot = &l->slot;
     TRY(sign_batch(l, mark, now_s));
     const struct bytes text = bytes_of(l->batch, l->used);
-    TRY(move_text(l, true, l->batch, l->used, slot->to));
+    TRY(transfer_text(l, true, l->batch, l->used, slot->to));
     digest_sha256(&text, 1, slot->last_hash);
     slot->last_size = (uint32_t)l->used;
     slot->to += l->used;
@@ -310,7 +310,7 @@ static enum err write_batch(struct audit_log *l, bool mark, uint64_t now_s)
     return store_slot(l);
 }
 
-bool audit_log_waits(const struct audit_log *l)
+bool audit_log_has_pending(const struct audit_log *l)
 {
     return l->waiting > 0;
 }
@@ -353,7 +353,7 @@ static enum audit_priority priority_of(const struct audit_record *r)
 
 enum err audit_log_add(struct audit_log *l, const struct audit_record *r)
 {
-    if (!audit_log_has_room(l, priority_of(r))) {
+    if (!audit_log_has_space(l, priority_of(r))) {
         l->slot.lost += r->times > 1 ? r->times : 1;
         return ERR_OK;
     }
@@ -396,13 +396,13 @@ enum err audit_log_settle(struct audit_log *l)
 
 /* Starting and configuring a log */
 
-bool audit_log_is_of(const struct audit_log *l, const uint8_t core[ID_SIZE])
+bool audit_log_belongs_to(const struct audit_log *l, const uint8_t core[ID_SIZE])
 {
     return l->slot.sequence > 0 &&
            bytes_equal(bytes_of(l->slot.core, ID_SIZE), bytes_of(core, ID_SIZE));
 }
 
-void audit_log_signs(struct audit_log *l, const uint8_t identity[32])
+void audit_log_set_identity(struct audit_log *l, const uint8_t identity[32])
 {
     l->identity = identity;
 }
@@ -417,7 +417,7 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
                                  .choice = s->sequence > 0 ? s->choice : AUDIT_INITIAL };
     uint64_t at = 0;
     assert(l->waiting == 0);
-    if (audit_log_is_of(l, core)) {
+    if (audit_log_belongs_to(l, core)) {
         before.stores_shared = s->stores_shared;
         before.shared = s->shared;
     } else {
@@ -436,12 +436,12 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
     return audit_log_mark(l, now_s, &at);
 }
 
-unsigned audit_log_choice(const struct audit_log *l)
+unsigned audit_log_classes(const struct audit_log *l)
 {
     return l->slot.choice | AUDIT_LOGMANAGE;
 }
 
-void audit_log_choose(struct audit_log *l, unsigned choice)
+void audit_log_set_classes(struct audit_log *l, unsigned choice)
 {
     l->slot.choice = choice;
 }
@@ -451,7 +451,7 @@ const struct audit_shared *audit_log_shared(const struct audit_log *l)
     return &l->slot.shared;
 }
 
-enum err audit_log_share(struct audit_log *l, const struct audit_shared *shared)
+enum err audit_log_set_shared(struct audit_log *l, const struct audit_shared *shared)
 {
     assert(l->waiting == 0);
     l->slot.shared = *shared;
@@ -471,9 +471,9 @@ enum err audit_log_read(const struct audit_log *l, uint64_t offset, uint8_t *out
     if (offset < l->slot.from || offset > l->slot.to) {
         return ERR_NOTFOUND;
     }
-    const uint64_t there = l->slot.to - offset;
-    *size = there < *size ? (size_t)there : *size;
-    return move_text(l, false, out, *size, offset);
+    const uint64_t available = l->slot.to - offset;
+    *size = available < *size ? (size_t)available : *size;
+    return transfer_text(l, false, out, *size, offset);
 }
 
 enum err audit_log_release(struct audit_log *l, uint64_t offset)
@@ -524,7 +524,7 @@ static enum err read_seal(const struct audit_log *l, uint8_t line[LIMIT_AUDIT_LI
     if (tail == 0) {
         return ERR_BUSY; /* no seal is readable until the next batch is written */
     }
-    TRY(move_text(l, false, text, tail, s->to - tail));
+    TRY(transfer_text(l, false, text, tail, s->to - tail));
     const uint8_t *end = text + tail - 1;
     const uint8_t *before = memrchr(text, '\n', (size_t)(end - text));
     const uint8_t *begin = before == NULL ? text : before + 1;
@@ -554,7 +554,7 @@ enum err audit_log_head(struct audit_log *l,
     return store_slot(l);
 }
 
-void audit_log_signed_heartbeat(const struct audit_log *l, uint8_t out[AUDIT_HASH])
+void audit_log_head_hash(const struct audit_log *l, uint8_t out[AUDIT_HASH])
 {
     audit_head_hash(l->slot.sealed, l->slot.root, out);
 }
@@ -562,7 +562,7 @@ void audit_log_signed_heartbeat(const struct audit_log *l, uint8_t out[AUDIT_HAS
 void audit_log_status(const struct audit_log *l, struct audit_status *out)
 {
     const struct audit_slot *s = &l->slot;
-    *out = (struct audit_status){ .choice = audit_log_choice(l),
+    *out = (struct audit_status){ .choice = audit_log_classes(l),
                                   .full = audit_log_is_full(l),
                                   .size = l->size,
                                   .from = s->from,

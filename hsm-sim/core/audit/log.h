@@ -24,20 +24,20 @@ void audit_log_close(struct audit_log *l); /* wipes its keys; accepts NULL */
 /* Checks the file without changing it. ERR_CORRUPT as above. */
 enum err audit_log_check(int fd, const uint8_t mtk[32]) MUST_USE;
 /* False if no log has been started, or if it belongs to another core. */
-bool audit_log_is_of(const struct audit_log *l, const uint8_t core[ID_SIZE]);
+bool audit_log_belongs_to(const struct audit_log *l, const uint8_t core[ID_SIZE]);
 /* Sets the core's signing key, which stays borrowed. */
-void audit_log_signs(struct audit_log *l, const uint8_t identity[32]);
+void audit_log_set_identity(struct audit_log *l, const uint8_t identity[32]);
 /* Starts a new log, durable on return. Unreleased text of the previous log stays readable. */
 enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint64_t now_s) MUST_USE;
 
-unsigned audit_log_choice(const struct audit_log *l);
-void audit_log_choose(struct audit_log *l, unsigned choice); /* stored by the next commit */
+unsigned audit_log_classes(const struct audit_log *l);
+void audit_log_set_classes(struct audit_log *l, unsigned choice); /* stored by the next commit */
 const struct audit_shared *audit_log_shared(const struct audit_log *l);
 /* Replaces the cluster-wide settings; no record may be pending. They stay in memory until
  * audit_log_allow_shared, because earlier releases cannot read the slot format that holds them. */
-enum err audit_log_share(struct audit_log *l, const struct audit_shared *shared) MUST_USE;
+enum err audit_log_set_shared(struct audit_log *l, const struct audit_shared *shared) MUST_USE;
 void audit_log_allow_shared(struct audit_log *l);
-bool audit_log_has_room(const struct audit_log *l, enum audit_priority priority);
+bool audit_log_has_space(const struct audit_log *l, enum audit_priority priority);
 /* Sets the total number of records, each with its own seal, for which space is reserved. */
 void audit_log_reserve(struct audit_log *l, unsigned records);
 /* True if the remaining space is reserved for logins and the log's own records. */
@@ -45,7 +45,7 @@ bool audit_log_is_full(const struct audit_log *l);
 /* Adds a record to the next commit, and commits if the batch is full. A record that does not fit is
  * counted as lost, and the loss is recorded once there is space. ERR_IO, ERR_CRYPTO. */
 enum err audit_log_add(struct audit_log *l, const struct audit_record *r) MUST_USE;
-bool audit_log_waits(const struct audit_log *l);
+bool audit_log_has_pending(const struct audit_log *l);
 enum err audit_log_commit(struct audit_log *l, uint64_t now_s) MUST_USE;
 /* Writes a seal without records, at which a reader can start, and returns its offset in *at.
  * ERR_AUDIT_FULL. */
@@ -76,7 +76,7 @@ enum err audit_log_head(struct audit_log *l,
                         size_t *line_size,
                         struct audit_tree *since) MUST_USE;
 /* H(count, root) of the last seal; zero before there is one. */
-void audit_log_signed_heartbeat(const struct audit_log *l, uint8_t out[AUDIT_HASH]);
+void audit_log_head_hash(const struct audit_log *l, uint8_t out[AUDIT_HASH]);
 void audit_log_status(const struct audit_log *l, struct audit_status *out);
 
 #endif

@@ -79,7 +79,7 @@ static void put(struct line *l, const char *format, ...)
 }
 
 /* Returns the length of the UTF-8 sequence at the start of b, or 0 if it is invalid. */
-static size_t sequence_at(struct bytes b)
+static size_t utf8_sequence_size(struct bytes b)
 {
     const uint8_t first = b.data[0];
     const size_t size = first < 0x80                    ? 1
@@ -102,11 +102,11 @@ static size_t sequence_at(struct bytes b)
 }
 
 /* Appends untrusted text as a JSON field, escaped so that it cannot forge fields or records. */
-static void put_ssh_users(struct line *l, const char *name, struct bytes b)
+static void put_escaped(struct line *l, const char *name, struct bytes b)
 {
     put(l, ",\"%s\":\"", name);
     while (b.size > 0) {
-        const size_t size = sequence_at(b);
+        const size_t size = utf8_sequence_size(b);
         const uint8_t c = b.data[0];
         if (size == 0) {
             put(l, "\\ufffd");
@@ -132,36 +132,37 @@ static void put_id(struct line *l, const char *name, struct bytes id)
 
 static void put_address(struct line *l, const uint8_t address[16])
 {
-    static const uint8_t four[12] = { [10] = 0xff, [11] = 0xff };
+    static const uint8_t ipv4_prefix[12] = { [10] = 0xff, [11] = 0xff };
     char text[INET6_ADDRSTRLEN];
-    const bool is_four = bytes_equal(bytes_of(address, sizeof four), bytes_of(four, sizeof four));
+    const bool is_ipv4 = bytes_equal(bytes_of(address, sizeof ipv4_prefix),
+                                     bytes_of(ipv4_prefix, sizeof ipv4_prefix));
     if (!bytes_all_zero(bytes_of(address, 16)) &&
-        inet_ntop(is_four ? AF_INET : AF_INET6, address + (is_four ? sizeof four : 0), text,
+        inet_ntop(is_ipv4 ? AF_INET : AF_INET6, address + (is_ipv4 ? sizeof ipv4_prefix : 0), text,
                   sizeof text) != NULL) {
         put(l, ",\"from\":\"%s\"", text);
     }
 }
 
-static const char *word_of(unsigned class)
+static const char *class_name(unsigned class)
 {
     size_t count = 0;
-    const struct audit_word *words = audit_words(&count);
+    const struct audit_class_row *words = audit_class_rows(&count);
     for (size_t i = 0; i < count; i++) {
         if (words[i].bit == class) {
-            return words[i].word;
+            return words[i].name;
         }
     }
     return "other";
 }
 
-static void put_who(struct line *l, const struct audit_record *r)
+static void put_caller(struct line *l, const struct audit_record *r)
 {
     if (r->role != ROLE_PUBLIC && role_name(r->role) != NULL) {
         put(l, ",\"role\":\"%s\"", role_name(r->role));
     }
     if (r->account[0] != 0) {
-        put_ssh_users(l, "account",
-                      bytes_of(r->account, strnlen((const char *)r->account, LIMIT_ACCOUNT)));
+        put_escaped(l, "account",
+                    bytes_of(r->account, strnlen((const char *)r->account, LIMIT_ACCOUNT)));
     }
     put_id(l, "client", bytes_of(r->client, sizeof r->client));
     put_address(l, r->address);
@@ -173,8 +174,8 @@ size_t audit_record_line(const struct audit_record *r, uint64_t number, char out
     char time[24];
     audit_time_text(r->time_s, time);
     put(&l, "{\"n\":%llu,\"time\":\"%s\",\"class\":\"%s\",\"what\":\"%s\",\"result\":\"%s\"",
-        (unsigned long long)number, time, word_of(r->class), r->what, err_name(r->result));
-    put_who(&l, r);
+        (unsigned long long)number, time, class_name(r->class), r->what, err_name(r->result));
+    put_caller(&l, r);
     put_id(&l, "keyring", bytes_of(r->keyring, ID_SIZE));
     put_id(&l, "object", bytes_of(r->object, ID_SIZE));
     if (r->mechanism != 0) {
@@ -187,7 +188,7 @@ size_t audit_record_line(const struct audit_record *r, uint64_t number, char out
         put(&l, ",\"op\":\"%016llx\"", (unsigned long long)r->operation);
     }
     if (r->note_size > 0) {
-        put_ssh_users(&l, "note", bytes_of(r->note, r->note_size));
+        put_escaped(&l, "note", bytes_of(r->note, r->note_size));
     }
     put(&l, "}");
     return l.used;

@@ -18,7 +18,7 @@ static uint64_t mix(uint64_t sum, const uint8_t *data, size_t size)
     return sum;
 }
 
-static uint64_t sum_of(const struct audit_use *u)
+static uint64_t hash_use(const struct audit_use *u)
 {
     uint64_t sum =
         (uint64_t)u->command << 48 ^ (uint64_t)u->role << 40 ^ (uint64_t)u->first << 32 ^ u->result;
@@ -29,7 +29,7 @@ static uint64_t sum_of(const struct audit_use *u)
 }
 
 /* Hashes role, object and client. Tickets are bound to a client, so it stands for the login. */
-uint64_t audit_first_sum(const struct audit_use *u)
+uint64_t audit_first_use_hash(const struct audit_use *u)
 {
     const uint64_t sum = mix((uint64_t)u->role + 1, u->object, ID_SIZE);
     return mix(sum, u->client, sizeof u->client) | 1;
@@ -49,7 +49,10 @@ static bool is_same(const struct audit_use *a, const struct audit_use *b)
            same(a->object, b->object, ID_SIZE);
 }
 
-static bool holds(const struct audit_uses *u, unsigned i, uint64_t sum, const struct audit_use *use)
+static bool row_matches(const struct audit_uses *u,
+                        unsigned i,
+                        uint64_t sum,
+                        const struct audit_use *use)
 {
     return i < u->count && u->sum[i] == sum && is_same(&u->row[i], use);
 }
@@ -70,10 +73,10 @@ enum err audit_uses_add(struct audit_uses *u, const struct audit_use *use)
         memset(one.object, 0, ID_SIZE);
         one.mechanism = 0;
     }
-    const uint64_t sum = sum_of(&one);
+    const uint64_t sum = hash_use(&one);
     unsigned i = u->latest;
-    if (!holds(u, i, sum, &one)) {
-        for (i = 0; i < u->count && !holds(u, i, sum, &one);) {
+    if (!row_matches(u, i, sum, &one)) {
+        for (i = 0; i < u->count && !row_matches(u, i, sum, &one);) {
             i++;
         }
     }

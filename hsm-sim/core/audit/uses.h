@@ -22,7 +22,7 @@ enum audit_report { AUDIT_REPORT_HOLDS = 1, AUDIT_REPORT_EVENTS = 2 };
 /* Size of the cache of which client has used which key. A new entry may evict an old one, whose
  * next use is then reported as a first use again; a duplicate is better than an omission. */
 #define AUDIT_FIRSTS 16384u
-uint64_t audit_first_sum(const struct audit_use *use); /* key for that cache; never 0 */
+uint64_t audit_first_use_hash(const struct audit_use *use); /* key for that cache; never 0 */
 
 struct audit_uses {
     unsigned count, latest;

@@ -12,19 +12,21 @@
 #include "sks/domain.h"
 #include "sks/masking.h"
 
-static enum err see(struct keymgr *k, struct bytes sealed, struct ca_rotation *out)
+static enum err load_rotation(struct keymgr *k, struct bytes sealed, struct ca_rotation *out)
 {
     bool newer = false;
-    TRY(keymgr_home_see(k, sealed, &newer));
+    TRY(keymgr_cluster_record_see(k, sealed, &newer));
     TRY(keymgr_ticket_keys_settle(k));
     return keymgr_rotation(k, out);
 }
 
-static enum err give(struct keymgr *k, const struct ca_rotation *r, struct keymgr_out *out)
+static enum err output_rotation(struct keymgr *k,
+                                const struct ca_rotation *r,
+                                struct keymgr_out *out)
 {
-    __attribute__((cleanup(record_wipe))) struct record home = k->state.home;
-    TRY(annex_put(&home.annex, ANNEX_CA, bytes_of(r, sizeof *r)));
-    return keymgr_home_give(k, &home, out);
+    __attribute__((cleanup(record_wipe))) struct record cluster_record = k->state.cluster_record;
+    TRY(annex_put(&cluster_record.annex, ANNEX_CA, bytes_of(r, sizeof *r)));
+    return keymgr_cluster_record_reply(k, &cluster_record, out);
 }
 
 enum err keymgr_ca_start(struct keymgr_call *call, struct keymgr_out *out)
@@ -33,15 +35,15 @@ enum err keymgr_ca_start(struct keymgr_call *call, struct keymgr_out *out)
     const struct core_request *q = call->request;
     CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
     (void)out;
-    TRY(see(k, q->section[CORE_IN(CA_START, cluster_record)], &r));
+    TRY(load_rotation(k, q->section[CORE_IN(CA_START, cluster_record)], &r));
     TRY(keymgr_clock_check(k));
     if (q->number == CA_FOR_CAUSE) {
-        TRY(keymgr_admin_own(k, q->handle));
+        TRY(keymgr_admin_undelegated(k, q->handle));
     } else if (q->number != CA_OVERLAP || r.phase != CA_IDLE) {
         return ERR_WRONG_STATE;
     }
     k->rotation.handle = q->handle;
-    k->rotation.version = k->state.home.version;
+    k->rotation.version = k->state.cluster_record.version;
     k->rotation.phase = (uint8_t)q->number;
     return ERR_OK;
 }
@@ -66,7 +68,7 @@ enum err keymgr_ca_record(struct keymgr_call *call, struct keymgr_out *out)
     const struct core_request *q = call->request;
     CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
     TRY(keymgr_section(q, CORE_IN(CA_RECORD, keys), 2 * sizeof r.key[0]));
-    if (k->rotation.handle != q->handle || k->rotation.version != k->state.home.version) {
+    if (k->rotation.handle != q->handle || k->rotation.version != k->state.cluster_record.version) {
         return keymgr_refuse(k, "rollover", "no rotation of the CA was authorized", ERR_REFUSED);
     }
     k->rotation.handle = 0;
@@ -82,18 +84,18 @@ enum err keymgr_ca_record(struct keymgr_call *call, struct keymgr_out *out)
     TRY(crypt_random(r.salt, sizeof r.salt));
     TRY(name_ticket_keys(k, &r));
     out->number = r.phase;
-    return give(k, &r, out);
+    return output_rotation(k, &r, out);
 }
 
 enum err keymgr_ca_end(struct keymgr_call *call, struct keymgr_out *out)
 {
     CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
-    TRY(see(call->k, call->request->section[CORE_IN(CA_END, cluster_record)], &r));
+    TRY(load_rotation(call->k, call->request->section[CORE_IN(CA_END, cluster_record)], &r));
     if (r.phase == CA_IDLE) {
         return ERR_WRONG_STATE;
     }
     r.phase = CA_IDLE;
-    return give(call->k, &r, out);
+    return output_rotation(call->k, &r, out);
 }
 
 static uint64_t old_passwords(const struct ca_rotation *r, const struct record *record)
@@ -116,12 +118,12 @@ enum err keymgr_ca_exposed(struct keymgr_call *call, struct keymgr_out *out)
     struct ca_exposure x;
     uint8_t labels[LIMIT_DOMAINS][LIMIT_LABEL] = { { 0 } };
     size_t count = 0;
-    TRY(see(call->k, in[CORE_IN(CA_EXPOSED, cluster_record)], &r));
+    TRY(load_rotation(call->k, in[CORE_IN(CA_EXPOSED, cluster_record)], &r));
     if (r.for_cause == 0) {
         return ERR_WRONG_STATE;
     }
     if (in[CORE_IN(CA_EXPOSED, record)].size == 0) {
-        out->number = old_passwords(&r, &call->k->state.home);
+        out->number = old_passwords(&r, &call->k->state.cluster_record);
         return ERR_OK;
     }
     TRY(keymgr_record_open(call->k, in[CORE_IN(CA_EXPOSED, record)], &record));

@@ -85,19 +85,19 @@ enum err fastkey_rsa_unpad_type2(const struct key_info *key,
 /* fastkey_rsa_generate writes at most FASTKEY_RSA_MATERIAL bytes of private key material. It calls
  * should_continue for each prime candidate and test round (tenths of a second apart at 8192 bits),
  * and fails with ERR_TIMEOUT if that returns false. Any thread. */
-struct fastkey_patience {
-    bool (*go_on)(void *arg);
+struct fastkey_progress {
+    bool (*should_continue)(void *arg);
     void *arg;
 };
 enum err fastkey_rsa_generate(unsigned bits,
                               uint64_t e,
-                              const struct fastkey_patience *patience,
+                              const struct fastkey_progress *progress,
                               uint8_t *out) MUST_USE;
 /* Validates an imported private key: n = pq has exactly `bits` bits and passes the public check,
  * the primes are far apart, e is odd and at least 65537, d is large, and the CRT values match.
  * Fails with ERR_ATTRIBUTE, or ERR_TIMEOUT if the optional `progress` cancels it. */
 enum err fastkey_rsa_check(const struct key_info *key,
-                           const struct fastkey_patience *patience) MUST_USE;
+                           const struct fastkey_progress *progress) MUST_USE;
 /* Returns ERR_ATTRIBUTE if a modulus is even, has small factors, or has the ROCA weakness
  * (CVE-2017-15361). */
 enum err fastkey_rsa_check_public(struct bytes n) MUST_USE;
@@ -114,11 +114,11 @@ void fastkey_digest_wipe(struct fastkey_digest *d);
 enum err fastkey_digest_begin(struct fastkey_digest *d, size_t size) MUST_USE;
 enum err fastkey_digest_add(struct fastkey_digest *d, struct bytes data) MUST_USE;
 enum err fastkey_digest_end(struct fastkey_digest *d, uint8_t *out) MUST_USE;
-void fastkey_digest_take(struct fastkey_digest *d, uint8_t out[FASTKEY_DIGEST_STATE]);
+void fastkey_digest_export(struct fastkey_digest *d, uint8_t out[FASTKEY_DIGEST_STATE]);
 /* ERR_BAD_CONTENT for a state that no input could produce. */
-enum err fastkey_digest_put(struct fastkey_digest *d,
-                            size_t size,
-                            const uint8_t state[FASTKEY_DIGEST_STATE]) MUST_USE;
+enum err fastkey_digest_import(struct fastkey_digest *d,
+                               size_t size,
+                               const uint8_t state[FASTKEY_DIGEST_STATE]) MUST_USE;
 
 /* -- EC --------------------------------------------------------------------- */
 #define FASTKEY_EC_PRIVATE 66u
@@ -247,13 +247,13 @@ enum err fastkey_pqc_verify(struct fastkey_pqc *f,
 enum err fastkey_pqc_encapsulate(struct fastkey_pqc *f,
                                  const struct pqc_row *row,
                                  struct bytes public,
-                                 uint8_t *sent,
+                                 uint8_t *ciphertext,
                                  uint8_t secret[PQC_SECRET]) MUST_USE;
 /* A ciphertext of the wrong size gives ERR_DATA_LENGTH; a foreign one gives an unrelated secret. */
 enum err fastkey_pqc_decapsulate(struct fastkey_pqc *f,
                                  const struct pqc_row *row,
                                  struct bytes private,
-                                 struct bytes sent,
+                                 struct bytes ciphertext,
                                  uint8_t secret[PQC_SECRET]) MUST_USE;
 
 #endif

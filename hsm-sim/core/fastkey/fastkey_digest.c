@@ -128,7 +128,7 @@ FAMILY(sha512, sha512, SHA512)
 static const struct row {
     size_t size;
     unsigned block, words;
-    uint64_t most; /* largest value of a hash word */
+    uint64_t word_max; /* largest value of a hash word */
     bool (*begin)(struct fastkey_digest *d);
     bool (*add)(struct fastkey_digest *d, struct bytes b);
     bool (*end)(struct fastkey_digest *d, uint8_t *out);
@@ -191,7 +191,7 @@ enum err fastkey_digest_end(struct fastkey_digest *d, uint8_t *out)
 
 /* -- exporting and importing the state -- */
 
-void fastkey_digest_take(struct fastkey_digest *d, uint8_t out[FASTKEY_DIGEST_STATE])
+void fastkey_digest_export(struct fastkey_digest *d, uint8_t out[FASTKEY_DIGEST_STATE])
 {
     struct view v = { 0 };
     assert(d->row != NULL);
@@ -211,7 +211,7 @@ void fastkey_digest_take(struct fastkey_digest *d, uint8_t out[FASTKEY_DIGEST_ST
 static bool words_fit(const struct row *row, const struct view *v)
 {
     for (unsigned i = 0; i < WORDS; i++) {
-        if (v->word[i] > (i < row->words ? row->most : 0)) {
+        if (v->word[i] > (i < row->words ? row->word_max : 0)) {
             return false;
         }
     }
@@ -219,18 +219,18 @@ static bool words_fit(const struct row *row, const struct view *v)
 }
 
 /* Checks that an imported state is consistent, with all unused bytes zero. */
-static bool state_fits(const struct row *row, const struct view *v, const uint8_t *state)
+static bool state_is_valid(const struct row *row, const struct view *v, const uint8_t *state)
 {
-    const bool whole =
+    const bool count_matches =
         v->bits[0] % 8 == 0 && v->waiting < row->block && v->bits[0] / 8 % row->block == v->waiting;
     const bool narrow = row->block == 128 || v->bits[1] == 0;
-    return whole && narrow && words_fit(row, v) && bytes_all_zero(bytes_of(state + 2, 6)) &&
+    return count_matches && narrow && words_fit(row, v) && bytes_all_zero(bytes_of(state + 2, 6)) &&
            bytes_all_zero(bytes_of(state + AT_BLOCK + v->waiting, 128u - v->waiting));
 }
 
-enum err fastkey_digest_put(struct fastkey_digest *d,
-                            size_t size,
-                            const uint8_t state[FASTKEY_DIGEST_STATE])
+enum err fastkey_digest_import(struct fastkey_digest *d,
+                               size_t size,
+                               const uint8_t state[FASTKEY_DIGEST_STATE])
 {
     struct view v = { .waiting = state[AT_WAITING],
                       .bits = { get_u64(state + AT_BITS), get_u64(state + AT_BITS + 8) } };
@@ -238,16 +238,16 @@ enum err fastkey_digest_put(struct fastkey_digest *d,
     for (size_t i = 0; i < WORDS; i++) {
         v.word[i] = get_u64(state + AT_WORDS + 8 * i);
     }
-    if (state[0] != size || v.waiting >= d->row->block || !state_fits(d->row, &v, state)) {
+    if (state[0] != size || v.waiting >= d->row->block || !state_is_valid(d->row, &v, state)) {
         bytes_wipe(&v, sizeof v);
         fastkey_digest_wipe(d);
         return ERR_BAD_CONTENT;
     }
     d->row->put(d, &v);
-    struct view there = { 0 };
-    d->row->see(d, &there);
-    memcpy(there.block, state + AT_BLOCK, v.waiting);
+    struct view loaded = { 0 };
+    d->row->see(d, &loaded);
+    memcpy(loaded.block, state + AT_BLOCK, v.waiting);
     bytes_wipe(&v, sizeof v);
-    bytes_wipe(&there, sizeof there);
+    bytes_wipe(&loaded, sizeof loaded);
     return ERR_OK;
 }

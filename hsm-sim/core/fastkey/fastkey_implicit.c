@@ -19,17 +19,17 @@
 #define PREFIX 2u    /* the leading bytes 00 02 */
 #define MAC 32u
 
-struct room {
+struct scratch {
     uint8_t kdk[MAC];
-    uint8_t made_up[FASTKEY_RSA_BYTES];
+    uint8_t synthetic[FASTKEY_RSA_BYTES];
     uint8_t lengths[2 * LENGTHS];
     uint8_t mixed[FASTKEY_RSA_BYTES];
 };
-static void wipe_room(struct room *r)
+static void wipe_scratch(struct scratch *r)
 {
     bytes_wipe(r, sizeof *r);
 }
-#define ROOM_SCOPED __attribute__((cleanup(wipe_room))) struct room
+#define SCRATCH_SCOPED __attribute__((cleanup(wipe_scratch))) struct scratch
 
 /* Keeps the compiler from turning the masks below (all ones or zero) into branches. */
 static uint32_t barrier(uint32_t a)
@@ -88,15 +88,15 @@ static enum err prf(const uint8_t kdk[MAC], struct bytes label, uint8_t *out, si
 }
 
 /* Returns the last candidate length below the limit, in constant time. */
-static uint32_t made_up_size(const uint8_t lengths[2 * LENGTHS], uint32_t most)
+static uint32_t synthetic_size(const uint8_t lengths[2 * LENGTHS], uint32_t limit)
 {
-    uint32_t mask = most, size = 0;
+    uint32_t mask = limit, size = 0;
     for (unsigned shift = 1; shift < 16; shift *= 2) {
         mask |= mask >> shift;
     }
     for (unsigned i = 0; i < 2 * LENGTHS; i += 2) {
         uint32_t candidate = ((uint32_t)lengths[i] << 8 | lengths[i + 1]) & mask;
-        size = choose(is_below(candidate, most), candidate, size);
+        size = choose(is_below(candidate, limit), candidate, size);
     }
     return size;
 }
@@ -119,18 +119,18 @@ static uint32_t find_message(const uint8_t *em, uint32_t k, uint32_t *start)
 enum err fastkey_rsa_unpad_type2(
     const struct key_info *key, const uint8_t *in, const uint8_t *em, uint8_t *out, size_t *size)
 {
-    ROOM_SCOPED r;
+    SCRATCH_SCOPED r;
     size_t k = (key->bits + 7u) / 8u;
     uint32_t good, start;
     assert(key->class == SEAL_CLASS_PRIVATE && k <= FASTKEY_RSA_BYTES);
     TRY(make_kdk(key, in, k, r.kdk));
-    TRY(prf(r.kdk, bytes_of_text("message"), r.made_up, k));
+    TRY(prf(r.kdk, bytes_of_text("message"), r.synthetic, k));
     TRY(prf(r.kdk, bytes_of_text("length"), r.lengths, sizeof r.lengths));
     good = find_message(em, (uint32_t)k, &start);
     start =
-        choose(good, start, (uint32_t)k - made_up_size(r.lengths, (uint32_t)k - PREFIX - PS_MIN));
+        choose(good, start, (uint32_t)k - synthetic_size(r.lengths, (uint32_t)k - PREFIX - PS_MIN));
     for (size_t i = 0; i < k; i++) {
-        r.mixed[i] = (uint8_t)choose(good, em[i], r.made_up[i]);
+        r.mixed[i] = (uint8_t)choose(good, em[i], r.synthetic[i]);
     }
     *size = k - start; /* the length is public from here on */
     memcpy(out, r.mixed + start, *size);

@@ -262,19 +262,19 @@ enum err fastkey_pqc_verify(struct fastkey_pqc *f,
 enum err fastkey_pqc_encapsulate(struct fastkey_pqc *f,
                                  const struct pqc_row *row,
                                  struct bytes public,
-                                 uint8_t *sent,
+                                 uint8_t *ciphertext,
                                  uint8_t secret[PQC_SECRET])
 {
     PKEY_SCOPED *key = NULL;
     PKEY_CTX_SCOPED *ctx = NULL;
-    size_t sent_size = row->result_size, size = PQC_SECRET;
+    size_t ciphertext_size = row->result_size, size = PQC_SECRET;
     TRY(key_from(f, row, false, public, &key));
     TRY(crypt_stir(NULL, CRYPT_FOR_KEYS));
     TRY(crypt_stir(NULL, CRYPT_FOR_PADDING));
     ctx = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
     return ctx != NULL && EVP_PKEY_encapsulate_init(ctx, NULL) == 1 &&
-                   EVP_PKEY_encapsulate(ctx, sent, &sent_size, secret, &size) == 1 &&
-                   sent_size == row->result_size && size == PQC_SECRET
+                   EVP_PKEY_encapsulate(ctx, ciphertext, &ciphertext_size, secret, &size) == 1 &&
+                   ciphertext_size == row->result_size && size == PQC_SECRET
                ? ERR_OK
                : ERR_CRYPTO;
 }
@@ -282,19 +282,20 @@ enum err fastkey_pqc_encapsulate(struct fastkey_pqc *f,
 enum err fastkey_pqc_decapsulate(struct fastkey_pqc *f,
                                  const struct pqc_row *row,
                                  struct bytes private,
-                                 struct bytes sent,
+                                 struct bytes ciphertext,
                                  uint8_t secret[PQC_SECRET])
 {
     PKEY_SCOPED *key = NULL;
     PKEY_CTX_SCOPED *ctx = NULL;
     size_t size = PQC_SECRET;
-    if (sent.size != row->result_size) {
+    if (ciphertext.size != row->result_size) {
         return ERR_DATA_LENGTH;
     }
     TRY(key_from(f, row, true, private, &key));
     ctx = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
     return ctx != NULL && EVP_PKEY_decapsulate_init(ctx, NULL) == 1 &&
-                   EVP_PKEY_decapsulate(ctx, secret, &size, sent.data, sent.size) == 1 &&
+                   EVP_PKEY_decapsulate(ctx, secret, &size, ciphertext.data, ciphertext.size) ==
+                       1 &&
                    size == PQC_SECRET
                ? ERR_OK
                : ERR_CRYPTO;

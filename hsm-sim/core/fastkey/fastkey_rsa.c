@@ -242,17 +242,17 @@ static bool put_material(const RSA *rsa, size_t k, uint8_t *at)
            put(RSA_get0_dmq1(rsa), h, &at) && put(RSA_get0_iqmp(rsa), h, &at);
 }
 
-struct asking {
-    const struct fastkey_patience *patience;
+struct progress_state {
+    const struct fastkey_progress *progress;
     bool ended;
 };
 
 static int on_candidate(int what, int number, BN_GENCB *cb)
 {
-    struct asking *a = BN_GENCB_get_arg(cb);
+    struct progress_state *a = BN_GENCB_get_arg(cb);
     (void)what;
     (void)number;
-    a->ended = a->ended || !a->patience->go_on(a->patience->arg);
+    a->ended = a->ended || !a->progress->should_continue(a->progress->arg);
     return a->ended ? 0 : 1;
 }
 
@@ -264,22 +264,22 @@ static void free_gencb(BN_GENCB **cb)
 
 enum err fastkey_rsa_generate(unsigned bits,
                               uint64_t e,
-                              const struct fastkey_patience *patience,
+                              const struct fastkey_progress *progress,
                               uint8_t *out)
 {
     FASTKEY_RSA_SCOPED *rsa = RSA_new();
     BN_SCOPED *exponent = BN_new();
     GENCB_SCOPED *cb = BN_GENCB_new();
-    struct asking asking = { patience, false };
+    struct progress_state state = { progress, false };
     assert(bits >= FASTKEY_RSA_MIN && bits <= FASTKEY_RSA_MAX);
     if (rsa == NULL || exponent == NULL || cb == NULL || BN_set_word(exponent, e) != 1) {
         return ERR_CRYPTO;
     }
     TRY(crypt_stir(NULL, CRYPT_FOR_KEYS));
-    BN_GENCB_set(cb, on_candidate, &asking);
+    BN_GENCB_set(cb, on_candidate, &state);
     if (RSA_generate_key_ex(rsa, (int)bits, exponent, cb) != 1 ||
         !put_material(rsa, (bits + 7u) / 8u, out)) {
-        return asking.ended ? ERR_TIMEOUT : ERR_CRYPTO;
+        return state.ended ? ERR_TIMEOUT : ERR_CRYPTO;
     }
     return ERR_OK;
 }
@@ -289,10 +289,10 @@ enum err fastkey_rsa_check_public(struct bytes n)
     /* Primes modulo which 65537 generates only a small subgroup (Nemec et al., CCS 2017). A modulus
      * of the vulnerable form is in that subgroup for all of them; any other with probability
      * 2^-27. */
-    static const unsigned reporting[] = { 11, 13, 17,  19,  37,  53,  61,  71, 73,
-                                          79, 97, 103, 107, 109, 127, 151, 157 };
+    static const unsigned roca_primes[] = { 11, 13, 17,  19,  37,  53,  61,  71, 73,
+                                            79, 97, 103, 107, 109, 127, 151, 157 };
     BN_SCOPED *bn = BN_bin2bn(n.data, (int)n.size, NULL);
-    bool marked = true;
+    bool vulnerable = true;
     if (bn == NULL || !BN_is_odd(bn)) {
         return ERR_ATTRIBUTE;
     }
@@ -301,16 +301,16 @@ enum err fastkey_rsa_check_public(struct bytes n)
             return ERR_ATTRIBUTE;
         }
     }
-    for (size_t i = 0; i < sizeof reporting / sizeof reporting[0]; i++) {
-        unsigned rest = (unsigned)BN_mod_word(bn, reporting[i]), power = 1;
+    for (size_t i = 0; i < sizeof roca_primes / sizeof roca_primes[0]; i++) {
+        unsigned rest = (unsigned)BN_mod_word(bn, roca_primes[i]), power = 1;
         bool inside = false;
         do {
             inside |= power == rest;
-            power = power * (65537u % reporting[i]) % reporting[i];
+            power = power * (65537u % roca_primes[i]) % roca_primes[i];
         } while (power != 1);
-        marked &= inside;
+        vulnerable &= inside;
     }
-    return marked ? ERR_ATTRIBUTE : ERR_OK;
+    return vulnerable ? ERR_ATTRIBUTE : ERR_OK;
 }
 
 /* FIPS 186-5, A.1.1 and A.1.3: |p - q| > 2^(bits/2 - 100), d > 2^(bits/2). */
@@ -323,20 +323,20 @@ static bool numbers_are_far(const RSA *rsa, unsigned bits)
            BN_num_bits(RSA_get0_e(rsa)) > 16;
 }
 
-enum err fastkey_rsa_check(const struct key_info *key, const struct fastkey_patience *patience)
+enum err fastkey_rsa_check(const struct key_info *key, const struct fastkey_progress *progress)
 {
     FASTKEY_RSA_SCOPED *rsa = NULL;
     GENCB_SCOPED *cb = BN_GENCB_new();
-    struct asking asking = { patience, false };
+    struct progress_state state = { progress, false };
     if (cb == NULL) {
         return ERR_NOMEM;
     }
-    BN_GENCB_set(cb, on_candidate, &asking);
+    BN_GENCB_set(cb, on_candidate, &state);
     TRY(fastkey_rsa_check_public(bytes_of(key->material.data, (key->bits + 7u) / 8u)));
     if (load(key, true, &rsa) != ERR_OK || RSA_bits(rsa) != (int)key->bits ||
         !numbers_are_far(rsa, key->bits) ||
-        RSA_check_key_ex(rsa, patience != NULL ? cb : NULL) != 1) {
-        return asking.ended ? ERR_TIMEOUT : ERR_ATTRIBUTE;
+        RSA_check_key_ex(rsa, progress != NULL ? cb : NULL) != 1) {
+        return state.ended ? ERR_TIMEOUT : ERR_ATTRIBUTE;
     }
     return ERR_OK;
 }

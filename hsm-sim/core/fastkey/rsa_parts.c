@@ -181,13 +181,13 @@ static enum err find_rest(struct parts *x)
 enum err mech_rsa_complete(uint8_t *material, size_t k)
 {
     PARTS_SCOPED x = { 0 };
-    bool whole = true;
+    bool complete = true;
     TRY(load(&x, material, k));
     for (unsigned i = 0; i < PARTS; i++) {
-        whole &= !is_missing(&x, i);
+        complete &= !is_missing(&x, i);
     }
-    if (whole || is_missing(&x, N)) {
-        return whole ? ERR_OK : ERR_ATTRIBUTE;
+    if (complete || is_missing(&x, N)) {
+        return complete ? ERR_OK : ERR_ATTRIBUTE;
     }
     if (is_missing(&x, E) && BN_set_word(x.part[E], E_USUAL) != 1) {
         return ERR_CRYPTO;
@@ -204,12 +204,12 @@ enum err mech_rsa_complete(uint8_t *material, size_t k)
 enum err mech_rsa_validate(unsigned bits,
                            uint8_t *material,
                            size_t size,
-                           const struct fastkey_patience *patience)
+                           const struct fastkey_progress *progress)
 {
     const struct key_info key = { .class = SEAL_CLASS_PRIVATE,
                                   .type = SEAL_KEY_RSA,
                                   .bits = (uint16_t)bits,
                                   .material = bytes_of(material, size) };
     TRY(mech_rsa_complete(material, (bits + 7u) / 8u));
-    return fastkey_rsa_check(&key, patience);
+    return fastkey_rsa_check(&key, progress);
 }

@@ -45,7 +45,7 @@ enum err keymgr_audit_release(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_handle *auditor = NULL;
     (void)out;
     TRY(log_of(call->k, &log));
-    if ((audit_log_choice(log) & AUDIT_HOLD) != 0) {
+    if ((audit_log_classes(log) & AUDIT_HOLD) != 0) {
         TRY(keymgr_admin(call->k, call->request->handle, RECORD_AUDITOR, &auditor));
     }
     TRY(keymgr_events_commit(call->k)); /* the slot written next also counts pending records */
@@ -75,7 +75,7 @@ enum err keymgr_audit_choose(struct keymgr_call *call, struct keymgr_out *out)
     if ((call->request->number & ~(uint64_t)AUDIT_CHOICES) != 0) {
         return ERR_MALFORMED;
     }
-    audit_log_choose(log, (unsigned)call->request->number);
+    audit_log_set_classes(log, (unsigned)call->request->number);
     audit_choice_text((unsigned)call->request->number, text);
     r->note_size = strlen(text);
     memcpy(r->note, text, r->note_size);
@@ -104,7 +104,7 @@ enum err keymgr_audit_note(struct keymgr_call *call, struct keymgr_out *out)
     if (s.to - s.from > s.size / 2) {
         return ERR_AUDIT_FULL;
     }
-    return keymgr_events_share(k, &call->act->record);
+    return keymgr_events_rate_limit(k, &call->act->record);
 }
 
 /* Copies an optional id of exactly `size` bytes. An absent id becomes zeros. */

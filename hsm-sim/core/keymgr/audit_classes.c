@@ -25,7 +25,7 @@ enum err keymgr_audit_classes_issue(struct keymgr_call *call, struct keymgr_out 
     }
     const uint64_t own = audit_log_shared(k->acts.log)->generation;
     uint8_t *setting = keymgr_out_space(out, AUDIT_SETTING);
-    put_u32(setting, audit_log_choice(k->acts.log));
+    put_u32(setting, audit_log_classes(k->acts.log));
     put_u64(setting + AUDIT_SETTING_GENERATION, (own > current ? own : current) + 1);
     memcpy(setting + AUDIT_SETTING_ISSUER, k->state.core_id, ID_SIZE);
     TRY(class_tags_put(k, setting, AUDIT_SETTING_AUDITOR_TAG));
@@ -36,7 +36,7 @@ enum err keymgr_audit_classes_issue(struct keymgr_call *call, struct keymgr_out 
 static unsigned classes_to_apply(const struct keymgr *k, struct bytes setting)
 {
     const unsigned wanted = audit_setting_classes(setting) & AUDIT_CHOICES;
-    const unsigned own = audit_log_choice(k->acts.log);
+    const unsigned own = audit_log_classes(k->acts.log);
     const uint8_t *key = audit_log_shared(k->acts.log)->auditor_key;
     if (k->state.auditor.role == 0) {
         return wanted & ~(unsigned)AUDIT_HOLD;
@@ -55,17 +55,17 @@ static enum err apply_classes(struct keymgr *k, struct bytes setting)
                               .what = in_full ? "cluster's audit classes applied"
                                               : "cluster's audit classes applied in part",
                               .time_s = keymgr_now_s(k) };
-    if (in_full && classes == audit_log_choice(k->acts.log)) {
+    if (in_full && classes == audit_log_classes(k->acts.log)) {
         return ERR_OK;
     }
     audit_choice_text(classes, text);
     r.note_size = strlen(text);
     memcpy(r.note, text, r.note_size);
     memcpy(r.object, setting.data + AUDIT_SETTING_ISSUER, ID_SIZE);
-    if (!audit_log_has_room(k->acts.log, AUDIT_RECOVERY)) {
+    if (!audit_log_has_space(k->acts.log, AUDIT_RECOVERY)) {
         TRY(keymgr_act_may(k, AUDIT_MANAGE));
     }
-    audit_log_choose(k->acts.log, classes);
+    audit_log_set_classes(k->acts.log, classes);
     keymgr_note(k, "audit", r.what, ERR_OK);
     return keymgr_events_add(k, &r);
 }
@@ -90,7 +90,7 @@ enum err keymgr_audit_classes_seen(struct keymgr_call *call, struct keymgr_out *
     struct audit_shared shared = *audit_log_shared(k->acts.log);
     shared.generation = out->number;
     audit_log_allow_shared(k->acts.log); /* a setting proves that the cluster version allows it */
-    const enum err e = audit_log_share(k->acts.log, &shared);
+    const enum err e = audit_log_set_shared(k->acts.log, &shared);
     bytes_wipe(&shared, sizeof shared);
     return keymgr_events_written(k, e);
 }

@@ -32,7 +32,7 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
         .scrypt_waiting = k->scrypt_waiting,
         .isolated = k->isolated,
         .locked = k->locked,
-        .policies = keymgr_policies_number(k),
+        .policies = keymgr_policies_hash(k),
         .unhealthy = k->unhealthy,
         .suite = (uint8_t)keymgr_suite(k),
         .clock_ahead_s = keymgr_clock_ahead_s(k),
@@ -44,8 +44,9 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
     memcpy(s.smk_id, k->smk_id, ID_SIZE);
     if (keymgr_state_membership(&k->state, &membership) == ERR_OK) {
         s.membership_version = membership.version;
-        s.backup_suite =
-            s.suite != SUITE_CLASSICAL ? keymgr_suite_of_backups(&k->state.home, &membership) : 0;
+        s.backup_suite = s.suite != SUITE_CLASSICAL
+                             ? keymgr_suite_of_backups(&k->state.cluster_record, &membership)
+                             : 0;
     }
     tamper_put_status(k, &s);
     core_status_encode(&s, keymgr_out_space(out, CORE_STATUS_SIZE));
@@ -67,12 +68,13 @@ enum err keymgr_zeroize(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const bool factory = call->request->number == KEYMGR_FACTORY_RESET;
-    const char *word = factory ? KEYMGR_FACTORY_CONFIRM : KEYMGR_ZEROIZE_CONFIRM;
+    const char *confirmation_code = factory ? KEYMGR_FACTORY_CONFIRM : KEYMGR_ZEROIZE_CONFIRM;
     (void)out;
     if (call->request->number > KEYMGR_FACTORY_RESET) {
         return ERR_MALFORMED;
     }
-    if (!bytes_equal(call->request->section[CORE_IN(ZEROIZE, confirmation)], bytes_of_text(word))) {
+    if (!bytes_equal(call->request->section[CORE_IN(ZEROIZE, confirmation)],
+                     bytes_of_text(confirmation_code))) {
         return ERR_CONFIRM;
     }
     keymgr_note(k, "zeroize", factory ? "factory reset by the HSM SO" : "zeroized by the HSM SO",
@@ -91,10 +93,10 @@ static const keymgr_handler handlers[CORE_COMMAND_NUMBERS] = {
 #undef COMMAND
 };
 
-static enum err check_state(const struct keymgr *k, enum core_state least)
+static enum err check_state(const struct keymgr *k, enum core_state required)
 {
     const enum core_state state = keymgr_state_now(k);
-    if (state >= least) {
+    if (state >= required) {
         return ERR_OK;
     }
     if (state == CORE_UNINITIALISED) {
@@ -111,7 +113,7 @@ static enum err may_be_recorded(const struct keymgr *k, unsigned command)
     return stops ? keymgr_act_may(k, act->class) : ERR_OK;
 }
 
-static enum err walk(struct keymgr_call *call, bool internal, struct keymgr_out *out)
+static enum err check_and_dispatch(struct keymgr_call *call, bool internal, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const struct core_command_row *row = core_command_find(call->request->command);
@@ -153,10 +155,10 @@ void keymgr_answer(struct keymgr *k,
     k->noted = false;
     keymgr_act_begin(k, request, &act);
     ped_call_begin(k, request);
-    const enum err e = walk(&call, internal, &out);
+    const enum err e = check_and_dispatch(&call, internal, &out);
     ped_call_end(k, e);
-    assert(!call.later || e == ERR_OK);
-    if (!call.later) {
+    assert(!call.deferred || e == ERR_OK);
+    if (!call.deferred) {
         keymgr_out_send(&out, k, &act, e, cb, arg);
     }
     bytes_wipe(out.buffer, out.used);
@@ -170,9 +172,9 @@ void keymgr_tick(struct keymgr *k)
     ped_sweep(k, clock_boot_ms(k->clock));
 }
 
-unsigned keymgr_patience_ms(const struct keymgr *k, unsigned most)
+unsigned keymgr_tick_timeout_ms(const struct keymgr *k, unsigned max_ms)
 {
-    return keymgr_events_patience_ms(k, most);
+    return keymgr_events_timeout_ms(k, max_ms);
 }
 
 bool keymgr_broken(const struct keymgr *k)

@@ -50,7 +50,7 @@ bool keymgr_broken(const struct keymgr *k);
 /* keymgr_tick wipes expired clone handshakes and writes key use records. Call it within the time
  * that keymgr_tick_timeout_ms returns. */
 void keymgr_tick(struct keymgr *k);
-unsigned keymgr_patience_ms(const struct keymgr *k, unsigned most);
+unsigned keymgr_tick_timeout_ms(const struct keymgr *k, unsigned max_ms);
 /* `internal`: the request is a worker's own, so INTERNAL operations are allowed. cb is called
  * exactly once, possibly before this returns; its reply is borrowed for the call. */
 void keymgr_answer(struct keymgr *k,

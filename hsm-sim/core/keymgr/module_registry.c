@@ -37,7 +37,7 @@ static enum err check_consent(struct keymgr *k,
                                        .envelope = q->section[CORE_IN(MODULE_LOAD, envelope)],
                                        .command = ENVELOPE_SET,
                                        .kr_id = k->state.core_id };
-    TRY(keymgr_admin_own(k, q->handle));
+    TRY(keymgr_admin_undelegated(k, q->handle));
     TRY(keymgr_admin(k, q->handle, RECORD_PO, &po));
     TRY(keymgr_envelope_open(k, &e, &pin));
     TRY(keymgr_set_check(k, po, &pin));
@@ -68,20 +68,20 @@ static enum err put(struct keymgr_call *call,
                     struct keymgr_out *out)
 {
     BUF_SCOPED changed = { 0 };
-    const size_t most = LIMIT_MODULES * sizeof *entry;
+    const size_t max_size = LIMIT_MODULES * sizeof *entry;
     const struct bytes entries = annex_get(&r->annex, ANNEX_MODULES);
     const struct module_entry *old = module_find(entries, module_name(&entry->manifest));
     describe(entry, &call->act->record);
-    TRY(buf_append(&changed, entries, most));
+    TRY(buf_append(&changed, entries, max_size));
     if (old == NULL) {
-        TRY(entries.size < most ? buf_append(&changed, bytes_of(entry, sizeof *entry), most)
-                                : ERR_FULL);
+        TRY(entries.size < max_size ? buf_append(&changed, bytes_of(entry, sizeof *entry), max_size)
+                                    : ERR_FULL);
     } else {
         TRY(module_may_replace(old, entry) ? ERR_OK : ERR_MODULE_INVALID);
         memcpy(changed.data + ((const uint8_t *)old - entries.data), entry, sizeof *entry);
     }
     TRY(annex_put(&r->annex, ANNEX_MODULES, buf_bytes(&changed)));
-    return keymgr_record_give(call->k, r, out);
+    return keymgr_record_reply(call->k, r, out);
 }
 
 enum err keymgr_module_load(struct keymgr_call *call, struct keymgr_out *out)

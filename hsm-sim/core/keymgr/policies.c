@@ -79,10 +79,10 @@ static void make_confirm_code(const struct setting *s, char out[POLICY_CONFIRM_C
     memcpy(out, hex_from(bytes_of(hash, sizeof hash), hex), POLICY_CONFIRM_CODE);
 }
 
-static enum err evaluate(struct setting *s, struct bytes changes, bool something)
+static enum err evaluate(struct setting *s, struct bytes changes, bool has_keys)
 {
     TRY(keymgr_changes_evaluate(&s->c, changes));
-    s->destroys = something && policy_change_destroys(&s->c.verdicts);
+    s->destroys = has_keys && policy_change_destroys(&s->c.verdicts);
     return ERR_OK;
 }
 
@@ -90,27 +90,27 @@ static void put_verdicts(const struct setting *s, struct keymgr_out *out)
 {
     const size_t size = (size_t)POLICY_VERDICT * s->c.verdicts.count;
     (void)policy_change_encode_verdicts(&s->c.verdicts, keymgr_out_space(out, size));
-    uint8_t *word = keymgr_out_space(out, s->destroys ? POLICY_CONFIRM_CODE : 0);
+    uint8_t *code = keymgr_out_space(out, s->destroys ? POLICY_CONFIRM_CODE : 0);
     if (s->destroys) {
-        make_confirm_code(s, (char *)word);
+        make_confirm_code(s, (char *)code);
         out->number = CORE_DESTROYS;
     }
 }
 
-static bool is_meant(const struct setting *s, struct bytes given)
+static bool is_confirmed(const struct setting *s, struct bytes given)
 {
-    char word[POLICY_CONFIRM_CODE];
-    make_confirm_code(s, word);
-    return bytes_equal(given, bytes_of(word, sizeof word));
+    char code[POLICY_CONFIRM_CODE];
+    make_confirm_code(s, code);
+    return bytes_equal(given, bytes_of(code, sizeof code));
 }
 
 /* Allows and logs the change if it is valid and, when destructive, confirmed. */
-static enum err permit(struct keymgr *k, const struct setting *s, struct bytes word)
+static enum err permit(struct keymgr *k, const struct setting *s, struct bytes code)
 {
     if (s->c.error != ERR_OK) {
         return ERR_POLICY;
     }
-    if (s->destroys && !is_meant(s, word)) {
+    if (s->destroys && !is_confirmed(s, code)) {
         return ERR_CONFIRM;
     }
     keymgr_note(k, "admin",
@@ -215,8 +215,8 @@ static enum err change_record(struct keymgr *k,
         keymgr_note(k, "admin", "a keyring's keys were erased by a policy change", ERR_POLICY);
         erase_keyring(r);
     }
-    TRY(keymgr_record_give(k, r, out));
-    out->number |= keymgr_policies_counting(&s.c.after);
+    TRY(keymgr_record_reply(k, r, out));
+    out->number |= keymgr_policies_for_daemon(&s.c.after);
     return ERR_OK;
 }
 

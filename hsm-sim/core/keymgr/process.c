@@ -39,7 +39,7 @@
 #define MEMORY ((size_t)384 * 1024 * 1024)
 #define HEAD CORE_FRAME_HEAD
 
-static int say(int code, const char *what, const char *which)
+static int log_failure(int code, const char *what, const char *which)
 {
     log_error("%s%s%s", what, which[0] != 0 ? ": " : "", which);
     return code;
@@ -63,11 +63,11 @@ static int open_state(struct files *f)
     for (unsigned i = 0; i < 2; i++) {
         f->state_fd[i] = open(names[i], O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
         if (f->state_fd[i] < 0) {
-            return say(HSM_NO_RESTART, strerror(errno), names[i]);
+            return log_failure(HSM_NO_RESTART, strerror(errno), names[i]);
         }
     }
     if (flock(f->state_fd[0], LOCK_EX | LOCK_NB) != 0) {
-        return say(HSM_RESTART, "another key manager is using this state", names[0]);
+        return log_failure(HSM_RESTART, "another key manager is using this state", names[0]);
     }
     return HSM_STOP;
 }
@@ -99,14 +99,15 @@ static int make_key(struct files *f, const char *path, bool prepared)
     const int how = prepared ? 0 : O_CREAT | O_EXCL;
     int fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC | how, 0600);
     if (fd < 0) {
-        return say(HSM_NO_RESTART, strerror(errno), path);
+        return log_failure(HSM_NO_RESTART, strerror(errno), path);
     }
     enum err e = crypt_random(f->mtk.data, f->mtk.size);
     e = e == ERR_OK ? write_key(fd, path, &f->mtk) : e;
     (void)close(fd);
     if (e != ERR_OK) {
         (void)!(prepared ? truncate(path, 0) : unlink(path));
-        return say(HSM_NO_RESTART, "the master tamper key could not be written", syserr_text(e));
+        return log_failure(HSM_NO_RESTART, "the master tamper key could not be written",
+                           syserr_text(e));
     }
     (void)!file_sync_directory("core"); /* the MTK file must survive a crash, like the state */
     return HSM_STOP;
@@ -117,9 +118,10 @@ static int read_key(struct files *f, int fd, const char *path)
     struct stat st;
     uint8_t more = 0;
     ssize_t got = read(fd, f->mtk.data, f->mtk.size);
-    const bool whole = got == (ssize_t)f->mtk.size && read(fd, &more, 1) == 0;
-    if (!whole || bytes_all_zero(secret_bytes(&f->mtk))) {
-        return say(HSM_NO_RESTART, "invalid master tamper key: it must have 32 bytes", path);
+    const bool exact_size = got == (ssize_t)f->mtk.size && read(fd, &more, 1) == 0;
+    if (!exact_size || bytes_all_zero(secret_bytes(&f->mtk))) {
+        return log_failure(HSM_NO_RESTART, "invalid master tamper key: it must have 32 bytes",
+                           path);
     }
     if (fstat(fd, &st) == 0 && !file_is_private(&st)) {
         log_warn("the master tamper key can be read by others: chmod 600 %s", path);
@@ -135,7 +137,7 @@ static int open_key(struct files *f)
     f->in_state = path == NULL || path[0] == 0;
     path = f->in_state ? "core/mtk" : path;
     if (secret_alloc(&f->mtk, CRYPT_KEY) != ERR_OK) {
-        return say(HSM_RESTART, "out of memory", "");
+        return log_failure(HSM_RESTART, "out of memory", "");
     }
     if (f->tpm_fd >= 0) {
         FD_SCOPED from = f->tpm_fd;
@@ -150,13 +152,14 @@ static int open_key(struct files *f)
         return code;
     }
     if (errno != ENOENT) {
-        return say(HSM_NO_RESTART, strerror(errno), path);
+        return log_failure(HSM_NO_RESTART, strerror(errno), path);
     }
     if (state_exists(f)) {
-        return say(HSM_NO_RESTART,
-                   "the master tamper key is missing, but the core has state: restore the key, or "
-                   "abandon the core by moving core/state.0 and core/state.1 away",
-                   path);
+        return log_failure(
+            HSM_NO_RESTART,
+            "the master tamper key is missing, but the core has state: restore the key, or "
+            "abandon the core by moving core/state.0 and core/state.1 away",
+            path);
     }
     return make_key(f, path, false);
 }
@@ -169,7 +172,7 @@ static int open_audit(struct files *f)
     for (unsigned attempts = 0; attempts < 2; attempts++) {
         f->audit_fd = open(AUDIT, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
         if (f->audit_fd < 0) {
-            return say(HSM_NO_RESTART, strerror(errno), AUDIT);
+            return log_failure(HSM_NO_RESTART, strerror(errno), AUDIT);
         }
         if (audit_log_check(f->audit_fd, f->mtk.data) != ERR_CORRUPT) {
             return HSM_STOP;
@@ -179,10 +182,10 @@ static int open_audit(struct files *f)
             "the audit log is damaged, or was moved here from another core: it is kept as " AUDIT
             ".damaged, and a new log starts");
         if (rename(AUDIT, AUDIT ".damaged") != 0) {
-            return say(HSM_NO_RESTART, strerror(errno), AUDIT);
+            return log_failure(HSM_NO_RESTART, strerror(errno), AUDIT);
         }
     }
-    return say(HSM_NO_RESTART, "cannot create the audit log", AUDIT);
+    return log_failure(HSM_NO_RESTART, "cannot create the audit log", AUDIT);
 }
 
 /* -- the loop --------------------------------------------------------------- */
@@ -278,9 +281,9 @@ static int run_loop(struct loop *l)
     struct pollfd *scrypt = &l->poll[l->workers];
     struct pollfd *signals = &l->poll[l->workers + 1];
     while (l->open_sockets > 0 && !keymgr_broken(l->keymgr)) {
-        if (poll(l->poll, l->workers + 3, (int)keymgr_patience_ms(l->keymgr, TICK_MS)) < 0 &&
+        if (poll(l->poll, l->workers + 3, (int)keymgr_tick_timeout_ms(l->keymgr, TICK_MS)) < 0 &&
             errno != EINTR) {
-            return say(HSM_RESTART, "poll", strerror(errno));
+            return log_failure(HSM_RESTART, "poll", strerror(errno));
         }
         if ((signals->revents & POLLIN) != 0) {
             break;
@@ -318,7 +321,7 @@ static int open_loop(struct loop *l, unsigned workers)
 {
     int signals = open_signals();
     if (signals < 0 || keymgr_scrypt_open(&l->scrypt) != ERR_OK) {
-        return say(HSM_RESTART, "cannot start threads", strerror(errno));
+        return log_failure(HSM_RESTART, "cannot start threads", strerror(errno));
     }
     l->workers = workers;
     l->open_sockets = workers;
@@ -346,7 +349,7 @@ static unsigned spoiled_row(void)
 static int open_keymgr(struct loop *l, struct files *f, bool isolated)
 {
     unsigned abilities = 0;
-    const bool fit = selftest_alone(spoiled_row(), &abilities) == ERR_OK;
+    const bool healthy = selftest_alone(spoiled_row(), &abilities) == ERR_OK;
     struct keymgr_options options = {
         .state_fd = { f->state_fd[0], f->state_fd[1] },
         .audit_fd = f->audit_fd,
@@ -354,19 +357,20 @@ static int open_keymgr(struct loop *l, struct files *f, bool isolated)
         .mtk_in_state = f->in_state,
         .isolated = isolated,
         .locked = sandbox_locked(),
-        .unhealthy = !fit,
+        .unhealthy = !healthy,
         .abilities = abilities,
         .clock = clock_system(),
         .scrypt = keymgr_scrypt_executor(l->scrypt),
     };
     enum err e = keymgr_open(&options, &l->keymgr);
     if (e == ERR_CORRUPT) {
-        return say(
+        return log_failure(
             HSM_NO_RESTART,
             "cannot decrypt the core's state: it is damaged, or the master tamper key is wrong",
             "");
     }
-    return e == ERR_OK ? HSM_STOP : say(HSM_RESTART, "cannot start the core", syserr_text(e));
+    return e == ERR_OK ? HSM_STOP
+                       : log_failure(HSM_RESTART, "cannot start the core", syserr_text(e));
 }
 
 /* Parses the --control argument. Returns the first descriptor that the launcher did not pass. */
@@ -390,7 +394,7 @@ static int recover_keymgr(struct loop *l, struct files *f, bool isolated)
     CONTROL_SCOPED m = { .op = 0 };
     struct keymgr_slots slots = { .fd = { f->state_fd[0], f->state_fd[1] } };
     if (control_receive(f->control_fd, LIMIT_CONTROL_CORE_MS, &m) != ERR_OK) {
-        return say(HSM_RESTART, "the launcher sent no transport string", "");
+        return log_failure(HSM_RESTART, "the launcher sent no transport string", "");
     }
     memcpy(slots.mtk, f->mtk.data, CRYPT_KEY);
     enum err e = transport_recover(&slots, &m);
@@ -401,7 +405,8 @@ static int recover_keymgr(struct loop *l, struct files *f, bool isolated)
     }
     m.error = e;
     if (control_send(f->control_fd, &m) != ERR_OK || e != ERR_OK) {
-        return say(HSM_RESTART, "cannot recover from secure transport mode", syserr_text(e));
+        return log_failure(HSM_RESTART, "cannot recover from secure transport mode",
+                           syserr_text(e));
     }
     return HSM_STOP;
 }
@@ -410,10 +415,10 @@ static int start(struct loop *l, struct files *f, unsigned workers, bool isolate
 {
     char why[512] = "";
     if (sandbox_begin(find_descriptors(f, workers)) != ERR_OK) {
-        return say(HSM_NO_RESTART, "the sandbox cannot be prepared", "");
+        return log_failure(HSM_NO_RESTART, "the sandbox cannot be prepared", "");
     }
     if (sandbox_lock(MEMORY, why, sizeof why) != ERR_OK) {
-        return say(HSM_NO_RESTART, why, "");
+        return log_failure(HSM_NO_RESTART, why, "");
     }
     int code = open_state(f);
     code = code == HSM_STOP ? open_key(f) : code;
@@ -422,10 +427,10 @@ static int start(struct loop *l, struct files *f, unsigned workers, bool isolate
     l->poll[workers + 2] = (struct pollfd){ .fd = f->control_fd, .events = POLLIN };
     code = code == HSM_STOP ? (f->recovers ? recover_keymgr : open_keymgr)(l, f, isolated) : code;
     if (code == HSM_STOP && f->first && tamper_member_started(l->keymgr) != ERR_OK) {
-        code = say(HSM_RESTART, "cannot clear the tamper event", "");
+        code = log_failure(HSM_RESTART, "cannot clear the tamper event", "");
     }
     if (code == HSM_STOP && sandbox_seal() != ERR_OK) {
-        code = say(HSM_NO_RESTART, "the sandbox cannot be sealed", "");
+        code = log_failure(HSM_NO_RESTART, "the sandbox cannot be sealed", "");
     }
     return code;
 }
@@ -435,7 +440,8 @@ static int serve_decommission(const struct loop *l, int fd)
 {
     CONTROL_SCOPED m = { .op = 0 };
     if (control_receive(fd, LIMIT_CONTROL_CORE_MS, &m) != ERR_OK || m.op != CONTROL_DECOMMISSION) {
-        return say(HSM_RESTART, "the launcher sent no request to decommission the core", "");
+        return log_failure(HSM_RESTART, "the launcher sent no request to decommission the core",
+                           "");
     }
     tamper_answer(l->keymgr, &m);
     return control_send(fd, &m) == ERR_OK ? HSM_STOP : HSM_RESTART;

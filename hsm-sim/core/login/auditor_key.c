@@ -45,7 +45,7 @@ enum err auditor_key_keep(struct keymgr_job *job, bool new_password)
     TRY(keymgr_events_commit(k));
     struct audit_shared shared = *audit_log_shared(k->acts.log);
     memcpy(shared.auditor_key, job->auditor_key, sizeof shared.auditor_key);
-    const enum err e = audit_log_share(k->acts.log, &shared);
+    const enum err e = audit_log_set_shared(k->acts.log, &shared);
     bytes_wipe(&shared, sizeof shared);
     return keymgr_events_written(k, e);
 }

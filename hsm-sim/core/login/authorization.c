@@ -75,7 +75,7 @@ enum err keymgr_authorization_try(struct keymgr_call *call, struct keymgr_out *o
         case KEYMGR_TRY_BEGIN:
             return keymgr_grants_try(k->grants, &of, q->mechanism, clock_boot_ms(k->clock));
         case KEYMGR_TRY_RIGHT:
-            keymgr_grants_right(k->grants, &of, clock_boot_ms(k->clock));
+            keymgr_grants_succeeded(k->grants, &of, clock_boot_ms(k->clock));
             return ERR_OK;
         case KEYMGR_TRY_WRONG:
             keymgr_note(k, "login", "wrong authorization data for a key", ERR_PIN_INCORRECT);
@@ -145,7 +145,7 @@ enum err keymgr_trust_set(struct keymgr_call *call, struct keymgr_out *out)
     enum err e =
         keymgr_session_record(k, q->handle, q->section[CORE_IN(TRUST, record)], &record, &h);
     e = e == ERR_OK ? change_trusted(k, q, &record) : e;
-    e = e == ERR_OK ? keymgr_record_give(k, &record, out) : e;
+    e = e == ERR_OK ? keymgr_record_reply(k, &record, out) : e;
     out->number = record.version;
     record_wipe(&record);
     return e;

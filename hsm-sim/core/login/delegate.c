@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Issues the delegation tokens that the PO or CO gives to an account, and logs in with them. Such a
- * login cannot do anything that would outlast the delegation (keymgr_admin_own). Key manager
- * thread. */
+ * login cannot do anything that would outlast the delegation (keymgr_admin_undelegated). Key
+ * manager thread. */
 #include <string.h>
 
 #include "hsm-sim/core/login/session.h"
@@ -21,7 +21,7 @@ static enum err refuse(struct keymgr *k, const char *what, enum err e)
     return e;
 }
 
-enum err keymgr_admin_own(struct keymgr *k, uint64_t handle)
+enum err keymgr_admin_undelegated(struct keymgr *k, uint64_t handle)
 {
     const struct keymgr_handle *h =
         keymgr_handles_find(k->handles, handle, clock_boot_ms(k->clock));
@@ -37,9 +37,10 @@ enum err keymgr_delegate(struct keymgr_call *call, struct keymgr_out *out)
     struct delegation l = { .issued = keymgr_now_s(k) };
     const struct keymgr_handle *h =
         keymgr_handles_find(k->handles, q->handle, clock_boot_ms(k->clock));
-    const struct record_row *row = h == NULL ? NULL : record_row_of(&k->state.home, h->role);
+    const struct record_row *row =
+        h == NULL ? NULL : record_row_of(&k->state.cluster_record, h->role);
     TRY(keymgr_section(q, CORE_IN(DELEGATE, account), sizeof l.account));
-    TRY(keymgr_admin_own(k, q->handle));
+    TRY(keymgr_admin_undelegated(k, q->handle));
     if (q->number == 0 || q->number > LIMIT_DELEGATE_S) {
         return ERR_REFUSED;
     }
@@ -64,7 +65,7 @@ enum err keymgr_delegate(struct keymgr_call *call, struct keymgr_out *out)
 /* Validates a token. It also counts as expired if the officer is locked or has a new password. */
 static enum err check(struct keymgr *k, const struct delegation *l, const struct core_request *q)
 {
-    const struct record_row *row = record_row_of(&k->state.home, l->role);
+    const struct record_row *row = record_row_of(&k->state.cluster_record, l->role);
     const uint64_t now = keymgr_now_s(k);
     if (!bytes_equal(bytes_of(l->account, sizeof l->account),
                      q->section[CORE_IN(DELEGATION_LOGIN, account)])) {
@@ -90,7 +91,8 @@ enum err keymgr_delegation_login(struct keymgr_call *call, struct keymgr_out *ou
     struct keymgr_handle handle = { .admin = true, .delegation = true }, *added = NULL;
     bool newer = false;
     TRY(keymgr_section(q, CORE_IN(DELEGATION_LOGIN, account), sizeof l.account));
-    TRY(keymgr_home_see(k, q->section[CORE_IN(DELEGATION_LOGIN, cluster_record)], &newer));
+    TRY(keymgr_cluster_record_see(k, q->section[CORE_IN(DELEGATION_LOGIN, cluster_record)],
+                                  &newer));
     const struct bytes token = q->section[CORE_IN(DELEGATION_LOGIN, token)];
     const enum err e =
         delegation_open(token, keymgr_ticket_key_of(k, token), k->state.cluster_id, &l);

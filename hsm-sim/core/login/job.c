@@ -25,7 +25,7 @@ static enum err make_job(struct keymgr_call *call, struct keymgr_job **out)
     job->k = k;
     job->cb = call->cb;
     job->arg = call->arg;
-    job->life = k->life;
+    job->life = k->wipe_count;
     job->clock = k->clock;
     job->now_s = keymgr_now_s(k);
     job->op = call->request->origin.operation;
@@ -55,14 +55,14 @@ static void finish_job(void *arg)
     k->scrypt_waiting--;
     k->op = job->op;
     k->noted = false;
-    const enum err e = job->life == k->life ? job->finish(job, &out) : ERR_UNINITIALISED;
+    const enum err e = job->life == k->wipe_count ? job->finish(job, &out) : ERR_UNINITIALISED;
     keymgr_out_send(&out, k, &job->act, e, job->cb, job->arg);
     bytes_wipe(out.buffer, out.used);
     drop_job(job);
 }
 
 /* Undoes the count for an attempt whose password was never compared. */
-static void take_back(const struct keymgr_counter *c)
+static void undo_count(const struct keymgr_counter *c)
 {
     *c->failures = *c->failures > 0 ? (uint8_t)(*c->failures - 1) : 0;
     if (*c->in_flight == 0) {
@@ -75,15 +75,15 @@ static enum err post_job(struct keymgr_call *call, struct keymgr_job *job)
 {
     struct keymgr *k = call->k;
     /* Set these first, because an inline executor finishes the job inside executor_post. */
-    call->later = true;
+    call->deferred = true;
     k->scrypt_waiting++;
     const enum err e = executor_post(k->scrypt, run_job, finish_job, job);
     if (e != ERR_OK) {
-        call->later = false;
+        call->deferred = false;
         k->scrypt_waiting--;
         if (job->counter.failures != NULL) {
             (*job->counter.in_flight)--;
-            take_back(&job->counter);
+            undo_count(&job->counter);
         }
         drop_job(job);
     }
@@ -106,16 +106,16 @@ enum err keymgr_job_run(struct keymgr_call *call, struct keymgr_out *out, keymgr
 /* -- counters --------------------------------------------------------------- */
 
 /* Returns the seconds until the next attempt is allowed. */
-static uint64_t wait_of(struct keymgr *k, uint64_t wait_until)
+static uint64_t remaining_wait_s(struct keymgr *k, uint64_t wait_until)
 {
     const uint64_t now = keymgr_now_s(k);
     return wait_until > now ? wait_until - now : 0;
 }
 
 /* The attempts left until the counter is full; 0 if it is full. */
-static unsigned left_of(const struct keymgr_counter *c)
+static unsigned attempts_left(const struct keymgr_counter *c)
 {
-    return *c->failures < c->most ? c->most - *c->failures : 0;
+    return *c->failures < c->max_failures ? c->max_failures - *c->failures : 0;
 }
 
 /* Decides whether another attempt is allowed although the counter is full. */
@@ -127,17 +127,17 @@ static enum err check_full(struct keymgr *k, const struct keymgr_counter *c, uin
     if (c->full == KEYMGR_FULL_LOCKS) {
         return ERR_PIN_LOCKED;
     }
-    *wait_s = wait_of(k, *c->wait_until);
+    *wait_s = remaining_wait_s(k, *c->wait_until);
     return *wait_s > 0 ? ERR_PIN_WAIT : ERR_OK;
 }
 
 static void count_one(struct keymgr *k, const struct keymgr_counter *c)
 {
     *c->failures = *c->failures < UINT8_MAX ? (uint8_t)(*c->failures + 1) : UINT8_MAX;
-    if (c->full != KEYMGR_FULL_LOCKS && *c->failures >= c->most) {
+    if (c->full != KEYMGR_FULL_LOCKS && *c->failures >= c->max_failures) {
         *c->wait_until = keymgr_now_s(k) + (c->full == KEYMGR_FULL_PAUSES
                                                 ? LIMIT_AUDITOR_LOCK_S
-                                                : role_delay_s(*c->failures - c->most));
+                                                : role_delay_s(*c->failures - c->max_failures));
     }
 }
 
@@ -145,7 +145,7 @@ enum err keymgr_count_begin(struct keymgr_job *job, struct keymgr_counter counte
 {
     struct keymgr *k = job->k;
     const struct keymgr_counter *c = &counter;
-    if (*c->failures >= c->most) {
+    if (*c->failures >= c->max_failures) {
         TRY(check_full(k, c, wait_s));
         if (c->full == KEYMGR_FULL_PAUSES) {
             *c->failures = 0;
@@ -168,7 +168,7 @@ static enum err settle_count(struct keymgr_job *job)
         return ERR_OK;
     }
     if (!job->compared) {
-        take_back(&c);
+        undo_count(&c);
     } else {
         *c.failures = *c.in_flight;
         *c.wait_until = 0;
@@ -183,7 +183,7 @@ enum err keymgr_count_end(struct keymgr_job *job, const char *what, uint64_t *le
         return job->error;
     }
     if (!job->matched) {
-        *left = left_of(&job->counter);
+        *left = attempts_left(&job->counter);
         keymgr_note(job->k, "login", what, ERR_PIN_INCORRECT);
         return ERR_PIN_INCORRECT;
     }
@@ -195,7 +195,7 @@ struct core_role keymgr_count_describe(struct keymgr *k,
                                        const struct record_row *row,
                                        unsigned flags)
 {
-    const bool full = left_of(counter) == 0 && counter->full == KEYMGR_FULL_LOCKS;
+    const bool full = attempts_left(counter) == 0 && counter->full == KEYMGR_FULL_LOCKS;
     flags |= CORE_ROLE_EXISTS;
     flags |= (row->flags & RECORD_MUST_CHANGE) != 0 ? CORE_ROLE_MUST_CHANGE : 0u;
     flags |= full || (row->flags & RECORD_LOCKED) != 0 ? CORE_ROLE_LOCKED : 0u;
@@ -203,8 +203,8 @@ struct core_role keymgr_count_describe(struct keymgr *k,
         .role = row->role,
         .flags = (uint8_t)flags,
         .failures = *counter->failures,
-        .most = (uint8_t)counter->most,
-        .wait_s = wait_of(k, *counter->wait_until),
+        .max_failures = (uint8_t)counter->max_failures,
+        .wait_s = remaining_wait_s(k, *counter->wait_until),
     };
 }
 

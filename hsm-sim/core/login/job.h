@@ -21,7 +21,7 @@ enum keymgr_full { KEYMGR_FULL_LOCKS, KEYMGR_FULL_DELAYS, KEYMGR_FULL_PAUSES };
 struct keymgr_counter {
     uint8_t *failures, *in_flight;
     uint64_t *wait_until;
-    unsigned most;
+    unsigned max_failures;
     enum keymgr_full full;
     uint64_t waited; /* wait_until before this comparison */
 };

@@ -51,9 +51,9 @@ static enum err finish_create(struct keymgr_job *job, struct keymgr_out *out)
     if (!k->authorized) {
         return ERR_SEALED;
     }
-    TRY(keymgr_record_give(k, &job->record, out));
+    TRY(keymgr_record_reply(k, &job->record, out));
     out->number = (job->record.state == RECORD_ACTIVE ? CORE_ACTIVE : 0) |
-                  keymgr_policies_counting(&job->policy);
+                  keymgr_policies_for_daemon(&job->policy);
     keymgr_note(k, "admin", "keyring record created", ERR_OK);
     return ERR_OK;
 }
@@ -179,7 +179,7 @@ struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
         .failures = &f->failures[at],
         .in_flight = &f->in_flight[at],
         .wait_until = &f->wait_until[at],
-        .most = lockout.most < row->max_fail ? lockout.most : row->max_fail,
+        .max_failures = lockout.max_failures < row->max_fail ? lockout.max_failures : row->max_fail,
         .full = lockout.delays ? KEYMGR_FULL_DELAYS : KEYMGR_FULL_LOCKS,
     };
 }
@@ -240,7 +240,7 @@ enum err keymgr_keyring_settle(struct keymgr_job *job, struct keymgr_out *out)
     if (job->error != ERR_OK) {
         return keymgr_refuse(job->k, "login", "the role's record cannot be decrypted", job->error);
     }
-    return keymgr_record_stands(job->k, &job->record);
+    return keymgr_record_check_current(job->k, &job->record);
 }
 
 static enum err put_login_reply(struct keymgr_job *job, struct keymgr_out *out)
@@ -379,7 +379,7 @@ static enum err work_copy(struct keymgr_job *job)
 
 /* Outputs the copy's record and a ticket for each keyring. The tickets share a family id, which no
  * other two logins do; RESTORE_OBJECT relies on that. */
-static enum err give_copy(struct keymgr_job *job, struct ticket *t, struct keymgr_out *out)
+static enum err output_copy(struct keymgr_job *job, struct ticket *t, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
     struct record *r = &job->record;
@@ -400,7 +400,7 @@ static enum err give_copy(struct keymgr_job *job, struct ticket *t, struct keymg
     }
     TRY(record_row_put(r, &job->copy.row[0]));
     TRY(record_row_put(r, &job->copy.row[1]));
-    TRY(keymgr_record_give(k, r, out));
+    TRY(keymgr_record_reply(k, r, out));
     memcpy(t->keyring_id, job->copy.id, ID_SIZE);
     memcpy(t->kk_id, job->copy.kk_id, ID_SIZE);
     memcpy(t->kk, job->copy.kk, CRYPT_KEY);
@@ -411,7 +411,7 @@ static enum err finish_copy(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct ticket t = { 0 };
     TRY(keymgr_keyring_settle(job, out));
-    const enum err e = give_copy(job, &t, out);
+    const enum err e = output_copy(job, &t, out);
     ticket_wipe(&t);
     keymgr_note(job->k, "backup", "record created for a copy of a keyring", e);
     return e;
@@ -516,7 +516,7 @@ static bool others_wrap(const struct keymgr_job *job)
 }
 
 /* Returns true if clients may hold keys that depend on KK, which no member can count. */
-static bool keys_leave(const struct record *r)
+static bool may_have_external_keys(const struct record *r)
 {
     struct policy_set set;
     keymgr_policies_of(r, &set);
@@ -530,21 +530,21 @@ static bool keys_leave(const struct record *r)
 static bool generates_kk(const struct keymgr_job *job)
 {
     const bool none = bytes_all_zero(bytes_of(job->kk_id, ID_SIZE));
-    const bool empty = (job->number & KEYMGR_EMPTY) != 0 && !keys_leave(&job->record);
+    const bool empty = (job->number & KEYMGR_EMPTY) != 0 && !may_have_external_keys(&job->record);
     return row_may_wrap(job, &job->row) && (none || (empty && !others_wrap(job)));
 }
 
 /* Generates KK if needed. *has_kk is false if the role had no KK and does not get one. */
-static enum err settle_kk(struct keymgr_job *job, bool *have)
+static enum err settle_kk(struct keymgr_job *job, bool *has_kk)
 {
     const bool generates = generates_kk(job);
-    *have = generates || (job->row.flags & RECORD_NO_WRAP) == 0;
+    *has_kk = generates || (job->row.flags & RECORD_NO_WRAP) == 0;
     return generates ? keymgr_job_generate_kk(job) : ERR_OK;
 }
 
 /* Returns true if the job replaced an existing KK. The caller then raises the epoch: older tickets
  * hold the old KK, and a lagging member must report its lag instead of rejecting new tickets. */
-static bool drew_again(const struct keymgr_job *job)
+static bool kk_was_replaced(const struct keymgr_job *job)
 {
     return !bytes_all_zero(bytes_of(job->kk_id, ID_SIZE)) &&
            !keymgr_same_id(job->kk_id, job->record.kk_id);
@@ -552,15 +552,15 @@ static bool drew_again(const struct keymgr_job *job)
 
 enum err keymgr_keyring_work_password(struct keymgr_job *job)
 {
-    bool have = false;
+    bool has_kk = false;
     TRY(keymgr_job_compare(job));
-    TRY(settle_kk(job, &have));
+    TRY(settle_kk(job, &has_kk));
     for (unsigned i = 0; i < job->record.row_count; i++) {
         struct record_row *row = &job->record.row[i];
         if (!row_changes(job, row->role)) {
             continue;
         }
-        const bool wrap = have && row_may_wrap(job, row);
+        const bool wrap = has_kk && row_may_wrap(job, row);
         row->flags = (uint8_t)(row->flags & ~(RECORD_MUST_CHANGE | RECORD_NO_WRAP));
         row->flags = (uint8_t)(row->flags | (wrap ? 0u : (unsigned)RECORD_NO_WRAP));
         row->log_n = scrypt_cost(RECORD_LOGN_KEYRING);
@@ -575,14 +575,14 @@ static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
     struct record *r = &job->record;
-    const bool again = drew_again(job);
+    const bool replaced = kk_was_replaced(job);
     TRY(keymgr_keyring_settle(job, out));
-    r->epoch += again || (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
+    r->epoch += replaced || (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
     if (r->state == RECORD_CREATED && row_changes(job, RECORD_KRCO)) {
         r->state = RECORD_ACTIVE;
     }
-    TRY(keymgr_record_give(k, r, out));
-    out->number = (r->state == RECORD_ACTIVE ? CORE_ACTIVE : 0) | (again ? CORE_KEY_RENEW : 0);
+    TRY(keymgr_record_reply(k, r, out));
+    out->number = (r->state == RECORD_ACTIVE ? CORE_ACTIVE : 0) | (replaced ? CORE_KEY_RENEW : 0);
     keymgr_note(k, "login", "password changed", ERR_OK);
     return put_login_reply(job, out);
 }

@@ -56,10 +56,10 @@ enum err keymgr_keyring_roles(struct keymgr_call *call, struct keymgr_out *out)
 
 /* Checks whether the caller may set this role's password. Once the keyring has a KK, the KRSO must
  * hold it to set the KRCO's. Resetting an existing KRCO then also needs HSM policy 15. */
-static enum err check_right(struct keymgr *k,
-                            const struct keymgr_handle *h,
-                            const struct record *r,
-                            unsigned role)
+static enum err check_permission(struct keymgr *k,
+                                 const struct keymgr_handle *h,
+                                 const struct record *r,
+                                 unsigned role)
 {
     if (h->role == RECORD_KRCO) {
         return role == RECORD_LCO || role == RECORD_CU ? ERR_OK : ERR_ROLE;
@@ -70,10 +70,11 @@ static enum err check_right(struct keymgr *k,
     if (r->identity_mode == KEYMGR_IDENTITY_SINGLE) {
         return keymgr_refuse(k, "role", "one password for KRSO and KRCO: change it", ERR_REFUSED);
     }
-    const bool key = !bytes_all_zero(bytes_of(r->kk_id, ID_SIZE));
-    const bool has = (h->ticket.flags & TICKET_NO_KK) == 0;
-    const bool there = record_row_of(r, role) != NULL;
-    if (key && (!has || (there && k->state.policy.value[POLICY_HSM_SO_RESET] == 0))) {
+    const bool kk_exists = !bytes_all_zero(bytes_of(r->kk_id, ID_SIZE));
+    const bool holds_kk = (h->ticket.flags & TICKET_NO_KK) == 0;
+    const bool role_exists = record_row_of(r, role) != NULL;
+    if (kk_exists &&
+        (!holds_kk || (role_exists && k->state.policy.value[POLICY_HSM_SO_RESET] == 0))) {
         return keymgr_refuse(k, "role", "the KRSO may not reset the KRCO: HSM policy 15 (so_reset)",
                              ERR_REFUSED);
     }
@@ -100,13 +101,13 @@ static enum err finish_set(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct record *r = &job->record;
     TRY(job->error);
-    TRY(keymgr_record_stands(job->k, r));
+    TRY(keymgr_record_check_current(job->k, r));
     TRY(record_row_put(r, &job->row));
     r->epoch += (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
     if (job->role == RECORD_KRCO) {
         r->state = (job->row.flags & RECORD_MUST_CHANGE) != 0 ? RECORD_CREATED : RECORD_ACTIVE;
     }
-    TRY(keymgr_record_give(job->k, r, out));
+    TRY(keymgr_record_reply(job->k, r, out));
     out->number = r->state == RECORD_ACTIVE ? 1 : 0;
     keymgr_note(job->k, "admin", "keyring role created or reset", ERR_OK);
     return ERR_OK;
@@ -149,7 +150,7 @@ static enum err prepare_set(struct keymgr_call *call,
     TRY(keymgr_session_record(k, q->handle, q->section[CORE_IN(KEYRING_ROLE_SET, record)],
                               &job->record, &h));
     memcpy(job->owner_id, job->record.owner_id, ID_SIZE);
-    TRY(check_right(k, h, &job->record, job->role));
+    TRY(check_permission(k, h, &job->record, job->role));
     TRY(ped_may_set_role(k, h, &job->record, job->role));
     TRY(open_password(call, h, job));
     memcpy(job->kk, h->ticket.kk, CRYPT_KEY);
@@ -190,7 +191,7 @@ static enum err remove_role(struct keymgr_call *call, struct record *r, struct k
     }
     record_row_remove(r, (unsigned)role);
     r->epoch++;
-    TRY(keymgr_record_give(k, r, out));
+    TRY(keymgr_record_reply(k, r, out));
     keymgr_note(k, "admin", "keyring role removed", ERR_OK);
     return ERR_OK;
 }
@@ -236,7 +237,7 @@ static enum err finish_init_token(struct keymgr_job *job, struct keymgr_out *out
     r->trusted_count = 0;
     r->state = RECORD_CREATED;
     r->epoch++;
-    TRY(keymgr_record_give(job->k, r, out));
+    TRY(keymgr_record_reply(job->k, r, out));
     keymgr_note(job->k, "admin", "keyring reinitialized", ERR_OK);
     return ERR_OK;
 }

@@ -15,18 +15,19 @@
 struct keymgr_counter keymgr_officer_counter(struct keymgr *k, unsigned role)
 {
     struct keymgr_state *s = &k->state;
-    const bool model = s->policy.value[POLICY_HSM_LUNA_LOCKOUT] != 0;
-    const struct record_row *row = role == RECORD_HSM_SO    ? &s->so
-                                   : role == RECORD_AUDITOR ? &s->auditor
-                                                            : record_row_of(&s->home, role);
+    const bool luna_lockout = s->policy.value[POLICY_HSM_LUNA_LOCKOUT] != 0;
+    const struct record_row *row = role == RECORD_HSM_SO ? &s->so
+                                   : role == RECORD_AUDITOR
+                                       ? &s->auditor
+                                       : record_row_of(&s->cluster_record, role);
     return (struct keymgr_counter){
         .failures = &s->failures[role],
         .in_flight = &s->in_flight[role],
         .wait_until = &s->wait_until[role],
-        .most = row != NULL ? row->max_fail : LIMIT_MAX_FAIL,
-        .full = role == RECORD_AUDITOR           ? KEYMGR_FULL_PAUSES
-                : role == RECORD_HSM_SO || model ? KEYMGR_FULL_LOCKS
-                                                 : KEYMGR_FULL_DELAYS,
+        .max_failures = row != NULL ? row->max_fail : LIMIT_MAX_FAIL,
+        .full = role == RECORD_AUDITOR                  ? KEYMGR_FULL_PAUSES
+                : role == RECORD_HSM_SO || luna_lockout ? KEYMGR_FULL_LOCKS
+                                                        : KEYMGR_FULL_DELAYS,
     };
 }
 
@@ -40,7 +41,7 @@ enum err keymgr_officer_settle_full(struct keymgr *k)
     }
     const struct keymgr_counter po = keymgr_officer_counter(k, RECORD_PO);
     if (s->state >= CORE_MEMBER && po.full == KEYMGR_FULL_LOCKS && *po.in_flight == 0 &&
-        *po.failures >= po.most) {
+        *po.failures >= po.max_failures) {
         keymgr_note(k, "zeroize", "too many failed PO logins", ERR_PIN_LOCKED);
         return keymgr_leave(k);
     }
@@ -54,16 +55,17 @@ enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out)
     const enum err e = keymgr_count_end(job, "wrong password for a role of the core", &out->number);
     TRY(e == ERR_PIN_INCORRECT ? keymgr_officer_settle_full(job->k) : ERR_OK);
     TRY(e == ERR_OK ? job->error : e);
-    return ped_is_enrolled(job->k, &job->k->state.home, job->role) ? keymgr_officer_stands(job)
-                                                                   : ERR_OK;
+    return ped_is_enrolled(job->k, &job->k->state.cluster_record, job->role)
+               ? keymgr_officer_check_current(job)
+               : ERR_OK;
 }
 
-enum err keymgr_officer_stands(const struct keymgr_job *job)
+enum err keymgr_officer_check_current(const struct keymgr_job *job)
 {
     const struct keymgr_state *s = &job->k->state;
     const struct record_row *own = job->role == RECORD_HSM_SO ? &s->so : &s->auditor;
     const struct record_row *row =
-        job->role >= RECORD_PO ? record_row_of(&s->home, job->role) : own;
+        job->role >= RECORD_PO ? record_row_of(&s->cluster_record, job->role) : own;
     return row != NULL && keymgr_same_key(row->salt, job->compared_salt) ? ERR_OK : ERR_LAGGING;
 }
 
@@ -76,9 +78,9 @@ static enum err choose_row(struct keymgr *k, unsigned role, struct keymgr_job *j
         if (k->state.state < CORE_MEMBER) {
             return ERR_WRONG_STATE;
         }
-        row = record_row_of(&k->state.home, role);
+        row = record_row_of(&k->state.cluster_record, role);
         owner = k->state.cluster_id;
-        memcpy(job->kk_id, k->state.home.kk_id, ID_SIZE);
+        memcpy(job->kk_id, k->state.cluster_record.kk_id, ID_SIZE);
     } else if (role != RECORD_HSM_SO && role != RECORD_AUDITOR) {
         return ERR_MALFORMED;
     }
@@ -109,7 +111,7 @@ enum err keymgr_officer_prepare(struct keymgr_call *call,
     };
     bool newer = false;
     if (k->authorized && (role == RECORD_PO || role == RECORD_CO)) {
-        TRY(keymgr_home_see(k, q->section[CORE_IN(LOGIN_CORE, cluster_record)], &newer));
+        TRY(keymgr_cluster_record_see(k, q->section[CORE_IN(LOGIN_CORE, cluster_record)], &newer));
     }
     TRY(choose_row(k, role, job));
     /* A sealed core cannot produce a cluster record, so a CO who must change the password may first
@@ -158,8 +160,9 @@ static enum err authorize(struct keymgr *k, const struct keymgr_job *job)
     }
     const struct bytes record = bytes_of(job->sealed, job->sealed_size);
     /* A core that missed an SMK rollover can catch up only once it is authorized. */
-    TRY(keymgr_same_id(blob_smk_id(record), k->smk_id) ? keymgr_home_see(k, record, &newer)
-                                                       : ERR_OK);
+    TRY(keymgr_same_id(blob_smk_id(record), k->smk_id)
+            ? keymgr_cluster_record_see(k, record, &newer)
+            : ERR_OK);
     if (newer) {
         keymgr_note(k, "authorize", "the password used was older than the cluster's", ERR_OK);
     }
@@ -184,7 +187,8 @@ static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
     if (job->role == RECORD_CO) {
         TRY(authorize(k, job));
         /* A sealed core learns only now that the cluster has enrolled other holders. */
-        TRY(ped_is_enrolled(k, &k->state.home, RECORD_CO) && keymgr_officer_stands(job) != ERR_OK
+        TRY(ped_is_enrolled(k, &k->state.cluster_record, RECORD_CO) &&
+                    keymgr_officer_check_current(job) != ERR_OK
                 ? ERR_PED_REQUIRED
                 : ERR_OK);
     }

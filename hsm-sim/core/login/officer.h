@@ -16,7 +16,7 @@ enum err keymgr_officer_prepare(struct keymgr_call *call,
 /* Call after the comparison. ERR_OK: the password matched. */
 enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out) MUST_USE;
 /* ERR_LAGGING: the role's row was replaced during the comparison. */
-enum err keymgr_officer_stands(const struct keymgr_job *job) MUST_USE;
+enum err keymgr_officer_check_current(const struct keymgr_job *job) MUST_USE;
 /* A job's `work`: compares the old password, and gives job->row the new one. */
 enum err keymgr_officer_work_password(struct keymgr_job *job) MUST_USE;
 /* Zeroizes what a full counter requires: the core for the HSM SO, and the cluster partition for the

@@ -21,7 +21,7 @@ static const struct record_row *own_row(const struct keymgr_state *s, unsigned r
     switch (role) {
         case RECORD_HSM_SO: return s->state >= CORE_INITIALISED ? &s->so : NULL;
         case RECORD_AUDITOR: return s->auditor.role != 0 ? &s->auditor : NULL;
-        default: return s->state >= CORE_MEMBER ? record_row_of(&s->home, role) : NULL;
+        default: return s->state >= CORE_MEMBER ? record_row_of(&s->cluster_record, role) : NULL;
     }
 }
 
@@ -179,14 +179,14 @@ enum err keymgr_officer_work_password(struct keymgr_job *job)
     return work_set(job);
 }
 
-static enum err give_record(struct keymgr_job *job, struct keymgr_out *out)
+static enum err output_record(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
     size_t size = 0;
     if (!k->authorized) {
         return ERR_SEALED;
     }
-    if (k->state.home.version != job->record.version) {
+    if (k->state.cluster_record.version != job->record.version) {
         return ERR_LAGGING; /* the cluster record changed while scrypt ran */
     }
     job->record.version++;
@@ -202,7 +202,7 @@ static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
     struct keymgr *k = job->k;
     TRY(keymgr_officer_settle(job, out));
     if (job->role == RECORD_PO || job->role == RECORD_CO) {
-        TRY(give_record(job, out));
+        TRY(output_record(job, out));
     } else {
         TRY(auditor_key_keep(job, true));
         *(job->role == RECORD_HSM_SO ? &k->state.so : &k->state.auditor) = job->row;
@@ -216,11 +216,11 @@ static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
 }
 
 /* Bases a PO or CO change on the core's own cluster record, which is the newest it has seen. */
-static void take_home(const struct keymgr *k, struct keymgr_job *job)
+static void copy_cluster_record(const struct keymgr *k, struct keymgr_job *job)
 {
-    job->record = k->state.home;
+    job->record = k->state.cluster_record;
     memcpy(job->owner_id, k->state.cluster_id, ID_SIZE);
-    memcpy(job->kk_id, k->state.home.kk_id, ID_SIZE);
+    memcpy(job->kk_id, k->state.cluster_record.kk_id, ID_SIZE);
 }
 
 static enum err prepare_password(struct keymgr_call *call,
@@ -240,7 +240,7 @@ static enum err prepare_password(struct keymgr_call *call,
     }
     TRY(keymgr_officer_prepare(call, out, ENVELOPE_CHANGE, job));
     if (of_cluster) {
-        take_home(call->k, job);
+        copy_cluster_record(call->k, job);
     }
     return ERR_OK;
 }
@@ -259,7 +259,7 @@ static enum err finish_reset(struct keymgr_job *job, struct keymgr_out *out)
     if (job->k->state.policy.value[POLICY_HSM_FORCE_CHANGE] != 0) {
         job->row.flags = (uint8_t)(job->row.flags | RECORD_MUST_CHANGE);
     }
-    TRY(give_record(job, out));
+    TRY(output_record(job, out));
     keymgr_note(job->k, "admin", "CO password reset by the PO", ERR_OK);
     return ERR_OK;
 }
@@ -280,11 +280,11 @@ static enum err prepare_reset(struct keymgr_call *call,
         .kr_id = k->state.cluster_id,
     };
     (void)out;
-    TRY(keymgr_home_see(k, q->section[CORE_IN(ROLE_RESET, cluster_record)],
-                        &newer)); /* may invalidate the handle */
+    TRY(keymgr_cluster_record_see(k, q->section[CORE_IN(ROLE_RESET, cluster_record)],
+                                  &newer)); /* may invalidate the handle */
     TRY(keymgr_admin(k, q->handle, RECORD_PO, &handle));
-    TRY(keymgr_admin_own(k, q->handle));
-    if (ped_is_enrolled(k, &k->state.home, RECORD_CO) && handle->ped_request == 0) {
+    TRY(keymgr_admin_undelegated(k, q->handle));
+    if (ped_is_enrolled(k, &k->state.cluster_record, RECORD_CO) && handle->ped_request == 0) {
         return ERR_PED_REQUIRED; /* one password must not replace a quorum */
     }
     if (!co_resettable(&k->state) || k->state.policy.value[POLICY_HSM_SO_RESET] == 0) {
@@ -293,7 +293,7 @@ static enum err prepare_reset(struct keymgr_call *call,
     }
     TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
     TRY(keymgr_set_check(k, handle, &job->pin[0]));
-    take_home(k, job);
+    copy_cluster_record(k, job);
     const struct record_row *row = record_row_of(&job->record, RECORD_CO);
     if (row == NULL) {
         return ERR_NOTFOUND;

@@ -14,7 +14,7 @@
 
 #define CHALLENGE_MS (UINT64_C(1000) * LIMIT_CHALLENGE_S)
 
-static struct keymgr_challenge *place_for_challenge(struct keymgr *k)
+static struct keymgr_challenge *find_challenge_slot(struct keymgr *k)
 {
     struct keymgr_share share[LIMIT_CHALLENGES];
     const uint64_t now = clock_boot_ms(k->clock);
@@ -30,7 +30,7 @@ static struct keymgr_challenge *place_for_challenge(struct keymgr *k)
 
 enum err keymgr_challenge_make(struct keymgr *k, uint64_t owner, uint8_t out[ID_SIZE])
 {
-    struct keymgr_challenge *c = place_for_challenge(k);
+    struct keymgr_challenge *c = find_challenge_slot(k);
     TRY(crypt_random(c->value, ID_SIZE));
     c->until_ms = clock_boot_ms(k->clock) + CHALLENGE_MS;
     c->owner = owner;
@@ -54,7 +54,7 @@ enum err keymgr_challenge_spend(struct keymgr *k, const uint8_t c[ID_SIZE])
 
 /* Normalizes a new password and rejects invisible characters. Not used for a domain secret (role
  * 0), which must stay unchanged to give the same key at a join. */
-static enum err take_new_pin(struct envelope_pin *pin)
+static enum err normalize_new_pin(struct envelope_pin *pin)
 {
     uint8_t text[LIMIT_PASSWORD];
     const size_t size = password_text(keymgr_new_pin(pin), text);
@@ -123,7 +123,7 @@ enum err keymgr_envelope_open(struct keymgr *k,
     }
     const bool sets = out->command == ENVELOPE_CHANGE || out->command == ENVELOPE_SET;
     if (cause == ERR_OK && sets && e->role != 0) {
-        cause = take_new_pin(out);
+        cause = normalize_new_pin(out);
     }
     return cause == ERR_OK ? ped_envelope(k, e->role, out)
                            : keymgr_refuse(k, "login", "envelope not accepted, not counted", cause);
@@ -146,9 +146,9 @@ struct bytes keymgr_new_pin(const struct envelope_pin *pin)
 
 enum err keymgr_new_pin_check(const struct envelope_pin *pin, const struct policy_set *keyring)
 {
-    const uint32_t least = keyring == NULL ? LIMIT_PASSWORD_MIN : keyring->value[POLICY_PIN_MIN];
-    const uint32_t most = keyring == NULL ? LIMIT_PASSWORD : keyring->value[POLICY_PIN_MAX];
-    if (pin->new_pin_size < least || pin->new_pin_size > most) {
+    const uint32_t min_size = keyring == NULL ? LIMIT_PASSWORD_MIN : keyring->value[POLICY_PIN_MIN];
+    const uint32_t max_size = keyring == NULL ? LIMIT_PASSWORD : keyring->value[POLICY_PIN_MAX];
+    if (pin->new_pin_size < min_size || pin->new_pin_size > max_size) {
         return ERR_PIN_LENGTH;
     }
     PASSWORD_FORMS_SCOPED before;

@@ -17,7 +17,7 @@
 #include "hsm-sim/core/state/time.h"
 
 /* With single identity, the KRSO and the KRCO have one password, hence one quorum. */
-static unsigned twin_of(const struct keymgr_job *job)
+static unsigned paired_role(const struct keymgr_job *job)
 {
     const bool paired = (job->role == ROLE_KRSO || job->role == ROLE_KRCO) &&
                         job->record.identity_mode == KEYMGR_IDENTITY_SINGLE;
@@ -67,8 +67,8 @@ static enum err describe(const struct keymgr_job *job, struct ped_question *q)
         approval_text_quoted(&q->text, "Reported label",
                              bytes_of(job->act.record.note, job->act.record.note_size));
     }
-    if (job->ped_action <= PED_REMOVE && twin_of(job) != job->role) {
-        approval_text_line(&q->text, "Also for role: %s", role_name(twin_of(job)));
+    if (job->ped_action <= PED_REMOVE && paired_role(job) != job->role) {
+        approval_text_line(&q->text, "Also for role: %s", role_name(paired_role(job)));
     }
     if (job->ped_action != PED_ENROLL) {
         return ERR_OK;
@@ -101,13 +101,13 @@ static enum err settle(struct keymgr_job *job, struct keymgr_out *out)
     }
     TRY(job->error);
     if (job->role >= ROLE_KRSO) {
-        return keymgr_record_stands(k, &job->record);
+        return keymgr_record_check_current(k, &job->record);
     }
     if (job->role >= ROLE_PO) {
         TRY(k->authorized ? ERR_OK : ERR_SEALED);
-        return k->state.home.version == job->record.version ? ERR_OK : ERR_LAGGING;
+        return k->state.cluster_record.version == job->record.version ? ERR_OK : ERR_LAGGING;
     }
-    return job->role == PED_DOMAIN ? ERR_OK : keymgr_officer_stands(job);
+    return job->role == PED_DOMAIN ? ERR_OK : keymgr_officer_check_current(job);
 }
 
 static enum err ask_trial(struct keymgr_job *job)
@@ -149,9 +149,9 @@ static enum err store(struct keymgr_job *job, const struct ped_quorum *q, struct
     r->epoch++;
     TRY(job->role < ROLE_KRSO ? record_row_put(r, &job->row) : ERR_OK);
     TRY(ped_holders_put(job->k, r, job->role, q));
-    TRY(ped_holders_put(job->k, r, twin_of(job), q));
-    return job->role < ROLE_KRSO ? keymgr_home_give(job->k, r, out)
-                                 : keymgr_record_give(job->k, r, out);
+    TRY(ped_holders_put(job->k, r, paired_role(job), q));
+    return job->role < ROLE_KRSO ? keymgr_cluster_record_reply(job->k, r, out)
+                                 : keymgr_record_reply(job->k, r, out);
 }
 
 /* Stores the new quorum and returns it with an HMAC, which the requester checks before saving. */
@@ -176,7 +176,7 @@ static enum err finish_remove(struct keymgr_job *job, struct keymgr_out *out)
     TRY(settle(job, out));
     for (unsigned i = 0; job->role >= ROLE_KRSO && i < job->record.row_count; i++) {
         struct record_row *row = &job->record.row[i];
-        if (row->role == job->role || row->role == twin_of(job)) {
+        if (row->role == job->role || row->role == paired_role(job)) {
             row->flags = (uint8_t)(row->flags | (job->row.flags & RECORD_MUST_CHANGE));
         }
     }
@@ -201,7 +201,7 @@ static enum err finish_activate(struct keymgr_job *job, struct keymgr_out *out)
     *c.wait_until = 0;
     TRY(ped_activate(job->k, &job->record, &job->row,
                      job->ped_action == PED_LOGIN ? job->now_s + LIMIT_PED_LOGIN_S : 0));
-    return keymgr_record_give(job->k, &job->record, out);
+    return keymgr_record_reply(job->k, &job->record, out);
 }
 
 /* -- preparing -- */
@@ -235,7 +235,7 @@ static enum err choose_row(struct keymgr_job *job, struct bytes sealed)
         keymgr_policies_of(r, &job->policy);
     }
     TRY(job->ped_action >= PED_ACTIVATE ? check_activation(job)
-                                        : ped_deactivate(k, r, twin_of(job)));
+                                        : ped_deactivate(k, r, paired_role(job)));
     TRY(ped_deactivate(k, r, job->role));
     const struct record_row *row = ped_row_of(k, r, job->role);
     if (row == NULL) {
@@ -254,13 +254,13 @@ static enum err choose_row(struct keymgr_job *job, struct bytes sealed)
 /* Fills in a missing key from the current holder of the same name, and refuses duplicates. */
 static enum err complete_holder(struct ped_quorum *plan,
                                 unsigned at,
-                                const struct ped_quorum *present)
+                                const struct ped_quorum *current)
 {
     struct ped_holder *h = &plan->holder[at];
     const struct bytes key = bytes_of(h->key, sizeof h->key);
-    for (unsigned i = 0; i < present->count && bytes_all_zero(key); i++) {
-        if (strcmp(present->holder[i].name, h->name) == 0) {
-            memcpy(h->key, present->holder[i].key, sizeof h->key);
+    for (unsigned i = 0; i < current->count && bytes_all_zero(key); i++) {
+        if (strcmp(current->holder[i].name, h->name) == 0) {
+            memcpy(h->key, current->holder[i].key, sizeof h->key);
         }
     }
     if (bytes_all_zero(key)) {
@@ -279,7 +279,7 @@ static enum err complete_holder(struct ped_quorum *plan,
  * daemon cannot choose them. */
 static enum err take_plan(struct keymgr_job *job,
                           struct bytes encoded,
-                          const struct ped_quorum *present)
+                          const struct ped_quorum *current)
 {
     struct keymgr *k = job->k;
     PED_CREDENTIAL_SCOPED trial = { 0 };
@@ -297,7 +297,7 @@ static enum err take_plan(struct keymgr_job *job,
         return keymgr_deny(k, POLICY_OF_HSM, POLICY_HSM_M_OF_N);
     }
     for (unsigned i = 0; i < plan.count; i++) {
-        TRY(complete_holder(&plan, i, present));
+        TRY(complete_holder(&plan, i, current));
     }
     memcpy(plan.owner_id, job->owner_id, ID_SIZE);
     keep_quorum(job, &plan);

@@ -87,7 +87,7 @@ enum err ped_officer_login(struct keymgr_job *job)
     struct envelope_pin *pin = &job->pin[0];
     PED_QUESTION_SCOPED q = { 0 };
     const bool credential = ped_credential_parse(bytes_of(pin->pin, pin->pin_size), &q.credential);
-    const enum err e = ped_holders_get(k, &k->state.home, job->role, &q.quorum);
+    const enum err e = ped_holders_get(k, &k->state.cluster_record, job->role, &q.quorum);
     if (e != ERR_OK) {
         return e == ERR_PED_NOT_ENROLLED && !credential ? ERR_OK : e;
     }

@@ -247,7 +247,9 @@ enum err keymgr_session_refresh(struct keymgr_call *call, struct keymgr_out *out
 }
 
 /* Outputs the session's keys for the other SMKs that a migration or rollover left in use. */
-static enum err put_past(struct keymgr *k, const struct keymgr_handle *h, struct keymgr_out *out)
+static enum err put_previous_keys(struct keymgr *k,
+                                  const struct keymgr_handle *h,
+                                  struct keymgr_out *out)
 {
     SMK_SHARES_SCOPED shares = { 0 };
     const struct ticket *t = &h->ticket;
@@ -288,7 +290,7 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     keys.now_s = keymgr_now_s(k);
     keys.policies = policy_bound(h->policies, &k->state.policy);
     keys.expires = h->role != 0 ? h->ticket.expires : UINT64_MAX;
-    keys.audit = k->acts.log != NULL ? audit_log_choice(k->acts.log) : 0;
+    keys.audit = k->acts.log != NULL ? audit_log_classes(k->acts.log) : 0;
     memcpy(keys.client_spki, h->ticket.client_spki, sizeof keys.client_spki);
     if (h->role != 0) {
         memcpy(keys.family, h->ticket.family, ID_SIZE);
@@ -300,7 +302,7 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     }
     keymgr_keys_encode(&keys, keymgr_out_space(out, KEYMGR_KEYS_SIZE));
     bytes_wipe(&keys, sizeof keys);
-    TRY(put_past(k, h, out));
+    TRY(put_previous_keys(k, h, out));
     keymgr_stc_keys(h, out);
     return ERR_OK;
 }

@@ -22,7 +22,7 @@ enum err keymgr_admin(struct keymgr *k,
                       struct keymgr_handle **out) MUST_USE;
 /* Guards operations whose effect would outlast a delegation. ERR_ROLE: the login used a delegation
  * token. */
-enum err keymgr_admin_own(struct keymgr *k, uint64_t handle) MUST_USE;
+enum err keymgr_admin_undelegated(struct keymgr *k, uint64_t handle) MUST_USE;
 /* Finds a public session, or a keyring login whose ticket has not expired. */
 enum err keymgr_session(struct keymgr *k, uint64_t handle, struct keymgr_handle **out) MUST_USE;
 /* Like keymgr_session, and also opens the keyring's record for a change. The record must be the

@@ -146,7 +146,7 @@ static enum err change(struct keymgr_call *call, struct record *r, struct keymgr
     audit->note_size = strlen(note);
     memcpy(audit->note, note, audit->note_size);
     TRY(stc_identities_set(r, client.data, name));
-    return keymgr_record_give(call->k, r, out);
+    return keymgr_record_reply(call->k, r, out);
 }
 
 static enum err list(struct keymgr_call *call, const struct record *r, struct keymgr_out *out)

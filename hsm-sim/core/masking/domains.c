@@ -39,7 +39,7 @@ static enum err take_secret(struct keymgr *k,
                                        .envelope = q->section[CORE_IN(DOMAIN_ADD, envelope)],
                                        .command = ENVELOPE_SET,
                                        .kr_id = k->state.core_id };
-    TRY(keymgr_admin_own(k, q->handle));
+    TRY(keymgr_admin_undelegated(k, q->handle));
     TRY(keymgr_admin(k, q->handle, RECORD_CO, &co));
     TRY(keymgr_envelope_open(k, &e, &pin));
     TRY(keymgr_set_check(k, co, &pin));
@@ -55,14 +55,14 @@ static enum err take_secret(struct keymgr *k,
                                                                                : ERR_MALFORMED;
 }
 
-static enum err give(struct keymgr *k,
-                     struct record *r,
-                     const struct domains *d,
-                     struct keymgr_out *out)
+static enum err output_record(struct keymgr *k,
+                              struct record *r,
+                              const struct domains *d,
+                              struct keymgr_out *out)
 {
-    TRY(ca_exposure_note_domains(&k->state.home.annex, &r->annex));
+    TRY(ca_exposure_note_domains(&k->state.cluster_record.annex, &r->annex));
     TRY(annex_put(&r->annex, ANNEX_DOMAINS, domains_bytes(d)));
-    return keymgr_record_give(k, r, out);
+    return keymgr_record_reply(k, r, out);
 }
 
 enum err keymgr_domain_add(struct keymgr_call *call, struct keymgr_out *out)
@@ -93,7 +93,7 @@ enum err keymgr_domain_add(struct keymgr_call *call, struct keymgr_out *out)
     if (d.count++ > 0 && !policy_on(keymgr_policies_bits(&r), POLICY_EXTENDED_DOMAINS)) {
         return keymgr_deny(k, POLICY_OF_KEYRING, POLICY_EXTENDED_DOMAINS);
     }
-    TRY(give(k, &r, &d, out));
+    TRY(output_record(k, &r, &d, out));
     keymgr_out_put(out, added->id, ID_SIZE);
     return ERR_OK;
 }
@@ -112,7 +112,7 @@ enum err keymgr_domain_remove(struct keymgr_call *call, struct keymgr_out *out)
     for (d.count--; at < d.count; at++) {
         d.domain[at] = d.domain[at + 1];
     }
-    return give(call->k, &r, &d, out);
+    return output_record(call->k, &r, &d, out);
 }
 
 enum err keymgr_domain_list(struct keymgr_call *call, struct keymgr_out *out)

@@ -68,9 +68,10 @@ static enum err edit(struct keymgr_call *call, change_cb change, struct keymgr_o
         return ERR_OK;
     }
     memcpy(call->act->record.object, keys.key[0].id, ID_SIZE);
-    TRY(ca_exposure_note_masking(&call->k->state.home.annex, &r.annex, before, keys.count));
+    TRY(ca_exposure_note_masking(&call->k->state.cluster_record.annex, &r.annex, before,
+                                 keys.count));
     TRY(masking_wrap(&keys, h->ticket.kk_id, h->ticket.kk, &r.annex));
-    return keymgr_record_give(call->k, &r, out);
+    return keymgr_record_reply(call->k, &r, out);
 }
 
 /* Generates a masking key only if the policies allow extraction. Otherwise the previous key's blobs
@@ -139,7 +140,7 @@ static enum err may_clone(struct keymgr *k, const struct keymgr_handle *h)
 }
 
 /* A shared masking key also opens the target's blobs at the source, so check that direction too. */
-static enum err check_way_back(uint64_t source, uint64_t target)
+static enum err check_reverse_transfer(uint64_t source, uint64_t target)
 {
     const bool extracts =
         policy_on(target, POLICY_PRIVATE_MASKING) || policy_on(target, POLICY_SECRET_MASKING);
@@ -156,7 +157,7 @@ enum err keymgr_masking_send(struct keymgr_call *call, struct keymgr_out *out)
     TRY(load(call, &h, &keys));
     TRY(may_clone(call->k, h));
     TRY(keymgr_cloning_send(call->k, h, call->request->section[CORE_IN(MASKING_SEND, offer)], &t));
-    TRY(check_way_back(h->policies, domain_transfer_policies(&t)));
+    TRY(check_reverse_transfer(h->policies, domain_transfer_policies(&t)));
     if (keys.count == 0) {
         return ERR_MASKING_STATE;
     }
@@ -200,7 +201,7 @@ static enum err receive(struct keymgr_call *call,
     TRY(container_open(&key, NULL, &header, sealed, (uint8_t *)sent.key));
     sent.count = header.count;
     if (keys->count == 0 || (keys->count < sent.count && same_key(&keys->key[0], &sent.key[1]))) {
-        TRY(check_way_back(domain_transfer_policies(&t), h->policies));
+        TRY(check_reverse_transfer(domain_transfer_policies(&t), h->policies));
         *keys = sent;
     }
     return same_key(&keys->key[0], &sent.key[0]) ? ERR_OK : ERR_EXISTS;

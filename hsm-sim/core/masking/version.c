@@ -14,5 +14,5 @@ enum err keymgr_partition_upgrade(struct keymgr_call *call, struct keymgr_out *o
         return ERR_OK;
     }
     TRY(record_policy_put(&r, POLICY_PARTITION_VERSION, 1));
-    return keymgr_record_give(call->k, &r, out);
+    return keymgr_record_reply(call->k, &r, out);
 }

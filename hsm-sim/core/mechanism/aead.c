@@ -27,10 +27,10 @@ struct aead {
     size_t iv_added;     /* bytes of IV appended after the tag */
 };
 
-static enum err parse(struct bytes parameter, unsigned least, struct aead *a)
+static enum err parse(struct bytes parameter, unsigned min_tag_bits, struct aead *a)
 {
     TRY(mechanism_gcm_parse(parameter, &a->p));
-    if (a->p.gcm_tag_bits < least || a->p.gcm_tag_bits > TAG_BITS_MAX ||
+    if (a->p.gcm_tag_bits < min_tag_bits || a->p.gcm_tag_bits > TAG_BITS_MAX ||
         a->p.gcm_tag_bits % 8u != 0) {
         return ERR_MECHANISM_PARAM;
     }

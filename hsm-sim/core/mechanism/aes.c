@@ -209,12 +209,12 @@ static enum err wrap_run(struct mech *m, struct mech_call *c, enum mech_aes_mode
     static const uint8_t kw[8] = { 0xa6, 0xa6, 0xa6, 0xa6, 0xa6, 0xa6, 0xa6, 0xa6 };
     static const uint8_t kwp[4] = { 0xa6, 0x59, 0x59, 0xa6 };
     MECH_AES_SCOPED *ctx = NULL;
-    size_t least = encrypt ? 1 : KW_MIN, step = encrypt ? 1 : KW_STEP;
+    size_t min_size = encrypt ? 1 : KW_MIN, step = encrypt ? 1 : KW_STEP;
     if (mode == MECH_KW) {
-        least = encrypt ? KW_MIN : KW_MIN + KW_STEP;
+        min_size = encrypt ? KW_MIN : KW_MIN + KW_STEP;
         step = KW_STEP;
     }
-    if (c->data.size < least || c->data.size % step != 0) {
+    if (c->data.size < min_size || c->data.size % step != 0) {
         return ERR_DATA_LENGTH;
     }
     TRY(mech_aes_context(m, c, mode, encrypt, &ctx));

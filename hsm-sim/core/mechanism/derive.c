@@ -229,7 +229,10 @@ static enum err fixed_chunk(struct fixed *f, const struct mechanism_chunk *chunk
                : ERR_MECHANISM_PARAM;
 }
 
-static enum err need(const struct mechanism_kbkdf *p, size_t *at, uint32_t kind, uint32_t bits)
+static enum err expect_chunk(const struct mechanism_kbkdf *p,
+                             size_t *at,
+                             uint32_t kind,
+                             uint32_t bits)
 {
     struct mechanism_chunk chunk;
     enum err e = mechanism_chunk_next(p->chunks, at, &chunk);
@@ -249,9 +252,9 @@ static enum err fixed_read(const struct mechanism_kbkdf *p,
     size_t at = 0;
     enum err e;
     if (feedback) {
-        TRY(need(p, &at, MECHANISM_CHUNK_ITERATION, 0));
+        TRY(expect_chunk(p, &at, MECHANISM_CHUNK_ITERATION, 0));
     }
-    TRY(need(p, &at, MECHANISM_CHUNK_COUNTER, COUNTER_BITS));
+    TRY(expect_chunk(p, &at, MECHANISM_CHUNK_COUNTER, COUNTER_BITS));
     do {
         e = mechanism_chunk_next(p->chunks, &at, &chunk);
         e = e == ERR_OK ? fixed_chunk(f, &chunk, derived) : e;

@@ -14,7 +14,7 @@ static struct bytes public_of(const struct key_info *k)
     return bytes_of(k->material.data + skip, k->material.size - skip);
 }
 
-static enum err sign_alone(struct mech *m, const struct mech_call *c, struct bytes digest)
+static enum err sign_unbatched(struct mech *m, const struct mech_call *c, struct bytes digest)
 {
     const size_t n = seal_curve_private_size(c->key->bits);
     TRY(fastkey_ec_sign(m->ec, c->key->bits, bytes_of(c->key->material.data, n), digest, c->out));
@@ -30,15 +30,15 @@ static enum err sign_alone(struct mech *m, const struct mech_call *c, struct byt
 enum err mech_ec_sign(struct mech *m, struct mech_call *c)
 {
     size_t n = seal_curve_private_size(c->key->bits);
-    uint8_t room[MECH_DIGEST_MAX];
+    uint8_t buffer[MECH_DIGEST_MAX];
     struct bytes digest;
     if (c->capacity < 2 * n) {
         return ERR_TOO_LARGE;
     }
-    TRY(mech_digest(m, c, RAW_MAX, room, &digest));
+    TRY(mech_digest(m, c, RAW_MAX, buffer, &digest));
     const struct multibuf_request q = { MULTIBUF_SIGN, c->key, digest, { 0 }, c->check };
     const enum err e = multibuf_job_run(c->job, &q, c->out);
-    TRY(e == ERR_NOTFOUND ? sign_alone(m, c, digest) : e);
+    TRY(e == ERR_NOTFOUND ? sign_unbatched(m, c, digest) : e);
     c->size = 2 * n;
     return ERR_OK;
 }
@@ -46,12 +46,12 @@ enum err mech_ec_sign(struct mech *m, struct mech_call *c)
 enum err mech_ec_verify(struct mech *m, struct mech_call *c)
 {
     size_t n = seal_curve_private_size(c->key->bits);
-    uint8_t room[MECH_DIGEST_MAX];
+    uint8_t buffer[MECH_DIGEST_MAX];
     struct bytes digest;
     if (c->signature.size != 2 * n) {
         return ERR_SIGNATURE_LENGTH;
     }
-    TRY(mech_digest(m, c, RAW_MAX, room, &digest));
+    TRY(mech_digest(m, c, RAW_MAX, buffer, &digest));
     const struct multibuf_request q = { MULTIBUF_VERIFY, c->key, digest, c->signature, false };
     const enum err e = multibuf_job_run(c->job, &q, NULL);
     if (e != ERR_NOTFOUND) {

@@ -38,25 +38,25 @@ static enum err encrypt_block(struct mech *m, const struct mech_call *c, struct 
 /* -- GHASH -------------------------------------------------------------------------- */
 
 /* GCM stores the lowest coefficient in a byte's highest bit, and field.c in its lowest. */
-static void turn_bits(struct block *x)
+static void reverse_bits(struct block *x)
 {
     for (unsigned i = 0; i < MECH_BLOCK; i++) {
-        unsigned turned = 0;
+        unsigned reversed = 0;
         for (unsigned bit = 0; bit < 8; bit++) {
-            turned |= ((unsigned)x->b[i] >> bit & 1u) << (7u - bit);
+            reversed |= ((unsigned)x->b[i] >> bit & 1u) << (7u - bit);
         }
-        x->b[i] = (uint8_t)turned;
+        x->b[i] = (uint8_t)reversed;
     }
 }
 
 /* x := x * y. They may be the same block. */
 static void multiply(struct block *x, const struct block *y)
 {
-    BLOCK_SCOPED turned = *y;
-    turn_bits(&turned);
-    turn_bits(x);
-    mech_field_multiply(x->b, turned.b);
-    turn_bits(x);
+    BLOCK_SCOPED reversed = *y;
+    reverse_bits(&reversed);
+    reverse_bits(x);
+    mech_field_multiply(x->b, reversed.b);
+    reverse_bits(x);
 }
 
 static void forget(EVP_CIPHER_CTX **ctx)
@@ -142,7 +142,7 @@ static uint32_t counter_of(const uint8_t block[MECH_BLOCK])
            block[15];
 }
 
-static void count(uint8_t block[MECH_BLOCK], uint32_t by)
+static void advance_counter(uint8_t block[MECH_BLOCK], uint32_t by)
 {
     const uint32_t sum = counter_of(block) + by;
     for (unsigned i = 0; i < 4; i++) {
@@ -167,7 +167,7 @@ static enum err run_ctr(struct mech *m,
             EVP_CipherUpdate(ctx, out, &n, in.data, (int)size) != 1) {
             return ERR_CRYPTO;
         }
-        count(counter, (uint32_t)((size + MECH_BLOCK - 1) / MECH_BLOCK));
+        advance_counter(counter, (uint32_t)((size + MECH_BLOCK - 1) / MECH_BLOCK));
         out += size;
         in = bytes_of(in.data + size, in.size - size);
     }
@@ -226,7 +226,7 @@ enum err mech_gcm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_
     assert(w->done % MECH_BLOCK == 0 && c->capacity >= c->data.size);
     memcpy(counter.b, w->first, sizeof counter.b);
     memcpy(hash.b, w->hash, sizeof hash.b);
-    count(counter.b, (uint32_t)(1 + w->done / MECH_BLOCK));
+    advance_counter(counter.b, (uint32_t)(1 + w->done / MECH_BLOCK));
     TRY(w->decrypts ? ghash(m, c, c->data, &hash) : ERR_OK);
     TRY(run_ctr(m, c, counter.b, c->data, c->out));
     TRY(w->decrypts ? ERR_OK : ghash(m, c, bytes_of(c->out, c->data.size), &hash));

@@ -62,7 +62,7 @@ static void wipe_padded(struct padded *p)
 
 /* Pads the key to one hash block, hashing a longer key first, and XORs each byte with `pad`. */
 static enum err pad_key(
-    struct mech *m, unsigned hash, const struct key_info *key, unsigned with, struct padded *out)
+    struct mech *m, unsigned hash, const struct key_info *key, unsigned pad, struct padded *out)
 {
     struct bytes k = key->material;
     uint8_t digest[MECH_DIGEST_MAX];
@@ -77,7 +77,7 @@ static enum err pad_key(
     }
     memcpy(out->b, k.data, k.size);
     for (size_t i = 0; i < out->size; i++) {
-        out->b[i] ^= (uint8_t)with;
+        out->b[i] ^= (uint8_t)pad;
     }
     bytes_wipe(digest, sizeof digest);
     return ERR_OK;
@@ -170,23 +170,23 @@ enum err mech_cmac_add(struct mech *m, const struct mech_call *c)
 typedef enum err (*mac_cb)(struct mech *m, const struct mech_call *c, uint8_t *mac);
 
 /* Gets the MAC length: the full size, or the parameter of a _GENERAL mechanism. */
-static enum err size_of(const struct mech_call *c, size_t whole, size_t *out)
+static enum err size_of(const struct mech_call *c, size_t full_size, size_t *out)
 {
     struct mechanism_size p = { 0 };
-    *out = whole;
+    *out = full_size;
     if (c->row->bare) {
         return ERR_OK;
     }
     TRY(mechanism_size_parse(c->parameter, &p));
     *out = p.size;
-    return p.size >= MAC_MIN && p.size <= whole ? ERR_OK : ERR_MECHANISM_PARAM;
+    return p.size >= MAC_MIN && p.size <= full_size ? ERR_OK : ERR_MECHANISM_PARAM;
 }
 
-static enum err sign(struct mech *m, struct mech_call *c, mac_cb make, size_t whole)
+static enum err sign(struct mech *m, struct mech_call *c, mac_cb make, size_t full_size)
 {
     uint8_t mac[MECH_DIGEST_MAX];
     size_t size = 0;
-    TRY(size_of(c, whole, &size));
+    TRY(size_of(c, full_size, &size));
     if (c->capacity < size) {
         return ERR_TOO_LARGE;
     }
@@ -197,12 +197,12 @@ static enum err sign(struct mech *m, struct mech_call *c, mac_cb make, size_t wh
     return ERR_OK;
 }
 
-static enum err verify(struct mech *m, struct mech_call *c, mac_cb make, size_t whole)
+static enum err verify(struct mech *m, struct mech_call *c, mac_cb make, size_t full_size)
 {
     uint8_t mac[MECH_DIGEST_MAX];
     size_t size = 0;
     bool same;
-    TRY(size_of(c, whole, &size));
+    TRY(size_of(c, full_size, &size));
     if (c->signature.size != size) {
         return ERR_SIGNATURE_LENGTH;
     }

@@ -164,7 +164,7 @@ void mech_close(struct mech *m)
 }
 
 enum err mech_digest(
-    struct mech *m, const struct mech_call *c, size_t limit, uint8_t *room, struct bytes *out)
+    struct mech *m, const struct mech_call *c, size_t limit, uint8_t *buffer, struct bytes *out)
 {
     unsigned hash = c->row->hash;
     if (hash == HASH_NONE) {
@@ -174,14 +174,14 @@ enum err mech_digest(
         *out = c->data;
         return ERR_OK;
     }
-    *out = bytes_of(room, hash_row(hash)->size);
+    *out = bytes_of(buffer, hash_row(hash)->size);
     if (c->continued) {
         TRY(fastkey_digest_add(m->digest, c->data));
-        return fastkey_digest_end(m->digest, room);
+        return fastkey_digest_end(m->digest, buffer);
     }
     if (EVP_DigestInit_ex2(m->md_ctx, m->md[hash], NULL) != 1 ||
         EVP_DigestUpdate(m->md_ctx, c->data.data, c->data.size) != 1 ||
-        EVP_DigestFinal_ex(m->md_ctx, room, NULL) != 1) {
+        EVP_DigestFinal_ex(m->md_ctx, buffer, NULL) != 1) {
         return ERR_CRYPTO;
     }
     return ERR_OK;
@@ -190,21 +190,21 @@ enum err mech_digest(
 enum err mech_check_value(struct mech *m, const struct key_info *key, uint8_t out[MECH_CHECK_VALUE])
 {
     static const uint8_t zeros[MECH_BLOCK];
-    uint8_t whole[MECH_DIGEST_MAX];
+    uint8_t full[MECH_DIGEST_MAX];
     struct mech_call c = { .row = mech_find(CKM_AES_ECB),
                            .key = key,
                            .data = bytes_of(zeros, sizeof zeros),
-                           .out = whole,
-                           .capacity = sizeof whole };
+                           .out = full,
+                           .capacity = sizeof full };
     if (key->type == SEAL_KEY_AES) {
         TRY(mech_ecb_encrypt(m, &c));
     } else if (EVP_DigestInit_ex2(m->md_ctx, m->md[HASH_SHA1], NULL) != 1 ||
                EVP_DigestUpdate(m->md_ctx, key->material.data, key->material.size) != 1 ||
-               EVP_DigestFinal_ex(m->md_ctx, whole, NULL) != 1) {
+               EVP_DigestFinal_ex(m->md_ctx, full, NULL) != 1) {
         return ERR_CRYPTO;
     }
-    memcpy(out, whole, MECH_CHECK_VALUE);
-    bytes_wipe(whole, sizeof whole);
+    memcpy(out, full, MECH_CHECK_VALUE);
+    bytes_wipe(full, sizeof full);
     return ERR_OK;
 }
 
@@ -237,12 +237,12 @@ bool mech_approved_key(unsigned key_type, unsigned bits)
 }
 
 /* `minimum` is in bits for RSA and in bytes for secret keys. Curves and PQC sets have none. */
-static bool large_enough(uint64_t least, unsigned key_type, unsigned bits)
+static bool large_enough(uint64_t minimum, unsigned key_type, unsigned bits)
 {
     if (key_type == SEAL_KEY_EC || key_type == SEAL_KEY_EDWARDS || pqc_is_type(key_type)) {
         return true;
     }
-    return (key_type == SEAL_KEY_RSA ? bits : bits / 8u) >= least;
+    return (key_type == SEAL_KEY_RSA ? bits : bits / 8u) >= minimum;
 }
 
 bool mech_approved(uint64_t mechanism, uint32_t flag, unsigned key_type, unsigned bits)
@@ -302,7 +302,7 @@ bool mech_approved_use(const struct mech_row *row,
            !is_ed25519ctx(key, parameter);
 }
 
-bool mech_own_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter)
+bool mech_caller_supplies_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter)
 {
     struct mechanism_gcm p;
     return (row->number == CKM_AES_GCM || row->number == CKM_CHACHA20_POLY1305) &&

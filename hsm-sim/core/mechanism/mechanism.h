@@ -78,7 +78,7 @@ struct mech_call {
     size_t wanted; /* size of a resulting secret; 0: the mechanism's natural size */
     uint8_t *out;  /* private memory of the worker */
     size_t capacity, size;
-    uint8_t *sent; /* ENCAPSULATE: space for PQC_SENT_MAX bytes */
+    uint8_t *sent; /* ENCAPSULATE: space for PQC_CIPHERTEXT_MAX bytes */
     size_t sent_size;
 };
 typedef enum err (*mech_cb)(struct mech *m, struct mech_call *c);
@@ -170,14 +170,14 @@ bool mech_approved_use(const struct mech_row *row,
                        const struct key_info *key,
                        struct bytes parameter);
 /* True for an encryption whose IV the caller supplies although the core could generate it. */
-bool mech_own_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter);
+bool mech_caller_supplies_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter);
 
 /* Hashes the data into `buffer`, which has MECH_DIGEST_MAX bytes. If the mechanism has no hash,
  * returns the data itself, which must then have 1 to `limit` bytes (ERR_DATA_LENGTH). */
 enum err mech_digest(struct mech *m,
                      const struct mech_call *c,
                      size_t limit,
-                     uint8_t *room,
+                     uint8_t *buffer,
                      struct bytes *out) MUST_USE;
 
 #endif

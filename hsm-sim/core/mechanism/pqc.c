@@ -68,12 +68,12 @@ enum err mech_pqc_verify(struct mech *m, struct mech_call *c)
 /* -- pre-hashed -- */
 
 /* Signs or verifies the message 1 || context length || context || hash OID || digest. */
-static enum err over(struct mech *m,
-                     struct mech_call *c,
-                     const struct mechanism_signing *p,
-                     const uint8_t *oid,
-                     struct bytes digest,
-                     do_cb act)
+static enum err run_on_digest(struct mech *m,
+                              struct mech_call *c,
+                              const struct mechanism_signing *p,
+                              const uint8_t *oid,
+                              struct bytes digest,
+                              do_cb act)
 {
     uint8_t bare[BARE_MAX], *at = bare;
     *at++ = 1;
@@ -92,28 +92,28 @@ static enum err over(struct mech *m,
     return act(m, c, &text);
 }
 
-static enum err hashed(struct mech *m, struct mech_call *c, do_cb act)
+static enum err run_with_hash(struct mech *m, struct mech_call *c, do_cb act)
 {
-    uint8_t room[MECH_DIGEST_MAX];
+    uint8_t buffer[MECH_DIGEST_MAX];
     struct mechanism_signing p;
     struct bytes digest;
     TRY(parse(c->parameter, &p));
-    TRY(mech_digest(m, c, 0, room, &digest));
-    return over(m, c, &p, hash_row(c->row->hash)->prefix + DIGEST_OID_AT, digest, act);
+    TRY(mech_digest(m, c, 0, buffer, &digest));
+    return run_on_digest(m, c, &p, hash_row(c->row->hash)->prefix + DIGEST_OID_AT, digest, act);
 }
 
 enum err mech_pqc_hash_sign(struct mech *m, struct mech_call *c)
 {
-    return hashed(m, c, do_sign);
+    return run_with_hash(m, c, do_sign);
 }
 
 enum err mech_pqc_hash_verify(struct mech *m, struct mech_call *c)
 {
-    return hashed(m, c, do_verify);
+    return run_with_hash(m, c, do_verify);
 }
 
 /* Pre-hashes with SHAKE128 to 32 bytes, or with SHAKE256 to 64. */
-static enum err shaken(struct mech *m, struct mech_call *c, unsigned bits, do_cb act)
+static enum err run_with_shake(struct mech *m, struct mech_call *c, unsigned bits, do_cb act)
 {
     uint8_t oid[DIGEST_OID] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x02 };
     uint8_t digest[MECH_DIGEST_MAX];
@@ -126,31 +126,31 @@ static enum err shaken(struct mech *m, struct mech_call *c, unsigned bits, do_cb
         EVP_DigestFinalXOF(m->md_ctx, digest, size) != 1) {
         return ERR_CRYPTO;
     }
-    return over(m, c, &p, oid, bytes_of(digest, size), act);
+    return run_on_digest(m, c, &p, oid, bytes_of(digest, size), act);
 }
 
 enum err mech_pqc_shake128_sign(struct mech *m, struct mech_call *c)
 {
-    return shaken(m, c, 128, do_sign);
+    return run_with_shake(m, c, 128, do_sign);
 }
 
 enum err mech_pqc_shake128_verify(struct mech *m, struct mech_call *c)
 {
-    return shaken(m, c, 128, do_verify);
+    return run_with_shake(m, c, 128, do_verify);
 }
 
 enum err mech_pqc_shake256_sign(struct mech *m, struct mech_call *c)
 {
-    return shaken(m, c, 256, do_sign);
+    return run_with_shake(m, c, 256, do_sign);
 }
 
 enum err mech_pqc_shake256_verify(struct mech *m, struct mech_call *c)
 {
-    return shaken(m, c, 256, do_verify);
+    return run_with_shake(m, c, 256, do_verify);
 }
 
 /* Signs or verifies a digest that the caller has computed. */
-static enum err given(struct mech *m, struct mech_call *c, do_cb act)
+static enum err run_with_caller_digest(struct mech *m, struct mech_call *c, do_cb act)
 {
     struct mechanism_hash_signing p;
     TRY(mechanism_hash_signing_parse(c->parameter, &p));
@@ -162,22 +162,22 @@ static enum err given(struct mech *m, struct mech_call *c, do_cb act)
     if (c->data.size != hash_row(hash)->size) {
         return ERR_DATA_LENGTH;
     }
-    return over(m, c, &signing, hash_row(hash)->prefix + DIGEST_OID_AT, c->data, act);
+    return run_on_digest(m, c, &signing, hash_row(hash)->prefix + DIGEST_OID_AT, c->data, act);
 }
 
 enum err mech_pqc_digest_sign(struct mech *m, struct mech_call *c)
 {
-    return given(m, c, do_sign);
+    return run_with_caller_digest(m, c, do_sign);
 }
 
 enum err mech_pqc_digest_verify(struct mech *m, struct mech_call *c)
 {
-    return given(m, c, do_verify);
+    return run_with_caller_digest(m, c, do_verify);
 }
 
 /* -- ML-KEM ------------------------------------------------------------------------------ */
 
-static enum err room_for_secret(const struct mech_call *c)
+static enum err check_secret_size(const struct mech_call *c)
 {
     const bool fits = c->wanted == 0 || c->wanted == PQC_SECRET;
     return !fits ? ERR_KEY_SIZE : c->capacity < PQC_SECRET ? ERR_TOO_LARGE : ERR_OK;
@@ -186,7 +186,7 @@ static enum err room_for_secret(const struct mech_call *c)
 enum err mech_kem_encapsulate(struct mech *m, struct mech_call *c)
 {
     const struct pqc_row *set = set_of(c);
-    TRY(room_for_secret(c));
+    TRY(check_secret_size(c));
     TRY(fastkey_pqc_encapsulate(m->pqc, set, c->key->material, c->sent, c->out));
     c->sent_size = set->result_size;
     c->size = PQC_SECRET;
@@ -195,7 +195,7 @@ enum err mech_kem_encapsulate(struct mech *m, struct mech_call *c)
 
 enum err mech_kem_decapsulate(struct mech *m, struct mech_call *c)
 {
-    TRY(room_for_secret(c));
+    TRY(check_secret_size(c));
     TRY(fastkey_pqc_decapsulate(m->pqc, set_of(c), c->key->material, c->data, c->out));
     c->size = PQC_SECRET;
     return ERR_OK;

@@ -21,15 +21,15 @@ static void wipe_em(struct em *em)
 
 /* Builds the DigestInfo if the mechanism hashes. Otherwise returns the data unchanged. */
 static enum err digest_info(
-    struct mech *m, const struct mech_call *c, size_t k, uint8_t *room, struct bytes *out)
+    struct mech *m, const struct mech_call *c, size_t k, uint8_t *buffer, struct bytes *out)
 {
     const struct hash_row *h = hash_row(c->row->hash);
     struct bytes digest;
-    TRY(mech_digest(m, c, k - TYPE1_OVERHEAD, room + h->prefix_size, &digest));
+    TRY(mech_digest(m, c, k - TYPE1_OVERHEAD, buffer + h->prefix_size, &digest));
     *out = digest;
     if (c->row->hash != HASH_NONE) {
-        memcpy(room, h->prefix, h->prefix_size);
-        *out = bytes_of(room, h->prefix_size + h->size);
+        memcpy(buffer, h->prefix, h->prefix_size);
+        *out = bytes_of(buffer, h->prefix_size + h->size);
     }
     return ERR_OK;
 }
@@ -71,10 +71,10 @@ enum err mech_rsa_pkcs_sign(struct mech *m, struct mech_call *c)
 {
     FASTKEY_RSA_SCOPED *rsa = NULL;
     EM_SCOPED em = { { 0 } };
-    uint8_t room[20 + MECH_DIGEST_MAX];
+    uint8_t buffer[20 + MECH_DIGEST_MAX];
     struct bytes info;
     TRY(fastkey_rsa_open(c->key, &rsa));
-    TRY(digest_info(m, c, fastkey_rsa_size(rsa), room, &info));
+    TRY(digest_info(m, c, fastkey_rsa_size(rsa), buffer, &info));
     TRY(fastkey_rsa_pad_type1(rsa, info, em.b));
     return sign_em(m, rsa, c, &em);
 }
@@ -84,16 +84,16 @@ enum err mech_rsa_pkcs_verify(struct mech *m, struct mech_call *c)
 {
     FASTKEY_RSA_SCOPED *rsa = NULL;
     EM_SCOPED em = { { 0 } };
-    EM_SCOPED wanted = { { 0 } };
-    uint8_t room[20 + MECH_DIGEST_MAX];
+    EM_SCOPED expected = { { 0 } };
+    uint8_t buffer[20 + MECH_DIGEST_MAX];
     struct bytes info;
     size_t k;
     TRY(fastkey_rsa_open(c->key, &rsa));
     k = fastkey_rsa_size(rsa);
-    TRY(digest_info(m, c, k, room, &info));
-    TRY(fastkey_rsa_pad_type1(rsa, info, wanted.b));
+    TRY(digest_info(m, c, k, buffer, &info));
+    TRY(fastkey_rsa_pad_type1(rsa, info, expected.b));
     TRY(open_signature(rsa, c, &em));
-    if (!secret_equal(bytes_of(em.b, k), bytes_of(wanted.b, k))) {
+    if (!secret_equal(bytes_of(em.b, k), bytes_of(expected.b, k))) {
         return ERR_SIGNATURE_INVALID;
     }
     return ERR_OK;
@@ -131,14 +131,14 @@ enum err mech_rsa_pss_sign(struct mech *m, struct mech_call *c)
     FASTKEY_RSA_SCOPED *rsa = NULL;
     struct fastkey_rsa_padding padding;
     EM_SCOPED em = { { 0 } };
-    uint8_t room[MECH_DIGEST_MAX];
+    uint8_t buffer[MECH_DIGEST_MAX];
     struct bytes digest;
     TRY(fastkey_rsa_open(c->key, &rsa));
     TRY(pss_padding(m, c, fastkey_rsa_size(rsa), &padding));
     if (padding.hash == m->md[HASH_SHA1]) {
         return ERR_MECHANISM_PARAM; /* SHA-1 is allowed only for verification */
     }
-    TRY(mech_digest(m, c, MECH_DIGEST_MAX, room, &digest));
+    TRY(mech_digest(m, c, MECH_DIGEST_MAX, buffer, &digest));
     TRY(fastkey_rsa_pad_pss(rsa, &padding, digest.data, em.b));
     return sign_em(m, rsa, c, &em);
 }
@@ -148,11 +148,11 @@ enum err mech_rsa_pss_verify(struct mech *m, struct mech_call *c)
     FASTKEY_RSA_SCOPED *rsa = NULL;
     struct fastkey_rsa_padding padding;
     EM_SCOPED em = { { 0 } };
-    uint8_t room[MECH_DIGEST_MAX];
+    uint8_t buffer[MECH_DIGEST_MAX];
     struct bytes digest;
     TRY(fastkey_rsa_open(c->key, &rsa));
     TRY(pss_padding(m, c, fastkey_rsa_size(rsa), &padding));
-    TRY(mech_digest(m, c, MECH_DIGEST_MAX, room, &digest));
+    TRY(mech_digest(m, c, MECH_DIGEST_MAX, buffer, &digest));
     TRY(open_signature(rsa, c, &em));
     return fastkey_rsa_check_pss(rsa, &padding, digest.data, em.b);
 }
@@ -172,12 +172,13 @@ enum err mech_rsa_raw_verify(struct mech *m, struct mech_call *c)
 {
     FASTKEY_RSA_SCOPED *rsa = NULL;
     EM_SCOPED em = { { 0 } };
-    EM_SCOPED wanted = { { 0 } };
+    EM_SCOPED expected = { { 0 } };
     size_t k;
     (void)m;
     TRY(fastkey_rsa_open(c->key, &rsa));
     k = fastkey_rsa_size(rsa);
-    TRY(mech_rsa_number(c->data, k, wanted.b));
+    TRY(mech_rsa_number(c->data, k, expected.b));
     TRY(open_signature(rsa, c, &em));
-    return secret_equal(bytes_of(em.b, k), bytes_of(wanted.b, k)) ? ERR_OK : ERR_SIGNATURE_INVALID;
+    return secret_equal(bytes_of(em.b, k), bytes_of(expected.b, k)) ? ERR_OK
+                                                                    : ERR_SIGNATURE_INVALID;
 }

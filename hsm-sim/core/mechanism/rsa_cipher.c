@@ -124,17 +124,17 @@ enum err mech_rsa_oaep_decrypt(struct mech *m, struct mech_call *c)
 
 /* -- RSA-AES key wrap with a temporary AES key (PKCS#11 2.40, 2.1.21) -- */
 
-struct between {
+struct temporary_key {
     uint8_t b[FASTKEY_RSA_BYTES]; /* buffer for the OAEP plaintext */
     struct key_info key;
 };
-static void wipe_between(struct between *x)
+static void wipe_temporary_key(struct temporary_key *x)
 {
     bytes_wipe(x, sizeof *x);
 }
-#define BETWEEN_SCOPED __attribute__((cleanup(wipe_between))) struct between
+#define TEMPORARY_KEY_SCOPED __attribute__((cleanup(wipe_temporary_key))) struct temporary_key
 
-static void be_aes(struct between *x, size_t size)
+static void set_aes_key(struct temporary_key *x, size_t size)
 {
     x->key = (struct key_info){ .class = SEAL_CLASS_SECRET,
                                 .type = SEAL_KEY_AES,
@@ -144,11 +144,11 @@ static void be_aes(struct between *x, size_t size)
 
 enum err mech_rsa_aes_wrap(struct mech *m, struct mech_call *c)
 {
-    BETWEEN_SCOPED aes = { .b = { 0 } };
+    TEMPORARY_KEY_SCOPED aes = { .b = { 0 } };
     struct mechanism_rsa_aes p;
     struct mech_call outer = *c, inner = *c;
     TRY(mechanism_rsa_aes_parse(c->parameter, &p));
-    be_aes(&aes, p.bits / 8u);
+    set_aes_key(&aes, p.bits / 8u);
     TRY(crypt_random(aes.b, aes.key.material.size));
     outer.parameter = p.oaep;
     outer.data = aes.key.material;
@@ -164,7 +164,7 @@ enum err mech_rsa_aes_wrap(struct mech *m, struct mech_call *c)
 
 enum err mech_rsa_aes_unwrap(struct mech *m, struct mech_call *c)
 {
-    BETWEEN_SCOPED aes = { .b = { 0 } };
+    TEMPORARY_KEY_SCOPED aes = { .b = { 0 } };
     struct mechanism_rsa_aes p;
     struct mech_call outer = *c, inner = *c;
     const size_t k = (c->key->bits + 7u) / 8u;
@@ -180,7 +180,7 @@ enum err mech_rsa_aes_unwrap(struct mech *m, struct mech_call *c)
     if (mech_aes_size(outer.size) == MECH_AES_SIZES) {
         return ERR_DATA_INVALID;
     }
-    be_aes(&aes, outer.size);
+    set_aes_key(&aes, outer.size);
     inner.parameter = bytes_of(NULL, 0);
     inner.key = &aes.key;
     inner.data = bytes_of(c->data.data + k, c->data.size - k);

@@ -18,11 +18,11 @@
 #define OUT 512u
 #define ROW_TEXT 512u
 
-struct answer_room {
+struct test_output {
     uint8_t bytes[OUT];
     size_t size;
 };
-typedef enum err (*test_cb)(struct mech *m, struct answer_room *out);
+typedef enum err (*test_cb)(struct mech *m, struct test_output *out);
 
 static struct bytes text(const char *s)
 {
@@ -30,10 +30,10 @@ static struct bytes text(const char *s)
 }
 
 /* Decodes one of this file's hex constants into the buffer. */
-static struct bytes hex(const char *s, uint8_t *room)
+static struct bytes hex(const char *s, uint8_t *buffer)
 {
     size_t n = strlen(s) / 2;
-    return hex_to(s, room, n) == ERR_OK ? bytes_of(room, n) : bytes_of(room, 0);
+    return hex_to(s, buffer, n) == ERR_OK ? bytes_of(buffer, n) : bytes_of(buffer, 0);
 }
 
 static const uint8_t counting[32] = { 0,  1,  2,  3,  4,  5,  6,  7,  8,  9,  10,
@@ -48,7 +48,7 @@ static enum err operate(struct mech *m,
                         enum mech_op op,
                         const struct key_info *key,
                         struct mech_call *c,
-                        struct answer_room *out)
+                        struct test_output *out)
 {
     c->row = mech_find(mechanism);
     c->key = key;
@@ -72,7 +72,7 @@ static struct key_info secret(unsigned type, struct bytes key)
 
 /* -- hashes, HMAC and KDFs -- */
 
-static enum err sha256(struct mech *m, struct answer_room *out)
+static enum err sha256(struct mech *m, struct test_output *out)
 {
     struct bytes abc = text("abc");
     (void)m;
@@ -81,7 +81,7 @@ static enum err sha256(struct mech *m, struct answer_room *out)
     return ERR_OK;
 }
 
-static enum err hash(struct mech *m, unsigned which, struct answer_room *out)
+static enum err hash(struct mech *m, unsigned which, struct test_output *out)
 {
     const struct mech_row row = { .hash = (uint8_t)which };
     const struct mech_call c = { .row = &row, .data = text("abc") };
@@ -91,28 +91,28 @@ static enum err hash(struct mech *m, unsigned which, struct answer_room *out)
     return ERR_OK;
 }
 
-static enum err sha512(struct mech *m, struct answer_room *out)
+static enum err sha512(struct mech *m, struct test_output *out)
 {
     TRY(hash(m, HASH_SHA512, out));
     out->size = 32;
     return ERR_OK;
 }
 
-static enum err sha3(struct mech *m, struct answer_room *out)
+static enum err sha3(struct mech *m, struct test_output *out)
 {
     return hash(m, HASH_SHA3_256, out);
 }
 
 /* Tests SHA-1, SHA-256 and SHA-512, exporting and importing the state in mid-message. */
-static enum err kept(struct mech *m, struct answer_room *out)
+static enum err resumed_hashes(struct mech *m, struct test_output *out)
 {
     static const size_t sizes[] = { 20, 32, 64 };
     uint8_t state[FASTKEY_DIGEST_STATE];
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
         TRY(fastkey_digest_begin(m->digest, sizes[i]));
         TRY(fastkey_digest_add(m->digest, text("a")));
-        fastkey_digest_take(m->digest, state);
-        TRY(fastkey_digest_put(m->digest, sizes[i], state));
+        fastkey_digest_export(m->digest, state);
+        TRY(fastkey_digest_import(m->digest, sizes[i], state));
         TRY(fastkey_digest_add(m->digest, text("bc")));
         TRY(fastkey_digest_end(m->digest, out->bytes + out->size));
         out->size += sizes[i];
@@ -120,14 +120,14 @@ static enum err kept(struct mech *m, struct answer_room *out)
     return ERR_OK;
 }
 
-static enum err hmac(struct mech *m, struct answer_room *out)
+static enum err hmac(struct mech *m, struct test_output *out)
 {
     const struct key_info key = secret(SEAL_KEY_GENERIC, text("Jefe"));
     struct mech_call c = { .data = text("what do ya want for nothing?") };
     return operate(m, CKM_SHA256_HMAC, MECH_SIGN, &key, &c, out);
 }
 
-static enum err hkdf(struct mech *m, struct answer_room *out)
+static enum err hkdf(struct mech *m, struct test_output *out)
 {
     static const uint8_t ikm[22] = { 11, 11, 11, 11, 11, 11, 11, 11, 11, 11, 11,
                                      11, 11, 11, 11, 11, 11, 11, 11, 11, 11, 11 };
@@ -142,20 +142,20 @@ static enum err hkdf(struct mech *m, struct answer_room *out)
     return operate(m, CKM_HKDF_DERIVE, MECH_DERIVE, &key, &c, out);
 }
 
-static enum err kbkdf(struct mech *m, struct answer_room *out)
+static enum err kbkdf(struct mech *m, struct test_output *out)
 {
-    uint8_t room[2][64];
+    uint8_t buffer[2][64];
     BUF_SCOPED p = { 0 };
     const struct key_info key =
         secret(SEAL_KEY_GENERIC,
-               hex("dd1d91b7d90b2bd3138533ce92b272fbf8a369316aefe242e659cc0ae238afe0", room[0]));
+               hex("dd1d91b7d90b2bd3138533ce92b272fbf8a369316aefe242e659cc0ae238afe0", buffer[0]));
     const struct mechanism_kbkdf prf = { .prf = CKM_SHA256_HMAC };
     const struct mechanism_chunk counter = { .kind = MECHANISM_CHUNK_COUNTER, .bits = 32 };
     const struct mechanism_chunk fixed = {
         .kind = MECHANISM_CHUNK_BYTES,
         .bytes = hex("01322b96b30acd197979444e468e1c5c6859bf1b1cf951b7e725303e237e46b8"
                      "64a145fab25e517b08f8683d0315bb2911d80a0e8aba17f3b413faac",
-                     room[1]),
+                     buffer[1]),
     };
     struct mech_call c = { .wanted = 16 };
     TRY(mechanism_kbkdf_append(&p, &prf));
@@ -165,7 +165,7 @@ static enum err kbkdf(struct mech *m, struct answer_room *out)
     return operate(m, CKM_SP800_108_COUNTER_KDF, MECH_DERIVE, &key, &c, out);
 }
 
-static enum err scrypt(struct mech *m, struct answer_room *out)
+static enum err scrypt(struct mech *m, struct test_output *out)
 {
     (void)m;
     out->size = 32;
@@ -174,7 +174,7 @@ static enum err scrypt(struct mech *m, struct answer_room *out)
 
 /* -- AES ---------------------------------------------------------------------------------- */
 
-static enum err xaes(struct mech *m, struct answer_room *out)
+static enum err xaes(struct mech *m, struct test_output *out)
 {
     uint8_t key[CRYPT_KEY], nonce[CRYPT_NONCE];
     struct bytes plain = text("XAES-256-GCM");
@@ -186,7 +186,7 @@ static enum err xaes(struct mech *m, struct answer_room *out)
                           out->bytes + plain.size);
 }
 
-static enum err ecb(struct mech *m, struct answer_room *out)
+static enum err ecb(struct mech *m, struct test_output *out)
 {
     uint8_t plain[16];
     const struct key_info key = secret(SEAL_KEY_AES, bytes_of(counting, 16));
@@ -195,16 +195,16 @@ static enum err ecb(struct mech *m, struct answer_room *out)
 }
 
 /* Tests AES decryption, because the other tests only encrypt. */
-static enum err cbc(struct mech *m, struct answer_room *out)
+static enum err cbc(struct mech *m, struct test_output *out)
 {
-    uint8_t room[2][16];
-    const struct key_info key = secret(SEAL_KEY_AES, hex(SP_800_38_KEY, room[0]));
+    uint8_t buffer[2][16];
+    const struct key_info key = secret(SEAL_KEY_AES, hex(SP_800_38_KEY, buffer[0]));
     struct mech_call c = { .parameter = bytes_of(counting, 16),
-                           .data = hex("7649abac8119b246cee98e9b12e9197d", room[1]) };
+                           .data = hex("7649abac8119b246cee98e9b12e9197d", buffer[1]) };
     return operate(m, CKM_AES_CBC, MECH_DECRYPT, &key, &c, out);
 }
 
-static enum err gcm(struct mech *m, struct answer_room *out)
+static enum err gcm(struct mech *m, struct test_output *out)
 {
     static const uint8_t zero[32];
     BUF_SCOPED p = { 0 };
@@ -216,7 +216,7 @@ static enum err gcm(struct mech *m, struct answer_room *out)
     return operate(m, CKM_AES_GCM, MECH_ENCRYPT, &key, &c, out);
 }
 
-static enum err chacha(struct mech *m, struct answer_room *out)
+static enum err chacha(struct mech *m, struct test_output *out)
 {
     BUF_SCOPED p = { 0 };
     const struct key_info key = secret(SEAL_KEY_CHACHA20, bytes_of(counting, 32));
@@ -227,13 +227,13 @@ static enum err chacha(struct mech *m, struct answer_room *out)
     return operate(m, CKM_CHACHA20_POLY1305, MECH_ENCRYPT, &key, &c, out);
 }
 
-static enum err ccm(struct mech *m, struct answer_room *out)
+static enum err ccm(struct mech *m, struct test_output *out)
 {
-    uint8_t room[2][16];
+    uint8_t buffer[2][16];
     BUF_SCOPED p = { 0 };
     const struct key_info key =
-        secret(SEAL_KEY_AES, hex("c0c1c2c3c4c5c6c7c8c9cacbcccdcecf", room[0]));
-    const struct mechanism_gcm wire = { 64, hex("00000003020100a0a1a2a3a4a5", room[1]),
+        secret(SEAL_KEY_AES, hex("c0c1c2c3c4c5c6c7c8c9cacbcccdcecf", buffer[0]));
+    const struct mechanism_gcm wire = { 64, hex("00000003020100a0a1a2a3a4a5", buffer[1]),
                                         bytes_of(counting, 8) };
     struct mech_call c = { .data = bytes_of(counting + 8, 23) };
     TRY(mechanism_gcm_append(&p, &wire));
@@ -241,15 +241,15 @@ static enum err ccm(struct mech *m, struct answer_room *out)
     return operate(m, CKM_AES_CCM, MECH_ENCRYPT, &key, &c, out);
 }
 
-static enum err cmac(struct mech *m, struct answer_room *out)
+static enum err cmac(struct mech *m, struct test_output *out)
 {
-    uint8_t room[2][16];
-    const struct key_info key = secret(SEAL_KEY_AES, hex(SP_800_38_KEY, room[0]));
-    struct mech_call c = { .data = hex(SP_800_38_TEXT, room[1]) };
+    uint8_t buffer[2][16];
+    const struct key_info key = secret(SEAL_KEY_AES, hex(SP_800_38_KEY, buffer[0]));
+    struct mech_call c = { .data = hex(SP_800_38_TEXT, buffer[1]) };
     return operate(m, CKM_AES_CMAC, MECH_SIGN, &key, &c, out);
 }
 
-static enum err wrap(struct mech *m, struct answer_room *out)
+static enum err wrap(struct mech *m, struct test_output *out)
 {
     uint8_t plain[16];
     const struct key_info key = secret(SEAL_KEY_AES, bytes_of(counting, 16));
@@ -259,18 +259,18 @@ static enum err wrap(struct mech *m, struct answer_room *out)
 
 /* -- curves ------------------------------------------------------------------------------- */
 
-static enum err x25519(struct mech *m, struct answer_room *out)
+static enum err x25519(struct mech *m, struct test_output *out)
 {
-    uint8_t room[2][32];
+    uint8_t buffer[2][32];
     (void)m;
     out->size = 32;
     return x25519_shared(
-        hex("a546e36bf0527c9d3b16154b82465edd62144c0ac1fc5a18506a2244ba449ac4", room[0]).data,
-        hex("e6db6867583030db3594c1a424b15f7c726624ec26b3353b10a903a6d0ab1c4c", room[1]).data,
+        hex("a546e36bf0527c9d3b16154b82465edd62144c0ac1fc5a18506a2244ba449ac4", buffer[0]).data,
+        hex("e6db6867583030db3594c1a424b15f7c726624ec26b3353b10a903a6d0ab1c4c", buffer[1]).data,
         out->bytes);
 }
 
-static enum err ed25519(struct mech *m, struct answer_room *out)
+static enum err ed25519(struct mech *m, struct test_output *out)
 {
     uint8_t material[64];
     const struct key_info key = {
@@ -293,19 +293,19 @@ static const char rfc6979_signature[] =
     "efd48b2aacb6a8fd1140dd9cd45e81d69d2c877b56aaf991c34d0ea84eaf3716"
     "f7cb1c942d657c41d436c7a1b6e29f65f3e900dbb9aff4064dc4ab2f843acda8";
 
-static struct key_info p256(uint8_t room[97])
+static struct key_info p256(uint8_t buffer[97])
 {
     return (struct key_info){ .class = SEAL_CLASS_PRIVATE,
                               .type = SEAL_KEY_EC,
                               .bits = SEAL_CURVE_P256,
-                              .material = hex(rfc6979_key, room) };
+                              .material = hex(rfc6979_key, buffer) };
 }
 
 /* ECDSA is randomized, so this verifies a known signature, then signs and verifies a new one. */
-static enum err ecdsa(struct mech *m, struct answer_room *out)
+static enum err ecdsa(struct mech *m, struct test_output *out)
 {
-    uint8_t room[97], sig[64];
-    const struct key_info key = p256(room);
+    uint8_t buffer[97], sig[64];
+    const struct key_info key = p256(buffer);
     struct mech_call verify = { .data = text("sample"), .signature = hex(rfc6979_signature, sig) };
     struct mech_call sign = { .data = text("sample"), .check = true };
     TRY(operate(m, CKM_ECDSA_SHA256, MECH_VERIFY, &key, &verify, out));
@@ -316,10 +316,10 @@ static enum err ecdsa(struct mech *m, struct answer_room *out)
 }
 
 /* NIST's first P-256 vector. The result is the raw secret followed by its X9.63 derivation. */
-static enum err ecdh(struct mech *m, struct answer_room *out)
+static enum err ecdh(struct mech *m, struct test_output *out)
 {
     uint8_t material[97] = { 0 }, point[65];
-    struct answer_room z;
+    struct test_output z;
     struct key_info key = {
         .class = SEAL_CLASS_PRIVATE,
         .type = SEAL_KEY_EC,
@@ -357,7 +357,7 @@ static const struct key_info rsa_key = {
     .material = { selftest_rsa, sizeof selftest_rsa },
 };
 
-static enum err rsa_sign(struct mech *m, struct answer_room *out)
+static enum err rsa_sign(struct mech *m, struct test_output *out)
 {
     struct mech_call c = { .data = text("self-test") };
     struct bytes signature;
@@ -368,7 +368,7 @@ static enum err rsa_sign(struct mech *m, struct answer_room *out)
     return ERR_OK;
 }
 
-static enum err rsa_decrypt(struct mech *m, struct answer_room *out)
+static enum err rsa_decrypt(struct mech *m, struct test_output *out)
 {
     struct mech_call c = { .data = bytes_of(selftest_rsa_cipher, sizeof selftest_rsa_cipher) };
     return operate(m, CKM_RSA_PKCS, MECH_DECRYPT, &rsa_key, &c, out);
@@ -376,31 +376,33 @@ static enum err rsa_decrypt(struct mech *m, struct answer_room *out)
 
 /* -- post-quantum algorithms, if OpenSSL has them -- */
 
-static struct key_info counted(unsigned type, unsigned set, uint8_t room[2 * sizeof counting])
+static struct key_info counting_seed_key(unsigned type,
+                                         unsigned set,
+                                         uint8_t buffer[2 * sizeof counting])
 {
-    memcpy(room, counting, sizeof counting);
-    memcpy(room + sizeof counting, counting, sizeof counting);
+    memcpy(buffer, counting, sizeof counting);
+    memcpy(buffer + sizeof counting, counting, sizeof counting);
     return (struct key_info){ .class = SEAL_CLASS_PRIVATE,
                               .type = (uint16_t)type,
                               .bits = (uint16_t)set,
-                              .material = bytes_of(room, pqc_find(type, set)->private_size) };
+                              .material = bytes_of(buffer, pqc_find(type, set)->private_size) };
 }
 
 /* Decapsulates an invalid ciphertext, which yields a known secret by implicit rejection. */
-static enum err ml_kem(struct mech *m, struct answer_room *out)
+static enum err ml_kem(struct mech *m, struct test_output *out)
 {
     static const uint8_t zeros[768];
-    uint8_t room[2 * sizeof counting];
-    const struct key_info key = counted(SEAL_KEY_ML_KEM, CKP_ML_KEM_512, room);
+    uint8_t buffer[2 * sizeof counting];
+    const struct key_info key = counting_seed_key(SEAL_KEY_ML_KEM, CKP_ML_KEM_512, buffer);
     struct mech_call c = { .data = bytes_of(zeros, sizeof zeros) };
     return operate(m, CKM_ML_KEM, MECH_DECAPSULATE, &key, &c, out);
 }
 
-static enum err ml_dsa(struct mech *m, struct answer_room *out)
+static enum err ml_dsa(struct mech *m, struct test_output *out)
 {
-    uint8_t room[2 * sizeof counting], signature[2420];
+    uint8_t buffer[2 * sizeof counting], signature[2420];
     BUF_SCOPED p = { 0 };
-    const struct key_info key = counted(SEAL_KEY_ML_DSA, CKP_ML_DSA_44, room);
+    const struct key_info key = counting_seed_key(SEAL_KEY_ML_DSA, CKP_ML_DSA_44, buffer);
     const struct mechanism_signing wire = { .hedge = CKH_DETERMINISTIC_REQUIRED };
     struct mech_call c = { .row = mech_find(CKM_ML_DSA),
                            .key = &key,
@@ -418,7 +420,7 @@ static enum err ml_dsa(struct mech *m, struct answer_room *out)
 
 /* Only checks the public key against its seeds. Signing is too slow for startup, and every
  * signature is verified anyway. */
-static enum err slh_dsa(struct mech *m, struct answer_room *out)
+static enum err slh_dsa(struct mech *m, struct test_output *out)
 {
     const struct pqc_row *set = pqc_find(SEAL_KEY_SLH_DSA, CKP_SLH_DSA_SHA2_128F);
     uint8_t private[64];
@@ -431,7 +433,7 @@ static enum err slh_dsa(struct mech *m, struct answer_room *out)
 
 /* -- randomness -- */
 
-static enum err randomness(struct mech *m, struct answer_room *out)
+static enum err randomness(struct mech *m, struct test_output *out)
 {
     uint8_t a[32], b[32];
     (void)m;
@@ -453,7 +455,7 @@ static const struct {
     { "SHA-256", sha256, "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad" },
     { "SHA-512", sha512, "ddaf35a193617abacc417349ae20413112e6fa4e89a97ea20a9eeee64b55d39a" },
     { "SHA-3", sha3, "3a985da74fe225b2045c172d6bd390bd855f086e3e9d525b46bfe24511431532" },
-    { "hashes in parts", kept,
+    { "hashes in parts", resumed_hashes,
       "a9993e364706816aba3e25717850c26c9cd0d89dba7816bf8f01cfea414140de5dae2223b00361a3"
       "96177a9cb410ff61f20015adddaf35a193617abacc417349ae20413112e6fa4e89a97ea20a9eeee6"
       "4b55d39a2192992a274fc1a836ba3c23a3feebbd454d4423643ce80e2a9ac94fa54ca49f" },
@@ -495,15 +497,15 @@ unsigned selftest_rows(void)
 
 static bool row_passes(struct mech *m, unsigned i, bool spoiled)
 {
-    struct answer_room out = { .size = 0 };
-    uint8_t room[ROW_TEXT / 2];
-    struct bytes answer = hex(rows[i].answer, room);
+    struct test_output out = { .size = 0 };
+    uint8_t buffer[ROW_TEXT / 2];
+    struct bytes answer = hex(rows[i].answer, buffer);
     const enum err e = rows[i].run(m, &out);
     bool good = e == ERR_OK;
     if (e == ERR_ALGORITHM) {
         return !spoiled;
     }
-    room[0] ^= spoiled ? 1 : 0;
+    buffer[0] ^= spoiled ? 1 : 0;
     good = good && answer.size > 0 && bytes_equal(answer, bytes_of(out.bytes, out.size));
     bytes_wipe(&out, sizeof out);
     return good;

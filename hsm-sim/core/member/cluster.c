@@ -77,7 +77,7 @@ static enum err make_cluster(struct keymgr_job *job, struct smk_set *set, struct
         .dk = job->dk,
         .cuk = job->kk,
         .set = set,
-        .home = &job->record,
+        .cluster_record = &job->record,
         .membership = bytes_of(membership, membership_size),
     };
     TRY(keymgr_become_member(k, &m));

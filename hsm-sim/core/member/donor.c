@@ -33,17 +33,17 @@ static struct keymgr_donor *find_run(struct keymgr *k, uint64_t id)
 }
 
 /* Ends this joiner's earlier handshake, if any, and returns a free slot or NULL. */
-static struct keymgr_donor *place_for(struct keymgr *k, const uint8_t joiner_id[ID_SIZE])
+static struct keymgr_donor *find_slot(struct keymgr *k, const uint8_t joiner_id[ID_SIZE])
 {
-    struct keymgr_donor *place = NULL;
+    struct keymgr_donor *slot = NULL;
     for (unsigned i = 0; i < LIMIT_CLONE_RUNS; i++) {
         struct keymgr_donor *d = &k->runs.donor[i];
         if (d->id != 0 && keymgr_same_id(d->params.joiner_id, joiner_id)) {
             keymgr_runs_end_donor(d);
         }
-        place = place == NULL && d->id == 0 ? d : place;
+        slot = slot == NULL && d->id == 0 ? d : slot;
     }
-    return place;
+    return slot;
 }
 
 /* -- M1 --------------------------------------------------------------------- */
@@ -165,7 +165,7 @@ enum err keymgr_donor_m1(struct keymgr_call *call, struct keymgr_out *out)
     uint8_t m1[CLONE_M1 + LIMIT_KEM_PUBLIC];
     TRY(keymgr_policies_clone(k));
     enum err e = evaluate(k, call->request, &request, &fresh);
-    struct keymgr_donor *d = e == ERR_OK ? place_for(k, request.joiner_id) : NULL;
+    struct keymgr_donor *d = e == ERR_OK ? find_slot(k, request.joiner_id) : NULL;
     if (e == ERR_OK && d == NULL) {
         keymgr_runs_end_donor(&fresh);
         return ERR_BUSY;
@@ -267,18 +267,18 @@ enum err keymgr_donor_check(struct keymgr_call *call, struct keymgr_out *out)
 static enum err choose_record(struct keymgr *k, struct bytes given, uint8_t *out, size_t *size)
 {
     bool newer = false;
-    __attribute__((cleanup(record_wipe))) struct record home = k->state.home;
+    __attribute__((cleanup(record_wipe))) struct record cluster_record = k->state.cluster_record;
     if (given.size > 0) {
-        TRY(keymgr_home_see(k, given, &newer));
+        TRY(keymgr_cluster_record_see(k, given, &newer));
         struct blob_record_header h;
         TRY(blob_record_parse(given, BLOB_CLUSTER_RECORD, &h));
-        if (h.version == k->state.home.version) {
+        if (h.version == k->state.cluster_record.version) {
             memcpy(out, given.data, given.size);
             *size = given.size;
             return ERR_OK;
         }
     }
-    return record_seal(&home, &k->opener[SMK_CLUSTER_RECORD], out, size);
+    return record_seal(&cluster_record, &k->opener[SMK_CLUSTER_RECORD], out, size);
 }
 
 enum err keymgr_donor_m3(struct keymgr_call *call, struct keymgr_out *out)

@@ -214,7 +214,7 @@ enum err keymgr_joiner_m2(struct keymgr_call *call, struct keymgr_out *out)
 struct key_set {
     struct clone_taken taken;
     struct membership membership;
-    struct record home;
+    struct record cluster_record;
 };
 
 static enum err open_key_set(const uint8_t cluster_id[ID_SIZE], struct key_set *g)
@@ -228,21 +228,22 @@ static enum err open_key_set(const uint8_t cluster_id[ID_SIZE], struct key_set *
     TRY(e);
     TRY(smk_opener_make(&t->set, SMK_CLUSTER_RECORD, cluster_id, &opener));
     e = record_open(bytes_of(t->cluster_record, t->cluster_record_size), BLOB_CLUSTER_RECORD,
-                    cluster_id, &opener, &g->home);
+                    cluster_id, &opener, &g->cluster_record);
     smk_opener_wipe(&opener);
     return e;
 }
 
 /* Returns true if the received membership list and cluster record are each newer or identical. */
-static bool goes_on(const struct keymgr_state *s,
-                    const struct membership *own,
-                    const struct key_set *g)
+static bool is_current_or_newer(const struct keymgr_state *s,
+                                const struct membership *own,
+                                const struct key_set *g)
 {
-    const struct record *home = &s->home;
+    const struct record *own_record = &s->cluster_record;
     return (g->membership.version > own->version ||
             (g->membership.version == own->version && membership_same(&g->membership, own))) &&
-           (g->home.version > home->version ||
-            (g->home.version == home->version && keymgr_state_same_home(&g->home, home)));
+           (g->cluster_record.version > own_record->version ||
+            (g->cluster_record.version == own_record->version &&
+             keymgr_same_cluster_record(&g->cluster_record, own_record)));
 }
 
 /* Prevents rollback: the membership list, record and login key must not be older than those
@@ -254,7 +255,7 @@ static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p,
     TRY(smk_kk_id(g->taken.cuk, p->cluster_id, cuk_id));
     const struct blob_membership_row *donor = membership_find_active(&g->membership, p->donor_id);
     const struct blob_membership_row *me = membership_find(&g->membership, k->state.core_id);
-    if (!keymgr_same_id(cuk_id, g->home.kk_id) || donor == NULL ||
+    if (!keymgr_same_id(cuk_id, g->cluster_record.kk_id) || donor == NULL ||
         !keymgr_same_key(donor->id_pub, p->donor_id_pub) ||
         g->membership.version < p->membership_version ||
         g->taken.set.lk_version < k->state.lk_version) {
@@ -269,7 +270,7 @@ static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p,
     TRY(keymgr_state_membership(&k->state, &own));
     const bool known =
         me != NULL && me->state == BLOB_MEMBERSHIP_ACTIVE && keymgr_same_key(me->id_pub, k->id_pub);
-    return known && goes_on(&k->state, &own, g) ? ERR_OK : ERR_REFUSED;
+    return known && is_current_or_newer(&k->state, &own, g) ? ERR_OK : ERR_REFUSED;
 }
 
 /* Merges this core's SMK set into the received one. A sealed core opens its set with the received
@@ -286,7 +287,7 @@ static enum err merge_sets(const struct keymgr *k, struct key_set *g)
 static enum err take_key_set(struct keymgr *k,
                              struct bytes m3,
                              struct key_set *g,
-                             char words[CLONE_FINGERPRINT])
+                             char fingerprint[CLONE_FINGERPRINT])
 {
     struct keymgr_joiner *j = &k->runs.joiner;
     const struct clone_params p = j->joiner.run.params;
@@ -295,14 +296,14 @@ static enum err take_key_set(struct keymgr *k,
     TRY(open_key_set(p.cluster_id, g));
     TRY(evaluate_key_set(k, &p, g));
     TRY(p.purpose == CLONE_JOIN ? ERR_OK : merge_sets(k, g));
-    TRY(clone_joiner_fingerprint(&j->joiner, words));
+    TRY(clone_joiner_fingerprint(&j->joiner, fingerprint));
     const struct keymgr_membership m = {
         .cluster_id = p.cluster_id,
         .domain_id = p.domain_id,
         .dk = j->dk,
         .cuk = g->taken.cuk,
         .set = &g->taken.set,
-        .home = &g->home,
+        .cluster_record = &g->cluster_record,
         .membership = bytes_of(g->taken.membership, g->taken.membership_size),
     };
     return keymgr_become_member(k, &m);
@@ -312,18 +313,18 @@ enum err keymgr_joiner_m4(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     struct key_set g = { 0 };
-    char words[CLONE_FINGERPRINT];
+    char fingerprint[CLONE_FINGERPRINT];
     if (k->runs.joiner.until_ms == 0 || !k->runs.joiner.begun) {
         return fail(k, "no handshake is waiting for M3", ERR_NOTFOUND);
     }
-    enum err e = take_key_set(k, call->request->section[CORE_IN(CLONE_M4, m3)], &g, words);
+    enum err e = take_key_set(k, call->request->section[CORE_IN(CLONE_M4, m3)], &g, fingerprint);
     if (e == ERR_OK) {
         e = clone_joiner_make_m4(&k->runs.joiner.joiner, keymgr_out_space(out, CLONE_M4));
     }
     if (e == ERR_OK) {
         keymgr_out_put(out, g.taken.membership, g.taken.membership_size);
         keymgr_out_put(out, g.taken.cluster_record, g.taken.cluster_record_size);
-        keymgr_out_put(out, words, strlen(words));
+        keymgr_out_put(out, fingerprint, strlen(fingerprint));
     }
     bytes_wipe(&g, sizeof g);
     if (e != ERR_OK) {

@@ -25,7 +25,7 @@ enum err keymgr_membership_signed_heartbeat(struct keymgr_call *call, struct key
     memcpy(b.member_id, k->state.core_id, ID_SIZE);
     b.membership_version = membership.version;
     if (k->acts.log != NULL) {
-        audit_log_signed_heartbeat(k->acts.log, b.audit_head);
+        audit_log_head_hash(k->acts.log, b.audit_head);
     }
     if (b.time - k->stored_latest_s >= KEYMGR_CLOCK_BACK_S) {
         TRY(keymgr_store(k));
@@ -36,7 +36,7 @@ enum err keymgr_membership_signed_heartbeat(struct keymgr_call *call, struct key
 
 /* Enables newer state formats once the cluster version rules out a downgrade to a core that cannot
  * read them. */
-static enum err settle_form(struct keymgr *k, uint64_t cluster_version)
+static enum err upgrade_formats(struct keymgr *k, uint64_t cluster_version)
 {
     if (cluster_version >= AUDIT_SETTING_VERSION && k->acts.log != NULL) {
         audit_log_allow_shared(k->acts.log);
@@ -85,7 +85,7 @@ static enum err generate_keys(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], st
 
 /* A member that was removed as compromised knows TK and LK. The core that made that membership list
  * generates new ones once the list is committed, and the others fetch them from it. */
-static enum err renew_where_removed(struct keymgr *k, const struct membership *seen)
+static enum err renew_keys_after_removal(struct keymgr *k, const struct membership *seen)
 {
     uint8_t *id = k->state.renew_for;
     if (!k->authorized || bytes_all_zero(bytes_of(id, ID_SIZE)) ||
@@ -107,7 +107,7 @@ enum err keymgr_membership_seen(struct keymgr_call *call, struct keymgr_out *out
 {
     struct keymgr *k = call->k;
     struct membership membership;
-    TRY(settle_form(k, call->request->number));
+    TRY(upgrade_formats(k, call->request->number));
     const enum err e = keymgr_membership_see(
         k, call->request->section[CORE_IN(MEMBERSHIP_SEEN, membership)], &membership);
     const bool left = e == ERR_SEALED && k->state.state == CORE_INITIALISED;
@@ -115,7 +115,7 @@ enum err keymgr_membership_seen(struct keymgr_call *call, struct keymgr_out *out
         return e;
     }
     out->number = membership.version;
-    return renew_where_removed(k, &membership);
+    return renew_keys_after_removal(k, &membership);
 }
 
 /* Marks an active member as removed. A core cannot remove itself, so one member always remains. */
@@ -147,7 +147,8 @@ enum err keymgr_membership_remove(struct keymgr_call *call, struct keymgr_out *o
     }
     TRY(keymgr_membership_see(k, call->request->section[CORE_IN(MEMBER_REMOVE, membership)],
                               &membership));
-    TRY(renew_where_removed(k, &membership)); /* only one pending renewal is stored, so finish it */
+    TRY(renew_keys_after_removal(
+        k, &membership)); /* only one pending renewal is stored, so finish it */
     TRY(mark_removed(k, &membership,
                      call->request->section[CORE_IN(MEMBER_REMOVE, member_id)].data));
     TRY(membership_seal(&membership, &k->opener[SMK_MEMBERSHIP], sealed, &size));
@@ -168,7 +169,7 @@ enum err keymgr_membership_invite(struct keymgr_call *call, struct keymgr_out *o
     struct invite invite = { 0 };
     uint8_t expiry[8];
     const uint64_t life = call->request->number;
-    TRY(keymgr_admin_own(k, call->request->handle)); /* the invitee keeps the SMK forever */
+    TRY(keymgr_admin_undelegated(k, call->request->handle)); /* the invitee keeps the SMK forever */
     if (life == 0 || life > (uint64_t)LIMIT_INVITE_S) {
         return ERR_REFUSED;
     }

@@ -47,15 +47,15 @@ enum err keymgr_migration_request(struct keymgr_call *call, struct keymgr_out *o
 /* Checks that the daemon presents the same data that the officer's client displayed. */
 static enum err check_proof(struct keymgr *k,
                             uint64_t handle,
-                            struct bytes said,
+                            struct bytes confirmed,
                             struct bytes proof)
 {
     struct keymgr_handle *h = NULL;
-    uint8_t right[MIGRATION_PROOF];
+    uint8_t expected[MIGRATION_PROOF];
     TRY(keymgr_admin(k, handle, RECORD_CO, &h));
-    TRY(migration_proof(h->ticket.ts, said, right));
-    const bool same = secret_equal(bytes_of(right, sizeof right), proof);
-    bytes_wipe(right, sizeof right);
+    TRY(migration_proof(h->ticket.ts, confirmed, expected));
+    const bool same = secret_equal(bytes_of(expected, sizeof expected), proof);
+    bytes_wipe(expected, sizeof expected);
     return same ? ERR_OK
                 : keymgr_refuse(k, "house", "does not match what the officer confirmed",
                                 ERR_REFUSED);
@@ -177,7 +177,7 @@ enum err keymgr_migration_seal(struct keymgr_call *call, struct keymgr_out *out)
     struct migration_box box = { .record_size = 0 };
     struct record record = { 0 };
     TRY(keymgr_policies_clone(k));
-    TRY(keymgr_admin_own(k, q->handle));
+    TRY(keymgr_admin_undelegated(k, q->handle));
     TRY(keymgr_section(q, CORE_IN(MIGRATION_SEAL, rows_key), CRYPT_KEY));
     TRY(q->section[CORE_IN(MIGRATION_SEAL, cluster_label)].size == 0 ? ERR_MALFORMED : ERR_OK);
     TRY(check_proof(k, q->handle, q->section[CORE_IN(MIGRATION_SEAL, request)],
@@ -319,7 +319,7 @@ enum err keymgr_migration_take(struct keymgr_call *call, struct keymgr_out *out)
         annex_carry(&run->record.annex, ANNEX_ON_EXPORT);
         run->record.version = smk_lk_version_next(run->record.version, keymgr_now_s(k));
         run->record.epoch = smk_lk_version_next(run->record.epoch, keymgr_now_s(k));
-        e = keymgr_record_give(k, &run->record, out);
+        e = keymgr_record_reply(k, &run->record, out);
         out->number = run->record.version;
     }
     bytes_wipe(run, sizeof *run);

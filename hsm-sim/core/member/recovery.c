@@ -17,7 +17,7 @@
 /* -- RECOVERY_KEY ------------------------------------------------------------------------- */
 
 /* The secrets of a new recovery key, kept together so that they are wiped at once. */
-struct making {
+struct recovery_secrets {
     uint8_t secret[SHAMIR_SECRET];
     struct shamir_share share[LIMIT_SHARES];
     struct recovery_key key;
@@ -43,7 +43,7 @@ static enum err read_holders(const struct core_request *q, struct backup_share_m
 
 static enum err make_shares(const struct keymgr *k,
                             struct backup_share_manifest *share_manifest,
-                            struct making *m)
+                            struct recovery_secrets *m)
 {
     TRY(crypt_random(m->secret, sizeof m->secret));
     TRY(recovery_key_make(m->secret, k->state.cluster_id, k->smk_id, &m->key));
@@ -61,10 +61,10 @@ static enum err make_shares(const struct keymgr *k,
 }
 
 /* Creates the key. Its shares leave sealed to the PO's login, and the core keeps no copy. */
-static enum err give_key(struct keymgr_call *call,
-                         struct membership *membership,
-                         struct making *m,
-                         struct keymgr_out *out)
+static enum err create_key(struct keymgr_call *call,
+                           struct membership *membership,
+                           struct recovery_secrets *m,
+                           struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     struct keymgr_handle *handle = NULL;
@@ -73,14 +73,14 @@ static enum err give_key(struct keymgr_call *call,
     size_t size = 0;
     TRY(read_holders(call->request, &share_manifest));
     TRY(make_shares(k, &share_manifest, m));
-    const struct bytes said =
+    const struct bytes manifest_bytes =
         bytes_of(packed, backup_share_manifest_write(&share_manifest, packed));
-    digest_sha256(&said, 1, hash);
+    digest_sha256(&manifest_bytes, 1, hash);
     TRY(membership_put_recovery(membership, &m->key, hash));
     TRY(membership_seal(membership, &k->opener[SMK_MEMBERSHIP], sealed, &size));
     TRY(keymgr_admin(k, call->request->handle, RECORD_PO, &handle));
     keymgr_out_put(out, sealed, size);
-    keymgr_out_put(out, said.data, said.size);
+    keymgr_out_put(out, manifest_bytes.data, manifest_bytes.size);
     out->number = membership->version;
     const struct bytes sent = bytes_of(m->sent, (size_t)share_manifest.count * BACKUP_SHARE_SENT);
     return envelope_reveal_seal(handle->ticket.ts, call->request->request_id, sent,
@@ -91,13 +91,13 @@ enum err keymgr_recovery_key(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     struct membership membership;
-    struct making m;
-    TRY(keymgr_admin_own(
-        k, call->request->handle)); /* the shares open every future backup */
+    struct recovery_secrets m;
+    TRY(keymgr_admin_undelegated(k,
+                                 call->request->handle)); /* the shares open every future backup */
     TRY(keymgr_policies_clone(k));
     TRY(keymgr_membership_see(k, call->request->section[CORE_IN(RECOVERY_KEY, membership)],
                               &membership));
-    const enum err e = give_key(call, &membership, &m, out);
+    const enum err e = create_key(call, &membership, &m, out);
     bytes_wipe(&m, sizeof m);
     if (e == ERR_OK) {
         keymgr_note(k, "backup", "recovery key created, its shares issued", ERR_OK);
@@ -109,7 +109,7 @@ enum err keymgr_recovery_key(struct keymgr_call *call, struct keymgr_out *out)
 
 static enum err fill_box(struct keymgr *k, struct bytes rows_key, struct recovery_box *b)
 {
-    struct record home = k->state.home;
+    struct record cluster_record = k->state.cluster_record;
     memcpy(b->cuk, k->cuk, CRYPT_KEY);
     memcpy(b->dk, k->state.dk, CRYPT_KEY);
     memcpy(b->domain_id, k->state.domain_id, ID_SIZE);
@@ -121,8 +121,8 @@ static enum err fill_box(struct keymgr *k, struct bytes rows_key, struct recover
     b->membership_size = k->state.membership_size;
     memcpy(b->membership, k->state.membership, b->membership_size);
     const enum err e =
-        record_seal(&home, &k->opener[SMK_CLUSTER_RECORD], b->record, &b->record_size);
-    record_wipe(&home);
+        record_seal(&cluster_record, &k->opener[SMK_CLUSTER_RECORD], b->record, &b->record_size);
+    record_wipe(&cluster_record);
     return e;
 }
 
@@ -181,16 +181,16 @@ enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
     if (q->section[CORE_IN(BACKUP_BEGIN, label)].size == 0) {
         return ERR_MALFORMED;
     }
-    TRY(keymgr_home_see(k, q->section[CORE_IN(BACKUP_BEGIN, cluster_record)], &newer));
+    TRY(keymgr_cluster_record_see(k, q->section[CORE_IN(BACKUP_BEGIN, cluster_record)], &newer));
     TRY(keymgr_membership_see(k, q->section[CORE_IN(BACKUP_BEGIN, membership)], &membership));
     TRY(check_key(&membership, q->section[CORE_IN(BACKUP_BEGIN, share_manifest)], &recovery));
     TRY(fill_head(k, q, recovery, &head));
     struct backup_share_manifest manifest;
     TRY(backup_share_manifest_parse(q->section[CORE_IN(BACKUP_BEGIN, share_manifest)], &manifest));
     const struct hybrid_public to = { head.recovery_pub,
-                                      manifest.hybrid
-                                          ? manifest.kem_pub
-                                          : keymgr_suite_recovery(&k->state.home, recovery) };
+                                      manifest.hybrid ? manifest.kem_pub
+                                                      : keymgr_suite_recovery(
+                                                            &k->state.cluster_record, recovery) };
     head.hybrid = to.kem != NULL;
     TRY(head.hybrid || keymgr_suite(k) != SUITE_REQUIRED ? ERR_OK : ERR_SUITE_RECOVERY);
     enum err e = fill_box(k, q->section[CORE_IN(BACKUP_BEGIN, rows_key)], &box);
@@ -217,7 +217,7 @@ enum err keymgr_backup_sign(struct keymgr_call *call, struct keymgr_out *out)
     const struct core_request *q = call->request;
     uint8_t text[BACKUP_SIGNED];
     TRY(keymgr_section(q, CORE_IN(BACKUP_SIGN, backup_id), ID_SIZE));
-    TRY(keymgr_section(q, CORE_IN(BACKUP_SIGN, end), BACKUP_END_SAID));
+    TRY(keymgr_section(q, CORE_IN(BACKUP_SIGN, end), BACKUP_END_FIELDS));
     backup_signed_text(k->state.cluster_id, q->section[CORE_IN(BACKUP_SIGN, backup_id)].data,
                        q->section[CORE_IN(BACKUP_SIGN, end)].data, text);
     return ed25519_sign(k->state.id_private, bytes_of(text, sizeof text),

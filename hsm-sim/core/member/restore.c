@@ -108,7 +108,7 @@ static enum err check_box(struct opening *o, struct bytes end)
 {
     const struct recovery_box *b = &o->r->box;
     uint8_t id[ID_SIZE], hash[DIGEST_SIZE];
-    struct backup_end said;
+    struct backup_end trailer;
     TRY(smk_id(b->set.primary, id));
     /* After a rollover, the head names the SMK under which the recovery key was created. */
     if (b->set.generation == 0 && !keymgr_same_id(id, o->head.smk_id)) {
@@ -127,7 +127,7 @@ static enum err check_box(struct opening *o, struct bytes end)
         !keymgr_same_key(signer->id_pub, o->head.id_pub)) {
         return ERR_REFUSED;
     }
-    TRY(backup_end_verify(&o->head, end, &said));
+    TRY(backup_end_verify(&o->head, end, &trailer));
     return keymgr_rebuild_record(o->r, o->head.cluster_id);
 }
 
@@ -213,7 +213,7 @@ enum err keymgr_restore(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr *k = call->k;
     struct keymgr_restore *r = &k->runs.restore;
     struct smk_opener opener;
-    struct record home = { 0 };
+    struct record cluster_record = { 0 };
     (void)out;
     if (r->id == 0 || r->id != call->request->number) {
         return ERR_NOTFOUND;
@@ -223,7 +223,7 @@ enum err keymgr_restore(struct keymgr_call *call, struct keymgr_out *out)
     }
     TRY(smk_opener_make(&r->set, SMK_CLUSTER_RECORD, r->cluster_id, &opener));
     enum err e = record_open(bytes_of(r->box.record, r->box.record_size), BLOB_CLUSTER_RECORD,
-                             r->cluster_id, &opener, &home);
+                             r->cluster_id, &opener, &cluster_record);
     smk_opener_wipe(&opener);
     const struct keymgr_membership m = {
         .cluster_id = r->cluster_id,
@@ -231,11 +231,11 @@ enum err keymgr_restore(struct keymgr_call *call, struct keymgr_out *out)
         .dk = r->box.dk,
         .cuk = r->box.cuk,
         .set = &r->set,
-        .home = &home,
+        .cluster_record = &cluster_record,
         .membership = bytes_of(r->membership, r->membership_size),
     };
     e = e == ERR_OK ? keymgr_become_member(k, &m) : e;
-    record_wipe(&home);
+    record_wipe(&cluster_record);
     TRY(e);
     bytes_wipe(r, sizeof *r);
     keymgr_note(k, "backup", "restored as the first member of the cluster", ERR_OK);
@@ -259,7 +259,7 @@ enum err keymgr_keyring_restore(struct keymgr_call *call, struct keymgr_out *out
         annex_carry(&record.annex, ANNEX_ON_RESTORE);
         record.version = smk_lk_version_next(record.version, keymgr_now_s(k));
         record.epoch = smk_lk_version_next(record.epoch, keymgr_now_s(k));
-        e = keymgr_record_give(k, &record, out);
+        e = keymgr_record_reply(k, &record, out);
         out->number = record.version;
         keymgr_note(k, "backup", "a keyring's record restored", e);
     }

@@ -41,7 +41,7 @@ static enum err fill_box(struct keymgr *k, const uint8_t successor[32], uint8_t 
 {
     struct smk_box box;
     struct smk_box_keys keys = { .set = k->set };
-    const struct record_row *co = record_row_of(&k->state.home, RECORD_CO);
+    const struct record_row *co = record_row_of(&k->state.cluster_record, RECORD_CO);
     if (co == NULL) {
         return ERR_NOTFOUND;
     }
@@ -49,7 +49,7 @@ static enum err fill_box(struct keymgr *k, const uint8_t successor[32], uint8_t 
         smk_set_settle(&keys.set); /* the next SMK seals nothing yet */
     }
     box.co = *co;
-    memcpy(box.cuk_id, k->state.home.kk_id, ID_SIZE);
+    memcpy(box.cuk_id, k->state.cluster_record.kk_id, ID_SIZE);
     memcpy(keys.successor, successor, sizeof keys.successor);
     enum err e = smk_box_lock(&keys, k->cuk, file, box.inner);
     bytes_wipe(&keys, sizeof keys);
@@ -72,8 +72,8 @@ static enum err make_file(struct keymgr *k,
     e = e == ERR_OK ? fill_box(k, successor, file) : e;
     bytes_wipe(successor, sizeof successor); /* only the backup file keeps this key */
     TRY(e);
-    const struct bytes whole = bytes_of(file, SMK_BACKUP);
-    digest_sha256(&whole, 1, hash);
+    const struct bytes contents = bytes_of(file, SMK_BACKUP);
+    digest_sha256(&contents, 1, hash);
     return membership_put_successor(membership, successor_pub, head.time, hash);
 }
 
@@ -86,8 +86,8 @@ enum err keymgr_smk_backup(struct keymgr_call *call, struct keymgr_out *out)
     size_t size = 0;
     bool newer = false;
     TRY(keymgr_policies_clone(k));
-    TRY(keymgr_admin_own(k, q->handle)); /* the backup would outlast any delegation */
-    TRY(keymgr_home_see(k, q->section[CORE_IN(SMK_BACKUP, cluster_record)], &newer));
+    TRY(keymgr_admin_undelegated(k, q->handle)); /* the backup would outlast any delegation */
+    TRY(keymgr_cluster_record_see(k, q->section[CORE_IN(SMK_BACKUP, cluster_record)], &newer));
     TRY(keymgr_membership_see(k, q->section[CORE_IN(SMK_BACKUP, membership)], &membership));
     TRY(make_file(k, q, &membership, file));
     TRY(membership_seal(&membership, &k->opener[SMK_MEMBERSHIP], sealed, &size));

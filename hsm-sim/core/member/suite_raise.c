@@ -30,17 +30,17 @@ enum err keymgr_suite_raise(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    __attribute__((cleanup(record_wipe))) struct record home = { 0 };
+    __attribute__((cleanup(record_wipe))) struct record edited = { 0 };
     struct suite_section s = { 0 };
     struct membership list;
-    TRY(keymgr_admin_own(k, q->handle));
+    TRY(keymgr_admin_undelegated(k, q->handle));
     if (q->number != SUITE_HYBRID && q->number != SUITE_REQUIRED) {
         return ERR_MALFORMED;
     }
     TRY(keymgr_suite_allow(k, true));
-    TRY(keymgr_home_edit(k, q->section[CORE_IN(SUITE_RAISE, cluster_record)], &home));
+    TRY(keymgr_cluster_record_edit(k, q->section[CORE_IN(SUITE_RAISE, cluster_record)], &edited));
     TRY(keymgr_membership_see(k, q->section[CORE_IN(SUITE_RAISE, membership)], &list));
-    const struct bytes before = annex_get(&home.annex, ANNEX_SUITE);
+    const struct bytes before = annex_get(&edited.annex, ANNEX_SUITE);
     const bool has_shares = q->section[CORE_IN(SUITE_RAISE, envelope)].size > 0;
     const size_t size = has_shares || before.size == sizeof s ? sizeof s : sizeof s.level;
     if (before.size == sizeof s) {
@@ -49,12 +49,12 @@ enum err keymgr_suite_raise(struct keymgr_call *call, struct keymgr_out *out)
     const bool required = q->number == SUITE_REQUIRED || keymgr_suite(k) == SUITE_REQUIRED;
     s.level = required ? SUITE_REQUIRED : SUITE_HYBRID;
     TRY(has_shares ? add_recovery(call, &list, &s) : ERR_OK);
-    TRY(annex_put(&home.annex, ANNEX_SUITE, bytes_of(&s, size)));
-    if (required && keymgr_suite_of_backups(&home, &list) == 1) {
+    TRY(annex_put(&edited.annex, ANNEX_SUITE, bytes_of(&s, size)));
+    if (required && keymgr_suite_of_backups(&edited, &list) == 1) {
         return ERR_SUITE_RECOVERY; /* backups to a classical recovery key would fail */
     }
     const struct bytes note = bytes_of_text(required ? "suite 2 required" : "suite 2");
     memcpy(call->act->record.note, note.data, note.size);
     call->act->record.note_size = note.size;
-    return keymgr_home_give(k, &home, out);
+    return keymgr_cluster_record_reply(k, &edited, out);
 }

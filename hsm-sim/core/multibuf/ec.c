@@ -87,7 +87,7 @@ static bool note_digest(struct job_ec *e, unsigned n, struct bytes digest)
     return n < MULTIBUF_EC_BYTES || digest.size < n;
 }
 
-bool job_ec_note(struct job *l, const struct multibuf_request *q)
+bool job_ec_record(struct job *l, const struct multibuf_request *q)
 {
     struct job_ec *e = &l->of.ec;
     const unsigned n = curve_of(l)->size;
@@ -118,14 +118,14 @@ bool job_ec_note(struct job *l, const struct multibuf_request *q)
 
 /* Hashes the attempt number, key, digest and random bytes into one nonce candidate. */
 static enum err hash(const struct job *l,
-                     unsigned turn,
+                     unsigned attempt,
                      const uint8_t fresh[FRESH],
                      uint8_t out[2 * HASH])
 {
     const size_t n = curve_of(l)->size;
     struct fastkey_digest *d = l->owner->digest;
     for (size_t part = 0; part * HASH < n; part++) {
-        const uint8_t which[2] = { (uint8_t)turn, (uint8_t)part };
+        const uint8_t which[2] = { (uint8_t)attempt, (uint8_t)part };
         TRY(fastkey_digest_begin(d, HASH));
         TRY(fastkey_digest_add(d, bytes_of(which, sizeof which)));
         TRY(fastkey_digest_add(d, bytes_of(l->of.ec.key, n)));
@@ -142,8 +142,8 @@ static enum err make_nonce(struct job *l, const uint8_t fresh[FRESH])
     uint8_t made[2 * HASH] = { 0 };
     enum err e = ERR_OK;
     bool found = false;
-    for (unsigned turn = 0; turn < ATTEMPTS && !found && e == ERR_OK; turn++) {
-        e = hash(l, turn, fresh, made);
+    for (unsigned attempt = 0; attempt < ATTEMPTS && !found && e == ERR_OK; attempt++) {
+        e = hash(l, attempt, fresh, made);
         made[0] &= c->top;
         multibuf_words(bytes_of(made, c->size), l->of.ec.nonce);
         found = is_scalar(c, l->of.ec.nonce);

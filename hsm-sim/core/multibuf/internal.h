@@ -28,7 +28,7 @@ struct job_rsa {
     uint8_t public[MULTIBUF_RSA_BYTES + 8u], inverse[MULTIBUF_RSA_BYTES]; /* for blinding */
 };
 
-enum job_step { JOB_ALONE, JOB_OPEN, JOB_NOTED, JOB_KNOWN };
+enum job_step { JOB_ALONE, JOB_OPEN, JOB_RECORDED, JOB_COMPUTED };
 struct job {
     enum job_step step;
     const struct multibuf_kind *kind;
@@ -47,8 +47,8 @@ struct multibuf_kind {
     const char *name;
     enum multibuf_op op;
     uint16_t type, bits;
-    uint8_t least; /* smallest batch that beats single operations */
-    uint8_t which; /* enum multibuf_curve or enum multibuf_modulus */
+    uint8_t min_batch; /* smallest batch that beats single operations */
+    uint8_t which;     /* enum multibuf_curve or enum multibuf_modulus */
     /* Copies the request's numbers in. False: it cannot be batched. */
     bool (*note)(struct job *l, const struct multibuf_request *q);
     /* Generates the random inputs; NULL if there are none. */
@@ -86,7 +86,7 @@ static inline bool multibuf_repeats(struct job *const job[MULTIBUF_WIDTH], unsig
 void multibuf_words(struct bytes number, uint64_t *out);
 void multibuf_bytes(const uint64_t *number, uint8_t *out, size_t size);
 
-bool job_ec_note(struct job *l, const struct multibuf_request *q);
+bool job_ec_record(struct job *l, const struct multibuf_request *q);
 enum err multibuf_ec_generate_nonces(struct job *const job[MULTIBUF_WIDTH]) MUST_USE;
 void multibuf_ec_sign(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH]);
 void multibuf_ec_verify(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH]);
@@ -95,7 +95,7 @@ const uint64_t *multibuf_ec_order(unsigned which);
 enum err multibuf_ec_generate_scalars(struct job *const job[MULTIBUF_WIDTH]) MUST_USE;
 void multibuf_ec_pair(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH]);
 
-bool job_rsa_note(struct job *l, const struct multibuf_request *q);
+bool job_rsa_record(struct job *l, const struct multibuf_request *q);
 void multibuf_rsa_sign(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH]);
 void multibuf_rsa_decrypt(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH]);
 void multibuf_rsa_recover(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH]);

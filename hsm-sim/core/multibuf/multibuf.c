@@ -15,7 +15,7 @@
       SEAL_CURVE_##name,                                                                           \
       2,                                                                                           \
       MULTIBUF_##name,                                                                             \
-      job_ec_note,                                                                                 \
+      job_ec_record,                                                                               \
       multibuf_ec_generate_scalars,                                                                \
       multibuf_ec_pair },                                                                          \
         { #name " signature",                                                                      \
@@ -24,24 +24,24 @@
           SEAL_CURVE_##name,                                                                       \
           sign,                                                                                    \
           MULTIBUF_##name,                                                                         \
-          job_ec_note,                                                                             \
+          job_ec_record,                                                                           \
           multibuf_ec_generate_nonces,                                                             \
           multibuf_ec_sign },                                                                      \
         { #name " verification", MULTIBUF_VERIFY, SEAL_KEY_EC, SEAL_CURVE_##name, verify,          \
-          MULTIBUF_##name,       job_ec_note,     NULL,        multibuf_ec_verify },               \
+          MULTIBUF_##name,       job_ec_record,   NULL,        multibuf_ec_verify },               \
     {                                                                                              \
 #name " agreement", MULTIBUF_AGREE, SEAL_KEY_EC, SEAL_CURVE_##name, agree,                 \
-            MULTIBUF_##name, job_ec_note, NULL, multibuf_ec_agree                                  \
+            MULTIBUF_##name, job_ec_record, NULL, multibuf_ec_agree                                \
     }
-#define RSA_KIND(size, name, op, least, compute)                                                   \
+#define RSA_KIND(size, name, op, min_batch, compute)                                               \
     {                                                                                              \
-        "RSA-" #size " " name, op, SEAL_KEY_RSA, size, least, MULTIBUF_RSA##size, job_rsa_note,    \
-            NULL, compute                                                                          \
+        "RSA-" #size " " name, op, SEAL_KEY_RSA, size, min_batch, MULTIBUF_RSA##size,              \
+            job_rsa_record, NULL, compute                                                          \
     }
-#define MODULUS(size, least)                                                                       \
-    RSA_KIND(size, "signature", MULTIBUF_SIGN, least, multibuf_rsa_sign),                          \
+#define MODULUS(size, min_batch)                                                                   \
+    RSA_KIND(size, "signature", MULTIBUF_SIGN, min_batch, multibuf_rsa_sign),                      \
         RSA_KIND(size, "verification", MULTIBUF_RECOVER, 3, multibuf_rsa_recover),                 \
-        RSA_KIND(size, "decryption", MULTIBUF_DECRYPT, least, multibuf_rsa_decrypt)
+        RSA_KIND(size, "decryption", MULTIBUF_DECRYPT, min_batch, multibuf_rsa_decrypt)
 
 /* Curve25519 is left to OpenSSL. crypto-mb 2021.12 computes wrong X25519 secrets for some peer
  * keys (u = p - 17) and accepts the low-order point p - 1. Its Ed25519 accepts signatures whose
@@ -117,13 +117,13 @@ static enum err note(struct job *l, const struct multibuf_request *q)
     l->kind = find(l->owner, q);
     l->check = q->check;
     l->error = ERR_NOTFOUND;
-    l->step = l->kind != NULL && l->kind->note(l, q) ? JOB_NOTED : JOB_ALONE;
-    return l->step == JOB_NOTED ? ERR_BUSY : ERR_NOTFOUND;
+    l->step = l->kind != NULL && l->kind->note(l, q) ? JOB_RECORDED : JOB_ALONE;
+    return l->step == JOB_RECORDED ? ERR_BUSY : ERR_NOTFOUND;
 }
 
 enum err multibuf_job_run(struct job *l, const struct multibuf_request *q, uint8_t *out)
 {
-    if (l == NULL || (l->step != JOB_OPEN && l->step != JOB_KNOWN)) {
+    if (l == NULL || (l->step != JOB_OPEN && l->step != JOB_COMPUTED)) {
         return ERR_NOTFOUND;
     }
     if (l->step == JOB_OPEN) {
@@ -146,13 +146,13 @@ bool multibuf_job_records(const struct job *l)
 
 bool multibuf_job_waits(const struct job *l)
 {
-    return l->step == JOB_NOTED;
+    return l->step == JOB_RECORDED;
 }
 
 bool multibuf_job_result(const struct job *l, enum multibuf_op op, struct bytes *out)
 {
     *out = l->out;
-    return l->step == JOB_KNOWN && l->kind->op == op && l->error == ERR_OK;
+    return l->step == JOB_COMPUTED && l->kind->op == op && l->error == ERR_OK;
 }
 
 /* -- the batch -- */
@@ -171,11 +171,11 @@ static void compute_kind(struct multibuf *all, unsigned first)
     for (unsigned i = count; i < MULTIBUF_WIDTH; i++) {
         job[i] = job[0];
     }
-    if (count >= kind->least && (kind->generate == NULL || kind->generate(job) == ERR_OK)) {
+    if (count >= kind->min_batch && (kind->generate == NULL || kind->generate(job) == ERR_OK)) {
         kind->compute(all, job);
     }
     for (unsigned i = 0; i < count; i++) {
-        job[i]->step = job[i]->error == ERR_NOTFOUND ? JOB_ALONE : JOB_KNOWN;
+        job[i]->step = job[i]->error == ERR_NOTFOUND ? JOB_ALONE : JOB_COMPUTED;
     }
 }
 

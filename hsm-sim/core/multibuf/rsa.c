@@ -29,7 +29,7 @@ static bool is_below(const uint8_t *number, const uint8_t *modulus, size_t size)
     return i < size && number[i] < modulus[i];
 }
 
-bool job_rsa_note(struct job *l, const struct multibuf_request *q)
+bool job_rsa_record(struct job *l, const struct multibuf_request *q)
 {
     struct job_rsa *r = &l->of.rsa;
     const size_t k = l->kind->bits / 8u, half = k / 2;

@@ -15,7 +15,7 @@
 #define RSA_MATERIAL (2u * MULTIBUF_RSA_BYTES + 8u + 5u * MULTIBUF_RSA_BYTES / 2u)
 
 /* Data shared between the tests: later kinds use the keys and signatures of earlier ones. */
-struct room {
+struct fixture {
     uint8_t rsa[2][RSA_MATERIAL];
     uint8_t pair[MULTIBUF_WIDTH][FASTKEY_EC_MATERIAL],
         signature[MULTIBUF_WIDTH][MULTIBUF_RSA_BYTES];
@@ -41,7 +41,7 @@ static void put_edge(unsigned i, size_t size, uint8_t *out)
 /* -- keys ------------------------------------------------------------------------------------ */
 
 /* Builds an RSA key from two primes just below a power of two. `swapped` exchanges p and q. */
-static bool make_rsa(unsigned which, unsigned turned, uint8_t *material)
+static bool make_rsa(unsigned which, unsigned swapped, uint8_t *material)
 {
     static const unsigned below[MULTIBUF_MODULI][2] = { { 105, 179 },
                                                         { 3453, 4977 },
@@ -56,8 +56,8 @@ static bool make_rsa(unsigned which, unsigned turned, uint8_t *material)
     memset(material, 0, RSA_MATERIAL);
     const bool good = p != NULL && q != NULL && n != NULL && ctx != NULL &&
                       BN_set_bit(p, 8 * half) == 1 && BN_set_bit(q, 8 * half) == 1 &&
-                      BN_sub_word(p, below[which][turned]) == 1 &&
-                      BN_sub_word(q, below[which][!turned]) == 1 && BN_mul(n, p, q, ctx) == 1 &&
+                      BN_sub_word(p, below[which][swapped]) == 1 &&
+                      BN_sub_word(q, below[which][!swapped]) == 1 && BN_mul(n, p, q, ctx) == 1 &&
                       BN_bn2binpad(n, material, 2 * half) > 0 && BN_bn2binpad(p, at[0], half) > 0 &&
                       BN_bn2binpad(q, at[1], half) > 0;
     BN_CTX_free(ctx);
@@ -72,10 +72,10 @@ static size_t private_size(const struct multibuf_kind *k)
 /* -- one kind ---------------------------------------------------------------------------------- */
 
 /* Builds test request i. ECDH skips the last key, order - 1, which job_ec_record would refuse. */
-static void set_question(const struct multibuf_kind *k,
-                         unsigned i,
-                         struct room *r,
-                         struct multibuf_request *q)
+static void build_request(const struct multibuf_kind *k,
+                          unsigned i,
+                          struct fixture *r,
+                          struct multibuf_request *q)
 {
     const size_t n = private_size(k), modulus = k->bits / 8u;
     const uint8_t *key =
@@ -112,7 +112,7 @@ static void set_generated(struct job *l, unsigned i)
 }
 
 /* Saves generated key pairs and signatures for the tests that follow. */
-static void keep(const struct multibuf_kind *k, const struct job *l, unsigned i, struct room *r)
+static void keep(const struct multibuf_kind *k, const struct job *l, unsigned i, struct fixture *r)
 {
     if (k->op == MULTIBUF_PAIR) {
         memcpy(r->pair[i], l->out.data, l->out.size);
@@ -123,7 +123,7 @@ static void keep(const struct multibuf_kind *k, const struct job *l, unsigned i,
 
 static bool run(struct multibuf *all,
                 const struct multibuf_kind *k,
-                struct room *r,
+                struct fixture *r,
                 uint8_t answer[DIGEST_SIZE])
 {
     struct job *job[MULTIBUF_WIDTH];
@@ -133,7 +133,7 @@ static bool run(struct multibuf *all,
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         struct multibuf_request q;
         job[i] = &all->job[i];
-        set_question(k, i, r, &q);
+        build_request(k, i, r, &q);
         multibuf_job_begin(job[i]);
         noted = multibuf_job_run(job[i], &q, NULL) == ERR_BUSY && noted;
         if (noted && k->generate != NULL) {
@@ -186,31 +186,31 @@ static const char *const answers[MULTIBUF_KINDS] = {
 static bool passes(struct multibuf *all,
                    const struct multibuf_kind *k,
                    const char *answer,
-                   struct room *r)
+                   struct fixture *r)
 {
-    uint8_t right[DIGEST_SIZE], got[DIGEST_SIZE];
+    uint8_t expected[DIGEST_SIZE], got[DIGEST_SIZE];
     const bool needs_keys = k->type == SEAL_KEY_RSA && k->op == MULTIBUF_SIGN;
     if (needs_keys && !(make_rsa(k->which, 0, r->rsa[0]) && make_rsa(k->which, 1, r->rsa[1]))) {
         return false;
     }
-    return run(all, k, r, got) && hex_to(answer, right, sizeof right) == ERR_OK &&
-           bytes_equal(bytes_of(right, sizeof right), bytes_of(got, sizeof got));
+    return run(all, k, r, got) && hex_to(answer, expected, sizeof expected) == ERR_OK &&
+           bytes_equal(bytes_of(expected, sizeof expected), bytes_of(got, sizeof got));
 }
 
 unsigned multibuf_selftest(struct multibuf *l, unsigned spoiled)
 {
-    SECRET_SCOPED room = { 0 };
+    SECRET_SCOPED memory = { 0 };
     size_t count;
     const struct multibuf_kind *kinds = multibuf_kinds(&count);
     unsigned failed = 0;
     l->failed = 0;
-    if (secret_alloc(&room, sizeof(struct room)) != ERR_OK) {
+    if (secret_alloc(&memory, sizeof(struct fixture)) != ERR_OK) {
         l->failed = UINT32_MAX;
         return MULTIBUF_KINDS;
     }
     for (unsigned i = 0; i < MULTIBUF_KINDS; i++) {
         const char *answer = answers[i == spoiled ? (i + 1) % MULTIBUF_KINDS : i];
-        if (!passes(l, &kinds[i], answer, (void *)room.data)) {
+        if (!passes(l, &kinds[i], answer, (void *)memory.data)) {
             log_error("the multi-buffer self-test of %s failed; falling back to single operations",
                       kinds[i].name);
             l->failed |= UINT32_C(1) << i;

@@ -23,7 +23,7 @@ static const uint32_t usage_possible[] = {
                           SEAL_VERIFY | SEAL_DERIVE,
 };
 
-uint32_t object_bounds_possible(unsigned class)
+uint32_t object_class_usages(unsigned class)
 {
     return usage_possible[class];
 }
@@ -37,12 +37,12 @@ bool object_bounds_wraps(uint32_t usage)
 
 static bool may_wrap(const struct object *o)
 {
-    const bool made_here = o->origin == OBJECT_GENERATED;
+    const bool generated = o->origin == OBJECT_GENERATED;
     if (o->class == SEAL_CLASS_SECRET) {
-        return o->type == SEAL_KEY_AES && made_here;
+        return o->type == SEAL_KEY_AES && generated;
     }
     if (o->class == SEAL_CLASS_PRIVATE) {
-        return o->type == SEAL_KEY_RSA && made_here;
+        return o->type == SEAL_KEY_RSA && generated;
     }
     /* A public key is used only while the KRSO trusts it, and is sealed under the keyring's own
      * key, so that a holder of the SMK cannot substitute another. */
@@ -55,7 +55,7 @@ static bool wraps_with(const struct object *o, const struct mechanism_row *row)
 }
 
 /* Limits a wrapping key to wrapping mechanisms. The default is all of them, in ascending order. */
-static enum err bound_mechanisms(struct object *o)
+static enum err restrict_mechanisms(struct object *o)
 {
     const bool given = o->mech_count > 0;
     size_t count = 0;
@@ -88,7 +88,7 @@ enum err object_bounds_usage(struct object *o)
     if ((o->usage & ~WRAPS) != 0 || !may_wrap(o)) {
         return ERR_TEMPLATE;
     }
-    return bound_mechanisms(o);
+    return restrict_mechanisms(o);
 }
 
 /* -- size ------------------------------------------------------------------------------- */
@@ -110,7 +110,7 @@ static const struct {
     { SEAL_KEY_RSA, 2048, 112 },
 };
 
-static unsigned of_rsa(unsigned bits)
+static unsigned rsa_strength(unsigned bits)
 {
     for (size_t i = 0; i < sizeof strengths / sizeof strengths[0]; i++) {
         if (bits >= strengths[i].bits) {
@@ -121,7 +121,7 @@ static unsigned of_rsa(unsigned bits)
 }
 
 /* A curve's strength is half the bit length of its order. */
-static unsigned of_curve(unsigned curve)
+static unsigned curve_strength(unsigned curve)
 {
     if (curve == SEAL_CURVE_P521) {
         return 256;
@@ -139,10 +139,10 @@ unsigned object_bounds_strength(unsigned type, unsigned bits)
         return set->strength;
     }
     if (type == SEAL_KEY_RSA) {
-        return of_rsa(bits);
+        return rsa_strength(bits);
     }
     if (type == SEAL_KEY_EC || type == SEAL_KEY_EDWARDS || type == SEAL_KEY_MONTGOMERY) {
-        return of_curve(bits);
+        return curve_strength(bits);
     }
     return bits < 256 ? bits : 256;
 }
@@ -168,25 +168,27 @@ enum err object_bounds_list(struct bytes list)
 }
 
 /* Adds the entry to `out`. If the requested template has it already, the values must be equal. */
-static enum err merge_one(struct bytes asked, const struct template_entry *entry, struct buf *out)
+static enum err merge_one(struct bytes requested,
+                          const struct template_entry *entry,
+                          struct buf *out)
 {
-    struct bytes said;
-    if (template_get(asked, entry->type, &said) != ERR_OK) {
+    struct bytes value;
+    if (template_get(requested, entry->type, &value) != ERR_OK) {
         return template_put(out, entry->type, entry->value);
     }
-    return bytes_equal(said, entry->value) ? ERR_OK : ERR_TEMPLATE;
+    return bytes_equal(value, entry->value) ? ERR_OK : ERR_TEMPLATE;
 }
 
-enum err object_bounds_merge(struct bytes asked, struct bytes list, struct buf *out)
+enum err object_bounds_merge(struct bytes requested, struct bytes list, struct buf *out)
 {
     struct template_entry entry = { 0 };
     size_t at = 0;
-    if (template_check(asked) != ERR_OK) {
+    if (template_check(requested) != ERR_OK) {
         return ERR_TEMPLATE;
     }
-    TRY(buf_append(out, asked, LIMIT_BLOB));
+    TRY(buf_append(out, requested, LIMIT_BLOB));
     while (template_next(list, &at, &entry) == ERR_OK) {
-        TRY(merge_one(asked, &entry, out));
+        TRY(merge_one(requested, &entry, out));
     }
     return template_check(buf_bytes(out)) == ERR_OK ? ERR_OK : ERR_TEMPLATE;
 }
@@ -196,8 +198,8 @@ bool object_bounds_match(struct bytes a, struct bytes list)
     struct template_entry entry = { 0 };
     size_t at = 0;
     while (template_next(list, &at, &entry) == ERR_OK) {
-        struct bytes said;
-        if (template_get(a, entry.type, &said) != ERR_OK || !bytes_equal(said, entry.value)) {
+        struct bytes value;
+        if (template_get(a, entry.type, &value) != ERR_OK || !bytes_equal(value, entry.value)) {
             return false;
         }
     }

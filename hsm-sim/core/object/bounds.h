@@ -11,7 +11,7 @@
  * generated here unless it is public, and is limited to wrapping mechanisms. ERR_TEMPLATE. */
 enum err object_bounds_usage(struct object *o) MUST_USE;
 bool object_bounds_wraps(uint32_t usage);
-uint32_t object_bounds_possible(unsigned class);
+uint32_t object_class_usages(unsigned class);
 
 /* Applies one size limit, common to writers and readers, to an object's attributes plus the value
  * of data objects and certificates. `before`: the previous size of a changed object, which it may
@@ -26,7 +26,7 @@ unsigned object_bounds_strength(unsigned type, unsigned bits);
 enum err object_bounds_list(struct bytes list) MUST_USE;
 /* Merges the requested template with the one that another key carries. Attributes in both must be
  * equal. ERR_TEMPLATE. */
-enum err object_bounds_merge(struct bytes asked, struct bytes list, struct buf *out) MUST_USE;
+enum err object_bounds_merge(struct bytes requested, struct bytes list, struct buf *out) MUST_USE;
 /* True if the object's attributes match every attribute in the list. */
 bool object_bounds_match(struct bytes a, struct bytes list);
 

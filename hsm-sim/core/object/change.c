@@ -20,10 +20,10 @@ static enum err change_bit(const struct object_rule *rule,
                            struct buf *a,
                            struct key_info *info)
 {
-    bool now = false, wanted = rule->change == OBJECT_ONLY_UP;
-    uint32_t *word, bit = rule->flag;
-    (void)attributes_find_bool(buf_bytes(a), rule->type, &now);
-    if (now == on) {
+    bool current = false, wanted = rule->change == OBJECT_ONLY_UP;
+    uint32_t *mask, bit = rule->flag;
+    (void)attributes_find_bool(buf_bytes(a), rule->type, &current);
+    if (current == on) {
         return ERR_OK;
     }
     if (on != wanted) {
@@ -33,19 +33,19 @@ static enum err change_bit(const struct object_rule *rule,
     if (info == NULL) {
         return ERR_OK;
     }
-    word = &info->flags;
+    mask = &info->flags;
     if (rule->take == OBJECT_USAGE) {
         assert(attributes_usage_bit(rule->type) < ATTRIBUTES_USAGES);
-        word = &info->usage;
+        mask = &info->usage;
         bit = 1u << attributes_usage_bit(rule->type);
     }
-    *word = on ? *word | bit : *word & ~bit;
+    *mask = on ? *mask | bit : *mask & ~bit;
     return ERR_OK;
 }
 
 /* A copy may clear MODIFIABLE and DESTROYABLE, which are otherwise fixed: that only restricts
  * it. */
-static bool may_fall(const struct object_rule *rule, const bool *token)
+static bool copy_may_clear(const struct object_rule *rule, const bool *token)
 {
     return token != NULL && (rule->type == CKA_MODIFIABLE || rule->type == CKA_DESTROYABLE);
 }
@@ -64,26 +64,26 @@ static enum err change_one(const struct object_rule *rule,
         return template_put(a, rule->type, value);
     }
     if (rule->change == OBJECT_FIXED) {
-        struct bytes now;
-        bool same =
-            template_get(buf_bytes(a), rule->type, &now) == ERR_OK && bytes_equal(now, value);
+        struct bytes current;
+        bool same = template_get(buf_bytes(a), rule->type, &current) == ERR_OK &&
+                    bytes_equal(current, value);
         return same ? ERR_OK : ERR_ATTRIBUTE_READ_ONLY;
     }
     return change_bit(rule, value.data[0] == 1, a, info);
 }
 
 /* Applies one template entry. `token` is the copy's CKA_TOKEN, or NULL if this is not a copy. */
-static enum err take_entry(const struct object_rule *rule,
-                           struct bytes value,
-                           const bool *token,
-                           struct buf *a,
-                           struct key_info *info)
+static enum err apply_entry(const struct object_rule *rule,
+                            struct bytes value,
+                            const bool *token,
+                            struct buf *a,
+                            struct key_info *info)
 {
     if (token != NULL && rule->take == OBJECT_TOKEN_IS) {
         return (value.data[0] == 1) == *token ? ERR_OK : ERR_TEMPLATE;
     }
-    return may_fall(rule, token) ? change_bit(rule, value.data[0] == 1, a, info)
-                                 : change_one(rule, value, a, info);
+    return copy_may_clear(rule, token) ? change_bit(rule, value.data[0] == 1, a, info)
+                                       : change_one(rule, value, a, info);
 }
 
 static enum err change_all(struct bytes template,
@@ -105,7 +105,7 @@ static enum err change_all(struct bytes template,
         if ((rule->classes & 1u << class) == 0) {
             return ERR_TEMPLATE;
         }
-        TRY(take_entry(rule, entry.value, token, a, info));
+        TRY(apply_entry(rule, entry.value, token, a, info));
     }
     return ERR_TEMPLATE;
 }

@@ -77,10 +77,10 @@ static bool is_secret(const struct object *o)
 
 /* -- applying the template -- */
 
-static void take_bit(uint32_t bit, bool on, uint32_t *word, uint32_t *given)
+static void take_bit(uint32_t bit, bool on, uint32_t *mask, uint32_t *given)
 {
     *given |= bit;
-    *word = on ? *word | bit : *word & ~bit;
+    *mask = on ? *mask | bit : *mask & ~bit;
 }
 
 static enum err take_date(struct object *o, uint32_t type, struct bytes value)
@@ -103,26 +103,26 @@ static enum err take_mechanisms(struct object *o, struct bytes value)
 {
     for (size_t at = 0; at < value.size; at += 8) {
         uint64_t number = get_u64(value.data + at);
-        unsigned place = o->mech_count;
+        unsigned position = o->mech_count;
         if (number > UINT32_MAX || o->mech_count >= SEAL_MECHANISMS) {
             return ERR_ATTRIBUTE;
         }
-        while (place > 0 && o->mech[place - 1] > number) {
-            o->mech[place] = o->mech[place - 1];
-            place--;
+        while (position > 0 && o->mech[position - 1] > number) {
+            o->mech[position] = o->mech[position - 1];
+            position--;
         }
-        if (place > 0 && o->mech[place - 1] == number) {
+        if (position > 0 && o->mech[position - 1] == number) {
             return ERR_TEMPLATE;
         }
-        o->mech[place] = (uint32_t)number;
+        o->mech[position] = (uint32_t)number;
         o->mech_count++;
     }
     return ERR_OK;
 }
 
-static enum err must_be(bool right)
+static enum err must_be(bool condition)
 {
-    return right ? ERR_OK : ERR_TEMPLATE;
+    return condition ? ERR_OK : ERR_TEMPLATE;
 }
 
 /* Only post-quantum keys may have CKA_PARAMETER_SET or, as public keys, CKA_VALUE. */
@@ -132,7 +132,7 @@ static bool has_parameter(const struct object *o, uint32_t type)
     return !(shared || type == CKA_PARAMETER_SET) || pqc_is_type(o->type);
 }
 
-static enum err take(struct object *o, const struct object_rule *rule, struct bytes value)
+static enum err apply_entry(struct object *o, const struct object_rule *rule, struct bytes value)
 {
     bool on = rule->form == OBJECT_BOOL && value.data[0] == 1;
     switch ((enum object_take)rule->take) {
@@ -183,7 +183,7 @@ enum err object_next(struct bytes template,
     return object_rule_form(*rule, entry->value);
 }
 
-static enum err take_all(struct object *o)
+static enum err apply_template(struct object *o)
 {
     struct template_entry entry = { 0 };
     const struct object_rule *rule;
@@ -197,7 +197,7 @@ static enum err take_all(struct object *o)
         if ((rule->classes & 1u << o->class) == 0) {
             return ERR_TEMPLATE;
         }
-        TRY(take(o, rule, entry.value));
+        TRY(apply_entry(o, rule, entry.value));
     }
     return ERR_TEMPLATE;
 }
@@ -223,16 +223,16 @@ static void usage_complete(struct object *o)
 static enum err check_secrecy(const struct object *o)
 {
     const bool sensitive = (o->flags & SEAL_SENSITIVE) != 0;
-    const bool leaves = (o->flags & SEAL_EXTRACTABLE) != 0;
+    const bool extractable = (o->flags & SEAL_EXTRACTABLE) != 0;
     if (!is_secret(o)) {
         return ERR_OK;
     }
     if (object_bounds_wraps(o->usage) || o->origin == OBJECT_UNWRAPPED) {
-        return must_be(sensitive && !leaves);
+        return must_be(sensitive && !extractable);
     }
     if (o->origin == OBJECT_DERIVED && !o->readable) {
         return must_be((sensitive || (o->base_flags & SEAL_SENSITIVE) == 0) &&
-                       (!leaves || (o->base_flags & SEAL_EXTRACTABLE) != 0));
+                       (!extractable || (o->base_flags & SEAL_EXTRACTABLE) != 0));
     }
     return must_be(sensitive || o->class == SEAL_CLASS_SECRET || o->kind == BLOB_SESSION);
 }
@@ -241,11 +241,11 @@ static enum err check_secrecy(const struct object *o)
 static void compute_flags(struct object *o)
 {
     const uint32_t base = o->origin == OBJECT_DERIVED ? o->base_flags : UINT32_MAX;
-    const bool born_here = o->origin == OBJECT_GENERATED || o->origin == OBJECT_DERIVED;
+    const bool made_in_core = o->origin == OBJECT_GENERATED || o->origin == OBJECT_DERIVED;
     if (o->origin == OBJECT_GENERATED) {
         o->flags |= SEAL_LOCAL;
     }
-    if (!born_here || !is_secret(o)) {
+    if (!made_in_core || !is_secret(o)) {
         return;
     }
     if ((o->flags & SEAL_SENSITIVE) != 0) {
@@ -273,8 +273,8 @@ static enum err flags_complete(struct object *o)
 
 static enum err put_if_absent(struct object *o, uint32_t type, struct bytes value)
 {
-    struct bytes there;
-    if (template_get(buf_bytes(&o->a), type, &there) == ERR_OK) {
+    struct bytes existing;
+    if (template_get(buf_bytes(&o->a), type, &existing) == ERR_OK) {
         return ERR_OK;
     }
     return template_put(&o->a, type, value);
@@ -286,7 +286,7 @@ static enum err report_usages(struct object *o)
     const uint32_t kem = o->type == SEAL_KEY_ML_KEM ? 0 : SEAL_ENCAPSULATE | SEAL_DECAPSULATE;
     for (unsigned i = 0; i < ATTRIBUTES_USAGES; i++) {
         bool on = (o->usage & 1u << i) != 0;
-        if ((object_bounds_possible(o->class) & ~kem & 1u << i) == 0) {
+        if ((object_class_usages(o->class) & ~kem & 1u << i) == 0) {
             continue;
         }
         TRY(template_put_bool(&o->a, attributes_usage_type(i), on));
@@ -367,7 +367,7 @@ enum err object_begin(struct object *o, struct bytes id)
     }
     memcpy(o->id, id.data, ID_SIZE);
     o->private = object_private_of(o->template, o->class);
-    TRY(take_all(o));
+    TRY(apply_template(o));
     usage_complete(o);
     TRY(object_bounds_usage(o));
     TRY(flags_complete(o));
@@ -388,21 +388,21 @@ static struct bytes without_zeros(struct bytes number)
 }
 
 /* Stores a big integer attribute. If the template has it too, the two must be equal. */
-static enum err agree(struct object *o, uint32_t type, struct bytes value)
+static enum err put_matching(struct object *o, uint32_t type, struct bytes value)
 {
-    struct bytes said;
-    if (template_get(o->template, type, &said) == ERR_OK &&
-        !bytes_equal(without_zeros(said), without_zeros(value))) {
+    struct bytes given;
+    if (template_get(o->template, type, &given) == ERR_OK &&
+        !bytes_equal(without_zeros(given), without_zeros(value))) {
         return ERR_TEMPLATE;
     }
     return template_put(&o->a, type, value);
 }
 
-static enum err agree_u64(struct object *o, uint32_t type, uint64_t value)
+static enum err put_matching_u64(struct object *o, uint32_t type, uint64_t value)
 {
-    uint64_t said = value;
-    enum err e = template_get_u64(o->template, type, &said);
-    if ((e != ERR_OK && e != ERR_NOTFOUND) || said != value) {
+    uint64_t given = value;
+    enum err e = template_get_u64(o->template, type, &given);
+    if ((e != ERR_OK && e != ERR_NOTFOUND) || given != value) {
         return ERR_TEMPLATE;
     }
     return template_put_u64(&o->a, type, value);
@@ -416,9 +416,9 @@ enum err object_put_rsa(struct object *o, struct bytes n, struct bytes e)
     for (uint8_t top = n.data[0]; bits > 0 && (top & 0x80u) == 0; top = (uint8_t)(top << 1 | 1)) {
         bits--;
     }
-    TRY(agree(o, CKA_MODULUS, n));
-    TRY(agree(o, CKA_PUBLIC_EXPONENT, without_zeros(e)));
-    return agree_u64(o, CKA_MODULUS_BITS, bits);
+    TRY(put_matching(o, CKA_MODULUS, n));
+    TRY(put_matching(o, CKA_PUBLIC_EXPONENT, without_zeros(e)));
+    return put_matching_u64(o, CKA_MODULUS_BITS, bits);
 }
 
 /* Stores CKA_EC_PARAMS, in the template's own encoding if the template has one. */
@@ -426,13 +426,13 @@ static enum err put_curve(struct object *o, unsigned curve)
 {
     uint8_t params[CURVE_PARAMS_MAX];
     const struct curve_row *row = curve_find(curve);
-    struct bytes said;
+    struct bytes given;
     if (row == NULL || row->key_type != o->type) {
         return ERR_CURVE;
     }
-    if (template_get(o->template, CKA_EC_PARAMS, &said) == ERR_OK) {
-        return curve_of_params(said) == row ? template_put(&o->a, CKA_EC_PARAMS, said)
-                                            : ERR_TEMPLATE;
+    if (template_get(o->template, CKA_EC_PARAMS, &given) == ERR_OK) {
+        return curve_of_params(given) == row ? template_put(&o->a, CKA_EC_PARAMS, given)
+                                             : ERR_TEMPLATE;
     }
     return template_put(&o->a, CKA_EC_PARAMS, bytes_of(params, curve_params(row, params)));
 }
@@ -441,10 +441,10 @@ enum err object_put_ec(struct object *o, unsigned curve, struct bytes point)
 {
     uint8_t der[3 + 133];
     size_t head = point.size > 127 ? 3 : 2;
-    struct bytes said;
+    struct bytes given;
     assert(head + point.size <= sizeof der);
-    if (template_get(o->template, CKA_EC_POINT, &said) == ERR_OK && !bytes_equal(said, point) &&
-        !bytes_equal(object_point_of(said), point)) {
+    if (template_get(o->template, CKA_EC_POINT, &given) == ERR_OK && !bytes_equal(given, point) &&
+        !bytes_equal(object_point_of(given), point)) {
         return ERR_TEMPLATE;
     }
     der[0] = DER_OCTET_STRING;
@@ -457,12 +457,12 @@ enum err object_put_ec(struct object *o, unsigned curve, struct bytes point)
 
 enum err object_put_pqc(struct object *o, unsigned set, struct bytes public)
 {
-    struct bytes said;
-    TRY(agree_u64(o, CKA_PARAMETER_SET, set));
+    struct bytes given;
+    TRY(put_matching_u64(o, CKA_PARAMETER_SET, set));
     if (o->class != SEAL_CLASS_PUBLIC) {
         return ERR_OK; /* not stored: it can be computed from the private key */
     }
-    if (template_get(o->template, CKA_VALUE, &said) == ERR_OK && !bytes_equal(said, public)) {
+    if (template_get(o->template, CKA_VALUE, &given) == ERR_OK && !bytes_equal(given, public)) {
         return ERR_TEMPLATE;
     }
     return template_put(&o->a, CKA_VALUE, public);
@@ -470,13 +470,13 @@ enum err object_put_pqc(struct object *o, unsigned set, struct bytes public)
 
 enum err object_put_secret(struct object *o, size_t size, struct bytes check_value)
 {
-    struct bytes said;
-    const bool there = template_get(o->template, CKA_CHECK_VALUE, &said) == ERR_OK;
-    TRY(agree_u64(o, CKA_VALUE_LEN, size));
-    if (!there) {
+    struct bytes given;
+    const bool has_given = template_get(o->template, CKA_CHECK_VALUE, &given) == ERR_OK;
+    TRY(put_matching_u64(o, CKA_VALUE_LEN, size));
+    if (!has_given) {
         return template_put(&o->a, CKA_CHECK_VALUE, check_value);
     }
-    return said.size == 0 || bytes_equal(said, check_value) ? ERR_OK : ERR_ATTRIBUTE;
+    return given.size == 0 || bytes_equal(given, check_value) ? ERR_OK : ERR_ATTRIBUTE;
 }
 
 void object_info(const struct object *o, unsigned bits, struct key_info *out)

@@ -64,8 +64,9 @@ static unsigned number(const uint8_t *digits, unsigned count)
 static uint64_t days_to(unsigned year, unsigned month, unsigned day)
 {
     static const uint16_t before[12] = { 0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334 };
-    unsigned past = year - 1;
-    unsigned leaps = past / 4 - past / 100 + past / 400 - 477; /* 477 leap years precede 1970 */
+    unsigned previous_year = year - 1;
+    unsigned leaps = previous_year / 4 - previous_year / 100 + previous_year / 400 -
+                     477; /* 477 leap years precede 1970 */
     bool leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
     return (uint64_t)(year - 1970) * 365 + leaps + before[month - 1] + (leap && month > 2) + day -
            1;
@@ -93,7 +94,7 @@ enum err object_rule_date(struct bytes digits, uint64_t *out)
     return ERR_OK;
 }
 
-void object_rule_digits(uint64_t seconds, uint8_t out[8])
+void object_rule_format_date(uint64_t seconds, uint8_t out[8])
 {
     const time_t at = (time_t)seconds;
     struct tm day = { 0 };

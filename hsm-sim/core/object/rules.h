@@ -44,6 +44,6 @@ enum err object_rule_form(const struct object_rule *rule, struct bytes value) MU
 /* Converts YYYYMMDD to the Unix time of that day's start. ERR_ATTRIBUTE if it is invalid. */
 enum err object_rule_date(struct bytes digits, uint64_t *out) MUST_USE;
 /* Formats a Unix time as YYYYMMDD, in UTC. */
-void object_rule_digits(uint64_t seconds, uint8_t out[8]);
+void object_rule_format_date(uint64_t seconds, uint8_t out[8]);
 
 #endif

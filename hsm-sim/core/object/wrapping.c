@@ -19,8 +19,8 @@
 #define PUBLIC_KEY 0xa1u /* [1] of ECPrivateKey */
 #define SEED 0x80u       /* [0] of ML-KEM-PrivateKey, ML-DSA-PrivateKey */
 #define RSA_NUMBERS 8u
-#define WHOLE_HEAD 8u
-#define WHOLE_UNIT 8u
+#define NATIVE_HEAD 8u
+#define WRAP_BLOCK 8u
 
 static const uint8_t magic[4] = { 'R', 'K', 'W', '1' };
 static const uint8_t oid_rsa[] = { 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01 };
@@ -250,14 +250,14 @@ static enum err take(struct bytes *in, unsigned tag, struct bytes *out)
     return ERR_OK;
 }
 
-static enum err must_be(bool right)
+static enum err must_be(bool condition)
 {
-    return right ? ERR_OK : ERR_WRAPPED_KEY;
+    return condition ? ERR_OK : ERR_WRAPPED_KEY;
 }
 
-static bool is_oid(struct bytes said, const uint8_t *oid, size_t size)
+static bool is_oid(struct bytes value, const uint8_t *oid, size_t size)
 {
-    return bytes_equal(said, bytes_of(oid, size));
+    return bytes_equal(value, bytes_of(oid, size));
 }
 
 static enum err take_small(struct bytes *in, unsigned value)
@@ -334,7 +334,7 @@ static enum err take_ec(struct bytes in, unsigned curve, struct material *m)
     return add_padded(m, bytes_of(point.data + 1, point.size - 1), point.size - 1);
 }
 
-static enum err take_x(struct bytes in, unsigned curve, struct material *m)
+static enum err take_raw_scalar(struct bytes in, unsigned curve, struct material *m)
 {
     struct bytes scalar;
     TRY(take(&in, OCTETS, &scalar));
@@ -437,9 +437,9 @@ enum err wrapping_decode_private(
     struct material m = { out, capacity, 0 };
     struct wrapping_private p = { 0 };
     struct bytes body, algorithm, key;
-    const bool aligned = in.size % WHOLE_UNIT == 0; /* SoftHSM2 zero-pads to 8 bytes */
+    const bool aligned = in.size % WRAP_BLOCK == 0; /* SoftHSM2 zero-pads to 8 bytes */
     TRY(take(&in, SEQUENCE, &body));
-    TRY(must_be(in.size == 0 || (aligned && in.size < WHOLE_UNIT && bytes_all_zero(in))));
+    TRY(must_be(in.size == 0 || (aligned && in.size < WRAP_BLOCK && bytes_all_zero(in))));
     TRY(take_small(&body, 0));
     TRY(take(&body, SEQUENCE, &algorithm));
     TRY(take_algorithm(algorithm, &p));
@@ -454,7 +454,7 @@ enum err wrapping_decode_private(
     } else if (pqc_is_type(p.type)) {
         TRY(take_pqc(key, &p, &m));
     } else {
-        TRY(take_x(key, p.curve, &m));
+        TRY(take_raw_scalar(key, p.curve, &m));
     }
     *size = m.size;
     *found = p;
@@ -463,36 +463,36 @@ enum err wrapping_decode_private(
 
 /* -- the native format of CKM_RINGKEEP_KEY_WRAP -- */
 
-enum err wrapping_encode_whole(const struct key_info *key,
-                               uint8_t *out,
-                               size_t capacity,
-                               size_t *size)
+enum err wrapping_encode_native(const struct key_info *key,
+                                uint8_t *out,
+                                size_t capacity,
+                                size_t *size)
 {
-    size_t k = 0, whole;
-    if (capacity < WHOLE_HEAD + WHOLE_UNIT) {
+    size_t k = 0, padded_size;
+    if (capacity < NATIVE_HEAD + WRAP_BLOCK) {
         return ERR_TOO_LARGE;
     }
-    TRY(seal_k_encode(key, out + WHOLE_HEAD, capacity - WHOLE_HEAD - WHOLE_UNIT, &k));
-    whole = (WHOLE_HEAD + k + WHOLE_UNIT - 1) / WHOLE_UNIT * WHOLE_UNIT;
+    TRY(seal_k_encode(key, out + NATIVE_HEAD, capacity - NATIVE_HEAD - WRAP_BLOCK, &k));
+    padded_size = (NATIVE_HEAD + k + WRAP_BLOCK - 1) / WRAP_BLOCK * WRAP_BLOCK;
     memcpy(out, magic, sizeof magic);
     put_u32(out + 4, (uint32_t)k);
-    memset(out + WHOLE_HEAD + k, 0, whole - WHOLE_HEAD - k);
-    *size = whole;
+    memset(out + NATIVE_HEAD + k, 0, padded_size - NATIVE_HEAD - k);
+    *size = padded_size;
     return ERR_OK;
 }
 
-enum err wrapping_decode_whole(struct bytes in, struct key_info *out)
+enum err wrapping_decode_native(struct bytes in, struct key_info *out)
 {
     size_t k;
-    if (in.size < WHOLE_HEAD || in.size % WHOLE_UNIT != 0 ||
+    if (in.size < NATIVE_HEAD || in.size % WRAP_BLOCK != 0 ||
         !bytes_equal(bytes_of(in.data, sizeof magic), bytes_of(magic, sizeof magic))) {
         return ERR_WRAPPED_KEY;
     }
     k = get_u32(in.data + 4);
-    if (k > in.size - WHOLE_HEAD || in.size - WHOLE_HEAD - k >= WHOLE_UNIT ||
-        !bytes_all_zero(bytes_of(in.data + WHOLE_HEAD + k, in.size - WHOLE_HEAD - k))) {
+    if (k > in.size - NATIVE_HEAD || in.size - NATIVE_HEAD - k >= WRAP_BLOCK ||
+        !bytes_all_zero(bytes_of(in.data + NATIVE_HEAD + k, in.size - NATIVE_HEAD - k))) {
         return ERR_WRAPPED_KEY;
     }
-    return seal_k_decode(bytes_of(in.data + WHOLE_HEAD, k), out) == ERR_OK ? ERR_OK
-                                                                           : ERR_WRAPPED_KEY;
+    return seal_k_decode(bytes_of(in.data + NATIVE_HEAD, k), out) == ERR_OK ? ERR_OK
+                                                                            : ERR_WRAPPED_KEY;
 }

@@ -27,11 +27,11 @@ enum err wrapping_decode_private(struct bytes in,
                                  struct wrapping_private *found) MUST_USE;
 
 /* Writes the key with its usage rules: "RKW1" || u32 size || section K || zero padding to 8. */
-enum err wrapping_encode_whole(const struct key_info *key,
-                               uint8_t *out,
-                               size_t capacity,
-                               size_t *size) MUST_USE;
+enum err wrapping_encode_native(const struct key_info *key,
+                                uint8_t *out,
+                                size_t capacity,
+                                size_t *size) MUST_USE;
 /* Parses the "RKW1" format. *out borrows from `in`. ERR_WRAPPED_KEY. */
-enum err wrapping_decode_whole(struct bytes in, struct key_info *out) MUST_USE;
+enum err wrapping_decode_native(struct bytes in, struct key_info *out) MUST_USE;
 
 #endif

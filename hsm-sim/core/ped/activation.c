@@ -109,7 +109,7 @@ enum err keymgr_ped_deactivate(struct keymgr_call *call, struct keymgr_out *out)
         return ERR_OK;
     }
     TRY(ped_deactivate(k, &r, (unsigned)role));
-    return keymgr_record_give(k, &r, out);
+    return keymgr_record_reply(k, &r, out);
 }
 
 /* -- whether an activation is valid on this core -- */

@@ -18,8 +18,9 @@ enum err ped_record_of(struct keymgr *k, unsigned role, struct bytes sealed, str
     if (role >= ROLE_KRSO) {
         return k->authorized ? keymgr_record_see(k, sealed, out) : ERR_SEALED;
     }
-    return role >= ROLE_PO ? keymgr_home_edit(k, k->authorized ? sealed : bytes_of(NULL, 0), out)
-                           : ERR_OK;
+    return role >= ROLE_PO
+               ? keymgr_cluster_record_edit(k, k->authorized ? sealed : bytes_of(NULL, 0), out)
+               : ERR_OK;
 }
 
 const struct record_row *ped_row_of(const struct keymgr *k, const struct record *r, unsigned role)

@@ -167,7 +167,7 @@ enum err ped_ask(struct keymgr *k,
     p->summary.role = (uint8_t)q->role;
     p->summary.need = q->quorum.need;
     p->until_ms = clock_boot_ms(k->clock) + UINT64_C(1000) * LIMIT_PED_REQUEST_S;
-    p->life = k->life;
+    p->life = k->wipe_count;
     p->serial = ++k->ped.opened;
     TRY(write_request(k, q, p));
     *free_slot(k) = secret_take(&memory);

@@ -31,7 +31,7 @@ struct draft {
 
 struct bytes approval_rules(const struct keymgr *k)
 {
-    return annex_get(&k->state.home.annex, ANNEX_APPROVAL);
+    return annex_get(&k->state.cluster_record.annex, ANNEX_APPROVAL);
 }
 
 bool approval_names_keyring(const struct keymgr *k,
@@ -121,11 +121,11 @@ static void write_subject(const struct keymgr_call *call,
     if (named) {
         approval_text_quoted(t, "Guarded name", bytes_of_text(rule->key_name));
     }
-    if (approval_names(target->object_id) &&
+    if (approval_id_is_set(target->object_id) &&
         !(named && approval_same_target(target, &rule->target))) {
         approval_text_hex(t, "Key", bytes_of(target->object_id, ID_SIZE));
     }
-    if (approval_names(target->keyring_id)) {
+    if (approval_id_is_set(target->keyring_id)) {
         approval_text_hex(t, "Keyring", bytes_of(target->keyring_id, ID_SIZE));
     }
     approval_text_hex(t, "Cluster", bytes_of(call->k->state.cluster_id, ID_SIZE));

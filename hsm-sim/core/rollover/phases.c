@@ -17,7 +17,7 @@
 struct step {
     struct smk_set set;
     uint8_t cuk[CRYPT_KEY];
-    struct record home;
+    struct record cluster_record;
     size_t list_size;
     uint8_t list[LIMIT_MEMBERSHIP];
 };
@@ -31,7 +31,7 @@ static void step_wipe(struct step *s)
 static void step_begin(const struct keymgr *k, struct step *s)
 {
     s->set = k->set;
-    s->home = k->state.home;
+    s->cluster_record = k->state.cluster_record;
     s->list_size = k->state.membership_size;
     memcpy(s->cuk, k->cuk, CRYPT_KEY);
     memcpy(s->list, k->state.membership, s->list_size);
@@ -44,7 +44,7 @@ static enum err step_commit(struct keymgr *k, const struct step *s, const char *
                                          .dk = k->state.dk,
                                          .cuk = s->cuk,
                                          .set = &s->set,
-                                         .home = &s->home,
+                                         .cluster_record = &s->cluster_record,
                                          .membership = bytes_of(s->list, s->list_size) };
     struct audit_record r = {
         .what = what, .class = AUDIT_MANAGE, .priority = AUDIT_RECOVERY, .time_s = keymgr_now_s(k)
@@ -66,24 +66,24 @@ static enum err step_switch(const struct keymgr *k, struct bytes record, struct 
     const uint8_t *cluster_id = k->state.cluster_id;
     step_begin(k, s);
     TRY(record_open(record, BLOB_CLUSTER_RECORD, cluster_id, &k->opener[SMK_CLUSTER_RECORD],
-                    &s->home));
-    if (!keymgr_is_second(k, ROLLOVER_DISTRIBUTE, s->home.smk_id) ||
-        s->home.version <= k->state.home.version) {
+                    &s->cluster_record));
+    if (!keymgr_is_second(k, ROLLOVER_DISTRIBUTE, s->cluster_record.smk_id) ||
+        s->cluster_record.version <= k->state.cluster_record.version) {
         return ERR_REFUSED;
     }
     smk_set_switch(&s->set);
-    if (!keymgr_same_id(s->home.kk_id, k->state.home.kk_id)) {
+    if (!keymgr_same_id(s->cluster_record.kk_id, k->state.cluster_record.kk_id)) {
         TRY(smk_next_cuk(s->set.primary, k->cuk, cluster_id, s->cuk));
     }
     TRY(smk_kk_id(s->cuk, cluster_id, id));
-    return keymgr_same_id(id, s->home.kk_id) ? ERR_OK : ERR_REFUSED;
+    return keymgr_same_id(id, s->cluster_record.kk_id) ? ERR_OK : ERR_REFUSED;
 }
 
 /* -- ROLLOVER_SWITCH: resealing the data for the Raft command -- */
 
-static enum err give_list(const struct smk_set *set,
-                          struct membership *list,
-                          struct keymgr_out *out)
+static enum err reply_membership(const struct smk_set *set,
+                                 struct membership *list,
+                                 struct keymgr_out *out)
 {
     __attribute__((cleanup(smk_opener_wipe))) struct smk_opener opener = { 0 };
     uint8_t sealed[LIMIT_MEMBERSHIP];
@@ -94,9 +94,9 @@ static enum err give_list(const struct smk_set *set,
     return ERR_OK;
 }
 
-static enum err give_system_object(const struct keymgr *k,
-                                   struct bytes blob,
-                                   struct keymgr_out *out)
+static enum err reply_system_object(const struct keymgr *k,
+                                    struct bytes blob,
+                                    struct keymgr_out *out)
 {
     static const uint8_t none[ID_SIZE];
     static const struct seal_source store;
@@ -126,8 +126,8 @@ enum err keymgr_rollover_switch(struct keymgr_call *call, struct keymgr_out *out
     TRY(keymgr_membership_see(k, in[CORE_IN(ROLLOVER_SWITCH, membership)], &list));
     TRY(smk_confirmations_check(&k->set, &list, in[CORE_IN(ROLLOVER_SWITCH, confirmations)]));
     TRY(step_switch(k, in[CORE_IN(ROLLOVER_SWITCH, cluster_record)], &s));
-    TRY(give_list(&s.set, &list, out));
-    TRY(give_system_object(k, in[CORE_IN(ROLLOVER_SWITCH, ca_blob)], out));
+    TRY(reply_membership(&s.set, &list, out));
+    TRY(reply_system_object(k, in[CORE_IN(ROLLOVER_SWITCH, ca_blob)], out));
     return classes.size == 0
                ? ERR_OK
                : class_tags_renew(k, classes, s.cuk, keymgr_out_space(out, classes.size));
@@ -149,7 +149,7 @@ static enum err follow_switch(struct keymgr *k, const struct core_request *q)
     TRY(step_switch(k, q->section[CORE_IN(ROLLOVER_SEEN, cluster_record)], &s));
     memcpy(s.list, sealed.data, sealed.size);
     s.list_size = sealed.size;
-    keymgr_home_follow(k, &s.home);
+    keymgr_cluster_record_follow(k, &s.cluster_record);
     return step_commit(k, &s, "switched to the new SMK");
 }
 

@@ -13,7 +13,7 @@
 #include "hsm-sim/core/state/time.h"
 
 /* The policy numbers under which the cluster record stores the rollover schedule. */
-enum { HOME_EVERY_S = 200, HOME_DUE_S = 201 };
+enum { SCHEDULE_EVERY_S = 200, SCHEDULE_DUE_S = 201 };
 
 struct officers {
     struct keymgr_handle *po, *co;
@@ -25,21 +25,21 @@ static enum err find_officers(struct keymgr *k, uint64_t po, struct bytes co, st
     return co.size == 8 ? keymgr_admin(k, get_u64(co.data), RECORD_CO, &out->co) : ERR_MALFORMED;
 }
 
-static enum err set_schedule(struct keymgr *k, struct record *home, uint32_t every_s)
+static enum err set_schedule(struct keymgr *k, struct record *record, uint32_t every_s)
 {
     const uint64_t due = keymgr_now_s(k) + every_s;
-    TRY(record_policy_put(home, HOME_EVERY_S, every_s));
-    return due <= UINT32_MAX ? record_policy_put(home, HOME_DUE_S, (uint32_t)due) : ERR_CLOCK;
+    TRY(record_policy_put(record, SCHEDULE_EVERY_S, every_s));
+    return due <= UINT32_MAX ? record_policy_put(record, SCHEDULE_DUE_S, (uint32_t)due) : ERR_CLOCK;
 }
 
-static enum err give_home(struct record *home,
-                          const struct smk_opener *opener,
-                          struct keymgr_out *out)
+static enum err reply_cluster_record(struct record *record,
+                                     const struct smk_opener *opener,
+                                     struct keymgr_out *out)
 {
     uint8_t sealed[LIMIT_RECORD];
     size_t size = 0;
-    home->version++;
-    TRY(record_seal(home, opener, sealed, &size));
+    record->version++;
+    TRY(record_seal(record, opener, sealed, &size));
     keymgr_out_put(out, sealed, size);
     return ERR_OK;
 }
@@ -50,25 +50,26 @@ enum err keymgr_rollover_schedule(struct keymgr_call *call, struct keymgr_out *o
     const struct core_request *q = call->request;
     struct officers o;
     bool newer = false;
-    TRY(keymgr_home_see(k, q->section[CORE_IN(ROLLOVER_SCHEDULE, cluster_record)], &newer));
+    TRY(keymgr_cluster_record_see(k, q->section[CORE_IN(ROLLOVER_SCHEDULE, cluster_record)],
+                                  &newer));
     TRY(find_officers(k, q->handle, q->section[CORE_IN(ROLLOVER_SCHEDULE, co_handle)], &o));
-    TRY(keymgr_admin_own(k, o.po->id)); /* a schedule outlasts any delegation token */
-    TRY(keymgr_admin_own(k, o.co->id));
+    TRY(keymgr_admin_undelegated(k, o.po->id)); /* a schedule outlasts any delegation token */
+    TRY(keymgr_admin_undelegated(k, o.co->id));
     TRY(keymgr_clock_check(k));
     if (q->number > LIMIT_ROLLOVER_EVERY_S) {
         return ERR_MALFORMED;
     }
-    __attribute__((cleanup(record_wipe))) struct record home = k->state.home;
-    TRY(set_schedule(k, &home, (uint32_t)q->number));
-    return give_home(&home, &k->opener[SMK_CLUSTER_RECORD], out);
+    __attribute__((cleanup(record_wipe))) struct record record = k->state.cluster_record;
+    TRY(set_schedule(k, &record, (uint32_t)q->number));
+    return reply_cluster_record(&record, &k->opener[SMK_CLUSTER_RECORD], out);
 }
 
 static enum err check_due(struct keymgr *k, const struct core_request *q)
 {
     uint32_t every_s = 0, due_s = 0;
     if (q->mechanism != ROLLOVER_SCHEDULED ||
-        !record_policy_get(&k->state.home, HOME_EVERY_S, &every_s) ||
-        !record_policy_get(&k->state.home, HOME_DUE_S, &due_s) || every_s == 0 ||
+        !record_policy_get(&k->state.cluster_record, SCHEDULE_EVERY_S, &every_s) ||
+        !record_policy_get(&k->state.cluster_record, SCHEDULE_DUE_S, &due_s) || every_s == 0 ||
         keymgr_now_s(k) < due_s) {
         return keymgr_refuse(k, "rollover", "no scheduled SMK rollover is due", ERR_REFUSED);
     }
@@ -96,35 +97,35 @@ static enum err check_start(struct keymgr *k, const struct core_request *q)
 static enum err replace_cuk(const struct keymgr *k,
                             const struct officers *o,
                             const uint8_t smk[CRYPT_KEY],
-                            struct record *home)
+                            struct record *record)
 {
     KEY_SCOPED(cuk);
-    TRY(smk_next_cuk(smk, k->cuk, home->owner_id, cuk));
-    TRY(smk_kk_id(cuk, home->owner_id, home->kk_id));
-    for (struct record_row *row = home->row; row < home->row + home->row_count; row++) {
+    TRY(smk_next_cuk(smk, k->cuk, record->owner_id, cuk));
+    TRY(smk_kk_id(cuk, record->owner_id, record->kk_id));
+    for (struct record_row *row = record->row; row < record->row + record->row_count; row++) {
         const struct keymgr_handle *h = row->role == RECORD_PO ? o->po : o->co;
-        TRY(record_row_rewrap(row, home->owner_id, home->kk_id, h->password_key, cuk));
+        TRY(record_row_rewrap(row, record->owner_id, record->kk_id, h->password_key, cuk));
     }
     return ERR_OK;
 }
 
 /* Generates the next SMK. `o` is NULL without the officers' passwords; CUK then stays the same. */
-static enum err draft(struct keymgr *k,
-                      const struct core_request *q,
-                      const struct officers *o,
-                      struct keymgr_out *out)
+static enum err generate_next_smk(struct keymgr *k,
+                                  const struct core_request *q,
+                                  const struct officers *o,
+                                  struct keymgr_out *out)
 {
     __attribute__((cleanup(smk_set_wipe))) struct smk_set next = { .count = 1 };
     __attribute__((cleanup(smk_opener_wipe))) struct smk_opener opener = { 0 };
-    __attribute__((cleanup(record_wipe))) struct record home = k->state.home;
+    __attribute__((cleanup(record_wipe))) struct record record = k->state.cluster_record;
     struct keymgr_draft *d = &k->runs.draft;
     uint32_t every_s = 0;
     TRY(crypt_random(next.primary, CRYPT_KEY));
     TRY(smk_opener_make(&next, SMK_CLUSTER_RECORD, k->state.cluster_id, &opener));
-    TRY(o != NULL ? replace_cuk(k, o, next.primary, &home) : ERR_OK);
-    TRY(record_policy_get(&home, HOME_EVERY_S, &every_s) ? set_schedule(k, &home, every_s)
-                                                         : ERR_OK);
-    TRY(give_home(&home, &opener, out));
+    TRY(o != NULL ? replace_cuk(k, o, next.primary, &record) : ERR_OK);
+    TRY(record_policy_get(&record, SCHEDULE_EVERY_S, &every_s) ? set_schedule(k, &record, every_s)
+                                                               : ERR_OK);
+    TRY(reply_cluster_record(&record, &opener, out));
     memcpy(d->smk, next.primary, CRYPT_KEY);
     memcpy(d->smk_id, opener.key[0].smk_id, ID_SIZE);
     d->until_ms = clock_boot_ms(k->clock) + LIMIT_ROLLOVER_DRAFT_MS;
@@ -141,16 +142,16 @@ enum err keymgr_rollover_start(struct keymgr_call *call, struct keymgr_out *out)
     const struct core_request *q = call->request;
     struct officers o;
     bool newer = false;
-    TRY(keymgr_home_see(k, q->section[CORE_IN(ROLLOVER_START, cluster_record)], &newer));
+    TRY(keymgr_cluster_record_see(k, q->section[CORE_IN(ROLLOVER_START, cluster_record)], &newer));
     TRY(check_start(k, q));
     if ((q->mechanism & ROLLOVER_SCHEDULED) != 0) {
         TRY(check_due(k, q));
-        return draft(k, q, NULL, out);
+        return generate_next_smk(k, q, NULL, out);
     }
     TRY(find_officers(k, q->handle, q->section[CORE_IN(ROLLOVER_START, co_handle)], &o));
     if ((q->mechanism & ROLLOVER_FOR_CAUSE) != 0) {
-        TRY(keymgr_admin_own(k, o.po->id));
-        TRY(keymgr_admin_own(k, o.co->id));
+        TRY(keymgr_admin_undelegated(k, o.po->id));
+        TRY(keymgr_admin_undelegated(k, o.co->id));
     }
-    return draft(k, q, o.po->delegation || o.co->delegation ? NULL : &o, out);
+    return generate_next_smk(k, q, o.po->delegation || o.co->delegation ? NULL : &o, out);
 }

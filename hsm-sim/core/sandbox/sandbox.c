@@ -130,7 +130,7 @@ static void *wiping_realloc(void *data, size_t size, const char *file, int line)
     return fresh;
 }
 
-static void end_dumps(void)
+static void disable_dumps(void)
 {
     struct rlimit none = { 0, 0 };
     (void)setrlimit(RLIMIT_CORE, &none);
@@ -174,7 +174,7 @@ enum err sandbox_begin(int first_free_fd)
     if (close_range((unsigned)first_free_fd, ~0u, 0) != 0) {
         return syserr("close inherited descriptors");
     }
-    end_dumps();
+    disable_dumps();
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
         return ERR_CONFIG;
     }
@@ -228,7 +228,7 @@ bool sandbox_locked(void)
 }
 
 /* Triggers the lazy initialization in OpenSSL and libc, which the seccomp filter would break. */
-static enum err force_lazy_things(void)
+static enum err force_lazy_init(void)
 {
     uint8_t scrap[32];
     struct tm utc = { 0 };
@@ -247,7 +247,7 @@ static enum err force_lazy_things(void)
     return ERR_OK;
 }
 
-static int allow_all(scmp_filter_ctx filter)
+static int add_allow_rules(scmp_filter_ctx filter)
 {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < sizeof calls / sizeof calls[0]; i++) {
@@ -267,7 +267,7 @@ static int allow_all(scmp_filter_ctx filter)
 
 enum err sandbox_seal(void)
 {
-    TRY(force_lazy_things());
+    TRY(force_lazy_init());
     if (SANITIZED) {
         return ERR_OK;
     }
@@ -277,7 +277,7 @@ enum err sandbox_seal(void)
         return ERR_NOMEM;
     }
     int rc = seccomp_attr_set(filter, SCMP_FLTATR_CTL_TSYNC, 1);
-    rc = rc != 0 ? rc : allow_all(filter);
+    rc = rc != 0 ? rc : add_allow_rules(filter);
     rc = rc != 0 ? rc : seccomp_load(filter);
     seccomp_release(filter);
     return rc == 0 ? ERR_OK : ERR_CONFIG;

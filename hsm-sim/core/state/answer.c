@@ -74,8 +74,8 @@ void keymgr_out_send(struct keymgr_out *out,
 {
     const struct core_command_row *row = core_command_find(act->command);
     e = keymgr_act_end(k, act, e);
-    const bool says = e == ERR_OK || e == ERR_PIN_WAIT || e == ERR_PIN_INCORRECT;
-    struct core_reply reply = { .error = e, .number = says ? out->number : 0 };
+    const bool has_number = e == ERR_OK || e == ERR_PIN_WAIT || e == ERR_PIN_INCORRECT;
+    struct core_reply reply = { .error = e, .number = has_number ? out->number : 0 };
     if (e == ERR_POLICY || e == ERR_APPROVAL) {
         reply.number = k->denial;
     }

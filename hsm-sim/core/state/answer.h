@@ -39,7 +39,7 @@ struct keymgr_call {
     struct keymgr_act *act; /* the request's audit record */
     keymgr_reply_cb cb;
     void *arg;
-    bool later; /* a job will send the reply */
+    bool deferred; /* a job will send the reply */
 };
 /* Returns ERR_MALFORMED unless request section i has exactly this size. */
 enum err keymgr_section(const struct core_request *q, unsigned i, size_t size) MUST_USE;

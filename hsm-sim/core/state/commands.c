@@ -84,7 +84,7 @@ enum err keymgr_commands_admit(struct keymgr *k, const struct keymgr_command *c)
     if (find(all, c->id) < all->count) {
         return ERR_OK;
     }
-    if (!audit_log_has_room(k->acts.log, when_full == REFUSED ? AUDIT_ORDINARY : AUDIT_RECOVERY)) {
+    if (!audit_log_has_space(k->acts.log, when_full == REFUSED ? AUDIT_ORDINARY : AUDIT_RECOVERY)) {
         /* The log is full, so a command that may still run gets no reservation. */
         return when_full == FREES_SPACE ? ERR_OK : keymgr_act_may(k, AUDIT_MANAGE);
     }

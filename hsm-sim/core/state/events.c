@@ -22,8 +22,8 @@ enum err keymgr_events_begin(struct keymgr *k)
     if (log == NULL) {
         return ERR_OK; /* not open yet */
     }
-    audit_log_signs(log, k->state.id_private);
-    return audit_log_is_of(log, k->state.core_id)
+    audit_log_set_identity(log, k->state.id_private);
+    return audit_log_belongs_to(log, k->state.core_id)
                ? ERR_OK
                : audit_log_begin(log, k->state.core_id, keymgr_now_s(k));
 }
@@ -43,7 +43,7 @@ enum err keymgr_events_leave(struct keymgr *k)
         return ERR_OK;
     }
     TRY(keymgr_events_commit(k));
-    return keymgr_events_written(k, audit_log_share(k->acts.log, &(struct audit_shared){ 0 }));
+    return keymgr_events_written(k, audit_log_set_shared(k->acts.log, &(struct audit_shared){ 0 }));
 }
 
 enum err keymgr_events_open(struct keymgr *k, int fd, size_t size)
@@ -65,7 +65,7 @@ void keymgr_events_close(struct keymgr *k)
 
 /* records */
 
-static enum err broken(struct keymgr *k, enum err e)
+static enum err mark_broken_on_error(struct keymgr *k, enum err e)
 {
     if (e != ERR_OK) {
         k->broken = true;
@@ -77,15 +77,15 @@ static enum err broken(struct keymgr *k, enum err e)
 
 enum err keymgr_events_written(struct keymgr *k, enum err e)
 {
-    return e == ERR_IO || e == ERR_CRYPTO || e == ERR_NOMEM ? broken(k, e) : e;
+    return e == ERR_IO || e == ERR_CRYPTO || e == ERR_NOMEM ? mark_broken_on_error(k, e) : e;
 }
 
 enum err keymgr_events_add(struct keymgr *k, const struct audit_record *r)
 {
-    if (!audit_log_waits(k->acts.log)) {
+    if (!audit_log_has_pending(k->acts.log)) {
         k->acts.since_ms = clock_boot_ms(k->clock);
     }
-    return broken(k, audit_log_add(k->acts.log, r));
+    return mark_broken_on_error(k, audit_log_add(k->acts.log, r));
 }
 
 static enum err add_refusals(struct keymgr *k)
@@ -103,7 +103,7 @@ static enum err add_refusals(struct keymgr *k)
 enum err keymgr_events_commit(struct keymgr *k)
 {
     TRY(add_refusals(k));
-    return broken(k, audit_log_commit(k->acts.log, keymgr_now_s(k)));
+    return mark_broken_on_error(k, audit_log_commit(k->acts.log, keymgr_now_s(k)));
 }
 
 /* Writes an audit record for each worker that died with unreported key uses. */
@@ -129,23 +129,23 @@ void keymgr_events_tick(struct keymgr *k)
     if (keymgr_commands_expire(k, now_ms) != ERR_OK) {
         return;
     }
-    if (a->refused.count > 0 || audit_log_waits(a->log)) {
+    if (a->refused.count > 0 || audit_log_has_pending(a->log)) {
         k->broken = keymgr_events_commit(k) != ERR_OK;
         a->since_ms = now_ms;
     } else if (!audit_log_is_settled(a->log)) {
-        (void)broken(k, audit_log_settle(a->log));
+        (void)mark_broken_on_error(k, audit_log_settle(a->log));
     }
     if (!k->broken) {
         check_for_lost(k, now_ms);
     }
 }
 
-unsigned keymgr_events_patience_ms(const struct keymgr *k, unsigned most)
+unsigned keymgr_events_timeout_ms(const struct keymgr *k, unsigned max_ms)
 {
     const struct keymgr_events *a = &k->acts;
-    const bool waits = a->log != NULL && (a->refused.count > 0 || audit_log_waits(a->log) ||
+    const bool waits = a->log != NULL && (a->refused.count > 0 || audit_log_has_pending(a->log) ||
                                           !audit_log_is_settled(a->log));
-    return waits && most > LIMIT_AUDIT_MS ? LIMIT_AUDIT_MS : most;
+    return waits && max_ms > LIMIT_AUDIT_MS ? LIMIT_AUDIT_MS : max_ms;
 }
 
 /* requests */
@@ -172,9 +172,9 @@ static void take_owner(struct bytes from, uint8_t out[ID_SIZE])
     }
 }
 
-static void take_facts(const struct audit_act *act,
-                       const struct core_request *q,
-                       struct audit_record *r)
+static void take_details(const struct audit_act *act,
+                         const struct core_request *q,
+                         struct audit_record *r)
 {
     const struct bytes client = section_of(q, act->client);
     const struct bytes note = section_of(q, act->note);
@@ -235,7 +235,7 @@ void keymgr_act_begin(struct keymgr *k, const struct core_request *q, struct key
         take_login(k, q->handle, r);
     }
     if (act != NULL) {
-        take_facts(act, q, r);
+        take_details(act, q, r);
     }
 }
 
@@ -271,7 +271,7 @@ static enum err count_refusal(struct keymgr *k, const struct keymgr_act *act, en
 
 bool keymgr_events_chosen(const struct keymgr *k, unsigned class, enum err result)
 {
-    const unsigned choice = audit_log_choice(k->acts.log);
+    const unsigned choice = audit_log_classes(k->acts.log);
     const unsigned outcome = result == ERR_OK ? AUDIT_SUCCESS : AUDIT_FAILURE;
     return (choice & class) != 0 && ((choice & outcome) != 0 || class == AUDIT_LOGMANAGE);
 }
@@ -306,7 +306,7 @@ enum err keymgr_act_own(struct keymgr *k, unsigned class, const char *what)
     const struct audit_record r = {
         .class = class, .what = what, .priority = AUDIT_RECOVERY, .time_s = keymgr_now_s(k)
     };
-    if (k->acts.log == NULL || (audit_log_choice(k->acts.log) & class) == 0) {
+    if (k->acts.log == NULL || (audit_log_classes(k->acts.log) & class) == 0) {
         return ERR_OK;
     }
     TRY(keymgr_events_add(k, &r));
@@ -317,10 +317,10 @@ enum err keymgr_events_restart(struct keymgr *k)
 {
     TRY(keymgr_act_own(k, AUDIT_LOGMANAGE,
                        "log ended: the other members know more of it, its file was put back"));
-    return broken(k, audit_log_begin(k->acts.log, k->state.core_id, keymgr_now_s(k)));
+    return mark_broken_on_error(k, audit_log_begin(k->acts.log, k->state.core_id, keymgr_now_s(k)));
 }
 
-enum err keymgr_events_share(struct keymgr *k, const struct audit_record *r)
+enum err keymgr_events_rate_limit(struct keymgr *k, const struct audit_record *r)
 {
     const uint64_t client = get_u64(r->client) ^ get_u64(r->account),
                    now = clock_boot_ms(k->clock) / 1000;
@@ -335,7 +335,7 @@ enum err keymgr_events_share(struct keymgr *k, const struct audit_record *r)
 
 /* key uses */
 
-static void hear_worker(struct keymgr *k, uint64_t run, bool holds)
+static void note_worker_report(struct keymgr *k, uint64_t run, bool has_pending)
 {
     unsigned at = 0;
     for (unsigned i = LIMIT_WORKERS; i-- > 0;) {
@@ -344,25 +344,28 @@ static void hear_worker(struct keymgr *k, uint64_t run, bool holds)
     for (unsigned i = 0; i < LIMIT_WORKERS; i++) {
         at = k->acts.worker[i].run == run ? i : at;
     }
-    k->acts.worker[at].run = holds ? run : 0;
+    k->acts.worker[at].run = has_pending ? run : 0;
     k->acts.worker[at].heard_ms = clock_boot_ms(k->clock);
 }
 
 /* Remembers this login's first use of a key. True if a worker has already reported it. */
 static bool is_known(struct keymgr *k, const struct audit_use *use)
 {
-    const uint64_t sum = audit_first_sum(use);
-    uint64_t *place = &k->acts.first[(sum >> 32) % AUDIT_FIRSTS];
-    const bool known = *place == sum;
-    *place = sum;
+    const uint64_t sum = audit_first_use_hash(use);
+    uint64_t *slot = &k->acts.first[(sum >> 32) % AUDIT_FIRSTS];
+    const bool known = *slot == sum;
+    *slot = sum;
     return known;
 }
 
-enum err keymgr_events_uses(
-    struct keymgr *k, struct bytes rows, const struct audit_event *event, uint64_t run, bool holds)
+enum err keymgr_events_uses(struct keymgr *k,
+                            struct bytes rows,
+                            const struct audit_event *event,
+                            uint64_t run,
+                            bool has_pending)
 {
     const uint64_t now = keymgr_now_s(k);
-    hear_worker(k, run, holds);
+    note_worker_report(k, run, has_pending);
     for (size_t at = 0; at + AUDIT_USE <= rows.size; at += AUDIT_USE) {
         struct audit_use use;
         struct audit_record r;

@@ -35,7 +35,8 @@ struct keymgr_events {
         uint64_t client, second;
         unsigned count;
     } note[64];
-    uint64_t first[AUDIT_FIRSTS]; /* hashes of the first uses already recorded, across all workers */
+    uint64_t
+        first[AUDIT_FIRSTS]; /* hashes of the first uses already recorded, across all workers */
 };
 
 /* Opens the audit log, and starts a new one if the file does not belong to this core. */
@@ -50,7 +51,7 @@ enum err keymgr_events_leave(struct keymgr *k) MUST_USE;
 /* Commits records that have waited long enough. */
 void keymgr_events_tick(struct keymgr *k);
 /* Returns the time until the next tick is due, at most max_ms. */
-unsigned keymgr_events_patience_ms(const struct keymgr *k, unsigned most);
+unsigned keymgr_events_timeout_ms(const struct keymgr *k, unsigned max_ms);
 
 void keymgr_act_begin(struct keymgr *k, const struct core_request *q, struct keymgr_act *out);
 /* ERR_AUDIT_FULL: the log is full, and HSM policy 59 (what a full audit log blocks) blocks this
@@ -67,7 +68,7 @@ enum err keymgr_act_own(struct keymgr *k, unsigned class, const char *what) MUST
 /* After the log file was rolled back: records that fact, ends the log and starts a new one. */
 enum err keymgr_events_restart(struct keymgr *k) MUST_USE;
 /* Counts a message against this client's per-second limit. ERR_BUSY. */
-enum err keymgr_events_share(struct keymgr *k, const struct audit_record *r) MUST_USE;
+enum err keymgr_events_rate_limit(struct keymgr *k, const struct audit_record *r) MUST_USE;
 /* Commits all pending records. After ERR_IO the key manager is permanently broken. */
 enum err keymgr_events_commit(struct keymgr *k) MUST_USE;
 /* Marks the key manager as broken if e is a system error from a log write. Returns e. */
@@ -77,7 +78,7 @@ enum err keymgr_events_uses(struct keymgr *k,
                             struct bytes rows,
                             const struct audit_event *event,
                             uint64_t run,
-                            bool holds) MUST_USE;
+                            bool has_pending) MUST_USE;
 /* True if e is a refusal, and not merely a reason to retry later or at another member. */
 bool keymgr_is_refusal(enum err e);
 

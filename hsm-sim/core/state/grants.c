@@ -11,14 +11,14 @@
 #include "hsm-sim/core/state/share.h"
 #include "proto/core.h"
 
-#define MARK 6u          /* bytes of the core's id within an authorization id */
+#define CORE_PREFIX 6u   /* bytes of the core's id within an authorization id */
 #define RANDOMNESS_AT 8u /* an id is u16 slot, core id prefix, 8 random bytes */
 #define GRANT_MS (UINT64_C(1000) * LIMIT_GRANT_S)
 #define GRANT_ONCE_MS (UINT64_C(1000) * LIMIT_GRANT_ONCE_S)
 
 _Static_assert(LIMIT_GRANTS <= UINT16_MAX, "a place is two bytes");
 
-_Static_assert(LIMIT_GRANTS <= KEYMGR_SHARE_MOST && LIMIT_KEY_ATTEMPTS <= KEYMGR_SHARE_MOST,
+_Static_assert(LIMIT_GRANTS <= KEYMGR_SHARE_MAX && LIMIT_KEY_ATTEMPTS <= KEYMGR_SHARE_MAX,
                "shares");
 _Static_assert(LIMIT_KEY_ATTEMPTS > LIMIT_KEYRINGS, "a full table has a keyring with two rows");
 
@@ -68,7 +68,7 @@ static uint64_t owner_of(const uint8_t keyring_id[ID_SIZE])
 /* -- authorizations ------------------------------------------------------------------ */
 
 /* Returns a free or expired slot, or else the oldest slot of the keyring that has the most. */
-static unsigned place_for(const struct keymgr_grants *g, uint64_t now_ms)
+static unsigned choose_slot(const struct keymgr_grants *g, uint64_t now_ms)
 {
     struct keymgr_share share[LIMIT_GRANTS];
     for (unsigned i = 0; i < LIMIT_GRANTS; i++) {
@@ -86,11 +86,11 @@ enum err keymgr_grants_make(struct keymgr_grants *g,
                             uint64_t now_ms,
                             uint8_t id[KEYMGR_GRANT_ID])
 {
-    const unsigned place = place_for(g, now_ms);
-    struct grant *x = &g->grant[place];
+    const unsigned slot = choose_slot(g, now_ms);
+    struct grant *x = &g->grant[slot];
     bytes_wipe(x, sizeof *x);
-    put_u16(x->id, (uint16_t)place);
-    memcpy(x->id + 2, of->core_id, MARK);
+    put_u16(x->id, (uint16_t)slot);
+    memcpy(x->id + 2, of->core_id, CORE_PREFIX);
     TRY(crypt_random(x->id + RANDOMNESS_AT, KEYMGR_GRANT_ID - RANDOMNESS_AT));
     memcpy(x->keyring_id, of->keyring_id, ID_SIZE);
     memcpy(x->family, of->family, ID_SIZE);
@@ -112,8 +112,8 @@ static struct grant *find(struct keymgr_grants *g,
                           const struct keymgr_grant_of *of,
                           const uint8_t id[KEYMGR_GRANT_ID])
 {
-    const unsigned place = get_u16(id);
-    struct grant *x = place < LIMIT_GRANTS ? &g->grant[place] : NULL;
+    const unsigned slot = get_u16(id);
+    struct grant *x = slot < LIMIT_GRANTS ? &g->grant[slot] : NULL;
     if (x == NULL || x->kind == 0 ||
         !secret_equal(bytes_of(x->id, KEYMGR_GRANT_ID), bytes_of(id, KEYMGR_GRANT_ID)) ||
         !same(x->family, of->family, ID_SIZE) || !same(x->keyring_id, of->keyring_id, ID_SIZE)) {
@@ -128,7 +128,7 @@ enum err keymgr_grants_use(struct keymgr_grants *g,
                            uint64_t now_ms)
 {
     struct grant *x;
-    if (!same(id + 2, of->core_id, MARK)) {
+    if (!same(id + 2, of->core_id, CORE_PREFIX)) {
         return ERR_KEY_AUTH_ELSEWHERE;
     }
     x = find(g, of, id);
@@ -147,7 +147,7 @@ enum err keymgr_grants_end(struct keymgr_grants *g,
                            const uint8_t id[KEYMGR_GRANT_ID])
 {
     struct grant *x;
-    if (!same(id + 2, of->core_id, MARK)) {
+    if (!same(id + 2, of->core_id, CORE_PREFIX)) {
         return ERR_KEY_AUTH_ELSEWHERE;
     }
     x = find(g, of, id);
@@ -183,7 +183,7 @@ static struct attempts *find_attempts(struct keymgr_grants *g,
 }
 
 /* Returns the oldest row of the keyring with the most rows. Its shared row is chosen last. */
-static struct attempts *greediest(struct keymgr_grants *g)
+static struct attempts *eviction_candidate(struct keymgr_grants *g)
 {
     struct keymgr_share share[LIMIT_KEY_ATTEMPTS];
     for (unsigned i = 0; i < LIMIT_KEY_ATTEMPTS; i++) {
@@ -198,12 +198,12 @@ static struct attempts *greediest(struct keymgr_grants *g)
 /* Frees a row without losing its count: the keyring's shared row takes the higher of the two. */
 static struct attempts *merge_attempts(struct keymgr_grants *g, uint64_t now_ms)
 {
-    struct attempts *t = greediest(g);
+    struct attempts *t = eviction_candidate(g);
     struct attempts *others = find_attempts(g, t->keyring_id, all_others, now_ms);
     if (others == NULL) {
         memset(t->object_id, 0, ID_SIZE);
         others = t;
-        t = greediest(g);
+        t = eviction_candidate(g);
     }
     if (t == others) {
         return t; /* only with more keyrings than LIMIT_KEYRINGS allows */
@@ -252,7 +252,9 @@ enum err keymgr_grants_try(struct keymgr_grants *g,
     return ERR_OK;
 }
 
-void keymgr_grants_right(struct keymgr_grants *g, const struct keymgr_grant_of *of, uint64_t now_ms)
+void keymgr_grants_succeeded(struct keymgr_grants *g,
+                             const struct keymgr_grant_of *of,
+                             uint64_t now_ms)
 {
     struct attempts *t = attempts_of(g, of, now_ms);
     if (t != NULL && same(t->object_id, of->object_id, ID_SIZE)) {

@@ -43,8 +43,8 @@ enum err keymgr_grants_try(struct keymgr_grants *g,
                            const struct keymgr_grant_of *of,
                            uint64_t limit,
                            uint64_t now_ms) MUST_USE;
-void keymgr_grants_right(struct keymgr_grants *g,
-                         const struct keymgr_grant_of *of,
-                         uint64_t now_ms);
+void keymgr_grants_succeeded(struct keymgr_grants *g,
+                             const struct keymgr_grant_of *of,
+                             uint64_t now_ms);
 
 #endif

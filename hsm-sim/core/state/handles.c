@@ -8,26 +8,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PLACES (2u * LIMIT_HANDLES)
+#define SLOTS (2u * LIMIT_HANDLES)
 
-_Static_assert((PLACES & (PLACES - 1)) == 0, "places are masked");
+_Static_assert((SLOTS & (SLOTS - 1)) == 0, "places are masked");
 
 struct keymgr_handles {
     unsigned count;
     struct keymgr_handle *newest, *oldest;
-    struct keymgr_handle *place[PLACES];
+    struct keymgr_handle *slot[SLOTS];
 };
 
-static unsigned home_of(uint64_t id)
+static unsigned hash_slot(uint64_t id)
 {
-    return (unsigned)(id & (PLACES - 1));
+    return (unsigned)(id & (SLOTS - 1));
 }
 
-static unsigned place_of(const struct keymgr_handles *h, uint64_t id)
+static unsigned find_slot(const struct keymgr_handles *h, uint64_t id)
 {
-    unsigned at = home_of(id);
-    while (h->place[at] != NULL && h->place[at]->id != id) {
-        at = (at + 1) & (PLACES - 1);
+    unsigned at = hash_slot(id);
+    while (h->slot[at] != NULL && h->slot[at]->id != id) {
+        at = (at + 1) & (SLOTS - 1);
     }
     return at;
 }
@@ -95,8 +95,8 @@ enum err keymgr_handles_add(struct keymgr_handles *h,
             free(x);
             return e;
         }
-    } while (x->id == 0 || h->place[place_of(h, x->id)] != NULL);
-    h->place[place_of(h, x->id)] = x;
+    } while (x->id == 0 || h->slot[find_slot(h, x->id)] != NULL);
+    h->slot[find_slot(h, x->id)] = x;
     link_newest(h, x);
     h->count++;
     *out = x;
@@ -105,7 +105,7 @@ enum err keymgr_handles_add(struct keymgr_handles *h,
 
 struct keymgr_handle *keymgr_handles_find(struct keymgr_handles *h, uint64_t id, uint64_t now_ms)
 {
-    struct keymgr_handle *x = id == 0 ? NULL : h->place[place_of(h, id)];
+    struct keymgr_handle *x = id == 0 ? NULL : h->slot[find_slot(h, id)];
     if (x != NULL) {
         unlink_handle(h, x);
         link_newest(h, x);
@@ -118,16 +118,15 @@ struct keymgr_handle *keymgr_handles_find(struct keymgr_handles *h, uint64_t id,
 
 void keymgr_handles_drop(struct keymgr_handles *h, struct keymgr_handle *handle)
 {
-    unsigned hole = place_of(h, handle->id);
-    assert(h->place[hole] == handle);
-    h->place[hole] = NULL;
+    unsigned hole = find_slot(h, handle->id);
+    assert(h->slot[hole] == handle);
+    h->slot[hole] = NULL;
     /* Shifts back the entries whose probe sequence passes through the hole. */
-    for (unsigned at = (hole + 1) & (PLACES - 1); h->place[at] != NULL;
-         at = (at + 1) & (PLACES - 1)) {
-        unsigned home = home_of(h->place[at]->id);
-        if (((at - home) & (PLACES - 1)) >= ((at - hole) & (PLACES - 1))) {
-            h->place[hole] = h->place[at];
-            h->place[at] = NULL;
+    for (unsigned at = (hole + 1) & (SLOTS - 1); h->slot[at] != NULL; at = (at + 1) & (SLOTS - 1)) {
+        unsigned preferred = hash_slot(h->slot[at]->id);
+        if (((at - preferred) & (SLOTS - 1)) >= ((at - hole) & (SLOTS - 1))) {
+            h->slot[hole] = h->slot[at];
+            h->slot[at] = NULL;
             hole = at;
         }
     }

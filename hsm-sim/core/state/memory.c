@@ -101,7 +101,7 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies)
     if (keep_policies) {
         k->state.policy = policies;
     }
-    k->life++;
+    k->wipe_count++;
     keymgr_time_begin(k, now_s);
     TRY(crypt_random(k->state.core_id, ID_SIZE));
     TRY(crypt_random(k->state.id_private, sizeof k->state.id_private));
@@ -130,7 +130,7 @@ void keymgr_drop_keys(struct keymgr *k)
 {
     ped_sweep(k, UINT64_MAX);
     end_all(k);
-    k->life++;
+    k->wipe_count++;
 }
 
 bool keymgr_is_tampered(const struct keymgr *k)
@@ -149,7 +149,7 @@ enum err keymgr_leave(struct keymgr *k)
     bytes_wipe(s->membership, sizeof s->membership);
     bytes_wipe(s->set, sizeof s->set);
     bytes_wipe(s->renew_for, sizeof s->renew_for);
-    record_wipe(&s->home);
+    record_wipe(&s->cluster_record);
     bytes_wipe(s->invite, sizeof s->invite);
     bytes_wipe(s->floor, sizeof s->floor);
     keymgr_sections_leave(s);
@@ -157,7 +157,7 @@ enum err keymgr_leave(struct keymgr *k)
     s->lk_version = 0;
     s->state = CORE_INITIALISED;
     drop_attempts(s);
-    k->life++;
+    k->wipe_count++;
     TRY(keymgr_store(k));
     TRY(keymgr_store(k));
     return keymgr_events_leave(k);
@@ -214,7 +214,7 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
     memmove(s->domain_id, m->domain_id, ID_SIZE);
     memmove(s->dk, m->dk, sizeof s->dk);
     memcpy(s->set, sealed, sizeof sealed);
-    memmove(&s->home, m->home, sizeof s->home);
+    memmove(&s->cluster_record, m->cluster_record, sizeof s->cluster_record);
     s->membership_size = m->membership.size;
     memcpy(s->membership, m->membership.data, m->membership.size);
     if (m->set->lk_version > s->lk_version) {

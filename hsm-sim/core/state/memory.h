@@ -41,13 +41,13 @@ struct keymgr {
     bool mtk_in_state, isolated, locked, broken, unhealthy;
     unsigned abilities; /* enum pqc_ability */
     unsigned scrypt_waiting;
-    uint64_t op;     /* the daemon's id for the current request (struct core_origin) */
-    bool noted;      /* the current request already has a line in the security log */
-    uint64_t denial; /* policy_denial() or an approval draft for the next reply, or 0 */
+    uint64_t op;              /* the daemon's id for the current request (struct core_origin) */
+    bool noted;               /* the current request already has a line in the security log */
+    uint64_t denial;          /* policy_denial() or an approval draft for the next reply, or 0 */
     uint64_t notes, refusals; /* security log lines and refusals since startup */
     uint64_t started_s;       /* when this key manager started */
     uint64_t abandoned_s;     /* the latest time from which CLOCK_ACCEPT has gone back */
-    uint64_t life;            /* incremented at each wipe, to invalidate running jobs */
+    uint64_t wipe_count;      /* incremented at each wipe, to invalidate running jobs */
     struct keymgr_events acts;
     struct keymgr_slots slots;
     uint8_t id_pub[32], ak_pub[32];
@@ -77,9 +77,10 @@ struct keymgr {
     struct keymgr_grants *grants;
     struct keymgr_proofs *proofs;
     struct keymgr_challenge challenge[LIMIT_CHALLENGES];
-    struct secret annex[LIMIT_KEYRING_FLOORS];     /* cached keyring annexes (annexes.h) */
-    struct secret module_code[LIMIT_MODULE_CACHE]; /* code cache (hsm-sim/core/keymgr/module_registry.c) */
-    unsigned module_chunks;                        /* chunks added to that cache so far */
+    struct secret annex[LIMIT_KEYRING_FLOORS]; /* cached keyring annexes (annexes.h) */
+    struct secret
+        module_code[LIMIT_MODULE_CACHE]; /* code cache (hsm-sim/core/keymgr/module_registry.c) */
+    unsigned module_chunks;              /* chunks added to that cache so far */
     struct secret drafts; /* approval drafts (hsm-sim/core/quorum/quorum.c); allocated on demand */
     struct approval_grant approved[LIMIT_APPROVAL_GRANTS];
     struct ped_memory ped;
@@ -117,7 +118,7 @@ enum err keymgr_renew_set(struct keymgr *k,
 struct keymgr_membership {
     const uint8_t *cluster_id, *domain_id, *dk, *cuk;
     const struct smk_set *set;
-    const struct record *home;
+    const struct record *cluster_record;
     struct bytes membership; /* sealed and verified */
 };
 /* Adopts the cluster's keys and authorizes the core. The state is on disk on return. */

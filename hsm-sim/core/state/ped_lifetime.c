@@ -7,7 +7,7 @@ void ped_sweep(struct keymgr *k, uint64_t now_ms)
 {
     for (unsigned i = 0; i < LIMIT_PED_REQUESTS; i++) {
         const struct ped_pending *p = (const void *)k->ped.pending[i].data;
-        if (p != NULL && (p->until_ms <= now_ms || p->life != k->life)) {
+        if (p != NULL && (p->until_ms <= now_ms || p->life != k->wipe_count)) {
             secret_drop(&k->ped.pending[i]);
         }
     }

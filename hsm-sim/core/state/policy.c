@@ -24,7 +24,7 @@ uint64_t keymgr_policies_bits(const struct record *r)
     return policy_bits(&set);
 }
 
-uint64_t keymgr_policies_counting(const struct policy_set *set)
+uint64_t keymgr_policies_for_daemon(const struct policy_set *set)
 {
     struct role_lockout lockout;
     role_lockout_of(set, &lockout);
@@ -42,7 +42,7 @@ bool keymgr_policies_unnamed(const struct record *r, unsigned command)
     return set.value[POLICY_UNNAMED_PASSWORDS] >= (command == ENVELOPE_ENTER ? 1u : 2u);
 }
 
-uint64_t keymgr_policies_number(const struct keymgr *k)
+uint64_t keymgr_policies_hash(const struct keymgr *k)
 {
     uint8_t values[POLICY_VALUES], hash[DIGEST_SIZE];
     struct policy_set set = k->state.policy;
@@ -103,28 +103,29 @@ enum err keymgr_changes_initial(const struct keymgr *k,
     return c.error == ERR_OK ? ERR_OK : ERR_POLICY;
 }
 
-static enum err write_first(struct record *r)
+static enum err write_defaults(struct record *r)
 {
     size_t count = 0;
     const struct policy_row *rows = policy_rows(&count);
     for (size_t i = 0; i < count; i++) {
         const uint32_t first = policy_first(&rows[i]);
-        const bool says = rows[i].scope == POLICY_OF_KEYRING && first != rows[i].initial;
-        TRY(says ? record_policy_put(r, rows[i].number, first) : ERR_OK);
+        const bool differs = rows[i].scope == POLICY_OF_KEYRING && first != rows[i].initial;
+        TRY(differs ? record_policy_put(r, rows[i].number, first) : ERR_OK);
     }
     return ERR_OK;
 }
 
 /* Stores this core's HSM policy limits in a new record, so that they apply on every member. */
-static enum err write_bounds(const struct keymgr_changes *c, struct record *r)
+static enum err write_hsm_limits(const struct keymgr_changes *c, struct record *r)
 {
     size_t count = 0;
     const struct policy_row *rows = policy_rows(&count);
     for (size_t i = 0; i < count; i++) {
         const uint32_t value = c->after.value[rows[i].number];
-        const uint32_t bound = policy_effective(&rows[i], value, c->hsm);
-        const bool looser = rows[i].scope == POLICY_OF_KEYRING && rows[i].acts && bound != value;
-        TRY(looser ? record_policy_put(r, rows[i].number, bound) : ERR_OK);
+        const uint32_t effective = policy_effective(&rows[i], value, c->hsm);
+        const bool looser =
+            rows[i].scope == POLICY_OF_KEYRING && rows[i].supported && effective != value;
+        TRY(looser ? record_policy_put(r, rows[i].number, effective) : ERR_OK);
     }
     return ERR_OK;
 }
@@ -132,12 +133,12 @@ static enum err write_bounds(const struct keymgr_changes *c, struct record *r)
 enum err keymgr_changes_record(const struct keymgr *k, struct bytes changes, struct record *r)
 {
     struct keymgr_changes c = { .scope = POLICY_OF_KEYRING, .hsm = &k->state.policy };
-    TRY(write_first(r));
+    TRY(write_defaults(r));
     keymgr_policies_of(r, &c.now);
     TRY(keymgr_changes_evaluate(&c, changes));
     if (c.error != ERR_OK) {
         return ERR_POLICY;
     }
     TRY(keymgr_changes_write(&c, r));
-    return write_bounds(&c, r);
+    return write_hsm_limits(&c, r);
 }

@@ -69,7 +69,7 @@ static bool is_of(const struct proof *x, const struct keymgr_proof_of *of)
 }
 
 /* Returns the role's entry, or else the first to expire. Eviction costs only one more scrypt. */
-static struct proof *place_for(struct keymgr_proofs *p, const struct keymgr_proof_of *of)
+static struct proof *choose_slot(struct keymgr_proofs *p, const struct keymgr_proof_of *of)
 {
     struct proof *first = &p->proof[0];
     for (unsigned i = 0; i < LIMIT_PROOFS; i++) {
@@ -87,7 +87,7 @@ void keymgr_proofs_keep(struct keymgr_proofs *p,
                         const uint8_t kk[CRYPT_KEY],
                         uint64_t now_ms)
 {
-    struct proof *x = place_for(p, of);
+    struct proof *x = choose_slot(p, of);
     bytes_wipe(x, sizeof *x);
     if (digest_of(p, of->row, of->password, x->digest) != ERR_OK) {
         return; /* not cached, so the next login runs scrypt */
@@ -100,27 +100,27 @@ void keymgr_proofs_keep(struct keymgr_proofs *p,
     memcpy(x->kk, kk, CRYPT_KEY);
 }
 
-static bool fits(const struct proof *x, const struct keymgr_proof_of *of, uint64_t now_ms)
+static bool is_current(const struct proof *x, const struct keymgr_proof_of *of, uint64_t now_ms)
 {
     return is_of(x, of) && now_ms < x->until_ms && x->version == of->record->version &&
            bytes_equal(bytes_of(x->salt, sizeof x->salt),
                        bytes_of(of->row->salt, sizeof of->row->salt));
 }
 
-static bool is_right(const struct keymgr_proofs *p,
-                     const struct proof *x,
-                     const struct keymgr_proof_of *of)
+static bool password_matches(const struct keymgr_proofs *p,
+                             const struct proof *x,
+                             const struct keymgr_proof_of *of)
 {
     PASSWORD_FORMS_SCOPED forms;
     uint8_t digest[PROOF];
-    bool right = false;
+    bool matches = false;
     password_forms(of->password, &forms);
     for (unsigned i = 0; i < forms.count; i++) {
-        right |= digest_of(p, of->row, forms.form[i], digest) == ERR_OK &&
-                 secret_equal(bytes_of(digest, PROOF), bytes_of(x->digest, PROOF));
+        matches |= digest_of(p, of->row, forms.form[i], digest) == ERR_OK &&
+                   secret_equal(bytes_of(digest, PROOF), bytes_of(x->digest, PROOF));
     }
     bytes_wipe(digest, sizeof digest);
-    return right;
+    return matches;
 }
 
 bool keymgr_proofs_find(const struct keymgr_proofs *p,
@@ -130,7 +130,7 @@ bool keymgr_proofs_find(const struct keymgr_proofs *p,
 {
     for (unsigned i = 0; i < LIMIT_PROOFS; i++) {
         const struct proof *x = &p->proof[i];
-        if (fits(x, of, now_ms) && is_right(p, x, of)) {
+        if (is_current(x, of, now_ms) && password_matches(p, x, of)) {
             memcpy(kk, x->kk, CRYPT_KEY);
             return true;
         }

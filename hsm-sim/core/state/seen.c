@@ -69,7 +69,7 @@ enum err keymgr_record_open(struct keymgr *k, struct bytes sealed, struct record
 }
 
 /* A handle stays valid only while the record has its role, its key and any STC identity. */
-static bool still_stands(const void *arg, const struct keymgr_handle *h)
+static bool is_still_valid(const void *arg, const struct keymgr_handle *h)
 {
     const struct record *r = arg;
     if ((h->ticket.flags & TICKET_STC) != 0 &&
@@ -82,7 +82,7 @@ static bool still_stands(const void *arg, const struct keymgr_handle *h)
 
 /* Resets a role's failure count when its password has changed, as a new salt shows. If the old salt
  * is unknown, any newer record counts as a change. */
-static void settle_counts(struct keymgr_floor *f, const struct record *r)
+static void reset_changed_counts(struct keymgr_floor *f, const struct record *r)
 {
     for (unsigned i = 0; i < r->row_count; i++) {
         const struct record_row *row = &r->row[i];
@@ -115,11 +115,11 @@ enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record 
         return ERR_OK;
     }
     memcpy(f->digest, digest, sizeof digest);
-    settle_counts(f, out);
+    reset_changed_counts(f, out);
     f->version = out->version;
     f->epoch = out->epoch;
     keymgr_handles_end_epoch(k->handles, out->owner_id, out->epoch);
-    keymgr_handles_end_roles(k->handles, out->owner_id, still_stands, out);
+    keymgr_handles_end_roles(k->handles, out->owner_id, is_still_valid, out);
     keymgr_handles_set_policies(k->handles, out->owner_id, keymgr_policies_bits(out),
                                 annex_types(&out->annex));
     return keymgr_store(k);
@@ -135,7 +135,7 @@ enum err keymgr_record_seen(struct keymgr_call *call, struct keymgr_out *out)
     return e;
 }
 
-enum err keymgr_record_stands(struct keymgr *k, const struct record *r)
+enum err keymgr_record_check_current(struct keymgr *k, const struct record *r)
 {
     if (!k->authorized) {
         return ERR_SEALED;
@@ -145,7 +145,7 @@ enum err keymgr_record_stands(struct keymgr *k, const struct record *r)
     return older ? ERR_LAGGING : ERR_OK;
 }
 
-enum err keymgr_record_give(struct keymgr *k, struct record *r, struct keymgr_out *out)
+enum err keymgr_record_reply(struct keymgr *k, struct record *r, struct keymgr_out *out)
 {
     uint8_t sealed[LIMIT_RECORD];
     size_t size = 0;
@@ -164,20 +164,20 @@ static bool same_salt(const struct record *a, const struct record *b, unsigned r
            bytes_equal(bytes_of(x->salt, sizeof x->salt), bytes_of(y->salt, sizeof y->salt));
 }
 
-void keymgr_home_follow(struct keymgr *k, const struct record *r)
+void keymgr_cluster_record_follow(struct keymgr *k, const struct record *r)
 {
-    if (r->epoch > k->state.home.epoch) {
+    if (r->epoch > k->state.cluster_record.epoch) {
         keymgr_handles_end_admin(k->handles, ROLES_PO | ROLES_CO);
     }
     for (unsigned role = RECORD_PO; role <= RECORD_CO; role++) {
-        if (!same_salt(&k->state.home, r, role)) {
+        if (!same_salt(&k->state.cluster_record, r, role)) {
             k->state.failures[role] = k->state.in_flight[role];
             k->state.wait_until[role] = 0;
         }
     }
 }
 
-enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer)
+enum err keymgr_cluster_record_see(struct keymgr *k, struct bytes sealed, bool *newer)
 {
     struct record r = { 0 };
     uint8_t id[ID_SIZE];
@@ -198,30 +198,31 @@ enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer)
         record_wipe(&r);
         return keymgr_refuse(k, "record", "cluster record of another partition key", ERR_WRONG_KEY);
     }
-    if (r.version == k->state.home.version && !keymgr_state_same_home(&r, &k->state.home)) {
+    if (r.version == k->state.cluster_record.version &&
+        !keymgr_same_cluster_record(&r, &k->state.cluster_record)) {
         record_wipe(&r);
         return keymgr_refuse(k, "record", "conflicting cluster record with a known version",
                              ERR_REFUSED);
     }
-    if (r.version > k->state.home.version) {
+    if (r.version > k->state.cluster_record.version) {
         *newer = true;
-        keymgr_home_follow(k, &r);
-        k->state.home = r;
+        keymgr_cluster_record_follow(k, &r);
+        k->state.cluster_record = r;
         e = keymgr_store(k);
     }
     record_wipe(&r);
     return e;
 }
 
-enum err keymgr_home_edit(struct keymgr *k, struct bytes sealed, struct record *out)
+enum err keymgr_cluster_record_edit(struct keymgr *k, struct bytes sealed, struct record *out)
 {
     bool newer = false;
-    TRY(keymgr_home_see(k, sealed, &newer));
-    *out = k->state.home;
+    TRY(keymgr_cluster_record_see(k, sealed, &newer));
+    *out = k->state.cluster_record;
     return ERR_OK;
 }
 
-enum err keymgr_home_give(struct keymgr *k, struct record *r, struct keymgr_out *out)
+enum err keymgr_cluster_record_reply(struct keymgr *k, struct record *r, struct keymgr_out *out)
 {
     uint8_t sealed[LIMIT_RECORD];
     size_t size = 0;
@@ -231,24 +232,25 @@ enum err keymgr_home_give(struct keymgr *k, struct record *r, struct keymgr_out 
     return ERR_OK;
 }
 
-enum err keymgr_home_seen(struct keymgr_call *call, struct keymgr_out *out)
+enum err keymgr_cluster_record_seen(struct keymgr_call *call, struct keymgr_out *out)
 {
     bool newer = false;
-    TRY(keymgr_home_see(
+    TRY(keymgr_cluster_record_see(
         call->k, call->request->section[CORE_IN(CLUSTER_RECORD_SEEN, cluster_record)], &newer));
-    out->number = call->k->state.home.version;
+    out->number = call->k->state.cluster_record.version;
     return keymgr_ticket_keys_settle(call->k);
 }
 
 /* Erases the cluster's keys if the list removes this core; only the PO can have such a list made. A
  * missing row counts as removal too, except for a joiner, which no list has named yet. */
-static enum err leave_where_removed(struct keymgr *k,
-                                    const struct membership *before,
-                                    const struct membership *seen)
+static enum err leave_if_removed(struct keymgr *k,
+                                 const struct membership *before,
+                                 const struct membership *seen)
 {
     const uint8_t *id = k->state.core_id;
-    const bool was = membership_find_active(before, id) != NULL || membership_knows(seen, id);
-    if (!was || membership_find_active(seen, id) != NULL) {
+    const bool was_member =
+        membership_find_active(before, id) != NULL || membership_knows(seen, id);
+    if (!was_member || membership_find_active(seen, id) != NULL) {
         return ERR_OK;
     }
     TRY(keymgr_leave(k));
@@ -277,5 +279,5 @@ enum err keymgr_membership_see(struct keymgr *k, struct bytes sealed, struct mem
         k->state.membership_size = sealed.size;
         TRY(keymgr_store(k));
     }
-    return leave_where_removed(k, &own, out);
+    return leave_if_removed(k, &own, out);
 }

@@ -5,16 +5,16 @@
 
 #include <assert.h>
 
-#define PLACES (2u * KEYMGR_SHARE_MOST)
+#define SLOTS (2u * KEYMGR_SHARE_MAX)
 
-_Static_assert((PLACES & (PLACES - 1)) == 0, "places are masked");
+_Static_assert((SLOTS & (SLOTS - 1)) == 0, "places are masked");
 
 /* Returns the index of the first entry with entry i's owner. `table` holds indexes plus 1. */
-static unsigned first_of(const struct keymgr_share *entry, unsigned i, uint16_t table[PLACES])
+static unsigned first_of(const struct keymgr_share *entry, unsigned i, uint16_t table[SLOTS])
 {
-    unsigned at = (unsigned)((entry[i].owner ^ entry[i].owner >> 32) & (PLACES - 1));
+    unsigned at = (unsigned)((entry[i].owner ^ entry[i].owner >> 32) & (SLOTS - 1));
     while (table[at] != 0 && entry[table[at] - 1].owner != entry[i].owner) {
-        at = (at + 1) & (PLACES - 1);
+        at = (at + 1) & (SLOTS - 1);
     }
     if (table[at] == 0) {
         table[at] = (uint16_t)(i + 1);
@@ -24,19 +24,19 @@ static unsigned first_of(const struct keymgr_share *entry, unsigned i, uint16_t 
 
 unsigned keymgr_share_victim(const struct keymgr_share *entry, unsigned count)
 {
-    uint16_t table[PLACES] = { 0 };
-    uint16_t many[KEYMGR_SHARE_MOST] = { 0 };
-    unsigned greediest = 0;
-    assert(count > 0 && count <= KEYMGR_SHARE_MOST);
+    uint16_t table[SLOTS] = { 0 };
+    uint16_t counts[KEYMGR_SHARE_MAX] = { 0 };
+    unsigned largest = 0;
+    assert(count > 0 && count <= KEYMGR_SHARE_MAX);
     for (unsigned i = 0; i < count; i++) {
         const unsigned first = first_of(entry, i, table);
-        many[first]++;
-        greediest = many[first] > many[greediest] ? first : greediest;
+        counts[first]++;
+        largest = counts[first] > counts[largest] ? first : largest;
     }
-    unsigned victim = greediest;
+    unsigned victim = largest;
     for (unsigned i = 0; i < count; i++) {
         const bool older = entry[i].age < entry[victim].age;
-        victim = entry[i].owner == entry[greediest].owner && older ? i : victim;
+        victim = entry[i].owner == entry[largest].owner && older ? i : victim;
     }
     return victim;
 }

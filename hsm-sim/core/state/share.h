@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define KEYMGR_SHARE_MOST 4096u
+#define KEYMGR_SHARE_MAX 4096u
 
 struct keymgr_share {
     uint64_t owner; /* identifies the owner; taken from a random id or a hash */

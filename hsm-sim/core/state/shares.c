@@ -33,7 +33,7 @@ enum err keymgr_shares_carry(struct keymgr *k, struct record *r)
 }
 
 /* Whether this is a restore's KRCO login. Unlike an application's, it has no client key. */
-static bool restores(const struct keymgr_backup *b, const struct keymgr_handle *h)
+static bool is_restore_login(const struct keymgr_backup *b, const struct keymgr_handle *h)
 {
     return b->shares.count > 0 && h->role == RECORD_KRCO &&
            keymgr_same_id(b->keyring_id, h->ticket.keyring_id) &&
@@ -46,8 +46,9 @@ enum err keymgr_shares_of_session(struct keymgr *k,
 {
     const struct keymgr_floor *f = keymgr_floor_find(&k->state, h->ticket.keyring_id);
     const struct keymgr_backup *b = &k->runs.backup;
-    enum err e =
-        restores(b, h) ? smk_shares_add(out, b->shares.share, b->shares.count, k->smk_id) : ERR_OK;
+    enum err e = is_restore_login(b, h)
+                     ? smk_shares_add(out, b->shares.share, b->shares.count, k->smk_id)
+                     : ERR_OK;
     if (e == ERR_OK && k->set.count == 2) {
         e = smk_shares_derive(out, k->set.rollover, h->ticket.keyring_id, ROLLOVER_NEVER,
                               k->smk_id);

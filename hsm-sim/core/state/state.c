@@ -38,8 +38,9 @@
 #define FLOOR_SIZE 140u
 #define INVITE_SIZE 26u
 #define SECTION_HEAD 5u
-#define HOME_MAX (36u + 5u * RECORD_POLICIES + RECORD_ROLES * RECORD_ROW + 4u + LIMIT_ANNEX)
-#define HOME_HAS_ANNEX 0x80u
+#define CLUSTER_RECORD_MAX                                                                         \
+    (36u + 5u * RECORD_POLICIES + RECORD_ROLES * RECORD_ROW + 4u + LIMIT_ANNEX)
+#define HAS_ANNEX 0x80u
 
 _Static_assert(LIMIT_KEYRING_FLOORS *FLOOR_SIZE + KEYMGR_INVITES * INVITE_SIZE + BODY_FIXED +
                        sizeof(struct keymgr_sections) + KEYMGR_SECTIONS <
@@ -207,40 +208,44 @@ static void read_policies(struct byte_reader *r, struct policy_set *out)
     }
 }
 
-static void write_home(struct byte_writer *w, const struct record *home)
+static void write_cluster_record(struct byte_writer *w, const struct record *record)
 {
-    write_u64(w, home->version);
-    write_u64(w, home->epoch);
-    write_bytes(w, home->kk_id, ID_SIZE);
-    write_u8(w, home->state);
-    write_u8(w, home->identity_mode);
-    write_u8(w, home->policy_count);
-    for (unsigned i = 0; i < home->policy_count; i++) {
-        write_u8(w, home->policy[i].number);
-        write_u32(w, home->policy[i].value);
+    write_u64(w, record->version);
+    write_u64(w, record->epoch);
+    write_bytes(w, record->kk_id, ID_SIZE);
+    write_u8(w, record->state);
+    write_u8(w, record->identity_mode);
+    write_u8(w, record->policy_count);
+    for (unsigned i = 0; i < record->policy_count; i++) {
+        write_u8(w, record->policy[i].number);
+        write_u32(w, record->policy[i].value);
     }
-    write_u8(w, (uint8_t)(home->row_count | (home->annex.size > 0 ? HOME_HAS_ANNEX : 0)));
-    for (unsigned i = 0; i < home->row_count; i++) {
-        write_row(w, &home->row[i]);
+    write_u8(w, (uint8_t)(record->row_count | (record->annex.size > 0 ? HAS_ANNEX : 0)));
+    for (unsigned i = 0; i < record->row_count; i++) {
+        write_row(w, &record->row[i]);
     }
-    if (home->annex.size > 0) {
-        write_u32(w, (uint32_t)home->annex.size);
-        write_bytes(w, home->annex.data, home->annex.size);
+    if (record->annex.size > 0) {
+        write_u32(w, (uint32_t)record->annex.size);
+        write_bytes(w, record->annex.data, record->annex.size);
     }
 }
 
-bool keymgr_state_same_home(const struct record *a, const struct record *b)
+bool keymgr_same_cluster_record(const struct record *a, const struct record *b)
 {
-    uint8_t said[2][HOME_MAX] = { { 0 } };
-    struct byte_writer w[2] = { { said[0], HOME_MAX }, { said[1], HOME_MAX } };
-    write_home(&w[0], a);
-    write_home(&w[1], b);
-    const bool same = secret_equal(bytes_of(said[0], HOME_MAX), bytes_of(said[1], HOME_MAX));
-    bytes_wipe(said, sizeof said);
+    uint8_t encoded[2][CLUSTER_RECORD_MAX] = { { 0 } };
+    struct byte_writer w[2] = { { encoded[0], CLUSTER_RECORD_MAX },
+                                { encoded[1], CLUSTER_RECORD_MAX } };
+    write_cluster_record(&w[0], a);
+    write_cluster_record(&w[1], b);
+    const bool same = secret_equal(bytes_of(encoded[0], CLUSTER_RECORD_MAX),
+                                   bytes_of(encoded[1], CLUSTER_RECORD_MAX));
+    bytes_wipe(encoded, sizeof encoded);
     return same;
 }
 
-static void read_home(struct byte_reader *r, const uint8_t cluster_id[ID_SIZE], struct record *out)
+static void read_cluster_record(struct byte_reader *r,
+                                const uint8_t cluster_id[ID_SIZE],
+                                struct record *out)
 {
     out->kind = BLOB_CLUSTER_RECORD;
     memcpy(out->owner_id, cluster_id, ID_SIZE);
@@ -256,13 +261,13 @@ static void read_home(struct byte_reader *r, const uint8_t cluster_id[ID_SIZE], 
         out->policy[i].value = read_u32(r);
     }
     const unsigned rows = read_u8(r);
-    out->row_count = (uint8_t)(rows & ~HOME_HAS_ANNEX);
+    out->row_count = (uint8_t)(rows & ~HAS_ANNEX);
     r->bad = r->bad || out->row_count > RECORD_ROLES;
     for (unsigned i = 0; !r->bad && i < out->row_count; i++) {
         read_row(r, &out->row[i]);
     }
     out->annex.size = 0;
-    if ((rows & HOME_HAS_ANNEX) != 0) {
+    if ((rows & HAS_ANNEX) != 0) {
         const struct bytes annex = read_string(r, LIMIT_ANNEX);
         const enum err e = annex_decode(annex, &out->annex);
         r->bad = r->bad || annex.size == 0 || e != ERR_OK;
@@ -283,7 +288,7 @@ static void write_member(struct byte_writer *w, const struct keymgr_state *s)
     write_bytes(w, s->domain_id, ID_SIZE);
     write_bytes(w, s->dk, sizeof s->dk);
     write_bytes(w, s->set, sizeof s->set);
-    write_home(w, &s->home);
+    write_cluster_record(w, &s->cluster_record);
     write_u32(w, (uint32_t)s->membership_size);
     write_bytes(w, s->membership, s->membership_size);
     if (form_of(s) >= KEYMGR_FORM_2) {
@@ -298,7 +303,7 @@ static void read_member(struct byte_reader *r, struct keymgr_state *out)
     read_bytes(r, out->domain_id, ID_SIZE);
     read_bytes(r, out->dk, sizeof out->dk);
     read_bytes(r, out->set, sizeof out->set);
-    read_home(r, out->cluster_id, &out->home);
+    read_cluster_record(r, out->cluster_id, &out->cluster_record);
     out->membership_size = read_count(r, LIMIT_MEMBERSHIP);
     read_bytes(r, out->membership, out->membership_size);
     if (out->form >= KEYMGR_FORM_2) {
@@ -372,7 +377,7 @@ static void read_lists(struct byte_reader *r, struct keymgr_state *out)
 }
 
 /* Bounds the size of this state's body, so that no more memory is locked and wiped than needed. */
-static size_t body_bound(const struct keymgr_state *s)
+static size_t body_max_size(const struct keymgr_state *s)
 {
     size_t size = BODY_FIXED;
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
@@ -387,7 +392,7 @@ static size_t body_bound(const struct keymgr_state *s)
 enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out)
 {
     SECRET_SCOPED body = { 0 };
-    TRY(secret_alloc(&body, body_bound(s)));
+    TRY(secret_alloc(&body, body_max_size(s)));
     struct byte_writer w = { body.data, body.size };
     write_u32(&w, form_of(s));
     write_u8(&w, s->state);
@@ -574,17 +579,17 @@ static bool floor_is_busy(const struct keymgr_floor *f)
     return !bytes_all_zero(bytes_of(f->in_flight, sizeof f->in_flight));
 }
 
-static bool reports_more(const struct keymgr_floor *f)
+static bool is_worth_keeping(const struct keymgr_floor *f)
 {
     return f->share_count != 0 || !bytes_all_zero(bytes_of(f->failures, sizeof f->failures));
 }
 
 /* Floors without failed logins or shares are evicted first, then the least recently used. There are
  * more floors than keyrings, so eviction happens only after keyrings have been deleted. */
-static bool goes_before(const struct keymgr_floor *a, const struct keymgr_floor *b)
+static bool evicts_before(const struct keymgr_floor *a, const struct keymgr_floor *b)
 {
-    const bool more_a = reports_more(a), more_b = reports_more(b);
-    return more_a != more_b ? more_b : a->used < b->used;
+    const bool keep_a = is_worth_keeping(a), keep_b = is_worth_keeping(b);
+    return keep_a != keep_b ? keep_b : a->used < b->used;
 }
 
 struct keymgr_floor *keymgr_floor_use(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE])
@@ -596,7 +601,7 @@ struct keymgr_floor *keymgr_floor_use(struct keymgr_state *s, const uint8_t keyr
     if (f == NULL) {
         for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
             struct keymgr_floor *g = &s->floor[i];
-            f = !floor_is_busy(g) && (f == NULL || goes_before(g, f)) ? g : f;
+            f = !floor_is_busy(g) && (f == NULL || evicts_before(g, f)) ? g : f;
         }
         assert(f != NULL); /* LIMIT_SCRYPT_QUEUE bounds the busy ones */
         memset(f, 0, sizeof *f);

@@ -90,10 +90,10 @@ struct keymgr_state {
     uint8_t membership[LIMIT_MEMBERSHIP]; /* sealed; its version is the highest seen */
     uint8_t set[SMK_SET_SEALED];          /* the SMK set, sealed under CUK */
     uint8_t renew_for[ID_SIZE]; /* the member whose removal renews TK and LK; zero: none */
-    struct record home;
-    uint64_t lk_version;        /* highest login key version seen */
-    uint64_t latest_s;          /* latest time seen */
-    uint64_t uses;              /* the counter behind keymgr_floor.used */
+    struct record cluster_record;
+    uint64_t lk_version; /* highest login key version seen */
+    uint64_t latest_s;   /* latest time seen */
+    uint64_t uses;       /* the counter behind keymgr_floor.used */
     struct keymgr_invite invite[KEYMGR_INVITES];
     struct keymgr_floor floor[LIMIT_KEYRING_FLOORS];
     struct keymgr_sections sections;
@@ -131,7 +131,7 @@ struct keymgr_invite *keymgr_invite_use(struct keymgr_state *s,
                                         uint64_t expiry,
                                         uint64_t now);
 /* True if two cluster records have the same content, whichever core sealed them. */
-bool keymgr_state_same_home(const struct record *a, const struct record *b);
+bool keymgr_same_cluster_record(const struct record *a, const struct record *b);
 /* Reads the cleartext part of the stored membership list. ERR_NOTFOUND if there is none yet. */
 enum err keymgr_state_membership(const struct keymgr_state *s, struct membership *out) MUST_USE;
 

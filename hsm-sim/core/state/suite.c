@@ -8,7 +8,7 @@
 
 enum suite_level keymgr_suite(const struct keymgr *k)
 {
-    const struct bytes section = annex_get(&k->state.home.annex, ANNEX_SUITE);
+    const struct bytes section = annex_get(&k->state.cluster_record.annex, ANNEX_SUITE);
     if (section.size == 0) {
         return SUITE_CLASSICAL;
     }
@@ -37,21 +37,21 @@ enum err keymgr_suite_offer(const struct keymgr *k,
     return ERR_OK;
 }
 
-const uint8_t *keymgr_suite_recovery(const struct record *home,
+const uint8_t *keymgr_suite_recovery(const struct record *cluster_record,
                                      const struct blob_membership_row *recovery)
 {
-    const struct bytes section = annex_get(&home->annex, ANNEX_SUITE);
+    const struct bytes section = annex_get(&cluster_record->annex, ANNEX_SUITE);
     const struct suite_section *s = (const void *)section.data;
     return section.size == sizeof *s && keymgr_same_key(s->recovery_pub, recovery->ak_pub)
                ? s->recovery_kem
                : NULL;
 }
 
-uint8_t keymgr_suite_of_backups(const struct record *home, const struct membership *list)
+uint8_t keymgr_suite_of_backups(const struct record *cluster_record, const struct membership *list)
 {
     const struct blob_membership_row *recovery = membership_recovery(list);
     if (recovery == NULL) {
         return 0;
     }
-    return keymgr_suite_recovery(home, recovery) != NULL ? 2 : recovery->suite;
+    return keymgr_suite_recovery(cluster_record, recovery) != NULL ? 2 : recovery->suite;
 }

@@ -23,9 +23,9 @@ enum err keymgr_suite_offer(const struct keymgr *k,
                             const uint8_t *probe,
                             uint8_t out[LIMIT_KEM_OFFER]) MUST_USE;
 /* The ML-KEM key that was added to this recovery key, borrowed from the record; or NULL. */
-const uint8_t *keymgr_suite_recovery(const struct record *home,
+const uint8_t *keymgr_suite_recovery(const struct record *cluster_record,
                                      const struct blob_membership_row *recovery);
 /* The suite of new backups, or 0 without a recovery key. */
-uint8_t keymgr_suite_of_backups(const struct record *home, const struct membership *list);
+uint8_t keymgr_suite_of_backups(const struct record *cluster_record, const struct membership *list);
 
 #endif

@@ -14,7 +14,7 @@
 
 enum err keymgr_rotation(const struct keymgr *k, struct ca_rotation *out)
 {
-    return ca_rotation_decode(annex_get(&k->state.home.annex, ANNEX_CA), out);
+    return ca_rotation_decode(annex_get(&k->state.cluster_record.annex, ANNEX_CA), out);
 }
 
 /* Whether a rotation has started and the login key from which it started is still in use. */
@@ -92,7 +92,7 @@ enum err keymgr_ticket_keys_settle(struct keymgr *k)
                                          .dk = k->state.dk,
                                          .cuk = cuk,
                                          .set = &next,
-                                         .home = &k->state.home,
+                                         .cluster_record = &k->state.cluster_record,
                                          .membership = bytes_of(list, k->state.membership_size) };
     memcpy(cuk, k->cuk, CRYPT_KEY);
     memcpy(list, k->state.membership, m.membership.size);

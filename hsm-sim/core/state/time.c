@@ -46,7 +46,7 @@ enum err keymgr_clock_check(struct keymgr *k)
 /* -- CLOCK_ACCEPT ------------------------------------------------------------ */
 
 /* Shifts lockout deadlines to the new time, and keeps their remaining duration. */
-static void move(uint64_t *until, unsigned count, uint64_t from, uint64_t to)
+static void shift_deadlines(uint64_t *until, unsigned count, uint64_t from, uint64_t to)
 {
     for (unsigned i = 0; i < count; i++) {
         until[i] = until[i] > from ? to + (until[i] - from) : 0;
@@ -60,9 +60,9 @@ enum err keymgr_time_accept(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr *k = call->k;
     struct keymgr_state *s = &k->state;
     const uint64_t from = keymgr_now_s(k), to = clock_wall_s(k->clock);
-    move(s->wait_until, sizeof s->wait_until / sizeof s->wait_until[0], from, to);
+    shift_deadlines(s->wait_until, sizeof s->wait_until / sizeof s->wait_until[0], from, to);
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-        move(s->floor[i].wait_until, KEYMGR_KEYRING_ROLES, from, to);
+        shift_deadlines(s->floor[i].wait_until, KEYMGR_KEYRING_ROLES, from, to);
     }
     keymgr_time_begin(k, to);
     /* Keyrings without auto-activation refuse tickets from before the start. */

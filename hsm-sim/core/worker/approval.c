@@ -78,14 +78,14 @@ static bool describe(const struct key_use_row *row,
     return !t->overflowed;
 }
 
-struct question {
+struct approval_query {
     struct approval_target target;
     struct approval_text details; /* if empty, any use that a rule covers is refused */
     uint8_t scope[DIGEST_SIZE];   /* zero if no grant can cover the request */
     struct bytes ids;
 };
 
-static enum err ask(struct worker *w, uint64_t handle, const struct question *x)
+static enum err query_keymgr(struct worker *w, uint64_t handle, const struct approval_query *x)
 {
     struct core_reply reply;
     const struct core_request q = {
@@ -112,7 +112,9 @@ static enum err ask(struct worker *w, uint64_t handle, const struct question *x)
 }
 
 /* Presenting authorization data needs no approval. Setting it does, as that can lock the key. */
-static bool is_free(const struct key_use_row *row, const struct core_request *r, bool is_private)
+static bool needs_no_approval(const struct key_use_row *row,
+                              const struct core_request *r,
+                              bool is_private)
 {
     return row->text == NULL || (r->command == CORE_VERIFY && is_private) ||
            (r->command == CORE_KEY_AUTH && r->number == ENVELOPE_KEY_USE);
@@ -172,12 +174,12 @@ enum err worker_approval_key(const struct key_use *u, struct bytes blob)
     const struct core_request *r = u->worker->request;
     const struct key_use_row *row = r != NULL ? find_use(r->command) : NULL;
     const bool is_private = u->info->class == SEAL_CLASS_PRIVATE;
-    struct question x = { .target.operation = APPROVAL_KEY,
-                          .ids = bytes_of(u->opened.header.object_id, ID_SIZE) };
+    struct approval_query x = { .target.operation = APPROVAL_KEY,
+                                .ids = bytes_of(u->opened.header.object_id, ID_SIZE) };
     if (!is_private && u->info->class != SEAL_CLASS_SECRET) {
         return ERR_OK;
     }
-    if (row != NULL && is_free(row, r, is_private)) {
+    if (row != NULL && needs_no_approval(row, r, is_private)) {
         return ERR_OK;
     }
     memcpy(x.target.object_id, x.ids.data, ID_SIZE);
@@ -185,13 +187,13 @@ enum err worker_approval_key(const struct key_use *u, struct bytes blob)
     if (row == NULL || blob.data != r->section[CORE_IN(SIGN, blob)].data ||
         blob.size != r->section[CORE_IN(SIGN, blob)].size || !describe(row, r, &x.details)) {
         x.details.size = 0;
-        return ask(u->worker, u->keys->handle, &x);
+        return query_keymgr(u->worker, u->keys->handle, &x);
     }
     if (r->command == CORE_SET_ATTRIBUTES) {
         TRY(check_relabel(u, x.target, r->section[CORE_IN(SET_ATTRIBUTES, template)]));
     }
     set_scope(r, x.scope);
-    return ask(u->worker, u->keys->handle, &x);
+    return query_keymgr(u->worker, u->keys->handle, &x);
 }
 
 /* Collects the blobs' object ids, which are authenticated later, when the blobs are opened. */
@@ -218,8 +220,8 @@ enum err worker_approval_transfer(struct worker *w,
         return ERR_OK;
     }
     TRY(list_objects(blobs, &ids));
-    struct question x = { .target.operation = clones ? APPROVAL_CLONE : APPROVAL_EXTRACT,
-                          .ids = buf_bytes(&ids) };
+    struct approval_query x = { .target.operation = clones ? APPROVAL_CLONE : APPROVAL_EXTRACT,
+                                .ids = buf_bytes(&ids) };
     approval_text_line(&x.details, "Operation: %s",
                        clones ? "clone objects to another keyring" : "extract objects into a blob");
     if (clones) {
@@ -227,7 +229,7 @@ enum err worker_approval_transfer(struct worker *w,
         TRY(approval_scope_of_offer(r->section[CORE_IN(DOMAIN_SEND, offer)], x.scope));
     }
     approval_text_objects(&x.details, x.ids);
-    return x.details.overflowed ? ERR_TOO_LARGE : ask(w, r->handle, &x);
+    return x.details.overflowed ? ERR_TOO_LARGE : query_keymgr(w, r->handle, &x);
 }
 
 enum err worker_approval_spend(struct worker *w, uint8_t *out, const struct answer *a)

@@ -140,7 +140,7 @@ static enum err authorize(struct key_use *u, const struct core_request *r, struc
 static enum err may_assign(const struct key_use *u)
 {
     const bool key = u->info->class == SEAL_CLASS_PRIVATE || u->info->class == SEAL_CLASS_SECRET;
-    const struct worker_asked asked = {
+    const struct worker_policy_query asked = {
         .act = WORKER_CHANGE,
         .mechanism = WORKER_NO_MECHANISM,
         .other = u->info,

@@ -19,7 +19,7 @@
 #include "proto/key/template.h"
 #include "sks/ca_rotation.h"
 
-#define BACK_S 3600
+#define BACKDATE_S 3600
 #define DAY_S 86400
 #define SERIAL_SIZE 16u
 #define CERT_MAX 4096u
@@ -77,14 +77,14 @@ static bool is_among_newest(const struct lineage *l, size_t count, const EVP_PKE
 /* Fetches the key that seals the CA key. The key manager checks the handle and the purpose. */
 static enum err system_ring(struct worker *w,
                             uint64_t handle,
-                            enum keymgr_sys what,
+                            enum keymgr_sys purpose,
                             struct bytes name,
                             struct lineage *lineage,
                             struct seal_ring *ring)
 {
     static const uint8_t none[ID_SIZE];
     struct core_request ask = {
-        .command = CORE_SYS_KEY, .handle = handle, .number = what, .section = { name }
+        .command = CORE_SYS_KEY, .handle = handle, .number = purpose, .section = { name }
     };
     struct core_reply reply;
     enum err e = worker_ask(w, &ask, &reply);
@@ -132,7 +132,7 @@ static enum err load_ca_key(const uint8_t *material, EVP_PKEY **out)
 /* Unseals the CA key. ERR_LAGGING if this core's cluster record names a different one. */
 static enum err open_ca_key(struct worker *w,
                             const struct core_request *r,
-                            enum keymgr_sys what,
+                            enum keymgr_sys purpose,
                             struct lineage *lineage,
                             EVP_PKEY **out)
 {
@@ -146,7 +146,7 @@ static enum err open_ca_key(struct worker *w,
     if (header.kind != BLOB_SYSTEM) {
         return ERR_REFUSED;
     }
-    TRY(system_ring(w, r->handle, what, r->section[CORE_IN(ISSUE, name)], lineage, &ring));
+    TRY(system_ring(w, r->handle, purpose, r->section[CORE_IN(ISSUE, name)], lineage, &ring));
     e = seal_open(blob, &ring, &source, SEAL_K, w->plain.data, w->plain.size, &opened);
     TRY(worker_blob_error(e));
     e = ERR_KEY_TYPE;
@@ -165,16 +165,17 @@ static enum err open_ca_key(struct worker *w,
 /* Sets the validity period so that a wrong clock cannot ruin a long-lived certificate. The CA's is
  * valid from 1970, and CA and client lifetimes count from LIMIT_CLOCK_EARLIEST_S at the
  * earliest. */
-static bool set_dates(X509 *x, enum keymgr_sys what, uint64_t now)
+static bool set_dates(X509 *x, enum keymgr_sys purpose, uint64_t now)
 {
     static const unsigned days[] = {
         [KEYMGR_SYS_CLIENT] = LIMIT_CERT_CLIENT_DAYS,
         [KEYMGR_SYS_SERVER] = LIMIT_CERT_SERVER_DAYS,
         [KEYMGR_SYS_CA] = LIMIT_CERT_CA_DAYS,
     };
-    const bool behind = what != KEYMGR_SYS_SERVER && now < LIMIT_CLOCK_EARLIEST_S;
-    const time_t from = what == KEYMGR_SYS_CA ? 0 : (time_t)now - BACK_S;
-    const time_t to = (time_t)(behind ? LIMIT_CLOCK_EARLIEST_S : now) + (time_t)days[what] * DAY_S;
+    const bool behind = purpose != KEYMGR_SYS_SERVER && now < LIMIT_CLOCK_EARLIEST_S;
+    const time_t from = purpose == KEYMGR_SYS_CA ? 0 : (time_t)now - BACKDATE_S;
+    const time_t to =
+        (time_t)(behind ? LIMIT_CLOCK_EARLIEST_S : now) + (time_t)days[purpose] * DAY_S;
     return ASN1_TIME_set(X509_getm_notBefore(x), from) != NULL &&
            ASN1_TIME_set(X509_getm_notAfter(x), to) != NULL;
 }
@@ -191,10 +192,10 @@ static bool set_serial(X509 *x)
     return bn != NULL && BN_to_ASN1_INTEGER(bn, X509_get_serialNumber(x)) != NULL;
 }
 
-static bool set_basics(const struct worker *w, X509 *x, enum keymgr_sys what)
+static bool set_basics(const struct worker *w, X509 *x, enum keymgr_sys purpose)
 {
     return X509_set_version(x, X509_VERSION_3) == 1 && set_serial(x) &&
-           set_dates(x, what, clock_wall_s(w->clock));
+           set_dates(x, purpose, clock_wall_s(w->clock));
 }
 
 static bool add_name(X509_NAME *name, const char *field, struct bytes text)
@@ -401,7 +402,7 @@ static enum err parse_ca(struct bytes der, EVP_PKEY *key, X509 **out)
 /* Verifies a certificate for renewal. It must be an unexpired client certificate, because any
  * daemon can obtain a server certificate. One that is not yet valid is accepted: it was issued
  * while the clock was ahead, and renewal is the remedy. */
-static enum err parse_old(struct bytes der, EVP_PKEY *ca_key, uint64_t now_s, X509 **out)
+static enum err parse_renewable(struct bytes der, EVP_PKEY *ca_key, uint64_t now_s, X509 **out)
 {
     const uint8_t *at = der.data;
     time_t now = (time_t)now_s;
@@ -431,7 +432,10 @@ static enum err find_issuer(struct bytes der, const struct lineage *lineage, EVP
 }
 
 /* Sets the subject and public key, from the request or from the certificate being renewed. */
-static enum err set_owner(struct worker *w, const struct core_request *r, EVP_PKEY *ca_key, X509 *x)
+static enum err set_subject(struct worker *w,
+                            const struct core_request *r,
+                            EVP_PKEY *ca_key,
+                            X509 *x)
 {
     PKEY_SCOPED *key = NULL;
     CERT_SCOPED *old = NULL;
@@ -442,7 +446,8 @@ static enum err set_owner(struct worker *w, const struct core_request *r, EVP_PK
                    ? ERR_OK
                    : ERR_CRYPTO;
     }
-    TRY(parse_old(r->section[CORE_IN(ISSUE, certificate)], ca_key, clock_wall_s(w->clock), &old));
+    TRY(parse_renewable(r->section[CORE_IN(ISSUE, certificate)], ca_key, clock_wall_s(w->clock),
+                        &old));
     return X509_set_subject_name(x, X509_get_subject_name(old)) == 1 &&
                    X509_set_pubkey(x, X509_get0_pubkey(old)) == 1
                ? ERR_OK
@@ -499,7 +504,7 @@ enum err worker_issue(struct worker *w, const struct core_request *r, struct ans
         return ERR_NOMEM;
     }
     TRY(find_issuer(r->section[CORE_IN(ISSUE, issuer)], &lineage, &issuer));
-    TRY(set_owner(w, r, issuer != NULL ? issuer : ca_key, x));
+    TRY(set_subject(w, r, issuer != NULL ? issuer : ca_key, x));
     if (!set_basics(w, x, (enum keymgr_sys)r->number) ||
         X509_set_issuer_name(x, X509_get_subject_name(ca)) != 1 ||
         !add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") ||

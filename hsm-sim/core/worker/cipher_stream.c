@@ -21,9 +21,9 @@
 #include "sks/continuation.h"
 
 #define CHUNK_STEP 16u
-#define SAID_TOTAL 8u
-#define SAID_SPLIT 16u  /* u64 total size, u64 segment size */
-#define ROOM_BEHIND 32u /* space for a tag and an IV after the output */
+#define STREAM_TOTAL_SIZE 8u
+#define STREAM_SPLIT_SIZE 16u /* u64 total size, u64 segment size */
+#define TRAILER_MAX 32u       /* space for a tag and an IV after the output */
 
 /* The continuation's state: u8 tag, u8 own iv, 6 zero, iv 12, 4 zero, first counter 16, hash 16,
  * u64 additional, done, total, digest so far 32, declared digest or chunk key 32, the key's
@@ -64,14 +64,14 @@ struct step {
     struct mech *mech;
     const struct mode *mode;
     struct mech_call call;
-    struct bytes said; /* the request's stream section: sizes, digest, tag or offset */
+    struct bytes stream; /* the request's stream section: sizes, digest, tag or offset */
     bool decrypts, segmented;
     struct continuation binding;
     uint8_t key[ID_SIZE]; /* the key's fingerprint */
 };
 
 struct state {
-    struct mech_stream whole;
+    struct mech_stream cipher;
     uint8_t message[ID_SIZE];
     uint64_t start, end;
     uint8_t so_far[DIGEST_SIZE];
@@ -85,13 +85,15 @@ static void wipe_state(struct state *s)
 
 static enum err seal(const struct step *x, const struct state *s, uint8_t *out)
 {
-    uint8_t plain[CONTINUATION_STATE] = { [AT_TAG] = s->whole.tag, [AT_OWN_IV] = s->whole.own_iv };
-    memcpy(plain + AT_IV, s->whole.iv, sizeof s->whole.iv);
-    memcpy(plain + AT_FIRST, s->whole.first, sizeof s->whole.first);
-    memcpy(plain + AT_HASH, s->whole.hash, sizeof s->whole.hash);
-    put_u64(plain + AT_ADDITIONAL, s->whole.additional);
-    put_u64(plain + AT_DONE, s->whole.done);
-    put_u64(plain + AT_TOTAL, s->whole.total);
+    uint8_t plain[CONTINUATION_STATE] = {
+        [AT_TAG] = s->cipher.tag, [AT_OWN_IV] = s->cipher.own_iv
+    };
+    memcpy(plain + AT_IV, s->cipher.iv, sizeof s->cipher.iv);
+    memcpy(plain + AT_FIRST, s->cipher.first, sizeof s->cipher.first);
+    memcpy(plain + AT_HASH, s->cipher.hash, sizeof s->cipher.hash);
+    put_u64(plain + AT_ADDITIONAL, s->cipher.additional);
+    put_u64(plain + AT_DONE, s->cipher.done);
+    put_u64(plain + AT_TOTAL, s->cipher.total);
     memcpy(plain + AT_SO_FAR, s->so_far, sizeof s->so_far);
     memcpy(plain + AT_SECRET, s->secret, sizeof s->secret);
     memcpy(plain + AT_KEY, x->key, sizeof x->key);
@@ -109,19 +111,19 @@ static enum err unseal(const struct step *x, struct bytes sealed, struct state *
     if (worker_keys_resume(x->use->keys, &x->binding, sealed, plain) != ERR_OK) {
         return ERR_CONTINUATION;
     }
-    s->whole.tag = plain[AT_TAG];
-    s->whole.own_iv = plain[AT_OWN_IV] != 0;
-    memcpy(s->whole.iv, plain + AT_IV, sizeof s->whole.iv);
-    memcpy(s->whole.first, plain + AT_FIRST, sizeof s->whole.first);
-    memcpy(s->whole.hash, plain + AT_HASH, sizeof s->whole.hash);
-    s->whole.additional = get_u64(plain + AT_ADDITIONAL);
-    s->whole.done = get_u64(plain + AT_DONE);
-    s->whole.total = get_u64(plain + AT_TOTAL);
+    s->cipher.tag = plain[AT_TAG];
+    s->cipher.own_iv = plain[AT_OWN_IV] != 0;
+    memcpy(s->cipher.iv, plain + AT_IV, sizeof s->cipher.iv);
+    memcpy(s->cipher.first, plain + AT_FIRST, sizeof s->cipher.first);
+    memcpy(s->cipher.hash, plain + AT_HASH, sizeof s->cipher.hash);
+    s->cipher.additional = get_u64(plain + AT_ADDITIONAL);
+    s->cipher.done = get_u64(plain + AT_DONE);
+    s->cipher.total = get_u64(plain + AT_TOTAL);
     memcpy(s->so_far, plain + AT_SO_FAR, sizeof s->so_far);
     memcpy(s->secret, plain + AT_SECRET, sizeof s->secret);
     memcpy(s->message, plain + AT_MESSAGE, sizeof s->message);
     s->start = get_u64(plain + AT_START);
-    s->end = x->segmented ? get_u64(plain + AT_END) : s->whole.total;
+    s->end = x->segmented ? get_u64(plain + AT_END) : s->cipher.total;
     const struct bytes key = bytes_of(plain + AT_KEY, ID_SIZE); /* an older core leaves zeros */
     const bool same = bytes_all_zero(key) || secret_equal(key, bytes_of(x->key, ID_SIZE));
     bytes_wipe(plain, sizeof plain);
@@ -130,16 +132,16 @@ static enum err unseal(const struct step *x, struct bytes sealed, struct state *
 
 static bool commits(const struct step *x, const struct state *s)
 {
-    return !x->decrypts && (!x->segmented || s->whole.own_iv);
+    return !x->decrypts && (!x->segmented || s->cipher.own_iv);
 }
 
 static enum err begin(const struct step *x, struct bytes digest, struct state *s)
 {
-    s->end = s->whole.total = get_u64(x->said.data);
-    if (s->whole.total == 0 || s->whole.total > LIMIT_DATA_STREAM) {
+    s->end = s->cipher.total = get_u64(x->stream.data);
+    if (s->cipher.total == 0 || s->cipher.total > LIMIT_DATA_STREAM) {
         return ERR_DATA_LENGTH;
     }
-    TRY(x->mode->begin(x->mech, &x->call, &s->whole));
+    TRY(x->mode->begin(x->mech, &x->call, &s->cipher));
     if (digest.size != (commits(x, s) ? DIGEST_SIZE : 0)) {
         return ERR_USAGE;
     }
@@ -156,15 +158,15 @@ static enum err encrypt_chunk(struct step *x, struct state *s)
     if (commits(x, s)) {
         digest_extend(s->so_far, x->call.data);
     }
-    return x->mode->chunk(x->mech, &x->call, &s->whole);
+    return x->mode->chunk(x->mech, &x->call, &s->cipher);
 }
 
 static enum err decrypt_chunk(struct step *x, struct state *s)
 {
     struct mech_call *call = &x->call;
     uint8_t iv[12] = { 0 };
-    put_u64(iv, s->whole.done);
-    TRY(x->mode->chunk(x->mech, call, &s->whole));
+    put_u64(iv, s->cipher.done);
+    TRY(x->mode->chunk(x->mech, call, &s->cipher));
     TRY(gcm_seal(s->secret, iv, bytes_of(NULL, 0), bytes_of(call->out, call->size), call->out,
                  call->out + call->size));
     call->size += CRYPT_TAG;
@@ -180,12 +182,12 @@ static enum err end_encryption(struct step *x, const struct state *s)
         !secret_equal(bytes_of(s->so_far, DIGEST_SIZE), bytes_of(s->secret, DIGEST_SIZE))) {
         return ERR_CONTINUATION;
     }
-    TRY(x->mode->tag(x->mech, call, &s->whole, tag));
-    memcpy(call->out + call->size, tag, s->whole.tag);
-    call->size += s->whole.tag;
-    if (s->whole.own_iv) {
-        memcpy(call->out + call->size, s->whole.iv, sizeof s->whole.iv);
-        call->size += sizeof s->whole.iv;
+    TRY(x->mode->tag(x->mech, call, &s->cipher, tag));
+    memcpy(call->out + call->size, tag, s->cipher.tag);
+    call->size += s->cipher.tag;
+    if (s->cipher.own_iv) {
+        memcpy(call->out + call->size, s->cipher.iv, sizeof s->cipher.iv);
+        call->size += sizeof s->cipher.iv;
     }
     return ERR_OK;
 }
@@ -193,13 +195,13 @@ static enum err end_encryption(struct step *x, const struct state *s)
 /* Verifies the tag, and only then releases the key that decrypts the returned chunks. */
 static enum err end_decryption(const struct step *x, const struct state *s, uint8_t *out)
 {
-    uint8_t right[16];
-    if (x->said.size != s->whole.tag) {
+    uint8_t expected[16];
+    if (x->stream.size != s->cipher.tag) {
         return ERR_DATA_LENGTH;
     }
-    TRY(x->mode->tag(x->mech, &x->call, &s->whole, right));
-    const bool same = secret_equal(bytes_of(right, x->said.size), x->said);
-    bytes_wipe(right, sizeof right);
+    TRY(x->mode->tag(x->mech, &x->call, &s->cipher, expected));
+    const bool same = secret_equal(bytes_of(expected, x->stream.size), x->stream);
+    bytes_wipe(expected, sizeof expected);
     if (!same) {
         return ERR_DATA_INVALID;
     }
@@ -209,14 +211,14 @@ static enum err end_decryption(const struct step *x, const struct state *s, uint
 
 static enum err run_chunk(struct step *x, struct state *s, struct answer *a)
 {
-    const uint64_t left = s->end - s->whole.done;
+    const uint64_t left = s->end - s->cipher.done;
     const size_t size = x->call.data.size;
     const bool last = size == left && !x->segmented;
     const size_t head = !last ? CONTINUATION_SIZE : x->decrypts ? CRYPT_KEY : 0;
     if (size == 0 || size > left || (size < left && size % CHUNK_STEP != 0)) {
         return ERR_DATA_LENGTH;
     }
-    if (a->left < head + size + ROOM_BEHIND) {
+    if (a->left < head + size + TRAILER_MAX) {
         return ERR_TOO_LARGE;
     }
     x->call.out += head;
@@ -234,19 +236,20 @@ static enum err run_chunk(struct step *x, struct state *s, struct answer *a)
 /* Returns a continuation for each segment. Only the first has the hash of the additional data. */
 static enum err split(const struct step *x, struct state *s, struct answer *a)
 {
-    const uint64_t each = get_u64(x->said.data + SAID_TOTAL);
+    const uint64_t segment_size = get_u64(x->stream.data + STREAM_TOTAL_SIZE);
     size_t size = 0;
     TRY(begin(x, x->call.data, s));
-    const uint64_t total = s->whole.total;
-    if (each % CHUNK_STEP != 0 || each > total || each * LIMIT_STREAM_SEGMENTS < total) {
+    const uint64_t total = s->cipher.total;
+    if (segment_size % CHUNK_STEP != 0 || segment_size > total ||
+        segment_size * LIMIT_STREAM_SEGMENTS < total) {
         return ERR_DATA_LENGTH;
     }
     TRY(crypt_random(s->message, sizeof s->message));
-    for (; s->start < total; s->start += each, size += CONTINUATION_SIZE) {
-        s->whole.done = s->start;
-        s->end = total - s->start < each ? total : s->start + each;
+    for (; s->start < total; s->start += segment_size, size += CONTINUATION_SIZE) {
+        s->cipher.done = s->start;
+        s->end = total - s->start < segment_size ? total : s->start + segment_size;
         TRY(a->left < size + CONTINUATION_SIZE ? ERR_TOO_LARGE : seal(x, s, a->at + size));
-        bytes_wipe(s->whole.hash, sizeof s->whole.hash);
+        bytes_wipe(s->cipher.hash, sizeof s->cipher.hash);
     }
     answer_add(a, size);
     return ERR_OK;
@@ -257,19 +260,19 @@ static enum err join_next(const struct step *x, struct bytes sealed, struct stat
     STATE_SCOPED next = { .start = 0 };
     TRY(unseal(x, sealed, &next));
     if (!secret_equal(bytes_of(next.message, ID_SIZE), bytes_of(s->message, ID_SIZE)) ||
-        next.start != s->whole.done || next.whole.done != next.end) {
+        next.start != s->cipher.done || next.cipher.done != next.end) {
         return ERR_CONTINUATION;
     }
     digest_extend(s->so_far, bytes_of(next.so_far, sizeof next.so_far));
-    return mech_gcm_stream_join(x->mech, &x->call, &s->whole, &next.whole);
+    return mech_gcm_stream_join(x->mech, &x->call, &s->cipher, &next.cipher);
 }
 
 /* Rechecks that the policies allow a caller's IV, since they may have changed since the split. */
 static enum err may_choose_iv(const struct step *x, const struct state *s)
 {
     BUF_SCOPED parameter = { 0 };
-    const struct mechanism_gcm p = { .gcm_tag_bits = 8u * s->whole.tag,
-                                     .iv = bytes_of(s->whole.iv, sizeof s->whole.iv) };
+    const struct mechanism_gcm p = { .gcm_tag_bits = 8u * s->cipher.tag,
+                                     .iv = bytes_of(s->cipher.iv, sizeof s->cipher.iv) };
     TRY(mechanism_gcm_append(&parameter, &p));
     const struct key_act act = { .op = MECH_ENCRYPT,
                                  .mechanism = CKM_AES_GCM,
@@ -288,10 +291,10 @@ static enum err join(struct step *x, struct state *s, struct answer *a)
     for (size_t at = 0; at < others.size; at += CONTINUATION_SIZE) {
         TRY(join_next(x, bytes_of(others.data + at, CONTINUATION_SIZE), s));
     }
-    if (s->whole.done != s->whole.total) {
+    if (s->cipher.done != s->cipher.total) {
         return ERR_CONTINUATION;
     }
-    if (a->left < CRYPT_KEY + ROOM_BEHIND) {
+    if (a->left < CRYPT_KEY + TRAILER_MAX) {
         return ERR_TOO_LARGE;
     }
     TRY(x->decrypts || commits(x, s) ? ERR_OK : may_choose_iv(x, s));
@@ -307,7 +310,7 @@ static bool is_segmented(const struct step *x, struct bytes sealed)
 {
     struct continuation named;
     if (sealed.size == 0) {
-        return x->mode == &gcm && x->said.size == SAID_SPLIT;
+        return x->mode == &gcm && x->stream.size == STREAM_SPLIT_SIZE;
     }
     return continuation_parse(sealed, &named) == ERR_OK &&
            named.operation >= CONTINUATION_ENCRYPT_SEGMENT;
@@ -329,30 +332,31 @@ static void bind(struct step *x)
 
 static enum err run_aead(struct step *x, struct bytes sealed, struct answer *a)
 {
-    STATE_SCOPED s = { .whole = { .decrypts = x->decrypts } };
+    STATE_SCOPED s = { .cipher = { .decrypts = x->decrypts } };
     x->mode = x->call.row->number == CKM_AES_GCM ? &gcm : &ccm;
     x->segmented = is_segmented(x, sealed);
     bind(x);
     if (sealed.size > 0) {
         TRY(unseal(x, sealed, &s));
-        return x->segmented && s.whole.done == s.end ? join(x, &s, a) : run_chunk(x, &s, a);
+        return x->segmented && s.cipher.done == s.end ? join(x, &s, a) : run_chunk(x, &s, a);
     }
     if (x->segmented) {
         return split(x, &s, a);
     }
-    if (x->said.size < SAID_TOTAL) {
+    if (x->stream.size < STREAM_TOTAL_SIZE) {
         return ERR_USAGE;
     }
-    TRY(begin(x, bytes_of(x->said.data + SAID_TOTAL, x->said.size - SAID_TOTAL), &s));
+    TRY(begin(x, bytes_of(x->stream.data + STREAM_TOTAL_SIZE, x->stream.size - STREAM_TOTAL_SIZE),
+              &s));
     return run_chunk(x, &s, a);
 }
 
 static enum err run_xts(struct step *x, struct bytes sealed, enum mech_op op, struct answer *a)
 {
-    if (sealed.size > 0 || x->said.size != sizeof(uint64_t)) {
+    if (sealed.size > 0 || x->stream.size != sizeof(uint64_t)) {
         return ERR_USAGE;
     }
-    TRY(mech_xts_stream_chunk(x->mech, op, &x->call, get_u64(x->said.data)));
+    TRY(mech_xts_stream_chunk(x->mech, op, &x->call, get_u64(x->stream.data)));
     answer_add(a, x->call.size);
     return ERR_OK;
 }
@@ -371,7 +375,7 @@ enum err worker_cipher_stream(struct worker *w,
                                  .authorization = r->section[CORE_IN(ENCRYPT, authorization)] };
     struct step x = { .use = &use,
                       .mech = &w->mech,
-                      .said = r->section[CORE_IN(ENCRYPT, stream)],
+                      .stream = r->section[CORE_IN(ENCRYPT, stream)],
                       .decrypts = op == MECH_DECRYPT };
     if (r->mechanism != CKM_AES_GCM && r->mechanism != CKM_AES_CCM && r->mechanism != CKM_AES_XTS) {
         return ERR_MECHANISM;

@@ -163,10 +163,11 @@ static enum err may_enter(const struct container_job *job,
     if (object_curve_of(job->object.a, &curve) != ERR_OK) {
         curve = 0;
     }
-    const struct worker_asked asked = { .act = WORKER_MAKE,
-                                        .mechanism = WORKER_NO_MECHANISM,
-                                        .not_approved = !mech_approved_key(info->type, curve),
-                                        .other = info };
+    const struct worker_policy_query asked = { .act = WORKER_MAKE,
+                                               .mechanism = WORKER_NO_MECHANISM,
+                                               .not_approved =
+                                                   !mech_approved_key(info->type, curve),
+                                               .other = info };
     return worker_policy_check(policies, &asked, worker_now_s(job->w, keys), &job->w->denial);
 }
 
@@ -214,9 +215,9 @@ static enum err rename_object(struct container_job *job,
                               struct buf *attributes)
 {
     struct seal_opened *o = &job->object;
-    const struct worker_asked asked = { .act = WORKER_COPY,
-                                        .mechanism = WORKER_NO_MECHANISM,
-                                        .other = &o->info };
+    const struct worker_policy_query asked = { .act = WORKER_COPY,
+                                               .mechanism = WORKER_NO_MECHANISM,
+                                               .other = &o->info };
     const struct key_use use = { .worker = job->w,
                                  .keys = u->keys,
                                  .opened = { .header = o->header, .a = o->a },

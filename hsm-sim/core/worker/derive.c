@@ -19,7 +19,7 @@
 /* Merges the requested template with the one that the base key carries for this operation. */
 static enum err derived_template(const struct key_use *use,
                                  enum mech_op op,
-                                 struct bytes asked,
+                                 struct bytes requested,
                                  struct buf *out)
 {
     static const uint32_t lists[MECH_OPS] = {
@@ -32,7 +32,7 @@ static enum err derived_template(const struct key_use *use,
     if ((use->info->flags & SEAL_HAS_TEMPLATE) != 0 || !use->opened.has_info) {
         (void)attributes_find(use->opened.a, lists[op], &list);
     }
-    TRY(object_bounds_merge(asked, list, out));
+    TRY(object_bounds_merge(requested, list, out));
     TRY(template_put_u64(out, CKA_CLASS, SEAL_CLASS_SECRET));
     if (template_get_u64(buf_bytes(out), CKA_KEY_TYPE, &type) == ERR_NOTFOUND) {
         TRY(template_put_u64(out, CKA_KEY_TYPE, SEAL_KEY_GENERIC));
@@ -40,10 +40,10 @@ static enum err derived_template(const struct key_use *use,
     return ERR_OK;
 }
 
-static enum err check_class(struct bytes asked)
+static enum err check_class(struct bytes requested)
 {
     uint64_t class = SEAL_CLASS_SECRET;
-    const enum err e = template_get_u64(asked, CKA_CLASS, &class);
+    const enum err e = template_get_u64(requested, CKA_CLASS, &class);
     return (e == ERR_OK || e == ERR_NOTFOUND) && class == SEAL_CLASS_SECRET ? ERR_OK : ERR_TEMPLATE;
 }
 
@@ -65,7 +65,7 @@ static enum err wanted_size(const struct object *o, size_t *out)
 /* The ciphertext of an encapsulation. */
 struct sent {
     size_t size;
-    uint8_t bytes[PQC_SENT_MAX];
+    uint8_t bytes[PQC_CIPHERTEXT_MAX];
 };
 
 static enum err run_derive(struct key_use *use,
@@ -196,7 +196,7 @@ static enum err seal_copy(struct key_use *use,
 
 static enum err may_copy(struct key_use *use)
 {
-    const struct worker_asked asked = {
+    const struct worker_policy_query asked = {
         .act = WORKER_COPY,
         .mechanism = WORKER_NO_MECHANISM,
         .other = use->info,
@@ -235,7 +235,7 @@ enum err worker_copy(struct worker *w, const struct core_request *r, struct answ
 static enum err may_reveal(struct key_use *use)
 {
     const struct key_info *k = use->info;
-    const struct worker_asked asked = {
+    const struct worker_policy_query asked = {
         .act = WORKER_READ,
         .mechanism = WORKER_NO_MECHANISM,
         .other = k,
@@ -320,7 +320,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
     if (!destroyable) {
         return ERR_PROHIBITED;
     }
-    const struct worker_asked asked = {
+    const struct worker_policy_query asked = {
         .act = WORKER_DESTROY,
         .mechanism = WORKER_NO_MECHANISM,
         .other = use.info,

@@ -12,9 +12,9 @@
 #include "proto/key/pkcs11_numbers.h"
 
 struct gather {
-    struct held held[GATHER_MOST];
-    struct held *order[GATHER_MOST]; /* queued entries, oldest first, then free entries */
-    unsigned count, most;
+    struct held held[GATHER_MAX];
+    struct held *order[GATHER_MAX]; /* queued entries, oldest first, then free entries */
+    unsigned count, max_count;
     struct worker *worker;
     struct secret taken; /* receives each request from the ring; a large one stays here */
     struct secret small; /* GATHER_MAX buffers of LIMIT_RING_SMALL bytes */
@@ -46,7 +46,7 @@ static unsigned family_of(const struct core_request *r)
 
 static bool holds_large(const struct gather *g)
 {
-    return g->count > 0 && g->order[g->count - 1]->room == g->taken.data;
+    return g->count > 0 && g->order[g->count - 1]->frame == g->taken.data;
 }
 
 static void hold(struct gather *g, unsigned slot, size_t size)
@@ -54,22 +54,22 @@ static void hold(struct gather *g, unsigned slot, size_t size)
     struct held *h = g->order[g->count++];
     h->slot = slot;
     h->size = size;
-    h->room = g->taken.data;
+    h->frame = g->taken.data;
     if (size <= LIMIT_RING_SMALL) {
-        h->room = g->small.data + (size_t)(h - g->held) * LIMIT_RING_SMALL;
-        memcpy(h->room, g->taken.data, size);
+        h->frame = g->small.data + (size_t)(h - g->held) * LIMIT_RING_SMALL;
+        memcpy(h->frame, g->taken.data, size);
         bytes_wipe(g->taken.data, size);
     }
-    h->decoded = core_request_decode(bytes_of(h->room, size), &h->request);
+    h->decoded = core_request_decode(bytes_of(h->frame, size), &h->request);
     if (h->decoded == ERR_OK && h->request.sealed.size > 0 && g->worker != NULL) {
-        h->decoded = worker_stc_open(g->worker, h->room, &h->request, &h->exchange);
+        h->decoded = worker_stc_open(g->worker, h->frame, &h->request, &h->exchange);
     }
-    h->family = h->decoded == ERR_OK && g->most > 1 ? family_of(&h->request) : 0;
+    h->family = h->decoded == ERR_OK && g->max_count > 1 ? family_of(&h->request) : 0;
 }
 
 enum err gather_fill(struct gather *g, struct ring *ring)
 {
-    while (g->count < g->most && !holds_large(g)) {
+    while (g->count < g->max_count && !holds_large(g)) {
         size_t size = 0;
         unsigned slot = 0;
         const enum err e = ring_take(ring, g->taken.data, &size, &slot);
@@ -87,7 +87,7 @@ enum err gather_fill(struct gather *g, struct ring *ring)
 unsigned gather_next(struct gather *g, struct held *out[MULTIBUF_WIDTH])
 {
     unsigned count = 0, left = 0;
-    struct held *rest[GATHER_MOST] = { 0 };
+    struct held *rest[GATHER_MAX] = { 0 };
     const unsigned family = g->order[0]->family;
     for (unsigned i = 0; i < g->count; i++) {
         struct held *h = g->order[i];
@@ -106,7 +106,7 @@ unsigned gather_next(struct gather *g, struct held *out[MULTIBUF_WIDTH])
 void gather_done(struct held *const done[MULTIBUF_WIDTH], unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
-        bytes_wipe(done[i]->room, done[i]->size);
+        bytes_wipe(done[i]->frame, done[i]->size);
         if (done[i]->exchange.head.sequence != 0) {
             bytes_wipe(&done[i]->exchange, sizeof done[i]->exchange);
         }
@@ -122,7 +122,7 @@ void gather_use_worker(struct gather *g, struct worker *w)
 
 void gather_ahead(struct gather *g, unsigned count)
 {
-    g->most = count;
+    g->max_count = count;
 }
 
 enum err gather_open(struct gather **out)
@@ -131,12 +131,12 @@ enum err gather_open(struct gather **out)
     if (g == NULL) {
         return ERR_NOMEM;
     }
-    g->most = 1;
-    for (unsigned i = 0; i < GATHER_MOST; i++) {
+    g->max_count = 1;
+    for (unsigned i = 0; i < GATHER_MAX; i++) {
         g->order[i] = &g->held[i];
     }
     if (secret_alloc(&g->taken, LIMIT_RING_LARGE) != ERR_OK ||
-        secret_alloc(&g->small, (size_t)GATHER_MOST * LIMIT_RING_SMALL) != ERR_OK) {
+        secret_alloc(&g->small, (size_t)GATHER_MAX * LIMIT_RING_SMALL) != ERR_OK) {
         gather_close(g);
         return ERR_NOMEM;
     }

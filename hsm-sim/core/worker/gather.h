@@ -13,7 +13,7 @@
 struct held {
     unsigned slot;   /* the ring slot to reply to */
     unsigned family; /* equal for requests that can share a batch; 0 if it cannot */
-    uint8_t *room;   /* private copy of the encoded request */
+    uint8_t *frame;  /* private copy of the encoded request */
     size_t size;
     enum err decoded;
     struct core_request request; /* valid if `decoded` is ERR_OK */
@@ -26,7 +26,7 @@ void gather_close(struct gather *g); /* wipes the queue; accepts NULL */
 /* Sets the worker that unseals STC requests on arrival, because batching needs the mechanism. */
 void gather_use_worker(struct gather *g, struct worker *w);
 /* gather_ahead sets how many requests are read ahead: 1 or GATHER_MAX. */
-#define GATHER_MOST 16u
+#define GATHER_MAX 16u
 void gather_ahead(struct gather *g, unsigned count);
 /* Takes waiting requests from the ring while there is space. ERR_NOTFOUND if the queue is still
  * empty; ERR_PROTOCOL as for ring_take. */

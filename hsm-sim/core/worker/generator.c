@@ -53,7 +53,7 @@ static void report(const struct worker_generator *m)
 static void *run(void *arg)
 {
     struct worker_generator *m = arg;
-    const struct fastkey_patience patience = { is_in_time, m };
+    const struct fastkey_progress progress = { is_in_time, m };
     pthread_mutex_lock(&m->lock);
     while (!atomic_load(&m->stop)) {
         if (m->step != WANTED) {
@@ -62,8 +62,8 @@ static void *run(void *arg)
         }
         pthread_mutex_unlock(&m->lock);
         const enum err e = m->imported > 0
-                               ? mech_rsa_validate(m->bits, m->key.data, m->imported, &patience)
-                               : fastkey_rsa_generate(m->bits, m->e, &patience, m->key.data);
+                               ? mech_rsa_validate(m->bits, m->key.data, m->imported, &progress)
+                               : fastkey_rsa_generate(m->bits, m->e, &progress, m->key.data);
         ERR_clear_error();
         pthread_mutex_lock(&m->lock);
         m->error = e;

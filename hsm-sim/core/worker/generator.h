@@ -16,8 +16,7 @@ struct worker_generator;
 
 /* Starts the thread with all signals blocked. Call it before the sandbox is sealed. */
 enum err worker_generator_open(const struct clock *clock, struct worker_generator **out) MUST_USE;
-void worker_generator_close(
-    struct worker_generator *m); /* aborts and wipes; accepts NULL */
+void worker_generator_close(struct worker_generator *m); /* aborts and wipes; accepts NULL */
 /* Returns a descriptor that is readable from a key's completion until worker_generator_forget. */
 int worker_generator_fd(const struct worker_generator *m);
 /* Starts generating a key and returns ERR_BUSY, as do all calls until worker_generator_forget.

@@ -50,11 +50,12 @@ static uint64_t wait_of(unsigned failures)
     return doubled > 2 ? LIMIT_GUESS_WAIT_MS : (uint64_t)LIMIT_GUESS_FIRST_MS << doubled;
 }
 
-static unsigned remembered(const struct guesses *g, uint64_t now)
+static unsigned decayed_count(const struct guesses *g, uint64_t now)
 {
-    const uint64_t past = now - g->last_ms, forgotten = past / LIMIT_GUESS_WAIT_MS;
-    return past > LIMIT_GUESS_FORGET_MS || forgotten >= g->count ? 0
-                                                                 : g->count - (unsigned)forgotten;
+    const uint64_t elapsed = now - g->last_ms, forgotten = elapsed / LIMIT_GUESS_WAIT_MS;
+    return elapsed > LIMIT_GUESS_FORGET_MS || forgotten >= g->count
+               ? 0
+               : g->count - (unsigned)forgotten;
 }
 
 enum err worker_guess_may(const struct key_use *u)
@@ -68,7 +69,7 @@ enum err worker_guess_failed(const struct key_use *u, enum err e)
     const uint64_t now = clock_mono_ms(u->worker->clock);
     struct guesses *g = take_guesses(u, now);
     char hex[2 * ID_SIZE + 1];
-    g->count = remembered(g, now);
+    g->count = decayed_count(g, now);
     g->last_ms = now;
     if (++g->count >= LIMIT_GUESSES) {
         g->wait_until_ms = now + wait_of(g->count);

@@ -102,7 +102,7 @@ static enum err inherit_rule(const struct inheritance *x, struct buf *attributes
         struct approval_rule rule;
         const uint8_t *id = rule.target.object_id;
         TRY(approval_rule_next(&list, &rule));
-        if (approval_names(id) && rule.key_name[0] == '\0' &&
+        if (approval_id_is_set(id) && rule.key_name[0] == '\0' &&
             (blob_id_order(id, source.inherited) == 0 || is_version(&x->state, id))) {
             return template_put(attributes, CKA_RINGKEEP_GUARD, bytes_of(id, ID_SIZE));
         }

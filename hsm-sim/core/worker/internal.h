@@ -55,7 +55,7 @@ struct worker_audit {
     bool noted;               /* the request needs no further record if it succeeds */
     bool holds;               /* the key manager knows that uses may be pending */
     bool defers; /* key management events wait for worker_uses_flush, and so do their replies */
-    bool owes;   /* a key management event is waiting for that flush */
+    bool flush_needed; /* a key management event is waiting for that flush */
 };
 
 /* A request of the current multi-buffer batch (multibuf.c). */
@@ -84,11 +84,11 @@ struct worker {
     uint64_t log_s;            /* the second for which log_lines counts refusals */
     unsigned log_lines;
     const struct core_request *request; /* set while the request's handler runs */
-    uint64_t approval;   /* approval draft that the request must spend, or 0 */
-    uint64_t denial;     /* policy_denial() of the current request, or 0 */
-    struct secret plain; /* LIMIT_BLOB: sections of the blob in use */
-    struct secret material; /* a key being made or imported */
-    struct secret scratch;  /* LIMIT_KEYMGR_FRAME: key manager replies; a key being unwrapped */
+    uint64_t approval;                  /* approval draft that the request must spend, or 0 */
+    uint64_t denial;                    /* policy_denial() of the current request, or 0 */
+    struct secret plain;                /* LIMIT_BLOB: sections of the blob in use */
+    struct secret material;             /* a key being made or imported */
+    struct secret scratch; /* LIMIT_KEYMGR_FRAME: key manager replies; a key being unwrapped */
     /* A container body being packed or unpacked; LIMIT_BLOB bytes. */
     struct secret container;
     struct worker_batched batched[MULTIBUF_WIDTH];
@@ -139,7 +139,8 @@ enum err worker_may_make(const struct session_keys *keys) MUST_USE;
 /* Returns a handle's cached keys, or NULL. */
 struct session_keys *worker_keys_known(struct worker *w, uint64_t handle);
 
-/* hsm-sim/core/worker/uses.c: audits the request. Call once per reply; an error replaces a success. */
+/* hsm-sim/core/worker/uses.c: audits the request. Call once per reply; an error replaces a success.
+ */
 enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e) MUST_USE;
 /* Writes one audit record for each id, for a handler that succeeds with several objects. */
 enum err worker_uses_note_each(struct worker *w,
@@ -246,12 +247,12 @@ struct key_act {
     struct bytes authorization;   /* 16 bytes from the key manager, or empty */
     const struct key_info *other; /* the key being wrapped, unwrapped or derived, or NULL */
 };
-/* hsm-sim/core/worker/use.c: checks the key's class, usage, mechanisms, the policies and the per-key
- * authorization. A single-use authorization is consumed. */
+/* hsm-sim/core/worker/use.c: checks the key's class, usage, mechanisms, the policies and the
+ * per-key authorization. A single-use authorization is consumed. */
 enum err key_use_check(struct key_use *u, const struct key_act *act) MUST_USE;
 /* Like key_use_check, but without the authorization, as at the start of a multi-part operation. */
 enum err key_use_rules(struct key_use *u, const struct key_act *act) MUST_USE;
-bool key_use_takes(const struct key_info *k, uint64_t mechanism);
+bool key_allows_mechanism(const struct key_info *k, uint64_t mechanism);
 /* Fills in the key, mechanism and parameter of a call to mech_run. */
 void key_use_call(const struct key_use *u, const struct key_act *act, struct mech_call *call);
 
@@ -262,7 +263,8 @@ enum err worker_part_resume(const struct key_use *u,
                             struct bytes continuation,
                             struct mech_call *call) MUST_USE;
 
-/* hsm-sim/core/worker/auth.c: checks a use's authorization. ERR_KEY_AUTH, ERR_KEY_AUTH_ELSEWHERE. */
+/* hsm-sim/core/worker/auth.c: checks a use's authorization. ERR_KEY_AUTH, ERR_KEY_AUTH_ELSEWHERE.
+ */
 enum err worker_auth_use(struct key_use *u, struct bytes authorization) MUST_USE;
 /* Requires the owner's authorization to change or destroy an assigned key. */
 enum err worker_auth_owner(struct key_use *u, struct bytes authorization) MUST_USE;

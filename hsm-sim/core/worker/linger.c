@@ -30,10 +30,10 @@ bool linger_begin(struct lingering *l, uint64_t now_ns)
  * once. Each such loss suspends spinning, for longer if it recurs. */
 bool linger_on(struct lingering *l, uint64_t now_ns)
 {
-    const uint64_t waited = now_ns - l->idle_ns, most = UINT64_C(1000000) * LIMIT_RING_WAIT_MS;
+    const uint64_t waited = now_ns - l->idle_ns, max_ns = UINT64_C(1000000) * LIMIT_RING_WAIT_MS;
     if (waited >= SLICE_NS) {
         const uint64_t times = l->idle_ns - l->crowded_ns < QUIET_NS ? CROWDED_TIMES : 1;
-        l->crowded_ns = now_ns + times * (waited < most ? waited : most);
+        l->crowded_ns = now_ns + times * (waited < max_ns ? waited : max_ns);
     }
     return waited < LINGER_NS;
 }

@@ -40,7 +40,7 @@ struct pending {
 };
 
 /* A request that is parked until the generator thread has finished its RSA key. */
-struct kept {
+struct parked {
     unsigned slot;
     size_t size;           /* 0 if no request is parked */
     struct secret request; /* the encoded request; LIMIT_RING_LARGE bytes */
@@ -53,9 +53,9 @@ struct worker_loop {
     int keymgr; /* socket to the key manager; owned */
     struct worker *worker;
     struct worker_generator *generator;
-    struct kept kept;
-    struct multibuf *multibuf; /* NULL if batching is unavailable */
-    uint64_t alone_until_ns;   /* no batching until then, after a worker's crash */
+    struct parked parked;
+    struct multibuf *multibuf;   /* NULL if batching is unavailable */
+    uint64_t unbatched_until_ns; /* no batching until then, after a worker's crash */
     struct gather *gather;
     struct module_pool *modules;
     uint64_t modules_due_ns; /* when modules next run while the ring is busy */
@@ -259,28 +259,28 @@ static enum err loop_ask(void *impl,
 
 static void relay(struct worker_loop *l, unsigned slot, const struct core_request *request)
 {
-    struct pending *free_one = NULL;
+    struct pending *entry = NULL;
     enum err e;
-    for (unsigned i = 0; i < PENDING && free_one == NULL; i++) {
-        free_one = l->pending[i].used ? NULL : &l->pending[i];
+    for (unsigned i = 0; i < PENDING && entry == NULL; i++) {
+        entry = l->pending[i].used ? NULL : &l->pending[i];
     }
-    if (free_one == NULL) {
+    if (entry == NULL) {
         reply_error(l, slot, ERR_BUSY);
         return;
     }
-    free_one->slot = slot;
-    free_one->sequence = next_sequence(l);
-    free_one->deadline_ms = clock_mono_ms(l->clock) + RELAY_MS;
-    e = send_frame(l, free_one->sequence, request->exchange != NULL ? CORE_FRAME_INTERNAL : 0,
+    entry->slot = slot;
+    entry->sequence = next_sequence(l);
+    entry->deadline_ms = clock_mono_ms(l->clock) + RELAY_MS;
+    e = send_frame(l, entry->sequence, request->exchange != NULL ? CORE_FRAME_INTERNAL : 0,
                    request);
     if (e != ERR_OK) {
         reply_error(l, slot, e);
         return;
     }
     if (request->exchange != NULL) {
-        free_one->exchange = *request->exchange;
+        entry->exchange = *request->exchange;
     }
-    free_one->used = true;
+    entry->used = true;
     ring_mark(l->ring, slot, RING_SET_ASIDE);
     l->pending_count++;
 }
@@ -332,26 +332,26 @@ static void defer(struct worker_loop *l)
     ring_defer(l->ring);
 }
 
-static void kick_in_time(struct worker_loop *l)
+static void kick_if_due(struct worker_loop *l)
 {
     const unsigned deferred = ring_deferred(l->ring);
-    const uint64_t most_us = deferred >= LIMIT_RING_DEFERRED ? LIMIT_RING_DEFER_US
-                                                             : UINT64_C(1000) * LIMIT_RING_DEFER_MS;
-    if (deferred > 0 && l->began_ns - l->deferred_ns >= 1000 * most_us) {
+    const uint64_t max_us = deferred >= LIMIT_RING_DEFERRED ? LIMIT_RING_DEFER_US
+                                                            : UINT64_C(1000) * LIMIT_RING_DEFER_MS;
+    if (deferred > 0 && l->began_ns - l->deferred_ns >= 1000 * max_us) {
         ring_kick(l->ring);
     }
 }
 
 /* Parks a request until its key has been generated or validated. */
-static void keep(struct worker_loop *l, unsigned slot, const struct core_request *request)
+static void park(struct worker_loop *l, unsigned slot, const struct core_request *request)
 {
-    assert(l->kept.size == 0 && core_request_size(request) <= l->kept.request.size);
-    core_request_encode(request, l->kept.request.data);
+    assert(l->parked.size == 0 && core_request_size(request) <= l->parked.request.size);
+    core_request_encode(request, l->parked.request.data);
     if (request->exchange != NULL) {
-        l->kept.exchange = *request->exchange;
+        l->parked.exchange = *request->exchange;
     }
-    l->kept.slot = slot;
-    l->kept.size = core_request_size(request);
+    l->parked.slot = slot;
+    l->parked.size = core_request_size(request);
     ring_mark(l->ring, slot, RING_SET_ASIDE);
 }
 
@@ -361,11 +361,11 @@ static void work(struct worker_loop *l, unsigned slot, const struct core_request
     struct core_reply reply;
     uint8_t *at = l->reply.data;
     size_t size;
-    ring_mark(l->ring, slot, RING_UNDER_WORK);
+    ring_mark(l->ring, slot, RING_EXECUTING);
     worker_answer(l->worker, request, at + CORE_REPLY_HEAD, l->reply.size - CORE_REPLY_HEAD,
                   &reply);
     if (worker_generator_began(l->generator)) {
-        keep(l, slot, request);
+        park(l, slot, request);
         return;
     }
     if (worker_multibuf_waits(l->worker) || module_pool_took(l->modules, slot)) {
@@ -385,21 +385,21 @@ static void work(struct worker_loop *l, unsigned slot, const struct core_request
 }
 
 /* Reruns the parked request once its key is ready, with all checks: the login may have ended. */
-static void answer_kept(struct worker_loop *l)
+static void resume_parked(struct worker_loop *l)
 {
     struct core_request request;
-    if (l->kept.size == 0 || !worker_generator_done(l->generator)) {
+    if (l->parked.size == 0 || !worker_generator_done(l->generator)) {
         return;
     }
-    const struct bytes frame = bytes_of(l->kept.request.data, l->kept.size);
+    const struct bytes frame = bytes_of(l->parked.request.data, l->parked.size);
     const enum err e = core_request_decode(frame, &request);
     assert(e == ERR_OK); /* this worker encoded it */
-    l->kept.size = 0;
+    l->parked.size = 0;
     worker_generator_claim(l->generator);
-    request.exchange = l->kept.exchange.head.sequence != 0 ? &l->kept.exchange : NULL;
-    work(l, l->kept.slot, &request);
-    bytes_wipe(&l->kept.exchange, sizeof l->kept.exchange);
-    bytes_wipe(l->kept.request.data, frame.size);
+    request.exchange = l->parked.exchange.head.sequence != 0 ? &l->parked.exchange : NULL;
+    work(l, l->parked.slot, &request);
+    bytes_wipe(&l->parked.exchange, sizeof l->parked.exchange);
+    bytes_wipe(l->parked.request.data, frame.size);
     worker_generator_forget(l->generator);
 }
 
@@ -424,7 +424,7 @@ static bool handle(struct worker_loop *l, const struct held *h)
     } else if (is_short(request)) {
         defer(l);
         work(l, h->slot, request);
-        kick_in_time(l);
+        kick_if_due(l);
     } else {
         ring_kick(l->ring);
         work(l, h->slot, request);
@@ -433,7 +433,7 @@ static bool handle(struct worker_loop *l, const struct held *h)
 }
 
 /* Computes the batch, and divides its cost equally among its requests. */
-static void compute_together(struct worker_loop *l, unsigned count)
+static void compute_batch(struct worker_loop *l, unsigned count)
 {
     if (count > 0) {
         worker_multibuf_compute(l->worker);
@@ -442,9 +442,9 @@ static void compute_together(struct worker_loop *l, unsigned count)
 }
 
 /* Runs each request up to its arithmetic, computes the batch, and reruns each with its result. */
-static void handle_together(struct worker_loop *l,
-                            struct held *const held[MULTIBUF_WIDTH],
-                            unsigned count)
+static void handle_batch(struct worker_loop *l,
+                         struct held *const held[MULTIBUF_WIDTH],
+                         unsigned count)
 {
     bool waits[MULTIBUF_WIDTH];
     unsigned waiting = 0;
@@ -455,7 +455,7 @@ static void handle_together(struct worker_loop *l,
         waits[i] = worker_multibuf_waits(l->worker);
         waiting += waits[i] ? 1 : 0;
     }
-    compute_together(l, waiting);
+    compute_batch(l, waiting);
     for (unsigned i = 0; i < count; i++) {
         worker_multibuf_resume(l->worker, i);
         if (waits[i]) {
@@ -464,11 +464,11 @@ static void handle_together(struct worker_loop *l,
         worker_multibuf_end(l->worker);
     }
     l->share_ns = 0;
-    kick_in_time(l);
+    kick_if_due(l);
 }
 
 /* Delivers any replies to relayed operations, without waiting. */
-static enum err glance_at_keymgr(struct worker_loop *l)
+static enum err poll_keymgr(struct worker_loop *l)
 {
     struct bytes ignored;
     enum err e = l->pending_count > 0 ? drain_keymgr(l, 0, &ignored) : ERR_OK;
@@ -503,11 +503,11 @@ enum err worker_loop_use_modules(struct worker_loop *l, int launcher)
 /* Runs modules for one round, using at most half of a busy worker's time. True if work remains. */
 static bool serve_modules(struct worker_loop *l)
 {
-    const uint64_t least_ns = UINT64_C(1000) * LIMIT_MODULE_PAUSE_US;
+    const uint64_t min_ns = UINT64_C(1000) * LIMIT_MODULE_PAUSE_US;
     const bool more = module_pool_step(l->modules);
     const uint64_t took_ns = lap(l);
-    l->modules_due_ns = l->began_ns + (took_ns > least_ns ? took_ns : least_ns);
-    kick_in_time(l);
+    l->modules_due_ns = l->began_ns + (took_ns > min_ns ? took_ns : min_ns);
+    kick_if_due(l);
     return more;
 }
 
@@ -516,13 +516,13 @@ static enum err take_all(struct worker_loop *l)
     while (!atomic_load(&l->stop)) {
         struct held *held[MULTIBUF_WIDTH];
         bool good = true;
-        const bool alone = l->multibuf == NULL || l->began_ns < l->alone_until_ns;
-        gather_ahead(l->gather, alone ? 1 : GATHER_MOST);
+        const bool unbatched = l->multibuf == NULL || l->began_ns < l->unbatched_until_ns;
+        gather_ahead(l->gather, unbatched ? 1 : GATHER_MAX);
         TRY(gather_fill(l->gather, l->ring));
         const unsigned count = gather_next(l->gather, held);
         linger_count(&l->linger, count, l->began_ns);
         if (count > 1) {
-            handle_together(l, held, count);
+            handle_batch(l, held, count);
         } else {
             good = handle(l, held[0]);
         }
@@ -530,7 +530,7 @@ static enum err take_all(struct worker_loop *l)
         if (!good) {
             return ERR_PROTOCOL;
         }
-        TRY(glance_at_keymgr(l));
+        TRY(poll_keymgr(l));
         if (!module_pool_has_calls(l->modules)) {
             l->modules_due_ns = 0;
         } else if (l->modules_due_ns == 0) { /* let the first batch fill */
@@ -538,7 +538,7 @@ static enum err take_all(struct worker_loop *l)
         } else if (l->began_ns >= l->modules_due_ns) {
             (void)serve_modules(l);
         }
-        answer_kept(l);
+        resume_parked(l);
         worker_tick(l->worker, l->began_ns);
     }
     return ERR_NOTFOUND;
@@ -568,7 +568,7 @@ static void stay_awake(struct worker_loop *l)
 }
 
 /* Sleeps until there is work or a timeout. True if the key manager may have sent something. */
-static bool sleep_a_while(struct worker_loop *l)
+static bool wait_for_work(struct worker_loop *l)
 {
     struct pollfd p[OWN_FDS + LIMIT_MODULE_PROCESSES] = {
         { .fd = ring_wake_fd(l->ring), .events = POLLIN },
@@ -600,7 +600,7 @@ int worker_loop_run(struct worker_loop *l)
     ring_report_multibuf(l->ring, l->multibuf != NULL ? MULTIBUF_WIDTH : 1);
     (void)lap(l);
     if (ring_follows_crash(l->ring)) {
-        l->alone_until_ns = l->began_ns + UINT64_C(1000000) * LIMIT_QUARANTINE_MS;
+        l->unbatched_until_ns = l->began_ns + UINT64_C(1000000) * LIMIT_QUARANTINE_MS;
     }
     while (!atomic_load(&l->stop)) {
         struct bytes ignored;
@@ -608,12 +608,12 @@ int worker_loop_run(struct worker_loop *l)
             return HSM_RESTART;
         }
         stay_awake(l);
-        const bool read_only = sleep_a_while(l);
-        if ((read_only && drain_keymgr(l, 0, &ignored) != ERR_NOTFOUND) || l->keymgr_gone) {
+        const bool keymgr_readable = wait_for_work(l);
+        if ((keymgr_readable && drain_keymgr(l, 0, &ignored) != ERR_NOTFOUND) || l->keymgr_gone) {
             return HSM_RESTART;
         }
         (void)lap(l); /* idle time is not charged to a request */
-        answer_kept(l);
+        resume_parked(l);
         worker_tick(l->worker, l->began_ns);
         expire_pending(l);
     }
@@ -634,7 +634,7 @@ static enum err open_parts(struct worker_loop *l, const struct clock *clock, con
     TRY(gather_open(&l->gather));
     TRY(secret_alloc(&l->reply, LIMIT_RING_LARGE));
     TRY(secret_alloc(&l->frame, LIMIT_KEYMGR_FRAME));
-    TRY(secret_alloc(&l->kept.request, LIMIT_RING_LARGE));
+    TRY(secret_alloc(&l->parked.request, LIMIT_RING_LARGE));
     TRY(crypt_init());
     TRY(crypt_random(&l->sequence, sizeof l->sequence));
     TRY(worker_generator_open(clock, &l->generator));
@@ -683,6 +683,6 @@ void worker_loop_close(struct worker_loop *l)
     close(l->keymgr);
     secret_drop(&l->reply);
     secret_drop(&l->frame);
-    secret_drop(&l->kept.request);
+    secret_drop(&l->parked.request);
     free(l);
 }

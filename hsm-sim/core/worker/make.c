@@ -70,7 +70,7 @@ bool worker_not_approved(const struct session_keys *keys, const struct object *o
 static enum err may_make(struct worker *w, const struct session_keys *keys, const struct object *o)
 {
     struct key_info info;
-    const struct worker_asked asked = {
+    const struct worker_policy_query asked = {
         .act = WORKER_MAKE,
         .mechanism = o->mechanism == OBJECT_NO_MECHANISM ? WORKER_NO_MECHANISM : o->mechanism,
         .not_approved = worker_not_approved(keys, o),
@@ -107,9 +107,9 @@ static enum err curve_for(const struct object *o, unsigned *curve)
 static const struct {
     uint64_t mechanism;
     uint16_t type;
-    uint64_t least, most, step;
+    uint64_t min, max, step;
 } secrets[] = {
-#define SECRET(name, type, least, most, step, ...) { name, type, least, most, step },
+#define SECRET(name, type, min, max, step, ...) { name, type, min, max, step },
 #include "proto/table/mechanism.def"
 };
 #define SECRETS (sizeof secrets / sizeof secrets[0])
@@ -118,8 +118,8 @@ enum err worker_secret_size(uint64_t type, uint64_t size)
 {
     for (size_t i = 0; i < SECRETS; i++) {
         if (type <= UINT16_MAX && secrets[i].type == mech_key_family((unsigned)type)) {
-            bool fits = size >= secrets[i].least && size <= secrets[i].most &&
-                        (size - secrets[i].least) % secrets[i].step == 0;
+            bool fits = size >= secrets[i].min && size <= secrets[i].max &&
+                        (size - secrets[i].min) % secrets[i].step == 0;
             return fits ? ERR_OK : ERR_KEY_SIZE;
         }
     }
@@ -183,9 +183,9 @@ enum err worker_generate_key(struct worker *w, const struct core_request *r, str
 
 struct pair {
     struct object public, private;
-    unsigned bits;         /* key size, curve or parameter set */
-    struct bytes material; /* the private key, in w->material */
-    struct bytes shown;    /* the public key, in w->material */
+    unsigned bits;                /* key size, curve or parameter set */
+    struct bytes material;        /* the private key, in w->material */
+    struct bytes public_material; /* the public key, in w->material */
 };
 static void pair_drop(struct pair *p)
 {
@@ -222,17 +222,17 @@ static bool is_in_time(void *arg)
 }
 
 /* Generates an RSA key. A large one goes to the generator thread, if the worker has one. */
-static enum err rsa_numbers(struct worker *w, unsigned bits, uint64_t e, uint8_t *out)
+static enum err generate_rsa(struct worker *w, unsigned bits, uint64_t e, uint8_t *out)
 {
     struct deadline d = { w->clock, clock_mono_ms(w->clock) + LIMIT_KEYGEN_MS };
-    const struct fastkey_patience patience = { is_in_time, &d };
+    const struct fastkey_progress progress = { is_in_time, &d };
     return w->generator != NULL && bits > LIMIT_KEYGEN_SHORT_BITS
                ? worker_generator_rsa(w->generator, bits, e, out)
-               : fastkey_rsa_generate(bits, e, &patience, out);
+               : fastkey_rsa_generate(bits, e, &progress, out);
 }
 
 /* Returns the size of an RSA private key's material for a modulus of k bytes. */
-static size_t rsa_material(size_t k)
+static size_t rsa_material_size(size_t k)
 {
     return 2 * k + 8 + 5 * ((k + 1) / 2);
 }
@@ -249,11 +249,11 @@ static enum err make_rsa(struct worker *w, struct pair *p)
         return ERR_KEY_SIZE;
     }
     TRY(exponent_of(p->public.template, &e));
-    TRY(rsa_numbers(w, (unsigned)bits, e, at));
+    TRY(generate_rsa(w, (unsigned)bits, e, at));
     p->bits = (unsigned)bits;
     k = (p->bits + 7u) / 8u;
-    p->material = bytes_of(at, rsa_material(k));
-    p->shown = bytes_of(at, k + 8);
+    p->material = bytes_of(at, rsa_material_size(k));
+    p->public_material = bytes_of(at, k + 8);
     TRY(object_put_rsa(&p->public, bytes_of(at, k), bytes_of(at + k, 8)));
     return object_put_rsa(&p->private, bytes_of(at, k), bytes_of(at + k, 8));
 }
@@ -272,9 +272,9 @@ static enum err make_ec(struct worker *w, struct pair *p)
                                         : fastkey_ecx_generate(w->mech.ecx, p->bits, at));
     n = seal_curve_private_size(p->bits);
     p->material = bytes_of(at, n + seal_curve_public_size(p->bits));
-    p->shown = bytes_of(at + n, p->material.size - n);
-    TRY(object_put_ec(&p->public, p->bits, p->shown));
-    return object_put_ec(&p->private, p->bits, p->shown);
+    p->public_material = bytes_of(at + n, p->material.size - n);
+    TRY(object_put_ec(&p->public, p->bits, p->public_material));
+    return object_put_ec(&p->private, p->bits, p->public_material);
 }
 
 static enum err make_pqc(struct worker *w, struct pair *p)
@@ -284,10 +284,10 @@ static enum err make_pqc(struct worker *w, struct pair *p)
     TRY(object_set_of(p->public.template, p->public.type, &set));
     p->bits = set->number;
     p->material = bytes_of(at, set->private_size);
-    p->shown = bytes_of(at + set->private_size, set->public_size);
+    p->public_material = bytes_of(at + set->private_size, set->public_size);
     TRY(fastkey_pqc_generate(w->mech.pqc, set, at, at + set->private_size));
-    TRY(object_put_pqc(&p->public, p->bits, p->shown));
-    return object_put_pqc(&p->private, p->bits, p->shown);
+    TRY(object_put_pqc(&p->public, p->bits, p->public_material));
+    return object_put_pqc(&p->private, p->bits, p->public_material);
 }
 
 static const struct {
@@ -348,7 +348,7 @@ static enum err seal_public(const struct session_keys *keys, const struct pair *
         return ERR_OK;
     }
     object_info(&p->public, p->bits, &info);
-    info.material = p->shown;
+    info.material = p->public_material;
     return worker_seal(&keys->ring, &p->public, keys->session_info.family, &info, a);
 }
 
@@ -384,12 +384,12 @@ enum err worker_generate_pair(struct worker *w, const struct core_request *r, st
 static enum err create_value(struct worker *w, struct object *o)
 {
     struct bytes value = { 0 };
-    bool there = template_get(o->template, CKA_VALUE, &value) == ERR_OK;
+    bool present = template_get(o->template, CKA_VALUE, &value) == ERR_OK;
     (void)w;
     if (o->class == SEAL_CLASS_CERTIFICATE && value.size == 0) {
         return ERR_TEMPLATE;
     }
-    return there ? template_put(&o->a, CKA_VALUE, value) : ERR_OK;
+    return present ? template_put(&o->a, CKA_VALUE, value) : ERR_OK;
 }
 
 static enum err create_rsa(struct worker *w, struct object *o)
@@ -515,7 +515,7 @@ static unsigned bits_of(const uint8_t *at, size_t size)
 static enum err import_rsa(struct worker *w, struct imported *i)
 {
     size_t k = FASTKEY_RSA_MIN / 8u;
-    while (k <= FASTKEY_RSA_BYTES && i->material.size != rsa_material(k)) {
+    while (k <= FASTKEY_RSA_BYTES && i->material.size != rsa_material_size(k)) {
         k++;
     }
     if (k > FASTKEY_RSA_BYTES) {
@@ -692,7 +692,7 @@ enum err worker_make_from(
 }
 
 /* Reads the template's class and, for a key, its type. */
-static enum err kind_asked(struct bytes template, uint64_t *class, uint64_t *type)
+static enum err read_class_and_type(struct bytes template, uint64_t *class, uint64_t *type)
 {
     *type = SEAL_KEY_NONE;
     TRY(object_class_of(template, class));
@@ -702,7 +702,7 @@ static enum err kind_asked(struct bytes template, uint64_t *class, uint64_t *typ
 enum err worker_make_kind(struct object *o)
 {
     uint64_t class = 0, type = 0;
-    TRY(kind_asked(o->template, &class, &type));
+    TRY(read_class_and_type(o->template, &class, &type));
     if (import_row(class, type) == IMPORTS) {
         return ERR_TEMPLATE;
     }
@@ -764,7 +764,7 @@ enum err worker_make_public(struct worker *w,
 {
     uint64_t class = 0, type = 0;
     unsigned row = 0;
-    TRY(kind_asked(o->template, &class, &type));
+    TRY(read_class_and_type(o->template, &class, &type));
     while (row < CREATES && (creates[row].class != class || creates[row].type != type)) {
         row++;
     }

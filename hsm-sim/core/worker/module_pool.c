@@ -225,7 +225,7 @@ static void dispatch(struct module_pool *pool, uint64_t now_ms)
 
 static void keep_result(struct module_call *c, struct bytes encoded)
 {
-    const enum err e = buf_append(&c->kept, encoded, MODULE_MESSAGE_MOST);
+    const enum err e = buf_append(&c->kept, encoded, MODULE_MESSAGE_MAX);
     struct bytes copy = buf_bytes(&c->kept);
     if (e != ERR_OK || !module_message_next(&copy, &c->result)) {
         c->error = ERR_NOMEM;
@@ -279,7 +279,7 @@ static bool take_packet(struct module_pool *pool, struct module_process *p, stru
     return true;
 }
 
-static void watch(struct module_pool *pool, struct module_process *p, uint64_t now_ms)
+static void poll_process(struct module_pool *pool, struct module_process *p, uint64_t now_ms)
 {
     struct bytes packet;
     if (TAILQ_EMPTY(&p->batch)) {
@@ -303,7 +303,7 @@ bool module_pool_step(struct module_pool *pool)
     }
     const uint64_t now_ms = clock_mono_ms(pool->worker->clock);
     for (unsigned i = 0; i < VALIDATOR; i++) {
-        watch(pool, &pool->process[i], now_ms);
+        poll_process(pool, &pool->process[i], now_ms);
     }
     dispatch(pool, now_ms);
     module_calls_finish(pool);

@@ -40,7 +40,7 @@ static enum err resume(struct worker *w,
 {
     STATE_SCOPED state = { { 0 } };
     enum err e = worker_keys_resume(keys, wanted, sealed, state.bytes);
-    e = e == ERR_OK ? fastkey_digest_put(w->mech.digest, digest_size, state.bytes) : e;
+    e = e == ERR_OK ? fastkey_digest_import(w->mech.digest, digest_size, state.bytes) : e;
     return e == ERR_OK ? ERR_OK : ERR_CONTINUATION;
 }
 
@@ -63,7 +63,7 @@ static enum err seal(struct worker *w,
                      struct answer *a)
 {
     STATE_SCOPED state = { { 0 } };
-    fastkey_digest_take(w->mech.digest, state.bytes);
+    fastkey_digest_export(w->mech.digest, state.bytes);
     return seal_state(keys, c, &state, a);
 }
 
@@ -181,11 +181,11 @@ static enum err begin(struct worker *w,
 }
 
 /* Resumes the hash without opening the key. The last call checks the continuation's object id. */
-static enum err go_on(struct worker *w,
-                      const struct core_request *r,
-                      const struct session_keys *keys,
-                      const struct mech_row *row,
-                      struct continuation *c)
+static enum err continue_hash(struct worker *w,
+                              const struct core_request *r,
+                              const struct session_keys *keys,
+                              const struct mech_row *row,
+                              struct continuation *c)
 {
     struct continuation named;
     if (r->section[CORE_IN(PART, blob)].size != 0 ||
@@ -213,7 +213,7 @@ enum err worker_part(struct worker *w, const struct core_request *r, struct answ
     TRY(worker_keys_get(w, r->handle, &keys));
     bind(keys, (unsigned)r->number, r->mechanism, &c);
     TRY(r->section[CORE_IN(PART, continuation)].size == 0 ? begin(w, r, row, &c)
-                                                          : go_on(w, r, keys, row, &c));
+                                                          : continue_hash(w, r, keys, row, &c));
     TRY(fastkey_digest_add(w->mech.digest, r->section[CORE_IN(PART, data)]));
     return seal(w, keys, &c, a);
 }
@@ -223,22 +223,22 @@ enum err worker_part(struct worker *w, const struct core_request *r, struct answ
 /* Only secret keys may be digested, and never wrapping keys, which are limited to wrapping. */
 static enum err may_digest(struct key_use *u, const struct core_request *r)
 {
-    const struct worker_asked asked = { .act = WORKER_DIGEST,
-                                        .mechanism = r->mechanism,
-                                        .key = u->info };
+    const struct worker_policy_query asked = { .act = WORKER_DIGEST,
+                                               .mechanism = r->mechanism,
+                                               .key = u->info };
     TRY(worker_policy_check(u->keys->session_info.policies, &asked,
                             worker_now_s(u->worker, u->keys), &u->worker->denial));
     if (u->info->class != SEAL_CLASS_SECRET || (u->info->usage & (SEAL_WRAP | SEAL_UNWRAP)) != 0) {
         return ERR_KEY_INDIGESTIBLE;
     }
-    if (!key_use_takes(u->info, r->mechanism)) {
+    if (!key_allows_mechanism(u->info, r->mechanism)) {
         return ERR_MECHANISM;
     }
     return worker_auth_use(u, r->section[CORE_IN(DIGEST, authorization)]);
 }
 
 /* Hashes everything in one call, for hashes such as SHA-3 whose state cannot be exported. */
-static enum err whole(
+static enum err digest_one_shot(
     struct worker *w, unsigned hash, struct bytes data, struct bytes key, struct answer *a)
 {
     EVP_MD_CTX *ctx = w->mech.md_ctx;
@@ -255,12 +255,12 @@ static enum err whole(
     return ERR_OK;
 }
 
-static enum err in_parts(struct worker *w,
-                         const struct core_request *r,
-                         const struct session_keys *keys,
-                         unsigned hash,
-                         struct bytes key,
-                         struct answer *a)
+static enum err digest_part(struct worker *w,
+                            const struct core_request *r,
+                            const struct session_keys *keys,
+                            unsigned hash,
+                            struct bytes key,
+                            struct answer *a)
 {
     struct fastkey_digest *d = w->mech.digest;
     const size_t size = hash_row(hash)->size;
@@ -298,9 +298,10 @@ enum err worker_digest(struct worker *w, const struct core_request *r, struct an
         key = use.info->material;
     }
     if (hash_continues(hash)) {
-        return in_parts(w, r, keys, hash, key, a);
+        return digest_part(w, r, keys, hash, key, a);
     }
     const bool once =
         r->number == WORKER_DIGEST_END && r->section[CORE_IN(DIGEST, continuation)].size == 0;
-    return once ? whole(w, hash, r->section[CORE_IN(DIGEST, data)], key, a) : ERR_MECHANISM;
+    return once ? digest_one_shot(w, hash, r->section[CORE_IN(DIGEST, data)], key, a)
+                : ERR_MECHANISM;
 }

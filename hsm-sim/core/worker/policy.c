@@ -24,26 +24,26 @@ static bool is_key(const struct key_info *k)
     return k != NULL && k->class >= SEAL_CLASS_PUBLIC;
 }
 
-static bool private_other(const struct worker_asked *a, uint64_t now_s)
+static bool private_other(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return of_class(a->other, SEAL_CLASS_PRIVATE);
 }
 
-static bool secret_other(const struct worker_asked *a, uint64_t now_s)
+static bool secret_other(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return of_class(a->other, SEAL_CLASS_SECRET);
 }
 
-static bool any_key(const struct worker_asked *a, uint64_t now_s)
+static bool any_key(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return is_key(a->other);
 }
 
 /* Whether the new key has more than one purpose: signing, encryption, wrapping or derivation. */
-static bool several_purposes(const struct worker_asked *a, uint64_t now_s)
+static bool several_purposes(const struct worker_policy_query *a, uint64_t now_s)
 {
     static const uint32_t purposes[] = {
         SEAL_SIGN | SEAL_SIGN_RECOVER | SEAL_VERIFY | SEAL_VERIFY_RECOVER,
@@ -60,14 +60,14 @@ static bool several_purposes(const struct worker_asked *a, uint64_t now_s)
 }
 
 /* Whether the key in use lacks authorization data. Such a key may be created, but not yet used. */
-static bool without_authorization(const struct worker_asked *a, uint64_t now_s)
+static bool without_authorization(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return a->key != NULL && a->key->class >= SEAL_CLASS_PRIVATE &&
            (a->key->flags & SEAL_PKA_ASSIGNED) == 0;
 }
 
-static bool made_elsewhere(const struct worker_asked *a, uint64_t now_s)
+static bool made_elsewhere(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return a->key != NULL && (a->key->flags & SEAL_LOCAL) == 0;
@@ -82,49 +82,49 @@ static inline bool is_gated(enum policy policy, uint64_t mechanism)
     return found;
 }
 
-static bool raw_rsa(const struct worker_asked *a, uint64_t now_s)
+static bool raw_rsa(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return is_gated(POLICY_RAW_RSA, a->mechanism);
 }
 
-static bool rsa_pkcs(const struct worker_asked *a, uint64_t now_s)
+static bool rsa_pkcs(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return is_gated(POLICY_RSA_PKCS, a->mechanism);
 }
 
-static bool over_sha1(const struct worker_asked *a, uint64_t now_s)
+static bool over_sha1(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return is_gated(POLICY_SHA1_SIGN, a->mechanism);
 }
 
-static bool hashed_elsewhere(const struct worker_asked *a, uint64_t now_s)
+static bool hashed_elsewhere(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return is_gated(POLICY_SIGN_UNCONFIRMED, a->mechanism);
 }
 
-static bool outside_dates(const struct worker_asked *a, uint64_t now_s)
+static bool outside_dates(const struct worker_policy_query *a, uint64_t now_s)
 {
     return a->key != NULL &&
            (now_s < a->key->not_before || (a->key->not_after != 0 && now_s > a->key->not_after));
 }
 
-static bool not_approved(const struct worker_asked *a, uint64_t now_s)
+static bool not_approved(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return a->not_approved;
 }
 
-static bool own_iv(const struct worker_asked *a, uint64_t now_s)
+static bool own_iv(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
     return a->own_iv;
 }
 
-static bool always(const struct worker_asked *a, uint64_t now_s)
+static bool always(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)a;
     (void)now_s;
@@ -138,7 +138,7 @@ static const struct rule {
     enum value { OFF, ON } refuses;
     unsigned acts;
     enum err error;
-    bool (*holds)(const struct worker_asked *asked, uint64_t now_s);
+    bool (*holds)(const struct worker_policy_query *query, uint64_t now_s);
 } rules[] = {
     { POLICY_PRIVATE_WRAP, OFF, ACT(WRAP), ERR_POLICY, private_other },
     { POLICY_PRIVATE_UNWRAP, OFF, ACT(UNWRAP), ERR_POLICY, private_other },
@@ -162,14 +162,14 @@ static const struct rule {
 #define RULES (sizeof rules / sizeof rules[0])
 
 enum err worker_policy_check(uint64_t policies,
-                             const struct worker_asked *asked,
+                             const struct worker_policy_query *query,
                              uint64_t now_s,
                              uint64_t *denial)
 {
     for (size_t i = 0; i < RULES; i++) {
         const struct rule *r = &rules[i];
-        if ((r->acts & 1u << asked->act) != 0 &&
-            policy_on(policies, r->policy) == (r->refuses == ON) && r->holds(asked, now_s)) {
+        if ((r->acts & 1u << query->act) != 0 &&
+            policy_on(policies, r->policy) == (r->refuses == ON) && r->holds(query, now_s)) {
             *denial = policy_denial(POLICY_OF_KEYRING, r->policy);
             return r->error;
         }

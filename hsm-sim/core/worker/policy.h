@@ -26,7 +26,7 @@ enum worker_act {
 };
 #define WORKER_NO_MECHANISM UINT64_MAX
 
-struct worker_asked {
+struct worker_policy_query {
     enum worker_act act;
     uint64_t mechanism;           /* CKM_, or WORKER_NO_MECHANISM */
     bool not_approved;            /* FIPS does not approve this mechanism, act and size */
@@ -37,7 +37,7 @@ struct worker_asked {
 
 /* Checks the action against the session's policy bits. ERR_POLICY, ERR_KEY_DATE. */
 enum err worker_policy_check(uint64_t policies,
-                             const struct worker_asked *asked,
+                             const struct worker_policy_query *query,
                              uint64_t now_s,
                              uint64_t *denial /* set on refusal: policy_denial() */) MUST_USE;
 

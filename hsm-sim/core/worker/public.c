@@ -36,7 +36,7 @@ enum err worker_create_public(struct worker *w, const struct core_request *r, st
     return answer_copy(a, buf_bytes(&o.a));
 }
 
-static bool share(struct bytes a, struct bytes b, uint32_t type)
+static bool same_attribute(struct bytes a, struct bytes b, uint32_t type)
 {
     struct bytes x, y;
     return template_get(a, type, &x) == ERR_OK && template_get(b, type, &y) == ERR_OK &&
@@ -46,9 +46,9 @@ static bool share(struct bytes a, struct bytes b, uint32_t type)
 /* Whether both have the same public key. Post-quantum private keys store none, so never match. */
 static bool is_pair(struct bytes a, struct bytes b)
 {
-    return share(a, b, CKA_KEY_TYPE) &&
-           (share(a, b, CKA_EC_POINT) ||
-            (share(a, b, CKA_MODULUS) && share(a, b, CKA_PUBLIC_EXPONENT)));
+    return same_attribute(a, b, CKA_KEY_TYPE) &&
+           (same_attribute(a, b, CKA_EC_POINT) ||
+            (same_attribute(a, b, CKA_MODULUS) && same_attribute(a, b, CKA_PUBLIC_EXPONENT)));
 }
 
 static enum err compare(struct worker *w, const struct core_request *r, struct bytes own)
@@ -62,7 +62,8 @@ static enum err compare(struct worker *w, const struct core_request *r, struct b
     }
     const struct bytes other = use.opened.a;
     TRY(object_class_of(other, &class));
-    const bool named_alike = share(own, other, CKA_LABEL) || share(own, other, CKA_ID);
+    const bool named_alike =
+        same_attribute(own, other, CKA_LABEL) || same_attribute(own, other, CKA_ID);
     return class >= SEAL_CLASS_PRIVATE && named_alike && !is_pair(own, other) ? ERR_PROHIBITED
                                                                               : ERR_OK;
 }

@@ -105,22 +105,22 @@ static enum err take_section(const struct session_keys *k,
 }
 
 static enum err take_request(const struct session_keys *k,
-                             const struct stc_request *asked,
+                             const struct stc_request *inner,
                              struct core_request *r)
 {
-    if (asked->head.command != r->command) {
+    if (inner->head.command != r->command) {
         return ERR_STC_CHANNEL;
     }
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
         /* The client cannot know the replaced blob, which affects only the audit record's text. */
         const bool is_hint = r->command == CORE_IMPORT && i == CORE_IN(IMPORT, replaced);
-        TRY(is_hint ? ERR_OK : take_section(k, &asked->in, i, &r->section[i]));
+        TRY(is_hint ? ERR_OK : take_section(k, &inner->in, i, &r->section[i]));
     }
     if (r->command != CORE_KEY_AUTH) { /* KEY_AUTH carries the cluster's failure count here */
-        r->mechanism = asked->mechanism;
+        r->mechanism = inner->mechanism;
     }
-    r->number = asked->number;
-    memcpy(r->request_id, asked->request_id, ID_SIZE);
+    r->number = inner->number;
+    memcpy(r->request_id, inner->request_id, ID_SIZE);
     r->sealed = bytes_of(NULL, 0);
     return core_command_fits(core_command_find(r->command), r) ? ERR_OK : ERR_TOO_LARGE;
 }
@@ -137,30 +137,30 @@ enum err worker_stc_open(struct worker *w,
                          struct stc_exchange *x)
 {
     struct session_keys *k = NULL;
-    struct stc_request asked;
+    struct stc_request inner;
     w->origin = r->origin;
     TRY(worker_keys_get(w, r->handle, &k));
     TRY(k->channel.expires != 0 ? check_age(w, k) : ERR_STC_CHANNEL);
     TRY(w->stc.reply.size > 0 ? ERR_OK : secret_alloc(&w->stc.reply, LIMIT_RING_LARGE));
     TRY(aead_key(w->stc.requests, k->channel.keys.request));
     if (stc_request_open(w->stc.requests, frame + (r->sealed.data - frame), r->sealed.size,
-                         &asked) != ERR_OK) {
+                         &inner) != ERR_OK) {
         return close_channel(w, k);
     }
-    const enum err e = take_request(k, &asked, r);
+    const enum err e = take_request(k, &inner, r);
     TRY(e == ERR_STC_CHANNEL ? close_channel(w, k) : e);
-    if (asked.head.sequence > LIMIT_STC_MESSAGES) {
+    if (inner.head.sequence > LIMIT_STC_MESSAGES) {
         return ERR_LOGIN_REQUIRED;
     }
-    if (!stc_window_take(&k->channel.window, asked.head.slot, asked.head.sequence)) {
+    if (!stc_window_take(&k->channel.window, inner.head.slot, inner.head.sequence)) {
         return ERR_STC_CHANNEL;
     }
     /* Approval rules count key uses, so such a keyring's requests must never be replayed. */
     const bool counted = (k->session_info.annex & ANNEX_BIT(ANNEX_APPROVAL)) != 0;
-    TRY(is_replayable(r->command) && !counted ? ERR_OK : spend(w, r->handle, asked.head));
-    x->head = asked.head;
-    x->shown = asked.shown;
-    x->objects = asked.objects;
+    TRY(is_replayable(r->command) && !counted ? ERR_OK : spend(w, r->handle, inner.head));
+    x->head = inner.head;
+    x->shown = inner.shown;
+    x->objects = inner.objects;
     memcpy(x->key, k->channel.keys.reply, sizeof x->key);
     r->exchange = x;
     return ERR_OK;
@@ -218,12 +218,12 @@ static bool is_private_error(unsigned command, enum err e)
 }
 
 /* Gives each section to the daemon (a), or only to the client (inner). */
-static enum err divide(struct worker *w,
-                       const struct stc_exchange *x,
-                       const struct core_reply *reply,
-                       struct answer *a,
-                       struct stc_sections *inner,
-                       uint8_t hash[CORE_SECTIONS][DIGEST_SIZE])
+static enum err split_reply(struct worker *w,
+                            const struct stc_exchange *x,
+                            const struct core_reply *reply,
+                            struct answer *a,
+                            struct stc_sections *inner,
+                            uint8_t hash[CORE_SECTIONS][DIGEST_SIZE])
 {
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
         const struct bytes section = reply->section[i];
@@ -260,7 +260,7 @@ enum err worker_stc_seal(struct worker *w,
                         .at = frame + CORE_REPLY_HEAD,
                         .left = w->stc.reply.size - CORE_REPLY_HEAD };
     TRY(aead_key(w->stc.replies, x->key));
-    TRY(divide(w, x, reply, &a, &inner.out, hash));
+    TRY(split_reply(w, x, reply, &a, &inner.out, hash));
     outer.sealed = bytes_of(a.at, stc_reply_size(&inner));
     if (outer.sealed.size > a.left) {
         return ERR_TOO_LARGE;

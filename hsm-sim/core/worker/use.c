@@ -170,7 +170,8 @@ enum err key_use_open(
     if ((sections & SEAL_K) != 0 && is_faulty(w, header.object_id)) {
         return ERR_FAULT;
     }
-    sections |= worker_approval_applies(u->keys) ? (unsigned)SEAL_A : 0u; /* approvals match labels */
+    sections |=
+        worker_approval_applies(u->keys) ? (unsigned)SEAL_A : 0u; /* approvals match labels */
     sections = header.kind == BLOB_PUBLIC ? (unsigned)SEAL_A : sections;
     e = seal_open(blob, &u->keys->ring, &source, sections, w->plain.data, w->plain.size,
                   &u->opened);
@@ -220,7 +221,7 @@ enum err key_use_open_for(struct key_use *u,
 
 /* -- one operation --------------------------------------------------------------------- */
 
-bool key_use_takes(const struct key_info *k, uint64_t mechanism)
+bool key_allows_mechanism(const struct key_info *k, uint64_t mechanism)
 {
     for (unsigned i = 0; i < k->mech_count; i++) {
         if (k->mech[i] == mechanism) {
@@ -251,7 +252,7 @@ static enum err use_allowed(const struct key_info *k, const struct key_act *act)
     if ((usage_of(k, act) & usage) != usage) {
         return ERR_KEY_USAGE;
     }
-    return key_use_takes(k, act->mechanism) ? ERR_OK : ERR_MECHANISM;
+    return key_allows_mechanism(k, act->mechanism) ? ERR_OK : ERR_MECHANISM;
 }
 
 /* Operations that use only a public key, or a private key's public part, need no authorization. */
@@ -265,8 +266,8 @@ enum err key_use_rules(struct key_use *u, const struct key_act *act)
 {
     const uint64_t policies = u->keys->session_info.policies;
     TRY(use_allowed(u->info, act));
-    const bool own_iv = mech_own_iv(act->row, act->op, act->parameter);
-    const struct worker_asked asked = {
+    const bool own_iv = mech_caller_supplies_iv(act->row, act->op, act->parameter);
+    const struct worker_policy_query asked = {
         .act = operations[act->op].act,
         .mechanism = act->mechanism,
         .own_iv = own_iv,
@@ -318,8 +319,8 @@ static enum err operate(struct worker *w,
         return worker_cipher_stream(w, r, op, a);
     }
     TRY(key_use_open_for(&use, w, r, op));
-    const bool reports = mech_reports_padding(act.row, act.op);
-    TRY(reports ? worker_guess_may(&use) : ERR_OK);
+    const bool is_padding_oracle = mech_reports_padding(act.row, act.op);
+    TRY(is_padding_oracle ? worker_guess_may(&use) : ERR_OK);
     key_use_call(&use, &act, &call);
     TRY(worker_part_resume(&use, &act, r->section[CORE_IN(VERIFY, continuation)], &call));
     TRY(key_use_check(&use, &act));
@@ -328,7 +329,7 @@ static enum err operate(struct worker *w,
     call.out = a->at;
     call.capacity = a->left;
     const enum err e = key_use_run(&use, act.op, &call);
-    TRY(reports && e == ERR_DATA_INVALID ? worker_guess_failed(&use, e) : e);
+    TRY(is_padding_oracle && e == ERR_DATA_INVALID ? worker_guess_failed(&use, e) : e);
     if (act.op != MECH_VERIFY) {
         answer_add(a, call.size);
     }
@@ -373,7 +374,7 @@ enum err worker_open_check(struct worker *w, const struct core_request *r, struc
 
 static enum err may_change(const struct key_use *use, uint64_t now_s)
 {
-    const struct worker_asked asked = {
+    const struct worker_policy_query asked = {
         .act = WORKER_CHANGE,
         .mechanism = WORKER_NO_MECHANISM,
         .other = use->info,

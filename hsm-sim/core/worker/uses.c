@@ -34,10 +34,10 @@ static enum err report(struct worker *w, unsigned how)
 
 static bool is_first(struct worker *w, const struct audit_use *use)
 {
-    const uint64_t sum = audit_first_sum(use);
-    uint64_t *place = &w->audit.first[(sum >> 32) % FIRSTS];
-    const bool first = *place != sum;
-    *place = sum;
+    const uint64_t sum = audit_first_use_hash(use);
+    uint64_t *slot = &w->audit.first[(sum >> 32) % FIRSTS];
+    const bool first = *slot != sum;
+    *slot = sum;
     return first;
 }
 
@@ -151,7 +151,7 @@ static enum err note(struct worker *w, const struct core_request *r, enum err e)
         TRY(report(w, AUDIT_REPORT_HOLDS));
         TRY(audit_uses_add(w->audit.uses, &use));
     }
-    w->audit.owes = w->audit.owes || act->class == AUDIT_KEYMANAGE;
+    w->audit.flush_needed = w->audit.flush_needed || act->class == AUDIT_KEYMANAGE;
     return w->audit.defers ? ERR_OK : worker_uses_flush(w);
 }
 
@@ -167,8 +167,8 @@ enum err worker_uses_note(struct worker *w, const struct core_request *r, enum e
 
 enum err worker_uses_flush(struct worker *w)
 {
-    const enum err e = w->audit.owes ? report(w, event_flags(w)) : ERR_OK;
-    w->audit.defers = w->audit.owes = false;
+    const enum err e = w->audit.flush_needed ? report(w, event_flags(w)) : ERR_OK;
+    w->audit.defers = w->audit.flush_needed = false;
     /* If the report failed, these operations fail too, so they must not be logged as successes. */
     for (unsigned i = 0; e != ERR_OK && i < w->audit.uses->count; i++) {
         struct audit_use *use = &w->audit.uses->row[i];

@@ -25,7 +25,7 @@ static const struct mech_row *find_row(uint64_t mechanism, enum mech_op op)
 }
 
 /* Returns the default usages of a secret key of this type. */
-static uint32_t plain_usage(unsigned type)
+static uint32_t default_usage(unsigned type)
 {
     return mech_key_family(type) == SEAL_KEY_GENERIC ? (uint32_t)(SEAL_SIGN | SEAL_VERIFY)
                                                      : (uint32_t)(SEAL_ENCRYPT | SEAL_DECRYPT);
@@ -58,26 +58,26 @@ static void leaving_drop(struct leaving *l)
 }
 #define LEAVING_SCOPED __attribute__((cleanup(leaving_drop))) struct leaving
 
-static enum err may_leave(const struct key_info *k, bool whole)
+static enum err may_leave(const struct key_info *k, bool native)
 {
-    const uint32_t stay = SEAL_PKA_ASSIGNED | SEAL_HAS_TEMPLATE;
+    const uint32_t blocking_flags = SEAL_PKA_ASSIGNED | SEAL_HAS_TEMPLATE;
     if (k->class != SEAL_CLASS_SECRET && k->class != SEAL_CLASS_PRIVATE) {
         return ERR_KEY_TYPE;
     }
     if ((k->flags & SEAL_EXTRACTABLE) == 0) {
         return ERR_UNEXTRACTABLE;
     }
-    if ((k->flags & stay) != 0 || object_bounds_wraps(k->usage)) {
+    if ((k->flags & blocking_flags) != 0 || object_bounds_wraps(k->usage)) {
         return ERR_NOT_WRAPPABLE;
     }
-    if (whole) {
+    if (native) {
         return ERR_OK;
     }
     if (k->mech_count > 0 || k->not_before != 0 || k->not_after != 0 ||
         (k->flags & SEAL_ALWAYS_AUTHENTICATE) != 0) {
         return ERR_NOT_WRAPPABLE;
     }
-    if (k->class == SEAL_CLASS_SECRET && (plain_usage(k->type) & ~k->usage) != 0) {
+    if (k->class == SEAL_CLASS_SECRET && (default_usage(k->type) & ~k->usage) != 0) {
         return ERR_NOT_WRAPPABLE;
     }
     return ERR_OK;
@@ -86,14 +86,14 @@ static enum err may_leave(const struct key_info *k, bool whole)
 static enum err take_leaving(struct worker *w, const struct core_request *r, struct leaving *l)
 {
     KEY_USE_SCOPED use = { 0 };
-    const bool whole = r->mechanism == CKM_RINGKEEP_KEY_WRAP;
+    const bool native = r->mechanism == CKM_RINGKEEP_KEY_WRAP;
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(WRAP, key)], SEAL_A | SEAL_K));
-    TRY(may_leave(use.info, whole));
+    TRY(may_leave(use.info, native));
     TRY(buf_append(&l->a, use.opened.a, LIMIT_BLOB));
     l->info = *use.info;
     l->info.material = bytes_of(NULL, 0);
-    return (whole ? wrapping_encode_whole : wrapping_encode)(use.info, w->material.data,
-                                                             w->material.size, &l->size);
+    return (native ? wrapping_encode_native : wrapping_encode)(use.info, w->material.data,
+                                                               w->material.size, &l->size);
 }
 
 /* -- wrap: the wrapping key -- */
@@ -116,21 +116,21 @@ static unsigned strength_of(const struct key_info *k, const struct core_request 
 {
     const unsigned own = object_bounds_strength(k->type, k->bits);
     struct mechanism_rsa_aes p;
-    const bool between =
+    const bool has_aes_key =
         r->mechanism == CKM_RSA_AES_KEY_WRAP &&
         mechanism_rsa_aes_parse(r->section[CORE_IN(WRAP, parameter)], &p) == ERR_OK;
-    return between && p.bits < own ? p.bits : own;
+    return has_aes_key && p.bits < own ? p.bits : own;
 }
 
 static enum err may_wrap(struct key_use *use, const struct core_request *r, const struct leaving *l)
 {
     const struct key_info *k = use->info;
-    const bool whole = r->mechanism == CKM_RINGKEEP_KEY_WRAP;
+    const bool native = r->mechanism == CKM_RINGKEEP_KEY_WRAP;
     struct bytes list;
     if (strength_of(k, r) < object_bounds_strength(l->info.type, l->info.bits)) {
         return ERR_KEY_SIZE;
     }
-    if (!whole && l->info.class == SEAL_CLASS_SECRET &&
+    if (!native && l->info.class == SEAL_CLASS_SECRET &&
         !is_type_of(use, ATTRIBUTES_WRAP_TEMPLATE, l->info.type)) {
         return ERR_NOT_WRAPPABLE;
     }
@@ -189,9 +189,9 @@ static void arriving_drop(struct arriving *v)
 
 /* Refuses a template that enables a usage outside `usage`. A template that enables none gets all of
  * those that it has not disabled. */
-static enum err bound_usage(struct buf *template, unsigned class, uint32_t usage)
+static enum err restrict_usage(struct buf *template, unsigned class, uint32_t usage)
 {
-    const uint32_t possible = object_bounds_possible(class);
+    const uint32_t possible = object_class_usages(class);
     uint32_t asked = 0, named = 0;
     for (unsigned i = 0; i < ATTRIBUTES_USAGES; i++) {
         bool on = false;
@@ -211,7 +211,7 @@ static enum err bound_usage(struct buf *template, unsigned class, uint32_t usage
 }
 
 /* Adds the key's parameter set to the template. A set that is already there must be the same. */
-static enum err bound_set(struct buf *template, unsigned set)
+static enum err require_set(struct buf *template, unsigned set)
 {
     uint64_t named = set;
     const enum err e = template_get_u64(buf_bytes(template), CKA_PARAMETER_SET, &named);
@@ -219,19 +219,19 @@ static enum err bound_set(struct buf *template, unsigned set)
     return named == set ? ERR_OK : ERR_TEMPLATE;
 }
 
-static enum err bound_curve(struct buf *template, unsigned type, unsigned curve)
+static enum err require_curve(struct buf *template, unsigned type, unsigned curve)
 {
     if (pqc_is_type(type)) {
-        return bound_set(template, curve);
+        return require_set(template, curve);
     }
     const struct curve_row *row = curve_find(curve);
     uint8_t params[CURVE_PARAMS_MAX];
     unsigned named = curve;
-    struct bytes there;
+    struct bytes given;
     if (row == NULL) {
         return ERR_OK; /* RSA has no curve */
     }
-    if (template_get(buf_bytes(template), CKA_EC_PARAMS, &there) != ERR_OK) {
+    if (template_get(buf_bytes(template), CKA_EC_PARAMS, &given) != ERR_OK) {
         return template_put(template, CKA_EC_PARAMS, bytes_of(params, curve_params(row, params)));
     }
     TRY(object_curve_of(buf_bytes(template), &named));
@@ -252,7 +252,7 @@ static enum err decode_secret(struct worker *w,
     }
     memcpy(w->material.data, plain.data, plain.size);
     v->size = plain.size;
-    return bound_usage(&v->template, v->object.class, plain_usage(v->object.type));
+    return restrict_usage(&v->template, v->object.class, default_usage(v->object.type));
 }
 
 static enum err decode_private(struct worker *w, struct bytes plain, struct arriving *v)
@@ -262,12 +262,12 @@ static enum err decode_private(struct worker *w, struct bytes plain, struct arri
     if (found.type != v->object.type) {
         return ERR_WRAPPED_KEY;
     }
-    TRY(bound_curve(&v->template, found.type, found.curve));
-    return found.has_usage ? bound_usage(&v->template, v->object.class, found.usage) : ERR_OK;
+    TRY(require_curve(&v->template, found.type, found.curve));
+    return found.has_usage ? restrict_usage(&v->template, v->object.class, found.usage) : ERR_OK;
 }
 
 /* Turns the key's mechanisms, dates and ALWAYS_AUTHENTICATE into a template, to preserve them. */
-static enum err list_of(const struct key_info *k, struct buf *list)
+static enum err restrictions_of(const struct key_info *k, struct buf *list)
 {
     uint8_t mechanisms[8 * SEAL_MECHANISMS], digits[8];
     for (unsigned i = 0; i < k->mech_count; i++) {
@@ -278,11 +278,11 @@ static enum err list_of(const struct key_info *k, struct buf *list)
                          bytes_of(mechanisms, (size_t)8 * k->mech_count)));
     }
     if (k->not_before != 0) {
-        object_rule_digits(k->not_before, digits);
+        object_rule_format_date(k->not_before, digits);
         TRY(template_put(list, CKA_START_DATE, bytes_of(digits, sizeof digits)));
     }
     if (k->not_after != 0) {
-        object_rule_digits(k->not_after, digits);
+        object_rule_format_date(k->not_after, digits);
         TRY(template_put(list, CKA_END_DATE, bytes_of(digits, sizeof digits)));
     }
     if ((k->flags & SEAL_ALWAYS_AUTHENTICATE) != 0) {
@@ -291,27 +291,27 @@ static enum err list_of(const struct key_info *k, struct buf *list)
     return ERR_OK;
 }
 
-static enum err decode_whole(struct worker *w, struct bytes plain, struct arriving *v)
+static enum err decode_native(struct worker *w, struct bytes plain, struct arriving *v)
 {
     struct key_info k;
     BUF_SCOPED list = { 0 };
     BUF_SCOPED merged = { 0 };
     const bool asymmetric = v->object.class == SEAL_CLASS_PRIVATE;
-    TRY(wrapping_decode_whole(plain, &k));
+    TRY(wrapping_decode_native(plain, &k));
     if (k.class != v->object.class || k.type != v->object.type ||
         k.material.size > w->material.size) {
         return ERR_WRAPPED_KEY;
     }
-    TRY(list_of(&k, &list));
+    TRY(restrictions_of(&k, &list));
     TRY(object_bounds_merge(buf_bytes(&v->template), buf_bytes(&list), &merged));
     buf_clear(&v->template);
     TRY(buf_append(&v->template, buf_bytes(&merged), LIMIT_BLOB));
     if (asymmetric && k.type != SEAL_KEY_RSA) {
-        TRY(bound_curve(&v->template, k.type, k.bits));
+        TRY(require_curve(&v->template, k.type, k.bits));
     }
     memcpy(w->material.data, k.material.data, k.material.size);
     v->size = k.material.size;
-    return bound_usage(&v->template, k.class, k.usage);
+    return restrict_usage(&v->template, k.class, k.usage);
 }
 
 /* Decrypts and decodes the key. The plaintext in w->scratch is wiped before this returns. */
@@ -336,7 +336,7 @@ static enum err unwrap_bytes(struct key_use *use,
     if (e != ERR_OK) {
         /* there is no plaintext to decode */
     } else if (act->mechanism == CKM_RINGKEEP_KEY_WRAP) {
-        e = decode_whole(w, plain, v);
+        e = decode_native(w, plain, v);
     } else if (v->object.class == SEAL_CLASS_SECRET) {
         e = decode_secret(w, use, plain, v);
     } else {
@@ -365,7 +365,7 @@ static enum err begin_arriving(struct key_use *use,
 static enum err may_arrive(struct worker *w, const struct key_use *use, const struct object *o)
 {
     struct key_info made;
-    const struct worker_asked asked = {
+    const struct worker_policy_query asked = {
         .act = WORKER_UNWRAP,
         .mechanism = WORKER_NO_MECHANISM,
         .not_approved = worker_not_approved(use->keys, o),

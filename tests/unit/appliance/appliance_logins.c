@@ -125,9 +125,9 @@ Test(appliance_logins, a_wrong_try_at_another_member_survived_a_right_login)
     FIXTURE;
     STORE_VIEW_SCOPED *view = NULL;
     const struct core_role counted = {
-        .role = ROLE_KRCO, .flags = CORE_ROLE_EXISTS, .failures = 3, .most = 10
+        .role = ROLE_KRCO, .flags = CORE_ROLE_EXISTS, .failures = 3, .max_failures = 10
     };
-    struct roles_fact fact[ROLE_COUNT];
+    struct roles_status fact[ROLE_COUNT];
     uint8_t id[ID_SIZE], row[CORE_ROLE_SIZE];
     size_t count = 0;
     core_role_encode(&counted, row);

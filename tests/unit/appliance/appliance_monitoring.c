@@ -95,7 +95,7 @@ static void begin(struct appliance_fixture *k, struct monitoring **w)
 static char *text_of(struct monitoring *w, struct monitoring_snapshot *f)
 {
     BUF_SCOPED out = { 0 };
-    monitoring_check(w, f);
+    monitoring_take_snapshot(w, f);
     cr_assert_eq(monitoring_text(w, f, &out), ERR_OK);
     return strndup((const char *)out.data, out.size);
 }
@@ -166,7 +166,7 @@ Test(metrics, a_session_counts_for_its_keyring, .timeout = 60)
     struct counted r = { .kind = FRAME_SIGN, .strict = POLICY_STRICT_LEASE, .keyring_id = id };
     begin(&fixture, &w);
     sample_id(id, 'K', 1);
-    r.came_ns = counts_begin(&fixture.a);
+    r.arrived_ns = counts_begin(&fixture.a);
     fixture.now_ms += 3;
     counts_request(&fixture.a, &r);
     r.result = ERR_KEY_USAGE;
@@ -193,7 +193,7 @@ Test(metrics, more_keyrings_than_there_may_be_are_not_reported_apart, .timeout =
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
     uint8_t id[ID_SIZE] = { 0 };
-    const struct counted r = { .kind = FRAME_SIGN, .came_ns = 1, .keyring_id = id };
+    const struct counted r = { .kind = FRAME_SIGN, .arrived_ns = 1, .keyring_id = id };
     begin(&fixture, &w);
     for (uint64_t i = 0; i < LIMIT_KEYRINGS + 10; i++) {
         put_u64(id, i * COUNTS_KEYRINGS); /* all want the same place */
@@ -211,20 +211,20 @@ Test(metrics, clients_are_looked_through_in_chunks, .timeout = 60)
     struct monitoring *w = NULL;
     static struct monitoring_snapshot f;
     begin(&fixture, &w);
-    for (unsigned i = 0; i < LIMIT_ENDING_ROWS; i++) {
+    for (unsigned i = 0; i < LIMIT_EXPIRING_ROWS; i++) {
         char name[32];
         (void)snprintf(name, sizeof name, "client-%u", i);
         sample_no_request(&fixture.f.sample);
         sample_client_put(&fixture.f.command, &fixture.f.sample, 10 + i, name);
         fixture_apply_command(&fixture);
     }
-    monitoring_check(w, &f);
-    cr_expect_not(w->walk.whole);
+    monitoring_take_snapshot(w, &f);
+    cr_expect_not(w->walk.complete);
     cr_expect_gt(w->walk.from_size, 0);
-    monitoring_check(w, &f);
-    cr_expect(w->walk.whole);
+    monitoring_take_snapshot(w, &f);
+    cr_expect(w->walk.complete);
     cr_expect_eq(w->walk.from_size, 0);
-    cr_expect_gt(f.seen.clients, LIMIT_ENDING_ROWS);
+    cr_expect_gt(f.seen.clients, LIMIT_EXPIRING_ROWS);
     monitoring_close(w);
 }
 
@@ -348,13 +348,13 @@ Test(watch_settings, the_listener_does_not_open_without_the_ca_of_its_readers, .
     cr_assert_not_null(mkdtemp(directory));
     (void)snprintf(key, sizeof key, "%s/server.key", directory);
     (void)snprintf(cert, sizeof cert, "%s/server.crt", directory);
-    cr_expect(web_listener_knows(&s, WEB_MONITORING), "without the setting none is needed");
+    cr_expect(web_client_ca_is_valid(&s, WEB_MONITORING), "without the setting none is needed");
     (void)snprintf(s.monitoring_clients, sizeof s.monitoring_clients, "%s/nothing", directory);
-    cr_expect_not(web_listener_knows(&s, WEB_MONITORING));
+    cr_expect_not(web_client_ca_is_valid(&s, WEB_MONITORING));
     cr_assert_eq(x509_make_identity(key, cert, "m1"), ERR_OK);
     (void)snprintf(s.monitoring_clients, sizeof s.monitoring_clients, "%s", key);
-    cr_expect_not(web_listener_knows(&s, WEB_MONITORING), "a key is no certificate");
+    cr_expect_not(web_client_ca_is_valid(&s, WEB_MONITORING), "a key is no certificate");
     (void)snprintf(s.monitoring_clients, sizeof s.monitoring_clients, "%s", cert);
-    cr_expect(web_listener_knows(&s, WEB_MONITORING));
+    cr_expect(web_client_ca_is_valid(&s, WEB_MONITORING));
     cr_assert(unlink(key) == 0 && unlink(cert) == 0 && rmdir(directory) == 0);
 }

@@ -24,7 +24,7 @@ Test(dispatch, every_client_frame_has_a_row_and_no_other_number_has_one, .timeou
         cr_expect_eq(row != NULL, named[i], "frame %u", i);
         if (row != NULL) {
             cr_expect(row->deadline_ms > 0 && row->deadline_ms <= LIMIT_CALL_MS);
-            cr_expect(row->largest <= LIMIT_FRAME_CLIENT);
+            cr_expect(row->max_size <= LIMIT_FRAME_CLIENT);
         }
     }
     cr_expect_null(dispatch_find(FRAME_ADMIN));

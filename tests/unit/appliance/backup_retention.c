@@ -64,7 +64,7 @@ static struct file put(const struct appliance_fixture *k,
     backup_head_write(&f.head, data);
     backup_end_write(&end, said);
     backup_signed_text(f.head.cluster_id, f.head.backup_id, said, text);
-    cr_assert_eq(ed25519_sign(key, bytes_of(text, sizeof text), said + BACKUP_END_SAID), ERR_OK);
+    cr_assert_eq(ed25519_sign(key, bytes_of(text, sizeof text), said + BACKUP_END_FIELDS), ERR_OK);
     backup_name_of(&f.head, name);
     if (kind == SCHEDULED || kind == CUT_OFF) {
         backup_scheduled_name(&f.head, owner, name);

@@ -24,7 +24,7 @@ static struct answer_command command(const char *words)
 static enum err fill(const char *words,
                      struct bytes text,
                      struct buf *frame,
-                     char wrong[FORM_WRONG])
+                     char wrong[FORM_PROBLEM_SIZE])
 {
     BUF_SCOPED body = { 0 };
     const struct answer_command v = command(words);
@@ -70,7 +70,7 @@ Test(rest, a_body_becomes_a_request_and_a_request_a_body, .timeout = 60)
     for (size_t i = 0; i < sizeof whole / sizeof whole[0]; i++) {
         BUF_SCOPED frame = { 0 };
         MESSAGE_SCOPED *arena = NULL;
-        char wrong[FORM_WRONG];
+        char wrong[FORM_PROBLEM_SIZE];
         cr_assert_eq(fill(whole[i].command, bytes_of_text(whole[i].body), &frame, wrong), ERR_OK,
                      "%s", wrong);
         const Ringkeep__AdminRequest *m = read_frame(&frame, &arena);
@@ -89,7 +89,7 @@ Test(rest, a_query_becomes_a_request, .timeout = 60)
     static const char query[] = "keyring=pay=ments\0after=12";
     BUF_SCOPED frame = { 0 };
     MESSAGE_SCOPED *arena = NULL;
-    char wrong[FORM_WRONG];
+    char wrong[FORM_PROBLEM_SIZE];
     cr_assert_eq(fill("objects", bytes_of(query, sizeof query), &frame, wrong), ERR_OK, "%s",
                  wrong);
     const Ringkeep__AdminRequest *m = read_frame(&frame, &arena);
@@ -108,7 +108,7 @@ Test(rest, a_body_as_editors_save_it_is_taken, .timeout = 60)
     for (size_t i = 0; i < 2; i++) {
         BUF_SCOPED frame = { 0 };
         MESSAGE_SCOPED *arena = NULL;
-        char wrong[FORM_WRONG];
+        char wrong[FORM_PROBLEM_SIZE];
         cr_assert_eq(fill("member promote", bodies[i], &frame, wrong), ERR_OK, "%zu: %s", i, wrong);
         cr_expect_str_eq(read_frame(&frame, &arena)->arguments[0]->text, "m2");
     }
@@ -144,7 +144,7 @@ Test(rest, a_wrong_body_is_reported_what_is_wrong, .timeout = 60)
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         BUF_SCOPED frame = { 0 };
-        char wrong[FORM_WRONG];
+        char wrong[FORM_PROBLEM_SIZE];
         cr_expect_neq(fill(rows[i].command, bytes_of_text(rows[i].body), &frame, wrong), ERR_OK);
         cr_expect_not_null(strstr(wrong, rows[i].says), "%s: %s", rows[i].body, wrong);
     }

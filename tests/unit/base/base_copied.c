@@ -77,7 +77,7 @@ static bool go_on(void *arg)
 static enum err rsa_pair(uint8_t out[GENERATED])
 {
     static uint8_t material[FASTKEY_RSA_MATERIAL];
-    const struct fastkey_patience patience = { go_on, NULL };
+    const struct fastkey_progress patience = { go_on, NULL };
     TRY(fastkey_rsa_generate(2048, 65537, &patience, material));
     memcpy(out, material, GENERATED);
     return ERR_OK;

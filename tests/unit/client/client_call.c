@@ -553,8 +553,8 @@ Test(client_call, a_slow_member_gets_less, .timeout = 60)
     client_pool_release(c, slow);
     client_pool_release(c, fast);
     for (unsigned i = 0; i < 50; i++) {
-        client_pool_took(c, slow, 60000);
-        client_pool_took(c, fast, 1000);
+        client_pool_record_latency(c, slow, 60000);
+        client_pool_record_latency(c, fast, 1000);
     }
     for (unsigned i = 0; i < 16; i++) {
         tried = 0;

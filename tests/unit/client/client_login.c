@@ -152,7 +152,7 @@ Test(client_login, a_member_of_another_epoch_is_refused_while_the_cluster_serves
     }
     cr_expect_eq(conn->error, ERR_LAGGING);
     cr_expect_neq(c->recovery_epoch[0], f.recovery_epoch[0]);
-    client_mux_give(c, conn);
+    client_mux_release(c, conn);
     client_unlock(c);
     close_all();
 }

@@ -47,7 +47,7 @@ Test(client_steering, the_member_with_the_fewest_requests_is_chosen, .timeout = 
     uint64_t tried = 0;
     open_all();
     for (unsigned i = 0; i < 3; i++) {
-        client_pool_took(c, i, 100000);
+        client_pool_record_latency(c, i, 100000);
     }
     const unsigned a = client_pool_choose(c, &tried);
     tried = 0;

@@ -82,7 +82,7 @@ struct at {
 
 static bool covers(struct cluster *c)
 {
-    return cluster_covers(c, POLICY_STRICT_LEASE, UINT64_MAX);
+    return cluster_may_use_keys(c, POLICY_STRICT_LEASE, UINT64_MAX);
 }
 
 static bool has_lease(void *arg)

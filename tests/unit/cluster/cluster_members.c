@@ -784,8 +784,9 @@ Test(cluster_members, all_move_at_once_and_find_each_other)
         for (unsigned other = 0; other < 3; other++) {
             const uint64_t id = k.member[other].cluster->self.raft_id;
             if (other != i) {
-                cr_assert_eq(cluster_find_at(k.member[i].cluster, id, k.member[other].peer),
-                             ERR_OK);
+                cr_assert_eq(
+                    cluster_override_address(k.member[i].cluster, id, k.member[other].peer),
+                    ERR_OK);
             }
         }
     }
@@ -794,6 +795,6 @@ Test(cluster_members, all_move_at_once_and_find_each_other)
         struct on_member moved = { .k = &k, .i = i };
         cr_expect(cluster_fixture_until(&k, all_know, &moved, 30000), "m%u", i);
     }
-    cr_expect_eq(cluster_find_at(k.member[0].cluster, 1, "nowhere"), ERR_CONFIG);
+    cr_expect_eq(cluster_override_address(k.member[0].cluster, 1, "nowhere"), ERR_CONFIG);
     cluster_fixture_close(&k);
 }

@@ -84,7 +84,7 @@ struct lease {
 static bool is_covered(void *arg)
 {
     const struct lease *l = arg;
-    return cluster_covers(l->c, POLICY_STRICT_LEASE, l->shown);
+    return cluster_may_use_keys(l->c, POLICY_STRICT_LEASE, l->shown);
 }
 
 /* The lease may come between a view and the question whether it covers it. */
@@ -102,8 +102,8 @@ Test(cluster_outside, a_lease_covers_views_that_have_its_index_and_no_others)
     cr_expect_geq(s.visible_index, state.index);
     struct lease older = { any.c, 0 };
     cr_expect_not(is_covered(&older));
-    cr_expect(cluster_covers(any.c, POLICY_STRICT_NONE, 0));
-    cr_expect_not(cluster_covers(any.c, POLICY_STRICT_CONFIRM, UINT64_MAX));
+    cr_expect(cluster_may_use_keys(any.c, POLICY_STRICT_NONE, 0));
+    cr_expect_not(cluster_may_use_keys(any.c, POLICY_STRICT_CONFIRM, UINT64_MAX));
     cluster_fixture_close(&k);
 }
 

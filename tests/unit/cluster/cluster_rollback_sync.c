@@ -54,14 +54,14 @@ Test(cluster_rollback_sync, a_job_that_comes_late_takes_no_newer_ones_place)
     c = (struct cluster){ .holds = 1, .o = { .applier = &busy, .fatal = on_fatal } };
     (void)snprintf(c.raft_dir, sizeof c.raft_dir, "%s", dir);
     cr_expect_eq(rollback_sync_load(&c).size, 0u);
-    rollback_sync_keep(&c, bytes_of_text("first"), false);
+    rollback_sync_save(&c, bytes_of_text("first"), false);
     rollback_sync_tick(&c);
     cr_assert_not_null(job.work);
-    rollback_sync_keep(&c, bytes_of_text("second"), true);
-    rollback_sync_keep(&c, bytes_of_text("third"), true); /* in the slot that the job is for */
+    rollback_sync_save(&c, bytes_of_text("second"), true);
+    rollback_sync_save(&c, bytes_of_text("third"), true); /* in the slot that the job is for */
     let_go(&job);
     must_find(dir, "third");
-    rollback_sync_keep(&c, bytes_of_text("fourth"), false);
+    rollback_sync_save(&c, bytes_of_text("fourth"), false);
     rollback_sync_tick(&c);
     let_go(&job);
     must_find(dir, "fourth");

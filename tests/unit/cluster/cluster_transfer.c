@@ -420,7 +420,7 @@ static bool was_walked(void *arg)
     const struct at *a = arg;
     struct scrub now, last;
     cluster_scrub_status(a->k->member[a->i].cluster, &now, &last);
-    return last.walks > 0;
+    return last.passes > 0;
 }
 
 static bool has_ended(void *arg)

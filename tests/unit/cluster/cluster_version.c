@@ -28,7 +28,7 @@ static bool is_known(void *arg)
     bool known = false;
     for (unsigned i = 0; i < n; i++) {
         known = known || (strcmp(member[i].name, x->k->member[x->of].name) == 0 &&
-                          member[i].knows == x->version);
+                          member[i].max_version == x->version);
     }
     return known;
 }

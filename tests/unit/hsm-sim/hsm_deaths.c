@@ -258,7 +258,7 @@ Test(hsm_deaths, what_counts_once_is_not_tried_again, TIMEOUT)
     sign.section[4] = bytes_of(authorization, sizeof authorization);
     cr_expect_not(core_deaths_may_repeat(&sign));
     cr_expect_not(core_deaths_may_repeat(&guess));
-    cr_expect_eq(core_deaths_evaluate(RING_END_OTHERWISE, CORE_UNDER_WORK, false, false),
+    cr_expect_eq(core_deaths_evaluate(RING_END_OTHERWISE, CORE_EXECUTING, false, false),
                  CORE_FATE_BLAMED);
 }
 
@@ -305,7 +305,7 @@ static void hold_eight(enum ring_mark third)
 
 Test(hsm_deaths, who_was_under_work_is_blamed_and_not_the_oldest, TIMEOUT)
 {
-    hold_eight(RING_UNDER_WORK);
+    hold_eight(RING_EXECUTING);
     cr_expect_eq(person[2].died, 1);
     cr_expect_eq(core_rings_stats(rings).quarantined, 1);
     cr_expect_eq(person[0].answered + person[1].answered + person[3].answered + person[4].answered,

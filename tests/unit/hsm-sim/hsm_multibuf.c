@@ -267,7 +267,7 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
 {
     static uint8_t material[FASTKEY_RSA_MATERIAL], message[MULTIBUF_WIDTH][256],
         signature[MULTIBUF_WIDTH][256], alone[256];
-    const struct fastkey_patience patience = { goes_on, NULL };
+    const struct fastkey_progress patience = { goes_on, NULL };
     const struct key_info key = { .class = SEAL_CLASS_PRIVATE,
                                   .type = SEAL_KEY_RSA,
                                   .bits = 2048,

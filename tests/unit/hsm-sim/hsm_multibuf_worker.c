@@ -400,7 +400,7 @@ Test(hsm_multibuf_worker, the_oldest_is_next_and_its_family_comes_along)
             r.number = (uint64_t)*at;
             submit(listener, &r);
         }
-        gather_ahead(g, turn == 0 ? GATHER_MOST : 1);
+        gather_ahead(g, turn == 0 ? GATHER_MAX : 1);
         expect_turns(g, worker, turn == 0 ? together : alone);
     }
     gather_close(g);

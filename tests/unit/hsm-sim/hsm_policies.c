@@ -340,9 +340,8 @@ static void need_readable(void)
 static enum err check_read(void)
 {
     const struct key_info info = hmac_key();
-    const struct worker_asked asked = {
-        WORKER_READ, WORKER_NO_MECHANISM, false, false, NULL, &info
-    };
+    const struct worker_policy_query asked = { WORKER_READ, WORKER_NO_MECHANISM, false, false, NULL,
+                                               &info };
     return worker_policy_check(
         policy_bound(policy_bits(&fixture.keyring_policy), &fixture.hsm_policy), &asked,
         fixture.wall_s, &(uint64_t){ 0 });
@@ -434,7 +433,7 @@ Test(hsm_policies, every_rule_of_the_worker_has_its_row)
         for (size_t n = 0; n < ROWS; n++) {
             there = there || table[n].policy == rows[i].number;
         }
-        const bool reads = rows[i].scope == POLICY_OF_KEYRING && rows[i].acts &&
+        const bool reads = rows[i].scope == POLICY_OF_KEYRING && rows[i].supported &&
                            worker_policy_reads((enum policy)rows[i].number);
         cr_expect(!reads || there, "policy %u (%s) has no test", rows[i].number, rows[i].name);
     }

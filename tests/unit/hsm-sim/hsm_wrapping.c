@@ -17,11 +17,11 @@ Test(hsm_wrapping, a_whole_key_has_one_encoding, .timeout = 10)
     uint8_t out[512] = { 0 };
     struct key_info back;
     size_t size = 0;
-    cr_assert_eq(wrapping_encode_whole(&key, out, sizeof out, &size), ERR_OK);
-    cr_assert_eq(wrapping_decode_whole(bytes_of(out, size), &back), ERR_OK);
+    cr_assert_eq(wrapping_encode_native(&key, out, sizeof out, &size), ERR_OK);
+    cr_assert_eq(wrapping_decode_native(bytes_of(out, size), &back), ERR_OK);
     cr_expect(bytes_equal(back.material, key.material));
     for (size_t more = 1; more <= 8; more++) {
-        cr_expect_neq(wrapping_decode_whole(bytes_of(out, size + more), &back), ERR_OK, "%zu more",
+        cr_expect_neq(wrapping_decode_native(bytes_of(out, size + more), &back), ERR_OK, "%zu more",
                       more);
     }
 }

@@ -133,7 +133,7 @@ Test(policy_coverage, no_policy_that_acts_is_without_a_test)
         const struct policy_row *row = &rows[i];
         const char *test = test_of(row);
         char path[64], marker[64], name[64];
-        cr_expect_eq(row->acts, test != NULL, "policy %u, %s", row->number, row->name);
+        cr_expect_eq(row->supported, test != NULL, "policy %u, %s", row->number, row->name);
         if (test == NULL) {
             continue;
         }
@@ -161,8 +161,8 @@ Test(policy_coverage, the_reference_has_every_policy_with_its_default)
     for (size_t i = 0; i < count; i++) {
         const struct policy_row *row = &rows[i];
         char line[256], range[32] = "";
-        if (row->least != row->most) {
-            (void)snprintf(range, sizeof range, "%u..%u|", row->least, row->most);
+        if (row->min != row->max) {
+            (void)snprintf(range, sizeof range, "%u..%u|", row->min, row->max);
         }
         (void)snprintf(line, sizeof line, "\n|%u|`%s`|%u|%s", row->number,
                        row->scope == HSM ? row->name + 4 : row->name, policy_first(row), range);

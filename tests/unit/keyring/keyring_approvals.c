@@ -23,10 +23,10 @@ Test(keyring_approvals, votes_and_limits, .timeout = 60)
     APPLY(ERR_EXISTS, approval_vote, 0, 1, true);
     APPLY(ERR_OK, approval_open, 0, 2, 0);
     APPLY(ERR_NOTFOUND, approval_close, 0, 1, false);
-    for (unsigned i = LIMIT_APPROVALS_OF_ONE; i < LIMIT_APPROVALS; i++) {
-        const uint8_t client = (uint8_t)(i / LIMIT_APPROVALS_OF_ONE);
+    for (unsigned i = LIMIT_APPROVALS_PER_OWNER; i < LIMIT_APPROVALS; i++) {
+        const uint8_t client = (uint8_t)(i / LIMIT_APPROVALS_PER_OWNER);
         APPLY(ERR_OK, approval_open, i, 1, client);
-        if ((i + 1) % LIMIT_APPROVALS_OF_ONE == 0) {
+        if ((i + 1) % LIMIT_APPROVALS_PER_OWNER == 0) {
             APPLY(ERR_FULL, approval_open, 1, 1, client);
         }
     }

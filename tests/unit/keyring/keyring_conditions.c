@@ -13,7 +13,7 @@ static enum revocation_scope takes;
 static void guard_create(void *op)
 {
     ((Ringkeep__ObjectsCreate *)op)->condition = &condition;
-    takes = revocation_note(RINGKEEP__COMMAND__OP_OBJECTS_CREATE, op).scope;
+    takes = revocation_of_command(RINGKEEP__COMMAND__OP_OBJECTS_CREATE, op).scope;
 }
 
 static void guard_destroy(void *op)
@@ -56,7 +56,7 @@ Test(conditions, a_write_requires_the_current_handle, .timeout = 60)
     cr_expect_eq(write_if(&f, first, 2, 1), ERR_EXISTS, "only the condition's object is replaced");
     cr_assert_eq(write_if(&f, first, 1, 1), ERR_OK);
     const uint64_t second = f.last.number;
-    cr_expect_eq(takes, TAKES_FROM_ONE, "a replacement waits for leases");
+    cr_expect_eq(takes, REVOKES_IN_ONE_KEYRING, "a replacement waits for leases");
     cr_expect_eq(fixture_check(&f, text, sizeof text), ERR_OK, "%s", text);
     cr_expect_eq(write_if(&f, first, 1, 1), ERR_CONFLICT);
     cr_expect_eq(write_if(&f, first, 4, 1), ERR_CONFLICT);

@@ -46,7 +46,7 @@ Test(keyring_scrub, a_consistent_store_is_read_whole_and_consistent)
     cr_expect_not(g.differs);
     cr_expect_eq(g.damaged, 0);
     cr_expect_eq(g.error, ERR_OK);
-    cr_expect_eq(g.walks, 1);
+    cr_expect_eq(g.passes, 1);
     cr_expect_gt(g.rows, 2 * OBJECTS);
 }
 

@@ -14,7 +14,7 @@
 
 static void know(struct keyring_fixture *f, uint32_t version)
 {
-    f->options.knows = version;
+    f->options.max_version = version;
     fixture_commit(f);
     fixture_reopen(f);
 }
@@ -136,8 +136,8 @@ Test(version, an_older_release_does_not_open_the_store, .timeout = 60)
     fixture_commit(&f);
     store_close(f.store);
     f.store = NULL;
-    f.options.knows = 1;
+    f.options.max_version = 1;
     cr_expect_eq(store_open_test(f.dir, &f.options, &s), ERR_VERSION);
-    f.options.knows = 2;
+    f.options.max_version = 2;
     cr_assert_eq(store_open_test(f.dir, &f.options, &f.store), ERR_OK);
 }

@@ -25,13 +25,13 @@ static void write_seal(struct audit_seal *s, const struct audit_tree *t, bool ma
     s->count = t->count;
     s->mark = mark;
     if (mark) {
-        s->shorts = t->used;
+        s->hash_count = t->used;
         memcpy(s->peak, t->node, (size_t)t->used * AUDIT_HASH);
     }
     audit_tree_root(t, s->root);
     cr_assert_gt(audit_seal_sign(key, key, line, audit_seal_body(s, line)), 0);
     s->number++;
-    s->shorts = 0;
+    s->hash_count = 0;
 }
 
 static void write_logs(void)
@@ -52,7 +52,7 @@ static void write_logs(void)
             (void)snprintf(logs[k][i], LIMIT_AUDIT_LINE, "{\"n\":%u,\"what\":\"x\"}",
                            (unsigned)t.count + 1);
             audit_leaf(bytes_of_text(logs[k][i]), leaf);
-            memcpy(s.short_hash[s.shorts++], leaf, AUDIT_SHORT);
+            memcpy(s.short_hash[s.hash_count++], leaf, AUDIT_SHORT);
             cr_assert_eq(audit_tree_add(&t, 0, leaf), ERR_OK);
         }
     }
@@ -121,7 +121,7 @@ Test(audit_order, files_of_two_logs_verify_in_any_order, .init = write_logs)
             add(&in, 0, orders[k][f] * PER_FILE, (orders[k][f] + 1) * PER_FILE);
             add(&in, 1, orders[5 - k][f] * PER_FILE, (orders[5 - k][f] + 1) * PER_FILE);
         }
-        cr_expect_eq(verify(&in), ERR_OK, "order %u: %s", k, in.result.said);
+        cr_expect_eq(verify(&in), ERR_OK, "order %u: %s", k, in.result.problem);
         cr_expect_eq(in.result.spans, 2);
         cr_expect_eq(in.records, 2 * RECORDS);
     }
@@ -138,7 +138,7 @@ Test(audit_order, relayed_lines_may_be_shuffled_and_repeated, .init = write_logs
             add(&in, 0, 2, 11);
         }
         shuffle(&in, seed);
-        cr_expect_eq(verify(&in), ERR_OK, "seed %u: %s", seed, in.result.said);
+        cr_expect_eq(verify(&in), ERR_OK, "seed %u: %s", seed, in.result.problem);
         cr_expect_eq(in.records, seed % 2 == 0 ? 2 * RECORDS : RECORDS);
         cr_expect_eq(in.result.repeated, seed % 2 == 0 ? 0 : 9);
     }
@@ -156,7 +156,7 @@ Test(audit_order, any_missing_line_is_found_in_any_order, .init = write_logs)
             }
             cr_expect_eq(verify(&in), ERR_CORRUPT, "line %u, seed %u", gone, seed);
             const uint64_t n = audit_record_number(bytes_of_text(logs[0][gone]));
-            cr_expect(n == 0 || in.result.at == n, "record %u: %s", (unsigned)n, in.result.said);
+            cr_expect(n == 0 || in.result.at == n, "record %u: %s", (unsigned)n, in.result.problem);
         }
     }
 }
@@ -167,7 +167,7 @@ Test(audit_order, a_missing_file_is_found_and_an_archived_start_is_not_damage, .
     add(&gap, 0, 2 * PER_FILE, LINES);
     add(&gap, 0, 0, PER_FILE);
     cr_expect_eq(verify(&gap), ERR_CORRUPT);
-    cr_expect_eq(gap.result.at, 4, "%s", gap.result.said);
+    cr_expect_eq(gap.result.at, 4, "%s", gap.result.problem);
     add(&tail, 0, PER_FILE, LINES);
     cr_expect_eq(verify(&tail), ERR_OK);
     cr_expect_eq(tail.records, 6);
@@ -196,7 +196,7 @@ Test(audit_order, edits_swaps_and_insertions_are_named, .init = write_logs)
             in.line[LINES + 7] = edited;
         }
         cr_expect_eq(verify(&in), ERR_CORRUPT, "case %u", k);
-        cr_expect_not_null(strstr(in.result.said, said[k]), "case %u: %s", k, in.result.said);
+        cr_expect_not_null(strstr(in.result.problem, said[k]), "case %u: %s", k, in.result.problem);
     }
 }
 
@@ -211,5 +211,5 @@ Test(audit_order, two_seals_of_one_number_are_a_fork, .init = write_logs)
     add(&in, 0, 0, LINES);
     in.line[in.count++] = other;
     cr_expect_eq(verify(&in), ERR_CORRUPT);
-    cr_expect_not_null(strstr(in.result.said, "two different seals 2"), "%s", in.result.said);
+    cr_expect_not_null(strstr(in.result.problem, "two different seals 2"), "%s", in.result.problem);
 }

@@ -85,16 +85,17 @@ Test(frame, what_a_newer_release_reports_besides_is_left_out, .timeout = 10)
     }; /* 250, 251 */
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    cr_assert_eq(
-        message_hear(&ringkeep__hello__descriptor, bytes_of(more, sizeof(more)), &arena, &message),
-        ERR_OK);
+    cr_assert_eq(message_unpack_lenient(&ringkeep__hello__descriptor, bytes_of(more, sizeof(more)),
+                                        &arena, &message),
+                 ERR_OK);
     cr_expect_eq(((const Ringkeep__Hello *)message)->minor, 7);
     message_drop(&arena);
-    cr_expect_eq(message_hear(&ringkeep__hello__descriptor, bytes_of(more, sizeof(more) - 1),
-                              &arena, &message),
+    cr_expect_eq(message_unpack_lenient(&ringkeep__hello__descriptor,
+                                        bytes_of(more, sizeof(more) - 1), &arena, &message),
                  ERR_MALFORMED);
-    cr_expect_eq(message_hear(&ringkeep__hello__descriptor, bytes_of(more, 2), &arena, &message),
-                 ERR_MALFORMED, "what is required is missing");
+    cr_expect_eq(
+        message_unpack_lenient(&ringkeep__hello__descriptor, bytes_of(more, 2), &arena, &message),
+        ERR_MALFORMED, "what is required is missing");
 }
 
 Test(frame, a_dropped_message_leaves_nothing_in_the_pool, .timeout = 10)

@@ -53,7 +53,7 @@ static bool signs_alone(char member)
     const uint8_t id[ID_SIZE] = { (uint8_t)member };
     struct envelope_pinned pins;
     history_pins_for(&walk, id, &pins);
-    return !envelope_wants_two(&pins);
+    return !envelope_needs_two_signers(&pins);
 }
 
 Test(proto_history, all_members_are_replaced_in_turn)

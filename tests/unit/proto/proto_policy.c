@@ -15,8 +15,8 @@ Test(proto_policy, every_row_is_one_of_a_number_and_within_its_bounds, TIMEOUT)
     cr_assert_gt(count, 40);
     for (size_t i = 0; i < count; i++) {
         cr_expect_lt(rows[i].number, POLICY_NUMBERS, "%s", rows[i].name);
-        cr_expect_leq(rows[i].least, rows[i].initial, "%s", rows[i].name);
-        cr_expect_leq(rows[i].initial, rows[i].most, "%s", rows[i].name);
+        cr_expect_leq(rows[i].min, rows[i].initial, "%s", rows[i].name);
+        cr_expect_leq(rows[i].initial, rows[i].max, "%s", rows[i].name);
         cr_expect_eq(policy_find(rows[i].scope, rows[i].number), &rows[i], "twice: %s",
                      rows[i].name);
     }

@@ -50,9 +50,9 @@ Test(stream, delegation_chunks_of_any_size_give_the_same_frames, .timeout = 20)
         unsigned next = 1;
         for (size_t at = 0; at < all.size; at += chunk) {
             const size_t size = at + chunk < all.size ? chunk : all.size - at;
-            cr_assert_eq(frames_delegate(&f, bytes_of(all.data + at, size)), ERR_OK);
+            cr_assert_eq(frames_borrow(&f, bytes_of(all.data + at, size)), ERR_OK);
             take_all(&f, &next);
-            cr_assert_eq(frames_settle(&f), ERR_OK);
+            cr_assert_eq(frames_compact(&f), ERR_OK);
         }
         cr_expect_eq(next, FRAMES + 1, "pieces of %zu bytes", chunk);
         cr_expect_eq(frames_rest(&f).size, 0);
@@ -75,7 +75,7 @@ Test(stream, reading_exactly_what_is_missing_takes_no_byte_of_what_follows, .tim
             cr_assert(size > 0 && size <= all.size - at);
             cr_assert_eq(frames_reserve(&f, size, &room), ERR_OK);
             memcpy(room, all.data + at, size);
-            frames_came(&f, size);
+            frames_commit(&f, size);
             at += size;
         }
         expect_frame(&frame, n);
@@ -91,11 +91,11 @@ Test(stream, a_frame_that_was_not_taken_comes_again, .timeout = 10)
     struct frames f = { .limit = LIMIT };
     struct frame frame = { 0 };
     unsigned next = 2;
-    cr_assert_eq(frames_delegate(&f, buf_bytes(&all)), ERR_OK);
+    cr_assert_eq(frames_borrow(&f, buf_bytes(&all)), ERR_OK);
     cr_assert_eq(frames_next(&f, &frame), ERR_OK);
     cr_assert_eq(frames_next(&f, &frame), ERR_OK);
     frames_undo(&f);
-    cr_assert_eq(frames_settle(&f), ERR_OK);
+    cr_assert_eq(frames_compact(&f), ERR_OK);
     bytes_wipe(all.data, all.size);
     take_all(&f, &next);
     cr_expect_eq(next, FRAMES + 1);
@@ -111,11 +111,11 @@ Test(stream, what_was_given_out_is_wiped, .timeout = 10)
     uint8_t *room = NULL;
     cr_assert_eq(frames_reserve(&f, all.size, &room), ERR_OK);
     memcpy(room, all.data, all.size);
-    frames_came(&f, all.size - 1);
+    frames_commit(&f, all.size - 1);
     take_all(&f, &next);
     cr_assert_eq(next, FRAMES);
     const size_t left = frames_rest(&f).size;
-    cr_assert_eq(frames_settle(&f), ERR_OK);
+    cr_assert_eq(frames_compact(&f), ERR_OK);
     cr_expect(bytes_all_zero(bytes_of(f.kept.data + left, all.size - 1 - left)));
     frames_drop(&f);
 }
@@ -127,11 +127,11 @@ Test(stream, raw_bytes_after_a_frame_are_the_rest, .timeout = 10)
     struct frame frame = { 0 };
     cr_assert_eq(frame_append(&all, FRAME_HELLO, 1, bytes_of_text("x"), LIMIT), ERR_OK);
     cr_assert_eq(buf_append(&all, bytes_of_text("raw"), LIMIT), ERR_OK);
-    cr_assert_eq(frames_delegate(&f, buf_bytes(&all)), ERR_OK);
+    cr_assert_eq(frames_borrow(&f, buf_bytes(&all)), ERR_OK);
     cr_assert_eq(frames_next(&f, &frame), ERR_OK);
     cr_expect(bytes_equal(frames_rest(&f), bytes_of_text("raw")));
     frames_skip(&f, 3);
-    cr_assert_eq(frames_settle(&f), ERR_OK);
+    cr_assert_eq(frames_compact(&f), ERR_OK);
     cr_expect_eq(f.kept.capacity, 0, "nothing waits, and no memory is kept");
 }
 
@@ -141,14 +141,14 @@ Test(stream, bad_and_endless_input_is_refused, .timeout = 10)
     struct frame frame = { 0 };
     struct frames f = { .limit = LIMIT };
     put_u32(head, LIMIT);
-    cr_assert_eq(frames_delegate(&f, bytes_of(head, sizeof head)), ERR_OK);
+    cr_assert_eq(frames_borrow(&f, bytes_of(head, sizeof head)), ERR_OK);
     cr_expect_eq(frames_next(&f, &frame), ERR_TOO_LARGE);
     cr_expect_eq(frames_missing(&f), 0);
     frames_drop(&f);
 
     uint8_t *room = NULL;
     cr_assert_eq(frames_reserve(&f, LIMIT, &room), ERR_OK);
-    frames_came(&f, LIMIT);
+    frames_commit(&f, LIMIT);
     cr_expect_eq(frames_reserve(&f, FRAMES_AHEAD, &room), ERR_OK);
     cr_expect_eq(frames_reserve(&f, FRAMES_AHEAD + 1, &room), ERR_TOO_LARGE);
     frames_drop(&f);

@@ -20,22 +20,22 @@ static struct rollback_claim later(uint64_t run)
 Test(raft_rollback, less_of_anything_is_a_way_back)
 {
     struct rollback_claim c = later(2);
-    cr_expect(!rollback_went_back(&had, &c), "all of it is there");
+    cr_expect(!rollback_lost_state(&had, &c), "all of it is there");
     c.stored.index = 104;
-    cr_expect(rollback_went_back(&had, &c), "an acknowledged entry is gone");
+    cr_expect(rollback_lost_state(&had, &c), "an acknowledged entry is gone");
     c.stored = (struct rollback_point){ 4, 900 };
-    cr_expect(rollback_went_back(&had, &c), "a longer log of an older term is less");
+    cr_expect(rollback_lost_state(&had, &c), "a longer log of an older term is less");
     c.stored = (struct rollback_point){ 6, 3 };
-    cr_expect(!rollback_went_back(&had, &c), "a newer leader wrote it anew");
+    cr_expect(!rollback_lost_state(&had, &c), "a newer leader wrote it anew");
     c.term = 6;
-    cr_expect(rollback_went_back(&had, &c), "a term is forgotten");
+    cr_expect(rollback_lost_state(&had, &c), "a term is forgotten");
     c = later(2);
     c.vote = 0;
-    cr_expect(rollback_went_back(&had, &c), "a vote is forgotten");
+    cr_expect(rollback_lost_state(&had, &c), "a vote is forgotten");
     c.vote = 3;
-    cr_expect(rollback_went_back(&had, &c), "another vote in the same term");
+    cr_expect(rollback_lost_state(&had, &c), "another vote in the same term");
     c.term = 8;
-    cr_expect(!rollback_went_back(&had, &c), "a later term has its own vote");
+    cr_expect(!rollback_lost_state(&had, &c), "a later term has its own vote");
 }
 
 /* Crash between the cut of a stale tail and the write of what replaces it. */
@@ -43,14 +43,14 @@ Test(raft_rollback, a_cut_by_a_newer_leader_is_no_way_back)
 {
     struct rollback_claim c = later(2);
     c.stored = (struct rollback_point){ 5, 100 };
-    cr_expect(rollback_went_back(&had, &c));
-    c.cut = (struct rollback_point){ 6, 101 };
-    cr_expect(!rollback_went_back(&had, &c));
+    cr_expect(rollback_lost_state(&had, &c));
+    c.truncation = (struct rollback_point){ 6, 101 };
+    cr_expect(!rollback_lost_state(&had, &c));
     c.stored.index = 99;
-    cr_expect(rollback_went_back(&had, &c), "what was not cut must be there");
+    cr_expect(rollback_lost_state(&had, &c), "what was not cut must be there");
     c.stored.index = 100;
-    c.cut.term = 5;
-    cr_expect(rollback_went_back(&had, &c), "a cut of that very term came before it");
+    c.truncation.term = 5;
+    cr_expect(rollback_lost_state(&had, &c), "a cut of that very term came before it");
 }
 
 Test(raft_rollback, quarantine_ends_with_the_entries_and_a_later_term)
@@ -58,20 +58,20 @@ Test(raft_rollback, quarantine_ends_with_the_entries_and_a_later_term)
     static struct rollback p;
     struct rollback_row *row = rollback_row(&p, 9);
     struct rollback_claim c = later(1);
-    cr_assert_eq(rollback_hear(&p, row, &c, 7), ROLLBACK_NOTHING);
+    cr_assert_eq(rollback_process_claim(&p, row, &c, 7), ROLLBACK_NOTHING);
     cr_expect(rollback_may_vote(row, 8));
     c = (struct rollback_claim){ 2, 4, 0, { 4, 60 }, { 0, 0 } }; /* yesterday's disk */
-    cr_assert_eq(rollback_hear(&p, row, &c, 8), ROLLBACK_WENT_BACK);
+    cr_assert_eq(rollback_process_claim(&p, row, &c, 8), ROLLBACK_DETECTED);
     cr_expect(p.dirty);
     cr_expect(!rollback_may_vote(row, 9), "the entries are missing");
-    cr_expect_eq(row->back_term, 8);
+    cr_expect_eq(row->return_term, 8);
     c.term = 8;
     c.stored = (struct rollback_point){ 5, 105 };
-    cr_assert_eq(rollback_hear(&p, row, &c, 8), ROLLBACK_NOTHING);
+    cr_assert_eq(rollback_process_claim(&p, row, &c, 8), ROLLBACK_NOTHING);
     cr_expect(!rollback_may_vote(row, 8), "it may have voted in this one");
     cr_expect(rollback_may_vote(row, 9));
     c.term = 9;
-    cr_assert_eq(rollback_hear(&p, row, &c, 9), ROLLBACK_OVER);
+    cr_assert_eq(rollback_process_claim(&p, row, &c, 9), ROLLBACK_OVER);
     cr_expect(rollback_may_vote(row, 1));
     cr_expect(rollback_may_vote(rollback_find(&p, 10), 1), "who is not known is trusted");
 }
@@ -82,8 +82,8 @@ Test(raft_rollback, claims_of_one_process_may_overtake_each_other)
     struct rollback_row *row = rollback_row(&p, 9);
     struct rollback_claim first = later(1), second = first;
     second.stored.index++;
-    cr_assert_eq(rollback_hear(&p, row, &second, 7), ROLLBACK_NOTHING);
-    cr_assert_eq(rollback_hear(&p, row, &first, 7), ROLLBACK_NOTHING);
+    cr_assert_eq(rollback_process_claim(&p, row, &second, 7), ROLLBACK_NOTHING);
+    cr_assert_eq(rollback_process_claim(&p, row, &first, 7), ROLLBACK_NOTHING);
     cr_expect_eq(row->last.stored.index, second.stored.index);
     /* The new process's own progress, told by another member before its hello came. */
     struct rollback_claim news = second;
@@ -91,7 +91,7 @@ Test(raft_rollback, claims_of_one_process_may_overtake_each_other)
     news.stored.index += 50;
     rollback_note(&p, row, &news);
     second.run = 2;
-    cr_assert_eq(rollback_hear(&p, row, &second, 7), ROLLBACK_NOTHING);
+    cr_assert_eq(rollback_process_claim(&p, row, &second, 7), ROLLBACK_NOTHING);
 }
 
 Test(raft_rollback, who_goes_back_twice_waits_for_the_higher_point)
@@ -99,14 +99,14 @@ Test(raft_rollback, who_goes_back_twice_waits_for_the_higher_point)
     static struct rollback p;
     struct rollback_row *row = rollback_row(&p, 9);
     struct rollback_claim c = later(1);
-    (void)rollback_hear(&p, row, &c, 7);
+    (void)rollback_process_claim(&p, row, &c, 7);
     c = (struct rollback_claim){ 2, 4, 0, { 4, 60 }, { 0, 0 } };
-    cr_assert_eq(rollback_hear(&p, row, &c, 7), ROLLBACK_WENT_BACK);
+    cr_assert_eq(rollback_process_claim(&p, row, &c, 7), ROLLBACK_DETECTED);
     c.run = 3;
     c.stored.index = 70;
-    cr_assert_eq(rollback_hear(&p, row, &c, 11), ROLLBACK_WENT_BACK);
+    cr_assert_eq(rollback_process_claim(&p, row, &c, 11), ROLLBACK_DETECTED);
     cr_expect_eq(row->until.index, 105);
-    cr_expect_eq(row->back_term, 11);
+    cr_expect_eq(row->return_term, 11);
 }
 
 Test(raft_rollback, a_member_believes_what_others_know_of_it)
@@ -114,20 +114,20 @@ Test(raft_rollback, a_member_believes_what_others_know_of_it)
     static struct rollback p;
     struct rollback_row *self = rollback_row(&p, 1);
     struct rollback_claim now = { 2, 4, 0, { 4, 60 }, { 0, 0 } };
-    rollback_see_self(&p, self, &now);
+    rollback_update_self(&p, self, &now);
     cr_expect(rollback_may_vote(self, 5));
-    cr_assert_eq(rollback_reported(&p, self, &had), ROLLBACK_WENT_BACK);
+    cr_assert_eq(rollback_reported(&p, self, &had), ROLLBACK_DETECTED);
     cr_assert_eq(rollback_reported(&p, self, &had), ROLLBACK_NOTHING, "once");
     now.term = 9; /* it follows a leader; what it does from here on it remembers */
-    rollback_see_self(&p, self, &now);
+    rollback_update_self(&p, self, &now);
     cr_assert_eq(rollback_reported(&p, self, &had), ROLLBACK_NOTHING);
-    cr_expect_eq(self->back_term, 7);
+    cr_expect_eq(self->return_term, 7);
     cr_expect(!rollback_may_vote(self, 10));
     now.stored = (struct rollback_point){ 9, 61 };
-    rollback_see_self(&p, self, &now);
+    rollback_update_self(&p, self, &now);
     cr_expect(rollback_may_vote(self, 9));
-    cr_expect(rollback_let_go(&p, self));
-    cr_expect(!rollback_let_go(&p, self));
+    cr_expect(rollback_end_quarantine(&p, self));
+    cr_expect(!rollback_end_quarantine(&p, self));
 }
 
 Test(raft_rollback, what_is_kept_is_found_again)
@@ -138,18 +138,18 @@ Test(raft_rollback, what_is_kept_is_found_again)
     for (unsigned i = 0; i < LIMIT_MEMBERS; i++) {
         struct rollback_row *row = rollback_row(&p, 100 + i);
         cr_assert_not_null(row);
-        (void)rollback_hear(&p, row, &c, 7);
+        (void)rollback_process_claim(&p, row, &c, 7);
     }
     cr_expect_null(rollback_row(&p, 99), "no room");
     c = (struct rollback_claim){ 2, 4, 0, { 4, 60 }, { 3, 8 } };
-    cr_assert_eq(rollback_hear(&p, rollback_find(&p, 131), &c, 7), ROLLBACK_WENT_BACK);
+    cr_assert_eq(rollback_process_claim(&p, rollback_find(&p, 131), &c, 7), ROLLBACK_DETECTED);
     const size_t size = rollback_encode(&p, out);
     cr_assert_eq(rollback_decode(bytes_of(out, size), &q), ERR_OK);
     for (unsigned i = 0; i < LIMIT_MEMBERS; i++) {
         p.row[i].last = (struct rollback_claim){ 0 };
-        cr_expect_arr_eq(&p.row[i].most, &q.row[i].most, sizeof p.row[i].most);
+        cr_expect_arr_eq(&p.row[i].highest, &q.row[i].highest, sizeof p.row[i].highest);
     }
-    cr_expect(rollback_find(&q, 131)->back);
+    cr_expect(rollback_find(&q, 131)->quarantined);
     cr_expect(!rollback_may_vote(rollback_find(&q, 131), 99), "before it has said what it has");
     cr_expect_eq(rollback_decode(bytes_of(out, size - 1), &q), ERR_CORRUPT);
     put_u64(out, LIMIT_MEMBERS + 1);

@@ -664,7 +664,7 @@ Test(raft_workarounds, c5_a_follower_that_owes_a_snapshot_takes_no_more)
     raft_set_snapshot_threshold(&s.raft, 3);
     receive_entries(OTHER, 2, 5, 1, 0, 0, 5);
     const unsigned applied = s.applied;
-    s.due = WORKAROUNDS_GATHER;
+    s.due = WORKAROUNDS_DRAINING;
     receive_entries(OTHER, 2, 5, 1, 4, 2, 9);
     complete_appends();
     cr_expect_eq(raft_last_index(&s.raft), 5);

@@ -358,8 +358,8 @@ static void prepare(void)
     f->overloaded = is_overloaded;
     f->due = due;
     f->admits = admits;
-    f->fits = fits;
-    f->is_cut = is_cut;
+    f->matches_store = fits;
+    f->is_truncated = is_cut;
     f->fatal = on_fatal;
     workarounds_wrap(f);
     s.fsm = (struct raft_fsm){

@@ -47,8 +47,9 @@ static void send_back(raft_id id)
 {
     struct rollback_row *row = rollback_row(&s.workarounds.rollback, id);
     const struct rollback_claim before = had(4, 0, 1, 9), after = { 6, 4, 0, { 1, 2 }, { 0, 0 } };
-    (void)rollback_hear(&s.workarounds.rollback, row, &before, 1);
-    cr_assert_eq(rollback_hear(&s.workarounds.rollback, row, &after, 1), ROLLBACK_WENT_BACK);
+    (void)rollback_process_claim(&s.workarounds.rollback, row, &before, 1);
+    cr_assert_eq(rollback_process_claim(&s.workarounds.rollback, row, &after, 1),
+                 ROLLBACK_DETECTED);
 }
 
 Test(raft_workarounds_rollback, a_claim_is_what_is_on_disk)
@@ -243,19 +244,19 @@ Test(raft_workarounds_rollback, acknowledgements_and_votes_are_remembered)
     receive_ack(OTHER, 6);
     const struct rollback_row *other = rollback_find(&s.workarounds.rollback, OTHER);
     cr_assert_not_null(other);
-    cr_expect_eq(other->most.term, s.raft.current_term);
-    cr_expect_eq(other->most.vote, ME);
-    cr_expect_eq(other->most.stored.term, s.raft.current_term);
-    cr_expect_eq(other->most.stored.index, 6);
+    cr_expect_eq(other->highest.term, s.raft.current_term);
+    cr_expect_eq(other->highest.vote, ME);
+    cr_expect_eq(other->highest.stored.term, s.raft.current_term);
+    cr_expect_eq(other->highest.stored.index, 6);
     cr_expect_null(rollback_find(&s.workarounds.rollback, THIRD));
 }
 
 Test(raft_workarounds_rollback, c12_what_this_member_itself_kept_finds_it_out)
 {
     struct rollback_row *self = rollback_row(&s.workarounds.rollback, ME);
-    self->most = had(1, 0, 1, 9); /* the log lost its end since */
+    self->highest = had(1, 0, 1, 9); /* the log lost its end since */
     start_kept(5);
-    cr_expect(self->back);
+    cr_expect(self->quarantined);
     cr_expect_eq(kept, 1);
     request_vote(OTHER, 7);
     cr_expect_eq(s.votes, 0);
@@ -268,12 +269,12 @@ Test(raft_workarounds_rollback, c12_a_cut_is_kept_before_it_is_made)
     receive_entries(OTHER, 2, 5, 1, 1, 2, 0); /* 6 of another term */
     cr_expect_eq(kept, 1);
     workarounds_claim(&s.workarounds, &c);
-    cr_expect_eq(c.cut.term, 2);
-    cr_expect_eq(c.cut.index, 6);
+    cr_expect_eq(c.truncation.term, 2);
+    cr_expect_eq(c.truncation.index, 6);
     cr_expect_eq(c.stored.index, 5);
     const struct rollback_claim most = had(2, 0, 1, 9);
     report(&most);
-    cr_expect(!rollback_find(&s.workarounds.rollback, ME)->back, "nothing is lost");
+    cr_expect(!rollback_find(&s.workarounds.rollback, ME)->quarantined, "nothing is lost");
 }
 
 /* An only voter leads its first term without a vote: its restart is no way back. */
@@ -283,6 +284,6 @@ Test(raft_workarounds_rollback, a_leader_is_not_known_to_have_voted_for_itself)
     receive_entries(OTHER, 2, 5, 1, 0, 0, 5);
     const struct rollback_row *other = rollback_find(&s.workarounds.rollback, OTHER);
     cr_assert_not_null(other);
-    cr_expect_eq(other->most.term, 2);
-    cr_expect_eq(other->most.vote, 0);
+    cr_expect_eq(other->highest.term, 2);
+    cr_expect_eq(other->highest.vote, 0);
 }

@@ -127,13 +127,13 @@ Test(sks_recovery, a_pin_covers_a_share, .init = begin)
 {
     const struct backup_share plain = a_share();
     struct backup_share s = plain;
-    cr_assert_eq(backup_share_turn(&s, bytes_of_text("1234")), ERR_OK);
+    cr_assert_eq(backup_share_toggle_pin(&s, bytes_of_text("1234")), ERR_OK);
     cr_expect(s.pin);
     cr_expect_arr_neq(s.y, plain.y, 32);
     struct backup_share wrong = s;
-    cr_assert_eq(backup_share_turn(&wrong, bytes_of_text("1235")), ERR_OK);
+    cr_assert_eq(backup_share_toggle_pin(&wrong, bytes_of_text("1235")), ERR_OK);
     cr_expect_arr_neq(wrong.y, plain.y, 32);
-    cr_assert_eq(backup_share_turn(&s, bytes_of_text("1234")), ERR_OK);
+    cr_assert_eq(backup_share_toggle_pin(&s, bytes_of_text("1234")), ERR_OK);
     cr_expect_arr_eq(s.y, plain.y, 32);
 }
 

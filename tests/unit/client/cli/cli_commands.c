@@ -457,7 +457,7 @@ Test(cli_setup,
     s.options.dir = directory;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         write_file("ringkeepd.conf", rows[i].text, 0644);
-        cr_expect_eq(setup_fits(&x), rows[i].e, "row %zu: %s", i, cli_last_error());
+        cr_expect_eq(setup_check_config(&x), rows[i].e, "row %zu: %s", i, cli_last_error());
     }
     end_shell(&s);
 }

@@ -9,7 +9,7 @@
 
 #include "tests/lib/fake/p11_fake.h"
 
-TestSuite(p11_reported, .timeout = 60);
+TestSuite(p11_report_refusal, .timeout = 60);
 
 static char said[65536];
 static int before = -1;
@@ -60,7 +60,7 @@ static void try(const char *path, const char *wanted)
     cr_expect(end != NULL && end[1] == '\0', "once: '%s'", said);
 }
 
-Test(p11_reported, a_configuration_that_cannot_be_used_was_never_named)
+Test(p11_report_refusal, a_configuration_that_cannot_be_used_was_never_named)
 {
     char directory[] = "/tmp/p11_reported.XXXXXX";
     cr_assert(mkdtemp(directory) != NULL && chdir(directory) == 0);
@@ -94,7 +94,7 @@ static CK_RV refused(struct p11_fake *p)
     return p->f->C_CreateObject(p->session, list, sizeof(list) / sizeof(list[0]), &made);
 }
 
-Test(p11_reported, a_refused_template_gave_no_reason)
+Test(p11_report_refusal, a_refused_template_gave_no_reason)
 {
     struct p11_fake p;
     p11_fake_open(&p, bytes_of(NULL, 0), 1);

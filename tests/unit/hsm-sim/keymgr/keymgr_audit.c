@@ -124,7 +124,7 @@ Test(keymgr_audit, each_act_is_there_and_all_of_it_is_right)
         find(&log_text, "\"what\":\"keyring made\",\"result\":\"OK\",\"role\":\"co\"", cluster);
     (void)find(&log_text, "\"result\":\"LOGIN_REQUIRED\"", keyring);
     const enum err e = check(&c, &log_text, &found);
-    cr_expect_eq(e, ERR_OK, "%s", found.said);
+    cr_expect_eq(e, ERR_OK, "%s", found.problem);
     cr_expect_geq(found.records, 9);
     fixture_drop(&c);
 }
@@ -163,7 +163,7 @@ Test(keymgr_audit, an_edited_record_is_found)
         if (n != 0) {
             result[10] ^= 1;
             cr_expect_eq(check(&c, &log_text, &found), ERR_CORRUPT);
-            cr_expect_eq(found.at, n, "record %llu: %s", (unsigned long long)n, found.said);
+            cr_expect_eq(found.at, n, "record %llu: %s", (unsigned long long)n, found.problem);
             result[10] ^= 1;
         }
     }
@@ -186,7 +186,7 @@ Test(keymgr_audit, a_record_that_was_cut_out_is_found)
         less->count = log_text.count - 1;
         if (n != 0) {
             cr_expect_eq(check(&c, less, &found), ERR_CORRUPT);
-            cr_expect_eq(found.at, n, "record %llu: %s", (unsigned long long)n, found.said);
+            cr_expect_eq(found.at, n, "record %llu: %s", (unsigned long long)n, found.problem);
         } else {
             cr_expect_eq(check(&c, less, &found), ERR_CORRUPT, "a seal is missing");
         }
@@ -208,7 +208,7 @@ Test(keymgr_audit, records_in_another_order_are_found)
     log_text.line[i] = log_text.line[i + 1];
     log_text.line[i + 1] = line;
     cr_expect_eq(check(&c, &log_text, &found), ERR_CORRUPT);
-    cr_expect_eq(found.at, n, "%s", found.said);
+    cr_expect_eq(found.at, n, "%s", found.problem);
     fixture_drop(&c);
 }
 
@@ -238,13 +238,13 @@ Test(keymgr_audit, a_log_that_forked_is_found_where_it_did)
     cr_assert_eq(fixture_restart(&c), ERR_OK);
     cr_assert_eq(fixture_login_core(&c, ROLE_HSM_SO, FIXTURE_SO, &handle), ERR_OK);
     read_log(&c, &log_text);
-    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "by itself it is whole: %s", found.said);
+    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "by itself it is whole: %s", found.problem);
     const unsigned other = find(&log_text, "login to the core", 0);
     for (unsigned i = other; i < log_text.count; i++) {
         before.line[before.count++] = log_text.line[i];
     }
     cr_expect_eq(check(&c, &before, &found), ERR_CORRUPT);
-    cr_expect_eq(found.at, fork, "%s", found.said);
+    cr_expect_eq(found.at, fork, "%s", found.problem);
     close(image);
     fixture_drop(&c);
 }
@@ -257,10 +257,10 @@ Test(keymgr_audit, another_core_cannot_have_written_it)
     read_log(&c, &log_text);
     c.status.id_pub[0] ^= 1;
     cr_expect_eq(check(&c, &log_text, &found), ERR_CORRUPT);
-    cr_expect_not_null(strstr(found.said, "was not signed by the core"));
+    cr_expect_not_null(strstr(found.problem, "was not signed by the core"));
     c.status.core_id[0] ^= 1;
     cr_expect_eq(check(&c, &log_text, &found), ERR_CORRUPT);
-    cr_expect_not_null(strstr(found.said, "is unknown: give the heads"));
+    cr_expect_not_null(strstr(found.problem, "is unknown: give the heads"));
     fixture_drop(&c);
 }
 
@@ -300,7 +300,7 @@ Test(keymgr_audit, a_record_can_be_proved_alone)
         proof.line[1] = path;
         proof.line[2] = log_text.line[log_text.count - 1];
         cr_expect_eq(check(&c, &proof, &found), ERR_OK, "record %llu: %s", (unsigned long long)n,
-                     found.said);
+                     found.problem);
         proof.line[0][20] ^= 1;
         cr_expect_eq(check(&c, &proof, &found), ERR_CORRUPT);
         proof.line[0][20] ^= 1;
@@ -355,7 +355,7 @@ Test(keymgr_audit, a_crash_at_any_step_leaves_a_whole_log)
         cr_assert_eq(fixture_restart(&c), ERR_OK, "after a crash at write %d", n);
         cr_assert_eq(fixture_login_core(&c, ROLE_HSM_SO, FIXTURE_SO, &handle), ERR_OK);
         read_log(&c, &log_text);
-        cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "at write %d: %s", n, found.said);
+        cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "at write %d: %s", n, found.problem);
         n++;
     }
     cr_expect_geq(n, 4, "the state twice, the batch, its slot");
@@ -387,7 +387,7 @@ Test(keymgr_audit, a_crash_after_a_release_leaves_no_gap)
     uint64_t handle = 0;
     cr_assert_eq(fixture_login_core(&c, ROLE_HSM_SO, FIXTURE_SO, &handle), ERR_OK);
     read_log(&c, &log_text);
-    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.said);
+    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.problem);
     fixture_drop(&c);
 }
 
@@ -450,7 +450,7 @@ Test(keymgr_audit, a_full_log_stops_what_the_policy_says_and_goes_on_once_it_is_
     cr_assert_eq(audit_status_decode(r.section[0], &s), ERR_OK);
     cr_expect_eq(s.lost, 1);
     read_log(&c, &log_text);
-    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.said);
+    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.problem);
     fixture_ask(&c, CORE_AUDIT_RELEASE, 0, s.to, NULL, 0, &r);
     cr_assert_eq(r.error, ERR_OK);
     fixture_ask(&c, CORE_AUDIT_MARK, 0, 0, NULL, 0, &r);
@@ -460,7 +460,7 @@ Test(keymgr_audit, a_full_log_stops_what_the_policy_says_and_goes_on_once_it_is_
     read_log(&c, &log_text);
     (void)find(&log_text, "records lost: the log was full", 0);
     cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "a file that begins with a mark: %s",
-                 found.said);
+                 found.problem);
     fixture_drop(&c);
 }
 
@@ -492,7 +492,7 @@ Test(keymgr_audit, its_size_is_that_of_the_policy_once_nothing_waits_in_it)
     fixture_ask(&c, CORE_AUDIT_MARK, 0, 0, NULL, 0, &r);
     cr_assert_eq(fixture_login_core(&c, ROLE_PO, FIXTURE_PO, &handle), ERR_OK);
     read_log(&c, &log_text);
-    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.said);
+    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.problem);
     fixture_drop(&c);
 }
 

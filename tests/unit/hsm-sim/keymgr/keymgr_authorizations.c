@@ -332,7 +332,7 @@ Test(keymgr_authorizations, a_right_one_takes_back_its_own_try_of_those_counted_
     const struct keymgr_grant_of of = grant_of(greedy, object);
     for (unsigned i = 0; i < 3 * LIMIT; i++) {
         cr_assert_eq(keymgr_grants_try(g, &of, LIMIT, 9000), ERR_OK);
-        keymgr_grants_right(g, &of, 9000);
+        keymgr_grants_succeeded(g, &of, 9000);
     }
     cr_expect_eq(guesses_left(g, &of, 9000), LIMIT - 2, "two keys of those have a wrong try");
     keymgr_grants_close(g);

@@ -178,8 +178,8 @@ Test(keymgr_lifecycle, an_export_follows_the_table)
                      bytes_of(fixture_ts, 32), label });
     cr_assert_eq(backup_head_parse(front.section[0], &head), ERR_OK);
     ASK(&core, &reply, BACKUP_SIGN,
-        .section = { bytes_of(head.backup_id, ID_SIZE), bytes_of(end, BACKUP_END_SAID) });
-    memcpy(end + BACKUP_END_SAID, reply.section[0].data, reply.section[0].size);
+        .section = { bytes_of(head.backup_id, ID_SIZE), bytes_of(end, BACKUP_END_FIELDS) });
+    memcpy(end + BACKUP_END_FIELDS, reply.section[0].data, reply.section[0].size);
     cr_assert_eq(migration_proof(fixture_ts, bytes_of(end, sizeof end), proof), ERR_OK);
     ASK(&other, &reply, MIGRATION_OPEN, .handle = officer(&other, ROLE_CO),
         .section = { front.section[0], bytes_of(end, sizeof end), bytes_of(proof, sizeof proof) });

@@ -74,10 +74,10 @@ static void sign(struct migration *h)
     cr_assert_eq(backup_head_parse(bytes_of(h->front, h->front_size), &head), ERR_OK);
     cr_expect(head.migration && head.index == 77);
     memset(h->end, 0, sizeof h->end);
-    const struct bytes s[] = { bytes_of(head.backup_id, 16), bytes_of(h->end, BACKUP_END_SAID) };
+    const struct bytes s[] = { bytes_of(head.backup_id, 16), bytes_of(h->end, BACKUP_END_FIELDS) };
     fixture_ask(h->here, CORE_BACKUP_SIGN, 0, 0, s, 2, &r);
     cr_assert_eq(r.error, ERR_OK);
-    memcpy(h->end + BACKUP_END_SAID, r.section[0].data, r.section[0].size);
+    memcpy(h->end + BACKUP_END_FIELDS, r.section[0].data, r.section[0].size);
 }
 
 static void begin(struct migration *h)

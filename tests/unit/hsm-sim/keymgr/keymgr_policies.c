@@ -251,9 +251,9 @@ Test(keymgr_policies, the_defaults_have_the_digest_of_release_0_3_0)
     const uint64_t released = UINT64_C(0xded9e38e2cba8365);
     struct fixture c;
     fixture_must_found(&c);
-    cr_expect_eq(keymgr_policies_number(c.keymgr), released);
+    cr_expect_eq(keymgr_policies_hash(c.keymgr), released);
     cr_assert_eq(set_core(&c, "61=0"), ERR_OK);
-    cr_expect_neq(keymgr_policies_number(c.keymgr), released);
+    cr_expect_neq(keymgr_policies_hash(c.keymgr), released);
     fixture_drop(&c);
 }
 

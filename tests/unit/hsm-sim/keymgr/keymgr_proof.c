@@ -33,7 +33,7 @@ static unsigned left(struct world *w)
 {
     struct core_role role;
     cr_assert_eq(fixture_role(&w->c, &w->kr, KRCO, &role), ERR_OK);
-    return (unsigned)(role.most - role.failures);
+    return (unsigned)(role.max_failures - role.failures);
 }
 
 Test(keymgr_proof, two_hundred_equal_logins_were_two_hundred_scrypts)

@@ -67,10 +67,10 @@ static void make_backup(struct fixture *c, struct saved *b)
     cr_assert_eq(backup_head_parse(bytes_of(b->front, b->front_size), &head), ERR_OK);
     cr_expect_eq(head.index, 77u);
     memset(b->end, 0, sizeof b->end);
-    const struct bytes s[] = { bytes_of(head.backup_id, 16), bytes_of(b->end, BACKUP_END_SAID) };
+    const struct bytes s[] = { bytes_of(head.backup_id, 16), bytes_of(b->end, BACKUP_END_FIELDS) };
     fixture_ask(c, CORE_BACKUP_SIGN, 0, 0, s, 2, &r);
     cr_assert_eq(r.error, ERR_OK);
-    memcpy(b->end + BACKUP_END_SAID, r.section[0].data, r.section[0].size);
+    memcpy(b->end + BACKUP_END_FIELDS, r.section[0].data, r.section[0].size);
 }
 
 static void found(struct fixture *c, struct saved *b)

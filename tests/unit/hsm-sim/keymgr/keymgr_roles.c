@@ -306,7 +306,7 @@ Test(keymgr_roles, policy_20_lowers_the_attempts_and_the_last_wrong_answer_says_
     cr_expect_eq(login(&w, 5, WRONG), ERR_PIN_INCORRECT, "one password, one count");
     cr_assert_eq(fixture_role(&w.c, &w.kr, 5, &r), ERR_OK);
     cr_expect_eq(r.failures, 2);
-    cr_expect_eq(r.most, 3);
+    cr_expect_eq(r.max_failures, 3);
     cr_expect_eq(login(&w, 6, WRONG), ERR_PIN_INCORRECT);
     cr_expect_eq(login(&w, 6, CO), ERR_PIN_LOCKED);
     cr_expect_eq(login(&w, 5, CO), ERR_PIN_LOCKED);
@@ -452,7 +452,7 @@ Test(keymgr_roles, the_hsm_so_changes_its_password_and_a_wrong_old_one_counts)
     cr_expect_eq(fixture_own_password(&c, 1, WRONG, "so-second-password", 0), ERR_PIN_INCORRECT);
     fixture_own_role(&c, 1, &r);
     cr_expect_eq(r.failures, 2);
-    cr_expect_eq(r.most, 3);
+    cr_expect_eq(r.max_failures, 3);
     cr_expect_eq(r.flags, CORE_ROLE_EXISTS | CORE_ROLE_DESTROYS);
     cr_expect_eq(fixture_own_password(&c, 1, FIXTURE_SO, "so-second-password", END), ERR_OK);
     struct fixture_reply reply;

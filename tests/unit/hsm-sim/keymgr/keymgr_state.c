@@ -39,12 +39,13 @@ static struct keymgr_state *make_state(unsigned floors, unsigned invites)
     policy_set_initial(POLICY_OF_HSM, &s->policy);
     s->policy.value[POLICY_HSM_SO_RESET] = 1;
     s->failures[RECORD_CO] = 4;
-    s->home = (struct record){ .kind = BLOB_CLUSTER_RECORD, .version = 3, .epoch = 1, .state = 2 };
-    memcpy(s->home.owner_id, s->cluster_id, ID_SIZE);
-    s->home.policy_count = 1;
-    s->home.policy[0] = (struct record_policy){ 21, 1 };
-    s->home.row_count = 1;
-    s->home.row[0] = make_row(RECORD_CO);
+    s->cluster_record =
+        (struct record){ .kind = BLOB_CLUSTER_RECORD, .version = 3, .epoch = 1, .state = 2 };
+    memcpy(s->cluster_record.owner_id, s->cluster_id, ID_SIZE);
+    s->cluster_record.policy_count = 1;
+    s->cluster_record.policy[0] = (struct record_policy){ 21, 1 };
+    s->cluster_record.row_count = 1;
+    s->cluster_record.row[0] = make_row(RECORD_CO);
     memset(member.member_id, 1, ID_SIZE);
     memset(member.id_pub, 3, sizeof member.id_pub);
     memset(opener.key[0].key, 4, CRYPT_KEY);
@@ -84,9 +85,9 @@ static void round_trip(unsigned floors, unsigned invites)
     cr_expect_arr_eq(s->invite, back->invite, sizeof s->invite);
     cr_expect_arr_eq(s->membership, back->membership, sizeof s->membership);
     cr_expect_arr_eq(s->failures, back->failures, sizeof s->failures);
-    cr_expect_eq(back->home.version, 3u);
-    cr_expect_eq(back->home.policy[0].value, 1u);
-    cr_expect_arr_eq(back->home.row[0].salt, s->home.row[0].salt, 32);
+    cr_expect_eq(back->cluster_record.version, 3u);
+    cr_expect_eq(back->cluster_record.policy[0].value, 1u);
+    cr_expect_arr_eq(back->cluster_record.row[0].salt, s->cluster_record.row[0].salt, 32);
     free(s);
     free(back);
 }
