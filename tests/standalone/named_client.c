@@ -40,7 +40,7 @@ static void free_key(struct ringkeep_named **key)
 {
     ringkeep_named_free(*key);
 }
-#define NAMED_KEY_SCOPED __attribute__((cleanup(free_key))) struct ringkeep_named
+#define HANDLE_SCOPED __attribute__((cleanup(free_key))) struct ringkeep_named
 #define DATA_SCOPED __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data
 
 static bool count_record(void *arg, const struct ringkeep_record *record)
@@ -120,7 +120,7 @@ static void records(void)
 
 static void life(const char *type, unsigned per_version)
 {
-    NAMED_KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     const struct ringkeep_named_params params = { .type = type };
     const struct ringkeep_named_settings set = { 2, 3, 2, 60, true };
     const unsigned before = objects();
@@ -196,7 +196,7 @@ static void undestroyable(void)
 {
     DATA_SCOPED list = { 0 };
     BUF_SCOPED attributes = { 0 };
-    NAMED_KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     const struct record_store s = { c, ring };
     const struct ringkeep_named_settings set = { .deletion_allowed = true };
     OK(ringkeep_put(&list, CKA_LABEL, "kept", sizeof "kept"));
@@ -218,7 +218,7 @@ static void undestroyable(void)
 
 static void derived(const char *type, uint64_t mechanism)
 {
-    NAMED_KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     DATA_SCOPED blob = { 0 };
     const struct ringkeep_named_params params = { .type = type, .derived = true };
     static const struct {
@@ -245,7 +245,7 @@ static void derived(const char *type, uint64_t mechanism)
 static void limits(const char *name, const char *type, uint64_t mechanism, size_t most)
 {
     static const size_t sizes[] = { 0, 65508, 65509, 65520, 65521, 65535, 65536, 65537 };
-    NAMED_KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     const struct ringkeep_named_params params = { .type = type };
     OK(ringkeep_named_create(c, ring, name, &params, &key));
     const struct ringkeep_named_version v = version_of(key, 0);
@@ -286,7 +286,7 @@ static void api(void)
 static void race(unsigned long count)
 {
     for (unsigned long i = 0; i <= count; i++) {
-        NAMED_KEY_SCOPED *key = NULL;
+        HANDLE_SCOPED *key = NULL;
         char hex[2 * SEALED + 1];
         size_t size = 4;
         const int error = i == 0 ? ringkeep_named_create(c, ring, "raced", NULL, &key)
@@ -305,7 +305,7 @@ static void race(unsigned long count)
 
 static void open_lines(void)
 {
-    NAMED_KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     char number[16], hex[2 * SEALED + 1];
     uint32_t count = 0;
     OK(ringkeep_named_get(c, ring, "raced", RINGKEEP_LINEARIZABLE, &key));
@@ -323,7 +323,7 @@ static void open_lines(void)
 
 static void swap_public(void)
 {
-    NAMED_KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     BUF_SCOPED own = { 0 };
     BUF_SCOPED other = { 0 };
     const struct record_store store = { c, ring };
@@ -368,7 +368,7 @@ static bool store_under(const uint8_t id[ID_SIZE])
 /* The KRCO's objects stand for those that a CU stored with 0.4.0. */
 static void occupy(const char *password)
 {
-    NAMED_KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     uint8_t id[ID_SIZE];
     stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text("occupied"), id);
     IS(store_under(id), true);
@@ -401,7 +401,7 @@ static void claim_id(const uint8_t id[ID_SIZE], const char *password)
 
 static void claim(const char *password)
 {
-    NAMED_KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     uint8_t id[ID_SIZE];
     stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text("claimed"), id);
     claim_id(id, password);
@@ -417,7 +417,7 @@ static void claim(const char *password)
 
 static void relabel(void)
 {
-    NAMED_KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     BUF_SCOPED list = { 0 };
     OK(ringkeep_named_create(c, ring, "moved", NULL, &key));
     OK(ringkeep_named_rotate(c, ring, "moved", 0, NULL));
