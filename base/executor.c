@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The threaded and the inline executor. In the threaded one, jobs reach a single thread through a
+/* The threaded executor. Jobs reach a single thread through a
  * bounded queue, and completions return to the loop thread through a mailbox.
  *
  * post may be called on the loop thread or inside a job, and complete only inside a job. A job's
@@ -209,30 +209,4 @@ void executor_thread_close(struct executor_thread *x)
     pthread_join(x->thread, NULL);
     mailbox_empty(&x->finished);
     mailbox_close(&x->finished, on_closed, x);
-}
-
-/* -- the inline executor: a job runs immediately, in the caller ------------------------ */
-
-static enum err post_inline(void *impl, executor_work_cb work, executor_done_cb done, void *arg)
-{
-    (void)impl;
-    assert(work != NULL);
-    work(arg);
-    if (done != NULL) {
-        done(arg);
-    }
-    return ERR_OK;
-}
-
-static void complete_inline(void *impl, executor_done_cb done, void *arg)
-{
-    (void)impl;
-    assert(done != NULL);
-    done(arg);
-}
-
-const struct executor *executor_inline(void)
-{
-    static const struct executor executor = { post_inline, complete_inline, NULL };
-    return &executor;
 }

@@ -32,7 +32,4 @@ static inline void executor_complete(const struct executor *x, executor_done_cb 
     x->complete(x->impl, done, arg);
 }
 
-/* Runs work and done at once in the caller. For tests. */
-const struct executor *executor_inline(void);
-
 #endif

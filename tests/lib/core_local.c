@@ -14,6 +14,7 @@
 #include "hsm-sim/core/worker/worker.h"
 #include "sks/record.h"
 #include "tests/lib/cheap_scrypt.h"
+#include "tests/lib/executor_inline.h"
 
 #define TEST_LOG_N 4u
 #define AUDIT_SIZE ((size_t)512 * 1024)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/executor_thread.h"
+#include "tests/lib/executor_inline.h"
 
 enum { JOBS = 200 };
 

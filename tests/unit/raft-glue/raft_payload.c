@@ -11,6 +11,7 @@
 
 #include "raft-glue/internal.h"
 #include "raft-glue/workarounds/payload.h"
+#include "tests/lib/executor_inline.h"
 #include "tests/lib/raft/raft_net.h"
 #include "tests/lib/raft/raft_sample.h"
 
