@@ -71,22 +71,6 @@ static void write_head(uint8_t *at, unsigned type, uint64_t request, size_t payl
     put_u64(at + 8, request);
 }
 
-enum err frame_append(
-    struct buf *out, unsigned type, uint64_t request, struct bytes payload, size_t limit)
-{
-    if (payload.size + FRAME_HEAD > limit) {
-        return ERR_TOO_LARGE;
-    }
-    uint8_t *at = NULL;
-    TRY(buf_reserve(out, FRAME_HEAD + payload.size, SIZE_MAX, &at));
-    write_head(at, type, request, payload.size);
-    if (payload.size > 0) {
-        memcpy(at + FRAME_HEAD, payload.data, payload.size);
-    }
-    out->size += FRAME_HEAD + payload.size;
-    return ERR_OK;
-}
-
 /* -- packing ---------------------------------------------------------------- */
 
 enum err message_append(

@@ -32,9 +32,6 @@ struct frame {
  * exceeds `limit`; ERR_MALFORMED if it is shorter than a header or has flags set. Close the
  * connection on either error. */
 enum err frame_parse(struct bytes input, size_t limit, struct frame *out, size_t *used) MUST_USE;
-/* Appends a frame with this payload. */
-enum err frame_append(
-    struct buf *out, unsigned type, uint64_t request, struct bytes payload, size_t limit) MUST_USE;
 const char *frame_name(unsigned type); /* for logs; "unknown" if there is no such type */
 
 /* Wrappers around protobuf-c. message_append appends a framed message. Unpacking uses an arena that

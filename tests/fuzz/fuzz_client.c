@@ -11,6 +11,7 @@
 #include "proto/key/template.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/fake/fake_cluster.h"
+#include "tests/lib/raw_frame.h"
 
 #define CALL_MS 400u /* what is tried again is not for long */
 #define OBJECTS 3u

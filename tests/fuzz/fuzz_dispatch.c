@@ -6,6 +6,7 @@
 #include "appliance/client_listener/table.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/fixture/appliance.h"
+#include "tests/lib/raw_frame.h"
 
 #include <peer.pb-c.h>
 

@@ -11,6 +11,7 @@
 #include "peer.pb-c.h"
 #include "proto/frame.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/raw_frame.h"
 
 static const struct {
     const char *name;

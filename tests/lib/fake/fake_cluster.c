@@ -27,6 +27,7 @@
 #include "peer.pb-c.h"
 #include "client/link/pins.h"
 #include "tests/lib/classical_envelope.h"
+#include "tests/lib/raw_frame.h"
 
 /* -- the core ------------------------------------------------------------------------- */
 

@@ -6,6 +6,7 @@
 
 #include "base/limits.h"
 #include "proto/stream.h"
+#include "tests/lib/raw_frame.h"
 
 #define FRAMES 5u
 #define LIMIT 4096u
