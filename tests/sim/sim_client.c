@@ -287,7 +287,7 @@ static void check_at_taking(const struct store_view *view, struct attempt *a, st
     }
     const Ringkeep__Command *c = message;
     a->takes = revocation_is_any(c->op_case);
-    const struct taking taking =
+    const struct revocation_target taking =
         revocation_of_command(c->op_case, c->object_destroy); /* a union: any verb */
     a->settles = revocation_concerns_leases(view, &taking, false);
 }
