@@ -243,7 +243,9 @@ static bool redials(struct client_call *call, enum err e)
 
 static void keep_error(struct client_call *call, enum err e)
 {
-    if (e == ERR_SEALED && is_lasting(call->kept)) {
+    call->unanswered = call->unanswered || is_transport(e);
+    /* A sealed member knows less than one that serves. */
+    if (e == ERR_SEALED && (is_lasting(call->kept) || call->kept == ERR_NO_QUORUM)) {
         return;
     }
     call->kept = is_transport(e) && !is_transport(call->kept) ? call->kept : e;
@@ -280,7 +282,10 @@ static bool end_attempt(struct client_call *call, enum err e)
 
 static enum err give_up(struct client_call *call)
 {
-    if (call->kept_cause) {
+    if (call->kept == ERR_SEALED && call->unanswered) {
+        client_text_set("a member is sealed (not authorized), and others did not respond in time; "
+                        "start them, or have the CO run ringkeep cluster authorize on it");
+    } else if (call->kept_cause) {
         client_text_set("%s", call->kept_text);
     } else if (call->kept_text != NULL && call->kept_text[0] != '\0') {
         client_text_set_foreign(call->kept_text);
@@ -360,7 +365,7 @@ void client_call_begin(struct client_call *call,
     call->pause_ms = MIN_PAUSE_MS;
     call->failed = call->redials = 0;
     call->inactive_login = 0;
-    call->kept_cause = false;
+    call->kept_cause = call->unanswered = false;
     call->packed = call->retryable = call->epoch_changed = call->lost = call->outcome_unknown =
         false;
     call->kept = ERR_UNREACHABLE;

@@ -96,6 +96,7 @@ struct client_call {
     enum err kept;        /* the most informative error */
     char *kept_text;      /* optional buffer of KEPT_TEXT bytes for that error's text */
     bool kept_cause;      /* kept_text states the cause, not only advice */
+    bool unanswered;      /* a member was unreachable or timed out */
     uint64_t retry_at_ms; /* when the next round starts */
     unsigned pause_ms, failed;
     unsigned redials;        /* reconnections through a load balancer in this round */
