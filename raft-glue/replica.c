@@ -685,7 +685,6 @@ void replica_status(const struct replica *r, struct replica_status *out)
     out->log_bytes = r->snapshots.size.bytes;
     out->fetches = r->snapshots.fetches;
     out->fetching = r->snapshots.fetching;
-    out->handing_over = r->handover.busy;
     out->held = applier_is_held(r->applier);
     out->stuck_index = r->stuck_index;
 }

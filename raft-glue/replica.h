@@ -202,7 +202,6 @@ struct replica_status {
     uint64_t log_bytes;      /* total payload size of the log's entries */
     uint64_t fetches;        /* state fetches started by this process */
     bool fetching;
-    bool handing_over;
     bool held; /* applying is suspended because the store is damaged (replica_repair) */
     /* The index of a command that hit a damaged row, or 0. Nothing more is applied, and a leader
      * accepts no proposals and should transfer leadership. A restart retries the command. */

@@ -26,11 +26,6 @@
     "1 to 32 characters: a lower-case letter, then lower-case letters, digits, - and _"
 #define PO(next) admin_act(r, "po", ROLE_PO, (next))
 
-static void on_put(struct admin_request *r, const struct outcome *outcome)
-{
-    admin_visible(r, outcome->index, admin_done);
-}
-
 /* Fails the request and returns false if it uses a delegation token, because the granted access
  * would outlast the token. Commands that remove access need no such check. */
 static bool may_grant(struct admin_request *r)
@@ -101,7 +96,8 @@ static void put_account(struct admin_request *r, bool create)
         m.name = wire_text(admin_argument(r, "account"));
         m.role = wire_text(admin_argument(r, "role"));
         m.create = create;
-        admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m, "saving the account", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m, "saving the account",
+                      admin_done_when_visible);
     }
 }
 
@@ -139,7 +135,8 @@ static void delete_account(struct admin_request *r)
 {
     Ringkeep__AccountDelete m = RINGKEEP__ACCOUNT_DELETE__INIT;
     m.name = wire_text(admin_argument(r, "account"));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_DELETE, &m, "saving the account", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_DELETE, &m, "saving the account",
+                  admin_done_when_visible);
 }
 
 void admin_account_delete(struct admin_request *r)
@@ -186,7 +183,8 @@ static void put_credential(struct admin_request *r)
     m.name = wire_text(admin_argument(r, "account"));
     m.key = &key;
     admin_text(r, "id", account_key_text(p->kind, p->id, id));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &m, "saving the key", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &m, "saving the key",
+                  admin_done_when_visible);
 }
 
 static void add_identity(struct admin_request *r, struct new_credential *p, const char *key)
@@ -326,7 +324,8 @@ static void remove_key(struct admin_request *r)
     }
     m.name = wire_text(admin_argument(r, "account"));
     m.id = key->id;
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_DELETE, &m, "saving the key", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_DELETE, &m, "saving the key",
+                  admin_done_when_visible);
 }
 
 void admin_account_remove_key(struct admin_request *r)
@@ -360,7 +359,8 @@ static void define_role(struct admin_request *r)
     m.n_commands = d->count;
     m.commands = d->commands;
     admin_text(r, "may", custom_role_text(d, text));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_PUT, &m, "saving the role", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_PUT, &m, "saving the role",
+                  admin_done_when_visible);
 }
 
 void admin_account_define_role(struct admin_request *r)
@@ -398,7 +398,8 @@ static void delete_role(struct admin_request *r)
 {
     Ringkeep__AccountRoleDelete m = RINGKEEP__ACCOUNT_ROLE_DELETE__INIT;
     m.name = wire_text(admin_argument(r, "role"));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_DELETE, &m, "saving the role", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_DELETE, &m, "saving the role",
+                  admin_done_when_visible);
 }
 
 void admin_account_delete_role(struct admin_request *r)

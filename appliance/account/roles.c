@@ -163,12 +163,6 @@ void admin_keyring_roles(struct admin_request *r)
 
 /* -- passwords of the core and the cluster ------------------------------------------------ */
 
-static void on_done(struct admin_request *r, const struct core_reply *core)
-{
-    (void)core;
-    admin_done(r);
-}
-
 static void changed(struct admin_request *r)
 {
     admin_text(r, "password", "changed");
@@ -296,7 +290,7 @@ void admin_auditor_init(struct admin_request *r)
 {
     struct core_request q = { .command = CORE_AUDITOR_INIT };
     if (take_envelope(r, "auditor", &q)) {
-        admin_core(r, &q, "creating the Auditor", on_done);
+        admin_core(r, &q, "creating the Auditor", admin_done_after_core);
     }
 }
 

@@ -15,11 +15,6 @@
 
 #include "appliance/task/wire.h"
 
-static void on_put(struct admin_request *r, const struct outcome *outcome)
-{
-    admin_visible(r, outcome->index, admin_done);
-}
-
 /* Resolves the `group` argument to its id. On error, fails the request and returns false. */
 static bool find_group(struct admin_request *r, uint64_t *out)
 {
@@ -52,7 +47,7 @@ static void create(struct admin_request *r)
     if (is_name(r, admin_argument(r, "group"))) {
         m.name = wire_text(admin_argument(r, "group"));
         admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_PUT, &m, "saving the affinity group",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
@@ -62,7 +57,7 @@ static void rename_group(struct admin_request *r)
     if (is_name(r, admin_argument(r, "name")) && find_group(r, &m.affinity)) {
         m.name = wire_text(admin_argument(r, "name"));
         admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_RENAME, &m, "saving the affinity group",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
@@ -71,7 +66,7 @@ static void delete_group(struct admin_request *r)
     Ringkeep__AffinityDelete m = RINGKEEP__AFFINITY_DELETE__INIT;
     if (find_group(r, &m.affinity)) {
         admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_DELETE, &m, "saving the affinity group",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
@@ -88,7 +83,7 @@ static void add(struct admin_request *r)
         m.member_id = wire_array(member.member_id, ID_SIZE);
         m.standby = standby != NULL;
         admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_ADD, &m, "saving the affinity group",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
@@ -99,7 +94,7 @@ static void remove_member(struct admin_request *r)
     if (find_group(r, &m.affinity) && admin_find_member(r, &member)) {
         m.member_id = wire_array(member.member_id, ID_SIZE);
         admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_REMOVE, &m, "saving the affinity group",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
@@ -115,7 +110,7 @@ static void set_client_affinity(struct admin_request *r)
         admin_find_affinity(r, view, admin_argument(r, "group"), &m.affinity)) {
         m.spki_hash = wire_array(spki_hash, sizeof spki_hash);
         admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_AFFINITY, &m, "saving the client's affinity",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 

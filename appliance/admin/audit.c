@@ -114,12 +114,6 @@ void admin_audit_rotate(struct admin_request *r)
 
 /* -- notes -------------------------------------------------------------------------------- */
 
-static void on_noted(struct admin_request *r, const struct core_reply *core)
-{
-    (void)core;
-    admin_done(r);
-}
-
 void admin_audit_note(struct admin_request *r)
 {
     const char *text = admin_argument(r, "text");
@@ -129,5 +123,5 @@ void admin_audit_note(struct admin_request *r)
         return;
     }
     const struct core_request q = { .command = CORE_AUDIT_NOTE, .section = { note } };
-    admin_core(r, &q, "recording the note", on_noted);
+    admin_core(r, &q, "recording the note", admin_done_after_core);
 }

@@ -282,11 +282,6 @@ void admin_approval_reject(struct admin_request *r)
 
 /* -- canceling -- */
 
-static void on_canceled(struct admin_request *r, const struct outcome *outcome)
-{
-    admin_visible(r, outcome->index, admin_done);
-}
-
 static void cancel(struct admin_request *r)
 {
     FOUND_SCOPED f = { 0 };
@@ -295,7 +290,7 @@ static void cancel(struct admin_request *r)
         m.subject = wire_array(f.subject, sizeof f.subject);
         m.stamp = f.row->stamp;
         admin_propose(r, RINGKEEP__COMMAND__OP_APPROVAL_CLOSE, &m, "canceling the request",
-                      on_canceled);
+                      admin_done_when_visible);
     }
 }
 

@@ -692,6 +692,17 @@ void admin_visible(struct admin_request *r, uint64_t index, admin_cb next)
     task_visible(&r->task, index, UINT_MAX, on_visible);
 }
 
+void admin_done_when_visible(struct admin_request *r, const struct outcome *outcome)
+{
+    admin_visible(r, outcome->index, admin_done);
+}
+
+void admin_done_after_core(struct admin_request *r, const struct core_reply *core)
+{
+    (void)core;
+    admin_done(r);
+}
+
 void admin_quorum(struct admin_request *r, admin_cb next)
 {
     r->next = next;

@@ -117,6 +117,9 @@ void admin_act(struct admin_request *r, const char *purpose, unsigned role, admi
 void admin_read_barrier(struct admin_request *r, admin_cb next);
 /* Waits until this member's store shows the index. */
 void admin_visible(struct admin_request *r, uint64_t index, admin_cb next);
+/* Callbacks for a command whose last step is admin_propose or admin_core. */
+void admin_done_when_visible(struct admin_request *r, const struct outcome *outcome);
+void admin_done_after_core(struct admin_request *r, const struct core_reply *core);
 void admin_later(struct admin_request *r, unsigned delay_ms, admin_cb next);
 /* Refreshes the core's status. */
 void admin_refresh(struct admin_request *r, admin_cb next);

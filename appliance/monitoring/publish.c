@@ -80,7 +80,6 @@ static void report_audit(const struct appliance *a, struct monitoring_reported *
         out->audited = true;
         out->audit_percent = (int)f->percent;
         out->audit_records = f->core.records;
-        out->audit_lost = f->core.lost;
     }
 }
 

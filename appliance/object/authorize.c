@@ -188,24 +188,13 @@ void op_key_authorize(struct request *r)
 
 /* -- release ------------------------------------------------------------------------------ */
 
-static void on_released(struct request *r, enum err e, const struct core_reply *core)
-{
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    (void)core;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-        return;
-    }
-    request_reply(r, &reply);
-}
-
 void op_key_release(struct request *r)
 {
     const Ringkeep__KeyRelease *m = r->message;
     const struct core_request q = { .command = CORE_GRANT_END,
                                     .handle = r->session.handle,
                                     .section = { wire_bytes(m->authorization) } };
-    request_core(r, &q, on_released);
+    request_core(r, &q, request_reply_empty);
 }
 
 /* -- approvals ------------------------------------------------------------------------------- */
@@ -222,7 +211,7 @@ void op_approval_grant(struct request *r)
     const struct core_request q = { .command = CORE_APPROVAL_GRANT,
                                     .handle = r->session.handle,
                                     .section = { wire_bytes(m->head), wire_bytes(m->data) } };
-    request_core(r, &q, on_released);
+    request_core(r, &q, request_reply_empty);
 }
 
 /* -- a message for the audit log ------------------------------------------------------------- */
@@ -233,5 +222,5 @@ void op_audit_note(struct request *r)
     const struct core_request q = { .command = CORE_AUDIT_NOTE,
                                     .handle = r->session.handle,
                                     .section = { wire_bytes(m->text) } };
-    request_core(r, &q, on_released);
+    request_core(r, &q, request_reply_empty);
 }

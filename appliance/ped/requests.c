@@ -103,15 +103,9 @@ void admin_ped_present(struct admin_request *r)
     ask_about(r, CORE_PED_PRESENT, answer, on_presented);
 }
 
-static void on_done(struct admin_request *r, const struct core_reply *core)
-{
-    (void)core;
-    admin_done(r);
-}
-
 void admin_ped_cancel(struct admin_request *r)
 {
-    ask_about(r, CORE_PED_CANCEL, bytes_of(NULL, 0), on_done);
+    ask_about(r, CORE_PED_CANCEL, bytes_of(NULL, 0), admin_done_after_core);
 }
 
 void admin_ped_load(struct admin_request *r)
@@ -121,5 +115,5 @@ void admin_ped_load(struct admin_request *r)
         admin_fail(r, ERR_USAGE, "the quorum is missing: give its file, as in --ped domain=FILE");
         return;
     }
-    admin_core(r, &q, "loading the quorum file", on_done);
+    admin_core(r, &q, "loading the quorum file", admin_done_after_core);
 }

@@ -201,13 +201,8 @@ void request_ca_hello(struct request *r, request_ca_cb answer)
 
 static void on_recorded(struct request *r, enum err e, const struct outcome *outcome)
 {
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     (void)outcome;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-        return;
-    }
-    request_reply(r, &reply);
+    request_reply_empty(r, e, NULL);
 }
 
 void request_ca_installed(struct request *r, struct bytes certificate)

@@ -20,7 +20,6 @@ struct create_object {
 struct create_op { /* the request's state */
     unsigned count;
     struct create_object object[LIMIT_OBJECTS_PER_COMMAND];
-    unsigned section;
     struct command_origin origin;
     bool creates;          /* creates objects, as opposed to changing one */
     bool revokes;          /* replaces a credential, which no restore may bring back */

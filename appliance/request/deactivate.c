@@ -5,17 +5,6 @@
 
 #include <client.pb-c.h>
 
-static void on_deactivated(struct request *r, enum err e, const struct core_reply *core)
-{
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    (void)core;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-        return;
-    }
-    request_reply(r, &reply);
-}
-
 /* Runs after a read barrier, or a lagging member could miss the activation yet succeed. */
 static void on_current(struct request *r, enum err e, uint64_t index)
 {
@@ -29,7 +18,7 @@ static void on_current(struct request *r, enum err e, uint64_t index)
         return;
     }
     r->view = view;
-    request_record_edit(r, m->write, &q, on_deactivated);
+    request_record_edit(r, m->write, &q, request_reply_empty);
 }
 
 void op_deactivate(struct request *r)

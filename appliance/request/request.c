@@ -178,6 +178,17 @@ void request_reply_data(struct request *r, enum err e, const struct core_reply *
     request_reply(r, &reply);
 }
 
+void request_reply_empty(struct request *r, enum err e, const struct core_reply *core)
+{
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    (void)core;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+        return;
+    }
+    request_reply(r, &reply);
+}
+
 void *request_state(struct request *r, size_t size, void (*drop)(void *state))
 {
     assert(r->state == NULL);

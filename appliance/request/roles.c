@@ -39,13 +39,8 @@ static void propose(struct request *r);
 
 static void on_visible(struct request *r, enum err e, uint64_t index)
 {
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     (void)index;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-        return;
-    }
-    request_reply(r, &reply);
+    request_reply_empty(r, e, NULL);
 }
 
 static void on_put(struct request *r, enum err e, const struct outcome *outcome)

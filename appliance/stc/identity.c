@@ -6,20 +6,9 @@
 
 #include <client.pb-c.h>
 
-static void on_edited(struct request *r, enum err e, const struct core_reply *core)
-{
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    (void)core;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-        return;
-    }
-    request_reply(r, &reply);
-}
-
 void op_stc_identity(struct request *r)
 {
     const Ringkeep__StcIdentity *m = r->message;
     struct core_request q = { .command = CORE_STC_IDENTITY };
-    request_record_edit(r, m->write, &q, on_edited);
+    request_record_edit(r, m->write, &q, request_reply_empty);
 }

@@ -302,6 +302,12 @@ const struct Ringkeep__AdminField *admin_socket_field(const struct cli_reply *r,
     return NULL;
 }
 
+uint64_t admin_socket_number(const struct cli_reply *r, const char *name)
+{
+    const Ringkeep__AdminField *f = admin_socket_field(r, name);
+    return f == NULL ? 0 : f->number;
+}
+
 enum err admin_socket_lacks(struct cli *s, const char *name)
 {
     return cli_error(

@@ -88,6 +88,7 @@ enum err admin_socket_ask_at(struct cli *s,
                              struct cli_reply *r) MUST_USE;
 /* Returns the reply's field of this name, or NULL. */
 const struct Ringkeep__AdminField *admin_socket_field(const struct cli_reply *r, const char *name);
+uint64_t admin_socket_number(const struct cli_reply *r, const char *name); /* 0 if missing */
 /* Reports that the reply lacks this field. Returns ERR_PROTOCOL. */
 enum err admin_socket_lacks(struct cli *s, const char *name) MUST_USE;
 /* Reads a bytes field of exactly size bytes, or reports ERR_PROTOCOL. */

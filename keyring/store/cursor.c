@@ -137,7 +137,7 @@ enum err store_cursor_open(const struct store_view *v,
 }
 
 /* Compares keys lexicographically, as LMDB does. */
-static int compare(struct bytes a, struct bytes b)
+int store_compare_keys(struct bytes a, struct bytes b)
 {
     const size_t size = a.size < b.size ? a.size : b.size;
     const int order = size == 0 ? 0 : memcmp(a.data, b.data, size);
@@ -148,7 +148,7 @@ static enum err move_first(struct store_cursor *c, MDB_val *key, MDB_val *value)
 {
     const struct bytes prefix = bytes_of(c->prefix, c->prefix_size);
     const struct bytes from = bytes_of(c->from, c->from_size);
-    const struct bytes start = compare(from, prefix) > 0 ? from : prefix;
+    const struct bytes start = store_compare_keys(from, prefix) > 0 ? from : prefix;
     c->started = true;
     if (start.size == 0) {
         return store_err(mdb_cursor_get(c->cursor, key, value, MDB_FIRST));

@@ -83,4 +83,7 @@ void store_scrub_forget(struct store *s);
 /* Whether the table's rows are included in the state digest. */
 bool store_table_replicated(enum store_table table);
 
+/* Compares two keys in the order of the store. */
+int store_compare_keys(struct bytes a, struct bytes b);
+
 #endif

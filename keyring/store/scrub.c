@@ -82,20 +82,13 @@ void scrub_row_text(const struct scrub_row *r, char *text, size_t text_size)
 
 /* -- tracking writes during a pass -- */
 
-static int compare(struct bytes a, struct bytes b)
-{
-    const size_t size = a.size < b.size ? a.size : b.size;
-    const int order = size == 0 ? 0 : memcmp(a.data, b.data, size);
-    return order != 0 ? order : (a.size > b.size) - (a.size < b.size);
-}
-
 void store_scrub_note(
     struct store *s, bool added, enum store_table table, struct bytes key, struct bytes value)
 {
     struct scrub *g = &s->scrub;
     const bool already_read =
         table < g->at.table ||
-        (table == g->at.table && compare(key, bytes_of(g->at.key, g->at.key_size)) <= 0);
+        (table == g->at.table && store_compare_keys(key, bytes_of(g->at.key, g->at.key_size)) <= 0);
     if (!g->in_progress || !already_read) {
         return;
     }

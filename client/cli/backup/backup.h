@@ -119,7 +119,6 @@ enum err backup_open(struct cli *s,
 enum err backup_follow(struct cli *s, int fd, struct cli_reply *r) MUST_USE;
 /* Returns the text of a reply's field, or "" if it is missing. */
 const char *backup_field(const struct cli_reply *r, const char *name);
-uint64_t backup_number(const struct cli_reply *r, const char *name); /* 0 if missing */
 
 /* -- the temporary member of a drill: drill_member.c -------------------------------------- */
 struct drill {

@@ -94,8 +94,8 @@ static enum err ask_to_open(struct cli *s, int fd, struct result *x)
     }
     TRY(admin_socket_ask_at(s, fd, &l.m, &r));
     const enum err e = backup_follow(s, fd, &r);
-    x->opened = backup_number(&r, "done");
-    x->objects = backup_number(&r, "total");
+    x->opened = admin_socket_number(&r, "done");
+    x->objects = admin_socket_number(&r, "total");
     return e;
 }
 

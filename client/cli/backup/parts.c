@@ -134,12 +134,6 @@ const char *backup_field(const struct cli_reply *r, const char *name)
 
 /* -- waiting for a job -- */
 
-uint64_t backup_number(const struct cli_reply *r, const char *name)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f == NULL ? 0 : f->number;
-}
-
 enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
 {
     struct cli_request l;
@@ -151,10 +145,10 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
     for (;;) {
         TRY(admin_socket_ask_at(s, fd, &l.m, r));
         const bool over = strcmp(backup_field(r, "state"), "under way") != 0;
-        progress.total = backup_number(r, "total");
-        (void)progress_show(&progress, backup_number(r, "done"));
+        progress.total = admin_socket_number(r, "total");
+        (void)progress_show(&progress, admin_socket_number(r, "done"));
         if (over) {
-            const enum err e = err_from_wire((unsigned)backup_number(r, "error"));
+            const enum err e = err_from_wire((unsigned)admin_socket_number(r, "error"));
             return e == ERR_OK ? e : cli_error(s, e, "%s", backup_field(r, "text"));
         }
         (void)poll(NULL, 0, POLL_MS);

@@ -38,12 +38,6 @@ static enum err gather(struct cli *s, struct buf *names)
     return buf_append(names, bytes_of("", 1), NAMES + 1);
 }
 
-static uint64_t number(const struct cli_reply *r, const char *name)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f == NULL ? 0 : f->number;
-}
-
 enum err cli_assign(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
@@ -63,7 +57,7 @@ enum err cli_assign(struct cli *s)
     }
     TRY(admin_command_ask(s, &ask, &r));
     TRY(output_reply(s, &r));
-    const uint64_t lacking = number(&r, "not_assigned");
+    const uint64_t lacking = admin_socket_number(&r, "not_assigned");
     return lacking == 0 ? ERR_OK
                         : cli_error(s, ERR_NOTFOUND,
                                     "the keyring was not assigned to the %llu clients listed "

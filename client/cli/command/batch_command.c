@@ -34,7 +34,6 @@ struct batch {
     struct cli *s;
     unsigned count, first; /* total keyrings; 1-based number of the current request's first */
     unsigned made, existing;
-    bool dual;
     struct progress progress;
     struct command_login co, set;
     struct cli_password co_password, password;
@@ -191,22 +190,17 @@ static void add_argument(
     b->argument_at[(*count)++] = a;
 }
 
-static uint64_t number_of(const struct cli_reply *r, const char *name)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f == NULL ? 0 : f->number;
-}
-
 static enum err take_part(struct batch *b, const struct cli_reply *r, unsigned count)
 {
     const Ringkeep__AdminField *problem = admin_socket_field(r, "trouble");
-    const unsigned made = (unsigned)number_of(r, "made");
+    const unsigned made = (unsigned)admin_socket_number(r, "made");
     b->made += made;
     if (problem != NULL) {
-        return cli_error(b->s, err_from_wire((unsigned)number_of(r, "error")),
+        return cli_error(b->s, err_from_wire((unsigned)admin_socket_number(r, "error")),
                          "keyring create stopped after creating %u keyrings: %s: %s. Run the same "
                          "command again to resume",
-                         b->made, err_text(err_from_wire((unsigned)number_of(r, "error"))),
+                         b->made,
+                         err_text(err_from_wire((unsigned)admin_socket_number(r, "error"))),
                          problem->text == NULL ? "" : problem->text);
     }
     b->existing += count - made;

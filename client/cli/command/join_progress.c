@@ -19,12 +19,6 @@ struct transfer_progress {
     uint64_t moved_ms, reported_ms; /* when the bytes last changed, and when they were last shown */
 };
 
-static uint64_t number_of(const struct cli_reply *r, const char *name)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f == NULL ? 0 : f->number;
-}
-
 static void report(struct cli *s, struct transfer_progress *a, uint64_t now_ms)
 {
     a->progress.total = a->size;
@@ -51,12 +45,12 @@ static enum err check_progress(struct cli *s,
                                struct transfer_progress *a)
 {
     const uint64_t now_ms = clock_mono_ms(clock_system());
-    const uint64_t bytes = number_of(r, "arrived_bytes");
+    const uint64_t bytes = admin_socket_number(r, "arrived_bytes");
     if (bytes != a->bytes || a->moved_ms == 0) {
         a->moved_ms = now_ms;
     }
     a->bytes = bytes;
-    a->size = number_of(r, "state_bytes");
+    a->size = admin_socket_number(r, "state_bytes");
     if (now_ms - a->moved_ms > STANDSTILL_MS) {
         const Ringkeep__AdminField *why = admin_socket_field(r, "trouble");
         return cli_error(s, ERR_LAGGING,

@@ -37,14 +37,6 @@ static CK_RV encrypt(CK_SESSION_HANDLE session,
     return p11_EncryptUpdate(session, kept->data, kept->size, out, out_size);
 }
 
-static void wipe(struct buf *kept)
-{
-    if (kept->data != NULL) {
-        bytes_wipe(kept->data, kept->size);
-    }
-    buf_drop(kept);
-}
-
 CK_RV p11_DigestEncryptUpdate(CK_SESSION_HANDLE session,
                               CK_BYTE_PTR data,
                               CK_ULONG size,
@@ -58,7 +50,7 @@ CK_RV p11_DigestEncryptUpdate(CK_SESSION_HANDLE session,
     struct buf kept = { 0 };
     rv = encrypt(session, bytes_of(data, size), out, out_size, &kept);
     rv = rv == CKR_OK ? p11_DigestUpdate(session, kept.data, kept.size) : rv;
-    wipe(&kept);
+    buf_drop(&kept);
     return rv;
 }
 
@@ -90,7 +82,7 @@ CK_RV p11_SignEncryptUpdate(CK_SESSION_HANDLE session,
     struct buf kept = { 0 };
     rv = encrypt(session, bytes_of(data, size), out, out_size, &kept);
     rv = rv == CKR_OK ? p11_SignUpdate(session, kept.data, kept.size) : rv;
-    wipe(&kept);
+    buf_drop(&kept);
     return rv;
 }
 
