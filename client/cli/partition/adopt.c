@@ -22,7 +22,6 @@ static void adoption_drop(struct adoption *a)
 
 static void object_drop(struct adopt_object *o)
 {
-    bytes_wipe(o->template.data, o->template.size);
     buf_drop(&o->template);
     buf_drop(&o->wrapped);
     buf_drop(&o->copy.blob);

@@ -303,9 +303,6 @@ CK_RV p11_DeriveKey(CK_SESSION_HANDLE session,
 
 void p11_value_drop(struct p11_value *v)
 {
-    if (v->tlv.data != NULL) {
-        bytes_wipe(v->tlv.data, v->tlv.size);
-    }
     buf_drop(&v->tlv);
 }
 
