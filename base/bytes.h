@@ -44,17 +44,23 @@ static inline struct bytes bytes_of(const void *data, size_t size)
 }
 static inline struct bytes buf_bytes(const struct buf *b)
 {
-    struct bytes out = { b->data, b->size };
-    return out;
+    return bytes_of(b->data, b->size);
 }
 static inline struct bytes secret_bytes(const struct secret *s)
 {
-    struct bytes out = { s->data, s->size };
-    return out;
+    return bytes_of(s->data, s->size);
 }
 struct bytes bytes_of_text(const char *text);
 /* Not constant-time: use secret_equal for secrets. */
 bool bytes_equal(struct bytes a, struct bytes b);
+static inline bool memory_equal(const void *a, const void *b, size_t size)
+{
+    return bytes_equal(bytes_of(a, size), bytes_of(b, size));
+}
+static inline bool id_equal(const void *a, const void *b)
+{
+    return memory_equal(a, b, ID_SIZE);
+}
 bool bytes_all_zero(struct bytes b);
 
 /* Appends; ERR_TOO_LARGE past limit, ERR_NOMEM; unchanged on failure. */
@@ -85,6 +91,12 @@ void secret_fork_end(void);
 bool secret_equal(struct bytes a, struct bytes b);
 /* Overwrites memory in a way that the compiler cannot optimize away. */
 void bytes_wipe(void *data, size_t size);
+/* Defines a cleanup function that wipes a struct. */
+#define WIPE_FUNCTION(name, type)                                                                  \
+    static inline void name(type *p)                                                               \
+    {                                                                                              \
+        bytes_wipe(p, sizeof *p);                                                                  \
+    }
 
 /* Little-endian fixed-width integers, as used in all sealed formats. */
 static inline void put_u16(uint8_t *at, uint16_t v)

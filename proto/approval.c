@@ -48,15 +48,10 @@ char *approval_id(struct bytes text, char out[APPROVAL_ID_TEXT])
     return hex_from(bytes_of(hash, ID_SIZE), out);
 }
 
-static bool same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
-{
-    return bytes_equal(bytes_of(a, ID_SIZE), bytes_of(b, ID_SIZE));
-}
-
 bool approval_same_target(const struct approval_target *a, const struct approval_target *b)
 {
-    return a->operation == b->operation && same_id(a->keyring_id, b->keyring_id) &&
-           same_id(a->object_id, b->object_id);
+    return a->operation == b->operation && id_equal(a->keyring_id, b->keyring_id) &&
+           id_equal(a->object_id, b->object_id);
 }
 
 bool approver_name_valid(const char *name)
@@ -69,8 +64,7 @@ bool approver_name_valid(const char *name)
 unsigned approval_rule_approver(const struct approval_rule *r, const uint8_t key[DIGEST_SIZE])
 {
     unsigned i = 0;
-    while (i < r->count &&
-           !bytes_equal(bytes_of(r->approver[i].key, DIGEST_SIZE), bytes_of(key, DIGEST_SIZE))) {
+    while (i < r->count && !memory_equal(r->approver[i].key, key, DIGEST_SIZE)) {
         i++;
     }
     return i;
@@ -171,20 +165,20 @@ static enum match match(const struct approval_rule *rule, const struct approval_
     const bool keyring = approval_id_is_set(rule->target.keyring_id),
                named = rule->key_name[0] != '\0';
     if (rule->target.operation != t->operation ||
-        (keyring && !same_id(rule->target.keyring_id, t->keyring_id))) {
+        (keyring && !id_equal(rule->target.keyring_id, t->keyring_id))) {
         return MATCH_NONE;
     }
     if (!approval_id_is_set(id)) {
         return keyring ? MATCH_KEYRING : MATCH_CLUSTER;
     }
-    if (named && same_id(id, t->aliases.name)) {
+    if (named && id_equal(id, t->aliases.name)) {
         return MATCH_NAME;
     }
-    if (named && same_id(id, t->aliases.version)) {
+    if (named && id_equal(id, t->aliases.version)) {
         return MATCH_VERSION;
     }
-    return same_id(id, t->object_id) || same_id(id, t->aliases.inherited) ? MATCH_OBJECT
-                                                                          : MATCH_NONE;
+    return id_equal(id, t->object_id) || id_equal(id, t->aliases.inherited) ? MATCH_OBJECT
+                                                                            : MATCH_NONE;
 }
 
 enum err approval_rule_find(struct bytes list,

@@ -13,10 +13,7 @@ struct parts {
     uint8_t raw[CRYPT_KEY + CHECK];
     uint8_t derived[CHECK + ID_SIZE + CRYPT_KEY];
 };
-static void parts_wipe(struct parts *p)
-{
-    bytes_wipe(p, sizeof *p);
-}
+WIPE_FUNCTION(parts_wipe, struct parts)
 #define PARTS_SCOPED __attribute__((cleanup(parts_wipe))) struct parts
 
 static enum err expand(struct parts *p)

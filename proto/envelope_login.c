@@ -26,7 +26,7 @@ _Static_assert(CRYPT_NONCE + REPLY_PLAIN + CRYPT_TAG == ENVELOPE_LOGIN_REPLY, "l
 
 static bool same_pub(const uint8_t a[32], const uint8_t b[32])
 {
-    return bytes_equal(bytes_of(a, 32), bytes_of(b, 32));
+    return memory_equal(a, b, 32);
 }
 
 /* Compares two ids byte by byte, like memcmp. */
@@ -200,7 +200,7 @@ enum err envelope_identities_signed(const struct envelope_pinned *pinned,
 bool envelope_is_recovery(const uint8_t id[ID_SIZE])
 {
     static const uint8_t prefix[8] = { 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe };
-    return bytes_equal(bytes_of(id, sizeof(prefix)), bytes_of(prefix, sizeof(prefix)));
+    return memory_equal(id, prefix, sizeof(prefix));
 }
 
 bool envelope_needs_two_signers(const struct envelope_pinned *pinned)

@@ -46,7 +46,7 @@ bool history_lacks(struct bytes history, uint64_t version, const uint8_t member_
     const struct entry e = last_entry(history);
     bool lacks = version == e.list.membership_version && e.signers.size < HISTORY_SIGNERS * SIGNER;
     for (size_t at = 0; lacks && at < e.signers.size; at += SIGNER) {
-        lacks = !bytes_equal(bytes_of(e.signers.data + at, ID_SIZE), bytes_of(member_id, ID_SIZE));
+        lacks = !id_equal(e.signers.data + at, member_id);
     }
     return lacks || version > e.list.membership_version;
 }
@@ -109,7 +109,7 @@ static bool is_signed(const struct history_walk *w, const struct entry *e)
             continue;
         }
         if (w->one_signer || !envelope_needs_two_signers(&pins) ||
-            (first != NULL && !bytes_equal(bytes_of(first, ID_SIZE), bytes_of(id, ID_SIZE)))) {
+            (first != NULL && !id_equal(first, id))) {
             return true;
         }
         first = id;

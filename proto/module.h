@@ -8,7 +8,6 @@
 #include "base/limits.h"
 
 #define MODULE_NAMESPACE "ringkeep-module"
-#define MODULE_PAGE 65536u
 #define MODULE_PAGES_PER_MIB 16u
 #define MODULE_CHUNKS (LIMIT_MODULE_CODE / LIMIT_MODULE_CHUNK)
 

@@ -46,8 +46,7 @@ enum err ca_exposure_read(const struct ca_rotation *r,
 {
     const struct bytes section = annex_get(annex, ANNEX_CA);
     DOMAINS_SCOPED d = { 0 };
-    if (section.size == sizeof *out &&
-        bytes_equal(bytes_of(section.data, CA_KEY_HASH), bytes_of(r->key[0], CA_KEY_HASH))) {
+    if (section.size == sizeof *out && memory_equal(section.data, r->key[0], CA_KEY_HASH)) {
         memcpy(out, section.data, sizeof *out);
         return ERR_OK;
     }

@@ -206,7 +206,7 @@ static bool invite_fits(const struct clone_params *p)
 static bool is_reflection(const struct clone_params *p)
 {
     return blob_id_order(p->donor_id, p->joiner_id) == 0 ||
-           bytes_equal(bytes_of(p->donor_id_pub, 32), bytes_of(p->joiner_id_pub, 32));
+           memory_equal(p->donor_id_pub, p->joiner_id_pub, 32);
 }
 
 /* ---- Donor ---- */
@@ -282,7 +282,7 @@ enum err clone_donor_check_m2(struct clone_donor *d,
 static bool is_new(const struct membership *membership, const struct clone_params *p)
 {
     for (unsigned i = 0; i < membership->count; i++) {
-        if (bytes_equal(bytes_of(membership->row[i].id_pub, 32), bytes_of(p->joiner_id_pub, 32))) {
+        if (memory_equal(membership->row[i].id_pub, p->joiner_id_pub, 32)) {
             return false;
         }
     }
@@ -294,7 +294,7 @@ static bool is_active(const struct membership *membership,
                       const uint8_t *id_pub)
 {
     const struct blob_membership_row *row = membership_find_active(membership, member_id);
-    return row != NULL && bytes_equal(bytes_of(row->id_pub, 32), bytes_of(id_pub, 32));
+    return row != NULL && memory_equal(row->id_pub, id_pub, 32);
 }
 
 static enum err donor_rules(struct clone_run *r,
@@ -433,9 +433,9 @@ static bool is_own(const struct clone_params *p, const struct clone_own *own)
            blob_id_order(p->joiner_id, q->joiner_id) == 0 &&
            blob_id_order(p->invite_id, q->invite_id) == 0 &&
            blob_id_order(p->domain_id, own->domain_id) == 0 &&
-           bytes_equal(bytes_of(p->joiner_id_pub, 32), bytes_of(q->id_pub, 32)) &&
-           bytes_equal(bytes_of(p->joiner_ak_pub, 32), bytes_of(q->ak_pub, 32)) &&
-           bytes_equal(bytes_of(p->joiner_spki, 32), bytes_of(q->spki_hash, 32));
+           memory_equal(p->joiner_id_pub, q->id_pub, 32) &&
+           memory_equal(p->joiner_ak_pub, q->ak_pub, 32) &&
+           memory_equal(p->joiner_spki, q->spki_hash, 32);
 }
 
 enum err clone_joiner_check_m1(struct bytes m1,

@@ -78,7 +78,7 @@ void clone_params_encode(const struct clone_params *p, uint8_t out[CLONE_P])
 enum err clone_params_decode(const uint8_t in[CLONE_P], struct clone_params *out)
 {
     const bool join = in[AT_PURPOSE] == CLONE_JOIN;
-    if (!bytes_equal(bytes_of(in, sizeof(p_label)), bytes_of(p_label, sizeof(p_label)))) {
+    if (!memory_equal(in, p_label, sizeof(p_label))) {
         return ERR_MALFORMED;
     }
     if (in[AT_PURPOSE] < CLONE_JOIN || in[AT_PURPOSE] > CLONE_PUSH) {

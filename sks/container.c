@@ -14,10 +14,7 @@ struct shares {
     struct shamir_share share[LIMIT_SHARES];
     uint8_t secret[SHAMIR_SECRET];
 };
-static void shares_wipe(struct shares *s)
-{
-    bytes_wipe(s, sizeof *s);
-}
+WIPE_FUNCTION(shares_wipe, struct shares)
 #define SHARES_SCOPED __attribute__((cleanup(shares_wipe))) struct shares
 
 enum err container_key_open(const uint8_t id[ID_SIZE],

@@ -39,8 +39,7 @@ enum err masking_decode(struct bytes plain, struct masking_keys *out)
 
 bool masking_exists(struct bytes section, const uint8_t kk_id[ID_SIZE])
 {
-    return section.size > HEAD + CRYPT_TAG &&
-           bytes_equal(bytes_of(section.data, ID_SIZE), bytes_of(kk_id, ID_SIZE));
+    return section.size > HEAD + CRYPT_TAG && id_equal(section.data, kk_id);
 }
 
 static enum err wrapping_key(const uint8_t kk[CRYPT_KEY], uint8_t out[CRYPT_KEY])

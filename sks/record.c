@@ -170,7 +170,7 @@ static size_t encode_body(const struct record *r, uint8_t out[BODY_MAX])
 /* Validates a record before sealing, by decoding its encoded body again. */
 static enum err check_own(const struct record *r, struct bytes body)
 {
-    __attribute__((cleanup(record_wipe))) struct record back = { .kind = r->kind };
+    RECORD_SCOPED back = { .kind = r->kind };
     memcpy(back.smk_id, r->smk_id, ID_SIZE);
     return r->version == 0 ? ERR_BAD_CONTENT : decode_body(body, r->annex.size > 0, &back);
 }
@@ -234,7 +234,7 @@ static enum err open_body(const uint8_t *copy,
                           const uint8_t *key,
                           struct record *out)
 {
-    __attribute__((cleanup(record_wipe))) struct record r = { .kind = h->kind };
+    RECORD_SCOPED r = { .kind = h->kind };
     uint8_t body[BODY_MAX];
     const uint8_t *sealed = copy + BLOB_RECORD_HEADER;
     memcpy(r.smk_id, h->smk_id, ID_SIZE);

@@ -72,6 +72,7 @@ struct record {
     struct annex annex;
 };
 void record_wipe(struct record *r);
+#define RECORD_SCOPED __attribute__((cleanup(record_wipe))) struct record
 
 /* Seals under opener->key[0] and sets r->smk_id to its id. out gets *size bytes
  * (LIMIT_RECORD suffices). ERR_BAD_CONTENT where the record breaks a rule. */

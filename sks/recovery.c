@@ -111,7 +111,7 @@ size_t recovery_box_size(const struct recovery_box *b, bool hybrid)
 
 static void encode(const struct recovery_box *b, uint8_t *out)
 {
-    struct smk_set set = b->set;
+    SMK_SET_SCOPED set = b->set;
     bytes_wipe(set.tk, sizeof(set.tk));
     bytes_wipe(set.lk_private, sizeof(set.lk_private));
     memcpy(out, b->cuk, CRYPT_KEY);
@@ -123,7 +123,6 @@ static void encode(const struct recovery_box *b, uint8_t *out)
     put_u32(out + AT_SIZES + 4, (uint32_t)b->record_size);
     memcpy(out + FIXED, b->membership, b->membership_size);
     memcpy(out + FIXED + b->membership_size, b->record, b->record_size);
-    smk_set_wipe(&set);
 }
 
 static enum err decode(struct bytes plain, struct recovery_box *out)

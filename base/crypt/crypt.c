@@ -45,10 +45,7 @@ static struct fetched ossl;
 static atomic_bool is_ready;
 static pthread_mutex_t init_lock = PTHREAD_MUTEX_INITIALIZER;
 
-static void wipe_seal_key(struct xaes_seal_key *k)
-{
-    bytes_wipe(k, sizeof(*k));
-}
+WIPE_FUNCTION(wipe_seal_key, struct xaes_seal_key)
 #define SEAL_KEY_SCOPED __attribute__((cleanup(wipe_seal_key))) struct xaes_seal_key
 
 static enum err from_ossl(int rc)

@@ -17,10 +17,7 @@ struct secrets {
     uint8_t kem[32], x25519[32];
 };
 
-static void secrets_wipe(struct secrets *s)
-{
-    bytes_wipe(s, sizeof *s);
-}
+WIPE_FUNCTION(secrets_wipe, struct secrets)
 #define SECRETS_SCOPED __attribute__((cleanup(secrets_wipe))) struct secrets
 
 /* -- ML-KEM -- */
@@ -159,7 +156,6 @@ void hybrid_mark(uint8_t out[HYBRID_MARK])
 size_t hybrid_lead(struct bytes message)
 {
     const bool marked =
-        message.size >= LIMIT_KEM_LEAD &&
-        bytes_equal(bytes_of(message.data, HYBRID_MARK), bytes_of(lead_mark, HYBRID_MARK));
+        message.size >= LIMIT_KEM_LEAD && memory_equal(message.data, lead_mark, HYBRID_MARK);
     return marked ? LIMIT_KEM_LEAD : 0;
 }

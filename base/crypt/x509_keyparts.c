@@ -24,17 +24,6 @@
 #define PART_MAX LIMIT_TEMPLATE
 #define RSA_E 8u
 
-static void free_builder(OSSL_PARAM_BLD **b)
-{
-    OSSL_PARAM_BLD_free(*b);
-}
-static void free_params(OSSL_PARAM **p)
-{
-    OSSL_PARAM_free(*p);
-}
-#define BUILDER_SCOPED __attribute__((cleanup(free_builder))) OSSL_PARAM_BLD
-#define PARAMS_SCOPED __attribute__((cleanup(free_params))) OSSL_PARAM
-
 /* Creates a key of OpenSSL's type `kind` from the parameters collected in `parts`. */
 static enum err build(const char *kind, OSSL_PARAM_BLD *parts, int selection, EVP_PKEY **out)
 {

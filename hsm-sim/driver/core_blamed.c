@@ -35,8 +35,7 @@ bool core_blamed_has(const struct core_blamed *b, struct bytes request, uint64_t
     }
     hash_of(request, hash);
     for (unsigned i = 0; i < LIMIT_QUARANTINE; i++) {
-        const bool same =
-            bytes_equal(bytes_of(b->one[i].hash, sizeof hash), bytes_of(hash, sizeof hash));
+        const bool same = memory_equal(b->one[i].hash, hash, sizeof hash);
         if (same && b->one[i].until_ms > now_ms) {
             return true;
         }

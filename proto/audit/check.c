@@ -137,7 +137,7 @@ static enum err verify_by_core(struct audit_check *c, struct bytes line, const s
 
 static enum err end_proof(struct audit_check *c, const struct audit_seal *s)
 {
-    if (!bytes_equal(bytes_of(c->path_hash, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
+    if (!memory_equal(c->path_hash, s->root, AUDIT_HASH)) {
         return report_corrupt(c, c->at, "record %llu is not in the log of this seal", N(c->at));
     }
     c->waiting = 0;
@@ -159,7 +159,7 @@ static enum err begin_log(struct audit_check *c, const struct audit_seal *s)
                               N(s->number));
     }
     audit_tree_root(&c->tree, root);
-    if (!bytes_equal(bytes_of(root, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
+    if (!memory_equal(root, s->root, AUDIT_HASH)) {
         return report_corrupt(c, s->count, "the peaks of seal %llu do not match its root",
                               N(s->number));
     }
@@ -170,9 +170,8 @@ static enum err begin_log(struct audit_check *c, const struct audit_seal *s)
 
 static bool follows(const struct audit_check *c, const struct audit_seal *s)
 {
-    return s->number == c->last.number + 1 &&
-           bytes_equal(bytes_of(s->log, ID_SIZE), bytes_of(c->last.log, ID_SIZE)) &&
-           bytes_equal(bytes_of(s->core, ID_SIZE), bytes_of(c->last.core, ID_SIZE));
+    return s->number == c->last.number + 1 && id_equal(s->log, c->last.log) &&
+           id_equal(s->core, c->last.core);
 }
 
 /* Checks that an authentic seal covers the records that were read. */
@@ -192,8 +191,7 @@ static enum err compare(struct audit_check *c, const struct audit_seal *s)
             c, at, c->waiting < shorts ? "record %llu is missing" : "record %llu was added", N(at));
     }
     audit_tree_root(&c->tree, root);
-    if (s->count != c->tree.count ||
-        !bytes_equal(bytes_of(root, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
+    if (s->count != c->tree.count || !memory_equal(root, s->root, AUDIT_HASH)) {
         return report_corrupt(c, first, "one of the records from %llu on was edited", N(first));
     }
     return ERR_OK;
@@ -207,7 +205,7 @@ static enum err take_seal(struct audit_check *c, struct bytes line)
                               "the seal after record %llu cannot be read", N(c->tree.count));
     }
     const bool new_log = c->begun && c->waiting == 0 && s.number == 0 && s.count == 0 &&
-                         !bytes_equal(bytes_of(s.log, ID_SIZE), bytes_of(c->last.log, ID_SIZE));
+                         !id_equal(s.log, c->last.log);
     if (new_log) {
         TRY(audit_check_end(c)); /* finish verifying the previous log */
     }

@@ -135,9 +135,7 @@ static enum err read_end(struct backup_reader *r, const char **why)
         return fail_with(why, ERR_DATA_INVALID,
                          "its signature does not match the core that it names");
     }
-    const bool intact =
-        r->end.chunks == r->chunks &&
-        bytes_equal(bytes_of(hash, sizeof(hash)), bytes_of(r->end.hash, sizeof(hash)));
+    const bool intact = r->end.chunks == r->chunks && memory_equal(hash, r->end.hash, sizeof(hash));
     return intact ? ERR_NOTFOUND
                   : fail_with(why, ERR_DATA_INVALID,
                               "it was modified after it was created, or is damaged");

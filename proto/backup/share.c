@@ -83,7 +83,7 @@ static enum err decode(const uint8_t in[BACKUP_SHARE], struct backup_share *out)
 {
     uint8_t check[4];
     checksum_of(in, check);
-    if (!bytes_equal(bytes_of(check, 4), bytes_of(in + FIELDS_SIZE, 4))) {
+    if (!memory_equal(check, in + FIELDS_SIZE, 4)) {
         return ERR_DATA_INVALID;
     }
     if (in[0] != FORMAT || in[1] == 0 || in[2] > UNDER_PIN) {

@@ -56,12 +56,11 @@ enum err container_parse(struct bytes b, struct container_header *out)
     memcpy(out->object_id, b.data + AT_OBJECT_ID, ID_SIZE);
     out->body_size = get_u32(b.data + AT_BODY_SIZE);
     container_header_write(out, canonical);
-    const bool valid =
-        bytes_equal(bytes_of(b.data, sizeof canonical), bytes_of(canonical, sizeof canonical)) &&
-        out->shares <= LIMIT_SHARES && out->needed <= out->shares &&
-        (out->needed == 0) == (out->shares == 0) && out->count >= 1 &&
-        out->count <= LIMIT_CONTAINER_OBJECTS && out->body_size <= LIMIT_BLOB &&
-        container_size(out) == b.size;
+    const bool valid = memory_equal(b.data, canonical, sizeof canonical) &&
+                       out->shares <= LIMIT_SHARES && out->needed <= out->shares &&
+                       (out->needed == 0) == (out->shares == 0) && out->count >= 1 &&
+                       out->count <= LIMIT_CONTAINER_OBJECTS && out->body_size <= LIMIT_BLOB &&
+                       container_size(out) == b.size;
     return valid ? ERR_OK : ERR_BLOB_INVALID;
 }
 

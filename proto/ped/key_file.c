@@ -49,9 +49,7 @@ enum err ped_file_decode(const char *kind, const char *text, struct buf *out)
     out->size -= CHECKSUM;
     const struct bytes content = buf_bytes(out);
     digest_sha256(&content, 1, digest);
-    return bytes_equal(bytes_of(digest, CHECKSUM), bytes_of(out->data + out->size, CHECKSUM))
-               ? ERR_OK
-               : ERR_MALFORMED;
+    return memory_equal(digest, out->data + out->size, CHECKSUM) ? ERR_OK : ERR_MALFORMED;
 }
 
 struct bytes ped_key_locator(const struct ped_key_file *f)

@@ -118,7 +118,7 @@ void ped_quorum_digest(const struct ped_quorum *q, uint8_t out[DIGEST_SIZE])
 unsigned ped_quorum_find(const struct ped_quorum *q, const uint8_t key[32])
 {
     unsigned i = 0;
-    while (i < q->count && !bytes_equal(bytes_of(q->holder[i].key, 32), bytes_of(key, 32))) {
+    while (i < q->count && !memory_equal(q->holder[i].key, key, 32)) {
         i++;
     }
     return i;
@@ -291,7 +291,7 @@ bool ped_credential_names(const struct ped_credential *c, const struct ped_quoru
 {
     uint8_t digest[DIGEST_SIZE];
     ped_quorum_digest(q, digest);
-    return bytes_equal(bytes_of(c->digest, sizeof c->digest), bytes_of(digest, sizeof c->digest));
+    return memory_equal(c->digest, digest, sizeof c->digest);
 }
 
 void ped_credential_prefix(const struct ped_credential *c, uint8_t out[PED_ID_PREFIX])

@@ -161,7 +161,7 @@ enum err stc_hello_check(struct stc_handshake *h,
     }
     h->suite = hello.data[0];
     digest_sha256(&spki, 1, hash);
-    if (!bytes_equal(bytes_of(hash, sizeof hash), bytes_of(client, sizeof hash))) {
+    if (!memory_equal(hash, client, sizeof hash)) {
         return ERR_IDENTITY;
     }
     return tls_identity_verify(spki, bytes_of(text, sizeof text), signature);

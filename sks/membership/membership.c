@@ -106,8 +106,7 @@ bool membership_same(const struct membership *a, const struct membership *b)
     const size_t size = encode_clear(a, encoded[0]);
     const size_t from = BLOB_PREFIX + ID_SIZE; /* skips the SMK id, which a rollover changes */
     return encode_clear(b, encoded[1]) == size &&
-           bytes_equal(bytes_of(encoded[0] + from, size - from),
-                       bytes_of(encoded[1] + from, size - from));
+           memory_equal(encoded[0] + from, encoded[1] + from, size - from);
 }
 
 /* ---- Rows ---- */

@@ -17,8 +17,7 @@
 static bool is_tombstone(const struct blob_membership_row *row)
 {
     static const uint8_t prefix[ID_PREFIX] = { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff };
-    return row->state == BLOB_MEMBERSHIP_REMOVED &&
-           bytes_equal(bytes_of(row->member_id, ID_PREFIX), bytes_of(prefix, ID_PREFIX));
+    return row->state == BLOB_MEMBERSHIP_REMOVED && memory_equal(row->member_id, prefix, ID_PREFIX);
 }
 
 /* SHA-256("ringkeep/1/removed" || member_id)[0:8]; never zero, which marks a free entry. */
@@ -42,7 +41,7 @@ static bool holds(const struct blob_membership_row *tombstone, const uint8_t mar
 {
     struct blob_membership_row copy = *tombstone;
     for (unsigned i = 0; i < MARKS; i++) {
-        if (bytes_equal(bytes_of(mark_at(&copy, i), MARK), bytes_of(mark, MARK))) {
+        if (memory_equal(mark_at(&copy, i), mark, MARK)) {
             return true;
         }
     }

@@ -122,7 +122,7 @@ enum err ticket_open(struct bytes sealed,
                      const uint8_t keyring_id[ID_SIZE],
                      struct ticket *out)
 {
-    __attribute__((cleanup(ticket_wipe))) struct ticket t = { 0 };
+    TICKET_SCOPED t = { 0 };
     uint8_t copy[BLOB_TICKET_SIZE];
     uint8_t plain[BLOB_TICKET_SEALED];
     uint8_t id[ID_SIZE];

@@ -25,6 +25,7 @@ struct ticket {
     uint8_t ts[32];
 };
 void ticket_wipe(struct ticket *t);
+#define TICKET_SCOPED __attribute__((cleanup(ticket_wipe))) struct ticket
 
 /* Seals the ticket under the ticket key. ERR_BAD_CONTENT if its fields are inconsistent. */
 enum err ticket_seal(const struct ticket *t,

@@ -30,7 +30,7 @@ enum err smk_box_lock(const struct smk_box_keys *keys,
 {
     KEY_SCOPED(k);
     uint8_t plain[KEYS];
-    struct smk_set set = keys->set;
+    SMK_SET_SCOPED set = keys->set;
     bytes_wipe(set.tk, sizeof(set.tk));
     bytes_wipe(set.lk_private, sizeof(set.lk_private));
     smk_set_encode(&set, plain);
@@ -40,7 +40,6 @@ enum err smk_box_lock(const struct smk_box_keys *keys,
         e = gcm_seal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(plain, sizeof(plain)),
                      inner, inner + KEYS);
     }
-    smk_set_wipe(&set);
     bytes_wipe(plain, sizeof(plain));
     return e;
 }

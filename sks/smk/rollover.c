@@ -217,7 +217,7 @@ enum err record_content_digest(const struct record *r, uint8_t out[32])
 {
     static const struct smk_opener zero = { .count = 1 };
     static const uint8_t nonce[CRYPT_NONCE];
-    __attribute__((cleanup(record_wipe))) struct record bare = *r;
+    RECORD_SCOPED bare = *r;
     uint8_t encoded[LIMIT_RECORD];
     size_t size = 0;
     bare.share_count = 0;

@@ -150,10 +150,7 @@ struct seal_pass {
     struct xaes_seal_key derived;
 };
 
-static void pass_wipe(struct seal_pass *p)
-{
-    bytes_wipe(p, sizeof(*p));
-}
+WIPE_FUNCTION(pass_wipe, struct seal_pass)
 
 static enum err derive(const struct seal_key *key,
                        const uint8_t nonce[BLOB_NONCE],

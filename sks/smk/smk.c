@@ -213,7 +213,7 @@ enum err smk_opener_make(const struct smk_set *s,
 {
     const uint8_t *const smk[SMK_OPENERS] = { s->primary, s->rollover };
     assert(s->count == 1 || s->count == 2);
-    __attribute__((cleanup(smk_opener_wipe))) struct smk_opener o = { .count = s->count };
+    SMK_OPENER_SCOPED o = { .count = s->count };
     for (unsigned i = 0; i < s->count && i < SMK_OPENERS; i++) {
         TRY(smk_id(smk[i], o.key[i].smk_id));
         TRY(smk_cluster_key(smk[i], use, cluster_id, o.key[i].key));

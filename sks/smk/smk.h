@@ -73,6 +73,7 @@ enum err smk_set_open(struct bytes sealed,
                       const uint8_t cluster_id[ID_SIZE],
                       struct smk_set *out) MUST_USE;
 void smk_set_wipe(struct smk_set *s);
+#define SMK_SET_SCOPED __attribute__((cleanup(smk_set_wipe))) struct smk_set
 /* Checks whether a core that holds `own` (NULL: no set) may accept `next` in an unseal from a peer
  * or a push. ERR_REFUSED if lk_version is lower, or equal with a different LK. */
 enum err smk_set_accept(const struct smk_set *own, const struct smk_set *next) MUST_USE;
@@ -98,6 +99,7 @@ enum err smk_opener_find(const struct smk_opener *o,
                          const uint8_t id[ID_SIZE],
                          const uint8_t **out) MUST_USE;
 void smk_opener_wipe(struct smk_opener *o);
+#define SMK_OPENER_SCOPED __attribute__((cleanup(smk_opener_wipe))) struct smk_opener
 
 /* Whether a keyring still needs its share of an old SMK after a rollover. It does while a stored
  * blob is sealed under it, while off-board keys are allowed, and until retired + 12 h. */

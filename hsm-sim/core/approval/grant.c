@@ -78,8 +78,8 @@ static void release(struct approval_grant *g)
 
 static bool is_own(const struct approval_grant *g, const struct keymgr_handle *session)
 {
-    return g->ids.size > 0 && keymgr_same_id(g->family, session->ticket.family) &&
-           keymgr_same_id(g->keyring_id, session->ticket.keyring_id);
+    return g->ids.size > 0 && id_equal(g->family, session->ticket.family) &&
+           id_equal(g->keyring_id, session->ticket.keyring_id);
 }
 
 static void expire(struct keymgr *k)

@@ -41,7 +41,7 @@ static enum err check_shares(struct keymgr_call *call, const struct approval_rul
         .smk_id = call->request->section[CORE_IN(APPROVAL_RULE, recovery_smk_id)],
     };
     TRY(recovery_public(k, current));
-    if (!approval_id_is_set(rule->recovery) || !keymgr_same_id(rule->recovery, current)) {
+    if (!approval_id_is_set(rule->recovery) || !id_equal(rule->recovery, current)) {
         return ERR_WRONG_KEY;
     }
     return keymgr_recovery_join(call, &shares, current, &key);
@@ -121,7 +121,7 @@ enum err keymgr_approval_rule(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    __attribute__((cleanup(record_wipe))) struct record edited = { 0 };
+    RECORD_SCOPED edited = { 0 };
     struct bytes encoded = q->section[CORE_IN(APPROVAL_RULE, rule)];
     const bool by_shares = q->section[CORE_IN(APPROVAL_RULE, envelope)].size > 0;
     struct approval_rule rule, old = { 0 };
@@ -164,7 +164,7 @@ enum err keymgr_approval_guards(struct keymgr_call *call, struct keymgr_out *out
         TRY(approval_rule_next(&list, &rule));
         if ((t->operation == APPROVAL_KEY || t->operation == APPROVAL_CLONE) &&
             (!approval_id_is_set(t->keyring_id) ||
-             keymgr_same_id(t->keyring_id, session->ticket.keyring_id))) {
+             id_equal(t->keyring_id, session->ticket.keyring_id))) {
             size += approval_rule_encode(&rule, rules + size);
         }
     }

@@ -97,7 +97,7 @@ static bool batch_is_complete(const struct audit_log *l, const struct audit_slot
     }
     const struct bytes chunk = bytes_of(text, s->last_size);
     digest_sha256(&chunk, 1, hash);
-    return bytes_equal(bytes_of(hash, sizeof hash), bytes_of(s->last_hash, sizeof hash));
+    return memory_equal(hash, s->last_hash, sizeof hash);
 }
 
 /* Loads the newest valid slot. Returns ERR_NOTFOUND if both slots are empty. */
@@ -398,8 +398,7 @@ enum err audit_log_settle(struct audit_log *l)
 
 bool audit_log_belongs_to(const struct audit_log *l, const uint8_t core[ID_SIZE])
 {
-    return l->slot.sequence > 0 &&
-           bytes_equal(bytes_of(l->slot.core, ID_SIZE), bytes_of(core, ID_SIZE));
+    return l->slot.sequence > 0 && id_equal(l->slot.core, core);
 }
 
 void audit_log_set_identity(struct audit_log *l, const uint8_t identity[32])
@@ -541,8 +540,7 @@ enum err audit_log_head(struct audit_log *l,
                         struct audit_tree *since)
 {
     struct audit_slot *s = &l->slot;
-    const bool same =
-        known->log != NULL && bytes_equal(bytes_of(known->log, ID_SIZE), bytes_of(s->log, ID_SIZE));
+    const bool same = known->log != NULL && id_equal(known->log, s->log);
     assert(l->waiting == 0);
     if (!find_head(s, same ? known->count : 0)) {
         return ERR_REFUSED;

@@ -134,8 +134,7 @@ static void put_address(struct line *l, const uint8_t address[16])
 {
     static const uint8_t ipv4_prefix[12] = { [10] = 0xff, [11] = 0xff };
     char text[INET6_ADDRSTRLEN];
-    const bool is_ipv4 = bytes_equal(bytes_of(address, sizeof ipv4_prefix),
-                                     bytes_of(ipv4_prefix, sizeof ipv4_prefix));
+    const bool is_ipv4 = memory_equal(address, ipv4_prefix, sizeof ipv4_prefix);
     if (!bytes_all_zero(bytes_of(address, 16)) &&
         inet_ntop(is_ipv4 ? AF_INET : AF_INET6, address + (is_ipv4 ? sizeof ipv4_prefix : 0), text,
                   sizeof text) != NULL) {

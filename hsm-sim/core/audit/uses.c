@@ -35,18 +35,14 @@ uint64_t audit_first_use_hash(const struct audit_use *u)
     return mix(sum, u->client, sizeof u->client) | 1;
 }
 
-static bool same(const uint8_t *a, const uint8_t *b, size_t size)
-{
-    return bytes_equal(bytes_of(a, size), bytes_of(b, size));
-}
-
 static bool is_same(const struct audit_use *a, const struct audit_use *b)
 {
     return a->command == b->command && a->role == b->role && a->first == b->first &&
            a->result == b->result && a->mechanism == b->mechanism &&
-           same(a->address, b->address, sizeof a->address) &&
-           same(a->client, b->client, sizeof a->client) && same(a->keyring, b->keyring, ID_SIZE) &&
-           same(a->object, b->object, ID_SIZE);
+           memory_equal(a->address, b->address, sizeof a->address) &&
+           memory_equal(a->client, b->client, sizeof a->client) &&
+           memory_equal(a->keyring, b->keyring, ID_SIZE) &&
+           memory_equal(a->object, b->object, ID_SIZE);
 }
 
 static bool row_matches(const struct audit_uses *u,

@@ -24,7 +24,7 @@ static enum err output_rotation(struct keymgr *k,
                                 const struct ca_rotation *r,
                                 struct keymgr_out *out)
 {
-    __attribute__((cleanup(record_wipe))) struct record cluster_record = k->state.cluster_record;
+    RECORD_SCOPED cluster_record = k->state.cluster_record;
     TRY(annex_put(&cluster_record.annex, ANNEX_CA, bytes_of(r, sizeof *r)));
     return keymgr_cluster_record_reply(k, &cluster_record, out);
 }
@@ -51,7 +51,7 @@ enum err keymgr_ca_start(struct keymgr_call *call, struct keymgr_out *out)
 /* Records the ids of the ticket keys, so that activated roles survive a routine rotation. */
 static enum err name_ticket_keys(const struct keymgr *k, struct ca_rotation *r)
 {
-    __attribute__((cleanup(smk_set_wipe))) struct smk_set next = { .count = 0 };
+    SMK_SET_SCOPED next = { .count = 0 };
     TRY(keymgr_first_tk_id(k, r->first_tk_id));
     if (r->for_cause != 0) {
         memset(r->tk_id, 0, sizeof r->tk_id);
@@ -112,7 +112,7 @@ static uint64_t old_passwords(const struct ca_rotation *r, const struct record *
 enum err keymgr_ca_exposed(struct keymgr_call *call, struct keymgr_out *out)
 {
     const struct bytes *in = call->request->section;
-    __attribute__((cleanup(record_wipe))) struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
     DOMAINS_SCOPED d = { 0 };
     struct ca_exposure x;

@@ -25,10 +25,7 @@ struct scratch {
     uint8_t lengths[2 * LENGTHS];
     uint8_t mixed[FASTKEY_RSA_BYTES];
 };
-static void wipe_scratch(struct scratch *r)
-{
-    bytes_wipe(r, sizeof *r);
-}
+WIPE_FUNCTION(wipe_scratch, struct scratch)
 #define SCRATCH_SCOPED __attribute__((cleanup(wipe_scratch))) struct scratch
 
 /* Keeps the compiler from turning the masks below (all ones or zero) into branches. */

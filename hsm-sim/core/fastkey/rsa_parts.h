@@ -13,6 +13,6 @@ enum err mech_rsa_complete(uint8_t *material, size_t k) MUST_USE;
 enum err mech_rsa_validate(unsigned bits,
                            uint8_t *material,
                            size_t size,
-                           const struct fastkey_progress *patience) MUST_USE;
+                           const struct fastkey_progress *progress) MUST_USE;
 
 #endif

@@ -29,7 +29,7 @@ static enum err check_consent(struct keymgr *k,
                               const struct module_entry *entry)
 {
     __attribute__((cleanup(envelope_pin_wipe))) struct envelope_pin pin = { 0 };
-    __attribute__((cleanup(ticket_wipe))) struct ticket krso = { 0 };
+    TICKET_SCOPED krso = { 0 };
     struct keymgr_handle *po = NULL;
     const struct bytes ticket = q->section[CORE_IN(MODULE_LOAD, ticket)];
     char consent[MODULE_CONSENT + 1];
@@ -87,7 +87,7 @@ static enum err put(struct keymgr_call *call,
 enum err keymgr_module_load(struct keymgr_call *call, struct keymgr_out *out)
 {
     const struct core_request *q = call->request;
-    __attribute__((cleanup(record_wipe))) struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     struct module_entry entry;
     TRY(keymgr_module_enabled(call, out));
     if (module_manifest_verify(q->section[CORE_IN(MODULE_LOAD, manifest)],
@@ -102,7 +102,7 @@ enum err keymgr_module_load(struct keymgr_call *call, struct keymgr_out *out)
 enum err keymgr_module_unload(struct keymgr_call *call, struct keymgr_out *out)
 {
     const struct core_request *q = call->request;
-    __attribute__((cleanup(record_wipe))) struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     TRY(keymgr_record_see(call->k, q->section[CORE_IN(MODULE_UNLOAD, record)], &r));
     const struct module_entry *old =
         module_find(annex_get(&r.annex, ANNEX_MODULES), q->section[CORE_IN(MODULE_UNLOAD, name)]);
@@ -116,7 +116,7 @@ enum err keymgr_module_unload(struct keymgr_call *call, struct keymgr_out *out)
 
 enum err keymgr_module_list(struct keymgr_call *call, struct keymgr_out *out)
 {
-    __attribute__((cleanup(record_wipe))) struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     TRY(keymgr_record_open(call->k, call->request->section[CORE_IN(MODULE_LIST, record)], &r));
     const struct bytes entries = annex_get(&r.annex, ANNEX_MODULES);
     keymgr_out_put(out, entries.data, entries.size);
@@ -159,7 +159,7 @@ enum err keymgr_module_cache(struct keymgr_call *call, struct keymgr_out *out)
     key[DIGEST_SIZE] = (uint8_t)call->request->number;
     for (unsigned i = 0; i < LIMIT_MODULE_CACHE; i++) {
         const struct secret *e = &k->module_code[i];
-        if (e->size > 0 && bytes_equal(bytes_of(e->data, sizeof key), bytes_of(key, sizeof key))) {
+        if (e->size > 0 && memory_equal(e->data, key, sizeof key)) {
             keymgr_out_put(out, e->data + sizeof key, e->size - sizeof key);
             return ERR_OK;
         }

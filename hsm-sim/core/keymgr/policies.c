@@ -22,7 +22,7 @@ static void put_set(struct keymgr_out *out, const struct policy_set *set)
 enum err keymgr_policies_show(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
-    struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     struct policy_set own, effective;
     size_t count = 0;
     const struct policy_row *rows = policy_rows(&count);
@@ -45,7 +45,6 @@ enum err keymgr_policies_show(struct keymgr_call *call, struct keymgr_out *out)
     put_set(out, &own);
     put_set(out, &effective);
     out->number = record.version;
-    record_wipe(&record);
     return ERR_OK;
 }
 
@@ -224,11 +223,9 @@ enum err keymgr_policies_set_keyring(struct keymgr_call *call, struct keymgr_out
 {
     const struct core_request *q = call->request;
     struct keymgr_handle *handle = NULL;
-    struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     TRY(check_flags(q));
-    enum err e = keymgr_session_record(
-        call->k, q->handle, q->section[CORE_IN(POLICY_KEYRING, record)], &record, &handle);
-    e = e == ERR_OK ? change_record(call->k, q, &record, out) : e;
-    record_wipe(&record);
-    return e;
+    TRY(keymgr_session_record(call->k, q->handle, q->section[CORE_IN(POLICY_KEYRING, record)],
+                              &record, &handle));
+    return change_record(call->k, q, &record, out);
 }

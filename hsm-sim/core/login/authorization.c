@@ -92,7 +92,7 @@ static enum err open_trusted(struct keymgr *k, const struct core_request *q, str
     struct keymgr_handle *h = NULL;
     TRY(keymgr_session(k, q->handle, &h));
     enum err e = keymgr_record_open(k, q->section[CORE_IN(TRUSTED, record)], out);
-    if (e == ERR_OK && !keymgr_same_id(out->owner_id, h->ticket.keyring_id)) {
+    if (e == ERR_OK && !id_equal(out->owner_id, h->ticket.keyring_id)) {
         record_wipe(out);
         e = ERR_WRONG_KEY;
     }
@@ -101,22 +101,20 @@ static enum err open_trusted(struct keymgr *k, const struct core_request *q, str
 
 enum err keymgr_trust_ask(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     TRY(keymgr_section(call->request, CORE_IN(TRUSTED, object_id), ID_SIZE));
     TRY(open_trusted(call->k, call->request, &record));
     out->number =
         record_trusted_has(&record, call->request->section[CORE_IN(TRUSTED, object_id)].data) ? 1
                                                                                               : 0;
-    record_wipe(&record);
     return ERR_OK;
 }
 
 enum err keymgr_trust_list(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     TRY(open_trusted(call->k, call->request, &record));
     keymgr_out_put(out, record.trusted, (size_t)record.trusted_count * ID_SIZE);
-    record_wipe(&record);
     return ERR_OK;
 }
 
@@ -137,7 +135,7 @@ enum err keymgr_trust_set(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     struct keymgr_handle *h = NULL;
-    struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     TRY(keymgr_section(q, CORE_IN(TRUST, object_id), ID_SIZE));
     if (q->number > 1 || bytes_all_zero(q->section[CORE_IN(TRUST, object_id)])) {
         return ERR_MALFORMED;
@@ -147,6 +145,5 @@ enum err keymgr_trust_set(struct keymgr_call *call, struct keymgr_out *out)
     e = e == ERR_OK ? change_trusted(k, q, &record) : e;
     e = e == ERR_OK ? keymgr_record_reply(k, &record, out) : e;
     out->number = record.version;
-    record_wipe(&record);
     return e;
 }

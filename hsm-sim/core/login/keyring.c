@@ -469,7 +469,7 @@ static enum err prepare_context(struct keymgr_call *call,
     TRY(keymgr_section(q, CORE_IN(CONTEXT, object_id), ID_SIZE));
     TRY(keymgr_session(call->k, q->handle, &h));
     TRY(blob_record_parse(q->section[CORE_IN(CONTEXT, record)], BLOB_RECORD, &record));
-    if (h->role != q->number || !keymgr_same_id(h->ticket.keyring_id, record.owner_id)) {
+    if (h->role != q->number || !id_equal(h->ticket.keyring_id, record.owner_id)) {
         return ERR_MALFORMED;
     }
     memcpy(job->family, h->ticket.family, ID_SIZE);
@@ -547,7 +547,7 @@ static enum err settle_kk(struct keymgr_job *job, bool *has_kk)
 static bool kk_was_replaced(const struct keymgr_job *job)
 {
     return !bytes_all_zero(bytes_of(job->kk_id, ID_SIZE)) &&
-           !keymgr_same_id(job->kk_id, job->record.kk_id);
+           !id_equal(job->kk_id, job->record.kk_id);
 }
 
 enum err keymgr_keyring_work_password(struct keymgr_job *job)

@@ -34,7 +34,7 @@ static struct core_role describe(struct keymgr *k,
 
 enum err keymgr_keyring_roles(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     struct policy_set policies;
     struct role_lockout lockout;
     TRY(keymgr_record_open(call->k, call->request->section[CORE_IN(KEYRING_ROLES, record)], &r));
@@ -48,7 +48,6 @@ enum err keymgr_keyring_roles(struct keymgr_call *call, struct keymgr_out *out)
     out->number = r.identity_mode | (lockout.delays ? KEYMGR_ROLES_DELAY : 0u) |
                   (uint64_t)policies.value[POLICY_PIN_MIN] << 16 |
                   (uint64_t)policies.value[POLICY_PIN_MAX] << 24;
-    record_wipe(&r);
     return ERR_OK;
 }
 
@@ -198,10 +197,8 @@ static enum err remove_role(struct keymgr_call *call, struct record *r, struct k
 
 enum err keymgr_keyring_role_remove(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct record r = { 0 };
-    const enum err e = remove_role(call, &r, out);
-    record_wipe(&r);
-    return e;
+    RECORD_SCOPED r = { 0 };
+    return remove_role(call, &r, out);
 }
 
 /* -- KEYRING_INIT_TOKEN ------------------------------------------------------------------- */

@@ -160,9 +160,8 @@ static enum err authorize(struct keymgr *k, const struct keymgr_job *job)
     }
     const struct bytes record = bytes_of(job->sealed, job->sealed_size);
     /* A core that missed an SMK rollover can catch up only once it is authorized. */
-    TRY(keymgr_same_id(blob_smk_id(record), k->smk_id)
-            ? keymgr_cluster_record_see(k, record, &newer)
-            : ERR_OK);
+    TRY(id_equal(blob_smk_id(record), k->smk_id) ? keymgr_cluster_record_see(k, record, &newer)
+                                                 : ERR_OK);
     if (newer) {
         keymgr_note(k, "authorize", "the password used was older than the cluster's", ERR_OK);
     }

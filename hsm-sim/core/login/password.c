@@ -44,7 +44,7 @@ enum err keymgr_challenge_spend(struct keymgr *k, const uint8_t c[ID_SIZE])
     enum err e = ERR_REFUSED;
     for (unsigned i = 0; i < LIMIT_CHALLENGES; i++) {
         struct keymgr_challenge *x = &k->challenge[i];
-        if (x->until_ms > now && keymgr_same_id(x->value, c)) {
+        if (x->until_ms > now && id_equal(x->value, c)) {
             x->until_ms = 0;
             e = ERR_OK;
         }
@@ -83,7 +83,7 @@ static enum err check_purpose(struct keymgr *k,
         return ERR_OK;
     }
     const bool other_key = pin->command == ENVELOPE_USE &&
-                           (e->object_id == NULL || !keymgr_same_id(pin->new_pin, e->object_id));
+                           (e->object_id == NULL || !id_equal(pin->new_pin, e->object_id));
     return pin->command == e->command && !other_key ? ERR_OK : ERR_WRONG_STATE;
 }
 

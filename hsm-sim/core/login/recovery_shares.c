@@ -15,10 +15,7 @@ struct shares {
     uint8_t secret[SHAMIR_SECRET];
 };
 
-static void shares_wipe(struct shares *s)
-{
-    bytes_wipe(s, sizeof *s);
-}
+WIPE_FUNCTION(shares_wipe, struct shares)
 
 enum err keymgr_recovery_join(struct keymgr_call *call,
                               const struct keymgr_recovery_shares *in,

@@ -61,7 +61,7 @@ enum err keymgr_session_record(struct keymgr *k,
 {
     TRY(keymgr_record_see(k, sealed, record));
     TRY(keymgr_session(k, handle, out));
-    if (!keymgr_same_id(record->owner_id, (*out)->ticket.keyring_id)) {
+    if (!id_equal(record->owner_id, (*out)->ticket.keyring_id)) {
         return keymgr_refuse(k, "role", "record of another keyring", ERR_REFUSED);
     }
     return record->state == RECORD_SUSPENDED ? ERR_REFUSED : ERR_OK;
@@ -129,7 +129,7 @@ static enum err open_ticket(struct keymgr *k,
     if (e == ERR_OK) {
         const uint8_t *tk = keymgr_ticket_key_of(k, sealed);
         TRY(smk_tk_id(tk, tk_id));
-        if (!keymgr_same_id(tk_id, h.tk_id)) {
+        if (!id_equal(tk_id, h.tk_id)) {
             return ERR_TICKET_EXPIRED;
         }
         e = ticket_open(sealed, tk, record->owner_id, out);
@@ -186,19 +186,18 @@ static enum err open_handle(struct keymgr *k,
 
 enum err keymgr_session_open(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     struct keymgr_handle h = { 0 };
     TRY(keymgr_section(call->request, CORE_IN(OPEN, client), 32));
     enum err e = open_handle(call->k, call->request, &record, &h, out);
     secret_drop(&h.channel);
-    record_wipe(&record);
     bytes_wipe(&h, sizeof h);
     return e;
 }
 
 enum err keymgr_session_open_public(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     struct keymgr_handle h = { 0 };
     TRY(keymgr_section(call->request, CORE_IN(OPEN_PUBLIC, client), 32));
     enum err e =
@@ -211,7 +210,6 @@ enum err keymgr_session_open_public(struct keymgr_call *call, struct keymgr_out 
         h.annex = annex_types(&record.annex);
         e = add_handle(call->k, &h, out);
     }
-    record_wipe(&record);
     bytes_wipe(&h, sizeof h);
     return e;
 }
@@ -280,7 +278,7 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_keys keys = { 0 };
     TRY(keymgr_session(k, call->request->handle, &h));
     TRY(keymgr_act_may(k, AUDIT_USAGE));
-    TRY(keymgr_same_id(h->smk_id, k->smk_id) ? ERR_OK : derive_keys(k, h));
+    TRY(id_equal(h->smk_id, k->smk_id) ? ERR_OK : derive_keys(k, h));
     memcpy(keys.keyring_id, h->ticket.keyring_id, ID_SIZE);
     memcpy(keys.smk_id, k->smk_id, ID_SIZE);
     memcpy(keys.pub, h->pub, sizeof keys.pub);

@@ -165,7 +165,7 @@ static enum err list(struct keymgr_call *call, const struct record *r, struct ke
 enum err keymgr_stc_identity(struct keymgr_call *call, struct keymgr_out *out)
 {
     const struct core_request *q = call->request;
-    __attribute__((cleanup(record_wipe))) struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     struct keymgr_handle *h = NULL;
     TRY(keymgr_session_record(call->k, q->handle, q->section[CORE_IN(STC_IDENTITY, record)],
                               &record, &h));

@@ -91,13 +91,12 @@ enum err keymgr_cloning_receive(struct keymgr *k,
         return policy_looser(offer.policies, h->policies) == NULL ? ERR_OK : ERR_CLONE_LOOSER;
     }
     TRY(keymgr_suite_allow(k, domain_transfer_is_hybrid(t)));
-    if (!keymgr_same_id(offer.keyring_id, h->ticket.keyring_id) ||
+    if (!id_equal(offer.keyring_id, h->ticket.keyring_id) ||
         keymgr_challenge_spend(k, offer.challenge) != ERR_OK) {
         return keymgr_refuse(k, "clone", "the transfer is replayed, expired or for another keyring",
                              ERR_REFUSED);
     }
-    if (!bytes_equal(bytes_of(offer.lk_pub, sizeof offer.lk_pub),
-                     bytes_of(k->lk_pub, sizeof offer.lk_pub))) {
+    if (!memory_equal(offer.lk_pub, k->lk_pub, sizeof offer.lk_pub)) {
         return ERR_BUSY; /* the login key was just replaced: the client starts again */
     }
     return policy_looser(offer.policies, h->policies) == NULL ? ERR_OK : ERR_CLONE_LOOSER;

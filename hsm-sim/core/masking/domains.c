@@ -33,7 +33,7 @@ static enum err take_secret(struct keymgr *k,
                             struct domain *out)
 {
     __attribute__((cleanup(envelope_pin_wipe))) struct envelope_pin pin = { 0 };
-    __attribute__((cleanup(ticket_wipe))) struct ticket krso = { 0 };
+    TICKET_SCOPED krso = { 0 };
     struct keymgr_handle *co = NULL;
     const struct keymgr_envelope e = { .challenge = q->section[CORE_IN(DOMAIN_ADD, challenge)],
                                        .envelope = q->section[CORE_IN(DOMAIN_ADD, envelope)],
@@ -69,7 +69,7 @@ enum err keymgr_domain_add(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const struct bytes label = call->request->section[CORE_IN(DOMAIN_ADD, label)];
-    __attribute__((cleanup(record_wipe))) struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     DOMAINS_SCOPED d = { 0 };
     if (label.size == 0 || memchr(label.data, 0, label.size) != NULL) {
         return ERR_MALFORMED;
@@ -85,7 +85,7 @@ enum err keymgr_domain_add(struct keymgr_call *call, struct keymgr_out *out)
     memcpy(call->act->record.object, added->id, ID_SIZE);
     bool exists = find_label(&d, label) < d.count;
     for (unsigned i = 0; i < d.count; i++) {
-        exists = exists || keymgr_same_id(d.domain[i].id, added->id);
+        exists = exists || id_equal(d.domain[i].id, added->id);
     }
     if (exists) {
         return ERR_EXISTS;
@@ -100,7 +100,7 @@ enum err keymgr_domain_add(struct keymgr_call *call, struct keymgr_out *out)
 
 enum err keymgr_domain_remove(struct keymgr_call *call, struct keymgr_out *out)
 {
-    __attribute__((cleanup(record_wipe))) struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     DOMAINS_SCOPED d = { 0 };
     TRY(keymgr_record_see(call->k, call->request->section[CORE_IN(DOMAIN_REMOVE, record)], &r));
     TRY(domains_decode(annex_get(&r.annex, ANNEX_DOMAINS), &d));
@@ -117,7 +117,7 @@ enum err keymgr_domain_remove(struct keymgr_call *call, struct keymgr_out *out)
 
 enum err keymgr_domain_list(struct keymgr_call *call, struct keymgr_out *out)
 {
-    __attribute__((cleanup(record_wipe))) struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     DOMAINS_SCOPED d = { 0 };
     TRY(keymgr_record_open(call->k, call->request->section[CORE_IN(DOMAIN_LIST, record)], &r));
     TRY(domains_decode(annex_get(&r.annex, ANNEX_DOMAINS), &d));

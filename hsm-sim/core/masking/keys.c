@@ -55,7 +55,7 @@ typedef enum err (*change_cb)(struct keymgr_call *call,
 static enum err edit(struct keymgr_call *call, change_cb change, struct keymgr_out *out)
 {
     const struct core_request *q = call->request;
-    __attribute__((cleanup(record_wipe))) struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     struct keymgr_handle *h = NULL;
     MASKING_SCOPED keys = { 0 };
     TRY(keymgr_session_record(call->k, q->handle, q->section[CORE_IN(MASKING_CREATE, record)], &r,

@@ -8,7 +8,7 @@
 
 enum err keymgr_partition_upgrade(struct keymgr_call *call, struct keymgr_out *out)
 {
-    __attribute__((cleanup(record_wipe))) struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     TRY(keymgr_record_see(call->k, call->request->section[CORE_IN(PARTITION_UPGRADE, record)], &r));
     if (policy_on(keymgr_policies_bits(&r), POLICY_PARTITION_VERSION)) {
         return ERR_OK;

@@ -17,10 +17,7 @@
 struct block {
     uint8_t b[MECH_BLOCK];
 };
-static void wipe_block(struct block *x)
-{
-    bytes_wipe(x->b, sizeof x->b);
-}
+WIPE_FUNCTION(wipe_block, struct block)
 #define BLOCK_SCOPED __attribute__((cleanup(wipe_block))) struct block
 
 static void add(struct block *to, const uint8_t *other)

@@ -57,6 +57,13 @@ enum err mech_ccm_parameter(const struct mech_call *c, struct mechanism_gcm *out
  * It takes constant time, and x and y may be the same block. */
 void mech_field_multiply(uint8_t x[MECH_BLOCK], const uint8_t y[MECH_BLOCK]);
 
+/* An RSA encoded message (EM in RFC 8017). */
+struct em {
+    uint8_t b[FASTKEY_RSA_BYTES];
+};
+WIPE_FUNCTION(wipe_em, struct em)
+#define EM_SCOPED __attribute__((cleanup(wipe_em))) struct em
+
 /* Left-pads the data with zeros to k bytes. ERR_DATA_LENGTH unless it has 1..k bytes. */
 enum err mech_rsa_number(struct bytes data, size_t k, uint8_t *out) MUST_USE;
 

@@ -54,10 +54,7 @@ struct padded {
     uint8_t b[BLOCK_MAX];
     size_t size;
 };
-static void wipe_padded(struct padded *p)
-{
-    bytes_wipe(p->b, sizeof p->b);
-}
+WIPE_FUNCTION(wipe_padded, struct padded)
 #define PADDED_SCOPED __attribute__((cleanup(wipe_padded))) struct padded
 
 /* Pads the key to one hash block, hashing a longer key first, and XORs each byte with `pad`. */

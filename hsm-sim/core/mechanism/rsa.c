@@ -10,15 +10,6 @@
 
 #define TYPE1_OVERHEAD 11u /* 00 01, eight FF, 00 */
 
-struct em {
-    uint8_t b[FASTKEY_RSA_BYTES];
-};
-static void wipe_em(struct em *em)
-{
-    bytes_wipe(em->b, sizeof em->b);
-}
-#define EM_SCOPED __attribute__((cleanup(wipe_em))) struct em
-
 /* Builds the DigestInfo if the mechanism hashes. Otherwise returns the data unchanged. */
 static enum err digest_info(
     struct mech *m, const struct mech_call *c, size_t k, uint8_t *buffer, struct bytes *out)

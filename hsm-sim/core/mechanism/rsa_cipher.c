@@ -6,15 +6,6 @@
 #include "hsm-sim/core/multibuf/multibuf.h"
 #include "proto/key/mechanism.h"
 
-struct em {
-    uint8_t b[FASTKEY_RSA_BYTES];
-};
-static void wipe_em(struct em *em)
-{
-    bytes_wipe(em->b, sizeof em->b);
-}
-#define EM_SCOPED __attribute__((cleanup(wipe_em))) struct em
-
 enum err mech_rsa_number(struct bytes data, size_t k, uint8_t *out)
 {
     if (data.size == 0 || data.size > k) {
@@ -128,10 +119,7 @@ struct temporary_key {
     uint8_t b[FASTKEY_RSA_BYTES]; /* buffer for the OAEP plaintext */
     struct key_info key;
 };
-static void wipe_temporary_key(struct temporary_key *x)
-{
-    bytes_wipe(x, sizeof *x);
-}
+WIPE_FUNCTION(wipe_temporary_key, struct temporary_key)
 #define TEMPORARY_KEY_SCOPED __attribute__((cleanup(wipe_temporary_key))) struct temporary_key
 
 static void set_aes_key(struct temporary_key *x, size_t size)

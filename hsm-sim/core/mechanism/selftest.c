@@ -439,8 +439,8 @@ static enum err randomness(struct mech *m, struct test_output *out)
     (void)m;
     TRY(crypt_random(a, sizeof a));
     TRY(crypt_random(b, sizeof b));
-    out->bytes[0] = !bytes_equal(bytes_of(a, 32), bytes_of(b, 32)) &&
-                    !bytes_all_zero(bytes_of(a, 32)) && !bytes_all_zero(bytes_of(b, 32));
+    out->bytes[0] = !memory_equal(a, b, 32) && !bytes_all_zero(bytes_of(a, 32)) &&
+                    !bytes_all_zero(bytes_of(b, 32));
     out->size = 1;
     return ERR_OK;
 }

@@ -46,7 +46,7 @@ static enum err first_membership(struct keymgr *k,
                                  uint8_t out[LIMIT_MEMBERSHIP],
                                  size_t *size)
 {
-    struct smk_opener opener;
+    SMK_OPENER_SCOPED opener = { 0 };
     struct membership membership = { .version = 1,
                                      .peer_unseal_window_s = LIMIT_PEER_UNSEAL_WINDOW_S };
     struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_ACTIVE, .suite = BLOB_SUITE };
@@ -57,9 +57,7 @@ static enum err first_membership(struct keymgr *k,
     memcpy(row.spki_hash, job->spki_hash, sizeof row.spki_hash);
     TRY(membership_put(&membership, &row));
     TRY(smk_opener_make(set, SMK_MEMBERSHIP, job->owner_id, &opener));
-    enum err e = membership_seal(&membership, &opener, out, size);
-    smk_opener_wipe(&opener);
-    return e;
+    return membership_seal(&membership, &opener, out, size);
 }
 
 static enum err make_cluster(struct keymgr_job *job, struct smk_set *set, struct keymgr_out *out)
@@ -92,14 +90,12 @@ static enum err make_cluster(struct keymgr_job *job, struct smk_set *set, struct
 
 static enum err finish_create(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct smk_set set = { 0 };
+    SMK_SET_SCOPED set = { 0 };
     TRY(job->error);
     if (job->k->state.state != CORE_INITIALISED) {
         return ERR_WRONG_STATE;
     }
-    enum err e = make_cluster(job, &set, out);
-    smk_set_wipe(&set);
-    return e;
+    return make_cluster(job, &set, out);
 }
 
 /* Opens the envelopes with the PO password, the CO password and the domain secret. */

@@ -38,7 +38,7 @@ static struct keymgr_donor *find_slot(struct keymgr *k, const uint8_t joiner_id[
     struct keymgr_donor *slot = NULL;
     for (unsigned i = 0; i < LIMIT_CLONE_RUNS; i++) {
         struct keymgr_donor *d = &k->runs.donor[i];
-        if (d->id != 0 && keymgr_same_id(d->params.joiner_id, joiner_id)) {
+        if (d->id != 0 && id_equal(d->params.joiner_id, joiner_id)) {
             keymgr_runs_end_donor(d);
         }
         slot = slot == NULL && d->id == 0 ? d : slot;
@@ -58,7 +58,7 @@ static enum err check_invite(struct keymgr *k,
     TRY(keymgr_section(q, CORE_IN(CLONE_M1, spent), 1));
     TRY(invite_open(q->section[CORE_IN(CLONE_M1, sealed_invite)], k->state.cluster_id,
                     &k->opener[SMK_INVITE], now, out));
-    if (!keymgr_same_id(out->invite_id, request->invite_id)) {
+    if (!id_equal(out->invite_id, request->invite_id)) {
         return ERR_WRONG_KEY;
     }
     const struct keymgr_invite *known = keymgr_invite_find(&k->state, request->invite_id);
@@ -94,7 +94,7 @@ static enum err check_peer_unseal(struct keymgr *k,
     }
     TRY(membership_signed_heartbeat_verify(q->section[CORE_IN(CLONE_M1, heartbeat)],
                                            k->state.cluster_id, row->id_pub, &signed_heartbeat));
-    if (!keymgr_same_id(signed_heartbeat.member_id, request->joiner_id)) {
+    if (!id_equal(signed_heartbeat.member_id, request->joiner_id)) {
         return ERR_IDENTITY;
     }
     d->signed_heartbeat_s = signed_heartbeat.time;
@@ -143,7 +143,7 @@ static enum err evaluate(struct keymgr *k,
     struct membership membership;
     TRY(clone_request_decode(q->section[CORE_IN(CLONE_M1, request)], request));
     TRY(keymgr_membership_see(k, q->section[CORE_IN(CLONE_M1, membership)], &membership));
-    if (!keymgr_same_id(request->cluster_id, k->state.cluster_id)) {
+    if (!id_equal(request->cluster_id, k->state.cluster_id)) {
         return ERR_WRONG_KEY;
     }
     if (q->number == CLONE_JOIN) {
@@ -267,7 +267,7 @@ enum err keymgr_donor_check(struct keymgr_call *call, struct keymgr_out *out)
 static enum err choose_record(struct keymgr *k, struct bytes given, uint8_t *out, size_t *size)
 {
     bool newer = false;
-    __attribute__((cleanup(record_wipe))) struct record cluster_record = k->state.cluster_record;
+    RECORD_SCOPED cluster_record = k->state.cluster_record;
     if (given.size > 0) {
         TRY(keymgr_cluster_record_see(k, given, &newer));
         struct blob_record_header h;

@@ -219,7 +219,7 @@ struct key_set {
 
 static enum err open_key_set(const uint8_t cluster_id[ID_SIZE], struct key_set *g)
 {
-    struct smk_opener opener;
+    SMK_OPENER_SCOPED opener = { 0 };
     struct clone_taken *t = &g->taken;
     TRY(smk_opener_make(&t->set, SMK_MEMBERSHIP, cluster_id, &opener));
     enum err e = membership_open(bytes_of(t->membership, t->membership_size), cluster_id, &opener,
@@ -229,7 +229,6 @@ static enum err open_key_set(const uint8_t cluster_id[ID_SIZE], struct key_set *
     TRY(smk_opener_make(&t->set, SMK_CLUSTER_RECORD, cluster_id, &opener));
     e = record_open(bytes_of(t->cluster_record, t->cluster_record_size), BLOB_CLUSTER_RECORD,
                     cluster_id, &opener, &g->cluster_record);
-    smk_opener_wipe(&opener);
     return e;
 }
 
@@ -255,7 +254,7 @@ static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p,
     TRY(smk_kk_id(g->taken.cuk, p->cluster_id, cuk_id));
     const struct blob_membership_row *donor = membership_find_active(&g->membership, p->donor_id);
     const struct blob_membership_row *me = membership_find(&g->membership, k->state.core_id);
-    if (!keymgr_same_id(cuk_id, g->cluster_record.kk_id) || donor == NULL ||
+    if (!id_equal(cuk_id, g->cluster_record.kk_id) || donor == NULL ||
         !keymgr_same_key(donor->id_pub, p->donor_id_pub) ||
         g->membership.version < p->membership_version ||
         g->taken.set.lk_version < k->state.lk_version) {
@@ -277,7 +276,7 @@ static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p,
  * CUK. If that CUK does not fit, a rollover has replaced it, and the old set is dropped. */
 static enum err merge_sets(const struct keymgr *k, struct key_set *g)
 {
-    __attribute__((cleanup(smk_set_wipe))) struct smk_set own = k->set;
+    SMK_SET_SCOPED own = k->set;
     const enum err e = k->authorized ? ERR_OK
                                      : smk_set_open(bytes_of(k->state.set, sizeof k->state.set),
                                                     g->taken.cuk, k->state.cluster_id, &own);

@@ -92,13 +92,12 @@ static enum err renew_keys_after_removal(struct keymgr *k, const struct membersh
         membership_find_active(seen, id) != NULL) {
         return ERR_OK;
     }
-    struct smk_set set = k->set;
+    SMK_SET_SCOPED set = k->set;
     uint8_t cuk[CRYPT_KEY];
     memcpy(cuk, k->cuk, sizeof cuk);
     memset(id, 0, ID_SIZE);
     set.lk_version = next_key_version(k, seen);
     const enum err e = generate_keys(k, cuk, &set);
-    smk_set_wipe(&set);
     bytes_wipe(cuk, sizeof cuk);
     return e;
 }
@@ -127,7 +126,7 @@ static enum err mark_removed(const struct keymgr *k,
     if (row == NULL || row->state != BLOB_MEMBERSHIP_ACTIVE) {
         return ERR_NOTFOUND;
     }
-    if (keymgr_same_id(id, k->state.core_id)) {
+    if (id_equal(id, k->state.core_id)) {
         return ERR_REFUSED;
     }
     row->state = BLOB_MEMBERSHIP_REMOVED;

@@ -66,7 +66,7 @@ static enum err check_proof(struct keymgr *k,
 static enum err check_request(struct keymgr *k, const struct migration_request *to)
 {
     const uint64_t now = keymgr_now_s(k);
-    if (keymgr_same_id(to->cluster_id, k->state.cluster_id)) {
+    if (id_equal(to->cluster_id, k->state.cluster_id)) {
         return ERR_EXISTS;
     }
     if (to->made > now + KEYMGR_CLOCK_BACK_S) {
@@ -94,16 +94,14 @@ static enum err fill_box(struct keymgr *k,
                          struct bytes rows_key,
                          struct migration_box *b)
 {
-    struct smk_opener once = { .count = 1 };
+    SMK_OPENER_SCOPED once = { .count = 1 };
     memcpy(b->rows_key, rows_key.data, CRYPT_KEY);
     TRY(crypt_random(b->record_key, CRYPT_KEY));
     TRY(smk_share(k->set.primary, r->owner_id, b->ks));
     TRY(smk_public(k->set.primary, r->owner_id, b->pub));
     memcpy(once.key[0].smk_id, k->smk_id, ID_SIZE);
     memcpy(once.key[0].key, b->record_key, CRYPT_KEY);
-    const enum err e = record_seal(r, &once, b->record, &b->record_size);
-    smk_opener_wipe(&once);
-    return e;
+    return record_seal(r, &once, b->record, &b->record_size);
 }
 
 static enum err fill_head(struct keymgr *k,
@@ -195,9 +193,8 @@ enum err keymgr_migration_seal(struct keymgr_call *call, struct keymgr_out *out)
 static enum err check_own(struct keymgr *k, struct bytes request, struct migration_request *own)
 {
     TRY(migration_request_read(request, own));
-    if (!keymgr_same_id(own->core_id, k->state.core_id) ||
-        !keymgr_same_key(own->id_pub, k->id_pub) ||
-        !keymgr_same_id(own->cluster_id, k->state.cluster_id)) {
+    if (!id_equal(own->core_id, k->state.core_id) || !keymgr_same_key(own->id_pub, k->id_pub) ||
+        !id_equal(own->cluster_id, k->state.cluster_id)) {
         return ERR_WRONG_KEY;
     }
     const struct keymgr_invite *known = keymgr_invite_find(&k->state, own->request_id);
@@ -224,7 +221,7 @@ static enum err take_record(struct keymgr *k,
     smk_opener_wipe(&once);
     TRY(e);
     for (unsigned i = r->share_count; i > 0; i--) {
-        if (keymgr_same_id(r->share[i - 1].smk_id, k->smk_id)) {
+        if (id_equal(r->share[i - 1].smk_id, k->smk_id)) {
             record_share_remove(r, i - 1); /* a returning keyring needs no share of our SMK */
         }
     }

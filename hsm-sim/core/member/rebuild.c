@@ -57,16 +57,14 @@ enum err keymgr_rebuild_successors(const struct membership *r,
 enum err keymgr_rebuild_record(const struct keymgr_restore *r, const uint8_t cluster_id[ID_SIZE])
 {
     const struct recovery_box *b = &r->box;
-    struct smk_opener opener;
-    struct record record = { 0 };
+    SMK_OPENER_SCOPED opener = { 0 };
+    RECORD_SCOPED record = { 0 };
     uint8_t cuk_id[ID_SIZE];
     TRY(smk_kk_id(b->cuk, cluster_id, cuk_id));
     TRY(smk_opener_make(&b->set, SMK_CLUSTER_RECORD, cluster_id, &opener));
     enum err e = record_open(bytes_of(b->record, b->record_size), BLOB_CLUSTER_RECORD, cluster_id,
                              &opener, &record);
-    e = e == ERR_OK && !keymgr_same_id(cuk_id, record.kk_id) ? ERR_WRONG_KEY : e;
-    smk_opener_wipe(&opener);
-    record_wipe(&record);
+    e = e == ERR_OK && !id_equal(cuk_id, record.kk_id) ? ERR_WRONG_KEY : e;
     return e;
 }
 

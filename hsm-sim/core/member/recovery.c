@@ -109,7 +109,7 @@ enum err keymgr_recovery_key(struct keymgr_call *call, struct keymgr_out *out)
 
 static enum err fill_box(struct keymgr *k, struct bytes rows_key, struct recovery_box *b)
 {
-    struct record cluster_record = k->state.cluster_record;
+    RECORD_SCOPED cluster_record = k->state.cluster_record;
     memcpy(b->cuk, k->cuk, CRYPT_KEY);
     memcpy(b->dk, k->state.dk, CRYPT_KEY);
     memcpy(b->domain_id, k->state.domain_id, ID_SIZE);
@@ -120,10 +120,7 @@ static enum err fill_box(struct keymgr *k, struct bytes rows_key, struct recover
     }
     b->membership_size = k->state.membership_size;
     memcpy(b->membership, k->state.membership, b->membership_size);
-    const enum err e =
-        record_seal(&cluster_record, &k->opener[SMK_CLUSTER_RECORD], b->record, &b->record_size);
-    record_wipe(&cluster_record);
-    return e;
+    return record_seal(&cluster_record, &k->opener[SMK_CLUSTER_RECORD], b->record, &b->record_size);
 }
 
 static enum err fill_head(struct keymgr *k,

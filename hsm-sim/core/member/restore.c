@@ -52,7 +52,7 @@ static bool is_known(const struct opening *o, const struct shamir_share *share)
         return false;
     }
     recovery_commit(o->head.recovery_pub, share, commit);
-    return keymgr_same_id(commit, o->share_manifest.row[share->x - 1].commit);
+    return id_equal(commit, o->share_manifest.row[share->x - 1].commit);
 }
 
 /* Combines the shares. Each is checked against its commitment, so *wrong can name a bad one. */
@@ -111,7 +111,7 @@ static enum err check_box(struct opening *o, struct bytes end)
     struct backup_end trailer;
     TRY(smk_id(b->set.primary, id));
     /* After a rollover, the head names the SMK under which the recovery key was created. */
-    if (b->set.generation == 0 && !keymgr_same_id(id, o->head.smk_id)) {
+    if (b->set.generation == 0 && !id_equal(id, o->head.smk_id)) {
         return ERR_WRONG_KEY;
     }
     TRY(smk_opener_make(&b->set, SMK_MEMBERSHIP, o->head.cluster_id, &o->opener));
@@ -159,7 +159,7 @@ static void keep_smks(struct keymgr *k, const struct opening *o)
     struct keymgr_backup *b = &k->runs.backup;
     bytes_wipe(b, sizeof *b);
     if (k->authorized && (k->set.generation != 0 || o->r->box.set.generation != 0) &&
-        keymgr_same_id(o->head.cluster_id, k->state.cluster_id)) {
+        id_equal(o->head.cluster_id, k->state.cluster_id)) {
         b->set = o->r->box.set;
         b->until_ms = clock_boot_ms(k->clock) + UINT64_C(1000) * LIMIT_RESTORE_S;
     }
@@ -251,7 +251,7 @@ enum err keymgr_keyring_restore(struct keymgr_call *call, struct keymgr_out *out
     struct keymgr *k = call->k;
     const struct bytes sealed = call->request->section[CORE_IN(KEYRING_RESTORE, record)];
     SMK_SHARES_SCOPED shares = { 0 };
-    struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     enum err e = keymgr_shares_of_backup(k, sealed, &record, &shares);
     e = e == ERR_OK ? smk_shares_store(&shares, k->smk_id, &record) : e;
     if (e == ERR_OK) {
@@ -263,6 +263,5 @@ enum err keymgr_keyring_restore(struct keymgr_call *call, struct keymgr_out *out
         out->number = record.version;
         keymgr_note(k, "backup", "a keyring's record restored", e);
     }
-    record_wipe(&record);
     return e;
 }

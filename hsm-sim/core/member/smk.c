@@ -174,7 +174,7 @@ static enum err use_keys(struct keymgr_job *job, struct keymgr_out *out)
     memcpy(r->box.dk, job->dk, CRYPT_KEY);
     memcpy(r->box.domain_id, h.domain_id, ID_SIZE);
     e = smk_id(keys.set.primary, id);
-    e = e == ERR_OK && !keymgr_same_id(id, h.smk_id) ? ERR_WRONG_KEY : e;
+    e = e == ERR_OK && !id_equal(id, h.smk_id) ? ERR_WRONG_KEY : e;
     e = e == ERR_OK ? restart(job, &h, keys.successor, out) : e;
     bytes_wipe(&keys, sizeof keys);
     return e;

@@ -30,7 +30,7 @@ enum err keymgr_suite_raise(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    __attribute__((cleanup(record_wipe))) struct record edited = { 0 };
+    RECORD_SCOPED edited = { 0 };
     struct suite_section s = { 0 };
     struct membership list;
     TRY(keymgr_admin_undelegated(k, q->handle));

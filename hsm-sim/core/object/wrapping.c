@@ -485,7 +485,7 @@ enum err wrapping_decode_native(struct bytes in, struct key_info *out)
 {
     size_t k;
     if (in.size < NATIVE_HEAD || in.size % WRAP_BLOCK != 0 ||
-        !bytes_equal(bytes_of(in.data, sizeof magic), bytes_of(magic, sizeof magic))) {
+        !memory_equal(in.data, magic, sizeof magic)) {
         return ERR_WRAPPED_KEY;
     }
     k = get_u32(in.data + 4);

@@ -26,7 +26,7 @@ static bool find(const struct record *r, unsigned role, struct activation *out)
         return false;
     }
     memcpy(out, section.data + (role - ROLE_KRSO) * sizeof *out, sizeof *out);
-    return bytes_equal(bytes_of(out->salt, KEYMGR_SALT), bytes_of(row->salt, KEYMGR_SALT));
+    return memory_equal(out->salt, row->salt, KEYMGR_SALT);
 }
 
 static enum err put(struct record *r, unsigned role, const struct activation *a)
@@ -95,7 +95,7 @@ enum err keymgr_ped_deactivate(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const uint64_t role = call->request->number;
-    PED_RECORD_SCOPED r = { 0 };
+    RECORD_SCOPED r = { 0 };
     struct activation a;
     if (role < ROLE_KRSO || role > ROLE_CU) {
         return ERR_MALFORMED;
@@ -121,8 +121,8 @@ enum ped_role_state ped_activation_state(struct keymgr *k, const struct record *
         policy_on(policies, POLICY_AUTO_ACTIVATION) ? k->ped.activations_from_s : k->started_s;
     struct activation a;
     uint8_t tk_id[ID_SIZE];
-    if (!find(r, role, &a) || keymgr_first_tk_id(k, tk_id) != ERR_OK ||
-        !keymgr_same_id(tk_id, a.tk_id) || get_u64(a.since_s) < from_s) {
+    if (!find(r, role, &a) || keymgr_first_tk_id(k, tk_id) != ERR_OK || !id_equal(tk_id, a.tk_id) ||
+        get_u64(a.since_s) < from_s) {
         return PED_INACTIVE;
     }
     if (get_u64(a.until_s) != 0) {
@@ -135,7 +135,7 @@ enum ped_role_state ped_activation_state(struct keymgr *k, const struct record *
  * and neither does turning the activation policy off. */
 enum err keymgr_ped_lapsed(struct keymgr_call *call, struct keymgr_out *out)
 {
-    PED_RECORD_SCOPED r = { 0 };
+    RECORD_SCOPED r = { 0 };
     struct activation a;
     TRY(keymgr_record_open(call->k, call->request->section[CORE_IN(PED_LAPSED, record)], &r));
     const bool allowed = policy_on(keymgr_policies_bits(&r), POLICY_ACTIVATION);

@@ -59,8 +59,7 @@ enum err ped_holders_get(const struct keymgr *k,
     for (struct bytes left = entries_of(k, r, role); row != NULL && left.size > 0;) {
         const uint8_t *entry = left.data;
         TRY(take_entry(&left, out));
-        if (entry[0] == role &&
-            bytes_equal(bytes_of(entry + 1, KEYMGR_SALT), bytes_of(row->salt, KEYMGR_SALT))) {
+        if (entry[0] == role && memory_equal(entry + 1, row->salt, KEYMGR_SALT)) {
             return ERR_OK;
         }
     }
@@ -118,7 +117,7 @@ enum err keymgr_ped_holders(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const unsigned role = (uint8_t)call->request->number;
-    PED_RECORD_SCOPED r = { 0 };
+    RECORD_SCOPED r = { 0 };
     struct ped_quorum q;
     TRY(ped_record_of(k, role, call->request->section[CORE_IN(PED_HOLDERS, record)], &r));
     if (ped_row_of(k, &r, role) == NULL) {

@@ -8,8 +8,6 @@
 #include "hsm-sim/core/state/memory.h"
 #include "sks/shamir.h"
 
-#define PED_RECORD_SCOPED __attribute__((cleanup(record_wipe))) struct record
-
 /* -- requests.c -- */
 
 struct ped_pending {

@@ -320,8 +320,7 @@ enum err keymgr_ped_cancel(struct keymgr_call *call, struct keymgr_out *out)
     if (p == NULL) {
         return ERR_PED_EXPIRED;
     }
-    if (!is_local(by) &&
-        !bytes_equal(bytes_of(by->account, LIMIT_ACCOUNT), bytes_of(p->account, LIMIT_ACCOUNT))) {
+    if (!is_local(by) && !memory_equal(by->account, p->account, LIMIT_ACCOUNT)) {
         return ERR_IDENTITY;
     }
     p->until_ms = 0;

@@ -42,7 +42,7 @@ bool approval_names_keyring(const struct keymgr *k,
     for (struct bytes list = approval_rules(k); list.size > 0;) {
         if (approval_rule_next(&list, &rule) != ERR_OK ||
             ((operation == 0 || rule.target.operation == operation) &&
-             keymgr_same_id(rule.target.keyring_id, keyring_id))) {
+             id_equal(rule.target.keyring_id, keyring_id))) {
             return true;
         }
     }

@@ -17,8 +17,7 @@ bool approval_spent_has(const struct keymgr_state *s, const uint8_t stamp[APPROV
         return true;
     }
     for (size_t at = HEAD; at < list.size; at += APPROVAL_STAMP) {
-        if (bytes_equal(bytes_of(list.data + at, APPROVAL_STAMP),
-                        bytes_of(stamp, APPROVAL_STAMP))) {
+        if (memory_equal(list.data + at, stamp, APPROVAL_STAMP)) {
             return true;
         }
     }

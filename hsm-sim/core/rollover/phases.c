@@ -22,10 +22,7 @@ struct step {
     uint8_t list[LIMIT_MEMBERSHIP];
 };
 
-static void step_wipe(struct step *s)
-{
-    bytes_wipe(s, sizeof *s);
-}
+WIPE_FUNCTION(step_wipe, struct step)
 #define STEP_SCOPED __attribute__((cleanup(step_wipe))) struct step
 
 static void step_begin(const struct keymgr *k, struct step *s)
@@ -72,11 +69,11 @@ static enum err step_switch(const struct keymgr *k, struct bytes record, struct 
         return ERR_REFUSED;
     }
     smk_set_switch(&s->set);
-    if (!keymgr_same_id(s->cluster_record.kk_id, k->state.cluster_record.kk_id)) {
+    if (!id_equal(s->cluster_record.kk_id, k->state.cluster_record.kk_id)) {
         TRY(smk_next_cuk(s->set.primary, k->cuk, cluster_id, s->cuk));
     }
     TRY(smk_kk_id(s->cuk, cluster_id, id));
-    return keymgr_same_id(id, s->cluster_record.kk_id) ? ERR_OK : ERR_REFUSED;
+    return id_equal(id, s->cluster_record.kk_id) ? ERR_OK : ERR_REFUSED;
 }
 
 /* -- ROLLOVER_SWITCH: resealing the data for the Raft command -- */
@@ -85,7 +82,7 @@ static enum err reply_membership(const struct smk_set *set,
                                  struct membership *list,
                                  struct keymgr_out *out)
 {
-    __attribute__((cleanup(smk_opener_wipe))) struct smk_opener opener = { 0 };
+    SMK_OPENER_SCOPED opener = { 0 };
     uint8_t sealed[LIMIT_MEMBERSHIP];
     size_t size = 0;
     TRY(smk_opener_make(set, SMK_MEMBERSHIP, list->cluster_id, &opener));
@@ -170,7 +167,7 @@ static enum err follow_end(struct keymgr *k, const struct core_request *q)
 static enum err follow_start(struct keymgr *k, const uint8_t id[ID_SIZE])
 {
     struct keymgr_draft *d = &k->runs.draft;
-    if (d->generation <= k->set.generation || k->set.count != 1 || !keymgr_same_id(d->smk_id, id)) {
+    if (d->generation <= k->set.generation || k->set.count != 1 || !id_equal(d->smk_id, id)) {
         return ERR_OK;
     }
     STEP_SCOPED s = { .list_size = 0 };

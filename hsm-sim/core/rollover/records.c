@@ -13,7 +13,7 @@ enum err keymgr_rollover_record(struct keymgr_call *call, struct keymgr_out *out
 {
     struct keymgr *k = call->k;
     const struct bytes *in = call->request->section;
-    __attribute__((cleanup(record_wipe))) struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     SMK_SHARES_SCOPED shares = { 0 };
     struct smk_pruned pruned;
     uint8_t sealed[LIMIT_RECORD];
@@ -36,7 +36,7 @@ enum err keymgr_rollover_backup(struct keymgr_call *call, struct keymgr_out *out
 {
     struct keymgr *k = call->k;
     struct keymgr_backup *b = &k->runs.backup;
-    __attribute__((cleanup(record_wipe))) struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     SMK_SHARES_SCOPED shares = { 0 };
     (void)out;
     TRY(keymgr_shares_of_backup(k, call->request->section[CORE_IN(ROLLOVER_BACKUP, record)], &r,

@@ -59,7 +59,7 @@ enum err keymgr_rollover_schedule(struct keymgr_call *call, struct keymgr_out *o
     if (q->number > LIMIT_ROLLOVER_EVERY_S) {
         return ERR_MALFORMED;
     }
-    __attribute__((cleanup(record_wipe))) struct record record = k->state.cluster_record;
+    RECORD_SCOPED record = k->state.cluster_record;
     TRY(set_schedule(k, &record, (uint32_t)q->number));
     return reply_cluster_record(&record, &k->opener[SMK_CLUSTER_RECORD], out);
 }
@@ -115,9 +115,9 @@ static enum err generate_next_smk(struct keymgr *k,
                                   const struct officers *o,
                                   struct keymgr_out *out)
 {
-    __attribute__((cleanup(smk_set_wipe))) struct smk_set next = { .count = 1 };
-    __attribute__((cleanup(smk_opener_wipe))) struct smk_opener opener = { 0 };
-    __attribute__((cleanup(record_wipe))) struct record record = k->state.cluster_record;
+    SMK_SET_SCOPED next = { .count = 1 };
+    SMK_OPENER_SCOPED opener = { 0 };
+    RECORD_SCOPED record = k->state.cluster_record;
     struct keymgr_draft *d = &k->runs.draft;
     uint32_t every_s = 0;
     TRY(crypt_random(next.primary, CRYPT_KEY));

@@ -35,7 +35,7 @@ enum err keymgr_annex_of(struct keymgr *k,
     }
     const struct keymgr_floor *f = keymgr_floor_find(&k->state, h->ticket.keyring_id);
     const struct secret *kept = f == NULL ? NULL : &k->annex[f - k->state.floor];
-    if (kept != NULL && kept->size > ID_SIZE && keymgr_same_id(kept->data, h->ticket.keyring_id)) {
+    if (kept != NULL && kept->size > ID_SIZE && id_equal(kept->data, h->ticket.keyring_id)) {
         *out = annex_find(bytes_of(kept->data + ID_SIZE, kept->size - ID_SIZE), type);
     }
     return out->size > 0 ? ERR_OK : ERR_LOGIN_REQUIRED;

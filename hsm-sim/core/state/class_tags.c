@@ -35,7 +35,7 @@ bool class_tags_has(const struct keymgr *k, const uint8_t *setting, size_t offse
 {
     uint8_t tag[TAG];
     return make_tag(k, k->cuk, setting, offset, tag) == ERR_OK &&
-           bytes_equal(bytes_of(tag, TAG), bytes_of(setting + offset, TAG));
+           memory_equal(tag, setting + offset, TAG);
 }
 
 enum err class_tags_renew(const struct keymgr *k,

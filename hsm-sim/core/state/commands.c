@@ -50,7 +50,7 @@ static const struct rule *rule_of(const struct keymgr_command *c)
 static unsigned find(const struct keymgr_commands *all, const uint8_t id[ID_SIZE])
 {
     unsigned at = 0;
-    while (at < all->count && !keymgr_same_id(all->running[at].id, id)) {
+    while (at < all->count && !id_equal(all->running[at].id, id)) {
         at++;
     }
     return at;

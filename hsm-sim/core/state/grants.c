@@ -102,11 +102,6 @@ enum err keymgr_grants_make(struct keymgr_grants *g,
     return ERR_OK;
 }
 
-static bool same(const uint8_t *a, const uint8_t *b, size_t size)
-{
-    return bytes_equal(bytes_of(a, size), bytes_of(b, size));
-}
-
 /* Returns the authorization, or NULL if it does not exist or belongs to another login. */
 static struct grant *find(struct keymgr_grants *g,
                           const struct keymgr_grant_of *of,
@@ -116,7 +111,8 @@ static struct grant *find(struct keymgr_grants *g,
     struct grant *x = slot < LIMIT_GRANTS ? &g->grant[slot] : NULL;
     if (x == NULL || x->kind == 0 ||
         !secret_equal(bytes_of(x->id, KEYMGR_GRANT_ID), bytes_of(id, KEYMGR_GRANT_ID)) ||
-        !same(x->family, of->family, ID_SIZE) || !same(x->keyring_id, of->keyring_id, ID_SIZE)) {
+        !memory_equal(x->family, of->family, ID_SIZE) ||
+        !memory_equal(x->keyring_id, of->keyring_id, ID_SIZE)) {
         return NULL;
     }
     return x;
@@ -128,11 +124,11 @@ enum err keymgr_grants_use(struct keymgr_grants *g,
                            uint64_t now_ms)
 {
     struct grant *x;
-    if (!same(id + 2, of->core_id, CORE_PREFIX)) {
+    if (!memory_equal(id + 2, of->core_id, CORE_PREFIX)) {
         return ERR_KEY_AUTH_ELSEWHERE;
     }
     x = find(g, of, id);
-    if (x == NULL || x->kind != of->kind || !same(x->object_id, of->object_id, ID_SIZE) ||
+    if (x == NULL || x->kind != of->kind || !memory_equal(x->object_id, of->object_id, ID_SIZE) ||
         now_ms >= x->until_ms) {
         return ERR_KEY_AUTH;
     }
@@ -147,7 +143,7 @@ enum err keymgr_grants_end(struct keymgr_grants *g,
                            const uint8_t id[KEYMGR_GRANT_ID])
 {
     struct grant *x;
-    if (!same(id + 2, of->core_id, CORE_PREFIX)) {
+    if (!memory_equal(id + 2, of->core_id, CORE_PREFIX)) {
         return ERR_KEY_AUTH_ELSEWHERE;
     }
     x = find(g, of, id);
@@ -174,8 +170,8 @@ static struct attempts *find_attempts(struct keymgr_grants *g,
 {
     for (unsigned i = 0; i < LIMIT_KEY_ATTEMPTS; i++) {
         struct attempts *t = &g->attempts[i];
-        if (!is_free(t, now_ms) && same(t->object_id, object_id, ID_SIZE) &&
-            same(t->keyring_id, keyring_id, ID_SIZE)) {
+        if (!is_free(t, now_ms) && memory_equal(t->object_id, object_id, ID_SIZE) &&
+            memory_equal(t->keyring_id, keyring_id, ID_SIZE)) {
             return t;
         }
     }
@@ -188,7 +184,7 @@ static struct attempts *eviction_candidate(struct keymgr_grants *g)
     struct keymgr_share share[LIMIT_KEY_ATTEMPTS];
     for (unsigned i = 0; i < LIMIT_KEY_ATTEMPTS; i++) {
         const struct attempts *t = &g->attempts[i];
-        const bool others = same(t->object_id, all_others, ID_SIZE);
+        const bool others = memory_equal(t->object_id, all_others, ID_SIZE);
         share[i] =
             (struct keymgr_share){ owner_of(t->keyring_id), others ? UINT64_MAX : t->last_ms };
     }
@@ -257,7 +253,7 @@ void keymgr_grants_succeeded(struct keymgr_grants *g,
                              uint64_t now_ms)
 {
     struct attempts *t = attempts_of(g, of, now_ms);
-    if (t != NULL && same(t->object_id, of->object_id, ID_SIZE)) {
+    if (t != NULL && memory_equal(t->object_id, of->object_id, ID_SIZE)) {
         memset(t, 0, sizeof *t);
     } else if (t != NULL) {
         t->count--; /* a shared row: undo only this attempt */

@@ -139,8 +139,7 @@ void keymgr_handles_drop(struct keymgr_handles *h, struct keymgr_handle *handle)
 
 static bool is_of_keyring(const struct keymgr_handle *x, const uint8_t keyring_id[ID_SIZE])
 {
-    return !x->admin &&
-           bytes_equal(bytes_of(x->ticket.keyring_id, ID_SIZE), bytes_of(keyring_id, ID_SIZE));
+    return !x->admin && id_equal(x->ticket.keyring_id, keyring_id);
 }
 
 void keymgr_handles_end_epoch(struct keymgr_handles *h,

@@ -65,7 +65,7 @@ static enum err digest_of(const struct keymgr_proofs *p,
 static bool is_of(const struct proof *x, const struct keymgr_proof_of *of)
 {
     return x->until_ms != 0 && x->role == of->row->role &&
-           keymgr_same_id(x->keyring_id, of->record->owner_id);
+           id_equal(x->keyring_id, of->record->owner_id);
 }
 
 /* Returns the role's entry, or else the first to expire. Eviction costs only one more scrypt. */

@@ -24,7 +24,7 @@ static bool fits_digest(const struct keymgr_floor *f,
 
 static bool may_be_resealed(const struct keymgr *k, const struct record *r)
 {
-    return k->set.generation > 1 || keymgr_same_id(r->smk_id, k->smk_id) != k->set.pending;
+    return k->set.generation > 1 || id_equal(r->smk_id, k->smk_id) != k->set.pending;
 }
 
 static enum err open_record(struct keymgr *k,
@@ -77,7 +77,7 @@ static bool is_still_valid(const void *arg, const struct keymgr_handle *h)
         return false;
     }
     return record_row_of(r, h->role) != NULL &&
-           ((h->ticket.flags & TICKET_NO_KK) != 0 || keymgr_same_id(h->ticket.kk_id, r->kk_id));
+           ((h->ticket.flags & TICKET_NO_KK) != 0 || id_equal(h->ticket.kk_id, r->kk_id));
 }
 
 /* Resets a role's failure count when its password has changed, as a new salt shows. If the old salt
@@ -127,11 +127,10 @@ enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record 
 
 enum err keymgr_record_seen(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct record record = { 0 };
+    RECORD_SCOPED record = { 0 };
     const enum err e =
         keymgr_record_see(call->k, call->request->section[CORE_IN(RECORD_SEEN, record)], &record);
     out->number = record.version;
-    record_wipe(&record);
     return e;
 }
 
@@ -179,7 +178,7 @@ void keymgr_cluster_record_follow(struct keymgr *k, const struct record *r)
 
 enum err keymgr_cluster_record_see(struct keymgr *k, struct bytes sealed, bool *newer)
 {
-    struct record r = { 0 };
+    RECORD_SCOPED r = { 0 };
     uint8_t id[ID_SIZE];
     *newer = false;
     if (sealed.size == 0) {
@@ -194,13 +193,11 @@ enum err keymgr_cluster_record_see(struct keymgr *k, struct bytes sealed, bool *
         return keymgr_refuse(k, "record", "cluster record not accepted", e);
     }
     TRY(smk_kk_id(k->cuk, k->state.cluster_id, id));
-    if (!keymgr_same_id(id, r.kk_id)) {
-        record_wipe(&r);
+    if (!id_equal(id, r.kk_id)) {
         return keymgr_refuse(k, "record", "cluster record of another partition key", ERR_WRONG_KEY);
     }
     if (r.version == k->state.cluster_record.version &&
         !keymgr_same_cluster_record(&r, &k->state.cluster_record)) {
-        record_wipe(&r);
         return keymgr_refuse(k, "record", "conflicting cluster record with a known version",
                              ERR_REFUSED);
     }
@@ -210,7 +207,6 @@ enum err keymgr_cluster_record_see(struct keymgr *k, struct bytes sealed, bool *
         k->state.cluster_record = r;
         e = keymgr_store(k);
     }
-    record_wipe(&r);
     return e;
 }
 

@@ -10,8 +10,7 @@
 
 bool keymgr_is_second(const struct keymgr *k, enum rollover_phase phase, const uint8_t id[ID_SIZE])
 {
-    return smk_set_phase(&k->set) == phase &&
-           keymgr_same_id(k->opener[SMK_RECORD].key[1].smk_id, id);
+    return smk_set_phase(&k->set) == phase && id_equal(k->opener[SMK_RECORD].key[1].smk_id, id);
 }
 
 enum err keymgr_shares_of_record(struct keymgr *k, const struct record *r, struct smk_shares *out)
@@ -19,7 +18,7 @@ enum err keymgr_shares_of_record(struct keymgr *k, const struct record *r, struc
     const bool is_new = bytes_all_zero(bytes_of(r->smk_id, ID_SIZE));
     if (keymgr_is_second(k, ROLLOVER_RESEAL, r->smk_id)) {
         TRY(smk_shares_derive(out, k->set.rollover, r->owner_id, keymgr_now_s(k), k->smk_id));
-    } else if (!is_new && !keymgr_same_id(r->smk_id, k->smk_id)) {
+    } else if (!is_new && !id_equal(r->smk_id, k->smk_id)) {
         return ERR_LAGGING;
     }
     return smk_shares_add(out, r->share, r->share_count, k->smk_id);
@@ -36,7 +35,7 @@ enum err keymgr_shares_carry(struct keymgr *k, struct record *r)
 static bool is_restore_login(const struct keymgr_backup *b, const struct keymgr_handle *h)
 {
     return b->shares.count > 0 && h->role == RECORD_KRCO &&
-           keymgr_same_id(b->keyring_id, h->ticket.keyring_id) &&
+           id_equal(b->keyring_id, h->ticket.keyring_id) &&
            bytes_all_zero(bytes_of(h->ticket.client_spki, sizeof h->ticket.client_spki));
 }
 
@@ -65,14 +64,14 @@ enum err keymgr_shares_of_backup(struct keymgr *k,
                                  struct smk_shares *out)
 {
     const struct smk_set *set = k->runs.backup.set.count != 0 ? &k->runs.backup.set : &k->set;
-    __attribute__((cleanup(smk_opener_wipe))) struct smk_opener opener = { 0 };
+    SMK_OPENER_SCOPED opener = { 0 };
     struct blob_record_header h;
     const uint64_t now = keymgr_now_s(k);
     TRY(blob_record_parse(sealed, BLOB_RECORD, &h));
     TRY(smk_opener_make(set, SMK_RECORD, k->state.cluster_id, &opener));
     TRY(record_open(sealed, BLOB_RECORD, h.owner_id, &opener, r));
     TRY(smk_shares_derive(out, set->primary, h.owner_id, now, k->smk_id));
-    if (!keymgr_same_id(h.smk_id, opener.key[0].smk_id)) {
+    if (!id_equal(h.smk_id, opener.key[0].smk_id)) {
         TRY(smk_shares_derive(out, set->rollover, h.owner_id, now, k->smk_id));
     }
     smk_set_wipe(&k->runs.backup.set);
@@ -112,7 +111,7 @@ enum err keymgr_shares_follow(struct keymgr *k, const struct smk_set *next)
     }
     for (struct keymgr_floor *f = k->state.floor; f < k->state.floor + LIMIT_KEYRING_FLOORS; f++) {
         const bool served = !bytes_all_zero(bytes_of(f->smk_id, ID_SIZE));
-        TRY(served && !keymgr_same_id(f->smk_id, k->smk_id) ? keep_previous(k, f) : ERR_OK);
+        TRY(served && !id_equal(f->smk_id, k->smk_id) ? keep_previous(k, f) : ERR_OK);
     }
     return ERR_OK;
 }

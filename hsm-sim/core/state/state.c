@@ -567,7 +567,7 @@ struct keymgr_floor *keymgr_floor_find(struct keymgr_state *s, const uint8_t key
 {
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
         struct keymgr_floor *f = &s->floor[i];
-        if (f->used != 0 && keymgr_same_id(f->keyring_id, keyring_id)) {
+        if (f->used != 0 && id_equal(f->keyring_id, keyring_id)) {
             return f;
         }
     }
@@ -615,7 +615,7 @@ struct keymgr_invite *keymgr_invite_find(struct keymgr_state *s, const uint8_t i
 {
     for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
         struct keymgr_invite *v = &s->invite[i];
-        if (v->expiry != 0 && keymgr_same_id(v->invite_id, invite_id)) {
+        if (v->expiry != 0 && id_equal(v->invite_id, invite_id)) {
             return v;
         }
     }
@@ -654,5 +654,5 @@ enum err keymgr_state_membership(const struct keymgr_state *s, struct membership
     for (unsigned i = 0; i < h.count; i++) {
         blob_membership_row(sealed, i, &out->row[i]);
     }
-    return keymgr_same_id(h.cluster_id, s->cluster_id) ? ERR_OK : ERR_WRONG_KEY;
+    return id_equal(h.cluster_id, s->cluster_id) ? ERR_OK : ERR_WRONG_KEY;
 }

@@ -18,14 +18,9 @@
 #define KEYMGR_KEYRING_ROLES 4u
 #define KEYMGR_SALT 8u
 
-/* These compare ids and public keys. Never use them for secrets. */
-static inline bool keymgr_same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
-{
-    return bytes_equal(bytes_of(a, ID_SIZE), bytes_of(b, ID_SIZE));
-}
 static inline bool keymgr_same_key(const uint8_t a[32], const uint8_t b[32])
 {
-    return bytes_equal(bytes_of(a, 32), bytes_of(b, 32));
+    return memory_equal(a, b, 32);
 }
 
 /* A keyring's floor: the newest record version that this core has seen, and its failure counts. */

@@ -27,7 +27,7 @@ enum err stc_identities_list(const struct record *r, struct bytes *out)
 
 static bool is_of(const uint8_t *identity, const uint8_t *client)
 {
-    return bytes_equal(bytes_of(identity, STC_FINGERPRINT), bytes_of(client, STC_FINGERPRINT));
+    return memory_equal(identity, client, STC_FINGERPRINT);
 }
 
 bool stc_identities_allow(const struct record *r, unsigned role, const uint8_t client[32])
@@ -64,8 +64,7 @@ enum err stc_identities_set(struct record *r, const uint8_t client[32], struct b
         if (is_of(list.data + at, client)) {
             continue;
         }
-        if (bytes_equal(bytes_of(list.data + at + STC_FINGERPRINT, LIMIT_NAME),
-                        bytes_of(padded, LIMIT_NAME))) {
+        if (memory_equal(list.data + at + STC_FINGERPRINT, padded, LIMIT_NAME)) {
             return ERR_EXISTS;
         }
         memcpy(section + size, list.data + at, STC_IDENTITY_SIZE);

@@ -10,8 +10,6 @@
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
 
-#define SET_SCOPED __attribute__((cleanup(smk_set_wipe))) struct smk_set
-
 enum err keymgr_rotation(const struct keymgr *k, struct ca_rotation *out)
 {
     return ca_rotation_decode(annex_get(&k->state.cluster_record.annex, ANNEX_CA), out);
@@ -21,13 +19,12 @@ enum err keymgr_rotation(const struct keymgr *k, struct ca_rotation *out)
 static bool is_pending(const struct keymgr *k, struct ca_rotation *r)
 {
     return keymgr_rotation(k, r) == ERR_OK && get_u32(r->generation) != 0 &&
-           bytes_equal(bytes_of(r->lk_pub, sizeof r->lk_pub),
-                       bytes_of(k->lk_pub, sizeof r->lk_pub));
+           memory_equal(r->lk_pub, k->lk_pub, sizeof r->lk_pub);
 }
 
 static bool derive_next(struct keymgr *k, struct ca_rotation *r)
 {
-    SET_SCOPED next = { .count = 0 };
+    SMK_SET_SCOPED next = { .count = 0 };
     if (!is_pending(k, r) ||
         ca_rotation_next_keys(r, k->state.cluster_id, &k->set, &next) != ERR_OK) {
         return false;
@@ -54,7 +51,7 @@ const uint8_t *keymgr_ticket_key_of(struct keymgr *k, struct bytes sealed)
         return k->set.tk;
     }
     const bool old = r.phase == CA_OVERLAP && smk_tk_id(k->set.tk, id) == ERR_OK &&
-                     keymgr_same_id(id, sealed.data + BLOB_PREFIX);
+                     id_equal(id, sealed.data + BLOB_PREFIX);
     return old ? k->set.tk : k->rotation.tk;
 }
 
@@ -63,7 +60,7 @@ enum err keymgr_first_tk_id(const struct keymgr *k, uint8_t out[ID_SIZE])
     CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
     TRY(keymgr_rotation(k, &r));
     TRY(smk_tk_id(k->set.tk, out));
-    if (keymgr_same_id(out, r.tk_id[0]) || keymgr_same_id(out, r.tk_id[1])) {
+    if (id_equal(out, r.tk_id[0]) || id_equal(out, r.tk_id[1])) {
         memcpy(out, r.first_tk_id, ID_SIZE);
     }
     return ERR_OK;
@@ -81,7 +78,7 @@ bool keymgr_ticket_key_continues(struct keymgr *k, const struct smk_set *set)
 enum err keymgr_ticket_keys_settle(struct keymgr *k)
 {
     CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
-    SET_SCOPED next = { .count = 0 };
+    SMK_SET_SCOPED next = { .count = 0 };
     KEY_SCOPED(cuk);
     uint8_t list[LIMIT_MEMBERSHIP];
     if (!is_pending(k, &r) || r.phase == CA_OVERLAP) {

@@ -26,26 +26,12 @@
 #define P256_SCALAR 32u
 #define P256_POINT 65u
 
-static void free_ring(struct seal_ring *r)
-{
-    seal_ring_drop(r);
-}
 static void free_names(GENERAL_NAMES **n)
 {
     GENERAL_NAMES_free(*n);
 }
-static void free_build(OSSL_PARAM_BLD **b)
-{
-    OSSL_PARAM_BLD_free(*b);
-}
-static void free_params(OSSL_PARAM **p)
-{
-    OSSL_PARAM_free(*p); /* wipes what came from a secure BIGNUM */
-}
-#define RING_SCOPED __attribute__((cleanup(free_ring))) struct seal_ring
+#define RING_SCOPED __attribute__((cleanup(seal_ring_drop))) struct seal_ring
 #define NAMES_SCOPED __attribute__((cleanup(free_names))) GENERAL_NAMES
-#define BUILD_SCOPED __attribute__((cleanup(free_build))) OSSL_PARAM_BLD
-#define PARAMS_SCOPED __attribute__((cleanup(free_params))) OSSL_PARAM
 
 /* -- keys ------------------------------------------------------------------------------ */
 
@@ -109,7 +95,7 @@ static enum err system_ring(struct worker *w,
 /* Builds an EVP key from P-256 material, which is scalar || 04 || X || Y. */
 static enum err load_ca_key(const uint8_t *material, EVP_PKEY **out)
 {
-    BUILD_SCOPED *build = OSSL_PARAM_BLD_new();
+    BUILDER_SCOPED *build = OSSL_PARAM_BLD_new();
     BN_SCOPED *d = BN_secure_new();
     PKEY_CTX_SCOPED *ctx = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
     PARAMS_SCOPED *params = NULL;

@@ -77,10 +77,7 @@ struct state {
     uint8_t so_far[DIGEST_SIZE];
     uint8_t secret[CRYPT_KEY]; /* encryption: the declared digest; decryption: the chunk key */
 };
-static void wipe_state(struct state *s)
-{
-    bytes_wipe(s, sizeof *s);
-}
+WIPE_FUNCTION(wipe_state, struct state)
 #define STATE_SCOPED __attribute__((cleanup(wipe_state))) struct state
 
 static enum err seal(const struct step *x, const struct state *s, uint8_t *out)

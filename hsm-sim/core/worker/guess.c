@@ -15,8 +15,7 @@ static struct guesses *find_guesses(struct worker *w, const uint8_t family[ID_SI
 {
     for (unsigned i = 0; i < WORKER_GUESSERS; i++) {
         struct guesses *g = &w->guesses[i];
-        if (g->last_ms != 0 &&
-            bytes_equal(bytes_of(g->family, ID_SIZE), bytes_of(family, ID_SIZE))) {
+        if (g->last_ms != 0 && id_equal(g->family, family)) {
             return g;
         }
     }

@@ -41,10 +41,7 @@ enum err worker_ask(struct worker *w, const struct core_request *request, struct
     return reply->error;
 }
 
-static void wipe_keys(struct keymgr_keys *k)
-{
-    bytes_wipe(k, sizeof *k);
-}
+WIPE_FUNCTION(wipe_keys, struct keymgr_keys)
 #define KEYMGR_KEYS_SCOPED __attribute__((cleanup(wipe_keys))) struct keymgr_keys
 
 /* The keys under other SMKs and the channel's keys, as encoded in the reply to KEYS. */
@@ -85,16 +82,11 @@ static enum err ask_keys(struct worker *w,
     return e;
 }
 
-static bool same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
-{
-    return bytes_equal(bytes_of(a, ID_SIZE), bytes_of(b, ID_SIZE));
-}
-
 /* Key ids are derived from the keys, so equal ids imply equal keys. */
 static bool same_keys(const struct keymgr_keys *a, const struct keymgr_keys *b)
 {
-    return same_id(a->keyring_id, b->keyring_id) && same_id(a->smk_id, b->smk_id) &&
-           same_id(a->kk_id, b->kk_id) && a->has_bk == b->has_bk;
+    return id_equal(a->keyring_id, b->keyring_id) && id_equal(a->smk_id, b->smk_id) &&
+           id_equal(a->kk_id, b->kk_id) && a->has_bk == b->has_bk;
 }
 
 static bool same_past(const struct session_keys *k, const struct past_keys *past)
@@ -102,7 +94,7 @@ static bool same_past(const struct session_keys *k, const struct past_keys *past
     bool same = past->size == (size_t)k->past_count * KEYMGR_PREVIOUS_KEYS;
     for (size_t i = 0; same && i < k->past_count; i++) {
         const uint8_t *at = past->data + i * KEYMGR_PREVIOUS_KEYS;
-        same = same_id(k->past[i].smk_id, at) && k->past[i].retired == get_u64(at + 16);
+        same = id_equal(k->past[i].smk_id, at) && k->past[i].retired == get_u64(at + 16);
     }
     return same;
 }
@@ -113,7 +105,7 @@ enum err worker_keys_resume(const struct session_keys *k,
                             uint8_t state[CONTINUATION_STATE])
 {
     for (unsigned i = 0; i < k->past_count; i++) {
-        if (same_id(k->past[i].smk_id, blob_smk_id(sealed))) {
+        if (id_equal(k->past[i].smk_id, blob_smk_id(sealed))) {
             struct continuation other = *wanted;
             memcpy(other.smk_id, k->past[i].smk_id, ID_SIZE);
             return continuation_open(k->past[i].ck, &other, sealed, state);

@@ -456,8 +456,7 @@ static bool import_reply_fits(const struct core_reply *reply, const uint8_t hash
         context.size != ENVELOPE_IMPORT_CONTEXT) {
         return false;
     }
-    return bytes_equal(bytes_of(context.data + context.size - DIGEST_SIZE, DIGEST_SIZE),
-                       bytes_of(hash, DIGEST_SIZE));
+    return memory_equal(context.data + context.size - DIGEST_SIZE, hash, DIGEST_SIZE);
 }
 
 /* The envelope's key comes from the key manager; only the worker sees the material. */
@@ -550,7 +549,7 @@ static enum err import_ec(struct worker *w, struct imported *i)
     TRY(i->object.type == SEAL_KEY_EC
             ? fastkey_ec_public(w->mech.ec, i->bits, bytes_of(at, n), point)
             : fastkey_ecx_public(w->mech.ecx, i->bits, bytes_of(at, n), point));
-    if (i->material.size == n + m && !bytes_equal(bytes_of(at + n, m), bytes_of(point, m))) {
+    if (i->material.size == n + m && !memory_equal(at + n, point, m)) {
         return ERR_ATTRIBUTE;
     }
     memcpy(at + n, point, m);
@@ -570,7 +569,7 @@ static enum err import_pqc(struct worker *w, struct imported *i)
         return ERR_KEY_SIZE;
     }
     TRY(fastkey_pqc_public(w->mech.pqc, set, bytes_of(at, n), public));
-    if (i->material.size == n + m && !bytes_equal(bytes_of(at + n, m), bytes_of(public, m))) {
+    if (i->material.size == n + m && !memory_equal(at + n, public, m)) {
         return ERR_ATTRIBUTE;
     }
     i->bits = set->number;

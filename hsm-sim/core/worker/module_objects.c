@@ -119,7 +119,7 @@ static bool matches(const struct module_manifest *m, struct bytes code)
 {
     uint8_t hash[DIGEST_SIZE];
     digest_sha256(&code, 1, hash);
-    return bytes_equal(bytes_of(hash, sizeof hash), bytes_of(m->hash, sizeof hash));
+    return memory_equal(hash, m->hash, sizeof hash);
 }
 
 /* Stores a chunk in the key manager's cache, or fetches it if `chunk` is empty. */

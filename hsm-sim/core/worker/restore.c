@@ -25,8 +25,7 @@ static enum err find_copy(const struct key_use *use, uint64_t handle, struct ses
 {
     TRY(worker_keys_get(use->worker, handle, out));
     TRY(worker_may_make(*out));
-    const bool same_login = bytes_equal(bytes_of((*out)->session_info.family, ID_SIZE),
-                                        bytes_of(use->keys->session_info.family, ID_SIZE));
+    const bool same_login = id_equal((*out)->session_info.family, use->keys->session_info.family);
     return same_login ? ERR_OK : ERR_REFUSED;
 }
 

@@ -124,7 +124,7 @@ static enum err public_info(struct key_use *u)
 static bool is_faulty(const struct worker *w, const uint8_t id[ID_SIZE])
 {
     for (unsigned i = 0; i < w->faulty_count && i < LIMIT_FAULTY_KEYS; i++) {
-        if (bytes_equal(bytes_of(w->faulty[i], ID_SIZE), bytes_of(id, ID_SIZE))) {
+        if (id_equal(w->faulty[i], id)) {
             return true;
         }
     }
