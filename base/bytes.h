@@ -51,7 +51,7 @@ static inline struct bytes secret_bytes(const struct secret *s)
     return bytes_of(s->data, s->size);
 }
 struct bytes bytes_of_text(const char *text);
-/* Not constant-time: use secret_equal for secrets. */
+/* These are not constant-time: use secret_equal for secrets. */
 bool bytes_equal(struct bytes a, struct bytes b);
 static inline bool memory_equal(const void *a, const void *b, size_t size)
 {

@@ -24,11 +24,6 @@
 
 _Static_assert(CRYPT_NONCE + REPLY_PLAIN + CRYPT_TAG == ENVELOPE_LOGIN_REPLY, "login reply");
 
-static bool same_pub(const uint8_t a[32], const uint8_t b[32])
-{
-    return memory_equal(a, b, 32);
-}
-
 /* Compares two ids byte by byte, like memcmp. */
 static int id_order(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
 {
@@ -139,7 +134,7 @@ const struct envelope_identity *envelope_identities_find(const struct envelope_i
                                                          const uint8_t member_id[ID_SIZE])
 {
     for (unsigned n = 0; n < i->count; n++) {
-        if (id_order(i->row[n].member_id, member_id) == 0) {
+        if (id_equal(i->row[n].member_id, member_id)) {
             return &i->row[n];
         }
     }
@@ -151,8 +146,8 @@ static bool same_identities(const struct envelope_identities *a,
 {
     bool same = a->membership_version == b->membership_version && a->count == b->count;
     for (unsigned n = 0; same && n < a->count; n++) {
-        same = id_order(a->row[n].member_id, b->row[n].member_id) == 0 &&
-               same_pub(a->row[n].id_pub, b->row[n].id_pub);
+        same = id_equal(a->row[n].member_id, b->row[n].member_id) &&
+               memory_equal(a->row[n].id_pub, b->row[n].id_pub, 32);
     }
     return same;
 }
@@ -255,7 +250,7 @@ static enum err check_identities(const struct envelope_identities *pinned,
 
 static bool is_pinned_key(const struct envelope_pinned *pinned, const struct envelope_login_key *l)
 {
-    return l->lk_version == pinned->lk_version && same_pub(l->lk_pub, pinned->lk_pub);
+    return l->lk_version == pinned->lk_version && memory_equal(l->lk_pub, pinned->lk_pub, 32);
 }
 
 /* Whether the statement is at most 48 hours old and at most 300 seconds in the future. */
@@ -279,7 +274,7 @@ static enum err check_new_key(const struct envelope_pinned *pinned,
     if (l->lk_version <= pinned->lk_version || !is_fresh(l, now)) {
         return ERR_REFUSED;
     }
-    if (known == NULL || named == NULL || !same_pub(known->id_pub, named->id_pub)) {
+    if (known == NULL || named == NULL || !memory_equal(known->id_pub, named->id_pub, 32)) {
         return ERR_REFUSED;
     }
     *signer = known;
@@ -327,8 +322,9 @@ static enum err check_second(const struct envelope_pinned *pinned,
     }
     TRY(envelope_accept(pinned, cluster_id, second, i, true, now, &chosen));
     TRY(envelope_login_key_parse(second, &l));
-    const bool same = l.lk_version == first->lk_version && same_pub(l.lk_pub, first->lk_pub);
-    const bool other_signer = id_order(l.member_id, first->member_id) != 0;
+    const bool same =
+        l.lk_version == first->lk_version && memory_equal(l.lk_pub, first->lk_pub, 32);
+    const bool other_signer = !id_equal(l.member_id, first->member_id);
     return same && other_signer ? ERR_OK : ERR_REFUSED;
 }
 
@@ -423,11 +419,11 @@ enum err envelope_login_reply_open(struct bytes reply,
     memcpy(pin.lk_pub, plain, 32);
     pin.lk_version = get_u64(plain + 32);
     digest_sha256(&i, 1, hash);
-    if (pin.lk_version != used->lk_version || !same_pub(pin.lk_pub, used->lk_pub)) {
+    if (pin.lk_version != used->lk_version || !memory_equal(pin.lk_pub, used->lk_pub, 32)) {
         return ERR_REFUSED;
     }
     if (get_u64(plain + ENVELOPE_LOGIN_KEY) != pin.identities.membership_version ||
-        !same_pub(plain + ENVELOPE_LOGIN_KEY + 8, hash)) {
+        !memory_equal(plain + ENVELOPE_LOGIN_KEY + 8, hash, 32)) {
         return ERR_REFUSED;
     }
     *out = pin;

@@ -205,7 +205,7 @@ static bool invite_fits(const struct clone_params *p)
 
 static bool is_reflection(const struct clone_params *p)
 {
-    return blob_id_order(p->donor_id, p->joiner_id) == 0 ||
+    return id_equal(p->donor_id, p->joiner_id) ||
            memory_equal(p->donor_id_pub, p->joiner_id_pub, 32);
 }
 
@@ -306,7 +306,7 @@ static enum err donor_rules(struct clone_run *r,
     if (r->step != CLONE_PROVEN) {
         return ERR_WRONG_STATE;
     }
-    if (blob_id_order(membership->cluster_id, p->cluster_id) != 0 ||
+    if (!id_equal(membership->cluster_id, p->cluster_id) ||
         membership->version != p->membership_version) {
         return ERR_REFUSED;
     }
@@ -429,10 +429,8 @@ static bool is_own(const struct clone_params *p, const struct clone_own *own)
 {
     const struct clone_request *q = &own->request;
     return p->purpose == own->purpose && p->suite == q->suite &&
-           blob_id_order(p->cluster_id, q->cluster_id) == 0 &&
-           blob_id_order(p->joiner_id, q->joiner_id) == 0 &&
-           blob_id_order(p->invite_id, q->invite_id) == 0 &&
-           blob_id_order(p->domain_id, own->domain_id) == 0 &&
+           id_equal(p->cluster_id, q->cluster_id) && id_equal(p->joiner_id, q->joiner_id) &&
+           id_equal(p->invite_id, q->invite_id) && id_equal(p->domain_id, own->domain_id) &&
            memory_equal(p->joiner_id_pub, q->id_pub, 32) &&
            memory_equal(p->joiner_ak_pub, q->ak_pub, 32) &&
            memory_equal(p->joiner_spki, q->spki_hash, 32);

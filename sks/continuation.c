@@ -95,12 +95,11 @@ enum err continuation_parse(struct bytes sealed, struct continuation *out)
 
 static enum err compare(const struct continuation *c, const struct continuation *wanted)
 {
-    if (blob_id_order(c->smk_id, wanted->smk_id) != 0 ||
-        blob_id_order(c->keyring_id, wanted->keyring_id) != 0) {
+    if (!id_equal(c->smk_id, wanted->smk_id) || !id_equal(c->keyring_id, wanted->keyring_id)) {
         return ERR_WRONG_KEY;
     }
     const bool same = c->operation == wanted->operation && c->mechanism == wanted->mechanism &&
-                      blob_id_order(c->object_id, wanted->object_id) == 0;
+                      id_equal(c->object_id, wanted->object_id);
     return same ? ERR_OK : ERR_REFUSED;
 }
 

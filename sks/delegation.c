@@ -69,8 +69,7 @@ enum err delegation_open(struct bytes sealed,
     TRY(blob_prefix_check(sealed, DELEGATION_SIZE, DELEGATION_SIZE, BLOB_DELEGATION));
     memcpy(copy, sealed.data, sizeof copy);
     TRY(smk_tk_id(tk, tk_id));
-    if (blob_id_order(copy + AT_TK_ID, tk_id) != 0 ||
-        blob_id_order(copy + AT_CLUSTER, cluster_id) != 0) {
+    if (!id_equal(copy + AT_TK_ID, tk_id) || !id_equal(copy + AT_CLUSTER, cluster_id)) {
         return ERR_WRONG_KEY;
     }
     TRY(xaes_unseal_once(tk, copy + AT_NONCE, bytes_of(copy, DELEGATION_HEADER),

@@ -221,7 +221,7 @@ enum err domain_receive(const struct domains *d,
 {
     read_head(t->head, offer);
     for (unsigned i = 0; i < d->count; i++) {
-        if (blob_id_order(d->domain[i].id, t->domain_id) == 0) {
+        if (id_equal(d->domain[i].id, t->domain_id)) {
             return container_is_archive(bytes_of(t->head, sizeof t->head))
                        ? archive_key(&d->domain[i], t)
                        : agree(&d->domain[i], own, t);

@@ -44,11 +44,11 @@ static enum err decode_policies(struct byte_reader *in, struct record *r)
 static bool share_allowed(const struct record *r, unsigned i)
 {
     const struct record_share *s = &r->share[i];
-    if (blob_id_order(s->smk_id, r->smk_id) == 0) {
+    if (id_equal(s->smk_id, r->smk_id)) {
         return false;
     }
     for (unsigned j = 0; j < i; j++) {
-        if (blob_id_order(s->smk_id, r->share[j].smk_id) == 0) {
+        if (id_equal(s->smk_id, r->share[j].smk_id)) {
             return false;
         }
     }
@@ -266,7 +266,7 @@ enum err record_open(struct bytes sealed,
     }
     memcpy(copy, sealed.data, sealed.size);
     TRY(blob_record_parse(bytes_of(copy, sealed.size), kind, &h));
-    if (blob_id_order(h.owner_id, owner_id) != 0) {
+    if (!id_equal(h.owner_id, owner_id)) {
         return ERR_WRONG_KEY;
     }
     TRY(smk_opener_find(opener, h.smk_id, &key));
@@ -375,7 +375,7 @@ static unsigned trusted_index(const struct record *r, const uint8_t object_id[ID
 bool record_trusted_has(const struct record *r, const uint8_t object_id[ID_SIZE])
 {
     const unsigned at = trusted_index(r, object_id);
-    return at < r->trusted_count && blob_id_order(r->trusted[at], object_id) == 0;
+    return at < r->trusted_count && id_equal(r->trusted[at], object_id);
 }
 
 enum err record_trusted_put(struct record *r, const uint8_t object_id[ID_SIZE])

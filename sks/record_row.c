@@ -152,7 +152,7 @@ enum err record_row_unwrap(const struct record_row *row,
     TRY(gcm_unseal(wk, iv, bytes_of(context, sizeof(context)), bytes_of(row->wrap, CRYPT_KEY),
                    row->wrap + CRYPT_KEY, key));
     TRY(smk_kk_id(key, owner_id, id));
-    if (blob_id_order(id, kk_id) != 0) {
+    if (!id_equal(id, kk_id)) {
         return ERR_BAD_CONTENT;
     }
     memcpy(kk, key, CRYPT_KEY);
@@ -170,7 +170,7 @@ static enum err make_wrap(struct record_row *row,
     uint8_t context[WRAP_AAD];
     uint8_t id[ID_SIZE];
     TRY(smk_kk_id(kk, owner_id, id));
-    if (blob_id_order(id, kk_id) != 0) {
+    if (!id_equal(id, kk_id)) {
         return ERR_BAD_CONTENT;
     }
     wrap_context(owner_id, row->role, kk_id, context);

@@ -19,4 +19,11 @@ void *crypt_ossl_mark(void);
 void crypt_ossl_unmark(void **mark);
 #define CRYPT_ERRORS_SCOPED __attribute__((cleanup(crypt_ossl_unmark))) __attribute__((unused)) void
 
+/* Makes an encrypted key fail to load, where OpenSSL would prompt on the terminal. */
+static inline int crypt_ossl_no_password(char *out, int size, int writing, void *arg)
+{
+    (void)out, (void)size, (void)writing, (void)arg;
+    return -1;
+}
+
 #endif

@@ -52,12 +52,6 @@ struct tls_conn {
     char reason[160];
 };
 
-static int no_password(char *out, int size, int writing, void *arg)
-{
-    (void)out, (void)size, (void)writing, (void)arg;
-    return -1;
-}
-
 /* Accepts any certificate. CertificateVerify still proves that the peer holds the key, and the
  * connection's owner compares that key with its pins. */
 static int accept_any(X509_STORE_CTX *store, void *arg)
@@ -102,7 +96,7 @@ static bool set_protocol(SSL_CTX *ctx, bool classical)
     SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_CLEANSE_PLAINTEXT);
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);
-    SSL_CTX_set_default_passwd_cb(ctx, no_password);
+    SSL_CTX_set_default_passwd_cb(ctx, crypt_ossl_no_password);
     return SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION) == 1 &&
            SSL_CTX_set_max_proto_version(ctx, TLS1_3_VERSION) == 1 &&
            SSL_CTX_set_ciphersuites(ctx, CIPHERSUITES) == 1 && set_groups(ctx, classical) &&

@@ -40,13 +40,6 @@ static enum err from_ossl(int rc)
     return rc == 1 ? ERR_OK : ERR_CRYPTO;
 }
 
-/* Makes an encrypted key fail to load, where OpenSSL would prompt on the terminal. */
-static int no_password(char *out, int size, int writing, void *arg)
-{
-    (void)out, (void)size, (void)writing, (void)arg;
-    return -1;
-}
-
 static enum err read_file(const char *path, struct secret *out)
 {
     SECRET_SCOPED contents = { 0 };
@@ -85,8 +78,8 @@ static enum err read_key(const char *path, EVP_PKEY **out)
     if (bio == NULL) {
         return ERR_NOMEM;
     }
-    EVP_PKEY *key =
-        PEM_read_bio_PrivateKey_ex(bio, NULL, no_password, NULL, crypt_ossl_library(), NULL);
+    EVP_PKEY *key = PEM_read_bio_PrivateKey_ex(bio, NULL, crypt_ossl_no_password, NULL,
+                                               crypt_ossl_library(), NULL);
     if (key == NULL) {
         return ERR_MALFORMED;
     }
@@ -102,7 +95,8 @@ static enum err make_key(const char *path, EVP_PKEY **out)
     if (key == NULL || bio == NULL) {
         return ERR_CRYPTO;
     }
-    TRY(from_ossl(PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL, 0, no_password, NULL)));
+    TRY(from_ossl(
+        PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL, 0, crypt_ossl_no_password, NULL)));
     TRY(write_bio(path, bio, 0600));
     *out = key;
     key = NULL;
@@ -261,7 +255,7 @@ enum err x509_cert_read(const char *path, struct buf *der)
     if (bio == NULL || cert == NULL) {
         return ERR_NOMEM;
     }
-    if (PEM_read_bio_X509(bio, &cert, no_password, NULL) == NULL) {
+    if (PEM_read_bio_X509(bio, &cert, crypt_ossl_no_password, NULL) == NULL) {
         return ERR_MALFORMED;
     }
     const int size = i2d_X509(cert, &out);

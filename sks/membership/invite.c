@@ -73,7 +73,7 @@ enum err invite_open(struct bytes sealed,
     }
     memcpy(copy, sealed.data, sizeof(copy));
     TRY(blob_invite_parse(bytes_of(copy, sizeof(copy)), &h));
-    if (blob_id_order(h.cluster_id, cluster_id) != 0) {
+    if (!id_equal(h.cluster_id, cluster_id)) {
         return ERR_WRONG_KEY;
     }
     TRY(smk_opener_find(opener, h.smk_id, &key));

@@ -81,7 +81,7 @@ enum err membership_open(struct bytes sealed,
     memcpy(copy, sealed.data, sealed.size);
     const struct bytes all = bytes_of(copy, sealed.size);
     TRY(blob_membership_parse(all, &h));
-    if (blob_id_order(h.cluster_id, cluster_id) != 0) {
+    if (!id_equal(h.cluster_id, cluster_id)) {
         return ERR_WRONG_KEY;
     }
     TRY(smk_opener_find(opener, h.smk_id, &key));
@@ -114,7 +114,7 @@ bool membership_same(const struct membership *a, const struct membership *b)
 struct blob_membership_row *membership_find(struct membership *r, const uint8_t member_id[ID_SIZE])
 {
     for (unsigned i = 0; i < r->count; i++) {
-        if (blob_id_order(r->row[i].member_id, member_id) == 0) {
+        if (id_equal(r->row[i].member_id, member_id)) {
             return &r->row[i];
         }
     }
@@ -125,7 +125,7 @@ const struct blob_membership_row *membership_find_active(const struct membership
                                                          const uint8_t member_id[ID_SIZE])
 {
     for (unsigned i = 0; i < r->count; i++) {
-        if (blob_id_order(r->row[i].member_id, member_id) == 0) {
+        if (id_equal(r->row[i].member_id, member_id)) {
             return r->row[i].state == BLOB_MEMBERSHIP_ACTIVE ? &r->row[i] : NULL;
         }
     }

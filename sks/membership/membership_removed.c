@@ -54,8 +54,7 @@ bool membership_knows(const struct membership *r, const uint8_t member_id[ID_SIZ
     mark_of(member_id, mark);
     for (unsigned i = 0; i < r->count; i++) {
         const struct blob_membership_row *row = &r->row[i];
-        if (blob_id_order(row->member_id, member_id) == 0 ||
-            (is_tombstone(row) && holds(row, mark))) {
+        if (id_equal(row->member_id, member_id) || (is_tombstone(row) && holds(row, mark))) {
             return true;
         }
     }

@@ -50,7 +50,7 @@ static enum err check_content(const struct ticket *t)
     if (!no_kk) {
         TRY(smk_kk_id(t->kk, t->keyring_id, id));
     }
-    return blob_id_order(id, t->kk_id) == 0 ? ERR_OK : ERR_BAD_CONTENT;
+    return id_equal(id, t->kk_id) ? ERR_OK : ERR_BAD_CONTENT;
 }
 
 static void encode(const struct ticket *t, uint8_t out[BLOB_TICKET_SEALED])
@@ -133,7 +133,7 @@ enum err ticket_open(struct bytes sealed,
     memcpy(copy, sealed.data, sizeof(copy));
     TRY(blob_ticket_parse(bytes_of(copy, sizeof(copy)), &h));
     TRY(smk_tk_id(tk, id));
-    if (blob_id_order(id, h.tk_id) != 0 || blob_id_order(keyring_id, h.keyring_id) != 0) {
+    if (!id_equal(id, h.tk_id) || !id_equal(keyring_id, h.keyring_id)) {
         return ERR_WRONG_KEY;
     }
     TRY(xaes_unseal_once(tk, h.nonce, bytes_of(copy, BLOB_TICKET_HEADER),
@@ -166,7 +166,7 @@ enum err ticket_reason(const struct ticket *t, const struct ticket_rules *rules)
     if (t->epoch > rules->record_epoch) {
         return ERR_TICKET_LATE;
     }
-    if (!no_kk && blob_id_order(t->kk_id, rules->record_kk_id) != 0) {
+    if (!no_kk && !id_equal(t->kk_id, rules->record_kk_id)) {
         return ERR_TICKET_EXPIRED;
     }
     return ERR_OK;

@@ -94,7 +94,7 @@ enum err smk_confirmation_sign(const struct smk_set *s,
 static const uint8_t *find(struct bytes list, size_t entry, const uint8_t id[ID_SIZE])
 {
     for (size_t at = 0; at + entry <= list.size; at += entry) {
-        if (blob_id_order(list.data + at, id) == 0) {
+        if (id_equal(list.data + at, id)) {
             return list.data + at;
         }
     }
@@ -130,7 +130,7 @@ void smk_shares_wipe(struct smk_shares *s)
 static bool has_share(const struct smk_shares *s, const uint8_t id[ID_SIZE])
 {
     for (unsigned i = 0; i < s->count; i++) {
-        if (blob_id_order(s->share[i].smk_id, id) == 0) {
+        if (id_equal(s->share[i].smk_id, id)) {
             return true;
         }
     }
@@ -143,7 +143,7 @@ enum err smk_shares_add(struct smk_shares *s,
                         const uint8_t except[ID_SIZE])
 {
     for (unsigned i = 0; i < count; i++) {
-        if (blob_id_order(more[i].smk_id, except) == 0 || has_share(s, more[i].smk_id)) {
+        if (id_equal(more[i].smk_id, except) || has_share(s, more[i].smk_id)) {
             continue;
         }
         if (s->count > SMK_SHARES) {

@@ -26,11 +26,6 @@ static const struct kind_rule *rule_of(unsigned kind)
     return &kind_rules[kind];
 }
 
-static bool same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
-{
-    return blob_id_order(a, b) == 0;
-}
-
 /* ---- The ring ---- */
 
 void seal_ring_init(struct seal_ring *r,
@@ -77,14 +72,14 @@ enum err seal_ring_find(const struct seal_ring *r,
                         const struct seal_key **out)
 {
     const enum seal_key_role role = rule_of(h->kind)->role;
-    if (!same_id(r->owner_id, h->keyring_id)) {
+    if (!id_equal(r->owner_id, h->keyring_id)) {
         return ERR_WRONG_KEY;
     }
-    if (role == SEAL_BLOB_KEY && !same_id(r->kk_id, h->kk_id)) {
+    if (role == SEAL_BLOB_KEY && !id_equal(r->kk_id, h->kk_id)) {
         return ERR_WRONG_KEY;
     }
     for (unsigned i = 0; i < r->count; i++) {
-        if (r->key[i].role == role && same_id(r->key[i].smk_id, h->smk_id)) {
+        if (r->key[i].role == role && id_equal(r->key[i].smk_id, h->smk_id)) {
             *out = &r->key[i];
             return ERR_OK;
         }
@@ -130,7 +125,7 @@ enum err seal_source_check(const struct blob_header *h,
     if (rule_of(h->kind)->from_client != source->from_client) {
         return ERR_REFUSED;
     }
-    if (h->kind == BLOB_SESSION && !same_id(h->bind, source->family)) {
+    if (h->kind == BLOB_SESSION && !id_equal(h->bind, source->family)) {
         return ERR_REFUSED;
     }
     if (h->kind == BLOB_SESSION && key->retired != 0 &&

@@ -83,7 +83,7 @@ enum err smk_slot_open(struct bytes slot,
 {
     SECRET_SCOPED plain = { 0 };
     TRY(check_header(slot));
-    if (blob_id_order(slot.data + 8, core_id) != 0) {
+    if (!id_equal(slot.data + 8, core_id)) {
         return ERR_WRONG_KEY;
     }
     const size_t size = slot.size - SMK_SLOT_OVERHEAD;

@@ -225,7 +225,7 @@ enum err smk_opener_make(const struct smk_set *s,
 enum err smk_opener_find(const struct smk_opener *o, const uint8_t id[ID_SIZE], const uint8_t **out)
 {
     for (unsigned i = 0; i < o->count; i++) {
-        if (blob_id_order(o->key[i].smk_id, id) == 0) {
+        if (id_equal(o->key[i].smk_id, id)) {
             *out = o->key[i].key;
             return ERR_OK;
         }

@@ -41,8 +41,7 @@ static bool is_same(const struct audit_use *a, const struct audit_use *b)
            a->result == b->result && a->mechanism == b->mechanism &&
            memory_equal(a->address, b->address, sizeof a->address) &&
            memory_equal(a->client, b->client, sizeof a->client) &&
-           memory_equal(a->keyring, b->keyring, ID_SIZE) &&
-           memory_equal(a->object, b->object, ID_SIZE);
+           id_equal(a->keyring, b->keyring) && id_equal(a->object, b->object);
 }
 
 static bool row_matches(const struct audit_uses *u,

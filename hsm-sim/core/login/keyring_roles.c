@@ -175,30 +175,26 @@ enum err keymgr_keyring_role_set(struct keymgr_call *call, struct keymgr_out *ou
 
 /* Removes a role and ends all of the keyring's logins. Its tickets must not work again if the role
  * is recreated, and tickets carry one epoch for all roles. */
-static enum err remove_role(struct keymgr_call *call, struct record *r, struct keymgr_out *out)
+enum err keymgr_keyring_role_remove(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const uint64_t role = call->request->number;
     struct keymgr_handle *h = NULL;
+    RECORD_SCOPED r = { 0 };
     TRY(keymgr_session_record(k, call->request->handle,
-                              call->request->section[CORE_IN(KEYRING_ROLE_REMOVE, record)], r, &h));
+                              call->request->section[CORE_IN(KEYRING_ROLE_REMOVE, record)], &r,
+                              &h));
     if (role != RECORD_LCO && role != RECORD_CU) {
         return ERR_ROLE;
     }
-    if (record_row_of(r, (unsigned)role) == NULL) {
+    if (record_row_of(&r, (unsigned)role) == NULL) {
         return ERR_NOTFOUND;
     }
-    record_row_remove(r, (unsigned)role);
-    r->epoch++;
-    TRY(keymgr_record_reply(k, r, out));
+    record_row_remove(&r, (unsigned)role);
+    r.epoch++;
+    TRY(keymgr_record_reply(k, &r, out));
     keymgr_note(k, "admin", "keyring role removed", ERR_OK);
     return ERR_OK;
-}
-
-enum err keymgr_keyring_role_remove(struct keymgr_call *call, struct keymgr_out *out)
-{
-    RECORD_SCOPED r = { 0 };
-    return remove_role(call, &r, out);
 }
 
 /* -- KEYRING_INIT_TOKEN ------------------------------------------------------------------- */

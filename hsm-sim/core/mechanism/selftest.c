@@ -24,11 +24,6 @@ struct test_output {
 };
 typedef enum err (*test_cb)(struct mech *m, struct test_output *out);
 
-static struct bytes text(const char *s)
-{
-    return bytes_of_text(s);
-}
-
 /* Decodes one of this file's hex constants into the buffer. */
 static struct bytes hex(const char *s, uint8_t *buffer)
 {
@@ -74,7 +69,7 @@ static struct key_info secret(unsigned type, struct bytes key)
 
 static enum err sha256(struct mech *m, struct test_output *out)
 {
-    struct bytes abc = text("abc");
+    struct bytes abc = bytes_of_text("abc");
     (void)m;
     digest_sha256(&abc, 1, out->bytes);
     out->size = DIGEST_SIZE;
@@ -84,7 +79,7 @@ static enum err sha256(struct mech *m, struct test_output *out)
 static enum err hash(struct mech *m, unsigned which, struct test_output *out)
 {
     const struct mech_row row = { .hash = (uint8_t)which };
-    const struct mech_call c = { .row = &row, .data = text("abc") };
+    const struct mech_call c = { .row = &row, .data = bytes_of_text("abc") };
     struct bytes digest;
     TRY(mech_digest(m, &c, 0, out->bytes, &digest));
     out->size = digest.size;
@@ -110,10 +105,10 @@ static enum err resumed_hashes(struct mech *m, struct test_output *out)
     uint8_t state[FASTKEY_DIGEST_STATE];
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
         TRY(fastkey_digest_begin(m->digest, sizes[i]));
-        TRY(fastkey_digest_add(m->digest, text("a")));
+        TRY(fastkey_digest_add(m->digest, bytes_of_text("a")));
         fastkey_digest_export(m->digest, state);
         TRY(fastkey_digest_import(m->digest, sizes[i], state));
-        TRY(fastkey_digest_add(m->digest, text("bc")));
+        TRY(fastkey_digest_add(m->digest, bytes_of_text("bc")));
         TRY(fastkey_digest_end(m->digest, out->bytes + out->size));
         out->size += sizes[i];
     }
@@ -122,8 +117,8 @@ static enum err resumed_hashes(struct mech *m, struct test_output *out)
 
 static enum err hmac(struct mech *m, struct test_output *out)
 {
-    const struct key_info key = secret(SEAL_KEY_GENERIC, text("Jefe"));
-    struct mech_call c = { .data = text("what do ya want for nothing?") };
+    const struct key_info key = secret(SEAL_KEY_GENERIC, bytes_of_text("Jefe"));
+    struct mech_call c = { .data = bytes_of_text("what do ya want for nothing?") };
     return operate(m, CKM_SHA256_HMAC, MECH_SIGN, &key, &c, out);
 }
 
@@ -169,7 +164,7 @@ static enum err scrypt(struct mech *m, struct test_output *out)
 {
     (void)m;
     out->size = 32;
-    return crypt_scrypt(text("password"), text("NaCl"), 4, out->bytes, out->size);
+    return crypt_scrypt(bytes_of_text("password"), bytes_of_text("NaCl"), 4, out->bytes, out->size);
 }
 
 /* -- AES ---------------------------------------------------------------------------------- */
@@ -177,7 +172,7 @@ static enum err scrypt(struct mech *m, struct test_output *out)
 static enum err xaes(struct mech *m, struct test_output *out)
 {
     uint8_t key[CRYPT_KEY], nonce[CRYPT_NONCE];
-    struct bytes plain = text("XAES-256-GCM");
+    struct bytes plain = bytes_of_text("XAES-256-GCM");
     (void)m;
     memset(key, 1, sizeof key);
     memcpy(nonce, "ABCDEFGHIJKLMNOPQRSTUVWX", sizeof nonce);
@@ -281,7 +276,7 @@ static enum err ed25519(struct mech *m, struct test_output *out)
                         "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a",
                         material),
     };
-    struct mech_call c = { .data = text("") };
+    struct mech_call c = { .data = bytes_of_text("") };
     return operate(m, CKM_EDDSA, MECH_SIGN, &key, &c, out);
 }
 
@@ -306,8 +301,9 @@ static enum err ecdsa(struct mech *m, struct test_output *out)
 {
     uint8_t buffer[97], sig[64];
     const struct key_info key = p256(buffer);
-    struct mech_call verify = { .data = text("sample"), .signature = hex(rfc6979_signature, sig) };
-    struct mech_call sign = { .data = text("sample"), .check = true };
+    struct mech_call verify = { .data = bytes_of_text("sample"),
+                                .signature = hex(rfc6979_signature, sig) };
+    struct mech_call sign = { .data = bytes_of_text("sample"), .check = true };
     TRY(operate(m, CKM_ECDSA_SHA256, MECH_VERIFY, &key, &verify, out));
     TRY(operate(m, CKM_ECDSA_SHA256, MECH_SIGN, &key, &sign, out));
     out->bytes[0] = 1;
@@ -341,7 +337,7 @@ static enum err ecdh(struct mech *m, struct test_output *out)
         c.parameter = buf_bytes(&p);
         TRY(operate(m, CKM_ECDH1_DERIVE, MECH_DERIVE, &key, &c, i == 0 ? out : &z));
         wire.kdf = CKD_SHA256_KDF;
-        wire.shared = text("ringkeep");
+        wire.shared = bytes_of_text("ringkeep");
     }
     memcpy(out->bytes + 32, z.bytes, 32);
     out->size = 64;
@@ -359,7 +355,7 @@ static const struct key_info rsa_key = {
 
 static enum err rsa_sign(struct mech *m, struct test_output *out)
 {
-    struct mech_call c = { .data = text("self-test") };
+    struct mech_call c = { .data = bytes_of_text("self-test") };
     struct bytes signature;
     TRY(operate(m, CKM_SHA256_RSA_PKCS, MECH_SIGN, &rsa_key, &c, out));
     signature = bytes_of(out->bytes, out->size);
@@ -406,7 +402,7 @@ static enum err ml_dsa(struct mech *m, struct test_output *out)
     const struct mechanism_signing wire = { .hedge = CKH_DETERMINISTIC_REQUIRED };
     struct mech_call c = { .row = mech_find(CKM_ML_DSA),
                            .key = &key,
-                           .data = text("self-test"),
+                           .data = bytes_of_text("self-test"),
                            .out = signature,
                            .capacity = sizeof signature };
     TRY(mechanism_signing_append(&p, &wire));

@@ -227,9 +227,8 @@ static enum err open_key_set(const uint8_t cluster_id[ID_SIZE], struct key_set *
     smk_opener_wipe(&opener);
     TRY(e);
     TRY(smk_opener_make(&t->set, SMK_CLUSTER_RECORD, cluster_id, &opener));
-    e = record_open(bytes_of(t->cluster_record, t->cluster_record_size), BLOB_CLUSTER_RECORD,
-                    cluster_id, &opener, &g->cluster_record);
-    return e;
+    return record_open(bytes_of(t->cluster_record, t->cluster_record_size), BLOB_CLUSTER_RECORD,
+                       cluster_id, &opener, &g->cluster_record);
 }
 
 /* Returns true if the received membership list and cluster record are each newer or identical. */

@@ -62,10 +62,9 @@ enum err keymgr_rebuild_record(const struct keymgr_restore *r, const uint8_t clu
     uint8_t cuk_id[ID_SIZE];
     TRY(smk_kk_id(b->cuk, cluster_id, cuk_id));
     TRY(smk_opener_make(&b->set, SMK_CLUSTER_RECORD, cluster_id, &opener));
-    enum err e = record_open(bytes_of(b->record, b->record_size), BLOB_CLUSTER_RECORD, cluster_id,
-                             &opener, &record);
-    e = e == ERR_OK && !id_equal(cuk_id, record.kk_id) ? ERR_WRONG_KEY : e;
-    return e;
+    TRY(record_open(bytes_of(b->record, b->record_size), BLOB_CLUSTER_RECORD, cluster_id, &opener,
+                    &record));
+    return id_equal(cuk_id, record.kk_id) ? ERR_OK : ERR_WRONG_KEY;
 }
 
 enum err keymgr_rebuild_begin(struct keymgr *k,

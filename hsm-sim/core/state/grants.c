@@ -111,8 +111,7 @@ static struct grant *find(struct keymgr_grants *g,
     struct grant *x = slot < LIMIT_GRANTS ? &g->grant[slot] : NULL;
     if (x == NULL || x->kind == 0 ||
         !secret_equal(bytes_of(x->id, KEYMGR_GRANT_ID), bytes_of(id, KEYMGR_GRANT_ID)) ||
-        !memory_equal(x->family, of->family, ID_SIZE) ||
-        !memory_equal(x->keyring_id, of->keyring_id, ID_SIZE)) {
+        !id_equal(x->family, of->family) || !id_equal(x->keyring_id, of->keyring_id)) {
         return NULL;
     }
     return x;
@@ -128,7 +127,7 @@ enum err keymgr_grants_use(struct keymgr_grants *g,
         return ERR_KEY_AUTH_ELSEWHERE;
     }
     x = find(g, of, id);
-    if (x == NULL || x->kind != of->kind || !memory_equal(x->object_id, of->object_id, ID_SIZE) ||
+    if (x == NULL || x->kind != of->kind || !id_equal(x->object_id, of->object_id) ||
         now_ms >= x->until_ms) {
         return ERR_KEY_AUTH;
     }
@@ -170,8 +169,8 @@ static struct attempts *find_attempts(struct keymgr_grants *g,
 {
     for (unsigned i = 0; i < LIMIT_KEY_ATTEMPTS; i++) {
         struct attempts *t = &g->attempts[i];
-        if (!is_free(t, now_ms) && memory_equal(t->object_id, object_id, ID_SIZE) &&
-            memory_equal(t->keyring_id, keyring_id, ID_SIZE)) {
+        if (!is_free(t, now_ms) && id_equal(t->object_id, object_id) &&
+            id_equal(t->keyring_id, keyring_id)) {
             return t;
         }
     }
@@ -184,7 +183,7 @@ static struct attempts *eviction_candidate(struct keymgr_grants *g)
     struct keymgr_share share[LIMIT_KEY_ATTEMPTS];
     for (unsigned i = 0; i < LIMIT_KEY_ATTEMPTS; i++) {
         const struct attempts *t = &g->attempts[i];
-        const bool others = memory_equal(t->object_id, all_others, ID_SIZE);
+        const bool others = id_equal(t->object_id, all_others);
         share[i] =
             (struct keymgr_share){ owner_of(t->keyring_id), others ? UINT64_MAX : t->last_ms };
     }
@@ -253,7 +252,7 @@ void keymgr_grants_succeeded(struct keymgr_grants *g,
                              uint64_t now_ms)
 {
     struct attempts *t = attempts_of(g, of, now_ms);
-    if (t != NULL && memory_equal(t->object_id, of->object_id, ID_SIZE)) {
+    if (t != NULL && id_equal(t->object_id, of->object_id)) {
         memset(t, 0, sizeof *t);
     } else if (t != NULL) {
         t->count--; /* a shared row: undo only this attempt */

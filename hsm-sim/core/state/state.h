@@ -18,6 +18,7 @@
 #define KEYMGR_KEYRING_ROLES 4u
 #define KEYMGR_SALT 8u
 
+/* Compares public keys. Never use it for secrets. */
 static inline bool keymgr_same_key(const uint8_t a[32], const uint8_t b[32])
 {
     return memory_equal(a, b, 32);

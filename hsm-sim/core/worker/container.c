@@ -66,7 +66,7 @@ static enum err check_wanted(const struct container_job *job, const struct blob_
     if (job->request->exchange == NULL) {
         return ERR_OK;
     }
-    if (at + CONTAINER_WANTED > wanted.size || blob_id_order(wanted.data + at, h->object_id) != 0) {
+    if (at + CONTAINER_WANTED > wanted.size || !id_equal(wanted.data + at, h->object_id)) {
         return ERR_STC_CHANNEL;
     }
     return h->generation >= get_u64(wanted.data + at + ID_SIZE) ? ERR_OK : ERR_LAGGING;

@@ -52,8 +52,8 @@ void worker_event_imported(struct worker *w, const struct object *o, struct byte
     }
     const bool known =
         key_use_open(&use, w, w->request->handle, replaced, SEAL_A | SEAL_K) == ERR_OK &&
-        blob_id_order(use.opened.header.object_id, o->id) == 0 &&
-        use.opened.header.kind == BLOB_TOKEN && subject_of(&use, &before);
+        id_equal(use.opened.header.object_id, o->id) && use.opened.header.kind == BLOB_TOKEN &&
+        subject_of(&use, &before);
     describe(w, &after, known ? audit_change_of(&before, &after) : AUDIT_CHANGE_ATTEMPTED);
 }
 

@@ -31,7 +31,7 @@ static bool is_part(const struct key_state *k,
                     const uint8_t *id)
 {
     uint8_t expected[ID_SIZE];
-    return key_part_id(k, version, part, expected) && blob_id_order(expected, id) == 0;
+    return key_part_id(k, version, part, expected) && id_equal(expected, id);
 }
 
 /* Finds the source: a key inherits from its predecessor, and an HMAC secret from its key.
@@ -73,7 +73,7 @@ static enum err read_source(struct inheritance *x)
         return ERR_OK;
     }
     TRY(key_use_open(&use, x->w, x->r->handle, blob, SEAL_A));
-    return blob_id_order(use.opened.header.object_id, x->source_id) == 0
+    return id_equal(use.opened.header.object_id, x->source_id)
                ? buf_append(&x->source, use.opened.a, LIMIT_BLOB)
                : ERR_REFUSED;
 }
@@ -103,7 +103,7 @@ static enum err inherit_rule(const struct inheritance *x, struct buf *attributes
         const uint8_t *id = rule.target.object_id;
         TRY(approval_rule_next(&list, &rule));
         if (approval_id_is_set(id) && rule.key_name[0] == '\0' &&
-            (blob_id_order(id, source.inherited) == 0 || is_version(&x->state, id))) {
+            (id_equal(id, source.inherited) || is_version(&x->state, id))) {
             return template_put(attributes, CKA_RINGKEEP_GUARD, bytes_of(id, ID_SIZE));
         }
     }

@@ -36,7 +36,7 @@ static enum err fetch(struct worker *w, struct session_keys *keys)
 static const struct container_key *cached(const struct session_keys *keys, const uint8_t *id)
 {
     for (unsigned i = 0; i < MASKING_KEYS; i++) {
-        if (keys->masking[i].xaes != NULL && blob_id_order(keys->masking[i].id, id) == 0) {
+        if (keys->masking[i].xaes != NULL && id_equal(keys->masking[i].id, id)) {
             return &keys->masking[i];
         }
     }

@@ -64,7 +64,7 @@ enum err module_state_open(struct worker *w, const struct session_keys *keys, st
     uint8_t id[ID_SIZE];
     TRY(state_id(c, id));
     TRY(open_data(w, keys, blob, &u));
-    if (blob_id_order(id, u.opened.header.object_id) != 0 || info->class != SEAL_CLASS_DATA ||
+    if (!id_equal(id, u.opened.header.object_id) || info->class != SEAL_CLASS_DATA ||
         (info->flags & SEAL_MODULE) == 0) {
         return ERR_REFUSED;
     }

@@ -16,10 +16,7 @@ _Static_assert(CONTINUATION_STATE == FASTKEY_DIGEST_STATE, "what is sealed is a 
 struct state {
     uint8_t bytes[CONTINUATION_STATE];
 };
-static void wipe_state(struct state *s)
-{
-    bytes_wipe(s->bytes, sizeof s->bytes);
-}
+WIPE_FUNCTION(wipe_state, struct state)
 
 static void bind(const struct session_keys *keys,
                  unsigned operation,

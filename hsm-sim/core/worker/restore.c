@@ -115,9 +115,8 @@ enum err worker_restore_inspect(struct worker *w, const struct core_request *r, 
 static bool is_same_key(const struct key_state *a, const struct key_state *b)
 {
     const unsigned variable = KEY_DELETING | KEY_LACKS_HMAC;
-    return blob_id_order(a->instance, b->instance) == 0 &&
-           blob_id_order(a->adopted, b->adopted) == 0 &&
-           blob_id_order(a->adopted_public, b->adopted_public) == 0 &&
+    return id_equal(a->instance, b->instance) && id_equal(a->adopted, b->adopted) &&
+           id_equal(a->adopted_public, b->adopted_public) &&
            (a->flags | variable) == (b->flags | variable) && a->key_type == b->key_type &&
            a->key_size == b->key_size && a->period_s == b->period_s &&
            strcmp(a->type, b->type) == 0;

@@ -75,7 +75,7 @@ static enum err check_object(struct bytes wanted, struct bytes blob)
 {
     struct blob_header h;
     if (blob_parse(blob, &h) != ERR_OK || (h.kind != BLOB_TOKEN && h.kind != BLOB_PUBLIC) ||
-        blob_id_order(h.object_id, wanted.data) != 0) {
+        !id_equal(h.object_id, wanted.data)) {
         return ERR_STC_CHANNEL;
     }
     return h.generation >= get_u64(wanted.data + ID_SIZE) ? ERR_OK : ERR_LAGGING;
@@ -85,7 +85,7 @@ static enum err check_record(const struct session_keys *k, struct bytes record)
 {
     struct blob_record_header h;
     const bool own = blob_record_parse(record, BLOB_RECORD, &h) == ERR_OK &&
-                     blob_id_order(h.owner_id, k->session_info.keyring_id) == 0;
+                     id_equal(h.owner_id, k->session_info.keyring_id);
     return own ? ERR_OK : ERR_STC_CHANNEL;
 }
 
