@@ -132,8 +132,10 @@ enum err smk_location_archive(struct cli *s,
                               const char *action,
                               struct buf *data)
 {
+    BUF_SCOPED none = { 0 };
+    struct buf *reply = strcmp(action, ARCHIVE_PUT) == 0 ? &none : data;
     return p->host[0] == '\0' ? archive_slots_do(s, action, p->directory, p->name, data)
-                              : ask_remote(s, p, action, buf_bytes(data), data);
+                              : ask_remote(s, p, action, buf_bytes(data), reply);
 }
 
 /* -- the remote side ---------------------------------------------------------------------- */
