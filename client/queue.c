@@ -164,6 +164,7 @@ int ringkeep_queue_module_call(struct ringkeep_queue *q,
                                ringkeep_done_cb cb,
                                void *arg)
 {
+    TRY(client_call_real_only(q->client, q->keyring_id));
     struct queue_entry *p = NULL;
     TRY(prepare_entry(q, &p));
     return submit(q, p, cb, arg, client_module_request(request, &p->module, &p->request));
