@@ -166,13 +166,7 @@ static enum err ask_policy(struct setup *x)
 static enum err apply_given_policies(struct cli *s, struct policy_set *set)
 {
     struct policy_changes given = { .count = 0 };
-    if (s->options.profile != NULL) {
-        TRY(policy_text_given(s, POLICY_OF_HSM, &given));
-    } else if (s->options.policy_template != NULL) {
-        TRY(policy_text_template(s, s->options.policy_template, POLICY_OF_HSM, &given));
-    } else if (s->options.policy_count > 0) {
-        TRY(policy_text_options(s, POLICY_OF_HSM, &given));
-    }
+    TRY(policy_text_given(s, POLICY_OF_HSM, &given));
     for (unsigned i = 0; i < given.count; i++) {
         const struct policy_change *c = &given.row[i];
         if (policy_check(POLICY_OF_HSM, c->number, c->value, NULL) != ERR_OK) {
