@@ -112,11 +112,9 @@ static const struct remedy own = {
     "check this machine's clock; if it is right, run: ringkeep client renew"
 };
 static const struct remedy authority = {
-    "CA",
-    "a cluster's CA cannot be renewed: create a new cluster before that day, and migrate the "
-    "keyrings (ringkeep keyring export)",
-    "a cluster's CA cannot be renewed: create a new cluster, and migrate the keyrings (ringkeep "
-    "keyring export); if the cluster is recent, check this machine's clock",
+    "CA", "ask the PO to replace the CA before that day: ringkeep ca rotate start",
+    "check this machine's clock; if it is right, ask the PO to replace the CA (ringkeep ca rotate "
+    "start), and register this client again",
     "check this machine's clock; if it is right, replace the file with a member's tls/ca.crt"
 };
 

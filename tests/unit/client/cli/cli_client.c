@@ -296,6 +296,6 @@ Test(shell_client,
     own = strstr(own, "-> ");
     ca = strstr(ca, "-> ");
     cr_expect_eq(strncmp(own, "-> run: ringkeep client renew\n", 30), 0, "%s", out_text);
-    cr_expect_eq(strncmp(ca, "-> a cluster's CA cannot be renewed: create a new cluster", 55), 0,
-                 "%s", out_text);
+    cr_expect_eq(strncmp(ca, "-> ask the PO to replace the CA before that day", 47), 0, "%s",
+                 out_text);
 }
