@@ -415,6 +415,7 @@ CK_RV p11_Deactivate(CK_SLOT_ID slot, CK_USER_TYPE user)
     if (!p11_running()) {
         return CKR_CRYPTOKI_NOT_INITIALIZED;
     }
+    user = canonical_user_type(user);
     const CK_RV rv =
         role_of(user) == 0 ? CKR_USER_TYPE_INVALID : find_token(slot, false, keyring_id);
     if (rv != CKR_OK) {
