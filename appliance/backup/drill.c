@@ -285,7 +285,11 @@ static struct trial *trial_of(const struct admin_request *r)
 
 static void drop_trial(void *state)
 {
-    free(*(struct trial **)state); /* NULL once the job has taken ownership */
+    struct trial *t = *(struct trial **)state; /* NULL once the job has taken ownership */
+    if (t != NULL && t->login != 0) {
+        sessions_close_handle(t->b->a->sessions, t->login);
+    }
+    free(t);
 }
 
 static void begin(struct admin_request *r)
