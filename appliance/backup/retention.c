@@ -84,6 +84,8 @@ void backup_rotate(const struct settings *s,
 
 /* -- temporary files ------------------------------------------------------------------------- */
 
+#define UPLOAD_IDLE_S 3600 /* an upload has no lock, so only its age shows that it is abandoned */
+
 /* Locks an open file, if locks are supported, and checks that the path still names it. */
 static bool claim(int fd, const char *path)
 {
@@ -127,13 +129,16 @@ static int is_temporary(const struct dirent *entry)
     return backup_is_migration(name) || strcmp(name, BACKUP_UPLOAD) == 0 || is_part(name) ? 1 : 0;
 }
 
-/* Deletes a temporary file, unless a daemon holds its lock or another cluster exported it. */
+/* Deletes a temporary file, unless a daemon may be using it or another cluster exported it. */
 static void sweep_file(const char *path, const char *name, const struct backup_owner *owner)
 {
     uint8_t bytes[BACKUP_HEAD];
     struct backup_head head;
     if (strcmp(name, BACKUP_UPLOAD) == 0) {
-        (void)unlink(path);
+        struct stat st;
+        if (lstat(path, &st) == 0 && st.st_mtime + UPLOAD_IDLE_S < time(NULL)) {
+            (void)unlink(path);
+        }
         return;
     }
     FD_SCOPED fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
