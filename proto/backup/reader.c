@@ -21,6 +21,8 @@ struct backup_reader {
     struct digest *hash;
     uint64_t chunks;
     bool ended;
+    enum err end_result; /* of the trailer check, which runs only once */
+    const char *end_why;
     size_t front_size;
     uint8_t front[LIMIT_BACKUP_FRONT];
     uint8_t chunk[LIMIT_BACKUP_CHUNK + CRYPT_TAG];
@@ -148,7 +150,11 @@ enum err backup_reader_next(struct backup_reader *r,
 {
     uint8_t head[4];
     if (r->ended) {
-        return r->hash == NULL ? ERR_NOTFOUND : read_end(r, why);
+        if (r->hash != NULL) {
+            r->end_result = read_end(r, &r->end_why);
+        }
+        return r->end_result == ERR_NOTFOUND ? ERR_NOTFOUND
+                                             : fail_with(why, r->end_result, r->end_why);
     }
     TRY(read_exactly(r, head, sizeof(head), why));
     const uint32_t size = get_u32(head) & ~LAST_BIT;

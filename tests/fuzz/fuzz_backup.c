@@ -101,6 +101,8 @@ static void try_file(struct bytes in)
         e = backup_reader_next(r, &chunk, &last, &why);
     }
     fuzz_must(e == ERR_NOTFOUND || why != NULL, "a refusal has a reason");
+    fuzz_must(!last || backup_reader_next(r, &chunk, &last, &why) == e,
+              "the trailer check repeats its result");
     if (e == ERR_NOTFOUND) {
         struct backup_end end;
         fuzz_must(backup_end_verify(backup_reader_head(r),
