@@ -40,12 +40,16 @@ void uses_close(struct uses *u)
 }
 
 /* Returns the key's slot. If it has none, clears and returns the least recently used of its set. */
-static struct use *find(struct uses *u, const uint8_t object_id[ID_SIZE])
+static struct use *find(struct uses *u,
+                        const uint8_t keyring_id[ID_SIZE],
+                        const uint8_t object_id[ID_SIZE])
 {
-    const uint64_t mixed = (get_u64(object_id) ^ get_u64(object_id + 8)) * u->factor;
+    const uint64_t keyring = get_u64(keyring_id) ^ get_u64(keyring_id + 8);
+    const uint64_t mixed = (keyring ^ get_u64(object_id) ^ get_u64(object_id + 8)) * u->factor;
     struct use *set = &u->row[(mixed >> 52) * WAYS], *oldest = set;
     for (unsigned i = 0; i < WAYS; i++) {
-        if (set[i].count > 0 && memcmp(set[i].object_id, object_id, ID_SIZE) == 0) {
+        if (set[i].count > 0 && memcmp(set[i].object_id, object_id, ID_SIZE) == 0 &&
+            memcmp(set[i].keyring_id, keyring_id, ID_SIZE) == 0) {
             return &set[i];
         }
         oldest = set[i].last_s < oldest->last_s ? &set[i] : oldest;
@@ -60,7 +64,7 @@ void uses_add(struct uses *u,
               uint64_t now_s)
 {
     (void)pthread_mutex_lock(&u->lock);
-    struct use *row = find(u, object_id);
+    struct use *row = find(u, keyring_id, object_id);
     memcpy(row->keyring_id, keyring_id, ID_SIZE);
     memcpy(row->object_id, object_id, ID_SIZE);
     row->count++;

@@ -74,6 +74,21 @@ Test(uses, are_counted_where_the_keyring_asks_for_it_and_reported_to_its_users)
     k->a.uses = NULL;
 }
 
+Test(uses, keyrings_count_the_same_object_id_separately)
+{
+    struct uses *u = NULL;
+    const uint8_t keyring[2][ID_SIZE] = { { 1 }, { [8] = 1 } }; /* equal hashes */
+    const uint8_t object[ID_SIZE] = { 3 };
+    struct use rows[3];
+    unsigned from = 0;
+    cr_assert_eq(uses_open(random_system(), &u), ERR_OK);
+    uses_add(u, keyring[0], object, 1);
+    uses_add(u, keyring[1], object, 2);
+    cr_assert_eq(uses_copy(u, NULL, rows, 3, &from), 2);
+    cr_expect(rows[0].count == 1 && rows[1].count == 1);
+    uses_close(u);
+}
+
 Test(uses, of_too_many_keys_those_used_last_are_known)
 {
     struct uses *u = NULL;
