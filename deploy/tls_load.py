@@ -30,16 +30,19 @@ def one(context, port):
 def load(context, port, end, stop, result):
     last = time.monotonic()
     while time.monotonic() < end and not stop.is_set():
+        completed = False
         try:
             one(context, port)
             result["handshakes"] += 1
+            completed = True
         except (OSError, ssl.SSLError) as error:
             result["errors"] += 1
             print(f"port {port}: {error}", file=sys.stderr)
             time.sleep(0.05)
         now = time.monotonic()
         result["gap"] = max(result["gap"], (now - last, time.strftime("%H:%M:%S")))
-        last = now
+        if completed:
+            last = now
         time.sleep(REST_S)
 
 
