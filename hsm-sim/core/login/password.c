@@ -118,6 +118,10 @@ enum err keymgr_envelope_open(struct keymgr *k,
     if (cause != ERR_OK) {
         envelope_pin_wipe(out);
     }
+    if (cause == ERR_LAGGING) { /* the client retries with the new login key */
+        keymgr_note(k, "login", "envelope not accepted, not counted", cause);
+        return cause;
+    }
     if (cause == ERR_POLICY) {
         return cause;
     }

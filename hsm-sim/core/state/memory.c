@@ -165,8 +165,14 @@ enum err keymgr_leave(struct keymgr *k)
 
 enum err keymgr_authorize(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], const struct smk_set *set)
 {
+    const bool new_login_key =
+        k->authorized &&
+        !secret_equal(bytes_of(set->lk_private, CRYPT_KEY), bytes_of(k->set.lk_private, CRYPT_KEY));
+    const uint64_t in_flight_ms =
+        new_login_key ? clock_boot_ms(k->clock) + LIMIT_REQUEST_MS : k->rotation.in_flight_ms;
     deauthorize(k);
     TRY(keymgr_is_tampered(k) ? ERR_TAMPERED : ERR_OK);
+    k->rotation.in_flight_ms = in_flight_ms;
     memcpy(k->cuk, cuk, CRYPT_KEY);
     k->set = *set;
     TRY(smk_id(set->primary, k->smk_id));

@@ -95,7 +95,6 @@ enum err keymgr_ticket_keys_settle(struct keymgr *k)
     memcpy(list, k->state.membership, m.membership.size);
     TRY(ca_rotation_next_keys(&r, k->state.cluster_id, &k->set, &next));
     TRY(keymgr_become_member(k, &m));
-    k->rotation.in_flight_ms = clock_boot_ms(k->clock) + LIMIT_REQUEST_MS;
     keymgr_note(k, "rollover", "previous ticket and login keys erased", ERR_OK);
     return keymgr_store(k); /* overwrites the old keys in the other slot */
 }
