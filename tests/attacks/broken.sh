@@ -57,7 +57,7 @@ broken 31 hsm_attacks_objects '*/row_31*' hsm-sim/core/worker/use.c \
 broken 36 hsm_attacks_wrapping '*/row_36_a_padding*' hsm-sim/core/mechanism/mechanism.c \
     'row->op[op] == mech_cbc_pad_decrypt;' 'row->op[op] == mech_cbc_decrypt;'
 broken 40 hsm_mechanisms '*/gcm_parameters_are_checked' hsm-sim/core/mechanism/aead.c \
-    'if (a->p.gcm_tag_bits < least ||' 'if (a->p.gcm_tag_bits < least / 96u ||'
+    'if (a->p.gcm_tag_bits < min_tag_bits ||' 'if (a->p.gcm_tag_bits < min_tag_bits / 96u ||'
 broken 41 kat_aes '*/ctr_counter_does_not_wrap' hsm-sim/core/mechanism/aes.c \
     '!mechanism_counter_lasts(&p, c->data.size)' 'false'
 exit $failed
