@@ -108,7 +108,7 @@ static const char *explain(char *output)
     return output;
 }
 
-/* Runs a tool with a timeout. in and out may be -1. `doing` is a verb for the error message. */
+/* Runs a tool with a timeout. in and out may be -1. `doing` names the action in the error message. */
 static enum err run(
     const struct tpm_index *t, const char *doing, const char *const *argv, int in, int out)
 {

@@ -9,7 +9,7 @@
 #include "proto/stored/key_state.h"
 #include "sks/domain.h"
 
-/* Events with a text of their own. text_of builds the others from the kind's noun and a verb. */
+/* Events with a text of their own. text_of builds the others from the kind and the action. */
 static const struct {
     enum stored_kind kind;
     enum audit_change change;

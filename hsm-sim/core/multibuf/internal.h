@@ -78,7 +78,7 @@ const struct multibuf_kind *multibuf_kinds(size_t *count);
     }
 static inline bool multibuf_repeats(struct job *const job[MULTIBUF_WIDTH], unsigned i)
 {
-    /* cppcheck-suppress arrayIndexOutOfBoundsCond ; below LANES in every caller */
+    /* cppcheck-suppress arrayIndexOutOfBoundsCond ; below the batch size in every caller */
     return i > 0 && job[i] == job[0];
 }
 
