@@ -8,7 +8,6 @@
  *
  * Exit codes: 0 orderly stop (SIGTERM, SIGINT); 2 configuration or usage error; 75 restart needed;
  * 78 do not restart (the last message says what to do). */
-#include <errno.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>

@@ -10,7 +10,6 @@
 #include "client/batch.h"
 
 #include <pthread.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/crypt/gate.h"

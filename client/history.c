@@ -6,7 +6,6 @@
 
 #include "client.pb-c.h"
 #include "client/base/pb.h"
-#include "client/link/internal.h"
 #include "client/link/session.h"
 #include "client/route.h"
 

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Key encapsulation: creates a shared secret with a public key, and recovers it with the private
  * key. */
-#include <string.h>
 
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/base/text.h"
-#include "client/link/internal.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"

@@ -6,11 +6,9 @@
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/pb.h"
-#include "client/base/text.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "client/base/limits.h"
-#include "client/link/internal.h"
 #include "proto/envelope.h"
 #include "proto/slow.h"
 

@@ -16,7 +16,6 @@
 #include "client/link/pins.h"
 #include "client/link/pool.h"
 #include "client/route.h"
-#include "client/link/session.h"
 #include "client/link/internal.h"
 #include "proto/envelope_purpose.h"
 #include "proto/password.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Creates, changes and uses keys. A write's ids and base index are chosen before its first attempt,
  * so that every member recognizes a retry. */
-#include <assert.h>
 #include <string.h>
 
 #include "base/random.h"

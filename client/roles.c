@@ -9,7 +9,6 @@
 #include "client/login.h"
 #include "client/ops.h"
 #include "client/route.h"
-#include "client/link/session.h"
 #include "client/link/internal.h"
 #include "proto/envelope_purpose.h"
 

@@ -2,8 +2,6 @@
 /* Extends and verifies the membership history. */
 #include "proto/history.h"
 
-#include <string.h>
-
 #include "base/crypt/digest.h"
 
 #define HEAD 5u /* entry header: u32 size of the identity list, u8 number of signers */

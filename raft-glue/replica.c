@@ -8,7 +8,6 @@
 #include "raft-glue/replica.h"
 
 #include <assert.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,8 +3,6 @@
  * thread-safe. */
 #include "sks/attributes.h"
 
-#include <string.h>
-
 #include "base/limits.h"
 
 enum form { FORM_RAW, FORM_ULONG, FORM_ULONGS, FORM_BOOL, FORM_DATE, FORM_TEMPLATE };

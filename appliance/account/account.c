@@ -3,7 +3,6 @@
  * and `delete-role`. An account gives access to every member, so each change is a replicated
  * command that requires the PO's password. Loop thread. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/command/access.h"

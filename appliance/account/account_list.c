@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `whoami`, `account list`, `account keys` and `account roles`. Loop thread. */
 #include <stdio.h>
-#include <string.h>
 
 #include "appliance/command/access.h"
 #include "appliance/account/custom_role.h"

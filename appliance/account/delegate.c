@@ -2,16 +2,12 @@
 /* Handles `po delegate` and `co delegate`, which issue a delegation token: an officer's authority,
  * for a limited time and for one account. Only the recipient holds the token; the cluster keeps no
  * copy. Loop thread. */
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/request.h"
 #include "appliance/state/accounts.h"
 #include "base/utc.h"
-#include "proto/account.h"
 #include "proto/delegation.h"
 
 #define DEFAULT_LIFETIME_S 28800u /* 8 h */

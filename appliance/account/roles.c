@@ -3,13 +3,11 @@
  * partition and of keyrings. The HSM SO can log in only at the admin listener, because three wrong
  * passwords for that role destroy the core's keys. Loop thread. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
-#include "appliance/task/core_port.h"
 #include "appliance/state/attempts.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"

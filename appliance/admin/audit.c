@@ -2,8 +2,6 @@
 /* Administrative commands that report the audit log's status, rotate it and add notes to it
  * (docs/operations/audit.md). Loop thread. */
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "appliance/admin/audit.h"
 #include "appliance/command/handlers.h"

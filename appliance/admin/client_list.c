@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `client list`, `client keyrings` and `keyring clients`. There can be LIMIT_CLIENTS
  * clients, so each loop iteration reads only one chunk of them. Loop thread. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/command/find.h"

@@ -3,7 +3,6 @@
  * (keyring/apply/clock.c). Cluster time otherwise only increases, so a clock that was once set to
  * the future would hold back invites, delayed roles and everything else that depends on it. Cores
  * keep their own time (`hsm clock`). Loop thread. */
-#include <stdio.h>
 
 #include "appliance/command/handlers.h"
 #include "appliance/command/request.h"

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles the commands that bring a member into service: `challenge`, `init`, `cluster create`,
  * `cluster authorize` and `cluster unseal-from-peer`. Loop thread. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/command/find.h"

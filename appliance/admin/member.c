@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `member invite`, `member join`, `member list` and `member address`. Loop thread. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/command/find.h"
@@ -8,7 +7,6 @@
 #include "appliance/admin/preflight.h"
 #include "appliance/task/core_port.h"
 #include "appliance/periodic/periodic.h"
-#include "base/log.h"
 #include "base/crypt/x509.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"

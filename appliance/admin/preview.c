@@ -2,8 +2,6 @@
 /* The previews that need nothing from their command's own file. */
 #include "appliance/command/preview.h"
 
-#include <string.h>
-
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"

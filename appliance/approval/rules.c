@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `approval rule`, `approval remove-rule` and `approval rules`. Loop thread. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/command/find.h"

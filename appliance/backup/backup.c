@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/core_port.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/random.h"

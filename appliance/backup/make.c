@@ -5,7 +5,6 @@
 #include "appliance/backup/internal.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

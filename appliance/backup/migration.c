@@ -3,13 +3,11 @@
  * exports the keyring like a backup, and the destination imports it like a keyring restore. Loop
  * thread. */
 #include <stdio.h>
-#include <string.h>
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/backup/restore.h"
 #include "appliance/state/sessions.h"
-#include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 #include "proto/backup/migration.h"
 

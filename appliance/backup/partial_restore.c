@@ -13,7 +13,6 @@
  * libraft cannot be closed (docs/internals/libraft-workarounds.md, B16), and its open files cannot
  * be removed. So the daemon exits, and removes the partial data at the next start, before it opens
  * anything. The same happens if it was killed. Loop thread. */
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>

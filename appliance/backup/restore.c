@@ -14,9 +14,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/find.h"
 #include "appliance/backup/order.h"
-#include "appliance/periodic/periodic.h"
 #include "appliance/state/sessions.h"
-#include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 
 /* -- completion and cleanup -- */

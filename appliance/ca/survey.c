@@ -3,7 +3,6 @@
 #include "appliance/ca/survey.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "appliance/command/handlers.h"
 #include "appliance/task/membership.h"

@@ -4,7 +4,6 @@
 #include "appliance/client_listener/listener.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>

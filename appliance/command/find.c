@@ -3,7 +3,6 @@
  * thread. */
 #include "appliance/command/find.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/crypt/x509.h"

@@ -5,8 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/ped/quorum.h"
-
 #include <admin.pb-c.h>
 
 #include "appliance/task/wire.h"

@@ -2,7 +2,6 @@
 /* Creates, registers and describes the console's client. */
 #include "appliance/console/identity.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,6 @@
  * to that id, and is created atomically. Existing keyrings are skipped, so repeating the command
  * resumes it. Each password costs one scrypt run in the core, so only a few run at once, which
  * leaves capacity for logins. Loop thread. */
-#include <stdio.h>
 #include <string.h>
 
 #include "appliance/command/handlers.h"

@@ -5,7 +5,6 @@
 #include "appliance/keyring/deletion.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/command/find.h"

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `keyring create`, `rename`, `list`, `unassign` and `objects`. Loop thread. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/keyring/deletion.h"
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/keyring/keyring.h"
-#include "appliance/state/catalogue.h"
 #include "appliance/state/new_record.h"
 #include "appliance/state/attempts.h"
 #include "base/parse.h"

@@ -3,8 +3,6 @@
  * (docs/internals/load-balancing.md 7). Loop thread. */
 #include "appliance/listener/internal.h"
 
-#include <string.h>
-
 #include "appliance/limits.h"
 #include "base/log.h"
 

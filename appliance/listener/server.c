@@ -12,7 +12,6 @@
 
 #include "appliance/limits.h"
 #include "appliance/task/settings.h"
-#include "base/log.h"
 #include "base/syserr.h"
 
 /* -- closing and freeing -- */

@@ -4,8 +4,6 @@
  * only its own connection. Loop thread. */
 #include "appliance/listener/internal.h"
 
-#include <assert.h>
-
 #include "appliance/limits.h"
 
 #define MAX_RETAINED_OUTPUT ((size_t)262144) /* larger output buffers are freed right after use */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Destroys objects and changes their attributes. For a change, the core seals a new generation of
  * the blob. Loop thread. */
-#include <assert.h>
 #include <string.h>
 
 #include "appliance/request/condition.h"

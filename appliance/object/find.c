@@ -4,7 +4,6 @@
  * (searches.h). Their attributes come from the catalogue, or from the core with up to
  * LIMIT_FIND_IN_FLIGHT concurrent calls. A filter (filter.h) narrows the candidates. Private
  * objects require a session with a ticket. Loop thread. */
-#include <assert.h>
 #include <limits.h>
 #include <p11-kit/pkcs11.h>
 #include <stdlib.h>

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles the requests that create objects, such as generate, import, unwrap, derive and copy. The
  * core seals the blobs, and one command stores those of token objects. Loop thread. */
-#include <assert.h>
 #include <string.h>
 
 #include "appliance/request/condition.h"

@@ -2,7 +2,6 @@
 /* Handles the `partition` commands. Limits are checked when the log is applied
  * (keyring/apply/partitions.c), so concurrent commands cannot exceed them. Loop thread. */
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/command/find.h"

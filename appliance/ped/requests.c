@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Passes quorum requests and the holders' answers between administrators and this member's core. */
-#include <stdio.h>
 #include <string.h>
 
 #include "appliance/command/handlers.h"

@@ -3,7 +3,6 @@
  * does the I/O. */
 #include "appliance/periodic/certificate.h"
 
-#include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>

@@ -3,7 +3,6 @@
  * and syncs them on a pool thread, and then lets the core release them. */
 #include "appliance/periodic/export.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "appliance/request/condition.h"
-#include "appliance/request/strict.h"
 #include "base/crypt/digest.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"

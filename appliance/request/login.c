@@ -17,7 +17,6 @@
 #include "appliance/state/logins.h"
 #include "appliance/state/new_record.h"
 #include "appliance/request/ops.h"
-#include "base/log.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "sks/blob.h"

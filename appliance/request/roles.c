@@ -2,14 +2,12 @@
 /* Lists, creates, resets and removes a keyring's roles, and reinitializes its PKCS#11 token. The
  * core checks that a superior role makes each change. A new record takes effect when it is
  * committed, so changes need a quorum. Loop thread. */
-#include <string.h>
 
 #include "appliance/state/new_record.h"
 #include "appliance/request/ops.h"
 #include "appliance/state/attempts.h"
 #include "base/crypt/digest.h"
 #include "proto/envelope.h"
-#include "sks/blob.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>

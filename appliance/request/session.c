@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "appliance/request/ca.h"
-#include "appliance/task/core_port.h"
 #include "appliance/request/ops.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/task/membership.h"

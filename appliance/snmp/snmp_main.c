@@ -4,7 +4,6 @@
  *
  * Exit: 0 stopped by a signal, 2 wrong usage, 75 snmpd's library cannot be used. */
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

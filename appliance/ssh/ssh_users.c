@@ -5,7 +5,6 @@
 #include "base/parse.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define PASSWD_START "%s:*:%u:%u:" SSH_USERS_COMMENT ":/:" /* the shell follows */

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Opens the HTTP endpoints once their files exist, and keeps their certificates current. */
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 

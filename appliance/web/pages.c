@@ -6,7 +6,6 @@
 #include <strings.h>
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "appliance/limits.h"
 #include "appliance/web/internal.h"

@@ -7,7 +7,6 @@
 #include "base/crypt/tls.h"
 
 #include <assert.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

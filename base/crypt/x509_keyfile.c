@@ -4,7 +4,6 @@
  * there while a file is read. For the CLI only: it must not run inside applications. */
 #include "base/crypt/x509_keyfile.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 

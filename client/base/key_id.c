@@ -3,7 +3,6 @@
  * keyring's policies may forbid changing it afterwards. */
 #include "client/base/key_id.h"
 
-#include "base/limits.h"
 #include "base/random.h"
 #include "proto/key/pkcs11_numbers.h"
 

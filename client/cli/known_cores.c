@@ -2,7 +2,6 @@
 /* Pins the cores that this administrator has used. Passwords are sealed to a core's key AK, so a
  * member whose keys have changed is refused. The file has one line per member: core id, identity
  * key, AK, and the socket path or --via command. */
-#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,6 @@
 /* Stores a keyring's cached objects in shared pages, each with one buffer for attributes. */
 #include "client/link/catalogue.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -7,7 +7,6 @@
 
 #include "client.pb-c.h"
 #include "client/base/pb.h"
-#include "client/base/text.h"
 #include "client/link/call.h"
 #include "client/link/mux.h"
 #include "client/link/pool.h"

@@ -10,7 +10,6 @@
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/pb.h"
-#include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/link/memory.h"
 

@@ -2,7 +2,6 @@
 /* Applies the table of stored kinds to each incoming item. */
 #include "client/named/copy.h"
 
-#include <string.h>
 #include <sys/param.h>
 
 #include "base/limits.h"

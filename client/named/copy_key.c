@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Merges an incoming named key with the target's, or stores it as a conflict copy. */
 #include <stdio.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "client/named/plan.h"

@@ -2,7 +2,6 @@
 /* Announces this member's name and addresses when its configuration differs from its row. Members
  * and clients use the addresses in the store's rows, never those in Raft's configuration
  * (stream.c). Loop thread. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/log.h"

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/log.h"
 #include "cluster/health/internal.h"
 #include "keyring/store/query.h"
 #include "command.pb-c.h"

@@ -3,7 +3,6 @@
  * every few seconds. A member whose ticket and login keys are older than a peer's asks that peer.
  * appliance/periodic/periodic.c keeps this possible by giving the core signed heartbeats and
  * membership lists. Loop thread. */
-#include <string.h>
 
 #include <stdatomic.h>
 

@@ -2,7 +2,6 @@
 /* Exchanges rollback detection data. In each hello and once a second, members report their own log
  * position and what they know of the others', so that any member can detect a peer whose disk was
  * rolled back (docs/internals/replication.md 12). The replica acts on the result. Loop thread. */
-#include <string.h>
 
 #include "base/log.h"
 #include "cluster/link/internal.h"

@@ -3,7 +3,6 @@
  * whose other end libraft holds. Buffering is bounded in both directions: reading pauses above HIGH
  * and resumes below LOW. When either side closes, the other is closed too, because libraft detects
  * a failure only through its pipe. Loop thread. */
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>

@@ -5,7 +5,6 @@
 #include "cluster/log/use_lease.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/mutant.h"
 #include "cluster/limits.h"

@@ -2,7 +2,6 @@
 /* Loads, saves, names and erases objects. */
 #include "gateway/kmip/object.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/parse.h"

@@ -11,7 +11,6 @@
 #include <assert.h>
 #include <p11-kit/pkcs11.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 #include <uv.h>
 

@@ -2,7 +2,6 @@
 /* Copies the output of the launcher's children from pipes to their log files. One thread. */
 #include "hsm-sim/launcher/run_log.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 

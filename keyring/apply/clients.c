@@ -4,8 +4,6 @@
  * numbers are never reused. */
 #include "keyring/apply/internal.h"
 
-#include <string.h>
-
 #include "command.pb-c.h"
 #include "keyring/limits.h"
 

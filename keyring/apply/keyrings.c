@@ -4,7 +4,6 @@
  * STORE_PURGING. */
 #include "keyring/apply/internal.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "base/mutant.h"

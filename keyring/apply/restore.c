@@ -3,8 +3,6 @@
  * stay invisible until the keyring's row arrives. */
 #include "keyring/apply/internal.h"
 
-#include <string.h>
-
 #include "command.pb-c.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/export.h"

@@ -3,8 +3,6 @@
  * (keyring/store/tombstones.h). */
 #include "keyring/store/tombstones.h"
 
-#include <string.h>
-
 #include "command.pb-c.h"
 #include "keyring/apply/internal.h"
 #include "keyring/limits.h"

@@ -2,9 +2,6 @@
 /* Packs Raft log commands, and timestamps them on the leader. Stateless and thread-safe. */
 #include "keyring/store/command.h"
 
-#include <assert.h>
-#include <string.h>
-
 #include "command.pb-c.h"
 #include "proto/frame.h"
 

@@ -4,7 +4,6 @@
  * digest. */
 #include "keyring/store/scrub.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 

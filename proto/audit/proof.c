@@ -3,7 +3,6 @@
 #include "proto/audit/proof.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/parse.h"

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads a backup file sequentially and verifies it without any secret key. Truncated, added, moved
  * or modified data is detected by the end of the file at the latest. */
-#include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/file.h"

@@ -5,9 +5,7 @@
  * a restart it does not know which configuration is uncommitted, and if that entry was truncated
  * from the log, it would dereference a null pointer. The newest committed configuration is
  * therefore kept here. */
-#include <stdlib.h>
 
-#include "base/mutant.h"
 #include "raft-glue/workarounds/internal.h"
 
 bool workarounds_copy_configuration(const struct raft_configuration *from,

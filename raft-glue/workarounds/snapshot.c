@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The libraft workarounds for snapshots (B9, B10; docs/internals/replication.md 5). Loop thread. */
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/log.h"
-#include "base/mutant.h"
 #include "raft-glue/workarounds/internal.h"
 
 /* -- writing and reading snapshots -- */

@@ -13,7 +13,6 @@
 #include "admin.pb-c.h"
 #include "base/child.h"
 #include "base/crypt/crypt.h"
-#include "base/file.h"
 #include "client/cli/backup/backup.h"
 #include "client/cli/key/hash.h"
 #include "proto/approval.h"

@@ -3,7 +3,6 @@
  * cluster receives the public key and returns the certificate, CA, login key and identities. */
 #include <errno.h>
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -7,7 +7,6 @@
 #include <jansson.h>
 
 #include "client/base/text.h"
-#include "client/link/internal.h"
 #include "client/cli/internal.h"
 #include "client/cli/attempts.h"
 #include "client/login.h"

@@ -2,7 +2,6 @@
 /* Follows the state transfer to a member that has joined, which takes longer the more the cluster
  * stores, and reports its progress on standard error. */
 #include <poll.h>
-#include <string.h>
 
 #include "admin.pb-c.h"
 #include "base/clock.h"

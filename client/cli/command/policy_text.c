@@ -3,7 +3,6 @@
 #include "client/cli/command/policy_text.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 

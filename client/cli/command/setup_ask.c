@@ -6,7 +6,6 @@
 #include <bsd/readpassphrase.h>
 #include <ifaddrs.h>
 #include <net/if.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -2,7 +2,6 @@
 /* Admin commands that need work in the CLI: init pins the new core, cluster create generates the
  * domain secret, member join and remove pass a flag, and keyring create generates the keyring's id,
  * because the initial password is sealed for that id. */
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

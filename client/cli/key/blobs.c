@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The commands `key extract`, `key insert`, `key clone` and `keyring rollover`. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/file.h"

@@ -3,7 +3,6 @@
 #include "client/cli/key/match.h"
 
 #include <string.h>
-#include <time.h>
 
 #include <jansson.h>
 #include <p11-kit/pkcs11.h>

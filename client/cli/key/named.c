@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `key create`, `key rotate`, `key config` and `key trim`, and `key destroy` for a named key. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/parse.h"
@@ -9,7 +8,6 @@
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
-#include "proto/key/template.h"
 
 static enum err parse_version(struct cli *s, const char *text, uint32_t *out)
 {

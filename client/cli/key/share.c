@@ -2,7 +2,6 @@
 /* `key encapsulate` and `key decapsulate` establish a shared secret with ML-KEM. One side
  * encapsulates with the other's public key and sends a file; afterwards both keyrings hold the same
  * secret key. */
-#include <string.h>
 
 #include "client/base/key_id.h"
 #include "client/cli/key/match.h"

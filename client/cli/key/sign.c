@@ -4,7 +4,6 @@
  * chunks for a MAC. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

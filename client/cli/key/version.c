@@ -2,7 +2,6 @@
 /* Resolves a command's key argument to a version of a named key. */
 #include "client/cli/key/version.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/parse.h"

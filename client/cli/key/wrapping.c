@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `key wrap` and `key unwrap`. The file is the mechanism's raw output, as other HSMs expect. */
-#include <string.h>
 
 #include "client/base/key_id.h"
 #include "client/cli/key/match.h"

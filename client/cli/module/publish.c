@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The commands `module sign` and `module load`. */
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 

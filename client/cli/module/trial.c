@@ -3,7 +3,6 @@
  * commands, and calls the module once for each input. */
 #include <fcntl.h>
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

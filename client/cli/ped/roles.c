@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `ped enroll`, `holders`, `remove` and `login`, and `role activate`. */
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -3,8 +3,6 @@
  * key, but not the reverse. */
 #include "client/pkcs11/object/rule.h"
 
-#include <string.h>
-
 #include "client/pkcs11/object/key_check.h"
 #include "client/pkcs11/refusal.h"
 #include "proto/key/mechanism.h"

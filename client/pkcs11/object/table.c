@@ -11,7 +11,6 @@
 #include "client/link/catalogue.h"
 #include "client/link/internal.h"
 #include "proto/key/search.h"
-#include "proto/key/template.h"
 
 #define OBJECTS_MAX LIMIT_OBJECTS_PER_KEYRING
 

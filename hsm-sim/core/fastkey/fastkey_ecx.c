@@ -8,7 +8,6 @@
 #include <openssl/evp.h>
 #include <openssl/params.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/crypt/fresh.h"
 #include "base/crypt/scoped.h"

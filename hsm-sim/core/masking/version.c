@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Turns a V0 partition into V1 for the CO. Logins continue, and extraction still depends on the
  * KRSO's policies 3 and 7. Key manager thread. */
-#include "hsm-sim/core/login/session.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/policy.h"
 #include "hsm-sim/core/state/seen.h"

@@ -3,7 +3,6 @@
  * hsm-sim/core/object/rules.c. Permissions can only become narrower. */
 #include <assert.h>
 #include <p11-kit/pkcs11.h>
-#include <string.h>
 
 #include "hsm-sim/core/object/bounds.h"
 #include "hsm-sim/core/object/object.h"

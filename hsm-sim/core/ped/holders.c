@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Stores the roles' quorums: in the annex, or for the HSM SO and the Auditor in the core's state.
  * An entry is {u8 role, the start of its row's salt, quorum}, so a reset password voids it. */
-#include <string.h>
 
 #include "hsm-sim/core/ped/internal.h"
 #include "hsm-sim/core/state/seen.h"

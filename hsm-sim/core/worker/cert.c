@@ -16,7 +16,6 @@
 #include "base/crypt/scoped.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/internal.h"
-#include "proto/key/template.h"
 #include "sks/ca_rotation.h"
 
 #define BACKDATE_S 3600

@@ -2,7 +2,6 @@
 /* The worker's LRU cache of keyring keys, by handle. Each entry is fetched again after
  * LIMIT_KEY_CHECK_MS, so that a closed handle also expires here. Only AES key schedules are kept,
  * in contexts that are wiped when freed. */
-#include <assert.h>
 #include <string.h>
 
 #include "hsm-sim/limits.h"

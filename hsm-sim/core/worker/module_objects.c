@@ -3,7 +3,6 @@
  * backups and SMK rollovers treat them like keys. Code is public and pinned by its hash. State is
  * private and has SEAL_MODULE, which no client can give to a data object. */
 #include <p11-kit/pkcs11.h>
-#include <string.h>
 
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/module_internal.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reseals a batch of stored objects under the primary SMK. Each keeps its generation, so caches
  * stay valid and an application's concurrent change is not refused. */
-#include <string.h>
 
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/key/search.h"

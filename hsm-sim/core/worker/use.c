@@ -13,7 +13,6 @@
 #include "proto/key/curve.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/template.h"
-#include "sks/attributes.h"
 
 #define CLASS(c) (1u << (c))
 
