@@ -25,10 +25,7 @@ static CK_RV check_arguments(const CK_C_INITIALIZE_ARGS *a)
 
 CK_RV p11_Initialize(CK_VOID_PTR arguments)
 {
-    CK_RV rv = arguments == NULL ? CKR_OK : check_arguments(arguments);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(arguments == NULL ? CKR_OK : check_arguments(arguments));
     return p11_guard_wanted(arguments) ? p11_guard_start(arguments) : p11_start();
 }
 

@@ -12,10 +12,7 @@ CK_RV p11_GetHAState(CK_SLOT_ID slot, CK_HA_STATUS *state)
     struct p11_slot *found = NULL;
     struct ringkeep_ha_state group;
     uint8_t id[ID_SIZE];
-    const CK_RV rv = p11_token_begin(slot, state, &found);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(p11_token_begin(slot, state, &found));
     memcpy(id, found->info.keyring_id, ID_SIZE);
     p11_busy();
     p11_unlock();

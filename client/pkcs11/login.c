@@ -163,10 +163,7 @@ static void login_end(struct p11_session *s, CK_USER_TYPE user, bool done)
 
 static CK_RV login(struct p11_session *s, CK_USER_TYPE user, const void *pin, CK_ULONG size)
 {
-    const CK_RV rv = login_begin(s, user);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(login_begin(s, user));
     if (pin == NULL || size == 0 || size > LIMIT_PASSWORD) {
         login_end(s, user, false);
         return pin == NULL ? CKR_ARGUMENTS_BAD : CKR_PIN_INCORRECT;
@@ -280,10 +277,7 @@ static CK_RV set_pin(struct p11_session *s, struct bytes before, struct bytes af
     if (before.data == NULL || after.data == NULL) {
         return CKR_ARGUMENTS_BAD;
     }
-    const CK_RV rv = check_new_pin(after);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(check_new_pin(after));
     if (before.size == 0 || before.size > LIMIT_PASSWORD) {
         return CKR_PIN_INCORRECT;
     }
@@ -320,10 +314,7 @@ static CK_RV init_pin(struct p11_session *s, struct bytes pin)
     if (pin.data == NULL) {
         return CKR_ARGUMENTS_BAD;
     }
-    const CK_RV rv = check_new_pin(pin);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(check_new_pin(pin));
     const int e = ringkeep_set_role(p11_client(), s->slot->info.keyring_id, RINGKEEP_ROLE_KRCO,
                                     pin.data, pin.size, 0);
     /* The core refuses if the keyring has a single identity or HSM policy 15 forbids a reset. */
@@ -397,9 +388,7 @@ CK_RV p11_InitToken(CK_SLOT_ID id, CK_UTF8CHAR_PTR pin, CK_ULONG size, CK_UTF8CH
         return CKR_ARGUMENTS_BAD;
     }
     CK_RV rv = find_token(id, true, keyring_id);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     trim(label, text);
     rv = reinitialize(keyring_id, bytes_of(pin, size), text);
     p11_lock();
@@ -416,11 +405,7 @@ CK_RV p11_Deactivate(CK_SLOT_ID slot, CK_USER_TYPE user)
         return CKR_CRYPTOKI_NOT_INITIALIZED;
     }
     user = canonical_user_type(user);
-    const CK_RV rv =
-        role_of(user) == 0 ? CKR_USER_TYPE_INVALID : find_token(slot, false, keyring_id);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(role_of(user) == 0 ? CKR_USER_TYPE_INVALID : find_token(slot, false, keyring_id));
     const int e = ringkeep_deactivate(p11_client(), keyring_id, role_of(user));
     p11_lock();
     p11_idle();

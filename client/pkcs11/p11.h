@@ -424,4 +424,13 @@ bool p11_material_attribute(CK_ATTRIBUTE_TYPE type);
 #include "client/base/limits.h"
 #include "client/pkcs11/functions.h"
 
+/* Like TRY, for functions that return a CK_RV. */
+#define P11_TRY(expression)                                                                        \
+    do {                                                                                           \
+        const CK_RV try_rv = (expression);                                                         \
+        if (try_rv != CKR_OK) {                                                                    \
+            return try_rv;                                                                         \
+        }                                                                                          \
+    } while (0)
+
 #endif

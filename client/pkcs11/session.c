@@ -136,9 +136,7 @@ CK_RV p11_session_close(CK_SESSION_HANDLE handle)
 {
     CK_RV rv = CKR_OK;
     struct p11_session **link = find_idle(handle, &rv);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     struct p11_slot *slot = (*link)->slot;
     end_session(link);
     logout_if_idle(slot);
@@ -222,9 +220,7 @@ CK_RV p11_OpenSession(CK_SLOT_ID id,
     (void)application;
     (void)notify;
     CK_RV rv = p11_token_begin(id, session, &slot);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     rv = (flags & CKF_SERIAL_SESSION) == 0 ? CKR_SESSION_PARALLEL_NOT_SUPPORTED
                                            : p11_session_open(slot, flags, session);
     p11_unlock();
@@ -242,9 +238,7 @@ CK_RV p11_CloseSession(CK_SESSION_HANDLE session)
 CK_RV p11_CloseAllSessions(CK_SLOT_ID id)
 {
     CK_RV rv = p11_slots_begin();
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     rv = p11_session_close_all(id);
     p11_unlock();
     return rv;

@@ -27,9 +27,7 @@ CK_RV p11_GetSlotList(CK_BBOOL present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
         p11_unlock();
     }
     CK_RV rv = p11_slots_begin();
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     for (size_t i = 0; i < p11_slot_count(); i++) {
         const struct p11_slot *slot = p11_slot_at(i);
         if (slot->gone && present != CK_FALSE) {
@@ -52,10 +50,7 @@ static CK_RV begin_slot(CK_SLOT_ID id, const void *argument, struct p11_slot **o
     if (argument == NULL) {
         return p11_running() ? CKR_ARGUMENTS_BAD : CKR_CRYPTOKI_NOT_INITIALIZED;
     }
-    CK_RV rv = p11_slots_begin();
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(p11_slots_begin());
     *out = p11_slot_find(id);
     if (*out == NULL) {
         p11_unlock();
@@ -77,10 +72,7 @@ CK_RV p11_token_begin(CK_SLOT_ID id, const void *argument, struct p11_slot **out
 CK_RV p11_GetSlotInfo(CK_SLOT_ID id, CK_SLOT_INFO_PTR info)
 {
     struct p11_slot *slot = NULL;
-    CK_RV rv = begin_slot(id, info, &slot);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(begin_slot(id, info, &slot));
     memset(info, 0, sizeof(*info));
     p11_pad(info->slotDescription, sizeof(info->slotDescription), slot->info.label);
     p11_pad(info->manufacturerID, sizeof(info->manufacturerID), P11_VENDOR);
@@ -93,10 +85,7 @@ CK_RV p11_GetTokenInfo(CK_SLOT_ID id, CK_TOKEN_INFO_PTR info)
 {
     struct p11_slot *slot = NULL;
     char serial[33];
-    CK_RV rv = p11_token_begin(id, info, &slot);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(p11_token_begin(id, info, &slot));
     const struct p11_pins pins = p11_slot_pins(slot);
     memset(info, 0, sizeof(*info));
     (void)hex_from(bytes_of(slot->info.keyring_id, ID_SIZE), serial);
@@ -130,10 +119,7 @@ CK_RV p11_GetMechanismList(CK_SLOT_ID id, CK_MECHANISM_TYPE_PTR list, CK_ULONG_P
 {
     struct p11_slot *slot = NULL;
     CK_MECHANISM_TYPE all[P11_MAX_MECHANISMS];
-    CK_RV rv = p11_token_begin(id, count, &slot);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(p11_token_begin(id, count, &slot));
     const size_t have = p11_mechanism_list(p11_slot_bounds(slot), all);
     p11_unlock();
     const bool fits = list == NULL || *count >= have;
@@ -148,9 +134,7 @@ CK_RV p11_GetMechanismInfo(CK_SLOT_ID id, CK_MECHANISM_TYPE type, CK_MECHANISM_I
 {
     struct p11_slot *slot = NULL;
     CK_RV rv = p11_token_begin(id, info, &slot);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     rv = p11_mechanism_info(type, p11_slot_bounds(slot), info) ? CKR_OK : CKR_MECHANISM_INVALID;
     p11_unlock();
     return rv;

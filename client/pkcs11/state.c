@@ -290,10 +290,7 @@ static CK_RV merge_slots(const struct ringkeep_slot *slots, size_t count)
         fresh->changed = !first;
         fresh->reported = true;
         state.slots[state.slot_count++] = fresh;
-        const CK_RV rv = p11_profiles_add(fresh);
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(p11_profiles_add(fresh));
     }
     for (size_t i = 0; i < state.slot_count; i++) {
         if (!state.slots[i]->reported && !state.slots[i]->gone) {

@@ -62,10 +62,7 @@ static CK_RV put_list(const CK_ATTRIBUTE *a, struct buf *out)
         if (form_of(one.type) == P11_LIST) {
             return CKR_TEMPLATE_INCONSISTENT;
         }
-        CK_RV rv = put_one(&one, &list);
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(put_one(&one, &list));
     }
     return rv_from_err((int)template_put(out, (uint32_t)a->type, buf_bytes(&list)));
 }
@@ -121,10 +118,7 @@ CK_RV p11_attr_to_tlv(const CK_ATTRIBUTE *attributes,
             (skip != NULL && skip(attributes[i].type))) {
             continue;
         }
-        CK_RV rv = put_one(&attributes[i], out);
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(put_one(&attributes[i], out));
     }
     return CKR_OK;
 }

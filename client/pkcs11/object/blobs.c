@@ -135,9 +135,7 @@ CK_RV p11_SIMExtract(CK_SESSION_HANDLE session,
         rv = load(s, x.handle[i], destroy != CK_FALSE, &x.object[i]);
         x.key[i] = p11_key_of(&x.object[i]);
     }
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     const struct ringkeep_extraction request = { x.key, x.count, passwords, n, (unsigned)m };
     size_t made = blob == NULL ? 0 : *size;
     const int e = ringkeep_extract(p11_client(), s->slot->info.keyring_id, &request, blob, &made);
@@ -190,9 +188,7 @@ CK_RV p11_SIMInsert(CK_SESSION_HANDLE session,
     CK_RV rv = take_passwords(form, m, sizes, secrets, passwords);
     rv = rv == CKR_OK ? p11_write_allowed(s, false) : rv;
     rv = rv == CKR_OK ? rv_from_err(ringkeep_blob_info(blob, size, &info)) : rv;
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     const bool fits = handles != NULL && *count >= info.objects;
     *count = info.objects;
     if (!fits) {
@@ -307,10 +303,7 @@ CK_RV p11_SIMMultiSign(CK_SESSION_HANDLE session,
 CK_RV p11_SMKRollover(CK_SESSION_HANDLE session, CK_ULONG start)
 {
     P11_ENTER(s, session);
-    const CK_RV rv = start > 1 ? CKR_ARGUMENTS_BAD : p11_write_allowed(s, true);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(start > 1 ? CKR_ARGUMENTS_BAD : p11_write_allowed(s, true));
     const int e = ringkeep_masking_rollover(p11_client(), s->slot->info.keyring_id, start == 1);
     if (e == ERR_MASKING_STATE) {
         return start == 1 ? CKR_OPERATION_ACTIVE : CKR_OPERATION_NOT_INITIALIZED;

@@ -65,9 +65,7 @@ static CK_RV create_secret(struct p11_session *s,
     rv = rv == CKR_OK ? p11_param_encode(p->mechanism, &parameter) : rv;
     rv = rv == CKR_OK ? p11_attr_key_to_tlv(p->attributes, p->count, NULL, &tlv) : rv;
     rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     int error = 0;
     if (out != NULL) {
         const struct ringkeep_derivation with = { p11_key_of(o),  p->mechanism->mechanism,

@@ -55,9 +55,7 @@ static CK_RV derive(struct p11_session *s,
     CK_RV rv = p11_param_encode(mechanism, &parameter);
     rv = rv == CKR_OK ? rv_from_err((int)secret_template(size, &tlv)) : rv;
     rv = rv == CKR_OK ? rv_from_err((int)buf_reserve(out, got, got, &at)) : rv;
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     int error = ringkeep_derive(p11_client(), keyring, &from, CKM_HKDF_DERIVE, parameter.data,
                                 parameter.size, tlv.data, tlv.size, false, p11_on_copy, &secret);
     if (error == 0) {
@@ -96,9 +94,7 @@ static CK_RV check_template(const CK_ATTRIBUTE *list, CK_ULONG count)
     BUF_SCOPED tlv = { 0 };
     uint64_t class_number = CKO_DATA, size = 1;
     const CK_RV rv = p11_attr_to_tlv(list, count, NULL, &tlv); /* validates the template */
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     if (template_get_u64(buf_bytes(&tlv), CKA_CLASS, &class_number) == ERR_OK &&
         class_number != CKO_DATA) {
         return p11_refuse(CKR_TEMPLATE_INCONSISTENT, "CKM_HKDF_DATA creates a CKO_DATA object");

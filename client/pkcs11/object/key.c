@@ -138,18 +138,14 @@ static CK_RV wrap(struct p11_session *s,
     const size_t known =
         p11_size_of_wrapped(type, buf_bytes(&by->attributes), buf_bytes(&key->attributes));
     CK_RV rv = p11_param_encode(mechanism, &parameter);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     if (known == 0 || (out != NULL && *size >= known)) {
         rv = wrap_rv(s, ringkeep_wrap(p11_client(), s->slot->info.keyring_id, &wrapping, &target,
                                       type, parameter.data, parameter.size, wrapped, &made));
     } else {
         made = known;
     }
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     const bool fits = out != NULL && *size >= made;
     const bool length_query = out == NULL;
     *size = made;

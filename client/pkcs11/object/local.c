@@ -176,9 +176,7 @@ CK_RV p11_local_change(struct p11_session *s,
         }
     }
     CK_RV rv = merge(o, list, count, &tlv);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     memcpy(next.object_id, o->object_id, ID_SIZE);
     next.attributes = tlv.data;
     next.attributes_size = tlv.size;
@@ -257,9 +255,7 @@ CK_RV p11_local_seal(struct p11_session *s,
     rv = rv == CKR_OK
              ? rv_from_err((int)sealed_list(buf_bytes(&all), is_public_key, m->token, &tlv))
              : rv;
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     if (is_public_key || template_get(buf_bytes(&all), CKA_VALUE, &value) != ERR_OK) {
         value = bytes_of(NULL, 0);
     }
@@ -306,9 +302,7 @@ CK_RV p11_local_copy(struct p11_session *s,
     BUF_SCOPED tlv = { 0 };
     CK_RV rv = p11_rule_copy(buf_bytes(&o->attributes), list, count);
     rv = rv == CKR_OK ? merge(o, list, count, &tlv) : rv;
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     return p11_flag_of(list, count, CKA_TOKEN, false) ? copy_to_token(s, buf_bytes(&tlv), out)
                                                       : store_local(s, &tlv, out);
 }

@@ -103,10 +103,7 @@ static CK_RV encode_rsa(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct b
     }
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
         const size_t size = parts[i].size == 'k' ? k : parts[i].size == 'e' ? 8 : (k + 1) / 2;
-        CK_RV rv = put_part(p11_attr_find(attributes, count, parts[i].type), size, out);
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(put_part(p11_attr_find(attributes, count, parts[i].type), size, out));
     }
     return CKR_OK;
 }
@@ -171,10 +168,7 @@ static CK_RV ulong_of(const CK_ATTRIBUTE *attributes,
 CK_RV p11_material_encode(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct buf *out)
 {
     CK_ULONG type = 0;
-    CK_RV rv = ulong_of(attributes, count, CKA_KEY_TYPE, &type);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(ulong_of(attributes, count, CKA_KEY_TYPE, &type));
     switch (type) {
         case CKK_RSA: return encode_rsa(attributes, count, out);
         case CKK_EC:

@@ -91,9 +91,7 @@ static CK_RV create_public(struct p11_session *s,
     BUF_SCOPED tlv = { 0 };
     CK_RV rv = p11_attr_to_tlv(attributes, count, NULL, &tlv);
     rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     return p11_made_result(m,
                            ringkeep_create_public(p11_client(), s->slot->info.keyring_id, tlv.data,
                                                   tlv.size, p11_on_made, m),
@@ -119,9 +117,7 @@ static CK_RV create_private(struct p11_session *s,
         rv = rv_from_err((int)template_put_bool(&tlv, CKA_PRIVATE, true));
     }
     rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     return p11_made_result(m,
                            ringkeep_import(p11_client(), s->slot->info.keyring_id, tlv.data,
                                            tlv.size, value == NULL ? NULL : value->pValue,
@@ -142,9 +138,7 @@ static CK_RV import_key(struct p11_session *s,
     if (rv == CKR_OK) {
         rv = p11_material_encode(attributes, count, &material);
     }
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     return p11_made_result(m,
                            ringkeep_import(p11_client(), s->slot->info.keyring_id, tlv.data,
                                            tlv.size, material.data, material.size, m->token,
@@ -215,9 +209,7 @@ CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle)
 {
     struct p11_object o = { 0 };
     CK_RV rv = p11_object_get(s, handle, &o);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     if (p11_object_is_profile(&o) ||
         (o.session != 0 && !p11_attr_bool(buf_bytes(&o.attributes), CKA_DESTROYABLE, true))) {
         rv = CKR_ACTION_PROHIBITED;

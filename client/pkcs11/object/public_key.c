@@ -215,12 +215,9 @@ CK_RV p11_public_key_complete(const CK_ATTRIBUTE *list, CK_ULONG count, struct b
                                                   : CKR_ATTRIBUTE_VALUE_INVALID;
     }
     for (size_t i = 0; i < 2; i++) {
-        const CK_RV rv = p11_attr_find(list, count, kind->parts[i]) == NULL
-                             ? CKR_TEMPLATE_INCOMPLETE
-                             : p11_key_check(&t, kind->parts[i]);
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(p11_attr_find(list, count, kind->parts[i]) == NULL
+                    ? CKR_TEMPLATE_INCOMPLETE
+                    : p11_key_check(&t, kind->parts[i]));
     }
     const enum err e = put_usages(kind, tlv);
     return rv_from_err((int)(e == ERR_OK ? put_numbers(tlv) : e));

@@ -186,10 +186,7 @@ static CK_RV store(struct p11_slot *slot,
 {
     const size_t at = lower_bound(slot, handle);
     if (at == slot->count || slot->objects[at].handle != handle) {
-        const CK_RV rv = make_space(slot, at);
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(make_space(slot, at));
         slot->objects[at].handle = handle;
         slot->objects[at].session = session;
         slot->objects[at].made_here = true;
@@ -414,9 +411,7 @@ CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_
     }
     const CK_RV rv = p11_objects_lookup(s, &filter, &found);
     ringkeep_check_end(found);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     return copy_object(s->slot, handle, true, copy) ? CKR_OK : CKR_OBJECT_HANDLE_INVALID;
 }
 

@@ -330,10 +330,7 @@ static CK_RV send(struct p11_session *s,
     size_t size = bound;
     uint8_t *out = NULL;
     if (data.size > max_input(w)) {
-        const CK_RV rv = can_continue(w) ? flush_parts(s, w, data) : CKR_DATA_LEN_RANGE;
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(can_continue(w) ? flush_parts(s, w, data) : CKR_DATA_LEN_RANGE);
         data = bytes_of(NULL, 0);
     }
     buf_clear(&w->result);
@@ -431,12 +428,9 @@ static CK_RV finish(struct p11_session *s,
         return send_directly(s, w, data, out, out_size);
     }
     if (!w->finished) {
-        CK_RV rv = data.size > LIMIT_DATA && (p11_blocks_incremental(w) || p11_blocks_deferred(w))
-                       ? p11_blocks_process_all(s, w, data)
-                       : send(s, w, data, bytes_of(NULL, 0));
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(data.size > LIMIT_DATA && (p11_blocks_incremental(w) || p11_blocks_deferred(w))
+                    ? p11_blocks_process_all(s, w, data)
+                    : send(s, w, data, bytes_of(NULL, 0)));
         w->finished = true;
     }
     return deliver(w, out, out_size, keep);

@@ -65,10 +65,7 @@ static CK_RV recover_to_caller(struct p11_session *s,
 {
     uint8_t block[BLOCK];
     size_t size = 0;
-    CK_RV rv = recover(s, w, signature, block, &size);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(recover(s, w, signature, block, &size));
     const bool fits = *out_size >= size;
     *out_size = size;
     if (fits) {
