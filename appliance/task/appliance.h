@@ -62,7 +62,7 @@ struct appliance {
     /* The ca_stage that the TLS files reflect. It is added to the map epoch, so that connected
      * clients repeat their hello. */
     uint64_t ca_stage;
-    /* Tells the resealer of a search, so that it starts without delay; NULL if there is none. */
+    /* Called at each search, to start indexing that keyring at once. NULL without a resealer. */
     void (*wake_resealer)(struct resealer *s,
                           const struct store_view *v,
                           const uint8_t *keyring_id);

@@ -105,7 +105,7 @@ static enum err get_field(struct bytes in, size_t *at, struct bytes *out)
 
 /* -- hello ---------------------------------------------------------------------------------- */
 
-/* Computes the transcript hash, the text that the client signs, and its proof of knowing ts. */
+/* Computes the transcript hash, the text to sign, and the proof of knowing the ticket secret. */
 static enum err begin(struct stc_handshake *h,
                       struct bytes ticket,
                       struct bytes offer,

@@ -26,8 +26,8 @@ struct keymgr_envelope {
     const uint8_t *client_spki; /* NULL means all zeros */
     const uint8_t *object_id;   /* ENVELOPE_USE: the key that it must name */
 };
-/* Consumes the challenge and opens the envelope. Any fault gives ERR_REFUSED and is not counted as
- * a failed attempt. */
+/* Consumes the challenge and opens the envelope. A fault is not counted as a failed attempt. It
+ * gives ERR_REFUSED, or ERR_LAGGING just after the login key has changed. */
 enum err keymgr_envelope_open(struct keymgr *k,
                               const struct keymgr_envelope *e,
                               struct envelope_pin *out) MUST_USE;
