@@ -574,7 +574,7 @@ static unsigned count_of(const char *text, const char *part)
 /* Each had a line in the log, and the thread that serves all wrote it. */
 Test(server, frames_of_unknown_type_have_as_few_lines_as_refusals, .timeout = 60)
 {
-    enum { FRAMES = 100, UNKNOWN = 62 }; /* no frame has this number */
+    enum { FRAMES = 100, UNKNOWN = 58 }; /* no frame has this number */
     static char text[1 << 16];
     char unreported[32];
     const Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
