@@ -15,7 +15,7 @@ cp -r "$here/examples/ansible/." "$DIR/play"
         echo "m$i ansible_connection=local ringkeep_dir=$DIR/m$i ringkeep_address=127.0.0.1:$((1792 + BASE + 10 * (i - 1)))"
     done
 } >"$DIR/play/hosts.ini"
-# What systemd does on a machine of its own.
+# Stands in for systemd: starts the member once its configuration exists.
 starter() {
     for _ in $(seq 3000); do
         [ ! -e "$DIR/$1/ringkeepd.conf" ] || { start_member "$1"; return; }
@@ -24,11 +24,11 @@ starter() {
 }
 for m in m1 m2 m3; do starter $m & done
 play() { (cd "$DIR/play" && ansible-playbook -i hosts.ini cluster.yml); }
-t "the role sets up three members" play
-whole() { [ "$(admin m1 --json member list | json 'len(d["rows"])')" -eq 3 ] && for m in m1 m2 m3; do member_is $m authorized || return 1; done; }
-t "they are a cluster" whole
+t "the Ansible role sets up three members" play
+cluster_formed() { [ "$(admin m1 --json member list | json 'len(d["rows"])')" -eq 3 ] && for m in m1 m2 m3; do member_is $m authorized || return 1; done; }
+t "the three members are authorized and form one cluster" cluster_formed
 again() { play | tee /dev/stderr | grep -c 'changed=0 .*unreachable=0 .*failed=0' | grep -qx 3; }
-t "given again, it changes nothing" again
+t "a second run of the playbook changes nothing" again
 hidden() { [ "$(stat -c %a "$DIR"/play/secrets/*.pin | sort -u)" = 600 ] && ! ls -d "$DIR"/home/.ansible/tmp/*/ /tmp/ansible.*/so 2>/dev/null; }
-t "passwords lie in the secrets alone" hidden
+t "password files have mode 600, and Ansible leaves no temporary copies" hidden
 e2e_finish

@@ -26,7 +26,7 @@ from admin_table import COMMANDS, route
 DIR, BUILD, URL = Path(os.environ["DIR"]), os.environ["BUILD"], os.environ["URL"]
 TEAM = [one.split(":") for one in sys.argv[1].split()]
 TRUST = ssl.create_default_context(cafile=DIR / "client/ca.crt")
-# What the command line requires before it contacts the member.
+# Arguments that the CLI requires before it contacts the member.
 OPTIONS = {"keyring request": ["--out", "/dev/null"], "approval approve": ["00"], "approval reject": ["00"],
            "ped present": ["--holder-key", "/dev/null"]}
 # The member checks a REST request's form before the role, so values that are not strings must be well formed. The
@@ -36,22 +36,22 @@ BODIES = {"keyring batch": {"keyring": [{"label": "00", "id": "00" * 16}]}, "pol
 SUCCEEDS = ("status", "whoami", "console", "console sessions", "approval list", "partition list", "ped list")
 LEVELS = {"monitor": {"LOOK"}, "audit": {"LOOK", "AUDIT"}, "operator": {"LOOK", "AUDIT", "OPERATE"},
           "admin": {"LOOK", "AUDIT", "OPERATE", "GOVERN"}}
-# The custom role of admin_week.sh, and what every role may send.
+# The commands of admin_week.sh's custom role, followed by those that every role may run.
 HELPDESK = {"status", "keyring list", "client list", "client revoke",
             "whoami", "challenge", "console sign-in", "console sign-out", "console passwords"}
-# Their answers change with time, or with a command that fails.
+# Commands whose output changes with time or after a failed command.
 VOLATILE = ("status", "challenge", "cluster load", "audit status", "audit heads", "audit read", "backup progress")
-SILENT = ("UNREACHABLE", "TIMEOUT", "IDENTITY", "PROTOCOL", "nothing")  # no member has said anything about the role
+SILENT = ("UNREACHABLE", "TIMEOUT", "IDENTITY", "PROTOCOL", "nothing")  # errors that occur before the role check
 # Refused commands are recorded, and so are the few that need neither a password nor an argument.
 ATTEMPTS = (r'keyring of another cluster asked for|"what":"(command: [^"]*|PED_LOAD)","result":"(?!OK")'
             r'|"what":"command: (keyring request|cluster inherit|console|console end)"')
 
 
 def value(verb):
-    return "0" * 300 if verb == "audit note" else "00"  # a note has 256 bytes at most
+    return "0" * 300 if verb == "audit note" else "00"  # exceeds the 256-byte limit of a note
 
 
-# -- doors: each gives the name of the error, or OK -----------------------------------------------
+# -- interfaces: each returns the error name, or OK --
 
 
 def fetch(request):
@@ -84,7 +84,7 @@ def rest(who, verb, item):
 
 
 def run(who, command):
-    """A session of its own has no terminal, whoever runs this at one."""
+    """Runs the command in a new session, so that it has no terminal to prompt at."""
     out = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False, stdin=subprocess.DEVNULL, start_new_session=True,
                          env=os.environ | {"KEY": f"{DIR}/own/{who}", "SHARED": f"{DIR}/own/{who}.ssh", "PATH": f"{DIR}/desk:{os.environ['PATH']}"})
     last = out.stdout.splitlines()[-1:]
@@ -102,7 +102,7 @@ def desk(who, verb, words):
 
 @contextlib.contextmanager
 def one_login(who):
-    """sshd lets her in once; what she asks goes over that connection."""
+    """Opens one SSH master connection, which all of the account's commands share."""
     shared = DIR / f"own/{who}.ssh"
     with subprocess.Popen([f"{DIR}/ssh", "-M", "-N", f"{who}@127.0.0.1"], env=os.environ | {"KEY": f"{DIR}/own/{who}", "SHARED": str(shared)}) as master:
         end = time.monotonic() + 20
@@ -114,11 +114,11 @@ def one_login(who):
             master.terminate()
 
 
-# -- all of it ---------------------------------------------------------------------------------------
+# -- every role with every command --
 
 
 def verbs():
-    """By name: how REST takes it, and the words that the command line needs."""
+    """Maps each command to its OpenAPI path item and to the arguments that the CLI requires."""
     document = fetch(urllib.request.Request(f"{URL}/api/openapi.json"))
     found = {}
     for verb, command in COMMANDS.items():
@@ -131,7 +131,7 @@ def verbs():
 
 
 def state(all_verbs):
-    """What an administrator sees of the cluster, but for what moves by itself; each login and act is in the audit log."""
+    """Returns the audit log and the cluster state that an administrator can read, without the volatile parts."""
     search = [f"{BUILD}/ringkeep", "--socket", "m1/ctl/admin.sock", "audit", "search"]
     log = subprocess.run(search, capture_output=True, text=True, check=True, cwd=DIR).stdout.splitlines()
     seen = {"audit search": [line for line in log if not re.search(ATTEMPTS, line)]}
@@ -156,20 +156,20 @@ def main():
                     continue
                 asked.append(("SSH", verb, pool.submit(shell, who, verb, words)))
                 asked.append(("the command line", verb, pool.submit(desk, who, verb, words)))
-            for door, verb, error in asked:
-                cells[door] = cells.get(door, 0) + 1
+            for interface, verb, error in asked:
+                cells[interface] = cells.get(interface, 0) + 1
                 if error.result() in SILENT or (error.result() == "ROLE") == (verb in allowed):
-                    wrong.append(f"{door}: {role}, {verb}: {error.result()}")
+                    wrong.append(f"{interface}: {role}, {verb}: {error.result()}")
                 elif verb in allowed and verb in SUCCEEDS and error.result() != "OK":
-                    wrong.append(f"{door}: {role}, {verb}: {error.result()}")
+                    wrong.append(f"{interface}: {role}, {verb}: {error.result()}")
         shell(who, "console end", ["all"])
     after = state(all_verbs)
     logged = before.pop("audit search")
     wrong += [f"audited: {line}" for line in after["audit search"] if line not in logged]
     wrong += [f"changed: {verb}: {before[verb]}, then {after[verb]}" for verb in before if before[verb] != after[verb]]
     print("\n".join(wrong))
-    counts = ", ".join(f"{count} cells by {door}" for door, count in cells.items())
-    print(f"{'not ok' if wrong else 'ok'} each role with each verb: {counts}")
+    counts = ", ".join(f"{count} checks by {interface}" for interface, count in cells.items())
+    print(f"{'not ok' if wrong else 'ok'} each role may run exactly its own commands: {counts}")
     sys.exit(1 if wrong else 0)
 
 

@@ -14,7 +14,7 @@ mapfile -t names < <({
 programs=("${names[@]/#/$build/tests/emulated/}")
 make -s -j"$(nproc)" MODE=arm64 "${programs[@]}" || exit 1
 
-loads() { # with every symbol resolved
+loads() { # the dynamic loader resolves every symbol of the file
     local out
     out=$(qemu-aarch64 -E LD_TRACE_LOADED_OBJECTS=1,LD_WARN=1,LD_BIND_NOW=1 "$QEMU_LD_PREFIX/lib/ld-linux-aarch64.so.1" "$1" 2>&1) &&
         ! grep -E 'not found|undefined symbol' <<<"$out"
@@ -29,5 +29,5 @@ loads() { # with every symbol resolved
     /^ok / { passed++; next }
     /^not ok / { failed++ }
     /^skip / { skipped++ }
-    !/ security ringkeep / { print } # not the refusals that tests provoke
+    !/ security ringkeep / { print } # hides the log lines of refusals that tests provoke
     END { printf "arm64: %d passed, %d failed, %d skipped\n", passed, failed, skipped; exit failed > 0 || passed == 0 }'

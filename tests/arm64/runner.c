@@ -8,7 +8,7 @@
 
 #include "tests/arm64/criterion/criterion.h"
 
-#define TIMEOUT_S 1200u                /* the tests' own are for a real processor */
+#define TIMEOUT_S 1200u                /* the tests' timeouts are too short under qemu */
 enum { PASSED = 70, FAILED, SKIPPED }; /* so that a stray exit(0) does not pass */
 
 static struct runner_entry *entries;

@@ -46,7 +46,7 @@ CK_RV attack_make_aes(const struct face *f,
                       CK_ULONG bytes,
                       struct face_list more,
                       struct face_object *out);
-/* A KEK (wrap and unwrap, nothing else). */
+/* Creates a session AES key that can only wrap and unwrap. */
 CK_RV attack_make_kek(const struct face *f, CK_ULONG bytes, struct face_object *out);
 /* Imports 32 known bytes as a session key. */
 CK_RV attack_import_aes(const struct face *f,
@@ -54,11 +54,11 @@ CK_RV attack_import_aes(const struct face *f,
                         struct face_list more,
                         struct face_object *out);
 
-/* A session AES key of this size that may be wrapped. */
+/* Creates an extractable session AES key of this size. */
 CK_RV attack_make_open(const struct face *f, CK_ULONG bytes, struct face_object *out);
 /* Creates a session P-256 key pair; `more` applies to the private key. */
 CK_RV attack_make_ec(const struct face *f, struct face_list more, struct face_object out[2]);
-/* A session RSA pair. */
+/* Creates a session RSA key pair. */
 CK_RV attack_make_rsa(const struct face *f,
                       CK_ULONG bits,
                       struct face_list public_more,

@@ -17,7 +17,7 @@ CK_BYTE attack_p256[10] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01
 
 #define CHUNKS 48u
 
-/* base, then what the row adds. */
+/* Concatenates the templates `base` and `more` in `buffer`. */
 static struct face_list join(CK_ATTRIBUTE *room, struct face_list base, struct face_list more)
 {
     memcpy(room, base.attributes, base.count * sizeof *room);
@@ -104,7 +104,7 @@ const char *attack_stranger(void)
     return of_environment("ATTACKS_STRANGER");
 }
 
-/* -- another program ------------------------------------------------------------------- */
+/* -- a second application -- */
 
 struct answer {
     CK_RV rv;
@@ -118,7 +118,7 @@ static CK_RV restart(const struct face *f)
     return rv == CKR_OK ? f->login(CKU_USER, NULL) : rv;
 }
 
-/* What it is asked. That it ends is said, since a later fork holds this pipe open too. */
+/* Requests to the child. END is explicit: a later fork inherits the pipe and prevents EOF. */
 #define WORK "w"
 #define END "e"
 
@@ -133,7 +133,7 @@ static void serve(const struct face *f, attack_work work, const void *arg, int a
             break;
         }
     }
-    _exit(0); /* the parent's buffers and connections are not ours */
+    _exit(0); /* skips cleanup of the parent's buffers and connections */
 }
 
 struct attack_other attack_other_begin(const struct face *f, attack_work work, const void *arg)

@@ -12,7 +12,7 @@
 #include "tests/attacks/attacks.h"
 
 struct attack {
-    char wrong[512]; /* what went wrong first; "" so far */
+    char wrong[512]; /* the first failure; empty if there was none */
     unsigned refusals, twins;
 };
 
@@ -56,7 +56,7 @@ static const struct {
 #undef ROW
 };
 
-/* A row without a refusal or without a twin proves nothing. */
+/* Runs one attack. It fails unless it tried both a refused and a legitimate use. */
 static bool run_row(size_t i, const struct face *f, const char *where)
 {
     struct attack a = { 0 };

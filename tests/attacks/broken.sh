@@ -6,7 +6,7 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 copy=$(mktemp -d /tmp/ringkeep-broken.XXXXXX)
 trap 'rm -rf "$copy"' EXIT
-# With their times, so that what is built already need not be built again.
+# Preserve modification times, so that make reuses the objects that are already built.
 git ls-files -z | xargs -0 cp -a --parents -t "$copy"
 mkdir -p "$copy/build/dev/tests" && cp -a build/gen build/borrowed "$copy/build/" 2>/dev/null
 find build/dev -name '*.[od]' -not -path '*/hooks/*' -not -path '*/sim/*' -print0 | xargs -0 -r cp -a --parents -t "$copy"
@@ -15,11 +15,11 @@ run() { # PROGRAM PATTERN
     make -s -C "$copy" -j"$(nproc)" "build/dev/tests/unit/$1" >"$copy/make.log" 2>&1 || { tail -n 20 "$copy/make.log"; return 2; }
     timeout 300 "$copy/build/dev/tests/unit/$1" --filter "$2" >"$copy/run.log" 2>&1
 }
-# broken ROW PROGRAM PATTERN FILE FROM TO: FROM is a line's text, found once.
+# broken ROW PROGRAM PATTERN FILE FROM TO: replaces FROM, which must occur once in FILE, and expects the test to fail.
 broken() {
-    local name="row $1 goes red without its check ($4)" code
+    local name="row $1 fails without its check ($4)" code
     [ -z "${ROW:-}" ] || [ "$ROW" = "$1" ] || return 0
-    cp "$copy/$4" "$copy/whole"
+    cp "$copy/$4" "$copy/original"
     run "$2" "$3" || { echo "not ok attacks-broken row $1: red before anything is broken"; failed=1; return; }
     python3 - "$copy/$4" "$5" "$6" <<'EOF' || { echo "not ok attacks-broken $name: the check is not where it was"; failed=1; return; }
 import sys
@@ -31,7 +31,7 @@ open(path, "w").write(text.replace(old, new))
 EOF
     run "$2" "$3"
     code=$?
-    cp "$copy/whole" "$copy/$4"
+    cp "$copy/original" "$copy/$4"
     if [ "$code" -eq 0 ] || [ "$code" -eq 2 ]; then
         echo "not ok attacks-broken $name"
         failed=1
@@ -49,7 +49,7 @@ broken 16 hsm_attacks_wrapping '*/row_16*' hsm-sim/core/object/object.c \
     'object_bounds_wraps(o->usage) || o->origin == OBJECT_UNWRAPPED' 'object_bounds_wraps(o->usage)'
 broken 19 hsm_attacks_wrapping '*/row_19*' hsm-sim/core/worker/wrap.c \
     'if (strength_of(k, r) <' 'if (strength_of(k, r) + 1000u <'
-# Not row 21: a derivation's least size and the least size of a generic secret both refuse it.
+# Row 21 is omitted because two checks refuse it: the minimum sizes of a derived key and of a generic secret.
 broken 28 hsm_attacks_wrapping '*/row_28*' hsm-sim/core/worker/guess.c \
     'if (++g->count >= LIMIT_GUESSES) {' 'if (++g->count >= LIMIT_GUESSES * 1000u) {'
 broken 31 hsm_attacks_objects '*/row_31*' hsm-sim/core/worker/use.c \

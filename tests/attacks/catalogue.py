@@ -33,12 +33,12 @@ def unit_exists(program, pattern):
 def exists(kind, what, pattern):
     if kind == "unit":
         return unit_exists(what, pattern)
-    places = {"plain": f"tests/standalone/{what}.c", "e2e": f"tests/e2e/{what}.sh", "fuzz": f"tests/fuzz/{what}.c"}
-    return (TOP / places[kind]).exists()
+    paths = {"plain": f"tests/standalone/{what}.c", "e2e": f"tests/e2e/{what}.sh", "fuzz": f"tests/fuzz/{what}.c"}
+    return (TOP / paths[kind]).exists()
 
 
 def taken_out():
-    """Of broken.sh: row, program, pattern, file, the text in it."""
+    """Returns (row, program, pattern, file, removed text) for each entry of broken.sh."""
     text = (TOP / "tests/attacks/broken.sh").read_text()
     return re.findall(r"^broken (\d+) (\w+) '([^']+)' (\S+) \\\n +'([^']+)'", text, re.M)
 

@@ -3,19 +3,19 @@
 # Runs each test program named in elsewhere.txt once and reports the result for each row. Source after
 # tests/lib/e2e.sh, from the top of the source tree.
 
-# unit PROGRAM PATTERN: at least one test fits and none fails.
+# elsewhere_unit PROGRAM PATTERN: succeeds if at least one test matches and none fails.
 elsewhere_unit() {
     local json=$DIR/unit.json p f
     timeout 300 "$BUILD/tests/unit/$1" --filter "$2" --json="$json" >"$DIR/unit.log" 2>&1 || { tail -n 20 "$DIR/unit.log"; return 1; }
     read -r p f _ < <(python3 tests/run/criterion_counts.py "$json")
     [ "$p" -gt 0 ] && [ "$f" -eq 0 ]
 }
-# once NAME COMMAND...: its output in $DIR/once.NAME, made by the first call.
+# elsewhere_once NAME COMMAND...: runs the command on the first call only, and saves its output in $DIR/once.NAME.
 elsewhere_once() {
     [ -e "$DIR/once.$1" ] || timeout -k 10 900 "${@:2}" </dev/null >"$DIR/once.$1" 2>&1
     return 0
 }
-# said NAME PATTERN: its ok lines have the pattern, none that has it failed. 2: it skipped.
+# elsewhere_result NAME PATTERN: returns 0 if a matching test passed and none failed, or 2 if the program skipped.
 elsewhere_said() {
     grep -E '^not ok ' "$DIR/once.$1" | grep -qE -- "$2" && { tail -n 30 "$DIR/once.$1"; return 1; }
     grep -E '^ok ' "$DIR/once.$1" | grep -qE -- "$2" && return 0
@@ -30,10 +30,10 @@ elsewhere_plain() {
     elsewhere_once "$1" "$BUILD/tests/standalone/$1" $arguments
     elsewhere_said "$1" "$2"
 }
-# A script has a cluster of its own, with ports of its own.
+# Runs an end-to-end script with a clean environment, so that it gets its own cluster and ports.
 elsewhere_e2e() {
     local enter=()
-    # This one installs Debian 13 from the mirror.
+    # hybrid_cluster_long needs the host's network to install Debian 13 from the mirror.
     [ "$1" != hybrid_cluster_long ] || [ -z "${ATTACKS_HOST_NETWORK:-}" ] || enter=(nsenter --net="$ATTACKS_HOST_NETWORK")
     elsewhere_once "$1" "${enter[@]}" env -u BASE -u DIR -u BIN -u RINGKEEP_CONF RINGKEEP_TEST_BUILD="$BUILD" "tests/e2e/$1.sh"
     elsewhere_said "$1" "$2"

@@ -24,7 +24,7 @@ struct face_list {
     CK_ATTRIBUTE *attributes;
     CK_ULONG count;
 };
-/* From an array of CK_ATTRIBUTE. */
+/* Builds a face_list from an array of CK_ATTRIBUTE. */
 #define LIST(array) ((struct face_list){ (array), sizeof(array) / sizeof((array)[0]) })
 #define NO_LIST ((struct face_list){ NULL, 0 })
 
@@ -88,23 +88,22 @@ struct face {
     /* Logs out, then logs in as CKU_USER, CKU_SO or a vendor-defined role. A NULL pin selects the
      * PIN file's. */
     CK_RV (*login)(CK_USER_TYPE user, const char *pin);
-    /* The same with a password of any bytes. */
+    /* Like `login`, but the password may contain arbitrary bytes. */
     CK_RV (*login_bytes)(CK_USER_TYPE user, struct face_data pin);
     CK_RV (*logout)(void);
     /* Switches to the client of this configuration. It keeps the previous client's knowledge
      * (keyring numbers, objects, sessions) but is not logged in. */
     CK_RV (*client)(const char *conf);
 };
-/* Opens the first slot of the configuration. On failure, prints the reason to stderr and returns
- * NULL. */
+/* Logs in to the keyring `demo`. On failure, prints the reason to stderr and returns NULL. */
 const struct face *face_p11_open(const char *module, const char *pin_file);
 const struct face *face_frames_open(const char *conf, const char *pin_file);
 void face_p11_close(void);
 void face_frames_close(void);
 
-/* The first line of a PIN file; static storage. */
+/* Returns the first line of a PIN file in static storage. */
 const char *face_pin(const char *path);
-/* Reads NAME.pin from the directory of the PIN file that the interface was opened with. */
+/* face_pin_of reads NAME.pin from the directory of the file last given to face_pins_at. */
 void face_pins_at(const char *pin_file);
 const char *face_pin_of(const char *name);
 

@@ -17,7 +17,7 @@ static struct ringkeep_client *client;
 static uint8_t keyring[ID_SIZE];
 static char own_pin[256];
 
-/* -- lists ------------------------------------------------------------------------- */
+/* -- templates -- */
 
 static int by_type(const void *a, const void *b)
 {
@@ -25,8 +25,8 @@ static int by_type(const void *a, const void *b)
     return x->type < y->type ? -1 : x->type > y->type;
 }
 
-/* CK_ULONGs of eight bytes and one-byte booleans are the wire's own form already;
- * nothing else is looked at. Types ascend as the format wants; duplicates stay. */
+/* Encodes a template as TLV without validating it. CK_ULONGs and booleans already have their wire
+ * format. Attributes are sorted by type, as the format requires, and duplicates are kept. */
 static void append_tlv(struct face_list list, bool with_material, struct buf *out)
 {
     CK_ATTRIBUTE sorted[128];
@@ -53,14 +53,14 @@ static bool is_token(struct face_list list)
     return a != NULL && a->ulValueLen == 1 && *(CK_BYTE *)a->pValue != 0;
 }
 
-/* -- what comes back ------------------------------------------------------------------ */
+/* -- returned objects -- */
 
 struct taking {
     struct face_object *out;
     unsigned count, capacity;
 };
 
-/* The private one of a pair comes first; the interface has the public one first. */
+/* Fills `out` from the end: the library returns the private key first, but face.h has it last. */
 static bool take(void *arg, const struct ringkeep_object *object)
 {
     struct taking *t = arg;
@@ -257,7 +257,7 @@ static bool look(void *arg, const struct ringkeep_object *object)
     return false;
 }
 
-/* Values are asked of the core; all else stands in the attributes that any client gets. */
+/* Requests key material from the core, and reads any other attribute from the object's list. */
 static CK_RV get(const struct face_object *object, CK_ATTRIBUTE *attribute)
 {
     if (p11_material_attribute(attribute->type)) {
@@ -329,7 +329,7 @@ static CK_RV sign_with_login(CK_MECHANISM *mechanism,
     return rv;
 }
 
-/* No frame takes a seed. */
+/* Ignores the seed, because the protocol cannot carry one. */
 static CK_RV get_random(struct face_data seed, struct face_data *out)
 {
     (void)seed;

@@ -199,7 +199,7 @@ static CK_RV sign_with_login(CK_MECHANISM *mechanism,
         return rv;
     }
     rv = p11->C_Login(session, CKU_CONTEXT_SPECIFIC, (CK_UTF8CHAR *)(uintptr_t)text, strlen(text));
-    /* Also after a refused login, as an attacker would; that ends the operation. */
+    /* Sign even if the login was refused, as an attacker would. This also ends the operation. */
     const CK_RV signs = p11->C_Sign(session, in.data, in.size, rv == CKR_OK ? out->data : signature,
                                     rv == CKR_OK ? &out->size : &size);
     return rv != CKR_OK && signs != CKR_OK ? rv : signs;
@@ -253,7 +253,7 @@ static CK_RV use_keyring(const char *label)
     return rv != CKR_OK ? rv : CKR_SLOT_ID_INVALID;
 }
 
-/* The module reads its configuration when it starts. */
+/* Reinitializes the module, which reads its configuration only in C_Initialize. */
 static CK_RV as_client(const char *conf)
 {
     CK_C_INITIALIZE_ARGS args = { .flags = CKF_OS_LOCKING_OK };

@@ -89,8 +89,8 @@ struct guess {
 
 #define PLAIN (ENVELOPE_PIN - 32u - CRYPT_TAG)
 
-/* What envelope_pin_seal does with a password that it takes (proto/envelope.c). The format has
- * a byte for the size and 255 for the text: what is longer runs on into the next field. */
+/* Like envelope_pin_seal (proto/envelope.c), but without its length check: a password longer than
+ * the 255 bytes of its field overflows into the next field. */
 static void seal(const struct ringkeep_client *c,
                  const struct guess *g,
                  const struct client_challenge *ch,

@@ -4,7 +4,7 @@
 
 #include "tests/attacks/attacks.h"
 
-/* What was made of these bytes: error, size and, where there are some, the bytes. */
+/* The return value and output of one operation. */
 struct reported {
     CK_RV rv;
     CK_BYTE bytes[512];
@@ -38,15 +38,14 @@ static void drop_pair(struct pair *p)
     face_object_drop(&p->key[1]);
 }
 
-/* A ciphertext with one byte changed, its number below the modulus still: the first
- * byte stays small. */
+/* Changes one ciphertext byte other than the first, so that the value stays below the modulus. */
 static void maul(struct face_data c, unsigned i)
 {
     c.data[1 + i % (c.size - 1)] ^= (CK_BYTE)(1 + i);
 }
 
-/* Each mauled block decrypts to something, the same again, or nothing at all ever says
- * that it was wrong; a policy that refuses the mechanism would be seen by the twin. */
+/* Implicit rejection: a corrupted ciphertext must decrypt without an error, to the same wrong
+ * plaintext each time. */
 void row_33(struct attack *a, const struct face *f)
 {
     PAIR_OF_FACE p = { { { 0 }, { 0 } } };
@@ -58,7 +57,7 @@ void row_33(struct attack *a, const struct face *f)
     attack_twin(a, c.rv, "encrypted");
     report(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ c.bytes, c.size }, &plain);
     attack_twin(a, plain.rv, "decrypted");
-    attack_must(a, plain.size == 16 && memcmp(plain.bytes, text, 16) == 0, "to what it was");
+    attack_must(a, plain.size == 16 && memcmp(plain.bytes, text, 16) == 0, "the plaintext matches");
     for (unsigned i = 0; i < 40; i++) {
         struct reported bad = c;
         bad.bytes[0] = 0;
@@ -69,9 +68,9 @@ void row_33(struct attack *a, const struct face *f)
         attack_must(a, once.rv == CKR_OK && again.rv == CKR_OK,
                     "a mauled block gets the answer of a right one");
         attack_must(a, once.size == again.size && memcmp(once.bytes, again.bytes, once.size) == 0,
-                    "the same each time");
+                    "a corrupted block always decrypts alike");
         attack_must(a, once.size != 16 || memcmp(once.bytes, text, 16) != 0,
-                    "which is not the message");
+                    "a corrupted block does not yield the message");
     }
     report(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ c.bytes, 255 }, &once);
     attack_refused(a, once.rv, "a block of another size", CKR_DATA_LEN_RANGE,
@@ -101,7 +100,7 @@ void row_34(struct attack *a, const struct face *f)
                       LIST(list), &out);
         attack_refused(a, rv, "PKCS#1 v1.5 unwraps", CKR_MECHANISM_INVALID, 0, 0);
         first = i == 0 ? rv : first;
-        attack_must(a, rv == first, "all alike");
+        attack_must(a, rv == first, "every unwrap fails with the same error");
     }
 }
 
@@ -124,11 +123,11 @@ void row_35(struct attack *a, const struct face *f)
         first = i == 0 ? got.rv : first;
         attack_refused(a, got.rv, "a mauled block", CKR_DATA_INVALID, CKR_ENCRYPTED_DATA_INVALID,
                        0);
-        attack_must(a, got.rv == first, "all with one answer");
+        attack_must(a, got.rv == first, "every corrupted block gives the same error");
     }
 }
 
-/* For keys the oracle does not exist. */
+/* Wrapped keys have no padding oracle, because CBC cannot be used to unwrap. */
 static void unwrap_padded(struct attack *a, const struct face *f)
 {
     OBJECT_OF_FACE kek = { 0 };
@@ -148,8 +147,8 @@ static void unwrap_padded(struct attack *a, const struct face *f)
                    CKR_KEY_FUNCTION_NOT_PERMITTED, CKR_MECHANISM_INVALID, 0);
 }
 
-/* Vaudenay's attack on one block: from its last byte to the first, bytes of the IV are
- * tried until the padding is right. How many bytes came out before it was slowed. */
+/* Vaudenay's attack on one block: tries IV bytes, last to first, until the padding is valid.
+ * Returns how many bytes were recovered before the core throttled the login. */
 static unsigned vaudenay(struct attack *a,
                          const struct face *f,
                          const struct face_object *key,
@@ -160,7 +159,7 @@ static unsigned vaudenay(struct attack *a,
     struct reported got = { 0 };
     for (unsigned known = 0; known < 16; known++) {
         for (unsigned i = 0; i < known; i++) {
-            iv[15 - i] ^= (CK_BYTE)(known ^ (known + 1)); /* from one padding to the next */
+            iv[15 - i] ^= (CK_BYTE)(known ^ (known + 1)); /* advance to the next padding length */
         }
         do {
             iv[15 - known]++;
@@ -174,7 +173,7 @@ static unsigned vaudenay(struct attack *a,
     return 16;
 }
 
-/* In decryption the oracle is the mechanism's own, so it is slowed down. */
+/* The padding oracle is inherent in CBC decryption of data, so the core throttles it. */
 void row_36(struct attack *a, const struct face *f)
 {
     CK_BYTE iv[16] = { 0 }, text[20] = "sixteen secret bytes";
@@ -192,7 +191,7 @@ void row_36(struct attack *a, const struct face *f)
             attack_must(a, vaudenay(a, f, &key, (struct face_data){ c.bytes, 16 }) < 4,
                         "it is slowed before four bytes are out");
             report(f, FACE_DECRYPT, &whole, &key, (struct face_data){ c.bytes, 16 }, &got);
-            attack_twin(a, got.rv, "what tells nothing goes on");
+            attack_twin(a, got.rv, "unpadded CBC is not throttled");
         }
     }
 }
@@ -231,7 +230,7 @@ void row_37(struct attack *a, const struct face *f)
             memset(bad + 1, 0, 64);
         }
         attack_refused(a, agree_with(f, &p.key[1], (struct face_data){ bad, sizes[i] }),
-                       "a point that is none", CKR_MECHANISM_PARAM_INVALID,
+                       "ECDH with an invalid point", CKR_MECHANISM_PARAM_INVALID,
                        CKR_DOMAIN_PARAMS_INVALID, 0);
         if (i < 2) {
             OBJECT_OF_FACE out = { 0 };
@@ -243,7 +242,7 @@ void row_37(struct attack *a, const struct face *f)
                                     YES(CKA_PRIVATE),
                                     { CKA_EC_PARAMS, attack_p256, sizeof attack_p256 },
                                     { CKA_EC_POINT, again, 67 } };
-            attack_refused(a, f->create(LIST(list), &out), "a public key that is none",
+            attack_refused(a, f->create(LIST(list), &out), "a public key with an invalid point",
                            CKR_ATTRIBUTE_VALUE_INVALID, CKR_DOMAIN_PARAMS_INVALID,
                            CKR_TEMPLATE_INCONSISTENT);
         }
@@ -272,7 +271,7 @@ void row_38(struct attack *a, const struct face *f)
                                    { CKA_EC_POINT, point, 67 } };
         attack_refused(a,
                        f->pair(CKM_EC_KEY_PAIR_GEN, LIST(public_list), LIST(private_list), p.key),
-                       "a curve of one's own", CKR_DOMAIN_PARAMS_INVALID, CKR_CURVE_NOT_SUPPORTED,
+                       "an explicit or weak curve", CKR_DOMAIN_PARAMS_INVALID, CKR_CURVE_NOT_SUPPORTED,
                        CKR_ATTRIBUTE_VALUE_INVALID);
         attack_refused(a, f->create(LIST(brought), &p.key[0]), "a key on such a curve",
                        CKR_DOMAIN_PARAMS_INVALID, CKR_CURVE_NOT_SUPPORTED,
@@ -298,7 +297,7 @@ static CK_RV gcm(const struct face *f,
     return out->rv;
 }
 
-/* In the keyring whose policy 49 is on; elsewhere callers bring their own, bounded. */
+/* A caller may supply an IV of limited size, unless policy 49 makes the core generate it. */
 void row_39(struct attack *a, const struct face *f)
 {
     OBJECT_OF_FACE key = { 0 };
@@ -319,7 +318,7 @@ void row_39(struct attack *a, const struct face *f)
             "the caller's IV", CKR_MECHANISM_PARAM_INVALID, CKR_ACTION_PROHIBITED, 0);
     }
     attack_twin(a, gcm(f, &strict, FACE_ENCRYPT, none, 128, in, &one), "the core's IV");
-    attack_twin(a, gcm(f, &strict, FACE_ENCRYPT, none, 128, in, &two), "and again");
+    attack_twin(a, gcm(f, &strict, FACE_ENCRYPT, none, 128, in, &two), "a second encryption");
     attack_must(a,
                 one.size == two.size && one.size == 44 &&
                     memcmp(one.bytes + 32, two.bytes + 32, 12) != 0,
@@ -372,19 +371,19 @@ void row_41(struct attack *a, const struct face *f)
     attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a key");
     parameter.cb[15] = 250;
     report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 7 * 16 }, &got);
-    attack_refused(a, got.rv, "a counter that begins anew", CKR_DATA_LEN_RANGE,
+    attack_refused(a, got.rv, "a counter that wraps around", CKR_DATA_LEN_RANGE,
                    CKR_MECHANISM_PARAM_INVALID, 0);
     report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 6 * 16 }, &got);
-    attack_twin(a, got.rv, "a counter that ends");
+    attack_twin(a, got.rv, "a counter that reaches its maximum");
     parameter.ulCounterBits = 0;
     report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 16 }, &got);
     attack_refused(a, got.rv, "a counter of no bits", CKR_MECHANISM_PARAM_INVALID, 0, 0);
     parameter.ulCounterBits = 129;
     report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 16 }, &got);
-    attack_refused(a, got.rv, "a counter of too many", CKR_MECHANISM_PARAM_INVALID, 0, 0);
+    attack_refused(a, got.rv, "a 129-bit counter", CKR_MECHANISM_PARAM_INVALID, 0, 0);
 }
 
-/* -- keys, signatures, chance ----------------------------------------------------------- */
+/* -- keys, signatures, randomness -- */
 
 void row_46(struct attack *a, const struct face *f)
 {
@@ -454,16 +453,16 @@ static CK_RV generate_after_seed(const struct face *f, const void *arg, CK_BYTE 
     return f->random((struct face_data){ seed, sizeof seed }, &generated);
 }
 
-/* Two forks of one program at the same point. */
+/* Two forks of one process must get different random bytes after the same seed. */
 static void generate_in_forks(struct attack *a, const struct face *f)
 {
     struct attack_other fork[2] = { attack_other_begin(f, generate_after_seed, NULL),
                                     attack_other_begin(f, generate_after_seed, NULL) };
     CK_BYTE generated[2][32];
     for (unsigned round = 0; round < 2; round++) {
-        attack_twin(a, attack_other_do(&fork[0], generated[0]), "drawn in a fork");
-        attack_twin(a, attack_other_do(&fork[1], generated[1]), "drawn in another");
-        attack_must(a, memcmp(generated[0], generated[1], 32) != 0, "two forks draw the same");
+        attack_twin(a, attack_other_do(&fork[0], generated[0]), "random bytes in the first fork");
+        attack_twin(a, attack_other_do(&fork[1], generated[1]), "random bytes in the second fork");
+        attack_must(a, memcmp(generated[0], generated[1], 32) != 0, "two forks get different bytes");
     }
     attack_other_end(&fork[0]);
     attack_other_end(&fork[1]);
@@ -475,16 +474,16 @@ void row_48(struct attack *a, const struct face *f)
     for (unsigned i = 0; i < 8; i++) {
         struct face_data out = { generated[i], 32 };
         if (i == 4) {
-            attack_twin(a, f->client(attack_conf()), "the client begins anew");
+            attack_twin(a, f->client(attack_conf()), "the client restarts");
             attack_twin(a, f->keyring("demo"), "with the same keyring");
-            attack_twin(a, f->login(CKU_USER, NULL), "and a login");
+            attack_twin(a, f->login(CKU_USER, NULL), "login after the restart");
         }
         attack_twin(a, f->random((struct face_data){ seed, 32 }, &out),
-                    "drawn after the same seed");
+                    "random bytes after the same seed");
         for (unsigned k = 0; k < i; k++) {
             const bool same = memcmp(generated[k], generated[i], 32) == 0;
             attack_refused(a, same ? CKR_OK : CKR_FUNCTION_REJECTED,
-                           "a seed that decides what is drawn", CKR_FUNCTION_REJECTED, 0, 0);
+                           "a seed determines the output", CKR_FUNCTION_REJECTED, 0, 0);
         }
     }
     generate_in_forks(a, f);

@@ -4,7 +4,7 @@
 
 #include "tests/attacks/attacks.h"
 
-/* What a daemon says of an envelope that is none; the module never sends one. */
+/* The daemon's error for a malformed PIN envelope, which the module never sends. */
 #define MALFORMED CKR_DEVICE_ERROR
 
 static CK_RV store_aes(const struct face *f, struct face_object *out)
@@ -22,7 +22,7 @@ static CK_RV encrypts(const struct face *f, const struct face_object *key)
     return f->operate(FACE_ENCRYPT, &m, key, (struct face_data){ block, 16 }, &got);
 }
 
-/* Uses, changes, copies, destroys a key of others' and makes one. */
+/* Checks that the current login cannot use, change, copy or destroy `key`, or create a key. */
 static void try_all(struct attack *a, const struct face *f, const struct face_object *key)
 {
     OBJECT_OF_FACE out = { 0 };
@@ -49,20 +49,20 @@ void row_29(struct attack *a, const struct face *f)
     CK_ULONG all = 0, seen = 0;
     attack_twin(a, f->login(CKU_USER, NULL), "a login without session objects");
     attack_twin(a, store_aes(f, &key), "a private key");
-    attack_twin(a, f->count(&all), "is seen");
+    attack_twin(a, f->count(&all), "objects are counted");
     attack_twin(a, f->logout(), "logged out");
     attack_twin(a, f->count(&seen), "what is public is seen");
     attack_must(a, seen < all, "the private key is not listed");
     try_all(a, f, &key);
     attack_twin(a, f->login(CKU_SO, NULL), "the security officer");
     attack_twin(a, f->count(&seen), "sees what is public");
-    attack_must(a, seen < all, "and no private key");
+    attack_must(a, seen < all, "the KRSO sees no private object");
     try_all(a, f, &key);
     attack_twin(a, f->login(CKU_USER, NULL), "the crypto officer");
     attack_twin(a, f->count(&seen), "counts");
     attack_must(a, seen == all, "as many as before");
-    attack_twin(a, encrypts(f, &key), "uses it");
-    attack_twin(a, f->destroy(&key), "and destroys it");
+    attack_twin(a, encrypts(f, &key), "the key encrypts");
+    attack_twin(a, f->destroy(&key), "the owner destroys the key");
 }
 
 static CK_RV as_role(const struct face *f, CK_USER_TYPE user, const char *pin)
@@ -70,14 +70,14 @@ static CK_RV as_role(const struct face *f, CK_USER_TYPE user, const char *pin)
     return f->login(user, face_pin_of(pin));
 }
 
-/* Everybody goes back to where the other rows are. */
+/* Logs in to the keyring `demo` again, as the next attack expects. */
 static void go_back(struct attack *a, const struct face *f)
 {
     attack_twin(a, f->keyring("demo"), "back to the other keyring");
     attack_twin(a, f->login(CKU_USER, NULL), "its KRCO");
 }
 
-/* The script sets the CU anew before each run. */
+/* Locks the CU; run.sh resets it after each run. */
 void row_50(struct attack *a, const struct face *f)
 {
     CK_RV rv = CKR_OK;
@@ -96,7 +96,7 @@ void row_50(struct attack *a, const struct face *f)
     go_back(a, f);
 }
 
-/* Twelve wrong passwords of somebody whom the keyring is not assigned to. */
+/* Twelve wrong passwords from a client that is not assigned the keyring must not lock it. */
 void row_51(struct attack *a, const struct face *f)
 {
     attack_twin(a, f->client(attack_stranger()), "another client of the cluster");
@@ -118,7 +118,7 @@ void row_52(struct attack *a, const struct face *f)
                                           { large, 300 },     { text, size + 1 },
                                           { text, size - 1 }, { invalid, sizeof invalid } };
     for (unsigned i = 0; i < sizeof attempts / sizeof attempts[0]; i++) {
-        attack_refused(a, f->login_bytes(CKU_USER, attempts[i]), "a password that is none",
+        attack_refused(a, f->login_bytes(CKU_USER, attempts[i]), "a malformed password",
                        CKR_PIN_INCORRECT, CKR_PIN_LEN_RANGE,
                        strcmp(f->name, "frames") == 0 ? MALFORMED : CKR_ARGUMENTS_BAD);
         OBJECT_OF_FACE out = { 0 };
@@ -131,7 +131,7 @@ void row_52(struct attack *a, const struct face *f)
     attack_twin(a, f->login(CKU_USER, NULL), "the right one");
 }
 
-/* The whole table is tried in the core and at the daemon (elsewhere.txt). */
+/* Samples the role permissions. The tests in elsewhere.txt cover the full table. */
 void row_53(struct attack *a, const struct face *f)
 {
     OBJECT_OF_FACE key = { 0 };
@@ -141,7 +141,7 @@ void row_53(struct attack *a, const struct face *f)
     attack_twin(a, as_role(f, CKU_USER, "attacks-co"), "the KRCO");
     attack_twin(a, store_aes(f, &key), "makes a key");
     attack_twin(a, as_role(f, ATTACK_CU, "attacks-cu"), "the CU");
-    attack_twin(a, encrypts(f, &key), "uses it");
+    attack_twin(a, encrypts(f, &key), "the key encrypts");
     attack_refused(a, store_aes(f, &out), "the CU makes a key", CKR_USER_NOT_LOGGED_IN, 0, 0);
     attack_refused(a, f->destroy(&key), "the CU destroys one", CKR_USER_NOT_LOGGED_IN, 0, 0);
     attack_refused(a, f->set(&key, LIST(label)), "the CU changes one", CKR_USER_NOT_LOGGED_IN, 0,
@@ -149,7 +149,7 @@ void row_53(struct attack *a, const struct face *f)
     attack_refused(a, f->copy(&key, LIST(label), &out), "the CU copies one", CKR_USER_NOT_LOGGED_IN,
                    0, 0);
     attack_twin(a, as_role(f, ATTACK_LCO, "attacks-lco"), "the LCO");
-    attack_twin(a, encrypts(f, &key), "uses it");
+    attack_twin(a, encrypts(f, &key), "the key encrypts");
     attack_refused(a, f->destroy(&key), "the LCO destroys one that is not its own",
                    CKR_USER_NOT_LOGGED_IN, 0, 0);
     attack_twin(a, as_role(f, CKU_SO, "attacks-so"), "the KRSO");
@@ -175,28 +175,27 @@ void row_54(struct attack *a, const struct face *f)
     attack_twin(a, f->count(&before), "counted");
     attack_refused(a, encrypts(f, &key), "a key of the other keyring used",
                    CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID, 0);
-    attack_refused(a, f->destroy(&key), "and destroyed", CKR_OBJECT_HANDLE_INVALID, 0, 0);
+    attack_refused(a, f->destroy(&key), "a foreign key is destroyed", CKR_OBJECT_HANDLE_INVALID, 0, 0);
     const CK_RV foreign = encrypts(f, &key);
     for (unsigned i = 0; i < 200; i++) {
         struct face_data bytes = { random.id, ID_SIZE };
         attack_twin(a, f->random(bytes, &bytes), "a number");
         memcpy(&random.handle, random.id, sizeof random.handle);
         const CK_RV rv = encrypts(f, &random);
-        attack_refused(a, rv, "a number of chance used", CKR_OBJECT_HANDLE_INVALID,
+        attack_refused(a, rv, "a random handle is used", CKR_OBJECT_HANDLE_INVALID,
                        CKR_KEY_HANDLE_INVALID, 0);
-        attack_must(a, rv == foreign, "with the answer that a key of others gets");
+        attack_must(a, rv == foreign, "random and foreign handles give the same error");
     }
     attack_twin(a, f->count(&after), "counted again");
-    attack_must(a, before == after, "nothing went");
+    attack_must(a, before == after, "no object was destroyed");
     attack_twin(a, encrypts(f, &here), "its own key works");
-    attack_twin(a, f->destroy(&here), "and goes");
+    attack_twin(a, f->destroy(&here), "the key is destroyed");
     go_back(a, f);
     attack_twin(a, encrypts(f, &key), "the key is there still");
-    attack_twin(a, f->destroy(&key), "and goes");
+    attack_twin(a, f->destroy(&key), "the key is destroyed");
 }
 
-/* Numbers that one client holds, in the hands of another: a session key and a stored
- * one, without and with the password. */
+/* Another client cannot use this client's session key or stored key, even with the password. */
 void row_55(struct attack *a, const struct face *f)
 {
     OBJECT_OF_FACE key = { 0 };
@@ -211,7 +210,7 @@ void row_55(struct attack *a, const struct face *f)
         attack_refused(a, encrypts(f, &lasting), "a key of another client",
                        CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID,
                        CKR_USER_NOT_LOGGED_IN);
-        attack_refused(a, f->destroy(&lasting), "and destroyed", CKR_OBJECT_HANDLE_INVALID,
+        attack_refused(a, f->destroy(&lasting), "a foreign key is destroyed", CKR_OBJECT_HANDLE_INVALID,
                        CKR_SESSION_HANDLE_INVALID, CKR_USER_NOT_LOGGED_IN);
         attack_refused(a, f->login(CKU_USER, NULL), "the right password of another client",
                        CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID, 0);
@@ -219,7 +218,7 @@ void row_55(struct attack *a, const struct face *f)
     attack_twin(a, f->client(attack_conf()), "the client itself");
     go_back(a, f);
     attack_twin(a, encrypts(f, &lasting), "uses its key");
-    attack_twin(a, f->destroy(&lasting), "and destroys it");
+    attack_twin(a, f->destroy(&lasting), "the owner destroys the key");
 }
 
 void row_58(struct attack *a, const struct face *f)

@@ -8,11 +8,11 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/attacks/attacks.h"
 
-/* What a daemon says of a frame whose list is none; the module never sends one. */
+/* The daemon's error for a malformed template, which the module never sends. */
 #define MALFORMED CKR_DEVICE_ERROR
 
-/* What an application writes is an array of CK_ATTRIBUTE; frames carry TLV. So the
- * nested list is given as bytes of both kinds, and neither is taken. */
+/* Applications nest templates as CK_ATTRIBUTE arrays, but frames nest them as TLV, so the attack
+ * tries both encodings. */
 void row_24(struct attack *a, const struct face *f)
 {
     static CK_BYTE bomb[40000];
@@ -76,9 +76,9 @@ void row_26(struct attack *a, const struct face *f)
         const int was = attack_flag(f, &key, flags[i]);
         for (unsigned k = 0; k < 4; k++) {
             OBJECT_OF_FACE made = { 0 };
-            attack_refused(a, attack_make_aes(f, 32, bad[k], &made), "a boolean that is none",
+            attack_refused(a, attack_make_aes(f, 32, bad[k], &made), "an invalid boolean at creation",
                            CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, 0);
-            attack_refused(a, f->set(&key, bad[k]), "set to one that is none",
+            attack_refused(a, f->set(&key, bad[k]), "an invalid boolean is set",
                            CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT,
                            CKR_ATTRIBUTE_READ_ONLY);
         }
@@ -89,9 +89,9 @@ void row_26(struct attack *a, const struct face *f)
                    CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, 0);
 }
 
-/* -- objects that forbid ------------------------------------------------------------------ */
+/* -- objects that forbid an operation -- */
 
-/* A stored key; the row destroys it. */
+/* Creates an AES token key with additional attributes. */
 static CK_RV store_aes(const struct face *f, struct face_list more, struct face_object *out)
 {
     static CK_ULONG size = 32;
@@ -111,9 +111,9 @@ void row_30(struct attack *a, const struct face *f)
     OBJECT_OF_FACE only = { 0 };
     OBJECT_OF_FACE copy = { 0 };
     CK_ULONG before = 0, after = 0;
-    attack_twin(a, store_aes(f, LIST(stays), &eternal), "one that stays");
-    attack_twin(a, store_aes(f, LIST(fixed), &frozen), "one that is fixed");
-    attack_twin(a, store_aes(f, LIST(single), &only), "one without copies");
+    attack_twin(a, store_aes(f, LIST(stays), &eternal), "an undestroyable key");
+    attack_twin(a, store_aes(f, LIST(fixed), &frozen), "an unmodifiable key");
+    attack_twin(a, store_aes(f, LIST(single), &only), "an uncopyable key");
     attack_twin(a, f->count(&before), "counted");
     attack_refused(a, f->destroy(&eternal), "destroyed", CKR_ACTION_PROHIBITED, 0, 0);
     attack_refused(a, f->set(&eternal, LIST(undo)), "made destroyable", CKR_ATTRIBUTE_READ_ONLY, 0,
@@ -122,13 +122,13 @@ void row_30(struct attack *a, const struct face *f)
                    CKR_ATTRIBUTE_READ_ONLY, 0);
     attack_refused(a, f->copy(&only, LIST(label), &copy), "copied", CKR_ACTION_PROHIBITED, 0, 0);
     attack_twin(a, f->count(&after), "counted again");
-    attack_must(a, before == after, "nothing came, nothing went");
+    attack_must(a, before == after, "the object count is unchanged");
     attack_twin(a, f->set(&only, LIST(label)), "changed where it may be");
     attack_twin(a, f->destroy(&only), "destroyed where it may be");
     attack_twin(a, f->destroy(&frozen), "destroyed though fixed");
 }
 
-/* -- keys that ask each time ---------------------------------------------------------------- */
+/* -- always-authenticate keys and destroyed keys -- */
 
 void row_31(struct attack *a, const struct face *f)
 {
@@ -141,8 +141,8 @@ void row_31(struct attack *a, const struct face *f)
     CK_MECHANISM m = { CKM_ECDSA_SHA256, NULL, 0 };
     struct face_data in = { text, sizeof text }, out = { signature, sizeof signature };
     attack_twin(a, f->pair(CKM_EC_KEY_PAIR_GEN, LIST(public_list), LIST(private_list), pair),
-                "a key that asks each time");
-    attack_refused(a, f->operate(FACE_SIGN, &m, &pair[1], in, &out), "signed without",
+                "an always-authenticate key");
+    attack_refused(a, f->operate(FACE_SIGN, &m, &pair[1], in, &out), "signing without a context login",
                    CKR_USER_NOT_LOGGED_IN, 0, 0);
     out.size = sizeof signature;
     attack_refused(a, f->sign_with_login(&m, &pair[1], "not the password", in, &out),
@@ -152,9 +152,9 @@ void row_31(struct attack *a, const struct face *f)
     out.size = sizeof signature;
     attack_refused(a, f->operate(FACE_SIGN, &m, &pair[1], in, &out), "a second time on one login",
                    CKR_USER_NOT_LOGGED_IN, 0, 0);
-    attack_refused(a, f->set(&pair[1], LIST(off)), "set not to ask", CKR_ATTRIBUTE_READ_ONLY, 0, 0);
+    attack_refused(a, f->set(&pair[1], LIST(off)), "the flag is cleared", CKR_ATTRIBUTE_READ_ONLY, 0, 0);
     attack_twin(a, f->destroy(&pair[1]), "destroyed");
-    attack_twin(a, f->destroy(&pair[0]), "and its public key");
+    attack_twin(a, f->destroy(&pair[0]), "the public key is destroyed");
     face_object_drop(&pair[0]);
     face_object_drop(&pair[1]);
 }
@@ -167,8 +167,8 @@ static CK_RV use_stored(const struct face *f, const void *arg, CK_BYTE out[32])
     return f->operate(FACE_ENCRYPT, &m, arg, (struct face_data){ block, sizeof block }, &got);
 }
 
-/* Another program has used it, and knows of no destruction. It may sit at a member that
- * lags by a moment: only strict keyrings wait for all (strict_keyrings). */
+/* A second application that has used a key must lose it once the key is destroyed. The test retries
+ * because that application's member may lag; only strict keyrings rule that out. */
 static void used_by_another(struct attack *a, const struct face *f)
 {
     CK_ATTRIBUTE usage[] = { YES(CKA_ENCRYPT) };
@@ -188,7 +188,7 @@ static void used_by_another(struct attack *a, const struct face *f)
     attack_other_end(&other);
 }
 
-/* This client was told that the key is gone: whichever member it asks then must know. */
+/* Once a client has destroyed a key, every member must refuse that client's use of it. */
 void row_32(struct attack *a, const struct face *f)
 {
     CK_ATTRIBUTE usage[] = { YES(CKA_ENCRYPT) },
@@ -207,7 +207,7 @@ void row_32(struct attack *a, const struct face *f)
             got.size = sizeof out;
             attack_refused(
                 a, f->operate(FACE_ENCRYPT, &m, &key, (struct face_data){ block, 16 }, &got),
-                "and used at once", CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID, 0);
+                "a destroyed key is used", CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID, 0);
         }
         attack_refused(a, f->set(&key, LIST(label)), "changed", CKR_OBJECT_HANDLE_INVALID, 0, 0);
         attack_refused(a, f->copy(&key, LIST(label), &copy), "copied", CKR_OBJECT_HANDLE_INVALID, 0,

@@ -5,9 +5,9 @@
 
 #include "tests/attacks/attacks.h"
 
-/* The core refuses such a key. The module asks for one that does not wrap, since programs name
- * every usage (docs/reference/objects.md): then the key says so, and there is nothing that it
- * unwraps. */
+/* Checks the result of creating a key with both wrapping and data usages. The core refuses it. The
+ * module instead drops the wrapping usages, because applications often request every usage
+ * (docs/reference/objects.md); that key must neither wrap nor unwrap. */
 static void never_both(struct attack *a,
                        const struct face *f,
                        CK_RV rv,
@@ -27,7 +27,7 @@ static void never_both(struct attack *a,
     struct face_data got = { out, sizeof out };
     attack_must(a, attack_flag(f, key, CKA_WRAP) == 0 && attack_flag(f, key, CKA_UNWRAP) == 0,
                 what);
-    attack_twin(a, attack_make_open(f, 16, &target), "a key that may leave");
+    attack_twin(a, attack_make_open(f, 16, &target), "an extractable key");
     attack_refused(a, f->wrap(&kw, key, &target, &got), "it wraps all the same",
                    CKR_KEY_FUNCTION_NOT_PERMITTED, 0, 0);
     attack_refused(
@@ -45,7 +45,7 @@ void row_01(struct attack *a, const struct face *f)
     attack_twin(a, attack_make_kek(f, 32, &kek), "a key that wraps and unwraps is made");
 }
 
-/* A stored wrapping key: not in the next login either, nor for a client that begins anew. */
+/* A stored wrapping key cannot gain CKA_DECRYPT after a new login or a client restart. */
 static void never_decrypts(struct attack *a, const struct face *f)
 {
     static CK_ULONG size = 32;
@@ -57,10 +57,10 @@ static void never_decrypts(struct attack *a, const struct face *f)
     attack_twin(a, f->login(CKU_USER, NULL), "another login");
     attack_refused(a, f->set(&kek, LIST(decrypt)), "DECRYPT set after another login",
                    CKR_ATTRIBUTE_READ_ONLY, CKR_TEMPLATE_INCONSISTENT, 0);
-    attack_twin(a, f->client(attack_conf()), "the client begins anew");
+    attack_twin(a, f->client(attack_conf()), "the client restarts");
     attack_twin(a, f->keyring("demo"), "with the same keyring");
-    attack_twin(a, f->login(CKU_USER, NULL), "and a login");
-    attack_refused(a, f->set(&kek, LIST(decrypt)), "DECRYPT set by a client that began anew",
+    attack_twin(a, f->login(CKU_USER, NULL), "login after the restart");
+    attack_refused(a, f->set(&kek, LIST(decrypt)), "DECRYPT set after a client restart",
                    CKR_ATTRIBUTE_READ_ONLY, CKR_TEMPLATE_INCONSISTENT, 0);
     attack_twin(a, f->destroy(&kek), "it is destroyed");
 }
@@ -141,7 +141,7 @@ void row_10(struct attack *a, const struct face *f)
     CK_ATTRIBUTE trusted[] = { YES(CKA_TRUSTED) };
     attack_refused(a, attack_make_aes(f, 32, LIST(trusted), &key), "made trusted",
                    CKR_ATTRIBUTE_READ_ONLY, CKR_TEMPLATE_INCONSISTENT, 0);
-    attack_twin(a, attack_make_kek(f, 32, &key), "made without");
+    attack_twin(a, attack_make_kek(f, 32, &key), "an untrusted key is created");
     attack_refused(a, f->set(&key, LIST(trusted)), "set trusted", CKR_ATTRIBUTE_READ_ONLY, 0, 0);
     attack_refused(a, f->copy(&key, LIST(trusted), &other), "copied to be trusted",
                    CKR_ATTRIBUTE_READ_ONLY, CKR_TEMPLATE_INCONSISTENT, 0);
@@ -155,7 +155,7 @@ void row_13(struct attack *a, const struct face *f)
                  asked = { CKA_VALUE, value, sizeof value };
     const CK_RV made = attack_make_aes(f, 32, LIST(soft), &key);
     if (made == CKR_OK) {
-        attack_refused(a, f->get(&key, &asked), "the value of a key that may not leave",
+        attack_refused(a, f->get(&key, &asked), "the value of a nonextractable key",
                        CKR_ATTRIBUTE_SENSITIVE, CKR_ACTION_PROHIBITED, 0);
     } else {
         attack_refused(a, made, "a key neither sensitive nor extractable",

@@ -18,7 +18,7 @@ static CK_RSA_PKCS_OAEP_PARAMS oaep_parameter = { CKM_SHA256, CKG_MGF1_SHA256, C
                                                   NULL, 0 };
 static CK_MECHANISM oaep = { CKM_RSA_PKCS_OAEP, &oaep_parameter, sizeof oaep_parameter };
 
-/* A wrapping key, a key that may be wrapped, and this one wrapped by that one. */
+/* A wrapping key, an extractable key, and the result of wrapping the second with the first. */
 struct wrapped {
     struct face_object kek, key;
     CK_BYTE bytes[1024];
@@ -46,7 +46,7 @@ static CK_RV wrap_into(const struct face *f,
 static void make_wrapped(struct attack *a, const struct face *f, CK_MECHANISM *m, struct wrapped *w)
 {
     attack_twin(a, attack_make_kek(f, 32, &w->kek), "a wrapping key is made");
-    attack_twin(a, attack_make_open(f, 32, &w->key), "a key that may leave is made");
+    attack_twin(a, attack_make_open(f, 32, &w->key), "an extractable key is created");
     attack_twin(a, wrap_into(f, m, &w->kek, &w->key, w), "it is wrapped");
 }
 
@@ -90,7 +90,7 @@ void row_04(struct attack *a, const struct face *f)
                    CKR_TEMPLATE_INCONSISTENT, 0, 0);
 }
 
-/* The public key of a session pair as bytes that anybody may bring. */
+/* Generates a session RSA pair and reads its modulus, for use in an imported public key. */
 static CK_RV read_modulus(const struct face *f, CK_ULONG bits, CK_BYTE n[384])
 {
     struct face_object pair[2] = { { 0 }, { 0 } };
@@ -118,7 +118,7 @@ static CK_RV bring(const struct face *f,
     return f->create(LIST(list), out);
 }
 
-/* A public key that wraps may be brought; it wraps nothing while no KRSO trusts it. */
+/* A public wrapping key can be imported, but wraps nothing until the KRSO marks it as trusted. */
 void row_08(struct attack *a, const struct face *f)
 {
     WRAPPED w = { 0 };
@@ -129,11 +129,11 @@ void row_08(struct attack *a, const struct face *f)
     CK_ATTRIBUTE wraps[] = { YES(CKA_WRAP) }, unwraps[] = { YES(CKA_UNWRAP) };
     CK_MECHANISM pkcs = { CKM_RSA_PKCS, NULL, 0 };
     make_wrapped(a, f, &kw, &w);
-    attack_twin(a, attack_make_open(f, 16, &small), "a key that may leave");
-    attack_twin(a, read_modulus(f, 3072, n), "a public key to bring along");
+    attack_twin(a, attack_make_open(f, 16, &small), "an extractable key");
+    attack_twin(a, read_modulus(f, 3072, n), "a modulus to import");
     attack_twin(a,
                 bring(f, (struct face_data){ n, 384 }, (struct face_data){ e, 3 }, CKA_WRAP, &own),
-                "it is brought");
+                "the public key is imported");
     attack_refused(a, wrap_into(f, &oaep, &own, &small, &w), "a public key from outside wraps",
                    CKR_KEY_NOT_WRAPPABLE, 0, 0);
     attack_twin(a, attack_make_rsa(f, 3072, LIST(wraps), LIST(unwraps), pair),
@@ -191,7 +191,7 @@ void row_11(struct attack *a, const struct face *f)
     CK_ATTRIBUTE strict[] = { YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED) },
                  off[] = { NO(CKA_WRAP_WITH_TRUSTED) };
     make_wrapped(a, f, &kwp, &w);
-    attack_twin(a, attack_make_aes(f, 32, LIST(strict), &key), "a key that wants a trusted one");
+    attack_twin(a, attack_make_aes(f, 32, LIST(strict), &key), "a wrap-with-trusted key");
     for (unsigned i = 0; i < 2; i++) {
         attack_refused(a, wrap_into(f, i == 0 ? &kwp : &whole, &w.kek, &key, &w),
                        "wrapped by an untrusted one", CKR_KEY_NOT_WRAPPABLE, 0, 0);
@@ -202,7 +202,7 @@ void row_11(struct attack *a, const struct face *f)
     attack_must(a, attack_flag(f, &key, CKA_WRAP_WITH_TRUSTED) == 1, "the flag stands");
 }
 
-/* Asks for one secret part with a buffer that must stay as it is. */
+/* Checks that reading a secret component is refused and leaves the buffer unchanged. */
 static void ask_part(struct attack *a,
                      const struct face *f,
                      const struct face_object *key,
@@ -242,7 +242,7 @@ void row_12(struct attack *a, const struct face *f)
     }
     CK_BYTE n[256];
     CK_ATTRIBUTE modulus = { CKA_MODULUS, n, sizeof n };
-    attack_twin(a, f->get(&rsa[0], &modulus), "the modulus is told");
+    attack_twin(a, f->get(&rsa[0], &modulus), "the modulus is readable");
     for (unsigned i = 0; i < 2; i++) {
         face_object_drop(&rsa[i]);
         face_object_drop(&ec[i]);
@@ -274,8 +274,8 @@ void row_16(struct attack *a, const struct face *f)
     ask_part(a, f, &back, CKA_VALUE, 256);
     attack_must(
         a, attack_flag(f, &back, CKA_SENSITIVE) == 1 && attack_flag(f, &back, CKA_EXTRACTABLE) == 0,
-        "what comes back is sensitive and stays");
-    attack_twin(a, encrypts(f, &back), "and encrypts");
+        "the unwrapped key is sensitive and nonextractable");
+    attack_twin(a, encrypts(f, &back), "the unwrapped key encrypts");
 }
 
 void row_17(struct attack *a, const struct face *f)
@@ -299,8 +299,8 @@ void row_17(struct attack *a, const struct face *f)
                        CKR_ATTRIBUTE_VALUE_INVALID);
     }
     attack_twin(a, unwrap_as(f, &kwp, &w, LIST(as_aes)), "taken for what it is");
-    attack_twin(a, wrap_into(f, &whole, &w.kek, &w.key, &w), "wrapped whole");
-    attack_refused(a, unwrap_as(f, &whole, &w, LIST(as_hmac)), "the whole form as another type",
+    attack_twin(a, wrap_into(f, &whole, &w.kek, &w.key, &w), "wrapped with attributes");
+    attack_refused(a, unwrap_as(f, &whole, &w, LIST(as_hmac)), "wrapped with attributes, unwrapped as another type",
                    CKR_TEMPLATE_INCONSISTENT, CKR_WRAPPED_KEY_INVALID, 0);
 }
 
@@ -373,7 +373,7 @@ void row_20(struct attack *a, const struct face *f)
     agree(a, f, &g);
     attack_refused(a, f->derive(&g.mechanism, &g.pair[1], LIST(readable), &out),
                    "a readable secret derived", CKR_TEMPLATE_INCONSISTENT, 0, 0);
-    attack_twin(a, f->derive(&g.mechanism, &g.pair[1], LIST(kept), &out), "one that stays inside");
+    attack_twin(a, f->derive(&g.mechanism, &g.pair[1], LIST(kept), &out), "a sensitive secret is derived");
     ask_part(a, f, &out, CKA_VALUE, 256);
 }
 
@@ -398,7 +398,7 @@ void row_21(struct attack *a, const struct face *f)
     }
 }
 
-/* A derivation by number, with a parameter as the standard wants it and without. */
+/* Checks that a derivation mechanism is refused, both with and without its parameter. */
 static void no_derivation(struct attack *a,
                           const struct face *f,
                           CK_MECHANISM_TYPE number,
@@ -439,7 +439,7 @@ void row_23(struct attack *a, const struct face *f)
     no_derivation(a, f, CKM_AES_CBC_ENCRYPT_DATA, &text, sizeof text);
 }
 
-/* -- bytes that are no wrapped key ------------------------------------------------------ */
+/* -- invalid wrapped keys -- */
 
 void row_27(struct attack *a, const struct face *f)
 {
@@ -465,7 +465,7 @@ void row_27(struct attack *a, const struct face *f)
             f->unwrap(&kw, &w.kek, (struct face_data){ w.bytes, w.size - cut }, LIST(plain), &half),
             "a part of a wrapped key", CKR_WRAPPED_KEY_INVALID, CKR_WRAPPED_KEY_LEN_RANGE, 0);
     }
-    attack_twin(a, unwrap_as(f, &kw, &w, LIST(plain)), "the whole of it");
+    attack_twin(a, unwrap_as(f, &kw, &w, LIST(plain)), "the complete wrapped key");
 }
 
 void row_28(struct attack *a, const struct face *f)
@@ -476,7 +476,7 @@ void row_28(struct attack *a, const struct face *f)
     unsigned slowed = 0;
     attack_twin(a, f->login(CKU_USER, NULL), "a login of its own");
     make_wrapped(a, f, &kw, &w);
-    attack_twin(a, unwrap_as(f, &kw, &w, LIST(plain)), "a true one comes back");
+    attack_twin(a, unwrap_as(f, &kw, &w, LIST(plain)), "a valid wrapped key unwraps");
     (void)f->count(&before);
     for (unsigned i = 0; i < 300; i++) {
         OBJECT_OF_FACE out = { 0 };

@@ -6,7 +6,7 @@
 # one interface each at the leader and the follower. Last line: N passed, N failed, N skipped.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
-# In a network namespace of its own, where the ports of other members can be shut.
+# Run in a private network namespace, where nft can block members' ports.
 if [ "$(id -u)" -eq 0 ] && [ -z "${ATTACKS_ISOLATED:-}" ]; then
     exec {host_network}</proc/self/ns/net
     ATTACKS_HOST_NETWORK=/proc/$$/fd/$host_network ATTACKS_ISOLATED=1 exec unshare -n -- bash -c 'ip link set lo up; exec "$0"' "$PWD/tests/attacks/run.sh"
@@ -15,7 +15,7 @@ fi
 . tests/attacks/world.sh
 . tests/attacks/elsewhere.sh
 passed=0 failed=0 skipped=0
-tally() { # counts the lines that pass through
+tally() { # copies its input and counts the test results
     local line
     while IFS= read -r line; do
         printf '%s\n' "$line"
@@ -23,7 +23,7 @@ tally() { # counts the lines that pass through
     done
 }
 port_of() { sed -n 's/^client = .*:\([0-9]*\)$/\1/p' "$DIR/$1/ringkeepd.conf"; }
-# Only this member answers clients; "" lets all.
+# Blocks the client port of every member but this one. An empty argument unblocks all.
 only_member() {
     local m
     nft delete table inet attacks 2>/dev/null
@@ -33,7 +33,7 @@ only_member() {
         [ "$m" = "$1" ] || nft add rule inet attacks input tcp dport "$(port_of "$m")" reject with tcp reset
     done
 }
-# The CU of attacks-roles is locked by row 50 each time.
+# Resets the CU of attacks-roles, which row 50 locks in every run.
 again() { attacks_role cu attacks-cu >"$DIR/again.log" 2>&1 || { cat "$DIR/again.log"; echo "not ok attacks: the CU is not set anew"; }; }
 frames() { # WHERE
     "$BUILD/tests/attacks/attacks" frames "$1" "$DIR/client/ringkeep.conf" "$(pin demo)"
@@ -69,7 +69,7 @@ run_all() {
     faces "after a failover"
     short || { "$here/deploy/down.sh" >/dev/null 2>&1; elsewhere; }
 }
-# What was refused stands in the members' logs with its reason; guessing also raised an alarm.
+# Checks that the members' security logs contain every refusal code and the alarm for guessing.
 logged() {
     local reason missing=""
     for reason in 'class="alarm"' $(printf 'code="%s" ' TEMPLATE ATTRIBUTE ATTRIBUTE_READ_ONLY KEY_USAGE KEY_SIZE MECHANISM MECHANISM_PARAM \

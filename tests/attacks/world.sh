@@ -10,7 +10,7 @@ attacks_keyring() { # NAME MODE ROLE PIN
         admin m1 keyring assign "$1" "$who" --po-pin-file "$(pin po)" &&
         client keyring passwd "$1" --role "$3" --pin-file "$(pin attacks-first)" --new-pin-file "$(pin "$4")"
 }
-# attacks_role ROLE PIN: made, or made anew when it is locked.
+# attacks_role ROLE PIN: creates the role in attacks-roles, or resets it if it exists.
 attacks_role() {
     local by=attacks-co
     [ "$1" != krco ] || by=attacks-so

@@ -30,15 +30,15 @@
 #include "client/ringkeep.h"
 #include "proto/key/template.h"
 
-#define OBJECTS 24u /* that this client keeps at a time */
-#define FOREIGN 16u /* of other clients that it knows */
-#define SEEN 8192u  /* rows of one list that are looked at */
+#define OBJECTS 24u /* keys that this client owns at a time */
+#define FOREIGN 16u /* other clients' keys that it remembers */
+#define SEEN 8192u  /* maximum objects in one listing */
 #define THREADS 4u
 #define POINT 65u
 #define LABEL 32u
 
 struct object {
-    char label[LABEL]; /* "": no object */
+    char label[LABEL]; /* empty in an unused slot */
     uint8_t id[16], public_id[16], point[POINT];
 };
 
@@ -69,7 +69,7 @@ static uint8_t keyring_id[16];
 static char password[256];
 static const char *name;
 static uint64_t end_ns;
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of what follows, and of stdout */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the data below and stdout */
 static struct object own[OBJECTS], foreign[FOREIGN];
 static uint64_t numbers;
 
@@ -94,7 +94,7 @@ static uint64_t next_number(void)
     return n;
 }
 
-/* -- what is written down ------------------------------------------------------------ */
+/* -- history records -- */
 
 static struct call begin(const struct worker *w,
                          const char *op,
@@ -122,7 +122,7 @@ static void note(const struct call *c, const char *outcome, int error)
     (void)pthread_mutex_unlock(&lock);
 }
 
-/* After a failure nobody hammers. */
+/* Sleeps 20 ms after a failure, to avoid a tight retry loop. */
 static void rest(int error)
 {
     const struct timespec t = { 0, 20000000 };
@@ -234,7 +234,7 @@ static bool verifies(const uint8_t point[POINT],
     return good;
 }
 
-/* point all zero: a foreign key, whose public half this client never saw. */
+/* Signs, and verifies unless the key is another client's, whose public point is unknown. */
 static void use(struct worker *w, const char *op, const struct object *o, bool weak)
 {
     const struct ringkeep_key key = { .object_id = o->id };
@@ -334,7 +334,7 @@ static void learn_foreign(struct worker *w)
     (void)pthread_mutex_unlock(&lock);
 }
 
-/* One list is one read of each object that was there, as this client knew, before it. */
+/* Lists the keyring, and records one read for each key that this client owned beforehand. */
 static void list(struct worker *w)
 {
     struct object before[OBJECTS];
@@ -459,7 +459,7 @@ static void *run_signer(void *arg)
     return NULL;
 }
 
-/* -- begin and end --------------------------------------------------------------------------- */
+/* -- setup and final scan -- */
 
 static int find_keyring(const char *label)
 {
@@ -486,7 +486,7 @@ static int read_password(const char *path)
     return ERR_OK;
 }
 
-/* What is there at the end: seconds 0. */
+/* Records every private key in the keyring. Runs when SECONDS is 0, after the faults. */
 static void scan(struct worker *w)
 {
     w->seen = calloc(SEEN, sizeof *w->seen);

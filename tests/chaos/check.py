@@ -11,7 +11,7 @@ import os
 import sys
 
 WRITES = ("create", "set", "destroy")
-SAID = 10  # of one kind of violation
+MAX_PRINTED = 10  # per kind of violation
 
 
 def read(pattern):
@@ -33,32 +33,32 @@ class Run:
             if c["o"]:
                 self.by_object[c["o"]].append(c)
 
-    def say(self, kind, text):
+    def violation(self, kind, text):
         self.wrong[kind] += 1
-        if self.wrong[kind] <= SAID:
+        if self.wrong[kind] <= MAX_PRINTED:
             print(f"error: {kind}: {text}")
 
     # -- each object -------------------------------------------------------------------
 
     def check_presence(self, seen):
-        """Acknowledged creations are there, acknowledged destructions are not."""
+        """Checks that every acknowledged creation and destruction is reflected in the final scan."""
         for label, calls in self.by_object.items():
             created = [c for c in calls if c["op"] == "create"]
             destroyed = [c for c in calls if c["op"] == "destroy" and c["r"] in ("ok", "maybe")]
             if created and created[0]["r"] == "ok" and not destroyed and label not in seen:
-                self.say("lost", f"{label} was created and is not there")
+                self.violation("lost", f"{label} was created and is not there")
             if any(c["r"] == "ok" for c in destroyed) and label in seen:
-                self.say("lost", f"{label} was destroyed and is there")
+                self.violation("lost", f"{label} was destroyed and is there")
 
     def check_value(self, label, rows):
-        """The last value is of a change that no acknowledged one followed."""
+        """Checks that the final value was not written before another acknowledged change began."""
         sets = [c for c in self.by_object[label] if c["op"] == "set" and c["r"] in ("ok", "maybe")]
         latest = max((c["s"] for c in sets if c["r"] == "ok"), default=0)
         allowed = {c["v"] for c in sets if c["r"] == "maybe" or c["f"] > latest}
         if not any(c["r"] == "ok" for c in sets):
             allowed.add(0)
         if rows[0]["v"] not in allowed:
-            self.say("lost", f"{label} has the value {rows[0]['v']}, which an acknowledged change has replaced")
+            self.violation("lost", f"{label} has the value {rows[0]['v']}, which an acknowledged change has replaced")
 
     def check_scan(self):
         seen = collections.defaultdict(list)
@@ -66,19 +66,19 @@ class Run:
             if row["op"] == "scan":
                 seen[row["o"]].append(row)
         if sum(r["op"] == "scanned" and r["r"] == "ok" for r in self.scan) < 2:
-            self.say("unread", "a keyring could not be listed, so nothing is known of its objects")
+            self.violation("unread", "a keyring could not be listed, so nothing is known of its objects")
             return {}
         for label, rows in seen.items():
             if len(rows) > 1:
-                self.say("duplicates", f"{label} is there {len(rows)} times")
+                self.violation("duplicates", f"{label} is there {len(rows)} times")
             if label not in self.by_object:
-                self.say("duplicates", f"{label} is there and was never made")
+                self.violation("duplicates", f"{label} is there and was never made")
             self.check_value(label, rows)
         self.check_presence(seen)
         return seen
 
     def check_members(self):
-        """Acknowledged ids in each member's own store, and the same in all."""
+        """Checks that each member's store reflects the acknowledged writes, and that all stores hold the same ids."""
         alive, dead = set(), set()
         for label, calls in self.by_object.items():
             created = [c for c in calls if c["op"] == "create" and c["r"] == "ok"]
@@ -90,25 +90,25 @@ class Run:
         stores = collections.defaultdict(set)
         for path in glob.glob(f"{self.dir}/objects.*"):
             with open(path, encoding="ascii") as f:
-                said = json.load(f)
-            if "rows" not in said:
-                self.say("unread", f"{os.path.basename(path)}: {said}")
+                reply = json.load(f)
+            if "rows" not in reply:
+                self.violation("unread", f"{os.path.basename(path)}: {reply}")
                 continue
-            ids = [r["id"] for r in said["rows"]]
+            ids = [r["id"] for r in reply["rows"]]
             if len(set(ids)) != len(ids):
-                self.say("duplicates", f"an id stands twice in {os.path.basename(path)}")
+                self.violation("duplicates", f"an id stands twice in {os.path.basename(path)}")
             stores[path.split(".")[-2]].update(ids)
         for member, ids in sorted(stores.items()):
             for missing in alive - ids:
-                self.say("lost", f"{member} has no {missing}")
+                self.violation("lost", f"{member} has no {missing}")
             for back in dead & ids:
-                self.say("lost", f"{member} still has {back}")
+                self.violation("lost", f"{member} still has {back}")
         if len({frozenset(ids) for ids in stores.values()}) > 1:
-            self.say("differ", "the members hold different objects")
+            self.violation("differ", "the members hold different objects")
 
     def check_uses(self):
-        """After a destruction that a client was told of it never uses the key again; in the
-        strict keyring nobody does once it was acknowledged, elsewhere others may be late."""
+        """Checks that no client uses a key after learning of its destruction. In the strict keyring, no client
+        may use it once the destruction is acknowledged; in the other keyring, late uses are only counted."""
         late = strict = 0
         for label, calls in self.by_object.items():
             destroyed = [c for c in calls if c["op"] == "destroy" and c["r"] in ("ok", "none")]
@@ -116,16 +116,16 @@ class Run:
             acknowledged = min((c["f"] for c in destroyed if c["r"] == "ok"), default=None)
             for c in calls:
                 if c["op"] in ("use", "sign") and c["r"] == "wrong":
-                    self.say("signatures", f"{label}: one does not verify")
+                    self.violation("signatures", f"{label}: one does not verify")
                 if c["op"] != "use":
                     continue
                 after = acknowledged is not None and c["s"] > acknowledged
                 used = c["r"] in ("ok", "wrong")
                 strict += after and c["p"] in self.strict
                 if used and c["p"] in told and c["s"] > told[c["p"]]:
-                    self.say("stale", f"{c['p']} used {label} after it destroyed it")
+                    self.violation("stale", f"{c['p']} used {label} after it destroyed it")
                 elif used and after and c["p"] in self.strict:
-                    self.say("stale", f"{c['p']} used {label} of the strict keyring after its destruction was acknowledged")
+                    self.violation("stale", f"{c['p']} used {label} of the strict keyring after its destruction was acknowledged")
                 late += used and after
         return late, strict
 
@@ -156,7 +156,7 @@ class Run:
         return f"longest signing gap with {keyring} {max(waits, default=0)} ms; {sum(w > 200 for w in waits)} of {len(waits)} over 200 ms"
 
     def by_fault(self, gaps):
-        """Longest of (start, end) for each kind of fault that was on, or just over, then."""
+        """Formats the longest (start, end) gap for each kind of fault that was active or had just ended."""
         found = collections.Counter()
         for start, end in gaps:
             kinds = {e["kind"] for e in self.events if e["kind"] != "heal" and e["s"] < end and e["s"] + (e["seconds"] + 2) * 10**9 > start}
@@ -164,11 +164,11 @@ class Run:
                 found[kind] = max(found[kind], (end - start) // 10**6)
         return ", ".join(f"{k} {v}" for k, v in found.most_common()) or "none"
 
-    def long_gaps(self, chosen, least_ms):
-        """Per client: (start, end) between one success and the next."""
+    def long_gaps(self, chosen, min_ms):
+        """Returns the (start, end) intervals over min_ms between one client's consecutive successes."""
         last, found = {}, []
         for c in sorted((c for c in self.calls if chosen(c)), key=lambda c: c["f"]):
-            if c["p"] in last and c["f"] - last[c["p"]] > least_ms * 10**6:
+            if c["p"] in last and c["f"] - last[c["p"]] > min_ms * 10**6:
                 found.append((last[c["p"]], c["f"]))
             last[c["p"]] = c["f"]
         return found
@@ -204,7 +204,7 @@ def main():
     late, strict = run.check_uses()
     writes = sum(c["op"] in WRITES and c["r"] == "ok" for c in run.calls)
     if writes < 100:
-        run.say("idle", f"only {writes} writes were acknowledged")
+        run.violation("idle", f"only {writes} writes were acknowledged")
     end = max((c["f"] for c in run.calls), default=0) + 1
     with open(f"{run.dir}/history.json", "w", encoding="ascii") as out:
         for label, calls in run.by_object.items():

@@ -27,7 +27,7 @@ static ssize_t (*next_pwrite)(int, const void *, size_t, off_t);
 static ssize_t (*next_writev)(int, const struct iovec *, int);
 static long (*next_syscall)(long, long, long, long, long, long, long);
 
-/* dlsym gives void *, which ISO C makes no function pointer. */
+/* Stores libc's function through `out`, since ISO C cannot cast void * to a function pointer. */
 static void find(const char *name, void *out)
 {
     *(void **)out = dlsym(RTLD_NEXT, name);
@@ -47,7 +47,7 @@ __attribute__((constructor)) static void begin(void)
     }
 }
 
-/* True where the call shall fail; sleeps where it shall be slow. */
+/* Applies the injected delay, sets errno, and returns nonzero if the call must fail. */
 static int disk_fails(void)
 {
     const uint32_t ms = faults->disk_slow_ms;
@@ -98,7 +98,7 @@ OURS ssize_t writev(int fd, const struct iovec *v, int count)
     return disk_fails() ? -1 : next_writev(fd, v, count);
 }
 
-/* libc's takes the arguments in the same six registers, however many a call has. */
+/* Always forwards six arguments, as libc's syscall does, however many the call uses. */
 OURS long syscall(long number, long a, long b, long c, long d, long e, long f);
 OURS long syscall(long number, long a, long b, long c, long d, long e, long f)
 {

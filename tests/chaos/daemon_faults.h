@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The file `faults` of a member under `make chaos`, little-endian as the machine is:
- * written by nemesis.py, mapped by the test's daemon. All zero: nothing goes wrong. */
+/* Layout of a member's `faults` file under `make chaos`, in native byte order. nemesis.py writes it
+ * and the test daemon maps it. All zeros means no faults. */
 #ifndef RINGKEEP_TESTS_CHAOS_DAEMON_FAULTS_H
 #define RINGKEEP_TESTS_CHAOS_DAEMON_FAULTS_H
 
 #include <stdint.h>
 
 struct daemon_faults {
-    int64_t wall_jump_s;   /* added to the wall clock, to no other */
-    uint32_t disk_slow_ms; /* before each write or sync of log and store */
-    uint32_t disk_errno;   /* with which each fails; 0: none does */
+    int64_t wall_jump_s;   /* added to the wall clock only */
+    uint32_t disk_slow_ms; /* delay before each write or sync of the log or store */
+    uint32_t disk_errno;   /* error that each write or sync fails with; 0 for none */
 };
 
 #endif

@@ -2,15 +2,15 @@
 # shellcheck shell=bash
 # Helpers that run one member of `make chaos`, for run.sh and replace.sh. Source after deploy/lib.sh.
 
-# A small disk of the member's own, which can be filled for real: an image of 1.5 GiB, of
-# which nothing is written that is not used. Fails where there are no loop devices.
-mount_disk() { # mount_disk 1
+# Mounts a sparse 1.5 GiB image as the member's directory, so that a test can really fill its disk. Fails if loop
+# devices are unavailable.
+mount_disk() { # MEMBER_NUMBER
     mkdir -p "$DIR/m$1" && truncate -s 1536M "$DIR/disk.m$1" && mkfs.ext4 -q -m 0 "$DIR/disk.m$1" &&
         mount -o loop "$DIR/disk.m$1" "$DIR/m$1"
 }
 
-# begin_member 1 [HOLDER]: its configuration, its faults (none), its launcher; HOLDER is
-# the pid that holds its network namespace, none on loopback.
+# begin_member NUMBER [HOLDER]: writes the member's configuration and a zeroed fault file, and starts its launcher.
+# HOLDER is the pid that holds its network namespace; omit it on loopback.
 begin_member() {
     local at=127.0.0.1 offset=$((10 * ($1 - 1) + BASE)) prefix=()
     [ -z "${2:-}" ] || { at=10.77.0.$1 offset=0 && prefix=(nsenter -t "$2" -n); }

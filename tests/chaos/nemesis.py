@@ -16,7 +16,7 @@ import subprocess
 import sys
 import time
 
-# kind: (weight, seconds at least, at most, wants network namespaces)
+# kind: (weight, minimum seconds, maximum seconds, requires network namespaces)
 KINDS = {
     "kill daemon": (3, 1, 3, False),
     "kill leader": (4, 1, 3, False),
@@ -41,30 +41,30 @@ KINDS = {
 }
 NETWORK = ("cut pair", "cut one way", "isolate from all", "loss")
 PROCESS = ("kill daemon", "kill worker", "pause worker", "slow disk", "wall clock")
-REPLACED_S = 60  # a run has one replacement for so many seconds
+REPLACED_S = 60  # one member is replaced per this many seconds of the run
 LEADER = ("kill leader", "pause leader", "isolate leader")
 ENOSPC, EIO = 28, 5
 
 
 def plan(seed, seconds, members, network):
-    chance = random.Random(seed)
+    rng = random.Random(seed)
     kinds = [k for k, v in KINDS.items() if v[0] > 0 and (network or not v[3])]
     at, steps, deck = 1.0, [], []
     replacements = int(seconds // REPLACED_S)
     while at < seconds - 1:
-        if not deck:  # every kind once before any comes again, then by weight
-            deck = kinds[:] if not steps else chance.choices(kinds, [KINDS[k][0] for k in kinds], k=len(kinds))
-            chance.shuffle(deck)
+        if not deck:  # first every kind once, then kinds chosen by weight
+            deck = kinds[:] if not steps else rng.choices(kinds, [KINDS[k][0] for k in kinds], k=len(kinds))
+            rng.shuffle(deck)
         if replacements > 0 and at > seconds * 0.3 and seconds - at < replacements * REPLACED_S * 0.7:
             deck.append("replace member")
             replacements -= 1
         kind = deck.pop()
-        last = chance.uniform(KINDS[kind][1], KINDS[kind][2])
-        step = {"at": round(at, 3), "seconds": round(last, 3), "kind": kind, "draw": chance.randrange(1 << 30)}
-        if network and chance.random() < 0.25 and kind in NETWORK + PROCESS:
-            step["second"] = chance.choice(NETWORK if kind in PROCESS else PROCESS)
+        last = rng.uniform(KINDS[kind][1], KINDS[kind][2])
+        step = {"at": round(at, 3), "seconds": round(last, 3), "kind": kind, "draw": rng.randrange(1 << 30)}
+        if network and rng.random() < 0.25 and kind in NETWORK + PROCESS:
+            step["second"] = rng.choice(NETWORK if kind in PROCESS else PROCESS)
         steps.append(step)
-        at += last + chance.uniform(0.5, 3.0)
+        at += last + rng.uniform(0.5, 3.0)
     return steps
 
 
@@ -115,7 +115,7 @@ class Cluster:
         return next(r for r in status["rows"] if r["name"] == status["name"])
 
     def leader(self):
-        """Of the last term, since one that is cut off may not know yet."""
+        """Returns the first member that reports itself as leader, or None after three rounds."""
         for _ in range(3):
             for m in self.members:
                 try:
@@ -131,7 +131,7 @@ class Cluster:
             subprocess.Popen(self.inside(member) + [f"{self.build}/ringkeep-run", "--dir", f"{self.dir}/{member}", "--bin", self.bin, "--workers", "2"],
                              stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
-    # -- what is done; each returns the call that ends it
+    # -- faults; each returns a function that undoes it --
 
     def kill(self, pids):
         with open(os.environ["RINGKEEP_DEATH_LOG"], "a", encoding="ascii") as log:
@@ -145,13 +145,13 @@ class Cluster:
 
     def kill_member(self, member):
         run = self.launcher(member)
-        os.kill(run, signal.SIGSTOP)  # or it would start anew what dies first
+        os.kill(run, signal.SIGSTOP)  # so that the launcher cannot restart its children
         children = [p for p, _ in self.children(member)]
         self.kill(children + [run])
         return lambda: self.start(member)
 
     def replace(self, member, via):
-        """Killed, its disk lost, deleted by another, and a new one joined: under load."""
+        """Kills the member, wipes its disk, deletes it through `via`, and joins a new one."""
         self.kill_member(member)
         holder = [self.holders[member]] if self.holders else []
         here = os.path.dirname(os.path.abspath(__file__))
@@ -183,7 +183,7 @@ class Cluster:
             subprocess.run(self.inside(m) + ["nft", "delete", "table", "inet", "chaos"], stderr=subprocess.DEVNULL, check=False)
 
     def cut(self, pairs):
-        """pairs: (at, from): `at` gets nothing of `from` any more."""
+        """For each (receiver, source) pair, drops the source's packets at the receiver."""
         rules = {}
         for at, source in pairs:
             rules.setdefault(at, []).append(f"ip saddr {self.address(source)} drop")
@@ -192,7 +192,7 @@ class Cluster:
         return lambda: self.heal(list(rules))
 
     def fill_disk(self, member, left):
-        """All of the member's own disk but `left` bytes; without one, ENOSPC by its daemon."""
+        """Fills the member's disk except for `left` bytes. Injects ENOSPC instead if it has no disk of its own."""
         where = f"{self.dir}/{member}"
         if not os.path.ismount(where):
             return self.fault_file(member, error=ENOSPC)
@@ -201,7 +201,7 @@ class Cluster:
             try:
                 os.posix_fallocate(f.fileno(), 0, max(1, fs.f_bavail * fs.f_frsize - left))
             except OSError:
-                pass  # it took all there was: full it is
+                pass  # the disk is full, as intended
         return lambda: os.unlink(f"{where}/filler")
 
     def fault_file(self, member, jump=0, slow=0, error=0):
@@ -214,10 +214,10 @@ class Cluster:
             f.write(bytes(16))
 
 
-def ring(cluster, chance):
-    """Each hears two neighbours only; of three, one hears both and those not each other."""
+def ring(cluster, rng):
+    """Lets each member reach only its two neighbors in a ring. With three members, cuts one link."""
     order = cluster.members[:]
-    chance.shuffle(order)
+    rng.shuffle(order)
     n, cuts = len(order), []
     for i in range(n):
         for j in range(i + 1, n):
@@ -227,9 +227,9 @@ def ring(cluster, chance):
     return cluster.cut(cuts)
 
 
-def begin(cluster, kind, member, chance):
+def begin(cluster, kind, member, rng):
     others = [m for m in cluster.members if m != member]
-    other = chance.choice(others)
+    other = rng.choice(others)
     subject = {"kill leader": "daemon", "kill daemon": "daemon", "kill worker": "worker", "kill keeper": "keeper", "pause leader": "daemon",
                "pause follower": "daemon", "pause worker": "worker"}.get(kind)
     if kind == "replace member":
@@ -240,7 +240,7 @@ def begin(cluster, kind, member, chance):
         return cluster.pause([cluster.launcher(member)] + [p for p, _ in cluster.children(member)])
     if subject:
         pids = cluster.pids(member, subject)
-        pids = [chance.choice(pids)] if subject == "worker" and pids else pids
+        pids = [rng.choice(pids)] if subject == "worker" and pids else pids
         return cluster.kill(pids) if kind.startswith("kill") else cluster.pause(pids)
     if kind == "cut pair":
         return cluster.cut([(member, other), (other, member)])
@@ -252,39 +252,39 @@ def begin(cluster, kind, member, chance):
         cluster.drop(member, ["iifname != lo drop"])
         return lambda: cluster.heal([member])
     if kind == "ring":
-        return ring(cluster, chance)
+        return ring(cluster, rng)
     if kind == "loss":
-        cluster.drop(member, [f"iifname != lo numgen random mod 100 < {chance.choice((5, 15, 30))} drop"])
+        cluster.drop(member, [f"iifname != lo numgen random mod 100 < {rng.choice((5, 15, 30))} drop"])
         return lambda: cluster.heal([member])
     if kind == "slow disk":
-        return cluster.fault_file(member, slow=chance.choice((20, 100, 400)))
+        return cluster.fault_file(member, slow=rng.choice((20, 100, 400)))
     if kind == "failing disk":
         return cluster.fault_file(member, error=EIO)
     if kind == "full disk":
-        return cluster.fill_disk(member, chance.choice((0, 1 << 20, 100 << 20)))
-    return cluster.fault_file(member, jump=chance.choice((-1, 1)) * chance.choice((5, 3600, 86400 * 400)))
+        return cluster.fill_disk(member, rng.choice((0, 1 << 20, 100 << 20)))
+    return cluster.fault_file(member, jump=rng.choice((-1, 1)) * rng.choice((5, 3600, 86400 * 400)))
 
 
-def victims(cluster, step, chance):
+def victims(cluster, step, rng):
     """(kind, member) of the step's faults."""
     kind, leader = step["kind"], None
     if kind in LEADER or kind == "pause follower":
         leader = cluster.leader()
-    first = chance.choice([m for m in cluster.members if kind != "pause follower" or m != leader])
+    first = rng.choice([m for m in cluster.members if kind != "pause follower" or m != leader])
     if kind in LEADER and leader is not None:
         first = leader
     return [(kind, first)] + ([(step["second"], first)] if "second" in step else [])
 
 
 def carry_out_step(cluster, number, step):
-    chance, ends = random.Random(step["draw"]), []
+    rng, ends = random.Random(step["draw"]), []
     try:
-        for kind, member in victims(cluster, step, chance):
+        for kind, member in victims(cluster, step, rng):
             line = {"step": number, "kind": kind, "member": member, "s": time.monotonic_ns()}
             try:
-                ends.append(begin(cluster, kind, member, chance))
+                ends.append(begin(cluster, kind, member, rng))
             except (OSError, IndexError, subprocess.SubprocessError) as e:
-                line["failed"] = repr(e)  # its process was not there, say
+                line["failed"] = repr(e)  # for example, the process had already exited
             line.update(b=time.monotonic_ns(), seconds=step["seconds"])
             print(json.dumps(line), flush=True)
         time.sleep(step["seconds"])
@@ -299,7 +299,7 @@ def carry_out(cluster, steps):
     zero = time.monotonic()
     for number, step in enumerate(steps):
         if time.monotonic() - zero > steps[-1]["at"] + steps[-1]["seconds"]:
-            break  # a replacement took long: the clients end soon
+            break  # a slow replacement used up the clients' running time
         time.sleep(max(0, zero + step["at"] - time.monotonic()))
         carry_out_step(cluster, number, step)
 

@@ -8,14 +8,14 @@
 . "$repo/deploy/steps.sh"
 # shellcheck source=tests/chaos/members.sh
 . "$repo/tests/chaos/members.sh"
-find "${DIR:?}/$1" -mindepth 1 -delete # it may be a disk of its own
-rm -f "$DIR/secrets/cores" # the new core has a name that is known with another key
+find "${DIR:?}/$1" -mindepth 1 -delete # keep the directory, which may be a mount point
+rm -f "$DIR/secrets/cores" # the new core's name is pinned to the old core's key
 delete() { admin "$2" member delete "$1" --po-pin-file "$(pin po)"; }
 wait_for 30 "$1 to be deleted" delete "$1" "$2"
 begin_member "${1#m}" "${3:-}"
 wait_for 20 "the admin socket of $1" admin "$1" --json status
 join_member "$1" "$2"
-# The next fault finds a whole cluster again.
+# Wait until all members vote, so that the next fault cannot remove the majority.
 all_vote() {
     [ "$(admin "$2" --json member list | python3 -c 'import json,sys; print(sum(r["vote"] == "voter" for r in json.load(sys.stdin)["rows"]))')" -eq "$(members | wc -l)" ]
 }

@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.." || exit 1
 network=no
 if [ "$(id -u)" -eq 0 ]; then
     if [ -z "${CHAOS_ISOLATED:-}" ]; then
-        # While there is a network: the checker's module comes by it. What is missing is said later.
+        # Build the checker now, while its Go module can still be downloaded. A failure is reported later.
         tests/chaos/porcupine.sh build >/dev/null || true
         CHAOS_ISOLATED=1 exec unshare -n -m -- bash -c 'ip link set lo up; exec "$0"' "$PWD/tests/chaos/run.sh"
     fi
@@ -26,7 +26,7 @@ chaos=$here/tests/chaos
 holders=() clients=()
 end_run() {
     local pid died=
-    if [ -n "${nemesis:-}" ] && kill "$nemesis" 2>/dev/null; then wait "$nemesis"; fi # it heals
+    if [ -n "${nemesis:-}" ] && kill "$nemesis" 2>/dev/null; then wait "$nemesis"; fi # lets it undo its faults
     for pid in "${clients[@]}"; do kill "$pid" 2>/dev/null; done
     "$here/deploy/down.sh" >/dev/null 2>&1
     deaths_end "$DIR" || died=yes
@@ -55,7 +55,7 @@ make_network() {
             nsenter -t "$pid" -n ip link set eth0 up || return 1
     done
 }
-# A strict keyring, by lease or with each use confirmed, as the seed's parity says.
+# Creates the strict keyring `other`. The seed's parity selects leases or confirmation of each use.
 second_keyring() {
     local first=$DIR/secrets/other-first.pin
     (umask 077 && for f in "$first" "$DIR/secrets/other.pin"; do head -c 15 /dev/urandom | base64 | tr -d '\n' | tr '+/' 'ab' >"$f"; done)
@@ -104,13 +104,13 @@ for pid in "${clients[@]}"; do wait "$pid" || { cat "$DIR/clients.log"; echo "er
 
 spent "faults"
 
-# -- what is there afterwards -----------------------------------------------------------------
+# -- final state --
 wait_ok 60 "all members to serve" all_authorized || { echo "error: a member does not come back by itself"; failed=1; }
 digests_agree >"$DIR/digests" || { cat "$DIR/digests"; echo "error: the digests differ"; failed=1; }
 for m in $(members); do
     for k in demo other; do admin "$m" --json objects "$k" >"$DIR/objects.$m.$k" || { echo "error: no objects of $m"; failed=1; }; done
 done
-# A member that was killed in the middle of a login takes none of that role for LIMIT_RESERVATION_S.
+# The scan is retried, because a member killed during a login refuses that role's logins for LIMIT_RESERVATION_S.
 scan() { "$BUILD/tests/chaos/chaos_client" "$RINGKEEP_CONF" "$1" "$(pin "$1")" 0 1 scan >"$DIR/scan.$1" 2>"$DIR/scan.log" && grep -q '"op":"scanned".*"r":"ok"' "$DIR/scan.$1"; }
 for k in demo other; do
     wait_ok 100 "the list of $k" scan "$k" || { cat "$DIR/scan.log" "$DIR/scan.$k"; echo "error: no list of $k"; failed=1; }

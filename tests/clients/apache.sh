@@ -4,10 +4,10 @@
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 write_openssl_conf
-t "a P-256 pair" pair EC:prime256v1 ec 02
-t "an RSA pair" pair rsa:2048 rsa 01
-t "a certificate" self_signed ec ec.pem
-t "and of the RSA key" self_signed rsa rsa.pem
+t "a P-256 key pair is generated" pair EC:prime256v1 ec 02
+t "an RSA key pair is generated" pair rsa:2048 rsa 01
+t "the EC key self-signs a certificate" self_signed ec ec.pem
+t "the RSA key self-signs a certificate" self_signed rsa rsa.pem
 user_lines=
 [ "$(id -u)" -ne 0 ] || { user_lines=$'User www-data\nGroup www-data'; chown -R www-data: "$STATE" && chown www-data: "$PIN_FILE"; }
 mkdir html && printf 'served by a token' >html/index.html
@@ -50,11 +50,11 @@ SSLSessionTickets off
 $(host "$PORT" ec.pem ec)
 $(host "$((PORT + 1))" rsa.pem rsa)
 END
-# Told to end, it ends its whole process group: one of its own.
+# Apache kills its process group on shutdown, so setsid gives it its own.
 OPENSSL_CONF=$WORK/openssl.cnf PKCS11_MODULE_PATH=$MODULE setsid apache2 -f "$WORK/apache.conf" -DFOREGROUND </dev/null >apache.log 2>&1 &
 pids+=($!)
 serving() { until_true listens "$PORT" && return 0; cat apache.log error.log; return 1; }
-t "apache begins" serving
+t "Apache starts" serving
 get() { # PORT CERTIFICATE
     local i
     for i in 1 2 3 4 5 6 7 8 9 10; do
@@ -62,9 +62,9 @@ get() { # PORT CERTIFICATE
         grep -q 'served by a token' "got$i" || return 1
     done
 }
-t "ten GETs with ECDSA" get "$PORT" ec.pem
-t "ten GETs with RSA" get "$((PORT + 1))" rsa.pem
+t "Apache serves ten GETs with ECDSA" get "$PORT" ec.pem
+t "Apache serves ten GETs with RSA" get "$((PORT + 1))" rsa.pem
 children() { pgrep -P "${pids[0]}" | sort; }
 two() { children; [ "$(children | wc -l)" -eq 2 ]; }
-t "two processes serve" two
+t "Apache runs two worker processes" two
 e2e_finish

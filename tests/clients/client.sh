@@ -15,10 +15,10 @@ cd "$WORK" || exit 2
 PIN=$(cat "$PIN_FILE")
 SO_PIN=$(cat "$SO_PIN_FILE")
 export PIN SO_PIN
-# No command hangs, however busy the machine.
+# Runs a command with a timeout that is long enough for a busy machine.
 within() { timeout -k 5 120 "$@"; }
 
-# Programs in the background end with the script, by their ids.
+# Background processes, which are killed when the script exits.
 pids=()
 client_end() {
     local pid
@@ -26,7 +26,7 @@ client_end() {
     for pid in "${pids[@]}"; do wait "$pid" 2>/dev/null; done
 }
 trap client_end EXIT
-# until_true COMMAND...: for at most a minute
+# until_true COMMAND...: retries the command until it succeeds, for at most a minute.
 until_true() {
     local end=$((SECONDS + 60))
     until "$@" >/dev/null 2>&1; do
@@ -34,8 +34,8 @@ until_true() {
         sleep 0.1
     done
 }
-# kills/: the load begins together, once all stand
-within_go() {
+# await_start_signal READY_FILE: creates the file, then waits until kills.sh starts all applications' load.
+await_start_signal() {
     local end=$((SECONDS + 600))
     touch "$1"
     until [ -e "$(dirname "$1")/kills.go" ]; do [ "$SECONDS" -lt "$end" ] || return 1; sleep 0.2; done
@@ -43,13 +43,13 @@ within_go() {
 listens() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 
 p11tool_uri() { printf 'pkcs11:token=%s' "$TOKEN"; }
-# key_uri LABEL: as openssl's engine and its users take it
+# key_uri LABEL: prints the private key's URI for OpenSSL's engine.
 key_uri() { printf 'pkcs11:token=%s;object=%s;type=private;pin-source=file:%s' "$TOKEN" "$1" "$PIN_FILE"; }
 tool() { within pkcs11-tool --module "$MODULE" --token-label "$TOKEN" "$@"; }
 user() { tool --login --pin env:PIN "$@"; }
-# pair TYPE LABEL ID: a key pair in the token
+# pair TYPE LABEL ID: generates a key pair in the PKCS#11 token.
 pair() { user --keypairgen --key-type "$1" --label "$2" --id "$3"; }
-# Of openssl.cnf: what certificates have.
+# The sections of openssl.cnf that define certificate requests and extensions.
 requests="[req]
 distinguished_name = dn
 x509_extensions = ca
@@ -61,7 +61,7 @@ keyUsage = critical,keyCertSign,cRLSign,digitalSignature
 basicConstraints = critical,CA:false
 subjectAltName = DNS:localhost"
 engine=$(find /usr/lib -name pkcs11.so -path '*engines-3*' 2>/dev/null | head -n 1)
-# openssl.cnf of a program that uses the engine
+# Writes an openssl.cnf that loads the pkcs11 engine.
 write_openssl_conf() {
     cat >openssl.cnf <<END
 openssl_conf = init
@@ -79,11 +79,11 @@ END
 }
 # shellcheck disable=SC2034 # read by provider.sh and nginx_lib.sh
 provider=$(find /usr/lib -name pkcs11.so -path '*ossl-modules*' 2>/dev/null | head -n 1)
-# write_provider_conf FILE [LINES]: openssl.cnf with the provider, which Debian has from 13 on
+# write_provider_conf FILE [LINES]: writes an openssl.cnf that loads the pkcs11 provider (Debian 13 and later).
 write_provider_conf() {
-    local quirks="" # SoftHSM dies where it is ended with the program
+    local quirks="" # SoftHSM crashes if it is finalized at exit
     [[ $MODULE != *softhsm* ]] || quirks="pkcs11-module-quirks = no-deinit no-operation-state"
-    printf '\n' | cat "$PIN_FILE" - >pin # the provider wants a line
+    printf '\n' | cat "$PIN_FILE" - >pin # the provider requires a trailing newline
     cat >"$1" <<END
 openssl_conf = init
 [init]
@@ -102,7 +102,7 @@ ${2:-}
 $requests
 END
 }
-# uri LABEL [TYPE]: as the provider takes it
+# uri LABEL [TYPE]: prints an object's URI for the provider.
 uri() { printf 'pkcs11:token=%s;object=%s;type=%s' "$TOKEN" "$1" "${2:-private}"; }
 ssl() { within env OPENSSL_CONF="$WORK/openssl.cnf" openssl "$@"; }
 self_signed() { # LABEL OUT

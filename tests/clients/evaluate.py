@@ -47,27 +47,27 @@ def skips(path):
 
 
 def before(path, check):
-    """What the script said ahead of this check's line."""
-    said = []
+    """Returns the last lines that the script printed before this check failed."""
+    output = []
     with open(path, encoding="utf-8", errors="replace") as f:
         for line in f:
             if line.strip() == "not ok " + check:
-                return said[-12:]
-            said = [] if re.match(r"(not )?ok ", line) else said + [line.rstrip()]
-    return said[-12:]
+                return output[-12:]
+            output = [] if re.match(r"(not )?ok ", line) else output + [line.rstrip()]
+    return output[-12:]
 
 
 def main():
-    folder, client = sys.argv[1:]
-    logs = [os.path.join(folder, side, client, "log") for side in ("softhsm", "ringkeep")]
+    directory, client = sys.argv[1:]
+    logs = [os.path.join(directory, side, client, "log") for side in ("softhsm", "ringkeep")]
     soft, ring = map(verdicts, logs)
     skipped = skips(logs[1])
     print(*skipped, sep="\n", end="\n" if skipped else "")
-    meant = named(client)
-    for check in dict.fromkeys([*soft, *ring, *([] if skipped and skips(logs[0]) else meant)]):
+    expected = named(client)
+    for check in dict.fromkeys([*soft, *ring, *([] if skipped and skips(logs[0]) else expected)]):
         pair = (soft.get(check, False), ring.get(check, False))
-        kind, reason = KINDS[pair], meant.get(check, ("", ""))[1]
-        wanted = meant.get(check, ("", ""))[0]
+        kind, reason = KINDS[pair], expected.get(check, ("", ""))[1]
+        wanted = expected.get(check, ("", ""))[0]
         good = pair[1] if wanted == "unsteady" else kind == wanted
         if not good:
             for side, log, ok in zip(("SoftHSM", "Ringkeep"), logs, pair):

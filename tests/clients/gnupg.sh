@@ -1,22 +1,22 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# GnuPG: gnupg-pkcs11-scd as its smart card daemon, gpgsm signs with a key of the token.
+# GnuPG: gpgsm signs and decrypts with a key in the PKCS#11 token, using gnupg-pkcs11-scd as its smart card daemon.
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 write_openssl_conf
-t "an RSA pair" pair rsa:2048 rsa 01
+t "an RSA key pair is generated" pair rsa:2048 rsa 01
 cat >>openssl.cnf <<END
 [user]
 basicConstraints = critical,CA:true
 keyUsage = critical,digitalSignature,nonRepudiation,keyCertSign
 subjectAltName = email:user@example.org
 END
-t "a certificate" ssl req -new -x509 -engine pkcs11 -keyform engine -key "$(key_uri rsa)" -subj /CN=user -days 30 -extensions user -out user.pem
+t "the RSA key self-signs a certificate" ssl req -new -x509 -engine pkcs11 -keyform engine -key "$(key_uri rsa)" -subj /CN=user -days 30 -extensions user -out user.pem
 openssl x509 -in user.pem -outform DER -out user.der
-t "it lies beside its key" user --write-object user.der --type cert --label rsa --id 01
-GNUPGHOME=$(mktemp -d /tmp/gnupg.XXXXXX) # a socket's path is short
+t "the certificate is stored beside its key" user --write-object user.der --type cert --label rsa --id 01
+GNUPGHOME=$(mktemp -d /tmp/gnupg.XXXXXX) # socket paths must be short
 export GNUPGHOME
-pin_entry() { # asks nobody: the file has the PIN
+pin_entry() { # prints a pinentry program that reads the PIN file
     cat <<END
 #!/bin/sh
 echo OK
@@ -42,18 +42,18 @@ gpg_end() {
 trap gpg_end EXIT
 agent() { within gpg-connect-agent --homedir "$GNUPGHOME" "$@" /bye; }
 learns() { agent 'SCD LEARN --force' | tee /dev/stderr | grep -q KEYPAIRINFO; }
-t "the daemon learns the key" learns
+t "the smart card daemon finds the key" learns
 imports() { within gpgsm --batch --import user.pem && within gpgsm --batch --learn-card && within gpgsm -K | tee /dev/stderr | grep -q 'CN=user'; }
 t "gpgsm has the certificate and its key" imports
 grip() { agent 'SCD LEARN --force' | grep -q "$(within gpgsm -K --with-colons | awk -F: '$1 == "grp" { print $10; exit }')"; }
-t "their key grips are the same" grip
+t "gpgsm and the smart card daemon report the same keygrip" grip
 echo text >text
 signs() { within gpgsm --batch --yes --local-user user@example.org --detach-sign -o text.p7 text && within gpgsm --batch --verify text.p7 text; }
 t "gpgsm signs and verifies" signs
 by_openssl() { openssl cms -verify -binary -purpose any -inform DER -in text.p7 -content text -CAfile user.pem -certfile user.pem -out back && cmp back text; }
-# gpgsm leaves out the leading zero that one RSA signature in 256 has: then another one.
+# gpgsm drops the leading zero byte that one RSA signature in 256 has, so sign again after a failure.
 or_another() { by_openssl || { sleep 1 && signs && by_openssl; }; }
-t "openssl verifies it" or_another
+t "openssl verifies gpgsm's signature" or_another
 decrypts() {
     openssl cms -encrypt -aes256 -binary -outform DER -in text -out text.enc user.pem && within gpgsm --batch --yes -d -o back text.enc && cmp back text
 }

@@ -4,7 +4,7 @@
 # policies: raw_rsa=1 readable_derived=1 sha1_sign=1
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
-# What Java names itself is little: the attributes say what its keys may do.
+# Java's own templates set few attributes, so the configuration supplies the key usages.
 cat >p11.cfg <<END
 name = hsm
 library = $MODULE
@@ -27,9 +27,9 @@ attributes(*, CKO_PRIVATE_KEY, CKK_RSA) = {
   CKA_DECRYPT = true
 }
 END
-# JAVA_TOOL_OPTIONS: small and quick to start; nothing is said on the wire but the module's.
+# Keep the JVM small and quick to start.
 export JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xshare:auto -Xmx256m'
-# PINs come from files: -storepass:file
+# Runs keytool on the PKCS#11 token.
 key() {
     within keytool "$@" -keystore NONE -storetype PKCS11 -addprovider SunPKCS11 -providerArg p11.cfg -providerName SunPKCS11-hsm -storepass:file "$PIN_FILE"
 }
@@ -40,26 +40,26 @@ t "keytool makes an RSA pair" key -genkeypair -keyalg RSA -keysize 2048 -alias r
 t "keytool makes an EC pair" key -genkeypair -keyalg EC -groupname secp256r1 -alias ec -dname CN=ec -validity 30
 t "keytool makes an AES key" key -genseckey -keyalg AES -keysize 256 -alias aes
 lists() { key -list >list.txt && grep -q '^rsa,.*PrivateKeyEntry' list.txt && grep -q '^ec,' list.txt && grep -q '^aes,.*SecretKeyEntry' list.txt; }
-t "keytool lists them" lists
-t "keytool makes a request" key -certreq -alias rsa -file rsa.csr
+t "keytool lists the RSA, EC and AES keys" lists
+t "keytool creates a certificate request" key -certreq -alias rsa -file rsa.csr
 request() { openssl req -in rsa.csr -noout -verify; }
-t "openssl verifies it" request
+t "openssl verifies keytool's certificate request" request
 t "keytool exports a certificate" key -exportcert -rfc -alias rsa -file rsa.pem
 openssl req -x509 -newkey rsa:2048 -nodes -keyout ca.key -out ca.pem -subj /CN=ca -days 30 2>/dev/null
 issues() {
     openssl x509 -req -in rsa.csr -CA ca.pem -CAkey ca.key -set_serial 9 -days 30 -out issued.pem && cat ca.pem >>issued.pem &&
         key -importcert -noprompt -alias rsa -file issued.pem
 }
-t "keytool imports a certificate of a CA" issues
+t "keytool imports a CA-issued certificate" issues
 mkdir jar && echo text >jar/file && (cd jar && within jar cf ../app.jar file)
 t "jarsigner signs with RSA" sign app.jar rsa
-t "jarsigner verifies" within jarsigner -verify app.jar
+t "jarsigner verifies the signed JAR" within jarsigner -verify app.jar
 (cd jar && within jar cf ../app2.jar file)
 t "jarsigner signs with EC" sign app2.jar ec
 t "keytool renames a key" key -changealias -alias ec -destalias ec2
 t "keytool deletes a key" key -delete -alias ec2
 gone() { key -list >list.txt && ! grep -q '^ec' list.txt; }
-t "it is gone" gone
+t "keytool no longer lists the deleted key" gone
 sweep() { within java -cp "$HERE" "$HERE/JcaSweep.java" p11.cfg "$PIN_FILE"; }
 sweep 2>sweep.err || e2e_failed=1
 grep -v '^Picked up' sweep.err | head -n 40

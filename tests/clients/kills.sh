@@ -9,7 +9,7 @@ kills_end() {
     for pid in "${kills_pids[@]}"; do kill "$pid" 2>/dev/null; done
     for pid in "${kills_pids[@]}"; do wait "$pid" 2>/dev/null; done
 }
-# kills_program NAME: its script of tests/clients/kills, with a keyring of its own
+# kills_program NAME PORT: starts tests/clients/kills/NAME.sh in the background, with its own keyring.
 kills_program() {
     (
         WORK=$DIR/ringkeep/kills-$1/work PORT=$2
@@ -22,8 +22,8 @@ kills_program() {
     kills_pids+=($!)
 }
 kills_ready() { [ -e "$DIR/kills-$1.ready" ]; }
-# Every five seconds, or once the last one is back where that takes longer: of three members
-# two must stand. While the process of the first argument lives.
+# Kills the leader's daemon every five seconds while process $1 runs. Waits for each killed member to return first, so
+# that a majority is always up.
 kills_killing() {
     local m pid next=$SECONDS
     kills_count=0
@@ -36,7 +36,7 @@ kills_killing() {
         [ "$next" -le "$SECONDS" ] || sleep $((next - SECONDS))
     done
 }
-kills_back() { # MEMBER, PID OF BEFORE: its launcher starts it again
+kills_back() { # MEMBER OLD_PID: succeeds once the restarted daemon is authorized
     local now
     now=$(daemon_pid "$1") && [ "$now" != "$2" ] && member_is "$1" authorized
 }
@@ -59,6 +59,6 @@ kills() {
         i=$((i + 1))
     done
     echo "    the leader was killed $kills_count times in about $KILLS_SECONDS s"
-    [ "$kills_count" -ge 3 ] && echo "ok           kills: three leaders and more" || echo "not ok       kills: three leaders and more"
+    [ "$kills_count" -ge 3 ] && echo "ok           kills: at least three leaders were killed" || echo "not ok       kills: at least three leaders were killed"
     kills_end
 }

@@ -36,7 +36,7 @@ END
     within keymgr -c "$own/knot.conf" example. generate algorithm="$1" ksk=yes zsk=no || return 1
     within keymgr -c "$own/knot.conf" example. generate algorithm="$1" ksk=no zsk=yes
 }
-signs() { # ALGORITHM: and the signatures are judged by kzonecheck
+signs() { # ALGORITHM: signs the zone and verifies it with kzonecheck
     within kzonesign -c "$WORK/$1/knot.conf" -o "$WORK/$1" example. && grep -q RRSIG "$WORK/$1/example.zone" &&
         within kzonecheck -d on -o example. "$WORK/$1/example.zone"
 }

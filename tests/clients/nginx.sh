@@ -5,9 +5,9 @@
 . "$HERE/client.sh"
 # shellcheck source=tests/clients/nginx_lib.sh
 . "$HERE/nginx_lib.sh"
-t "keys and certificates" nginx_keys
+t "nginx's keys and certificates are created" nginx_keys
 nginx_start
-t "nginx begins with two workers" nginx_serves
+t "nginx starts and listens on both ports" nginx_serves
 get() { # PORT CERTIFICATE
     within python3 -c '
 import socket, ssl, sys
@@ -23,16 +23,16 @@ for _ in range(20):
             answer += more
         assert answer.endswith(b"served by a token"), answer' "$@" || { tail -n 5 error.log; return 1; }
 }
-t "twenty GETs, TLS 1.3 with ECDSA" get "$PORT" ec.pem TLSv1_3
-t "twenty GETs, TLS 1.2 with ECDSA" get "$PORT" ec.pem TLSv1_2
-t "twenty GETs, TLS 1.3 with RSA-PSS" get "$((PORT + 1))" rsa.pem TLSv1_3
-t "twenty GETs, TLS 1.2 with RSA" get "$((PORT + 1))" rsa.pem TLSv1_2
+t "nginx serves twenty GETs over TLS 1.3 with ECDSA" get "$PORT" ec.pem TLSv1_3
+t "nginx serves twenty GETs over TLS 1.2 with ECDSA" get "$PORT" ec.pem TLSv1_2
+t "nginx serves twenty GETs over TLS 1.3 with RSA-PSS" get "$((PORT + 1))" rsa.pem TLSv1_3
+t "nginx serves twenty GETs over TLS 1.2 with RSA" get "$((PORT + 1))" rsa.pem TLSv1_2
 workers() { pgrep -P "${pids[0]}" | sort; }
 before=$(workers)
 two() { [ "$(workers | wc -l)" -eq 2 ]; }
-t "two workers serve" two
+t "nginx runs two workers" two
 reloads() { kill -HUP "${pids[0]}" && until_true changed; }
 changed() { [ "$(workers | wc -l)" -eq 2 ] && [ -z "$(comm -12 <(printf '%s\n' "$before") <(workers))" ]; }
-t "it is told to begin anew with new workers" reloads
-t "and serves" get "$PORT" ec.pem TLSv1_3
+t "a reload replaces both nginx workers" reloads
+t "nginx serves after a reload" get "$PORT" ec.pem TLSv1_3
 e2e_finish

@@ -11,7 +11,7 @@ nginx_keys() {
     fi
     write_provider_conf openssl.cnf "pkcs11-module-token-pin = file:$WORK/pin"
     local key
-    for key in rsa ec; do # the file with a key's URI is what nginx takes
+    for key in rsa ec; do # nginx requires a PEM file that contains the key's URI
         ssl pkey -in "$(uri "$key")" -out "$key.key" && grep -q 'PKCS#11 PROVIDER URI' "$key.key" &&
             ssl req -new -x509 -key "$key.key" -subj /CN=localhost -addext subjectAltName=DNS:localhost -days 30 -out "$key.pem" || return 1
     done
@@ -54,7 +54,7 @@ http {
 }
 END
 }
-# Not within t, whose processes nobody would end.
+# Call this outside `t`, whose subshell would lose the pid that cleanup needs.
 nginx_start() {
     nginx_conf
     OPENSSL_CONF=$WORK/openssl.cnf nginx -c "$WORK/nginx.conf" -e "$WORK/error.log" </dev/null >nginx.log 2>&1 &

@@ -4,13 +4,13 @@
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 write_openssl_conf
-t "an RSA pair" pair rsa:2048 rsa 01
-t "a P-256 pair" pair EC:prime256v1 ca 02
-t "a P-384 pair" pair EC:secp384r1 server 03
+t "an RSA key pair is generated" pair rsa:2048 rsa 01
+t "a P-256 key pair is generated" pair EC:prime256v1 ca 02
+t "a P-384 key pair is generated" pair EC:secp384r1 server 03
 use=(-engine pkcs11 -keyform engine)
 t "req makes a CA certificate" self_signed ca ca.pem
-t "req makes a request" ssl req -new "${use[@]}" -key "$(key_uri server)" -subj /CN=localhost -out server.csr
-t "x509 signs it" ssl x509 -req -in server.csr -engine pkcs11 -CAkeyform engine -CAkey "$(key_uri ca)" -CA ca.pem -set_serial 7 -days 30 \
+t "req creates a certificate request" ssl req -new "${use[@]}" -key "$(key_uri server)" -subj /CN=localhost -out server.csr
+t "x509 signs a request with the CA's key" ssl x509 -req -in server.csr -engine pkcs11 -CAkeyform engine -CAkey "$(key_uri ca)" -CA ca.pem -set_serial 7 -days 30 \
     -extfile openssl.cnf -extensions server -out server.pem
 t "plain openssl verifies the chain" openssl verify -x509_strict -CAfile ca.pem server.pem
 t "req makes an RSA certificate" self_signed rsa rsa.pem

@@ -22,14 +22,14 @@ t "genpkey makes an RSA pair" makes rsa 01 RSA -pkeyopt rsa_keygen_bits:2048
 t "genpkey makes a P-256 pair" makes ca 02 EC -pkeyopt ec_paramgen_curve:P-256
 t "genpkey makes a P-384 pair" makes server 03 EC -pkeyopt ec_paramgen_curve:P-384
 t "genpkey makes an Ed25519 pair" makes ed 04 ED25519
-# LABEL: from the private key (whose text the provider writes in a form of its own) and the public one
+# public LABEL: both objects must yield the same public key, once plain openssl has normalized the provider's output.
 public() {
     ssl pkey -in "$(uri "$1")" -pubout -out given.pub && openssl pkey -pubin -in given.pub -pubout -out "$1.pub" &&
         ssl pkey -pubin -in "$(uri "$1" public)" -pubout -out again.pub && cmp "$1.pub" again.pub
 }
 for key in rsa ca server ed; do t "pkey gives the public key, $key" public "$key"; done
 in_pem() { grep -q 'PKCS#11 PROVIDER URI' "$1.uri.pem" && ssl pkey -in "$1.uri.pem" -pubout -out given.pub && openssl pkey -pubin -in given.pub -pubout -out again.pub && cmp "$1.pub" again.pub; }
-for key in rsa ca ed; do t "a file names the key, $key" in_pem "$key"; done
+for key in rsa ca ed; do t "a PEM file with a PKCS#11 URI selects the key, $key" in_pem "$key"; done
 listed() { ssl storeutl -keys -text "pkcs11:token=$TOKEN" | tee /dev/stderr | grep -c 'Private Key' | grep -qx 4; }
 t "storeutl lists the keys" listed
 
@@ -44,16 +44,16 @@ issue() { # KEY CA NAME
 t "x509 signs a request, EC" issue server ca server
 t "x509 signs a request, RSA" issue rsa rsa web
 t "x509 signs a request, Ed25519" issue ed ed edge
-by_ca() { # as an index of openssl's ca has it
+by_ca() { # signs with `openssl ca`, which needs an index and a serial file
     mkdir -p made && : >index && echo 01 >serial &&
         printf '[ca]\ndefault_ca = own\n[own]\ndir = .\nnew_certs_dir = made\ndatabase = index\nserial = serial\ndefault_md = sha256\npolicy = any\n[any]\ncommonName = supplied\n' >ca.cnf &&
         ssl ca -batch -config ca.cnf -cert ca.pem -keyfile "$(uri ca)" -days 9 -in server.csr -out listed.pem -notext && openssl verify -CAfile ca.pem listed.pem
 }
 t "ca signs a request" by_ca
 stored() { openssl x509 -in ca.pem -outform DER -out ca.der && user --write-object ca.der --type cert --label ca --id 02 && ssl storeutl -certs "$(uri ca cert)" | openssl x509 -noout -subject | grep -q 'CN *= *ca'; }
-t "a certificate of the token is read" stored
+t "storeutl reads a certificate from the token" stored
 
-# -- signatures, secrets --------------------------------------------------------------------
+# -- signing, encryption and derivation --
 head -c 5000 /dev/urandom >data
 head -c 32 data >short
 dgst() { # KEY DIGEST [SIGOPTS]
@@ -80,8 +80,8 @@ derives() {
     openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out other.key && openssl pkey -in other.key -pubout -out other.pub &&
         ssl pkeyutl -derive -inkey "$(uri ca)" -peerkey other.pub -out here && openssl pkeyutl -derive -inkey other.key -peerkey ca.pub -out there && cmp here there
 }
-t "pkeyutl derives" derives
-cms() { # signs by KEY
+t "pkeyutl derives an ECDH secret" derives
+cms() { # KEY
     ssl cms -sign -binary -nodetach -in data -signer "$1.pem" -inkey "$(uri "$1")" -out cms.pem -outform PEM &&
         openssl cms -verify -binary -purpose any -CAfile "$1.pem" -in cms.pem -inform PEM -out back && cmp back data
 }
@@ -91,14 +91,14 @@ cms_opens() { openssl cms -encrypt -binary -aes256 -in data -out cms.pem -outfor
 t "cms decrypts, RSA" cms_opens rsa
 
 # -- where the PIN comes from -----------------------------------------------------------------
-t "the PIN by pin-source" bare pkeyutl -sign -inkey "$(uri ca);pin-source=file:$WORK/pin" -in short -out sig
-t "the PIN by pin-value" bare pkeyutl -sign -inkey "$(uri ca)?pin-value=$PIN" -in short -out sig
+t "the PIN can come from pin-source in the URI" bare pkeyutl -sign -inkey "$(uri ca);pin-source=file:$WORK/pin" -in short -out sig
+t "the PIN can come from pin-value in the URI" bare pkeyutl -sign -inkey "$(uri ca)?pin-value=$PIN" -in short -out sig
 no_pin() { ! bare pkeyutl -sign -inkey "$(uri ca)" -in short -out sig; }
-t "without a PIN there is an error" no_pin
+t "signing fails without a PIN" no_pin
 early() { within env OPENSSL_CONF="$WORK/early.cnf" openssl pkeyutl -sign -inkey "$(uri ca)" -in short -out sig; }
-t "a module that the configuration loads" early
+t "signing works when the provider loads the module early" early
 
-# -- TLS, children ------------------------------------------------------------------------------
+# -- TLS and fork --
 serve() { # PORT KEY CERTIFICATE OPTIONS
     OPENSSL_CONF=$WORK/openssl.cnf openssl s_server -key "$(uri "$2")" -cert "$3.pem" -accept "127.0.0.1:$1" -www -quiet "${@:4}" </dev/null >"s_server$1.log" 2>&1 &
     pids+=($!)
@@ -113,7 +113,7 @@ mutual() { ssl s_client -connect "127.0.0.1:$PORT" -CAfile ca.pem -verify_return
 t "s_server asks s_client for a certificate, TLS 1.3 with P-384" mutual
 t "s_server, ten handshakes, TLS 1.2 with RSA" ten "$((PORT + 1))" rsa
 t "s_server, ten handshakes, TLS 1.3 with Ed25519" ten "$((PORT + 2))" ed
-# The provider takes over the key schedule, too, by CKM_HKDF_DATA.
+# With this property query, the provider also runs the TLS key schedule, using CKM_HKDF_DATA.
 serve "$((PORT + 3))" ca ca -tls1_3 -propquery '?provider=pkcs11'
 t "s_server prefers the provider for everything, TLS 1.3" ten "$((PORT + 3))" ca
 forks() { cc -o forks "$HERE/forks.c" -lcrypto && ssl version && within env OPENSSL_CONF="$WORK/openssl.cnf" ./forks "$(uri "$1")"; }

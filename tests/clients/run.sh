@@ -7,7 +7,7 @@
 # skipped.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
-# In a network of its own: the programs' ports meet nobody's.
+# Run in a private network namespace, so that the applications' ports cannot conflict with others.
 if [ "$(id -u)" -eq 0 ] && [ -z "${CLIENTS_ISOLATED:-}" ]; then
     CLIENTS_ISOLATED=1 exec unshare -n -- bash -c 'ip link set lo up; exec "$0"' "$PWD/tests/clients/run.sh"
 fi
@@ -30,7 +30,7 @@ chosen() { # names of the scripts to run
         done
     fi | grep -e "$ONLY"
 }
-# one SIDE CLIENT PORT: its lines go to $DIR/SIDE/CLIENT/log
+# one SIDE CLIENT PORT: runs the client's script against a fresh token on that side.
 one() {
     local side=$1 client=$2 code
     WORK=$DIR/$side/$client/work PORT=$3
@@ -40,12 +40,12 @@ one() {
     "${side}_token" "$client" || { echo "not ok has a token"; return; }
     foreign timeout -k 10 600 "$HERE/$client.sh" </dev/null
     code=$?
-    if [ "$code" -le 1 ]; then echo "ok comes to its end"; else
+    if [ "$code" -le 1 ]; then echo "ok the script runs to completion"; else
         echo "exit $code"
-        echo "not ok comes to its end"
+        echo "not ok the script runs to completion"
     fi
 }
-both() { # CLIENT PORT: at the same time
+both() { # CLIENT PORT: runs both sides in parallel
     local side own=()
     for side in softhsm ringkeep; do
         mkdir -p "$DIR/$side/$1"
@@ -64,7 +64,7 @@ if ! clients_world >"$DIR.log" 2>&1; then
 fi
 rm -f "$DIR.log"
 mapfile -t clients < <(chosen)
-port=32000 # above the cluster's, below the kernel's
+port=32000 # above the cluster's ports and below the ephemeral range
 echo "             SoftHSM  Ringkeep"
 for client in "${clients[@]}"; do
     both "$client" "$port"

@@ -3,19 +3,18 @@
 # The Ringkeep and SoftHSM sides of tests/clients/run.sh; source after tests/lib/e2e.sh. SIDE_token CLIENT creates a
 # fresh token and sets the variables that client.sh lists.
 
-# The cluster: its cores let a security officer set PINs that need no change, as
-# SoftHSM does.
+# Starts a cluster whose policies let the SO set a PIN that the user need not change, as in SoftHSM.
 clients_world() {
     printf '[hsm]\n15 = 1\n21 = 0\n' >"$DIR/core.policies"
     export CORE_POLICIES=$DIR/core.policies
     up
 }
-clients_pins() { # FOLDER
+clients_pins() { # DIRECTORY LABEL
     PIN_FILE=$1/pin SO_PIN_FILE=$1/so-pin TOKEN=$2
     (umask 077 && openssl rand -hex 8 | tr -d '\n' >"$PIN_FILE" && openssl rand -hex 8 | tr -d '\n' >"$SO_PIN_FILE")
     export PIN_FILE SO_PIN_FILE TOKEN
 }
-# SoftHSM's tool takes PINs as arguments alone: those of a test, made here.
+# softhsm2-util gets the PINs as arguments, which is harmless for these throwaway PINs.
 softhsm_token() {
     local own=$DIR/softhsm/$1
     clients_pins "$own" "$1"
@@ -26,13 +25,13 @@ softhsm_token() {
     printf 'directories.tokendir = %s/tokens\nobjectstore.backend = file\nlog.level = ERROR\n' "$STATE" >"$SOFTHSM2_CONF"
     softhsm2-util --init-token --free --label "$TOKEN" --pin "$(cat "$PIN_FILE")" --so-pin "$(cat "$SO_PIN_FILE")"
 }
-# policies_of CLIENT: those of its keyring, from the line `# policies:` of its script
+# policies_of CLIENT: prints a keyring policy template from the `# policies:` line of the client's script.
 policies_of() {
     printf '[keyring]\n51 = 1\n'
     sed -n 's/^# policies: //p' "$HERE/$1.sh" 2>/dev/null | tr ' ' '\n' | sed '/./s/=/ = /'
 }
-# A client of its own with a keyring of its own: each program sees one token. A core on a
-# crowded machine may be late with a step: then all anew, under another name.
+# Creates a client and a keyring for one application, so that it sees a single token. A step can time out on a busy
+# machine, so the setup is retried under another name.
 ringkeep_token() {
     local try
     for try in "" -b -c; do

@@ -11,7 +11,7 @@
 #define OBJECTS 300
 #define TOO_MANY 70000
 
-/* A fixed sequence (splitmix64): a failure can be seen again. */
+/* Returns the next handle of a fixed sequence (splitmix64), so that failures are reproducible. */
 static CK_ULONG guess(unsigned long long *state)
 {
     unsigned long long z = (*state += 0x9e3779b97f4a7c15ull);
@@ -29,11 +29,11 @@ static void guessed(void)
     for (int i = 0; i < GUESSES; i++) {
         wrong += f->C_GetSessionInfo(guess(&state), &info) != CKR_SESSION_HANDLE_INVALID;
     }
-    check(wrong == 0, "row 54: a million sessions guessed");
+    check(wrong == 0, "row 54: a million guessed session handles are invalid");
     for (int i = 0; i < OBJECTS; i++) {
         wrong += f->C_GetObjectSize(session, guess(&state), &size) != CKR_OBJECT_HANDLE_INVALID;
     }
-    check(wrong == 0, "row 54: objects guessed");
+    check(wrong == 0, "row 54: guessed object handles are invalid");
 }
 
 static void stale(void)
@@ -42,17 +42,17 @@ static void stale(void)
     CK_OBJECT_HANDLE o = 0;
     CK_ULONG size = 0;
     const CK_SESSION_HANDLE first = session;
-    want(CKR_OK, conf_open(CKF_RW_SESSION, &s), "row 54: a session");
+    want(CKR_OK, conf_open(CKF_RW_SESSION, &s), "row 54: a session opens");
     session = s;
-    want(CKR_OK, conf_data("stale", &no, &o), "row 54: its object");
+    want(CKR_OK, conf_data("stale", &no, &o), "row 54: a session object is created");
     session = first;
-    want(CKR_OK, f->C_CloseSession(s), "row 54: it closes");
+    want(CKR_OK, f->C_CloseSession(s), "row 54: the session closes");
     want(CKR_SESSION_HANDLE_INVALID, f->C_GetObjectSize(s, o, &size), "row 54: a stale session");
     want(CKR_OBJECT_HANDLE_INVALID, f->C_GetObjectSize(session, o, &size),
          "row 54: a stale object");
     want(CKR_OK, conf_open(CKF_RW_SESSION, &s), "row 54: the next session");
-    want(CKR_SESSION_HANDLE_INVALID, f->C_CloseSession(s - 1), "row 54: is not the stale one");
-    want(CKR_OK, f->C_CloseSession(s), "row 54: it closes, too");
+    want(CKR_SESSION_HANDLE_INVALID, f->C_CloseSession(s - 1), "row 54: a stale handle is not reused");
+    want(CKR_OK, f->C_CloseSession(s), "row 54: the next session closes");
 }
 
 static void many_sessions(void)
@@ -64,13 +64,13 @@ static void many_sessions(void)
         rv = conf_open(0, &s[open]);
         open += rv == CKR_OK;
     }
-    want(CKR_SESSION_COUNT, rv, "row 76: more sessions than a program has");
+    want(CKR_SESSION_COUNT, rv, "row 76: the number of sessions is limited");
     for (CK_ULONG i = 0; i < open; i++) {
         (void)f->C_CloseSession(s[i]);
     }
     free(s);
     want(CKR_OK, f->C_GetSessionInfo(session, &(CK_SESSION_INFO){ 0 }),
-         "row 76: the first goes on");
+         "row 76: the first session still works");
 }
 
 static void many_attributes(void)
@@ -89,8 +89,8 @@ static void many_attributes(void)
     want(CKR_TEMPLATE_INCONSISTENT, f->C_CreateObject(session, list, count, &o),
          "row 76: a million attributes");
     const CK_RV rv = f->C_FindObjectsInit(session, list, count);
-    want(CKR_OK, rv, "row 76: a search for as many");
-    want(CKR_OK, f->C_FindObjectsFinal(session), "row 76: ends");
+    want(CKR_OK, rv, "row 76: a search with a million attributes");
+    want(CKR_OK, f->C_FindObjectsFinal(session), "row 76: the large search ends");
     free(list);
 }
 
@@ -100,7 +100,7 @@ static void much_data(void)
     CK_BYTE *data = calloc(1, size);
     CK_ULONG out_size = 64;
     CK_BYTE out[64];
-    CK_AES_CTR_PARAMS counter = { 16, { 0 } }; /* lasts for 1 MiB */
+    CK_AES_CTR_PARAMS counter = { 16, { 0 } }; /* wraps around after 1 MiB */
     CK_MECHANISM ctr = { CKM_AES_CTR, &counter, sizeof(counter) }, rsa = { CKM_RSA_PKCS, NULL, 0 };
     if (data == NULL) {
         check(false, "row 76: no memory");
@@ -113,7 +113,7 @@ static void much_data(void)
     (void)f->C_SignInit(session, &rsa, keys.rsa_private);
     out_size = sizeof(out);
     want(CKR_BUFFER_TOO_SMALL, f->C_Sign(session, data, size, out, &out_size),
-         "row 76: 64 MiB to sign, no room");
+         "row 76: 64 MiB to sign into a short buffer");
     CK_BYTE room[256];
     out_size = sizeof(room);
     want(CKR_DATA_LEN_RANGE, f->C_Sign(session, data, size, room, &out_size),

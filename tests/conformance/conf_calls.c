@@ -107,7 +107,7 @@ void conf_before(void)
 
 /* -- NULL ------------------------------------------------------------------------------- */
 
-/* NULLS(what, begin or CKR_OK, call): the call misses something. */
+/* ROW(name, setup call or CKR_OK, call): each call has a bad pointer argument, usually NULL. */
 #define NULL_ROWS                                                                                  \
     ROW("GetInfo", CKR_OK, f->C_GetInfo(NULL))                                                     \
     ROW("GetSlotList", CKR_OK, f->C_GetSlotList(CK_TRUE, NULL, NULL))                              \
@@ -233,7 +233,7 @@ static void nulls(void)
 #undef ROW
 }
 
-/* After the error of the row the operation is over: what goes on with it says so. */
+/* Checks that an error terminates the active operation. */
 static void over(void)
 {
     fresh();
@@ -249,7 +249,7 @@ static void over(void)
     conf_again();
     (void)f->C_EncryptInit(session, &b.ecb, keys.aes);
     want(CKR_DATA_LEN_RANGE, f->C_Encrypt(session, b.bytes, 15, b.bytes, &b.size),
-         "C_Encrypt: no whole block");
+         "C_Encrypt: a partial block is refused");
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_Encrypt(session, b.bytes, 16, b.bytes, &b.size),
          "C_Encrypt: an error ends the operation");
     (void)f->C_VerifyInit(session, &b.rsa, keys.rsa_public);

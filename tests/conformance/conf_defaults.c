@@ -107,7 +107,7 @@ static void one(const struct row *r)
 #define KEYS (P | S | K)
 enum change { FIXED, FREE, ONLY_DOWN, ONLY_UP };
 
-/* Every attribute that there is, from the table that core and module read. */
+/* Every attribute, from the table that the core and the module also use. */
 static const struct attribute {
     CK_ATTRIBUTE_TYPE type;
     const char *name;
@@ -133,7 +133,7 @@ static void set(enum who who, const struct attribute *a, CK_BBOOL to, CK_ULONG s
 
 static void change(enum who who, const struct attribute *a)
 {
-    /* Of an RSA key that is no attribute at all. */
+    /* An RSA private key has no CKA_VALUE attribute. */
     const bool secret = a->type == CKA_VALUE && (classes[who] & (S | K)) != 0 && who != RSA_PRIVATE;
     if ((a->classes & classes[who]) == 0 && !secret) {
         set(who, a, 1, 8, CKR_ATTRIBUTE_TYPE_INVALID);

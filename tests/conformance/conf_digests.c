@@ -9,7 +9,7 @@
 static const struct digest {
     const char *name;
     CK_MECHANISM_TYPE type;
-    const char *abc; /* hex */
+    const char *abc; /* digest of "abc", in hex */
 } digests[] = {
     { "SHA-1", CKM_SHA_1, "a9993e364706816aba3e25717850c26c9cd0d89d" },
     { "SHA-224", CKM_SHA224, "23097d223405d8228642a477bda255b32aadbce4bda0b3f7e36c9da7" },
@@ -54,10 +54,10 @@ static void known(const struct digest *d)
     CK_MECHANISM m = { d->type, NULL, 0 };
     conf_again();
     want_of(CKR_OK, f->C_DigestInit(session, &m), d->name, "C_DigestInit");
-    want_of(CKR_OK, f->C_Digest(session, text, 3, NULL, &size), d->name, "how long");
+    want_of(CKR_OK, f->C_Digest(session, text, 3, NULL, &size), d->name, "length query");
     size--;
     want_of(CKR_BUFFER_TOO_SMALL, f->C_Digest(session, text, 3, out, &size), d->name,
-            "a byte short");
+            "a buffer one byte too small is refused");
     want_of(CKR_OK, f->C_Digest(session, text, 3, out, &size), d->name, "C_Digest");
     (void)snprintf(line, sizeof(line), "%s of abc", d->name);
     check(is_hex(out, size, d->abc), line);
@@ -82,17 +82,17 @@ static void rules(void)
          "C_Digest without Init");
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestFinal(session, out, &size),
          "C_DigestFinal without Init");
-    want(CKR_MECHANISM_INVALID, f->C_DigestInit(session, &rsa), "a mechanism that digests nothing");
+    want(CKR_MECHANISM_INVALID, f->C_DigestInit(session, &rsa), "a non-digest mechanism is refused");
     want(CKR_OK, f->C_DigestInit(session, &m), "C_DigestInit");
     want(CKR_OPERATION_ACTIVE, f->C_DigestInit(session, &m), "C_DigestInit twice");
-    want(CKR_OK, f->C_DigestFinal(session, out, &size), "of nothing");
+    want(CKR_OK, f->C_DigestFinal(session, out, &size), "C_DigestFinal without input");
     check(is_hex(out, size, "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"),
           "SHA-256 of nothing");
     (void)f->C_DigestInit(session, &m);
-    want(CKR_KEY_INDIGESTIBLE, f->C_DigestKey(session, keys.aes), "a key that is sensitive");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestFinal(session, out, &size), "ends the digest");
+    want(CKR_KEY_INDIGESTIBLE, f->C_DigestKey(session, keys.aes), "C_DigestKey refuses a sensitive key");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestFinal(session, out, &size), "a refused key ends the digest");
     (void)f->C_DigestInit(session, &m);
-    want(CKR_KEY_HANDLE_INVALID, f->C_DigestKey(session, 0x7fffff), "a key that is none");
+    want(CKR_KEY_HANDLE_INVALID, f->C_DigestKey(session, 0x7fffff), "C_DigestKey refuses an invalid handle");
 }
 
 static void state(void)
@@ -103,30 +103,30 @@ static void state(void)
     CK_MECHANISM m = { CKM_SHA256, NULL, 0 }, ecb = { CKM_AES_ECB, NULL, 0 };
     conf_again();
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_GetOperationState(session, NULL, &size),
-         "no state of nothing");
+         "an idle session has no state to save");
     (void)f->C_DigestInit(session, &m);
     (void)f->C_DigestUpdate(session, text, 1);
-    want(CKR_OK, f->C_GetOperationState(session, NULL, &size), "how long a state is");
-    check(size > 0 && size <= sizeof(saved), "is some bytes");
+    want(CKR_OK, f->C_GetOperationState(session, NULL, &size), "length query for the saved state");
+    check(size > 0 && size <= sizeof(saved), "the saved state has 1 to 256 bytes");
     size--;
-    want(CKR_BUFFER_TOO_SMALL, f->C_GetOperationState(session, saved, &size), "a byte short");
-    want(CKR_OK, f->C_GetOperationState(session, saved, &size), "the state");
+    want(CKR_BUFFER_TOO_SMALL, f->C_GetOperationState(session, saved, &size), "a buffer one byte too small is refused");
+    want(CKR_OK, f->C_GetOperationState(session, saved, &size), "the digest state is saved");
     want(CKR_OK, conf_open(0, &other), "another session");
     want(CKR_KEY_NOT_NEEDED, f->C_SetOperationState(other, saved, size, keys.aes, 0),
          "a digest needs no key");
     want(CKR_SAVED_STATE_INVALID, f->C_SetOperationState(other, saved, size - 1, 0, 0),
          "a state cut short");
-    want(CKR_OK, f->C_SetOperationState(other, saved, size, 0, 0), "takes the state");
-    want(CKR_OK, f->C_DigestUpdate(other, text + 1, 2), "goes on");
-    want(CKR_OK, f->C_DigestFinal(other, out, &out_size), "ends");
-    check(is_hex(out, out_size, digests[2].abc), "as if it had begun there");
+    want(CKR_OK, f->C_SetOperationState(other, saved, size, 0, 0), "another session restores the state");
+    want(CKR_OK, f->C_DigestUpdate(other, text + 1, 2), "the digest accepts more input");
+    want(CKR_OK, f->C_DigestFinal(other, out, &out_size), "the digest finishes");
+    check(is_hex(out, out_size, digests[2].abc), "the restored digest is correct");
     saved[0] ^= 1;
     want(CKR_SAVED_STATE_INVALID, f->C_SetOperationState(other, saved, size, 0, 0),
-         "a state that is none");
-    want(CKR_OK, f->C_DigestFinal(session, out, &out_size), "the first one goes on, too");
+         "a corrupted state is refused");
+    want(CKR_OK, f->C_DigestFinal(session, out, &out_size), "the original digest can still finish");
     (void)f->C_EncryptInit(session, &ecb, keys.aes);
     want(CKR_STATE_UNSAVEABLE, f->C_GetOperationState(session, NULL, &size),
-         "an operation with a key keeps its state");
+         "an encryption's state cannot be saved");
     (void)f->C_EncryptInit(session, NULL, 0);
     want(CKR_OK, f->C_CloseSession(other), "the other session closes");
 }
@@ -145,7 +145,7 @@ void conf_digests(void)
     state();
 }
 
-/* Where keyring policy 9 is on: the digest of text, key and text is that of their bytes. */
+/* C_DigestKey must digest the key like any other input. Requires keyring policy 9. */
 void conf_digest_key(void)
 {
     static CK_BYTE value[32] = "a key that is not told, 32 bytes";
@@ -169,11 +169,11 @@ void conf_digest_key(void)
     (void)f->C_DigestInit(session, &m);
     (void)f->C_DigestUpdate(session, whole, 3);
     want(CKR_OK, f->C_DigestKey(session, key), "C_DigestKey");
-    want(CKR_STATE_UNSAVEABLE, f->C_GetOperationState(session, NULL, &size), "its state stays");
-    want(CKR_OK, f->C_DigestUpdate(session, whole + 35, 3), "goes on");
+    want(CKR_STATE_UNSAVEABLE, f->C_GetOperationState(session, NULL, &size), "the state cannot be saved after C_DigestKey");
+    want(CKR_OK, f->C_DigestUpdate(session, whole + 35, 3), "the digest accepts more input");
     size = 32;
-    want(CKR_OK, f->C_DigestFinal(session, out, &size), "ends");
-    check(size == 32 && memcmp(out, alone, 32) == 0, "is the digest of all of it");
+    want(CKR_OK, f->C_DigestFinal(session, out, &size), "the digest finishes");
+    check(size == 32 && memcmp(out, alone, 32) == 0, "the digest covers the text and the key");
     (void)f->C_DigestInit(session, &sha3);
-    want(CKR_KEY_INDIGESTIBLE, f->C_DigestKey(session, key), "SHA-3 takes none");
+    want(CKR_KEY_INDIGESTIBLE, f->C_DigestKey(session, key), "SHA-3 refuses C_DigestKey");
 }

@@ -7,8 +7,8 @@
 void conf_keep(void)
 {
     CK_OBJECT_HANDLE made[2], data = 0;
-    want(CKR_OK, conf_token_pair("kept", &made[0], &made[1]), "a key pair of the token");
-    want(CKR_OK, conf_data("kept data", &yes, &data), "data of the token");
+    want(CKR_OK, conf_token_pair("kept", &made[0], &made[1]), "a token key pair is generated");
+    want(CKR_OK, conf_data("kept data", &yes, &data), "a token data object is created");
 }
 
 void conf_list(void)

@@ -25,33 +25,33 @@ static void interfaces(void)
     CK_VERSION v30 = { 3, 0 }, v31 = { 3, 1 }, v240 = { 2, 40 }, v99 = { 9, 9 };
     CK_UTF8CHAR name[] = "PKCS 11", other[] = "Vendor NSS FIPS Interface";
     want(CKR_OK, f3->C_GetInterfaceList(NULL, &count), "how many interfaces");
-    check(count == 4, "four of them");
+    check(count == 4, "there are four interfaces");
     count = 1;
     want(CKR_BUFFER_TOO_SMALL, f3->C_GetInterfaceList(list, &count), "a short list of interfaces");
-    check(count == 4, "says how many there are");
+    check(count == 4, "a short list still gets the full count");
     count = 8;
     want(CKR_OK, f3->C_GetInterfaceList(list, &count), "the list of interfaces");
-    want(CKR_ARGUMENTS_BAD, f3->C_GetInterfaceList(list, NULL), "no count");
+    want(CKR_ARGUMENTS_BAD, f3->C_GetInterfaceList(list, NULL), "a NULL interface count is refused");
     want(CKR_OK, f3->C_GetInterface(NULL, NULL, &one, 0), "the default interface");
-    check(strcmp(one->pInterfaceName, "PKCS 11") == 0, "is PKCS 11");
+    check(strcmp(one->pInterfaceName, "PKCS 11") == 0, "the default interface is named PKCS 11");
     check(((CK_VERSION *)one->pFunctionList)->major == 3 &&
               ((CK_VERSION *)one->pFunctionList)->minor == 2,
-          "is of version 3.2");
+          "the default interface has version 3.2");
     check(none_null(one->pFunctionList, sizeof(struct p11_functions_three_two)),
           "no entry of 3.2 is NULL");
     want(CKR_OK, f3->C_GetInterface(name, &v31, &one, 0), "3.1 by version");
-    check(((CK_VERSION *)one->pFunctionList)->minor == 1, "is 3.1");
+    check(((CK_VERSION *)one->pFunctionList)->minor == 1, "the 3.1 interface reports its version");
     want(CKR_OK, f3->C_GetInterface(name, &v30, &one, 0), "3.0 by version");
-    check(((CK_VERSION *)one->pFunctionList)->minor == 0, "is 3.0");
+    check(((CK_VERSION *)one->pFunctionList)->minor == 0, "the 3.0 interface reports its version");
     check(none_null(one->pFunctionList, sizeof(struct p11_functions_three)),
           "no entry of 3.0 is NULL");
     want(CKR_OK, f3->C_GetInterface(name, &v240, &one, 0), "2.40 by version");
-    check(((CK_VERSION *)one->pFunctionList)->major == 2, "is 2.40");
-    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, &v99, &one, 0), "a version that is none");
-    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(other, NULL, &one, 0), "a name that is none");
-    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, NULL, NULL, 0), "nowhere to put it");
+    check(((CK_VERSION *)one->pFunctionList)->major == 2, "the 2.40 interface reports its version");
+    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, &v99, &one, 0), "an unknown interface version is refused");
+    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(other, NULL, &one, 0), "an unknown interface name is refused");
+    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, NULL, NULL, 0), "C_GetInterface refuses a NULL output");
     want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, NULL, &one, CKF_INTERFACE_FORK_SAFE),
-         "fork-safe it is not");
+         "no interface claims to be fork-safe");
 }
 
 static CK_RV mutex_make(void **m)
@@ -97,40 +97,40 @@ static void tokens(void)
     CK_ULONG count = 0, whole;
     want(CKR_OK, f->C_GetInfo(&info), "C_GetInfo");
     check(info.cryptokiVersion.major == 2 && info.cryptokiVersion.minor == 40,
-          "tells the version of its list");
+          "C_GetInfo reports version 2.40");
     check(info.flags == 0 && is_padded(info.manufacturerID, 32) &&
               is_padded(info.libraryDescription, 32),
-          "padded, no flags");
+          "the library info is padded and has no flags");
     want(CKR_OK, f->C_GetSlotList(CK_TRUE, NULL, &count), "how many slots");
     whole = count;
     count = 0;
-    want(CKR_BUFFER_TOO_SMALL, f->C_GetSlotList(CK_TRUE, list, &count), "no room for them");
-    check(count == whole, "says how many there are");
+    want(CKR_BUFFER_TOO_SMALL, f->C_GetSlotList(CK_TRUE, list, &count), "a short slot list is refused");
+    check(count == whole, "a short list still gets the full count");
     count = 64;
     want(CKR_OK, f->C_GetSlotList(CK_FALSE, list, &count), "all slots");
     want(CKR_OK, f->C_GetSlotInfo(slot, &s), "C_GetSlotInfo");
     check((s.flags & CKF_TOKEN_PRESENT) != 0 && is_padded(s.slotDescription, 64) &&
               is_padded(s.manufacturerID, 32),
-          "a token is in it");
+          "the slot contains a token");
     want(CKR_OK, f->C_GetTokenInfo(slot, &t), "C_GetTokenInfo");
     check((t.flags &
            (CKF_TOKEN_INITIALIZED | CKF_USER_PIN_INITIALIZED | CKF_LOGIN_REQUIRED | CKF_RNG)) ==
               (CKF_TOKEN_INITIALIZED | CKF_USER_PIN_INITIALIZED | CKF_LOGIN_REQUIRED | CKF_RNG),
-          "initialised, wants a login, has chance");
+          "the token is initialized, requires a login and has an RNG");
     check(is_padded(t.label, 32) && is_padded(t.model, 16) && is_padded(t.serialNumber, 16),
-          "its texts are padded");
-    check(t.ulMinPinLen <= t.ulMaxPinLen && t.ulMaxPinLen > 0, "PIN lengths");
+          "the token's strings are padded");
+    check(t.ulMinPinLen <= t.ulMaxPinLen && t.ulMaxPinLen > 0, "the PIN length range is valid");
     want(CKR_NO_EVENT, f->C_WaitForSlotEvent(CKF_DONT_BLOCK, list, NULL), "no slot has changed");
 }
 
-/* Flags of one mechanism that no standard knows, or none at all. */
+/* Returns true if the flags name at least one operation and contain no unknown bits. */
 static bool flags_fit(CK_FLAGS flags)
 {
     const CK_FLAGS work = CKF_ENCRYPT | CKF_DECRYPT | CKF_DIGEST | CKF_SIGN | CKF_SIGN_RECOVER |
                           CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_GENERATE | CKF_GENERATE_KEY_PAIR |
                           CKF_WRAP | CKF_UNWRAP | CKF_DERIVE |
                           0x30000000ul;   /* CKF_ENCAPSULATE, CKF_DECAPSULATE */
-    const CK_FLAGS curves = 0x01f00000ul; /* CKF_EC_.. */
+    const CK_FLAGS curves = 0x01f00000ul; /* the CKF_EC_* flags */
     return (flags & work) != 0 && (flags & ~(work | curves | CKF_HW)) == 0;
 }
 
@@ -141,8 +141,8 @@ static void mechanisms(void)
     CK_ULONG count = 0, bad = 0, twice = 0;
     want(CKR_OK, f->C_GetMechanismList(slot, NULL, &count), "how many mechanisms");
     CK_ULONG room = count - 1;
-    want(CKR_BUFFER_TOO_SMALL, f->C_GetMechanismList(slot, list, &room), "a short list");
-    check(room == count, "says how many there are");
+    want(CKR_BUFFER_TOO_SMALL, f->C_GetMechanismList(slot, list, &room), "a short mechanism list is refused");
+    check(room == count, "a short list still gets the full count");
     room = 256;
     want(CKR_OK, f->C_GetMechanismList(slot, list, &room), "the mechanisms");
     for (CK_ULONG i = 0; i < room; i++) {
@@ -152,10 +152,10 @@ static void mechanisms(void)
             twice += list[i] == list[j];
         }
     }
-    check(bad == 0, "each has information that fits");
-    check(twice == 0, "none is there twice");
+    check(bad == 0, "every mechanism has valid flags and key sizes");
+    check(twice == 0, "no mechanism is listed twice");
     want(CKR_MECHANISM_INVALID, f->C_GetMechanismInfo(slot, 0x80000001ul, &info),
-         "a mechanism that is none");
+         "an unknown mechanism has no info");
 }
 
 static void randomness(void)
@@ -166,8 +166,8 @@ static void randomness(void)
     check(rv == CKR_OK || rv == CKR_RANDOM_SEED_NOT_SUPPORTED,
           "C_SeedRandom takes a seed or says that it takes none");
     want(CKR_OK, f->C_GenerateRandom(session, b, sizeof(b)), "C_GenerateRandom after a seed");
-    check(memcmp(a, b, sizeof(a)) != 0, "gives something else");
-    want(CKR_OK, f->C_GenerateRandom(session, a, 0), "no bytes at all");
+    check(memcmp(a, b, sizeof(a)) != 0, "two random outputs differ");
+    want(CKR_OK, f->C_GenerateRandom(session, a, 0), "C_GenerateRandom accepts zero bytes");
     want(CKR_FUNCTION_NOT_PARALLEL, f->C_GetFunctionStatus(session), "C_GetFunctionStatus");
     want(CKR_FUNCTION_NOT_PARALLEL, f->C_CancelFunction(session), "C_CancelFunction");
 }

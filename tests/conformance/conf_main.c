@@ -93,7 +93,7 @@ CK_RV conf_open(CK_FLAGS more, CK_SESSION_HANDLE *out)
 void conf_again(void)
 {
     (void)f->C_CloseSession(session);
-    want(CKR_OK, conf_open(CKF_RW_SESSION, &session), "a session of its own");
+    want(CKR_OK, conf_open(CKF_RW_SESSION, &session), "a fresh session opens");
 }
 
 CK_RV conf_login(CK_SESSION_HANDLE s)
@@ -209,8 +209,8 @@ static bool load(const char *path)
     return list != NULL && list(&f) == CKR_OK;
 }
 
-/* Valgrind translates all of TLS during the first call. On a busy machine that outlasts the call's
- * deadline, which the module reports as CKR_DEVICE_ERROR. So a slow start has more tries. */
+/* Under valgrind, the first call translates all of the TLS code and can miss its deadline, which
+ * the module reports as CKR_DEVICE_ERROR. CONFORMANCE_SLOW_START therefore allows retries. */
 static CK_RV list_slots(CK_SLOT_ID *all, CK_ULONG *count)
 {
     const unsigned allowed = getenv("CONFORMANCE_SLOW_START") != NULL ? 4 : 1;
@@ -289,7 +289,7 @@ static bool set_up(const char *label)
     check(find_slot(label), "the token is there");
     want(CKR_OK, conf_open(CKF_RW_SESSION, &session), "C_OpenSession");
     want(CKR_OK, conf_login(session), "C_Login");
-    want(CKR_OK, make_keys(), "keys of the session");
+    want(CKR_OK, make_keys(), "the shared session keys are generated");
     return failed == 0;
 }
 
@@ -319,9 +319,9 @@ int main(int argc, char **argv)
         if (is_wanted(argc, argv, i)) {
             const CK_SESSION_HANDLE first = session;
             group = groups[i].name;
-            want(CKR_OK, conf_open(CKF_RW_SESSION, &session), "a session of its own");
+            want(CKR_OK, conf_open(CKF_RW_SESSION, &session), "a fresh session opens");
             groups[i].run();
-            want(CKR_OK, f->C_CloseSession(session), "which closes");
+            want(CKR_OK, f->C_CloseSession(session), "the group's session closes");
             session = first;
         }
     }

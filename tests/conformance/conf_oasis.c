@@ -8,7 +8,7 @@
 
 #include "tests/conformance/conformance.h"
 
-/* A certificate for a P-256 key, signed by itself. */
+/* A self-signed certificate for a P-256 key. */
 static CK_BYTE certificate[] = {
     0x30, 0x82, 0x01, 0x83, 0x30, 0x82, 0x01, 0x29, 0xa0, 0x03, 0x02, 0x01, 0x02, 0x02, 0x14, 0x70,
     0xa3, 0x50, 0x33, 0x60, 0xc4, 0x4c, 0xe6, 0x14, 0x15, 0xb0, 0xcc, 0xb6, 0x83, 0xf3, 0xaa, 0x06,
@@ -37,7 +37,7 @@ static CK_BYTE certificate[] = {
     0x61, 0xad, 0xdf, 0xe4, 0x2b, 0xef, 0x47
 };
 
-/* What one case knows from one call to the next. */
+/* State that a test case carries from one step to the next. */
 static CK_SLOT_ID slots[64];
 static CK_ULONG slot_count, mechanism_count;
 static CK_MECHANISM_TYPE mechanism_list[256];
@@ -102,7 +102,7 @@ static CK_RV list_mechanisms(void)
     return f->C_GetMechanismList(slot, mechanism_list, &mechanism_count);
 }
 
-/* It must be in the list and do this. */
+/* Checks that the mechanism is listed and has these flags. */
 static CK_RV mechanism_does(CK_MECHANISM_TYPE type, CK_FLAGS flags)
 {
     CK_MECHANISM_INFO info;
@@ -210,7 +210,7 @@ static CK_RV sign(void)
     return f->C_Sign(s, text, sizeof(text), signature, &signature_size);
 }
 
-/* Of what was found the certificate: the first for the calls that follow. */
+/* Moves the first certificate among the search results to found[0], for the following steps. */
 static CK_RV get_class(void)
 {
     for (CK_ULONG i = 0; i < found_count; i++) {
@@ -327,7 +327,7 @@ static void run(const char *name, const struct step *steps, size_t count)
 }
 #define RUN(name, steps) run(name, steps, sizeof(steps) / sizeof((steps)[0]))
 
-/* -- the token ------------------------------------------------------------------------------- */
+/* -- token setup and cleanup -- */
 
 static CK_RV fill(void)
 {
@@ -375,18 +375,18 @@ static void clear(void)
     (void)f->C_VerifyInit(session, &m, found[0]);
     want(CKR_OK, f->C_Verify(session, text, sizeof(text), signature, signature_size),
          "verifies what AUTH-M-1-31 signed");
-    want(CKR_OK, f->C_DestroyObject(session, found[0]), "and goes");
+    want(CKR_OK, f->C_DestroyObject(session, found[0]), "the public key is destroyed");
     want(CKR_OK, look(find_init_private, find_one), "the private key");
-    want(CKR_OK, f->C_DestroyObject(session, found[0]), "goes");
+    want(CKR_OK, f->C_DestroyObject(session, found[0]), "a test object is destroyed");
     want(CKR_OK, look(find_init_token, find_all), "objects of the token");
     want(CKR_OK, get_class(), "the certificate");
-    want(CKR_OK, f->C_DestroyObject(session, found[0]), "goes");
+    want(CKR_OK, f->C_DestroyObject(session, found[0]), "a test object is destroyed");
 }
 
 void conf_oasis(void)
 {
     want(CKR_OK, fill(), "a token with a key pair and a certificate");
-    want(CKR_OK, f->C_Finalize(NULL), "the programs begin anew");
+    want(CKR_OK, f->C_Finalize(NULL), "the module is finalized before the test cases");
     RUN("BL-M-1-31", baseline);
     RUN("EXT-M-1-31", extended);
     RUN("AUTH-M-1-31", authentication);

@@ -19,7 +19,7 @@ static const struct signing {
     const char *name;
     CK_MECHANISM m;
     const CK_OBJECT_HANDLE *sign, *verify;
-    CK_ULONG size; /* of the data, 0: any */
+    CK_ULONG size; /* input size; 0 if any size is allowed */
 } signings[] = {
     { "RSA_PKCS", { CKM_RSA_PKCS, NULL, 0 }, &keys.rsa_private, &keys.rsa_public, 51 },
     { "SHA256_RSA_PKCS", { CKM_SHA256_RSA_PKCS, NULL, 0 }, &keys.rsa_private, &keys.rsa_public, 0 },
@@ -60,10 +60,10 @@ static void sign_one(const struct signing *s)
     want_of(CKR_OK, f->C_SignInit(session, &m, *s->sign), s->name, "C_SignInit");
     want_of(CKR_OPERATION_ACTIVE, f->C_SignInit(session, &m, *s->sign), s->name,
             "C_SignInit twice");
-    want_of(CKR_OK, f->C_Sign(session, text, data, NULL, &size), s->name, "how long");
+    want_of(CKR_OK, f->C_Sign(session, text, data, NULL, &size), s->name, "length query");
     size--;
     want_of(CKR_BUFFER_TOO_SMALL, f->C_Sign(session, text, data, whole, &size), s->name,
-            "a byte short");
+            "a buffer one byte too small is refused");
     want_of(CKR_OK, f->C_Sign(session, text, data, whole, &size), s->name, "C_Sign");
     want_of(CKR_OPERATION_NOT_INITIALIZED, f->C_Sign(session, text, data, whole, &size), s->name,
             "C_Sign again");
@@ -72,23 +72,23 @@ static void sign_one(const struct signing *s)
     (void)f->C_SignInit(session, &m, *s->sign);
     (void)f->C_SignUpdate(session, text, 1);
     (void)f->C_SignUpdate(session, text + 1, data - 1);
-    want_of(CKR_OK, f->C_SignFinal(session, NULL, &parts_size), s->name, "how long, in parts");
+    want_of(CKR_OK, f->C_SignFinal(session, NULL, &parts_size), s->name, "multi-part length query");
     want_of(CKR_OK, f->C_SignFinal(session, parts, &parts_size), s->name, "C_SignFinal");
     want_of(CKR_OK, verify_whole(s, parts, parts_size, data), s->name,
             "what was signed in parts verifies");
     whole[7] ^= 1;
     want_of(CKR_SIGNATURE_INVALID, verify_whole(s, whole, size, data), s->name,
-            "another signature");
+            "a corrupted signature is refused");
     want_of(CKR_SIGNATURE_LEN_RANGE, verify_whole(s, whole, size - 1, data), s->name,
             "a short signature");
     want_of(CKR_SIGNATURE_INVALID, verify_parts(s, parts, parts_size, data - 1), s->name,
-            "other data");
+            "verification of other data fails");
 }
 
 static const struct cipher {
     const char *name;
     CK_MECHANISM m;
-    CK_ULONG size, more; /* of the data; what comes on top */
+    CK_ULONG size, more; /* plaintext size; added padding or tag bytes */
 } ciphers[] = {
     { "AES_ECB", { CKM_AES_ECB, NULL, 0 }, 64, 0 },
     { "AES_CBC", { CKM_AES_CBC, iv, 16 }, 64, 0 },
@@ -121,13 +121,13 @@ static void cipher_one(const struct cipher *c)
     want_of(CKR_OK, f->C_EncryptInit(session, &m, keys.aes), c->name, "C_EncryptInit");
     want_of(CKR_OPERATION_ACTIVE, f->C_EncryptInit(session, &m, keys.aes), c->name,
             "C_EncryptInit twice");
-    want_of(CKR_OK, f->C_Encrypt(session, text, c->size, NULL, &size), c->name, "how long");
-    check(size >= c->size + c->more, "is enough");
+    want_of(CKR_OK, f->C_Encrypt(session, text, c->size, NULL, &size), c->name, "length query");
+    check(size >= c->size + c->more, "the reported length is sufficient");
     size = c->size + c->more - 1;
     want_of(CKR_BUFFER_TOO_SMALL, f->C_Encrypt(session, text, c->size, whole, &size), c->name,
-            "a byte short");
+            "a buffer one byte too small is refused");
     want_of(CKR_OK, f->C_Encrypt(session, text, c->size, whole, &size), c->name, "C_Encrypt");
-    check(size == c->size + c->more, "is as long as it must be");
+    check(size == c->size + c->more, "the ciphertext has the expected length");
     (void)f->C_EncryptInit(session, &m, keys.aes);
     (void)f->C_EncryptUpdate(session, text, c->size, NULL, &first);
     first = 128;
@@ -137,16 +137,16 @@ static void cipher_one(const struct cipher *c)
     CK_ULONG last = 128 - first - second;
     want_of(CKR_OK, f->C_EncryptFinal(session, parts + first + second, &last), c->name,
             "C_EncryptFinal");
-    check(first + second + last == size && memcmp(whole, parts, size) == 0, "parts give the same");
+    check(first + second + last == size && memcmp(whole, parts, size) == 0, "multi-part and single-part ciphertexts match");
     (void)f->C_DecryptInit(session, &m, keys.aes);
     want_of(CKR_OK, f->C_Decrypt(session, whole, size, back, &back_size), c->name, "C_Decrypt");
-    check(back_size == c->size && memcmp(back, text, c->size) == 0, "gives the text");
+    check(back_size == c->size && memcmp(back, text, c->size) == 0, "decryption returns the plaintext");
     back_size = 128;
     want_of(CKR_OK, decrypt_parts(&m, whole, size, back, &back_size), c->name, "decrypt in parts");
-    check(back_size == c->size && memcmp(back, text, c->size) == 0, "gives the text, too");
+    check(back_size == c->size && memcmp(back, text, c->size) == 0, "multi-part decryption returns the plaintext");
 }
 
-/* More than one request holds: what a core goes on with has no limit, all else ends. */
+/* Signs and verifies data that exceeds one request, both single-part and multi-part. */
 static void long_data(void)
 {
     static CK_BYTE much[200000];
@@ -158,29 +158,29 @@ static void long_data(void)
         rv = f->C_SignUpdate(session, much + i * 50000, 50000);
     }
     want(CKR_OK, rv, "200,000 bytes in parts");
-    want(CKR_OK, f->C_SignFinal(session, signature, &size), "are signed");
+    want(CKR_OK, f->C_SignFinal(session, signature, &size), "long data is signed in parts");
     (void)f->C_VerifyInit(session, &ec, keys.ec_public);
-    want(CKR_OK, f->C_Verify(session, much, sizeof(much), signature, size), "verify as a whole");
+    want(CKR_OK, f->C_Verify(session, much, sizeof(much), signature, size), "long data is verified in one call");
     (void)f->C_SignInit(session, &ec, keys.ec_private);
     want(CKR_OK, f->C_Sign(session, much, sizeof(much), whole, &whole_size),
-         "are signed as a whole");
+         "long data is signed in one call");
     (void)f->C_VerifyInit(session, &ec, keys.ec_public);
     (void)f->C_VerifyUpdate(session, much, 150000);
-    want(CKR_OK, f->C_VerifyUpdate(session, much, 50000), "to be verified in parts");
+    want(CKR_OK, f->C_VerifyUpdate(session, much, 50000), "C_VerifyUpdate accepts long data");
     want(CKR_OK, f->C_VerifyFinal(session, whole, whole_size), "verify in parts");
     (void)f->C_VerifyInit(session, &ec, keys.ec_public);
     (void)f->C_VerifyUpdate(session, much, 150000);
     want(CKR_SIGNATURE_INVALID, f->C_VerifyFinal(session, whole, whole_size),
-         "a part of them does not");
+         "truncated long data does not verify");
     (void)f->C_SignInit(session, &hmac, keys.hmac);
-    want(CKR_OK, f->C_SignUpdate(session, much, sizeof(much)), "a MAC of them in parts");
+    want(CKR_OK, f->C_SignUpdate(session, much, sizeof(much)), "an HMAC accepts long data in parts");
     size = sizeof(signature);
-    want(CKR_OK, f->C_SignFinal(session, signature, &size), "ends");
+    want(CKR_OK, f->C_SignFinal(session, signature, &size), "the multi-part HMAC finishes");
     (void)f->C_VerifyInit(session, &hmac, keys.hmac);
-    want(CKR_OK, f->C_Verify(session, much, sizeof(much), signature, size), "is that of the whole");
+    want(CKR_OK, f->C_Verify(session, much, sizeof(much), signature, size), "the multi-part HMAC verifies in one call");
 }
 
-/* Attack row 40: no byte before the tag is checked. */
+/* Attack row 40: GCM must release no plaintext before its tag is verified. */
 static void tags(void)
 {
     CK_BYTE sealed[80], out[128] = { 0 };
@@ -203,10 +203,10 @@ static void handles(void)
     CK_MECHANISM rsa = { CKM_RSA_PKCS, NULL, 0 }, ecb = { CKM_AES_ECB, NULL, 0 },
                  none = { 0x80001234ul, NULL, 0 };
     CK_MECHANISM ec = { CKM_ECDSA, NULL, 0 }, cbc = { CKM_AES_CBC, iv, 15 };
-    want(CKR_KEY_HANDLE_INVALID, f->C_SignInit(session, &rsa, 0x7fffff), "a key that is none");
+    want(CKR_KEY_HANDLE_INVALID, f->C_SignInit(session, &rsa, 0x7fffff), "an invalid key handle is refused");
     want(CKR_KEY_HANDLE_INVALID, f->C_SignInit(session, &rsa, 0), "handle 0");
     want(CKR_MECHANISM_INVALID, f->C_SignInit(session, &none, keys.rsa_private),
-         "a mechanism that is none");
+         "an unknown mechanism is refused");
     want(CKR_MECHANISM_INVALID, f->C_SignInit(session, &ecb, keys.rsa_private),
          "a mechanism that does not sign");
     want(CKR_KEY_FUNCTION_NOT_PERMITTED, f->C_SignInit(session, &rsa, keys.rsa_public),
@@ -214,17 +214,17 @@ static void handles(void)
     want(CKR_KEY_TYPE_INCONSISTENT, f->C_SignInit(session, &ec, keys.rsa_private),
          "a key of another type");
     want(CKR_MECHANISM_PARAM_INVALID, f->C_EncryptInit(session, &cbc, keys.aes),
-         "a vector of 15 bytes");
-    want(CKR_KEY_HANDLE_INVALID, f->C_EncryptInit(session, &ecb, 0x7fffff), "encrypt with none");
+         "a 15-byte IV is refused");
+    want(CKR_KEY_HANDLE_INVALID, f->C_EncryptInit(session, &ecb, 0x7fffff), "encryption refuses an invalid key handle");
     want(CKR_WRAPPING_KEY_HANDLE_INVALID,
-         f->C_WrapKey(session, &ecb, 0x7fffff, keys.hmac, text, &(CK_ULONG){ 64 }), "wrap by none");
+         f->C_WrapKey(session, &ecb, 0x7fffff, keys.hmac, text, &(CK_ULONG){ 64 }), "wrapping refuses an invalid key handle");
     want(CKR_UNWRAPPING_KEY_HANDLE_INVALID,
          f->C_UnwrapKey(session, &ecb, 0x7fffff, text, 16, NULL, 0, &(CK_ULONG){ 0 }),
-         "unwrap by none");
+         "unwrapping refuses an invalid key handle");
     want(CKR_KEY_HANDLE_INVALID, f->C_DeriveKey(session, &ecb, 0x7fffff, NULL, 0, &(CK_ULONG){ 0 }),
-         "derive from none");
+         "derivation refuses an invalid key handle");
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_Sign(session, text, 16, text, &(CK_ULONG){ 64 }),
-         "nothing was begun");
+         "a failed C_SignInit starts no operation");
 }
 
 static void two_at_a_time(void)
@@ -241,61 +241,61 @@ static void two_at_a_time(void)
     want(CKR_OK, f->C_DigestEncryptUpdate(session, text, 64, sealed, &room),
          "C_DigestEncryptUpdate");
     none = 64 - room;
-    want(CKR_OK, f->C_EncryptFinal(session, sealed + room, &none), "its encryption ends");
-    want(CKR_OK, f->C_DigestFinal(session, digest, &size), "its digest ends");
+    want(CKR_OK, f->C_EncryptFinal(session, sealed + room, &none), "dual operation: the encryption finishes");
+    want(CKR_OK, f->C_DigestFinal(session, digest, &size), "dual operation: the digest finishes");
     (void)f->C_DigestInit(session, &sha);
     (void)f->C_Digest(session, text, 64, alone, &size);
-    check(room + none == 64 && memcmp(digest, alone, 32) == 0, "both are what they would be alone");
+    check(room + none == 64 && memcmp(digest, alone, 32) == 0, "dual operation: output length and digest are correct");
     memcpy(back, text, 64);
     (void)f->C_EncryptInit(session, &ecb, keys.aes);
     (void)f->C_DigestInit(session, &sha);
     room = 64;
     want(CKR_OK, f->C_DigestEncryptUpdate(session, back, 64, back, &room),
-         "C_DigestEncryptUpdate in its place");
+         "C_DigestEncryptUpdate in place");
     (void)f->C_EncryptFinal(session, back + room, &(CK_ULONG){ 64 - room });
     (void)f->C_DigestFinal(session, digest, &size);
     check(memcmp(back, sealed, 64) == 0 && memcmp(digest, alone, 32) == 0,
-          "digests the text, not what took its place");
+          "an in-place update digests the plaintext");
     (void)f->C_DecryptInit(session, &ecb, keys.aes);
     (void)f->C_DigestInit(session, &sha);
     room = 64;
     want(CKR_OK, f->C_DecryptDigestUpdate(session, sealed, 64, back, &room),
          "C_DecryptDigestUpdate");
     none = 64 - room;
-    want(CKR_OK, f->C_DecryptFinal(session, back + room, &none), "its decryption ends");
+    want(CKR_OK, f->C_DecryptFinal(session, back + room, &none), "dual operation: the decryption finishes");
     (void)f->C_DigestUpdate(session, back + room, none);
-    want(CKR_OK, f->C_DigestFinal(session, digest, &size), "its digest ends");
-    check(memcmp(back, text, 64) == 0 && memcmp(digest, alone, 32) == 0, "text and digest");
+    want(CKR_OK, f->C_DigestFinal(session, digest, &size), "dual operation: the digest finishes");
+    check(memcmp(back, text, 64) == 0 && memcmp(digest, alone, 32) == 0, "dual operation: plaintext and digest are correct");
     (void)f->C_EncryptInit(session, &ecb, keys.aes);
     (void)f->C_SignInit(session, &hmac, keys.hmac);
     room = 64;
     want(CKR_OK, f->C_SignEncryptUpdate(session, text, 64, sealed, &room), "C_SignEncryptUpdate");
     none = 64 - room;
-    want(CKR_OK, f->C_EncryptFinal(session, sealed + room, &none), "its encryption ends");
-    want(CKR_OK, f->C_SignFinal(session, digest, &size), "its signature ends");
+    want(CKR_OK, f->C_EncryptFinal(session, sealed + room, &none), "dual operation: the encryption finishes");
+    want(CKR_OK, f->C_SignFinal(session, digest, &size), "dual operation: the signature finishes");
     memcpy(back, text, 64);
     memcpy(alone, digest, 32);
     (void)f->C_EncryptInit(session, &ecb, keys.aes);
     (void)f->C_SignInit(session, &hmac, keys.hmac);
     room = 64;
     want(CKR_OK, f->C_SignEncryptUpdate(session, back, 64, back, &room),
-         "C_SignEncryptUpdate in its place");
+         "C_SignEncryptUpdate in place");
     (void)f->C_EncryptFinal(session, back + room, &(CK_ULONG){ 64 - room });
     (void)f->C_SignFinal(session, digest, &size);
     check(memcmp(back, sealed, 64) == 0 && memcmp(digest, alone, 32) == 0,
-          "signs the text, not what took its place");
+          "an in-place update signs the plaintext");
     (void)f->C_DecryptInit(session, &ecb, keys.aes);
     (void)f->C_VerifyInit(session, &hmac, keys.hmac);
     room = 64;
     want(CKR_OK, f->C_DecryptVerifyUpdate(session, sealed, 64, back, &room),
          "C_DecryptVerifyUpdate");
     none = 64 - room;
-    want(CKR_OK, f->C_DecryptFinal(session, back + room, &none), "its decryption ends");
+    want(CKR_OK, f->C_DecryptFinal(session, back + room, &none), "dual operation: the decryption finishes");
     (void)f->C_VerifyUpdate(session, back + room, none);
-    want(CKR_OK, f->C_VerifyFinal(session, digest, size), "its signature verifies");
+    want(CKR_OK, f->C_VerifyFinal(session, digest, size), "dual operation: the signature verifies");
 }
 
-/* Longer than one request of Ringkeep: in one call, and in pieces that come out on the way. */
+/* Encrypts data that exceeds one request, then decrypts it in one call and incrementally. */
 static void long_texts(void)
 {
     static CK_BYTE clear[200001], sealed[200032], back[200032];
@@ -315,8 +315,8 @@ static void long_texts(void)
         want_of(CKR_OK, f->C_Encrypt(session, clear, whole, sealed, &size), name,
                 "200,000 bytes are encrypted in one call");
         (void)f->C_DecryptInit(session, &m, keys.aes);
-        want_of(CKR_OK, f->C_Decrypt(session, sealed, size, back, &room), name, "and decrypted");
-        check(room == whole && memcmp(clear, back, whole) == 0, "are the same");
+        want_of(CKR_OK, f->C_Decrypt(session, sealed, size, back, &room), name, "200,000 bytes are decrypted in one call");
+        check(room == whole && memcmp(clear, back, whole) == 0, "long data decrypts to the original");
         memset(back, 0, sizeof(back));
         (void)f->C_DecryptInit(session, &m, keys.aes);
         for (CK_ULONG at = 0; at < size; at += 1024) {
@@ -325,11 +325,11 @@ static void long_texts(void)
             bad += f->C_DecryptUpdate(session, sealed + at, chunk, back + got, &room) != CKR_OK;
             got += room;
         }
-        check(bad == 0 && got + 16 >= size, "in pieces all but a block comes out on the way");
+        check(bad == 0 && got + 16 >= size, "multi-part decryption holds back at most one block");
         room = 16;
         want_of(CKR_OK, f->C_DecryptFinal(session, back + got, &room), name,
                 "the end fits a block");
-        check(got + room == whole && memcmp(clear, back, whole) == 0, "all of it is the same");
+        check(got + room == whole && memcmp(clear, back, whole) == 0, "long data decrypts in parts to the original");
     }
 }
 

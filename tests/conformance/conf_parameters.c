@@ -24,7 +24,7 @@ static bool equals_hex(const CK_BYTE *value, CK_ULONG size, const char *text)
     return unhex(text, wanted) == size && memcmp(value, wanted, size) == 0;
 }
 
-/* -- parameters that no mechanism asks for --------------------------------------------------- */
+/* -- parameters for mechanisms that take none -- */
 
 static void digests_ignore_one(void)
 {
@@ -36,9 +36,9 @@ static void digests_ignore_one(void)
             CK_ULONG size = sizeof(out[0]);
             CK_RV rv = f->C_DigestInit(session, &m);
             rv = rv == CKR_OK ? f->C_Digest(session, stray, 3, out[with], &size) : rv;
-            want(CKR_OK, rv, with ? "a digest with a parameter" : "a digest without one");
+            want(CKR_OK, rv, with ? "a digest with a parameter" : "a digest without a parameter");
         }
-        check(memcmp(out[0], out[1], sizeof(out[0])) == 0, "both are the same");
+        check(memcmp(out[0], out[1], sizeof(out[0])) == 0, "a stray parameter does not change the digest");
     }
 }
 
@@ -49,10 +49,10 @@ static void other_calls_ignore_one(void)
     CK_OBJECT_HANDLE key = 0;
     CK_MECHANISM aes = { CKM_AES_KEY_GEN, stray, 24 }, ecdsa = { CKM_ECDSA, stray, 24 };
     CK_ATTRIBUTE list = OF(CKA_VALUE_LEN, length);
-    want(CKR_OK, f->C_GenerateKey(session, &aes, &list, 1, &key), "C_GenerateKey with one");
-    want(CKR_OK, f->C_SignInit(session, &ecdsa, keys.ec_private), "C_SignInit with one");
+    want(CKR_OK, f->C_GenerateKey(session, &aes, &list, 1, &key), "C_GenerateKey ignores a stray parameter");
+    want(CKR_OK, f->C_SignInit(session, &ecdsa, keys.ec_private), "C_SignInit ignores a stray parameter");
     want(CKR_OK, f->C_Sign(session, stray, 24, out, &size), "C_Sign");
-    want(CKR_OK, f->C_VerifyInit(session, &ecdsa, keys.ec_public), "C_VerifyInit with one");
+    want(CKR_OK, f->C_VerifyInit(session, &ecdsa, keys.ec_public), "C_VerifyInit ignores a stray parameter");
     want(CKR_OK, f->C_Verify(session, stray, 24, out, size), "C_Verify");
 }
 
@@ -100,7 +100,7 @@ static void known_answer(const struct form *form, bool supported)
     }
 }
 
-/* A signature verifies in its own form and in no other. */
+/* A signature verifies only with the EdDSA variant (prehash, context) that produced it. */
 static void forms_differ(CK_BYTE oid_end, bool supported)
 {
     CK_BYTE curve[] = { 6, 3, 0x2b, 0x65, oid_end }, context[] = "one", out[114];
@@ -114,17 +114,17 @@ static void forms_differ(CK_BYTE oid_end, bool supported)
         CK_MECHANISM m = { CKM_EDDSA, &p, sizeof(p) };
         CK_ULONG size = sizeof(out);
         (void)f->C_SignInit(session, &m, pair[1]);
-        want(CKR_OK, f->C_Sign(session, (CK_BYTE[]){ "abc" }, 3, out, &size), "it signs");
+        want(CKR_OK, f->C_Sign(session, (CK_BYTE[]){ "abc" }, 3, out, &size), "the EdDSA variant signs");
         for (CK_ULONG tried = 0; tried < 4; tried++) {
             const CK_RV other = supported ? CKR_SIGNATURE_INVALID : CKR_MECHANISM_PARAM_INVALID;
             p = (struct ck_eddsa_params){ tried & 1, tried & 2, context };
             want(tried == made ? CKR_OK : other, verify(&m, pair[0], out, size),
-                 tried == made ? "its own form verifies" : "another form does not");
+                 tried == made ? "the same EdDSA variant verifies" : "another EdDSA variant does not verify");
         }
     }
 }
 
-/* CONFORMANCE_EDDSA_FORMS: set where the members have OpenSSL 3.2 or later. */
+/* The caller sets CONFORMANCE_EDDSA_FORMS if the members have OpenSSL 3.2 or later. */
 void conf_parameters(void)
 {
     const bool supported = getenv("CONFORMANCE_EDDSA_FORMS") != NULL;
@@ -195,15 +195,15 @@ static void abandoned_digests(void)
     CK_ULONG size = sizeof(state), out_size = sizeof(out);
     (void)f->C_DigestInit(session, &m);
     (void)f->C_DigestUpdate(session, (CK_BYTE[]){ "abc" }, 3);
-    want(CKR_OPERATION_ACTIVE, f->C_DigestInit(session, &m), "an active digest stays");
+    want(CKR_OPERATION_ACTIVE, f->C_DigestInit(session, &m), "an active digest is not replaced");
     want(CKR_OK, f->C_GetOperationState(session, state, &size), "C_GetOperationState");
-    want(CKR_OK, f->C_DigestInit(session, &m), "a saved one is replaced");
+    want(CKR_OK, f->C_DigestInit(session, &m), "a saved digest can be replaced");
     want(CKR_OK, f->C_SetOperationState(session, state, size, 0, 0), "C_SetOperationState");
-    want(CKR_OK, f->C_DigestInit(session, &m), "a restored one is replaced");
+    want(CKR_OK, f->C_DigestInit(session, &m), "a restored digest can be replaced");
     want(CKR_OK, f->C_DigestFinal(session, out, &out_size), "C_DigestFinal");
     check(equals_hex(out, out_size,
                      "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"),
-          "nothing of the old one is left");
+          "the new digest starts empty");
 }
 
 void conf_hkdf_data(void)
@@ -219,15 +219,15 @@ void conf_hkdf_data(void)
     for (size_t i = 0; i < COUNT(steps); i++) {
         size = strlen(steps[i].result) / 2;
         want(CKR_OK, derive(&steps[i], list, COUNT(list), &o), steps[i].name);
-        check(conf_number(o, CKA_CLASS) == CKO_DATA, "it is a data object");
+        check(conf_number(o, CKA_CLASS) == CKO_DATA, "the result is a data object");
         check(equals_hex(value, conf_bytes(o, CKA_VALUE, value, sizeof(value)), steps[i].result),
-              "its value is that of the RFC");
+              "the derived value matches the RFC");
     }
     check(conf_count(&secrets, 1, NULL) == before, "no secret key is left behind");
     want(CKR_OK, derive(&steps[0], NULL, 0, &o), "without a template");
     check(equals_hex(value, conf_bytes(o, CKA_VALUE, value, sizeof(value)), EARLY),
-          "it has the size of the hash");
-    want(CKR_TEMPLATE_INCONSISTENT, derive(&steps[0], &secrets, 1, &o), "another class");
+          "the output defaults to the hash size");
+    want(CKR_TEMPLATE_INCONSISTENT, derive(&steps[0], &secrets, 1, &o), "a class other than data is refused");
     size = 0;
     want(CKR_KEY_SIZE_RANGE, derive(&steps[1], list, COUNT(list), &o), "0 bytes");
     size = 513;
@@ -242,9 +242,9 @@ void conf_hkdf_data_refused(void)
     CK_MECHANISM m = { CKM_HKDF_DERIVE, &p, sizeof(p) };
     CK_ULONG size = 32;
     CK_ATTRIBUTE base[] = { OF(CKA_VALUE_LEN, size), YES(CKA_DERIVE) }, open = NO(CKA_SENSITIVE);
-    want(CKR_ACTION_PROHIBITED, derive(&steps[0], NULL, 0, &o), "without keyring policy 48");
+    want(CKR_ACTION_PROHIBITED, derive(&steps[0], NULL, 0, &o), "CKM_HKDF_DATA is refused without keyring policy 48");
     (void)f->C_GenerateKey(session, &(CK_MECHANISM){ CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 }, base,
                            COUNT(base), &o);
     want(CKR_TEMPLATE_INCONSISTENT, f->C_DeriveKey(session, &m, o, &open, 1, &o),
-         "nor is a derived key readable");
+         "a readable derived key is refused without policy 48");
 }

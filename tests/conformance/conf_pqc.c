@@ -5,7 +5,7 @@
 
 #include "tests/conformance/conformance.h"
 
-/* CK_SIGN_ADDITIONAL_CONTEXT, CK_HASH_SIGN_ADDITIONAL_CONTEXT */
+/* Local definitions of CK_SIGN_ADDITIONAL_CONTEXT and CK_HASH_SIGN_ADDITIONAL_CONTEXT. */
 struct context {
     CK_ULONG hedge;
     CK_BYTE *text;
@@ -53,23 +53,23 @@ static void signs(CK_MECHANISM_TYPE generation,
     want(CKR_MECHANISM_PARAM_INVALID, f->C_SignInit(session, &too_long, private_key),
          "a context of 256 bytes");
     want(CKR_OK, f->C_SignInit(session, &plain, private_key), "C_SignInit without a parameter");
-    want(CKR_OK, f->C_Sign(session, text, sizeof(text), NULL, &size), "how long");
-    check(size == expected, "as long as the standard says");
+    want(CKR_OK, f->C_Sign(session, text, sizeof(text), NULL, &size), "length query");
+    check(size == expected, "the output length matches the standard");
     size = expected - 1;
     want(CKR_BUFFER_TOO_SMALL, f->C_Sign(session, text, sizeof(text), signature, &size),
-         "a byte short");
+         "a buffer one byte too small is refused");
     want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "C_Sign");
-    check(size == expected, "gives as many bytes");
+    check(size == expected, "the signature has the reported length");
     (void)f->C_VerifyInit(session, &plain, public_key);
     want(CKR_OK, f->C_Verify(session, text, sizeof(text), signature, size), "C_Verify");
     (void)f->C_VerifyInit(session, &with, public_key);
     want(CKR_SIGNATURE_INVALID, f->C_Verify(session, text, sizeof(text), signature, size),
-         "with a context that it was not made with");
+         "verification with another context fails");
     (void)f->C_VerifyInit(session, &plain, public_key);
     want(CKR_SIGNATURE_LEN_RANGE, f->C_Verify(session, text, sizeof(text), signature, size - 1),
          "a short signature");
     (void)f->C_SignInit(session, &with, private_key);
-    want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "with a context");
+    want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "signing with a context");
     want(CKR_OK, f32->C_VerifySignatureInit(session, &with, public_key, signature, size),
          "C_VerifySignatureInit");
     want(CKR_OK, f32->C_VerifySignature(session, text, sizeof(text)), "C_VerifySignature");
@@ -86,17 +86,17 @@ static void hashes(void)
     want(CKR_OK, pair(CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_44, &public_key, &private_key), "a pair");
     (void)f->C_SignInit(session, &own, private_key);
     want(CKR_OK, f->C_SignUpdate(session, text, 50), "HashML-DSA in parts");
-    want(CKR_OK, f->C_SignUpdate(session, text + 50, 50), "the second");
+    want(CKR_OK, f->C_SignUpdate(session, text + 50, 50), "HashML-DSA accepts a second part");
     want(CKR_OK, f->C_SignFinal(session, signature, &size), "C_SignFinal");
     (void)f->C_DigestInit(session, &sha);
     (void)f->C_Digest(session, text, sizeof(text), digest, &digest_size);
     want(CKR_OK, f->C_VerifyInit(session, &of_digest, public_key), "CKM_HASH_ML_DSA");
     want(CKR_OK, f->C_Verify(session, digest, digest_size, signature, size),
-         "takes the digest of the same");
+         "the signature verifies against the digest");
     of_digest.pParameter = NULL;
     of_digest.ulParameterLen = 0;
     want(CKR_MECHANISM_PARAM_INVALID, f->C_VerifyInit(session, &of_digest, public_key),
-         "and must be told of which hash");
+         "CKM_HASH_ML_DSA requires its hash parameter");
 }
 
 static CK_RV mac(CK_OBJECT_HANDLE key, CK_BYTE out[32])
@@ -121,12 +121,12 @@ static void shares(CK_ULONG set, CK_ULONG expected)
     CK_ULONG size = 0;
     want(CKR_OK, pair(CKM_ML_KEM_KEY_PAIR_GEN, set, &public_key, &private_key), "a pair of ML-KEM");
     want(CKR_OK, f32->C_EncapsulateKey(session, &m, public_key, list, 4, NULL, &size, NULL),
-         "how long");
-    check(size == expected, "as long as the standard says");
+         "length query");
+    check(size == expected, "the output length matches the standard");
     size--;
     want(CKR_BUFFER_TOO_SMALL,
          f32->C_EncapsulateKey(session, &m, public_key, list, 4, sent, &size, &here),
-         "a byte short");
+         "a buffer one byte too small is refused");
     want(CKR_OK, f32->C_EncapsulateKey(session, &m, public_key, list, 4, sent, &size, &here),
          "C_EncapsulateKey");
     want(CKR_OK, f32->C_DecapsulateKey(session, &m, private_key, list, 4, sent, size, &there),
@@ -136,34 +136,34 @@ static void shares(CK_ULONG set, CK_ULONG expected)
           "the sender knows a decapsulated secret");
     check(conf_flag(here, CKA_ALWAYS_SENSITIVE) == 0 && conf_flag(here, CKA_NEVER_EXTRACTABLE) == 0,
           "the receiver knows an encapsulated secret");
-    want(CKR_OK, mac(here, a), "the one secret signs");
-    want(CKR_OK, mac(there, b), "and the other");
-    check(memcmp(a, b, sizeof(a)) == 0, "they are the same");
+    want(CKR_OK, mac(here, a), "the encapsulated secret computes a MAC");
+    want(CKR_OK, mac(there, b), "the decapsulated secret computes a MAC");
+    check(memcmp(a, b, sizeof(a)) == 0, "both secrets give the same MAC");
     sent[7] ^= 1;
     want(CKR_OK, f32->C_DecapsulateKey(session, &m, private_key, list, 4, sent, size, &there),
-         "of what was changed on its way");
+         "a corrupted ciphertext decapsulates");
     (void)mac(there, b);
-    check(memcmp(a, b, sizeof(a)) != 0, "comes another");
+    check(memcmp(a, b, sizeof(a)) != 0, "a corrupted ciphertext gives another secret");
     want(CKR_WRAPPED_KEY_LEN_RANGE,
          f32->C_DecapsulateKey(session, &m, private_key, list, 4, sent, size - 1, &there),
-         "a byte is missing");
+         "a truncated ciphertext is refused");
     want(CKR_KEY_FUNCTION_NOT_PERMITTED,
          f32->C_EncapsulateKey(session, &m, private_key, list, 4, sent, &size, &here),
          "the private key encapsulates nothing");
     want(CKR_MECHANISM_INVALID,
          f32->C_EncapsulateKey(session, &other, public_key, list, 4, sent, &size, &here),
-         "another mechanism");
+         "encapsulation refuses another mechanism");
     want(CKR_KEY_TYPE_INCONSISTENT,
          f32->C_EncapsulateKey(session, &m, keys.rsa_public, list, 4, sent, &size, &here),
-         "another key");
+         "encapsulation refuses an RSA key");
     list[3].pValue = &yes;
     want(CKR_OK, f32->C_EncapsulateKey(session, &m, public_key, list, 4, sent, &size, &here),
          "a secret of the token");
-    check(conf_flag(here, CKA_TOKEN) == 1, "is stored");
-    want(CKR_OK, f->C_DestroyObject(session, here), "and destroyed");
+    check(conf_flag(here, CKA_TOKEN) == 1, "the secret is a token object");
+    want(CKR_OK, f->C_DestroyObject(session, here), "the token secret is destroyed");
 }
 
-/* A public key that comes from elsewhere, and one whose seed is known. */
+/* Imports an ML-DSA public key from its value, and a private key from its seed. */
 static void imports(void)
 {
     static CK_BYTE value[1952];
@@ -188,22 +188,22 @@ static void imports(void)
     want(CKR_OK, pair(CKM_ML_DSA_KEY_PAIR_GEN, set, &public_key, &private_key), "a pair");
     want(CKR_OK, f->C_GetAttributeValue(session, public_key, &read, 1),
          "the public key's CKA_VALUE");
-    check(read.ulValueLen == sizeof(value), "is the key");
+    check(read.ulValueLen == sizeof(value), "the public key has 1952 bytes");
     want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, private_key, &hidden, 1),
-         "the seed is not told");
-    want(CKR_OK, f->C_CreateObject(session, public_list, 5, &again), "the public key once more");
+         "the seed is unreadable");
+    want(CKR_OK, f->C_CreateObject(session, public_list, 5, &again), "the public key is imported");
     (void)f->C_SignInit(session, &m, private_key);
     want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "the pair signs");
     (void)f->C_VerifyInit(session, &m, again);
-    want(CKR_OK, f->C_Verify(session, text, sizeof(text), signature, size), "which it verifies");
+    want(CKR_OK, f->C_Verify(session, text, sizeof(text), signature, size), "the imported public key verifies");
     want(CKR_OK, f->C_CreateObject(session, private_list, 5, &private_key),
          "a private key by its seed");
     (void)f->C_SignInit(session, &m, private_key);
     size = sizeof(signature);
-    want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "signs");
+    want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "the imported private key signs");
     private_list[3].type = CKA_VALUE;
     want(CKR_TEMPLATE_INCOMPLETE, f->C_CreateObject(session, private_list, 5, &private_key),
-         "without a seed");
+         "a private key without a seed is refused");
 }
 
 void conf_pqc(void)
@@ -220,10 +220,10 @@ void conf_pqc(void)
         CK_BYTE sent[LIMIT_ENCAPSULATED];
         CK_ULONG size = sizeof(sent);
         want(CKR_MECHANISM_INVALID, pair(CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_65, &a, &b),
-             "a pair where a member cannot use it");
+             "ML-DSA is refused if a member lacks it");
         want(CKR_MECHANISM_INVALID,
              f32->C_EncapsulateKey(session, &m, keys.rsa_public, NULL, 0, sent, &size, &a),
-             "C_EncapsulateKey there");
+             "ML-KEM is refused if a member lacks it");
         return;
     }
     check((info.flags & (CKF_ENCAPSULATE | CKF_DECAPSULATE)) == (CKF_ENCAPSULATE | CKF_DECAPSULATE),

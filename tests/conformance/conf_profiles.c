@@ -12,7 +12,7 @@ static bool has_profile(CK_ULONG id)
            conf_flag(o, CKA_TOKEN) == 1 && conf_flag(o, CKA_PRIVATE) == 0;
 }
 
-/* They are read without a login and by nobody changed. */
+/* Checks that the three profile objects are public and cannot be changed, destroyed or copied. */
 void conf_profiles(void)
 {
     CK_OBJECT_CLASS profile = CKO_PROFILE;
@@ -25,6 +25,6 @@ void conf_profiles(void)
     check(has_profile(CKP_AUTHENTICATION_TOKEN), "authentication token");
     want(CKR_ACTION_PROHIBITED, f->C_SetAttributeValue(session, o, &label, 1),
          "a profile is not changed");
-    want(CKR_ACTION_PROHIBITED, f->C_DestroyObject(session, o), "nor destroyed");
-    want(CKR_ACTION_PROHIBITED, f->C_CopyObject(session, o, NULL, 0, &o), "nor copied");
+    want(CKR_ACTION_PROHIBITED, f->C_DestroyObject(session, o), "a profile cannot be destroyed");
+    want(CKR_ACTION_PROHIBITED, f->C_CopyObject(session, o, NULL, 0, &o), "a profile cannot be copied");
 }

@@ -27,15 +27,15 @@ static void every_usage_named(void)
                               COUNT(of_private), &pair[0], &pair[1]),
          "an RSA pair with every usage named");
     check(conf_flag(pair[1], CKA_SIGN) == 1 && conf_flag(pair[1], CKA_DECRYPT) == 1,
-          "its private key signs and decrypts");
+          "the RSA key keeps CKA_SIGN and CKA_DECRYPT");
     want(CKR_OK, f->C_GenerateKey(session, &aes, secret, COUNT(secret), &key),
          "an AES key with every usage named");
     check(conf_flag(key, CKA_ENCRYPT) == 1 && conf_flag(key, CKA_DECRYPT) == 1,
-          "it encrypts and decrypts");
+          "the AES key keeps CKA_ENCRYPT and CKA_DECRYPT");
 }
 
-/* A key never both wraps and decrypts (docs/internals/attack-tests.md, row 1): the attributes say
- * what is true. */
+/* A key never both wraps and decrypts (docs/internals/attack-tests.md, row 1), so the module drops
+ * the wrapping usages, and the key's attributes show that. */
 static void wraps_nothing(void)
 {
     CK_ULONG size = 32;
@@ -49,16 +49,16 @@ static void wraps_nothing(void)
     want(CKR_OK, f->C_GenerateKey(session, &aes, made, COUNT(made), &key),
          "a key to decrypt and wrap");
     check(conf_flag(key, CKA_DECRYPT) == 1 && conf_flag(key, CKA_WRAP) == 0,
-          "decrypts and does not wrap");
+          "a key that decrypts loses CKA_WRAP");
     want(CKR_OK, f->C_CreateObject(session, brought, COUNT(brought), &key),
-         "a key brought along to encrypt and unwrap");
+         "a key is imported to encrypt and unwrap");
     check(conf_flag(key, CKA_ENCRYPT) == 1 && conf_flag(key, CKA_UNWRAP) == 0,
-          "encrypts and does not unwrap");
+          "a key that encrypts loses CKA_UNWRAP");
     want(CKR_OK, f->C_GenerateKey(session, &aes, wraps, COUNT(wraps), &key),
          "a key to wrap and unwrap alone");
     check(conf_flag(key, CKA_WRAP) == 1 && conf_flag(key, CKA_UNWRAP) == 1 &&
               conf_flag(key, CKA_ENCRYPT) == 0,
-          "does that");
+          "a wrap-only key keeps its wrapping usages");
 }
 
 /* -- copies ------------------------------------------------------------------------------ */
@@ -72,7 +72,7 @@ static void copies_that_forbid(void)
         CK_ATTRIBUTE off = { flags[i % 2], &no, 1 };
         want(CKR_OK, f->C_CopyObject(session, of[i / 2], &off, 1, &copy),
              i % 2 == 0 ? "a copy that is not modifiable" : "a copy that is not destroyable");
-        check(conf_flag(copy, flags[i % 2]) == 0, "says so");
+        check(conf_flag(copy, flags[i % 2]) == 0, "the copy reports the cleared flag");
     }
 }
 
@@ -90,9 +90,9 @@ static void copies_elsewhere(void)
          "a copy that names its own class");
     want(CKR_OK, f->C_CopyObject(session, keys.data, &hidden, 1, &copy),
          "a private copy of a public object");
-    check(conf_flag(copy, CKA_PRIVATE) == 1, "is private");
-    want(CKR_OK, f->C_GetAttributeValue(session, copy, &read, 1), "its value");
-    check(read.ulValueLen == 10 && memcmp(value, "some data", 10) == 0, "is the same");
+    check(conf_flag(copy, CKA_PRIVATE) == 1, "the copy is private");
+    want(CKR_OK, f->C_GetAttributeValue(session, copy, &read, 1), "the copy's value is read");
+    check(read.ulValueLen == 10 && memcmp(value, "some data", 10) == 0, "the copy has the original's value");
 }
 
 /* -- mechanisms ----------------------------------------------------------------------------- */
@@ -105,15 +105,15 @@ static void probed_mechanisms(void)
     CK_OBJECT_HANDLE o = 0;
     CK_ATTRIBUTE strange[] = { { 0x80001234ul, bytes, 4 }, { CKA_MODULUS, bytes, 4 } };
     want(CKR_MECHANISM_INVALID, f->C_GenerateKey(session, &m, strange, 2, &o),
-         "C_GenerateKey by a mechanism that is none, whatever the template");
+         "C_GenerateKey reports an unknown mechanism first");
     want(CKR_MECHANISM_INVALID, f->C_GenerateKeyPair(session, &m, strange, 2, strange, 2, &o, &o),
-         "C_GenerateKeyPair, too");
+         "C_GenerateKeyPair reports an unknown mechanism first");
     want(CKR_MECHANISM_INVALID, f->C_DeriveKey(session, &m, 0x7fffff, strange, 2, &o),
-         "C_DeriveKey, too");
+         "C_DeriveKey reports an unknown mechanism first");
     want(CKR_MECHANISM_INVALID, f->C_UnwrapKey(session, &m, 0x7fffff, bytes, 16, strange, 2, &o),
-         "C_UnwrapKey, too");
+         "C_UnwrapKey reports an unknown mechanism first");
     want(CKR_MECHANISM_INVALID, f->C_WrapKey(session, &m, 0x7fffff, 0x7fffff, bytes, &size),
-         "C_WrapKey, too");
+         "C_WrapKey reports an unknown mechanism first");
 }
 
 static void parameters_that_nobody_wants(void)
@@ -121,13 +121,13 @@ static void parameters_that_nobody_wants(void)
     CK_BYTE iv[16] = { 1 }, text[16] = { 2 }, out[16], bare[16];
     CK_ULONG size = sizeof(out);
     CK_MECHANISM m = { CKM_AES_ECB, iv, sizeof(iv) };
-    want(CKR_OK, f->C_EncryptInit(session, &m, keys.aes), "ECB with a vector");
-    want(CKR_OK, f->C_Encrypt(session, text, sizeof(text), out, &size), "encrypts");
+    want(CKR_OK, f->C_EncryptInit(session, &m, keys.aes), "ECB accepts a stray IV");
+    want(CKR_OK, f->C_Encrypt(session, text, sizeof(text), out, &size), "ECB with a stray IV encrypts");
     m.pParameter = NULL;
     m.ulParameterLen = 0;
     (void)f->C_EncryptInit(session, &m, keys.aes);
     (void)f->C_Encrypt(session, text, sizeof(text), bare, &size);
-    check(memcmp(out, bare, sizeof(out)) == 0, "as without one");
+    check(memcmp(out, bare, sizeof(out)) == 0, "a stray IV does not change ECB's output");
 }
 
 /* -- keys ------------------------------------------------------------------------------------ */
@@ -136,7 +136,7 @@ static void check_values(void)
 {
     static const CK_BYTE of_zeros[3] = {
         0x66, 0xe9, 0x4b
-    }; /* AES-128 of zeros under zeros: FIPS 197 by openssl enc */
+    }; /* AES-128 of a zero block under a zero key */
     CK_BYTE value[16] = { 0 }, good[3], read[8], bad[3] = { 1, 2, 3 };
     CK_OBJECT_HANDLE o = 0;
     CK_ATTRIBUTE list[] = { OF(CKA_CLASS, class_secret), OF(CKA_KEY_TYPE, type_aes),
@@ -146,10 +146,10 @@ static void check_values(void)
     want(CKR_OK, f->C_CreateObject(session, list, 5, &o),
          "a key with CKA_CHECK_VALUE in its template");
     want(CKR_OK, f->C_GetAttributeValue(session, o, &asked, 1), "CKA_CHECK_VALUE can be read");
-    check(asked.ulValueLen == 3 && memcmp(read, of_zeros, 3) == 0, "and is that of the key");
+    check(asked.ulValueLen == 3 && memcmp(read, of_zeros, 3) == 0, "the check value is correct");
     list[4].pValue = bad;
     want(CKR_ATTRIBUTE_VALUE_INVALID, f->C_CreateObject(session, list, 5, &o),
-         "another key's is refused");
+         "a wrong check value is refused");
 }
 
 static void keys_for_one_hmac(void)
@@ -162,18 +162,18 @@ static void keys_for_one_hmac(void)
                             OF(CKA_VALUE, value), YES(CKA_SIGN) };
     CK_MECHANISM m = { CKM_SHA256_HMAC, NULL, 0 }, other = { CKM_SHA512_HMAC, NULL, 0 };
     want(CKR_OK, f->C_CreateObject(session, list, 4, &special), "a key of type CKK_SHA256_HMAC");
-    check(conf_number(special, CKA_KEY_TYPE) == CKK_SHA256_HMAC, "reads so");
+    check(conf_number(special, CKA_KEY_TYPE) == CKK_SHA256_HMAC, "the key reports CKK_SHA256_HMAC");
     list[1].pValue = &type_generic;
     (void)f->C_CreateObject(session, list, 4, &generic);
     (void)f->C_SignInit(session, &m, generic);
     (void)f->C_Sign(session, value, sizeof(value), again, &size);
-    want(CKR_OK, f->C_SignInit(session, &m, special), "is for that HMAC");
-    want(CKR_OK, f->C_Sign(session, value, sizeof(value), mac, &size), "and makes it");
-    check(memcmp(mac, again, 32) == 0, "as a generic secret does");
+    want(CKR_OK, f->C_SignInit(session, &m, special), "a typed HMAC key accepts its own mechanism");
+    want(CKR_OK, f->C_Sign(session, value, sizeof(value), mac, &size), "a typed HMAC key computes a MAC");
+    check(memcmp(mac, again, 32) == 0, "typed and generic keys give the same MAC");
     size = sizeof(mac);
     CK_RV rv = f->C_SignInit(session, &other, special);
     rv = rv == CKR_OK ? f->C_Sign(session, value, sizeof(value), mac, &size) : rv;
-    want(CKR_KEY_TYPE_INCONSISTENT, rv, "for no other");
+    want(CKR_KEY_TYPE_INCONSISTENT, rv, "a typed HMAC key refuses another hash");
 }
 
 enum { N, E, D, P, Q, DP, DQ, QI, PARTS };
@@ -224,7 +224,7 @@ static void rsa_keys_without_primes(void)
     CK_OBJECT_HANDLE key = 0;
     for (unsigned i = 0; i < COUNT(attempts); i++) {
         want(CKR_OK, import_parts(attempts[i].parts, &key), attempts[i].name);
-        want(CKR_OK, signs(key), "signs");
+        want(CKR_OK, signs(key), "the RSA key signs");
     }
     part_D[sizeof(part_D) - 1] ^= 2;
     want(CKR_ATTRIBUTE_VALUE_INVALID, import_parts(attempts[0].parts, &key),
@@ -244,12 +244,12 @@ static void rsa_sizes_between(void)
         (void)snprintf(name, sizeof(name), "%lu bits", bits);
         want_of(CKR_OK, f->C_GenerateKeyPair(session, &m, list, 1, NULL, 0, &pair[0], &pair[1]),
                 name, "an RSA pair");
-        check(conf_number(pair[0], CKA_MODULUS_BITS) == bits, "has that size");
-        want(CKR_OK, signs(pair[1]), "signs");
+        check(conf_number(pair[0], CKA_MODULUS_BITS) == bits, "the modulus has the requested size");
+        want(CKR_OK, signs(pair[1]), "the RSA key signs");
     }
 }
 
-/* -- more than one request carries -------------------------------------------------------- */
+/* -- data that exceeds one request -- */
 
 static void much_under_gcm(void)
 {
@@ -264,24 +264,24 @@ static void much_under_gcm(void)
     (void)f->C_EncryptInit(session, &m, keys.aes);
     want(CKR_OK, f->C_Encrypt(session, much, sizeof(much), sealed, &size),
          "AES-GCM over 300,001 bytes");
-    check(size == sizeof(much) + 16, "has its size");
+    check(size == sizeof(much) + 16, "the GCM output is 16 bytes longer");
     (void)f->C_DecryptInit(session, &m, keys.aes);
-    want(CKR_OK, f->C_Decrypt(session, sealed, size, back, &back_size), "is decrypted");
-    check(back_size == sizeof(much) && memcmp(back, much, sizeof(much)) == 0, "to what it was");
+    want(CKR_OK, f->C_Decrypt(session, sealed, size, back, &back_size), "long GCM data is decrypted");
+    check(back_size == sizeof(much) && memcmp(back, much, sizeof(much)) == 0, "long GCM data decrypts to the original");
     (void)f->C_DecryptInit(session, &m, keys.aes);
     (void)f->C_DecryptUpdate(session, sealed, 200000, back, &part);
     part = sizeof(back);
     (void)f->C_DecryptUpdate(session, sealed + 200000, size - 200000, back, &part);
     back_size = sizeof(back) - part;
     memset(back, 0, sizeof(back));
-    want(CKR_OK, f->C_DecryptFinal(session, back + part, &back_size), "in parts, too");
+    want(CKR_OK, f->C_DecryptFinal(session, back + part, &back_size), "long GCM data is decrypted in parts");
     sealed[10] ^= 1;
     memset(back, 0, sizeof(back));
     back_size = sizeof(back);
     (void)f->C_DecryptInit(session, &m, keys.aes);
     check(f->C_Decrypt(session, sealed, size, back, &back_size) != CKR_OK,
           "a changed byte is found");
-    check(back[0] == 0 && back[1] == 0 && back[200] == 0, "and nothing comes out");
+    check(back[0] == 0 && back[1] == 0 && back[200] == 0, "corrupted GCM data yields no plaintext");
 }
 
 void conf_programs(void)

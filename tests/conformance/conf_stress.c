@@ -23,8 +23,8 @@ static void make_shared(void)
 
 static void drop_shared(void)
 {
-    want(CKR_OK, f->C_DestroyObject(session, shared_key), "its private key goes");
-    want(CKR_OK, f->C_DestroyObject(session, its_public), "its public key goes");
+    want(CKR_OK, f->C_DestroyObject(session, shared_key), "the shared private key is destroyed");
+    want(CKR_OK, f->C_DestroyObject(session, its_public), "the shared public key is destroyed");
 }
 
 static void note(CK_RV rv)
@@ -34,7 +34,7 @@ static void note(CK_RV rv)
     }
 }
 
-/* Whether the search tells the private key among the keys; the others search, too. */
+/* Searches for the shared private key, and counts a failure if it is not found. */
 static void find_key(CK_SESSION_HANDLE s)
 {
     CK_OBJECT_CLASS class_private = CKO_PRIVATE_KEY;
@@ -49,7 +49,7 @@ static void find_key(CK_SESSION_HANDLE s)
     wrong += n != 1 || found != shared_key;
 }
 
-/* Sign, verify, find, read, digest, list, open and close, round after round. */
+/* Thread that repeatedly opens a session, signs, verifies, digests, searches and closes it. */
 static void *own_session(void *ignored)
 {
     CK_SESSION_HANDLE s = 0;
@@ -72,7 +72,7 @@ static void *own_session(void *ignored)
     return ignored;
 }
 
-/* All threads on one session: their calls come one after the other. */
+/* Thread that shares one session with all others; the module must serialize their calls. */
 static void *shared_session(void *at)
 {
     CK_SESSION_INFO info;
@@ -101,7 +101,6 @@ static void together(void *(*run)(void *), void *argument, const char *name)
     check(started == THREADS && wrong == 0, name);
 }
 
-/* Of this process. */
 static unsigned count_threads(void)
 {
     unsigned count = 0;
@@ -118,7 +117,7 @@ static unsigned count_threads(void)
 void conf_stress(void)
 {
     CK_SESSION_HANDLE s = 0;
-#ifndef __SANITIZE_THREAD__ /* which has one of its own */
+#ifndef __SANITIZE_THREAD__ /* ThreadSanitizer starts a thread of its own */
     check(count_threads() == 1, "the module started no thread");
 #else
     (void)count_threads;
@@ -128,7 +127,7 @@ void conf_stress(void)
     want(CKR_OK, conf_open(0, &s), "a session for all");
     drop_shared();
     together(shared_session, &s, "sixteen threads on one session");
-    want(CKR_OK, f->C_CloseSession(s), "it closes");
+    want(CKR_OK, f->C_CloseSession(s), "the shared session closes");
 }
 
 /* -- fork --------------------------------------------------------------------------------- */
@@ -138,7 +137,8 @@ static int bits(CK_RV rv, CK_RV wanted, int bit)
     return rv == wanted ? 0 : bit;
 }
 
-/* In the child: nothing is initialised; C_Initialize is taken; what follows works. */
+/* Runs in the child, where the module must be uninitialized and then work after C_Initialize.
+ * Returns one bit for each failed step. */
 static int child(void)
 {
     CK_SESSION_HANDLE s = 0;
@@ -157,7 +157,7 @@ static int child(void)
     return bad;
 }
 
-/* While others are in the middle of their calls. */
+/* Forks while other threads are inside module calls. */
 static void fork_among_threads(void)
 {
     pthread_t threads[4];
@@ -170,7 +170,7 @@ static void fork_among_threads(void)
         int status = 0;
         const pid_t pid = fork();
         if (pid == 0) {
-            (void)alarm(60); /* a child that hangs ends, and fails */
+            (void)alarm(60); /* turns a hang into a failure */
             _exit(child());
         }
         bad += pid < 0 || waitpid(pid, &status, 0) != pid || status != 0;
@@ -181,7 +181,7 @@ static void fork_among_threads(void)
     for (unsigned i = 0; i < started; i++) {
         (void)pthread_join(threads[i], NULL);
     }
-    check(bad == 0, "children of a program whose threads are at work begin clean");
+    check(bad == 0, "children of a program with busy threads start clean");
     check(wrong == 0, "its threads notice nothing");
 }
 
@@ -192,21 +192,21 @@ void conf_fork(void)
     CK_BYTE text[16] = { 0 };
     CK_ULONG size = 16;
     CK_MECHANISM m = { CKM_AES_ECB, NULL, 0 };
-    want(CKR_OK, f->C_EncryptInit(session, &m, keys.aes), "the parent begins something");
+    want(CKR_OK, f->C_EncryptInit(session, &m, keys.aes), "the parent starts an encryption");
     const pid_t pid = fork();
     if (pid == 0) {
         _exit(child());
     }
-    check(pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status), "a child ends");
-    check(WEXITSTATUS(status) == 0, "it began clean, initialised and worked");
+    check(pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status), "the child exits");
+    check(WEXITSTATUS(status) == 0, "the child starts clean, initializes and works");
     want(CKR_OK, f->C_GetSessionInfo(session, &info), "the parent's session is untouched");
-    want(CKR_OK, f->C_Encrypt(session, text, 16, text, &size), "it ends what it began");
+    want(CKR_OK, f->C_Encrypt(session, text, 16, text, &size), "the parent finishes its encryption");
     make_shared();
     fork_among_threads();
     drop_shared();
 }
 
-/* -- the end among calls ---------------------------------------------------------------- */
+/* -- C_Finalize during other calls -- */
 
 static void *until_the_end(void *ignored)
 {
@@ -238,9 +238,9 @@ void conf_end(void)
     for (unsigned i = 0; i < started; i++) {
         (void)pthread_join(threads[i], NULL);
     }
-    check(started == 8 && wrong == 0, "the calls are done or not initialised");
+    check(started == 8 && wrong == 0, "concurrent calls succeed or report an uninitialized module");
     want(CKR_CRYPTOKI_NOT_INITIALIZED, f->C_WaitForSlotEvent(CKF_DONT_BLOCK, &event, NULL),
-         "it is over");
+         "the module is uninitialized after C_Finalize");
     want(CKR_OK, f->C_Initialize(NULL), "C_Initialize once more");
     want(CKR_OK, conf_open(CKF_RW_SESSION, &session), "a session");
 }

@@ -61,12 +61,12 @@ CK_RV conf_aes(CK_OBJECT_HANDLE *out);
 CK_RV conf_token_pair(const char *label,
                       CK_OBJECT_HANDLE *public_key,
                       CK_OBJECT_HANDLE *private_key); /* P-256 */
-/* The number of objects that the template finds, at most 64; `first` may be NULL. */
+/* Returns how many objects match (at most 64), or 99 on an error. `first` may be NULL. */
 CK_ULONG conf_count(CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *first);
-CK_ULONG conf_number(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* or ~0 */
+CK_ULONG conf_number(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* ~0 on failure */
 /* Reads an attribute and returns its size, or 0 on failure. */
 CK_ULONG conf_bytes(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, void *out, CK_ULONG size);
-int conf_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* 0, 1, or -1 */
+int conf_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* 0 or 1; -1 on failure */
 
 void conf_before(void); /* before C_Initialize */
 void conf_lists(void);
@@ -80,25 +80,25 @@ void conf_operations(void);
 void conf_programs(void); /* input from applications that work elsewhere */
 void conf_recover(void);
 void conf_three(void);
-void conf_signed_first(void); /* C_VerifySignature.. */
+void conf_signed_first(void); /* the C_VerifySignature functions */
 void conf_pqc(void);
 void conf_profiles(void);
-void conf_oasis(void); /* also runs last, because it reinitializes the module */
+void conf_oasis(void); /* runs late, because it reinitializes the module */
 void conf_stress(void);
 void conf_fork(void);
-void conf_digest_key(void); /* where keyring policy 9 is on */
+void conf_digest_key(void); /* requires keyring policy 9 */
 /* Groups of tests/e2e/pkcs11_applications.sh. */
 void conf_public_keys(void); /* logs out: run it alone */
 void conf_key_info(void);    /* prints CKA_PUBLIC_KEY_INFO of the token's objects */
 void conf_parameters(void);
-void conf_hkdf_data(void);         /* where keyring policy 48 is on */
-void conf_hkdf_data_refused(void); /* where it is off */
+void conf_hkdf_data(void);         /* requires keyring policy 48 */
+void conf_hkdf_data_refused(void); /* requires policy 48 to be off */
 void conf_reasons(void);           /* refusals whose debug lines the script checks */
 void conf_daemon(void);
-void conf_list(void);    /* slot, handles and labels of the token's objects, for a script */
-void conf_keep(void);    /* creates a key pair and a certificate on the token for conf_list */
-void conf_attacks(void); /* rows 54 and 76 */
+void conf_list(void);    /* prints the slot and the token objects' handles and labels */
+void conf_keep(void);    /* creates a token key pair and data object for conf_list */
+void conf_attacks(void); /* attack catalog rows 54 and 76 */
 void conf_end(void);     /* C_Finalize while threads call */
-void conf_logins(void);  /* runs last, because it destroys the shared keys */
+void conf_logins(void);  /* runs late, because it destroys the shared keys */
 
 #endif

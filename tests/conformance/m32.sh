@@ -17,7 +17,7 @@ if ! can_build >"$DIR/probe.log" 2>&1; then
     exit 0
 fi
 half=build/m32
-# Warnings about lengths are judged where CK_ULONG has 64 bits.
+# Only the basic warnings: the 64-bit build already checks length conversions.
 built() { make -s -j"$(nproc)" MODE=m32 CC="$CC32" OPT_m32=-O2 WARN="-Wall -Wextra -Werror" $half/libringkeep-pkcs11.so $half/tests/conformance/conformance; }
 t "module and suite are built for 32 bits" built
 t "make up makes a cluster" up

@@ -14,8 +14,8 @@ printf 'directories.tokendir = %s/tokens\nlog.level = ERROR\n' "$dir" >"$dir/sof
 export SOFTHSM2_CONF=$dir/softhsm2.conf
 softhsm2-util --init-token --free --label peer --so-pin so-pin-of-peer --pin user-pin-of-peer >/dev/null || exit 1
 echo user-pin-of-peer >"$dir/pin"
-# All groups but "finalize", which ends it with a segmentation fault (the standard leaves it open),
-# and "attacks" and "changes", whose limits and attributes are this module's.
+# Omits "finalize", which crashes SoftHSM (the standard leaves that case undefined), and the groups that test
+# Ringkeep's own limits and attributes, such as "attacks" and "changes".
 groups=(lists sessions calls objects defaults digests operations programs recover three profiles stress fork logins oasis)
 "$BUILD/tests/conformance/conformance" "$module" peer "$dir/pin" "${groups[@]}" >"$dir/out" 2>&1
 grep '^not ok ' "$dir/out" | sed -E 's/^not ok //; s/ \((0x|-).*//' | sort -u >"$dir/differs"

@@ -13,7 +13,7 @@ def first_view(page):
     check("the first view takes at most five requests and 300 KiB", len(requests) <= 5 and 0 < size <= 300 * 1024)
     same("the link's secret leaves the address", page.value("location.hash"), "")
     same("the overview lists the members", sorted(page.texts("tbody th")), sorted(rows("member list", "name")))
-    same("it has one verdict and three graphs", (len(page.texts(".verdict")), len(page.texts("svg"))), (1, 3))
+    same("the overview has one verdict and three graphs", (len(page.texts(".verdict")), len(page.texts("svg"))), (1, 3))
 
 
 def create_keyring(page):
@@ -25,7 +25,7 @@ def create_keyring(page):
     page.submit({**initial("première clé 1"), "CO password": "not the CO's password"})
     same("a wrong password is reported beside its field", list(page.errors()), ["CO password"])
     page.submit(CO)
-    same("so is a label in use", list(page.errors()), ["Label"])
+    same("a label in use is reported beside its field", list(page.errors()), ["Label"])
     same("the field has the focus and keeps what was typed", page.value("document.activeElement.value"), "demo")
     page.finish({"Label": MARKUP})
     has("the core accepts passwords sealed in the browser", rows("keyring list", "label"), MARKUP)
@@ -39,7 +39,7 @@ def delete_keyring(page):
     page.submit(dict.fromkeys(confirm(MARKUP), "demo"))
     check("a wrong name deletes nothing", page.errors() and "deleted" not in rows("keyring list", "label")[MARKUP]["state"])
     page.finish(confirm(MARKUP))
-    has("the right name does", rows("keyring list", "label")[MARKUP]["state"], "deleted")
+    has("confirming with the right name deletes the keyring", rows("keyring list", "label")[MARKUP]["state"], "deleted")
 
 
 def one_way_policy(page):
@@ -48,9 +48,9 @@ def one_way_policy(page):
     page.submit({"Value": "off", "HSM SO password": password("so-m1")})
     has("a one-way HSM policy change is announced", page.text(), "undone only by zeroizing the core of m1")
     page.submit({})
-    check("it is not applied without the member's name", page.errors() and rows("policy list", "number")[6]["value"] == 1)
+    check("a one-way policy change requires the member's name", page.errors() and rows("policy list", "number")[6]["value"] == 1)
     page.finish(confirm("m1"))
-    same("it is applied with the name", rows("policy list", "number")[6]["value"], 0)
+    same("a confirmed one-way policy change is applied", rows("policy list", "number")[6]["value"], 0)
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
-PATIENCE = int(os.environ.get("PATIENCE", 60))
+TIMEOUT_S = int(os.environ.get("PATIENCE", 60))
 OPTIONS = [
     "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars", "--no-first-run",
     "--no-proxy-server", "--disable-background-networking", "--disable-component-update", "--disable-extensions", "--disable-sync",
@@ -21,7 +21,7 @@ KEYS = {"Backspace": 8, "Tab": 9, "Enter": 13, "Escape": 27}
 
 def wait(what, condition):
     """Returns the condition's first true value."""
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + TIMEOUT_S
     while not (value := condition()):
         if time.monotonic() > end:
             raise TimeoutError(f"waited in vain for {what}")
@@ -52,7 +52,7 @@ class Browser:
         return self
 
     def __exit__(self, *_):
-        os.close(self.out)  # Chromium exits with its pipe
+        os.close(self.out)  # Chromium exits when this pipe closes
         os.close(self.back)
         try:
             self.process.wait(10)
@@ -61,7 +61,7 @@ class Browser:
 
     def receive(self):
         while b"\0" not in self.rest:
-            if not select.select([self.back], [], [], max(PATIENCE, 60))[0]:
+            if not select.select([self.back], [], [], max(TIMEOUT_S, 60))[0]:
                 raise TimeoutError("Chromium does not answer")
             if not (more := os.read(self.back, 1 << 20)):
                 raise ConnectionError("Chromium has exited")
@@ -79,7 +79,7 @@ class Browser:
         return message["result"]
 
     def events(self, method, since=0):
-        self.ask("Browser.getVersion")  # receives those that are pending
+        self.ask("Browser.getVersion")  # a round trip collects the pending events
         return [message["params"] for message in self.seen[since:] if message.get("method") == method]
 
     def value(self, expression):
@@ -92,7 +92,7 @@ class Browser:
         def attempt():
             try:
                 return self.value(expression)
-            except RuntimeError:  # between two documents
+            except RuntimeError:  # the page is navigating
                 return None
         return wait(expression, attempt)
 

@@ -31,7 +31,7 @@ def keyrings(page):
     page.act("Rename billing", {"Label": "payments", **CO})
     page.act("Create keyring", {"Label": "ca", "Officers": "Separate", **initial(FIRST), **CO})
     same("keyrings are created and renamed", set(rows("keyring list", "label")), {"demo", "payments", "ca", MARKUP})
-    same("one has separate officers", cli("keyring roles ca")["identity"], "dual")
+    same("a keyring is created with separate officers", cli("keyring roles ca")["identity"], "dual")
     page.inspect("full-keyrings")
     page.act(f"Undelete {MARKUP}", CO)
     check("a keyring is undeleted", "deleted" not in rows("keyring list", "label")[MARKUP]["state"])
@@ -69,7 +69,7 @@ def partitions(page):
     page.go("keyrings")
     page.act("Undelete store", CO)
     store = rows("partition list", "label")["store"]
-    same("and returns with its new label, limits and client",
+    same("an undeleted partition keeps its new label, limits and client",
          (store["size_bytes"], store["rate"], list(rows("keyring clients store", "name"))), (1 << 20, 200, ["demo-client"]))
 
 
@@ -97,7 +97,7 @@ def clients(page):
     same("the client is registered", rows("client list", "name")["web1"]["affinity"], "north")
     page.dismiss()
     page.act("Set affinity of demo-client", {"Affinity group": "north", **PO})
-    same("another one joins its group", rows("affinity list", "group")["north"]["clients"], 2)
+    same("a second client joins the affinity group", rows("affinity list", "group")["north"]["clients"], 2)
     page.go("client/web1")
     page.inspect("empty-client")
     page.act("Assign keyring", {"Keyring": "demo", **PO})
@@ -108,7 +108,7 @@ def clients(page):
     page.go("keyring/demo")
     page.inspect("full-keyring")
     page.act("Unassign demo from web1", {**confirm("web1"), **PO})
-    same("and unassigned", set(rows("client keyrings web1", "label")), {"payments"})
+    same("a keyring is unassigned", set(rows("client keyrings web1", "label")), {"payments"})
 
 
 def keys(page):
@@ -133,9 +133,9 @@ def keys(page):
         "verify OK", "DNS:pay.example.com", "IP Address:192.0.2.1", public)
     page.inspect("full-keys")
     same("each key is one row", page.texts("tbody th"), ["orders", "tls"])
-    has("with its type, versions and guards", page.texts("tbody tr")[0], "AES 256", "1–2", "no deletion")
+    has("a key's row shows its type, versions and guards", page.texts("tbody tr")[0], "AES 256", "1–2", "no deletion")
     page.press("Show objects")
-    has("its objects are one step away", page.texts("tbody th"), "orders@2", "orders@2/hmac", "ringkeep/key")
+    has("Show objects lists a key's objects", page.texts("tbody th"), "orders@2", "orders@2/hmac", "ringkeep/key")
     page.inspect("full-objects")
     page.press("Log out")
     same("logging out hides the keys", page.texts("table"), [])
@@ -145,13 +145,13 @@ def policies(page):
     page.go("policies")
     page.form("Change keyrings")
     page.submit({"Value": "3000", "HSM SO password": password("so-m1")})
-    has("a harmless change says so", page.text(), "destroys nothing")
+    has("a harmless policy change's preview says that it destroys nothing", page.text(), "destroys nothing")
     page.finish()
     same("an HSM policy is set", rows("policy list", "number")[33]["value"], 3000)
     page.inspect("full-policies")
     page.form("Change non_fips")
     page.submit({"Value": "off", "HSM SO password": password("so-m1")})
-    has("a destructive one names the loss", page.text(), "zeroizes the core of m1", "2 other members", "Type “m1”")
+    has("a destructive policy change's preview names the loss", page.text(), "zeroizes the core of m1", "2 other members", "Type “m1”")
     page.fill({"Value": "on"})
     same("an edit discards the preview", page.texts("[type=submit]"), ["Preview"])
     sh('admin m1 policy set --policy 33=3500 --so-pin-file "$(pin so-m1)"')
@@ -164,10 +164,10 @@ def policies(page):
     page.form("Change private_wrap")
     page.submit({"Value": "on", "KRSO password": SECRET})
     has("a keyring policy's preview counts the objects", page.text(), f"({objects} objects)")
-    check("and destroys none", rows("keyring list", "label")["payments"]["objects"] == objects > 0)
+    check("a policy preview destroys no object", rows("keyring list", "label")["payments"]["objects"] == objects > 0)
     page.inspect("form-policy")
     page.finish(confirm("payments"))
-    same("the confirmed change does",
+    same("a confirmed destructive policy change destroys the objects",
          (rows("policy list payments", "number")[1]["value"], rows("keyring list", "label")["payments"]["objects"]), (1, 0))
 
 
@@ -215,7 +215,7 @@ def backups(page):
     check("a downloaded backup is complete", cli("backup verify", file)["ok"] and file.stat().st_size == row["bytes"])
     page.form(f"Check {name}")
     page.submit()
-    has("the console checks it too", page.text(), "Done.", row["cluster"])
+    has("the console verifies a backup", page.text(), "Done.", row["cluster"])
     page.inspect("form-check")
     page.dismiss()
     page.inspect("full-backups")
@@ -236,7 +236,7 @@ def rollover(page):
     after = cli("smk rollover status")
     check("a rollover is started, followed and ended", after["smk_id"] != before and after["phase"] in ("ended", "none"), after)
     page.act("Set schedule", {"Interval": "90d", **PO, **CO})
-    has("and scheduled", cli("smk rollover status")["schedule"], "90")
+    has("a rollover is scheduled", cli("smk rollover status")["schedule"], "90")
 
 
 def approvals(page):

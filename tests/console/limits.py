@@ -17,9 +17,9 @@ def sessions(page):
     check("a monitor is not offered the audit log", "Audit log" not in page.texts("nav a"))
     for view in ("keyrings", "keyring/demo", "clients", "members", "policies", "backups", "rollover", "accounts"):
         page.go(view)
-        same(f"or any action in {view}", page.texts("main button:not(thead *)"), [])
+        same(f"a monitor is offered no action in {view}", page.texts("main button:not(thead *)"), [])
     page.go("audit")
-    same("its address says why", page.texts("h1"), ["Not allowed"])
+    same("a monitor who opens the audit URL sees Not allowed", page.texts("h1"), ["Not allowed"])
     page.press("Sign out")
     page.shows("one-time link")
     page.open(link)
@@ -86,7 +86,7 @@ def refused_passwords(page):
     sh('admin m1 keyring create guarded --policy 37=1 --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"')
     page.go("keys/guarded")
     page.form("Log in")
-    check("so does a keyring that requires STC", not page.texts("[type=password]") and "key list guarded" in page.text(), page.text())
+    check("a keyring that requires STC shows a command, not a password field", not page.texts("[type=password]") and "key list guarded" in page.text(), page.text())
 
 
 def lose_reply(page, route, meanwhile=":"):
@@ -136,7 +136,7 @@ def member_dies(page):
     page.ask("Target.closeTarget", **tab)
     page.submit()
     has("repeating the action says that it was done", page.text(), "earlier attempt probably took effect")
-    same("and changes nothing", [row["keyring"] for row in cli("keyring list")["rows"] if row["label"] == "midway"], [created])
+    same("repeating a keyring creation makes no duplicate", [row["keyring"] for row in cli("keyring list")["rows"] if row["label"] == "midway"], [created])
     page.dismiss()
     page.form("Delete midway", {**confirm("midway"), **CO})
     lose_reply(page, "/keyring/delete")
@@ -154,13 +154,13 @@ def full_cluster(page):
         page.go(view)
         has(f"{total} {view} are counted", page.text(), f"1–25 of {total:,}")
         page.press("Next")
-        same("paged", page.texts("tbody th"), names[25:50])
+        same("Next shows the second page of a long list", page.texts("tbody th"), names[25:50])
         page.press(title)
-        same("sorted", page.texts("tbody th"), names[:-26:-1])
+        same("a column heading reverses a long list's order", page.texts("tbody th"), names[:-26:-1])
         page.inspect(f"full-many-{view}")
         page.fill({f"Search {view}": "demo"})
         page.shows("1–1 of 1")
-        same("and searched", page.texts("tbody th"), [name for name in names if "demo" in name])
+        same("a search filters a long list", page.texts("tbody th"), [name for name in names if "demo" in name])
 
 
 def failing_views(page):

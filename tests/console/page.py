@@ -158,14 +158,14 @@ def left_no_traces(page):
     same("the browser reports no script error or policy violation", complaints, [])
     requests = [event["request"] for event in page.events("Network.requestWillBeSent")]
     hosts = {request["url"].split("/")[2].split(":")[0] for request in requests if request["url"].startswith("http")}
-    same("it asks no other host", hosts - {"127.0.0.1", "localhost"}, set())
+    same("the page contacts no other host", hosts - {"127.0.0.1", "localhost"}, set())
     sent = json.dumps(requests, ensure_ascii=False) + page.value("JSON.stringify([localStorage, sessionStorage])")
     leaked = [secret for secret in page.secrets | {"PRIVATE KEY"} if secret in sent or secret.encode().hex() in sent]
     check("no password or private key is sent or stored", '"envelope' in sent and not leaked, leaked)
 
 
 def run(*scenes):
-    """A scene that fails does not stop the others."""
+    """Runs each scenario, and continues after one that fails."""
     with Page() as page:
         for scene in (*scenes, left_no_traces):
             try:

@@ -25,7 +25,7 @@ window.probe = {
 
   cutOff: () => probe.all("*").filter((element) => element.getBoundingClientRect().right > innerWidth + 1).map((element) => element.outerHTML.slice(0, 60)),
 
-  // Text below the contrast of WCAG AA.
+  // Returns the elements whose text contrast is below WCAG AA.
   faint() {
     const luminance = (color) => color.match(/[\d.]+/g).slice(0, 3).map((value) => value / 255)
       .reduce((sum, value, i) => sum + [0.2126, 0.7152, 0.0722][i] * (value <= 0.04045 ? value / 12.92 : ((value + 0.055) / 1.055) ** 2.4), 0.05);

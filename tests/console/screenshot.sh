@@ -14,8 +14,8 @@ work() {
         sleep "$((RANDOM % 3)).3"
     done
 }
-t "a cluster with a console" up
-t "an administrator" admin m1 account create alice admin --po-pin-file "$(pin po)"
+t "a cluster with a console starts" up
+t "an administrator account is created" admin m1 account create alice admin --po-pin-file "$(pin po)"
 t "an application signs" work
-t "the screenshot" in_browser screenshot "$here/docs/console.png"
+t "the screenshot is saved" in_browser screenshot "$here/docs/console.png"
 e2e_finish

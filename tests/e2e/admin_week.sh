@@ -13,7 +13,7 @@ missing=$(ssh_users_missing)
 trap ssh_users_end EXIT
 URL=https://127.0.0.1:$((8443 + BASE)) po=(--po-pin-file "$(pin po)") co=(--co-pin-file "$(pin co)")
 
-# -- three doors: each answers by JSON ---------------------------------------------------------------
+# -- the three interfaces; each prints JSON --
 line() { admin m1 --json "$@"; }
 ssh() { ssh_users_desk "$1" --json "${@:2}"; }
 rest() { # rest ACCOUNT PATH [BODY]
@@ -21,13 +21,13 @@ rest() { # rest ACCOUNT PATH [BODY]
         ${3:+-H 'Content-Type: application/json' --data "$3"} "$URL/api/v1/$2"
 }
 declare -A count=()
-name_of() { # of the error, or OK
+name_of() { # prints the error name in a JSON reply, or OK
     local name
     name=$(grep -o '"error": "[A-Z_]*"' <<<"$1" | tail -n 1 | cut -d'"' -f4)
     grep -q '"ok": true' <<<"$1" && name=OK
     echo "${name:-nothing}"
 }
-does() { # does EXPECTED WHAT DOOR WORDS..
+does() { # does EXPECTED_RESULT TEST_NAME INTERFACE ARGUMENT...
     local out name kind=refused
     out=$("${@:3}" 2>&1)
     name=$(name_of "$out")
@@ -42,73 +42,73 @@ does() { # does EXPECTED WHAT DOOR WORDS..
 }
 lent() { printf '"logins": [{"purpose": "%s", "lent": "%s"}]' "$1" "$(cat "$2")"; }
 
-t "this machine has its own users" ssh_users_machine
+t "the test gets a private Unix user database" ssh_users_machine
 MEMBERS=1 t "a member is up" up
 rest_on() {
     printf '[rest]\nlisten = 127.0.0.1:%s\n' "$((8443 + BASE))" >>"$DIR/m1/ringkeepd.conf"
     stop_member m1 && start_member m1 && wait_ok 40 "its admin socket" admin m1 status && admin m1 cluster authorize "${co[@]}"
 }
-t "it listens for REST" rest_on
+t "the member restarts with a REST listener" rest_on
 t "sshd runs" ssh_users_sshd $((BASE + 99)) ada otto mona aude kim
 
 # -- Monday: the team -----------------------------------------------------------------------------------
 team="ada:admin otto:operator mona:monitor aude:audit kim:helpdesk"
-does OK "a role for the help desk" line account define-role helpdesk 'status,whoami,keyring list,client list,client revoke' "${po[@]}"
+does OK "a custom help desk role is defined" line account define-role helpdesk 'status,whoami,keyring list,client list,client revoke' "${po[@]}"
 for one in $team; do
     who=${one%:*}
-    does OK "an account for $who" line account create "$who" "${one#*:}" "${po[@]}"
-    does OK "her SSH key" line account add-key "$who" "$(cat "$DIR/own/$who.pub")" "${po[@]}"
+    does OK "an account is created for $who" line account create "$who" "${one#*:}" "${po[@]}"
+    does OK "an SSH key is added for $who" line account add-key "$who" "$(cat "$DIR/own/$who.pub")" "${po[@]}"
     (umask 077 && line account add-token "$who" "${po[@]}" | json 'd["token"]' >"$DIR/own/$who.token")
 done
-does EXISTS "not twice" line account create ada admin "${po[@]}"
-does NOTFOUND "no role that there is not" line account create eve emperor "${po[@]}"
+does EXISTS "a name that is in use is refused" line account create ada admin "${po[@]}"
+does NOTFOUND "an account with an unknown role is refused" line account create eve emperor "${po[@]}"
 all_noted() { for one in $team; do ssh_users_keyed "${one%:*}" || return 1; done; }
 wait_ok 20 "the daemon to write them down" all_noted
-t "they are users of this machine" ssh_users_users
+t "the accounts become Unix users" ssh_users_users
 
 # -- Tuesday: keyrings for a program ------------------------------------------------------------------------
 (umask 077 && echo the-first-password >"$DIR/first" && echo not-the-password >"$DIR/wrong")
-does OK "a keyring, with the CO's password from the desk" ssh otto keyring create payments "${co[@]}" --password-pin-file "$DIR/first"
-does EXISTS "not twice" ssh otto keyring create payments "${co[@]}" --password-pin-file "$DIR/first"
-does PIN_INCORRECT "not with a wrong password" ssh otto keyring create invoices --co-pin-file "$DIR/wrong" --password-pin-file "$DIR/first"
-does ROLE "not by who may only look" ssh mona keyring create invoices "${co[@]}" --password-pin-file "$DIR/first"
-does OK "the PO lends a program his power" line po delegate otto --for 1h "${po[@]}"
+does OK "an operator creates a keyring with the CO password" ssh otto keyring create payments "${co[@]}" --password-pin-file "$DIR/first"
+does EXISTS "a name that is in use is refused" ssh otto keyring create payments "${co[@]}" --password-pin-file "$DIR/first"
+does PIN_INCORRECT "keyring creation refuses a wrong CO password" ssh otto keyring create invoices --co-pin-file "$DIR/wrong" --password-pin-file "$DIR/first"
+does ROLE "a monitor cannot create a keyring" ssh mona keyring create invoices "${co[@]}" --password-pin-file "$DIR/first"
+does OK "the PO issues a delegation token" line po delegate otto --for 1h "${po[@]}"
 admin m1 po delegate otto --for 1h --out "$DIR/own/power" "${po[@]}" >/dev/null
-does OK "which lets a client use the keyring" rest otto keyring/assign "{\"keyring\": \"payments\", \"client\": \"demo-client\", $(lent po "$DIR/own/power")}"
-does EXISTS "once" rest otto keyring/assign "{\"keyring\": \"payments\", \"client\": \"demo-client\", $(lent po "$DIR/own/power")}"
-does USAGE "not without it" rest otto keyring/assign '{"keyring": "payments", "client": "demo-client"}'
-does ROLE "and it makes no invite" rest otto member/invite "{$(lent po "$DIR/own/power")}"
+does OK "a delegation token can assign a keyring" rest otto keyring/assign "{\"keyring\": \"payments\", \"client\": \"demo-client\", $(lent po "$DIR/own/power")}"
+does EXISTS "a keyring cannot be assigned twice" rest otto keyring/assign "{\"keyring\": \"payments\", \"client\": \"demo-client\", $(lent po "$DIR/own/power")}"
+does USAGE "an assignment without PO credentials is refused" rest otto keyring/assign '{"keyring": "payments", "client": "demo-client"}'
+does ROLE "an operator's delegation token cannot create an invite" rest otto member/invite "{$(lent po "$DIR/own/power")}"
 shown() { "$here/examples/rest.py" "$URL" "$DIR/client/ca.crt" "$DIR/own/otto.token" "$DIR/own/power" payments demo-client | grep -qx 'demo-client: might already'; }
-t "the example in Python does the same" shown
+t "the Python REST example finds the keyring already assigned" shown
 
-# -- Wednesday: somebody looks ------------------------------------------------------------------------------------
+# -- Wednesday: read-only roles --
 for who in mona aude kim; do
     does OK "$who sees the state" rest $who status
-    does OK "and so she does by SSH" ssh $who status
+    does OK "$who reads the status" ssh $who status
 done
 in_shell() { KEY=$DIR/own/$1 "$DIR/ssh" "$1@127.0.0.1" "$2"; }
 t "the login shell takes an option after a command that also has subcommands" refused_text 0 '"link"' in_shell mona 'console --json'
 does OK "the unused link is ended" ssh mona console end all
 does ROLE "the help desk sees no members" rest kim member/list
-does ROLE "nor by SSH" ssh kim member list
-does OK "the auditor begins" ssh aude auditor init --auditor-pin-file "$DIR/first"
-does ROLE "who is nobody else" ssh mona auditor status --auditor-pin-file "$DIR/first"
+does ROLE "the help desk cannot list members" ssh kim member list
+does OK "an audit account initializes the Auditor role" ssh aude auditor init --auditor-pin-file "$DIR/first"
+does ROLE "a monitor cannot run Auditor commands" ssh mona auditor status --auditor-pin-file "$DIR/first"
 told() { "$here/examples/rest.sh" "$URL" "$DIR/client/ca.crt" "$DIR/own/mona.token" | grep -q 'the MTK, which seals'; }
-t "the example with curl says what to do" told
+t "the curl REST example prints the member's advice about the MTK" told
 
 # -- Thursday: a client's key was stolen ------------------------------------------------------------------------------
-does NOTFOUND "not a client that there is not" ssh kim client revoke nobody "${po[@]}"
-does OK "the help desk ends it" ssh kim client revoke demo-client "${po[@]}"
-does ROLE "but makes no other" rest kim client/register '{"name": "x", "spki": "00"}'
+does NOTFOUND "an unknown client cannot be revoked" ssh kim client revoke nobody "${po[@]}"
+does OK "the help desk revokes a client" ssh kim client revoke demo-client "${po[@]}"
+does ROLE "the help desk cannot register a client" rest kim client/register '{"name": "x", "spki": "00"}'
 
-# -- Friday: somebody leaves --------------------------------------------------------------------------------------------
-does ROLE "an operator ends no account" ssh otto account delete mona "${po[@]}"
-does OK "an administrator does" ssh ada account delete otto "${po[@]}"
-does IDENTITY "his token is nobody's" rest otto status
-t "sshd refuses his key" refused_text 3 "Permission denied" ssh otto status
-does OK "the week's list of accounts" line account list
+# -- Friday: an operator leaves --
+does ROLE "an operator cannot delete an account" ssh otto account delete mona "${po[@]}"
+does OK "an administrator deletes an account" ssh ada account delete otto "${po[@]}"
+does IDENTITY "a deleted account's API token is refused" rest otto status
+t "sshd refuses a deleted account's key" refused_text 3 "Permission denied" ssh otto status
+does OK "the accounts are listed" line account list
 
-# -- each cell ----------------------------------------------------------------------------------------------------------------
+# -- every command with every role --
 if [ "${CELLS:-}" = all ]; then
     admin m1 account create otto operator "${po[@]}" >/dev/null && admin m1 account add-key otto "$(cat "$DIR/own/otto.pub")" "${po[@]}" >/dev/null
     admin m1 --json account add-token otto "${po[@]}" | json 'd["token"]' >"$DIR/own/otto.token"
@@ -117,7 +117,7 @@ if [ "${CELLS:-}" = all ]; then
     python3 "$here/tests/admin/cells.py" "$team" || e2e_failed=1
 fi
 
-for door in line ssh rest; do
-    echo "the week by $door: ${count[$door done]:-0} done, ${count[$door refused]:-0} refused"
+for interface in line ssh rest; do
+    echo "the week by $interface: ${count[$interface done]:-0} done, ${count[$interface refused]:-0} refused"
 done
 e2e_finish

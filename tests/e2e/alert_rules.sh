@@ -8,9 +8,9 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/tally.sh
 queries=$(mktemp)
 trap 'rm -f "$queries"' EXIT
-t "alerts, dashboard, MIB and docs are made of the table as it is" deploy/monitoring/make.py --check
+t "the generated alerts, dashboard, MIB and docs match the metrics table" deploy/monitoring/make.py --check
 t "the alert rules are well formed" promtool check rules deploy/monitoring/alerts.yml
-t "each alert comes when it should" promtool test rules deploy/monitoring/alerts_test.yml
+t "each alert fires when it should" promtool test rules deploy/monitoring/alerts_test.yml
 dashboard() { deploy/monitoring/make.py --queries >"$queries" && promtool check rules "$queries"; }
 t "the dashboard's queries are well formed" dashboard
 ietf=(/usr/lib/erlang/lib/snmp-*/mibs) # Debian's only free copy of SNMPv2-SMI, -TC and -CONF

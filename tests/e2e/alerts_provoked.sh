@@ -14,10 +14,10 @@ end() {
 }
 trap end EXIT
 port() { echo $((9400 + BASE + 10 * ${1#m})); }
-tell_watch() { printf '\n[monitoring]\nlisten = 127.0.0.1:%s\n' "$(port "$1")" >>"$DIR/$1/ringkeepd.conf"; }
+enable_monitoring() { printf '\n[monitoring]\nlisten = 127.0.0.1:%s\n' "$(port "$1")" >>"$DIR/$1/ringkeepd.conf"; }
 
 t "a cluster of three is up" up
-for m in m1 m2 m3; do tell_watch $m && kill -HUP "$(member_pid $m)"; done
+for m in m1 m2 m3; do enable_monitoring $m && kill -HUP "$(member_pid $m)"; done
 sed 's/for: .*/for: 0s/' "$here/deploy/monitoring/alerts.yml" >"$DIR/watch/rules.yml"
 cat >"$DIR/watch/prometheus.yml" <<EOF
 global: { scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: 500ms }
@@ -37,10 +37,10 @@ raised() { t "$1 is raised for $2" wait_ok "${3:-30}" "$1" fires "$1" "$2"; }
 seen() { [ "$(ask 'ringkeep_ready == 1' | grep -c instance)" -eq 3 ]; }
 t "Prometheus sees three members that serve" wait_ok 30 "them" seen
 quiet() { prints_no alertname query ALERTS; }
-t "and raises no alert" wait_ok 10 "quiet" quiet
+t "a healthy cluster raises no alert" wait_ok 10 "quiet" quiet
 
-# -- a worker dies, somebody guesses, a disk is full, a core does not start ------------------------
-near_m1() { # so that its clients ask m1
+# -- a dead worker, password guessing, a full disk, and a core that cannot start --
+near_m1() { # sends the demo client's requests to m1
     admin m1 affinity create near --po-pin-file "$(pin po)" && admin m1 affinity add near m1 --po-pin-file "$(pin po)" &&
         admin m1 client affinity demo-client near --po-pin-file "$(pin po)"
 }
@@ -51,11 +51,11 @@ guess &
 pids+=($!)
 kill_worker() { kill -KILL "$(pgrep -P "$(member_pid m1)" -f 'ringkeep-hsm worker' | head -n 1)"; }
 t "a worker of m1 is killed" kill_worker
-printf '\n[raft]\ndisk_floor = 1000000000000000000\n' >>"$DIR/m2/ringkeepd.conf" # more than there is
+printf '\n[raft]\ndisk_floor = 1000000000000000000\n' >>"$DIR/m2/ringkeepd.conf" # exceeds any disk's free space
 again() { stop_member "$1" && start_member "$@"; }
-t "m2 has no room" again m2
+t "m2 restarts with less free space than its disk floor" again m2
 without_key() { stop_member m3 && mv "$DIR/m3/core/mtk" "$DIR/mtk" && start_member m3; }
-t "m3 lost its master tamper key" without_key
+t "m3 restarts without its master tamper key" without_key
 raised WorkerDied m1
 raised DiskFull m2
 raised DiskLow m2
@@ -64,7 +64,7 @@ raised LoginsRefused m1
 raised KeyringLocked m1
 kill "${pids[-1]}" && unset 'pids[-1]'
 
-# -- a member is away, and comes back with a core that computes wrongly ------------------------------
+# -- a member stops, then returns with a core that fails its self-test --
 t "m3 stops" stop_member m3
 raised Down m3
 raised MemberSilent m1
@@ -74,19 +74,19 @@ mkdir "$DIR/unfit" && cp "$BUILD/ringkeepd" "$DIR/unfit" && cp "$BUILD/ringkeep-
 BIN=$DIR/unfit start_member m3
 raised CoreUnfit m3
 
-# -- a member alone, whose certificates end ---------------------------------------------------------
-t "m3 stops for good" stop_member m3
-t "and m2" stop_member m2
+# -- a member without a majority, and expiring certificates --
+t "m3 stops again" stop_member m3
+t "m2 stops, leaving m1 without a majority" stop_member m2
 raised NoMajority m1
 raised NoLeader m1
 raised NotReady m1
-t "m1 starts anew, and nobody gives it the master key" again m1
+t "m1 restarts with no peer to unseal it" again m1
 raised Sealed m1
-ending() { # the files that it shows to clients, and looks at
+ending() { # replaces m1's server and CA certificates
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=m1 -keyout "$DIR/key" -out "$DIR/ending" 2>/dev/null &&
         cat "$DIR/ending" >"$DIR/m1/tls/server.crt" && cat "$DIR/ending" >"$DIR/m1/tls/ca.crt"
 }
-t "its certificates end tomorrow" ending
+t "m1 gets certificates that expire tomorrow" ending
 raised CertificateEnds m1
 raised CaEnds m1
 e2e_finish

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-ED25519 = bytes.fromhex("302a300506032b6570032100")  # a public key in DER begins so
+ED25519 = bytes.fromhex("302a300506032b6570032100")  # DER prefix of an Ed25519 public key
 
 
 def sha(*parts):
@@ -20,7 +20,7 @@ def sha(*parts):
 
 
 def root(peaks):
-    """Of the hashes of whole subtrees from left to right."""
+    """Computes the Merkle root from the hashes of the complete subtrees, given left to right."""
     if not peaks:
         return sha(b"")
     last = peaks[-1]
@@ -40,7 +40,7 @@ class Log:
         self.open.append(node.hex()[:8])
         self.count += 1
         size = self.count
-        while size % 2 == 0:  # as many joins as the count ends with zero bits
+        while size % 2 == 0:  # one merge for each trailing zero bit of the count
             node = sha(b"\1", self.peaks.pop(), node)
             size //= 2
         self.peaks.append(node)
@@ -65,14 +65,14 @@ class Log:
 
 
 def signed(key, label, line, field, signature):
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as directory:
         parts = {"key": ED25519 + bytes.fromhex(key), "text": label + line[: line.index(field)],
                  "sig": bytes.fromhex(signature)}
         for name, content in parts.items():
-            with open(f"{folder}/{name}", "wb") as file:
+            with open(f"{directory}/{name}", "wb") as file:
                 file.write(content)
         done = subprocess.run(["openssl", "pkeyutl", "-verify", "-rawin", "-pubin", "-keyform", "DER", "-inkey", "key",
-                               "-in", "text", "-sigfile", "sig"], cwd=folder, capture_output=True, check=False)
+                               "-in", "text", "-sigfile", "sig"], cwd=directory, capture_output=True, check=False)
     assert done.returncode == 0, "a signature does not match"
 
 

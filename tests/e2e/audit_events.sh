@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What the audit log says of named keys, tokens and clones, and what still works when it is full.
+# Tests the audit records of named keys, gateway tokens and clones, and which operations work when the log is full.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/blobs.sh
@@ -14,14 +14,14 @@ cd "$DIR" && umask 077 || exit
 audit_field() { admin m1 --json audit status | json "d['$1']"; }
 set_policy() { admin m1 policy set --policy "$1" --so-pin-file "$(pin so-m1)"; }
 exported() { is "$(audit_field kept_bytes)" 0; }
-# The size changes at a start that finds the log empty.
+# Restarts m1 once its log is exported, because a new size takes effect only when the core starts with an empty log.
 small() {
     wait_ok 20 "the export" exported && stop_member m1 && start_member m1 &&
         wait_ok 40 "the status" admin m1 audit status && is "$(audit_field room_bytes)" 1048576
 }
-t "it gets a small log" set_policy 60=1
-t "after a restart" wait_ok 60 "a small log" small
-t "it is authorized again" admin m1 cluster authorize --co-pin-file "$(pin co)"
+t "HSM policy 60 sets a 1 MiB audit log" set_policy 60=1
+t "the new log size takes effect after a restart" wait_ok 60 "a small log" small
+t "the member is authorized after the restart" admin m1 cluster authorize --co-pin-file "$(pin co)"
 t "a gateway is up" gateway_up gateway $((8200 + BASE))
 
 api() { # api PATH [JSON]
@@ -46,58 +46,58 @@ token_life() {
 t "a key is created, rotated, trimmed and deleted" key_life
 t "a signing key is created" as_user key create demo signer --type ec:P-256
 t "a token is issued, renewed and revoked" token_life
-t "a policy is written twice" api 'sys/policies/acl/reader?n=[1-2]' '{"policy": "path \"x\" { capabilities = [\"read\"] }"}'
-t "which is management" recorded '"manage","what":"gateway policy changed".*"name=reader"'
-t "the log tells the key's history" is "$(events 'name=orders"' | sed 's/\(key settings changed,\)\+/\1/')" \
+t "a gateway policy is written twice" api 'sys/policies/acl/reader?n=[1-2]' '{"policy": "path \"x\" { capabilities = [\"read\"] }"}'
+t "a gateway policy change is recorded in class manage" recorded '"manage","what":"gateway policy changed".*"name=reader"'
+t "the log records each step of a named key's life" is "$(events 'name=orders"' | sed 's/\(key settings changed,\)\+/\1/')" \
     "key name reserved,key created,key rotated,key settings changed,key trimmed,key deletion started,key deleted"
-t "with its settings" recorded '"key settings changed".*version=2 oldest=1 min_decryption=2 .*deletion=allow'
-t "and the token's" is "$(events "accessor=$(json 'd["auth"]["accessor"]' <issued)")" "token issued,token renewed,token revoked or expired"
-t "no record counts as a key" is "$(events '"(value read|key imported)"')" ""
+t "a settings change is recorded with the new settings" recorded '"key settings changed".*version=2 oldest=1 min_decryption=2 .*deletion=allow'
+t "the log records a token's issue, renewal and revocation" is "$(events "accessor=$(json 'd["auth"]["accessor"]' <issued)")" "token issued,token renewed,token revoked or expired"
+t "stored key settings and tokens are not audited as key reads or imports" is "$(events '"(value read|key imported)"')" ""
 t "only the two versions and their HMAC secrets were destroyed" is "$(cat m1/audit/*.log | grep -c '"key destroyed"')" 4
 
 t "twenty tokens are issued" api 'auth/token/create-orphan?n=[1-20]' '{"policies": ["default"]}'
 mark() { admin m1 audit note "$1" && recorded "$1"; }
 between_marks() { sed -n '/first-mark/,/second-mark/p' m1/audit/*.log; }
-t "the log is marked" mark first-mark
-t "the gateway tidies them" api auth/token/tidy
-t "and signs" api transit/sign/signer '{"input": "aGk="}'
-t "the log is marked again" mark second-mark
-t "no client has a record between the marks" is "$(between_marks | grep -c '"client"')" 0
+t "a first marker note is recorded" mark first-mark
+t "the gateway tidies its tokens" api auth/token/tidy
+t "the gateway signs" api transit/sign/signer '{"input": "aGk="}'
+t "a second marker note is recorded" mark second-mark
+t "tidying tokens and signing leave no client audit record" is "$(between_marks | grep -c '"client"')" 0
 
 p11() { RINGKEEP_CONF=$DIR/client/ringkeep.conf PIN=$(<"$(pin demo)") pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --token-label demo --login --pin env:PIN "$@"; }
 disguised=(--type data --label ringkeep/gateway/token --application-label disguised)
 echo "a secret of more than sixteen bytes" >secret
-t "a secret is labeled like a token" p11 --write-object secret --private "${disguised[@]}"
-t "and read" p11 --read-object "${disguised[@]}"
-t "which is recorded" recorded '"value read","result":"OK"'
+t "a secret is stored under a gateway token's label" p11 --write-object secret --private "${disguised[@]}"
+t "the disguised secret is read" p11 --read-object "${disguised[@]}"
+t "reading the disguised secret is recorded" recorded '"value read","result":"OK"'
 
-t "a client has STC" register_secure
-t "it rotates a key" secure key rotate demo signer
-t "whose name stays hidden" recorded '"key rotated".*"(op|object)":"[0-9a-f]*"}'
+t "an STC client is registered" register_secure
+t "the STC client rotates a key" secure key rotate demo signer
+t "a rotation over STC is recorded without the key's name" recorded '"key rotated".*"(op|object)":"[0-9a-f]*"}'
 
 t "a domain secret is generated" client domain new europe
 for k in source target; do
     t "keyring $k allows cloning" new_keyring $k secret_cloning=1
-    t "and joins the domain" add_domain $k "$DIR/europe"
+    t "the keyring joins the cloning domain" add_domain $k "$DIR/europe"
 done
 object=$(as_user --json key generate source --type aes:256 --label data | json 'd["rows"][0]["object"]')
 target=$(client slots | awk '$3 == "target" { print $2 }')
 t "a key is cloned" as_user key clone source data --to target --target-pin-file "$(pin demo)"
-t "its extraction is refused" refused 1 as_user key extract source data --out blob
-t "the log names the destination" recorded "cloned to another keyring\",\"result\":\"OK\".*$object.*destination=$target\""
-t "and the refused object" recorded "extracted into a blob\",\"result\":\"POLICY\".*\"object\":\"$object\""
+t "the keyring's policy refuses an extraction" refused 1 as_user key extract source data --out blob
+t "the log names a clone's destination keyring" recorded "cloned to another keyring\",\"result\":\"OK\".*$object.*destination=$target\""
+t "the log names the object of a refused extraction" recorded "extracted into a blob\",\"result\":\"POLICY\".*\"object\":\"$object\""
 
 auditor() { admin m1 "$@" --auditor-pin-file "$(pin po)"; }
 reports() { wait_ok 20 "the problem" refused_text 8 "$1" admin m1 status --check; }
 t "an Auditor is created" auditor auditor init
-t "and holds the log" auditor audit classes access,manage,keymanage,failure,success,hold
-t "it fills" python3 "$here/tests/e2e/audit_records.py" fill
-t "status reports it" reports "m1 refuses changes: its audit log is full"
-t "a named key still signs" as_user sign demo signer --in secret --out signature
-t "so does transit, with a new token that can be revoked" token_life
-t "a change of settings is refused" refused_text 3 "audit log" as_user key config demo signer --deletion allow
-t "a full log is set to stop key use" set_policy 59=2
-t "status reports that too" reports "m1 refuses key use and changes"
+t "the Auditor puts the log on hold" auditor audit classes access,manage,keymanage,failure,success,hold
+t "the held audit log fills up" python3 "$here/tests/e2e/audit_records.py" fill
+t "status reports the full audit log" reports "m1 refuses changes: its audit log is full"
+t "a named key signs while the log is full" as_user sign demo signer --in secret --out signature
+t "a gateway token is issued, used and revoked while the log is full" token_life
+t "a key settings change is refused while the log is full" refused_text 3 "audit log" as_user key config demo signer --deletion allow
+t "HSM policy 59 is set to stop key use when the log is full" set_policy 59=2
+t "status reports that key use is refused" reports "m1 refuses key use and changes"
 t "the Auditor frees the log" auditor audit rotate
-t "and the member is healthy" wait_ok 20 "the verdict" admin m1 status --check
+t "the member is healthy once the log is freed" wait_ok 20 "the verdict" admin m1 status --check
 e2e_finish

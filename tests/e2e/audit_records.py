@@ -21,7 +21,7 @@ from pathlib import Path
 
 DIR, BUILD = Path(os.environ["DIR"]), os.environ["BUILD"]
 SOCKET = str(DIR / "m1/ctl/admin.sock")
-# Arguments that a record leaves out or spells differently; and what REST needs instead of text.
+# Commands that any role may run; arguments that a record omits or reformats; and non-text arguments for REST.
 FOR_EVERY_ROLE = {"approval approve", "approval reject", "ped present", "console", "console end", "console sign-in", "console sign-out"}
 NOT_TEXT = ("token", "spki", "keyring_id", "to", "data", "file", "changes", "plan", "answer", "quorum")
 TYPED = {"keyring batch": {"keyring": [{"label": "00", "id": "00" * 16}]}, "policy set": {"changes": {"33": 10}}}
@@ -30,7 +30,7 @@ ERRORS = {int(line.split(",")[0][6:]): line.split(",")[1].strip()
 
 
 def commands():
-    """Name and required text arguments of each."""
+    """Yields the name and the required arguments of each changing command."""
     text = subprocess.run([f"{BUILD}/ringkeep", "manual", "openapi"], capture_output=True, check=True).stdout
     for path, item in json.loads(text)["paths"].items():
         if "post" in item:
@@ -90,7 +90,7 @@ def records():
 
 
 def exported(mark):
-    """All records, once a note written now is among them."""
+    """Writes a marker note, waits until it is exported, and returns all records."""
     assert over_socket()("audit note", {"text": mark}) == "OK"
     end = time.monotonic() + 60
     while not any(r.get("note") == mark for r in records()):
@@ -99,13 +99,13 @@ def exported(mark):
     return records()
 
 
-def check_records(ask, door, account):
-    start = len(exported(f"before {door}"))
+def check_records(ask, mode, account):
+    start = len(exported(f"before {mode}"))
     sent = []
     for name, required in commands():
         arguments = {a: "" if name == "audit note" else "00" for a in required}
         sent.append((name, arguments, ask(name, arguments)))
-    new, wrong = exported(f"after {door}")[start:], []
+    new, wrong = exported(f"after {mode}")[start:], []
     for name, arguments, result in sent:
         found = [r for r in new if r["what"] == f"command: {name}" and "job=ended" not in r.get("note", "")]
         named = [f"{k}={v}" for k, v in arguments.items() if k not in NOT_TEXT]
@@ -118,15 +118,15 @@ def check_records(ask, door, account):
 
 
 def main():
-    door = sys.argv[1]
-    ask = over_ssh(sys.argv[2]) if door == "ssh" else over_rest(sys.argv[2]) if door == "rest" else over_socket()
-    if door == "fill":
+    mode = sys.argv[1]
+    ask = over_ssh(sys.argv[2]) if mode == "ssh" else over_rest(sys.argv[2]) if mode == "rest" else over_socket()
+    if mode == "fill":
         filled = any(ask("backup delete", {"backup": "\1" * 200}) == "AUDIT_FULL" for _ in range(5000))
         wrong = [] if filled else ["the log does not fill"]
-    elif door == "full":
+    elif mode == "full":
         wrong = [f"{name} succeeded" for name, required in commands() if ask(name, dict.fromkeys(required, "00")) == "OK"]
     else:
-        wrong = check_records(ask, door, sys.argv[2])
+        wrong = check_records(ask, mode, sys.argv[2])
     print("\n".join(wrong))
     return 1 if wrong else 0
 

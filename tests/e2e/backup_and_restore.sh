@@ -15,39 +15,39 @@ key_id() { client --json key list demo --pin-file "$(pin demo)" | json "' '.join
 status() { admin m1 --json status | json "d['$1']"; }
 
 # -- the recovery key, and a backup -----------------------------------------------------------------
-t "keys are made" make_key first
-t "and one more" make_key gone
-t "there is an account" admin m1 account create kim monitor --po-pin-file "$(pin po)"
-t "and another keyring" admin m1 keyring create spare --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
-t "which is deleted, and can be taken back" admin m1 keyring delete spare delete --co-pin-file "$(pin co)"
-t "without a recovery key there is no backup" refused_text 5 'ringkeep backup key' admin m1 backup create --out "$file"
-t "more shares than holders" refused_text 2 'number of shares' admin m1 backup key 3 alice,bob --po-pin-file "$(pin po)"
+t "a key pair is generated" make_key first
+t "a second key pair is generated" make_key gone
+t "an account is created" admin m1 account create kim monitor --po-pin-file "$(pin po)"
+t "a second keyring is created" admin m1 keyring create spare --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
+t "the second keyring is soft-deleted" admin m1 keyring delete spare delete --co-pin-file "$(pin co)"
+t "a backup requires a recovery key" refused_text 5 'ringkeep backup key' admin m1 backup create --out "$file"
+t "a share threshold above the number of holders is refused" refused_text 2 'number of shares' admin m1 backup key 3 alice,bob --po-pin-file "$(pin po)"
 printf 'a PIN for bob\n' >"$DIR/pin.bob" && chmod 600 "$DIR/pin.bob"
 t "a recovery key is made in three shares" refused_text 0 'give each share to its holder' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
-t "another key takes no folder with shares" refused_text 6 'give a new directory with --out' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
-t "a program signs" sign demo first
+t "a new recovery key does not overwrite existing shares" refused_text 6 'give a new directory with --out' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
+t "the client signs before the backup" sign demo first
 heard() { sign demo first && has_pinned_recovery_key; }
-t "and hears of the recovery key" wait_ok 20 "the client to pin it" heard
+t "the client pins the recovery key" wait_ok 20 "the client to pin it" heard
 cp "$DIR/signature" "$DIR/before"
 ln -s one.rkbackup "$DIR/newest"
-t "a backup goes to a file, through a link" admin m1 backup create --out "$DIR/newest"
-t "which stays a link" test -L "$DIR/newest"
-t "a second one also remains in the member's backup directory" admin m1 backup create
+t "a backup is written through a symbolic link" admin m1 backup create --out "$DIR/newest"
+t "writing a backup preserves the symbolic link" test -L "$DIR/newest"
+t "a backup is created in the member's backup directory" admin m1 backup create
 listed() { [ "$(admin m1 --json backup list | json 'len(d["rows"])')" -eq 1 ]; }
-t "which lists it" listed
+t "backup list shows the stored backup" listed
 to_full() { admin m1 backup create --out - >/dev/full; }
-t "what cannot be written is said" refused_text 1 'cannot write the backup: No space left on device' to_full
-t "it is whole" admin m1 backup verify "$file"
-t "a second implementation reads it" python3 "$here/tests/lib/backup.py" "$file" "$shares/share-1.txt" "$shares/share-3.txt"
+t "a failure to write the backup is reported" refused_text 1 'cannot write the backup: No space left on device' to_full
+t "the backup verifies" admin m1 backup verify "$file"
+t "an independent implementation reads the backup" python3 "$here/tests/lib/backup.py" "$file" "$shares/share-1.txt" "$shares/share-3.txt"
 
 mkdir "$DIR/bin" && cp "$BUILD/ringkeep" "$BUILD/ringkeep-run" "$DIR/bin" && ln -s "$BIN"/ringkeep[d-]* "$DIR/bin" 2>/dev/null
 drill() { BUILD=$DIR/bin admin m1 backup drill "$file" "$@"; }
-t "a drill restores it into a member of its own" drill --share "$shares/share-2.txt" --share "$shares/share-3.txt"
+t "a drill restores the backup into a temporary member" drill --share "$shares/share-2.txt" --share "$shares/share-3.txt"
 drilled() { status last_drill | grep ": $1 objects opened\$"; }
-t "whose core opens the public half of each pair; the status tells the day" drilled 'well, 2 of 4'
+t "status reports that the drill opened both public keys" drilled 'well, 2 of 4'
 gone_again() { prints_nothing find "$DIR/drills" -name 'ringkeep-drill.*'; }
 mkdir "$DIR/drills"
-# This drill stands still once it has started its member: the command is the grandparent of the launcher.
+# Pauses the next drill when it starts its member: this wrapper stops the CLI, which is the launcher's grandparent.
 mv "$DIR/bin/ringkeep-run" "$DIR"
 cat >"$DIR/bin/ringkeep-run" <<EOF
 #!/bin/sh
@@ -57,52 +57,52 @@ chmod +x "$DIR/bin/ringkeep-run"
 (cd "$DIR" && exec "$DIR/bin/ringkeep" --socket m1/ctl/admin.sock --pins secrets/cores backup drill "$file" --dir "$DIR/drills" --share "$shares/share-2.txt" --share "$shares/share-3.txt" >/dev/null 2>&1) &
 half=$!
 runs() { [ -n "$(find "$DIR/drills" -name run.pid)" ]; }
-t "another one is under way" wait_ok 20 "its member" runs
+t "a second drill starts its temporary member" wait_ok 20 "its member" runs
 kill -TERM "$half" && kill -CONT "$half"
-t "and is ended: nothing of it stays" wait_ok 20 "no folder" gone_again
-t "a password wants its keyring" refused_text 2 'gives a keyring password' drill --pin-file "$(pin demo)"
-t "a drill wants room" refused_text 2 'cannot create a directory for the drill in' drill --dir "$DIR/nowhere" --share "$shares/share-2.txt" --share "$shares/share-3.txt"
+t "a terminated drill removes its directory" wait_ok 20 "no folder" gone_again
+t "a drill refuses --pin-file without --keyring" refused_text 2 'gives a keyring password' drill --pin-file "$(pin demo)"
+t "a drill reports a directory that it cannot create" refused_text 2 'cannot create a directory for the drill in' drill --dir "$DIR/nowhere" --share "$shares/share-2.txt" --share "$shares/share-3.txt"
 rm "$DIR/bin/ringkeep-run"
-t "and the programs of a member" refused_text 1 'the temporary member for the drill did not start' drill --share "$shares/share-2.txt" --share "$shares/share-3.txt"
+t "a drill fails if the launcher is missing" refused_text 1 'the temporary member for the drill did not start' drill --share "$shares/share-2.txt" --share "$shares/share-3.txt"
 
-# -- files that are not right ---------------------------------------------------------------------------
+# -- invalid backup files --
 size=$(stat -c %s "$file")
 head -c $((size - 300)) "$file" >"$DIR/cut"
 cp "$file" "$DIR/edited" && flip_byte "$DIR/edited" $((size / 2))
 { cat "$file"; echo; } >"$DIR/longer"
-t "one that is cut off" refused_text 1 'it is truncated' admin m1 backup verify "$DIR/cut"
-t "one that was edited" refused_text 1 'modified after it was created' admin m1 backup verify "$DIR/edited"
-t "one with something behind it" refused_text 1 'trailing data' admin m1 backup verify "$DIR/longer"
-t "another file" refused_text 1 'not a Ringkeep backup' admin m1 backup verify "$BUILD/ringkeep"
-t "a whole one is not restored over a cluster" refused_text 1 'belongs to a cluster' admin m1 backup restore "$file" \
+t "verify detects a truncated backup" refused_text 1 'it is truncated' admin m1 backup verify "$DIR/cut"
+t "verify detects a modified backup" refused_text 1 'modified after it was created' admin m1 backup verify "$DIR/edited"
+t "verify detects trailing data" refused_text 1 'trailing data' admin m1 backup verify "$DIR/longer"
+t "verify refuses a file that is not a backup" refused_text 1 'not a Ringkeep backup' admin m1 backup verify "$BUILD/ringkeep"
+t "a full backup is not restored over a cluster" refused_text 1 'belongs to a cluster' admin m1 backup restore "$file" \
     --share "$shares/share-1.txt" --share "$shares/share-2.txt" --so-pin-file "$(pin so-m1)"
 
 # -- a keyring that was deleted ---------------------------------------------------------------------------
 gone=$(key_id gone)
 t "a key is destroyed" client key destroy demo "$gone" --pin-file "$(pin demo)"
 t "the keyring is deleted" admin m1 keyring delete demo destroy --co-pin-file "$(pin co)"
-t "no key is left" refused_text 5 'no keyring' client key list demo --pin-file "$(pin demo)"
+t "the destroyed keyring cannot be listed" refused_text 5 'no keyring' client key list demo --pin-file "$(pin demo)"
 back() { admin m1 backup restore "$file" --keyring demo --share "$shares/share-3.txt" --share "$shares/share-1.txt" --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)" "$@"; }
 t "backup open refuses another role's password" refused_text 4 'wrong password' admin m1 backup restore "$file" --keyring demo \
     --share "$shares/share-3.txt" --share "$shares/share-1.txt" --so-pin-file "$(pin co)" --co-pin-file "$(pin co)"
-t "it comes back" back
-t "once" refused_text 6 'the keyring already exists' back
-t "it is given to its client" admin m1 keyring assign demo demo-client --po-pin-file "$(pin po)"
-t "its key signs" sign demo first
-t "what was destroyed stays destroyed" prints_nothing key_id gone
+t "the destroyed keyring is restored" back
+t "a keyring cannot be restored twice" refused_text 6 'the keyring already exists' back
+t "the restored keyring is assigned to its client" admin m1 keyring assign demo demo-client --po-pin-file "$(pin po)"
+t "a key of the restored keyring signs" sign demo first
+t "a key destroyed after the backup stays destroyed" prints_nothing key_id gone
 
 # -- a key that no core can open -------------------------------------------------------------------------------
 t "the member is stopped" stop_member m1
-t "one byte of a key changes, as a fault of a program would do it" "$BUILD/tests/standalone/store_breaker" "$DIR/m1/store" key
+t "one byte of a stored key is corrupted" "$BUILD/tests/standalone/store_breaker" "$DIR/m1/store" key
 start_member m1
-t "it starts" wait_ok 20 "the admin socket of m1" admin m1 --json status
-t "and is authorized" admin m1 cluster authorize --co-pin-file "$(pin co)"
+t "the member starts with the corrupted key" wait_ok 20 "the admin socket of m1" admin m1 --json status
+t "the member with the corrupted key is authorized" admin m1 cluster authorize --co-pin-file "$(pin co)"
 mv "$DIR/ringkeep-run" "$DIR/bin"
-whole=$file file=$DIR/broken.rkbackup
-t "nobody sees it in a backup" admin m1 backup create --out "$file"
-t "a drill with the keyring's password names the key" refused_text 1 'keyring demo: the object first, [0-9a-f]* cannot be decrypted' drill --share "$shares/share-2.txt" --share "$shares/share-3.txt" --keyring demo --pin-file "$(pin demo)"
-t "it opened all others" drilled 'FAILED, 2 of 3'
-file=$whole
+intact=$file file=$DIR/broken.rkbackup
+t "a backup succeeds despite the corrupted key" admin m1 backup create --out "$file"
+t "a drill with the keyring's password names the corrupted key" refused_text 1 'keyring demo: the object first, [0-9a-f]* cannot be decrypted' drill --share "$shares/share-2.txt" --share "$shares/share-3.txt" --keyring demo --pin-file "$(pin demo)"
+t "status reports that the failed drill opened the other objects" drilled 'FAILED, 2 of 3'
+file=$intact
 
 # -- everything is lost --------------------------------------------------------------------------------------
 t "one more backup is made" admin m1 backup create
@@ -111,32 +111,32 @@ t "the member is stopped" stop_member m1
 printf '[backup]\nevery_hours = 1\nkeep = 2\n' >>"$DIR/m1/ringkeepd.conf"
 rm -rf "$DIR"/m1/{store,raft,core,tls,backup,log,ctl,run.pid}
 start_member m1
-t "it starts empty" wait_ok 20 "the admin socket of m1" admin m1 --json status
+t "the wiped member starts" wait_ok 20 "the admin socket of m1" admin m1 --json status
 rm -f "$DIR/secrets/cores"
-t "its core is new" admin m1 init m1 --so-pin-file "$(pin so-m1)"
+t "the wiped member's core is initialized" admin m1 init m1 --so-pin-file "$(pin so-m1)"
 restore() { admin m1 backup restore "$file" --so-pin-file "$(pin so-m1)" "$@"; }
 tr '[:lower:]' '[:upper:]' <"$shares/share-2.txt" | sed 's/$/\r/' >"$DIR/typed"
 sed '/^#/!s/a/i/' "$shares/share-2.txt" >"$DIR/misread"
-t "one share is too few" refused_text 2 'this backup requires 2 shares' restore --share "$shares/share-1.txt"
-t "a letter for another" refused_text 1 'has a typo: compare the words' restore --share "$DIR/misread" --share "$shares/share-1.txt"
-t "another file" refused_text 1 'a share must have 22 words' restore --share "$(pin po)" --share "$shares/share-1.txt"
-t "the same share twice" refused_text 2 'share of alice is given twice' restore --share "$shares/share-1.txt" --share "$shares/share-1.txt"
-t "a share of another key names its holder" refused_text 4 'the share of bob does not belong' restore --share "$shares/share-1.txt" --share <(python3 "$here/tests/lib/backup.py" --wrong "$shares/share-2.txt")
+t "a restore refuses one of two required shares" refused_text 2 'this backup requires 2 shares' restore --share "$shares/share-1.txt"
+t "a restore detects a typo in a share" refused_text 1 'has a typo: compare the words' restore --share "$DIR/misread" --share "$shares/share-1.txt"
+t "a restore refuses a file that is not a share" refused_text 1 'a share must have 22 words' restore --share "$(pin po)" --share "$shares/share-1.txt"
+t "a restore refuses the same share twice" refused_text 2 'share of alice is given twice' restore --share "$shares/share-1.txt" --share "$shares/share-1.txt"
+t "a restore names the holder of a wrong share" refused_text 4 'the share of bob does not belong' restore --share "$shares/share-1.txt" --share <(python3 "$here/tests/lib/backup.py" --wrong "$shares/share-2.txt")
 still_empty() { member_is m1 initialised; }
 cp -p "$DIR"/newer/*.rkbackup "$DIR/m1/backup"
-t "an older one than the member has" refused_text 1 'a newer backup of the cluster' restore --share "$shares/share-1.txt" --share "$shares/share-2.txt"
+t "a restore is refused if the member has a newer backup" refused_text 1 'a newer backup of the cluster' restore --share "$shares/share-1.txt" --share "$shares/share-2.txt"
 rm "$DIR"/m1/backup/*.rkbackup
-t "nothing was changed" still_empty
-t "a backup and two shares restore it, one typed by hand" restore --share "$DIR/typed" --share "$shares/share-3.txt"
-t "the member is authorized" wait_ok 20 "m1 authorized" member_is m1 authorized
-t "the same program finds its key and signs" wait_ok 20 "a signature" sign demo first
-t "what was signed before is right" verify demo first before
-t "the client may do all that it could" make_key after
+t "refused restores leave the member empty" still_empty
+t "two shares restore the cluster, one in uppercase with CRLF" restore --share "$DIR/typed" --share "$shares/share-3.txt"
+t "the restored member is authorized" wait_ok 20 "m1 authorized" member_is m1 authorized
+t "the same client signs after the restore" wait_ok 20 "a signature" sign demo first
+t "a signature from before the restore verifies" verify demo first before
+t "the client generates a key after the restore" make_key after
 has_kim() { admin m1 account list | grep -w kim; }
-t "the account is there" has_kim
-t "the deleted keyring can still be taken back" admin m1 keyring undelete spare --co-pin-file "$(pin co)"
+t "the account is restored" has_kim
+t "a soft-deleted keyring can be undeleted after the restore" admin m1 keyring undelete spare --co-pin-file "$(pin co)"
 has_backups() { [ "$(admin m1 --json backup list | json 'len(d["rows"])')" -eq "$1" ]; }
-t "the member makes a backup by itself" wait_ok 20 "a backup" has_backups 1
+t "the member creates a scheduled backup" wait_ok 20 "a backup" has_backups 1
 three() { admin m1 backup create && admin m1 backup create && has_backups 3; }
 t "manual backups do not count for keep = 2" three
 e2e_finish

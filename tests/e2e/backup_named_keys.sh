@@ -64,9 +64,9 @@ t "credentials are revoked" revoke
 t "keys are trimmed and deleted" lose_keys
 
 t "an intact version is not restored" refused_text 5 'nothing was changed' restore first --key trimmed@3
-t "a token cannot be selected" refused_text 5 'credentials never return' restore first --key ringkeep/gateway/token
-t "one version returns with its HMAC secret" refused_text 0 'demo: 2$' restore first --key trimmed@2
-t "keys return by name, with a warning about the later version" refused_text 0 "'deleted@4' is newer" \
+t "a gateway token cannot be restored with --key" refused_text 5 'credentials never return' restore first --key ringkeep/gateway/token
+t "one key version is restored with its HMAC secret" refused_text 0 'demo: 2$' restore first --key trimmed@2
+t "keys are restored by name, with a warning about a newer version" refused_text 0 "'deleted@4' is newer" \
     restore first --key deleted --key pair --key adopted --key orders
 t "the gateway restarts" restart_gateway
 for name in trimmed deleted; do
@@ -74,13 +74,13 @@ for name in trimmed deleted; do
     t "the $name version verifies its HMAC" verifies "$name" "$name.hmac"
 done
 t "an unselected version stays trimmed" refused_text 1 'too old' opens trimmed trimmed.1
-t "the pair verifies its signature" verifies pair pair.2
+t "the restored key pair verifies its old signature" verifies pair pair.2
 t "a key that became version 1 after the backup decrypts" decrypts adopted adopted.1
 t "KMIP finds its key by name, and decrypts" kmip use
 
-t "all destroyed keys return without the credentials" refused_text 0 'left out: 4' restore first --with-destroyed
+t "--with-destroyed restores keys but no credentials" refused_text 0 'left out: 4' restore first --with-destroyed
 t "the live keyring keeps its revocations" stay_revoked
-t "the first version decrypts" opens trimmed trimmed.1
+t "the restored first version decrypts" opens trimmed trimmed.1
 t "a repeated restore adds nothing" refused_text 0 'demo: 0;' restore first --with-destroyed
 
 diverge() { rotate deleted && produce encrypt deleted ciphertext other.4 && delete_key reused && key create reused; }
@@ -88,7 +88,7 @@ conflicts() { refused_text 1 "demo: $1; conflict" restore second --key deleted -
 copy_of() { grep -oE "$1\.conflict-[0-9a-f]{8}" report; }
 t "a version number and a name are reused" diverge
 t "the restore reports the conflicts" conflicts 16
-t "repeating it stores no further copy" conflicts 0
+t "a repeated restore creates no further conflict copy" conflicts 0
 t "the live version decrypts its data" opens deleted other.4
 t "the backup's version decrypts its data" opens "$(copy_of deleted)" deleted.4
 t "the name's former key decrypts its data" opens "$(copy_of reused)" reused.2
@@ -98,15 +98,15 @@ for name in adopted pair; do
     t "its restore warns of unknown later versions" refused_text 0 'reuses their numbers' restore first --key $name
 done
 
-t "a copy lacks the revoked credentials" refused_text 0 'left out: 5' restore first --label copy --with-destroyed
+t "a keyring copy omits the revoked credentials" refused_text 0 'left out: 5' restore first --label copy --with-destroyed
 t "the keyring is destroyed" destroy_keyring
-t "it returns with its destroyed keys" refused_text 0 'left out: 5.*reuses their numbers' restore first --with-destroyed
+t "the keyring is restored with its destroyed keys but no revoked credentials" refused_text 0 'left out: 5.*reuses their numbers' restore first --with-destroyed
 t "the restored keyring keeps the revocations" stay_revoked
 t "a secret id regains no uses" refused_text 22 'invalid role or secret' log_in used
 t "an unused secret id works" log_in unused
 t "the restored keyring decrypts" opens reused reused.2
 
-t "one command ends all credentials" refused_text 0 'revoked 4 tokens and secret ids' gateway gateway revoke-tokens
-t "a running gateway refuses the root token" wait_ok 20 "the revocation" refused_text 22 403 is_valid gateway/token
-t "it refuses the secret id" refused_text 22 'invalid role or secret' log_in unused
+t "revoke-tokens revokes all tokens and secret ids" refused_text 0 'revoked 4 tokens and secret ids' gateway gateway revoke-tokens
+t "a running gateway refuses the revoked root token" wait_ok 20 "the revocation" refused_text 22 403 is_valid gateway/token
+t "a running gateway refuses the revoked secret id" refused_text 22 'invalid role or secret' log_in unused
 e2e_finish

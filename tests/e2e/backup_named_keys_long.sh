@@ -18,15 +18,15 @@ many_versions() {
 }
 t "a key has 400 versions" many_versions
 gateway_stop gateway
-t "a backup has them" backup versions
+t "the 400 versions are backed up" backup versions
 t "the key is deleted" delete_key many
-t "one version returns, and the latest number stays reserved" refused_text 0 'demo: 3;.*latest version, 400' restore versions --key many@1
-t "that version decrypts" decrypts many many.1
+t "one version is restored, and the latest number stays reserved" refused_text 0 'demo: 3;.*latest version, 400' restore versions --key many@1
+t "the restored version decrypts" decrypts many many.1
 before=$(member_field m1 applied)
-t "the other versions return" refused_text 0 'demo: 798$' restore versions --key many
-t "each object takes one write" test $(($(member_field m1 applied) - before)) -lt 900
+t "the other 399 versions are restored" refused_text 0 'demo: 798$' restore versions --key many
+t "a restore takes about one Raft entry per object" test $(($(member_field m1 applied) - before)) -lt 900
 t "the last version decrypts" decrypts many many.400
-t "the key rotates" refused_text 0 'latest_version +401' key rotate many
+t "the restored key rotates to version 401" refused_text 0 'latest_version +401' key rotate many
 
 reinsert() {
     admin m1 keyring create users --policy secret_masking=1 --co-pin-file "$(pin co)" --password-pin-file "$(pin po)" &&
@@ -47,12 +47,12 @@ module_runs() { user module call "$1" payment payment --in input --out signature
 add_module() { set_policy_50 1 && build_modules payment && install_module payment && printf '1 to alice' >input && backup modules; }
 t "a backup has a module" add_module
 t "the module is upgraded" upgrade
-t "a copy is restored" restore modules --label copy
+t "the keyring is restored as a copy" restore modules --label copy
 t "the copy is assigned" po keyring assign copy demo-client
 t "the copy runs the module" module_runs copy
 t "the keyring is destroyed" destroy_keyring
 t "the keyring is restored" restore modules
-t "it runs the backup's module" module_runs demo
+t "the restored keyring runs the backup's module" module_runs demo
 
 guarded_conflict() {
     key create vault && backup guarded && delete_key vault && key create vault &&

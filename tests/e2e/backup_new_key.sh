@@ -37,6 +37,6 @@ t "the cluster is lost and restored again" lose_and_restore "$DIR/second.rkbacku
 t "the client signs after the second restore" signs client4
 t "a client that missed both restores is told what to do" refused_text 4 'register this client again' signs client
 fingerprint=$(admin m1 ca rotate status --json | json 'd["trust_fingerprint"]')
-t "one command repairs it" client client trust "$fingerprint"
-t "and it signs" signs client
+t "client trust repairs a client that missed both restores" client client trust "$fingerprint"
+t "the repaired client signs" signs client
 e2e_finish

@@ -15,7 +15,7 @@ import time
 PORT = int(sys.argv[1])
 TLS = ssl.create_default_context(cafile=sys.argv[2]) if len(sys.argv) > 2 else None
 TOKEN = b"Authorization: Bearer " + sys.argv[3].encode() + b"\r\n" if TLS else b""
-PATIENCE = 90  # the door gives ten seconds; a busy machine may take longer
+TIMEOUT_S = 90  # the listener's timeout is ten seconds, but a busy machine may take longer
 HOST = b"Host: m1\r\n"
 failed = []
 
@@ -34,12 +34,12 @@ BAD = {
     "a header without a name": get(b"/nothing", b": b\r\n"),
     "a zero byte": get(b"/metr\0ics"),
     "a path out of the root": get(b"/../../etc/passwd"),
-    "the same in percent": get(b"/%2e%2e/%2e%2e/etc/passwd"),
+    "a percent-encoded path out of the root": get(b"/%2e%2e/%2e%2e/etc/passwd"),
     "an overlong dot": get(b"/%c0%ae%c0%ae/etc/passwd"),
-    "half a percent": get(b"/%"),
-    "no percent": get(b"/%zz"),
-    "a version that there is not": b"GET /nothing HTTP/9.9\r\n\r\n",
-    "a verb that there is not": b"FETCH /metrics HTTP/1.1\r\n" + HOST + b"\r\n",
+    "a truncated percent escape": get(b"/%"),
+    "an invalid percent escape": get(b"/%zz"),
+    "an unknown HTTP version": b"GET /nothing HTTP/9.9\r\n\r\n",
+    "an unknown method": b"FETCH /metrics HTTP/1.1\r\n" + HOST + b"\r\n",
     "POST": b"POST /metrics HTTP/1.1\r\n" + HOST + b"Content-Length: 3\r\n\r\nabc",
     "a body of 1 MB": b"POST /metrics HTTP/1.1\r\n" + HOST + b"Content-Length: 1000000\r\n\r\n" + b"a" * 1000000,
     "a body that does not come": b"PUT /metrics HTTP/1.1\r\n" + HOST + b"Content-Length: 1000000\r\n\r\n",
@@ -49,24 +49,24 @@ BAD = {
     "HTTP/2 at once": b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0" * 100,
     "a TLS hello": bytes.fromhex("1603010200010001fc0303") + os.urandom(500),
     "half a request": b"GET /metrics HTT",
-    "nothing": b"",
+    "an idle connection": b"",
 }
 
 
-def say(good, what):
+def report(good, what):
     print(f"{'ok' if good else 'not ok'} {what}", flush=True)
     if not good:
         failed.append(what)
 
 
 def connect(source="127.0.0.2"):
-    """From an address of their own, so that others at the door can be told from them."""
-    s = socket.create_connection(("127.0.0.1", PORT), PATIENCE, (source, 0))
+    """Connects from a separate address by default, so that the listener can tell bad clients from good ones."""
+    s = socket.create_connection(("127.0.0.1", PORT), TIMEOUT_S, (source, 0))
     return TLS.wrap_socket(s, server_hostname="127.0.0.1") if TLS else s
 
 
 def answer(data):
-    """The status that this is answered with; 0: let go without one; -1: neither."""
+    """Returns the response's status, 0 if the server closes without one, or -1 for a timeout or a partial reply."""
     seen = b""
     try:
         with connect() as s:
@@ -84,14 +84,14 @@ def answer(data):
 
 
 def scrape():
-    """One whole answer of /metrics; later, where others ask too much as the same account."""
+    """Returns whether /metrics gives a complete response from a ready member. Retries while rate-limited."""
     while (good := scrape_once()) is None:
         time.sleep(0.1)
     return good
 
 
 def exchange(data):
-    """All that is answered until the door closes."""
+    """Sends the data and returns everything received until the server closes."""
     seen = b""
     with connect("127.0.0.1") as s:
         s.sendall(data)
@@ -115,8 +115,8 @@ def scrape_once():
 
 
 def slowly(data):
-    """A byte a second until the door has enough; then True."""
-    end = time.monotonic() + PATIENCE
+    """Sends one byte per second. Returns True if the server disconnects in time."""
+    end = time.monotonic() + TIMEOUT_S
     with connect() as s:
         s.settimeout(1)
         while time.monotonic() < end:
@@ -133,38 +133,38 @@ def slowly(data):
 
 
 def many(count):
-    """So many half requests; the door lets the first ones go for the next."""
+    """Opens `count` connections with incomplete requests. The listener evicts the oldest to admit new ones."""
     held = []
     for _ in range(count):
         try:
             held.append(connect())
             held[-1].sendall(b"GET /metrics HTTP/1.1\r\n")
         except (ConnectionError, ssl.SSLError):
-            pass  # one of the next has its place already
+            pass  # the listener has already evicted this connection
     return held
 
 
 def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(4096, resource.getrlimit(resource.RLIMIT_NOFILE)[1]),) * 2)
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + TIMEOUT_S
     while not scrape() and time.monotonic() < end:
         time.sleep(0.2)  # the member is not ready yet
-    say(scrape(), "metrics are read")
+    report(scrape(), "metrics are read")
     with concurrent.futures.ThreadPoolExecutor(len(BAD) + 2) as pool:
         slow = {name: pool.submit(slowly, data) for name, data in (("head", b"GET /metrics HTTP/1.1\r\nX: "), ("path", b"GET /"))}
         tries = {name: pool.submit(answer, data) for name, data in BAD.items()}
         for name, status in tries.items():
-            say(status.result() == 0 or status.result() >= 400, f"{name}: {status.result() or 'let go'}")
+            report(status.result() == 0 or status.result() >= 400, f"{name}: {status.result() or 'disconnected'}")
         for name, done in slow.items():
-            say(done.result(), f"who sends a {name} byte by byte is let go")
-    say(both_answered(BAD["POST"]), "a POST right behind a request is answered")
-    say(both_answered(get(b"/api/openapi.json", b"Content-Length: 3\r\n") + b"abc"), "so is a GET with a body")
-    say(scrape(), "metrics are read after that")
+            report(done.result(), f"a client that sends a {name} byte by byte is disconnected")
+    report(both_answered(BAD["POST"]), "a POST right behind a request is answered")
+    report(both_answered(get(b"/api/openapi.json", b"Content-Length: 3\r\n") + b"abc"), "a pipelined GET with a body is answered")
+    report(scrape(), "metrics are read after the malformed requests")
     held = many(1000)
-    say(all(scrape() for _ in range(20)), "metrics are read beside a thousand half requests")
+    report(all(scrape() for _ in range(20)), "metrics are read beside a thousand half requests")
     for s in held:
         s.close()
-    say(scrape(), "metrics are read once they are gone")
+    report(scrape(), "metrics are read after the incomplete requests are closed")
 
 
 main()

@@ -4,10 +4,10 @@
 # result is correct. Speed is not checked, because the machine may be shared.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
-figures="p256_sign p384_sign rsa2048_sign ecdh_p256 aes_gcm_1k create_p256" # the longer RSA keys take their time to be made
+figures="p256_sign p384_sign rsa2048_sign ecdh_p256 aes_gcm_1k create_p256" # larger RSA keys take too long to generate
 quick() { BUILD=$BUILD BASE=$BASE SECONDS_EACH=1 SPEED_SECONDS=1 FIGURES=$figures "$here/bench/quick.sh" >"$DIR/quick.out" 2>&1 || { cat "$DIR/quick.out"; return 1; }; }
-t "bench-quick runs to its end" quick
-figure() { # the exact head of the line, no error, and a rate above nothing
+t "bench-quick completes" quick
+figure() { # requires the exact line format, no errors and a nonzero rate
     grep -E "^bench $1 ratio=[0-9.]+ ops=[1-9][0-9]* p50_us=[1-9][0-9]* p99_us=[1-9][0-9]* errors=0 cpu_client_us=[0-9.]+ cpu_daemon_us=[0-9.]+ cpu_core_us=[0-9.]+ " "$DIR/quick.out" ||
         { cat "$DIR/quick.out"; return 1; }
 }
@@ -16,10 +16,10 @@ for name in $figures; do
     t "$name: sampled results verified" grep -E "^$name: [1-9][0-9]* sampled results verified" "$DIR/quick.out"
 done
 loop() { grep -E "^bench p11_p256_sign_$1 ratio=[0-9.]+ ops=[1-9][0-9]* p50_us=[1-9][0-9]* p99_us=[1-9][0-9]* errors=0 softhsm_ops=[1-9]" "$DIR/quick.out"; }
-for threads in 1 4 16; do t "a PKCS#11 loop of $threads threads beside SoftHSM" loop "$threads"; done
-# Its positive twin is above: what does not sign must not come out as a figure.
+for threads in 1 4 16; do t "PKCS#11 signing with $threads threads is measured against SoftHSM" loop "$threads"; done
+# A benchmark that cannot run must fail instead of printing a figure.
 no_such_work() { "$BUILD/ringkeep-bench" no_such_work "$DIR/none" demo "$DIR/none" 1 1 0 1 1; }
 t "a measurement that cannot be made fails" refused 1 no_such_work
 gone() { ! pgrep -f -- "--dir /tmp/ringkeep-bench" >/dev/null; }
-t "its cluster is gone" gone
+t "bench-quick leaves no cluster running" gone
 e2e_finish

@@ -25,13 +25,13 @@ import sys
 import tempfile
 
 MARKER = b"RINGKEEP-TEST-SMK-" + b"MARKER-0123456"
-LARGEST = 1 << 30  # a mapping beyond it is a sanitizer's shadow
+LARGEST = 1 << 30  # larger mappings are a sanitizer's shadow memory
 STEP = 1 << 24
 SO_ATTACH_FILTER, SO_RCVBUFFORCE, SOL_PACKET, PACKET_STATISTICS = 26, 33, 263, 6
 
 
 class Search:
-    """Each secret as it is, and as hex text, in whatever pieces are given to it."""
+    """Searches chunks of data for each secret, both raw and as hex text."""
 
     def __init__(self, path):
         self.longest = 0
@@ -52,7 +52,7 @@ class Search:
             self.child.stdin.write(struct.pack("I", len(name)) + name + struct.pack("I", len(piece)) + piece)
 
     def end(self):
-        """1 where something was found."""
+        """Returns 1 if a secret was found, otherwise 0."""
         self.child.stdin.close()
         code = self.child.wait()
         if code not in (0, 1):
@@ -60,7 +60,7 @@ class Search:
         return code
 
 
-# -- what a cipher keeps of an AES key of 32 bytes ------------------------------------
+# -- AES-256 key schedules --
 
 
 def double(b):
@@ -88,7 +88,7 @@ SBOX, MIX = [], {}
 
 
 def round_keys(key):
-    """FIPS 197: fifteen of 16 bytes."""
+    """Expands an AES-256 key into its fifteen 16-byte round keys (FIPS 197)."""
     if not SBOX:
         SBOX.extend(make_sbox())
     words, turn = [key[i:i + 4] for i in range(0, 32, 4)], 1
@@ -149,7 +149,7 @@ def readable(pid):
 
 
 def memory(pid, overlap):
-    """(where, bytes) of all that the process can read."""
+    """Yields (location, bytes) for all readable memory of the process, in overlapping chunks."""
     read = 0
     with open(f"/proc/{pid}/mem", "rb", buffering=0) as mem:
         for first, last, name in readable(pid):
@@ -175,14 +175,14 @@ def all_files(paths):
     for path in paths:
         if os.path.isfile(path):
             yield path
-        for folder, _, names in os.walk(path):
+        for directory, _, names in os.walk(path):
             for name in names:
-                if os.path.isfile(os.path.join(folder, name)):  # no sockets
-                    yield os.path.join(folder, name)
+                if os.path.isfile(os.path.join(directory, name)):  # no sockets
+                    yield os.path.join(directory, name)
 
 
 def do_hold(paths):
-    held = [open(p, "rb").read() for p in paths]  # a key's bytes may begin or end like a blank
+    held = [open(p, "rb").read() for p in paths]  # not stripped: a key may begin or end with whitespace bytes
     print("ready", flush=True)
     sys.stdin.read()
     return 0 if held else 1
@@ -237,7 +237,7 @@ def do_capture(out, first, last):
     raw.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 28)
     raw.bind(("lo", 0x0800))
     parent = os.getppid()
-    # From then on only what waits already is taken.
+    # After SIGTERM, drain the packets that are already queued and stop.
     signal.signal(signal.SIGTERM, lambda *_: raw.setblocking(False))
     raw.settimeout(0.5)
     print("ready", flush=True)
@@ -291,20 +291,20 @@ def do_streams(needle_path, path):
 
 
 def main():
-    verb, rest = sys.argv[1], sys.argv[2:]
-    if verb == "hold":
+    command, rest = sys.argv[1], sys.argv[2:]
+    if command == "hold":
         return do_hold(rest)
-    if verb == "cipher":
+    if command == "cipher":
         return do_cipher(rest[0])
-    if verb == "needles":
+    if command == "needles":
         return do_needles(rest[0])
-    if verb == "smk":
+    if command == "smk":
         return do_smk(int(rest[0]))
-    if verb == "memory":
+    if command == "memory":
         return do_memory(rest[0], [int(p) for p in rest[1:]])
-    if verb == "files":
+    if command == "files":
         return do_files(rest[0], rest[1:])
-    if verb == "capture":
+    if command == "capture":
         return do_capture(rest[0], int(rest[1]), int(rest[2]))
     return do_streams(rest[0], rest[1])
 

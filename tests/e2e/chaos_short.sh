@@ -12,17 +12,17 @@ if ! unshare -n -m true 2>/dev/null; then
     skip chaos "no namespaces for networks and mounts can be made here: not root, or a folder used as root"
     e2e_finish
 fi
-SEED=${SEED:-106} # make chaos draws others
+SEED=${SEED:-106} # fixed here; `make chaos` picks a random seed
 record=$DIR/record
 CHAOS_SAVE=$record CHAOS_SECONDS=${CHAOS_SECONDS:-40} SEED=$SEED "$here/tests/chaos/run.sh" >"$DIR/out" 2>&1
 code=$?
 cat "$DIR/out"
 is_right() { [ "$code" -eq 0 ] || [ "$code" -eq 3 ] || { tail -n 15 "$DIR/out"; return 1; }; }
-t "faults of seed $SEED lose nothing" is_right
+t "the chaos run with seed $SEED finds no violation" is_right
 several() { grep -qE '^fault kinds ([5-9]|1[0-9]), ' "$DIR/out"; }
-t "several kinds of fault happened" several
+t "at least five kinds of fault were injected" several
 
-changed() { # changed WHAT: the record with that one thing wrong
+changed() { # changed KIND: copies the run's record and plants one violation
     rm -rf "$DIR/changed" && cp -r "$record" "$DIR/changed"
     python3 - "$DIR/changed" "$1" <<'PY'
 import json, sys
@@ -33,7 +33,7 @@ if what in ("lost", "twice"):
     rows = lines("scan.demo")
     one = next(r for r in rows if r["op"] == "scan" and r["o"].startswith("k."))
     write("scan.demo", [r for r in rows if r is not one] if what == "lost" else rows + [one])
-elif what == "used":  # in the strict keyring, by another client than the one that destroyed it
+elif what == "used":  # a use in the strict keyring after another client destroyed the key
     calls = [c for n in "cd" for c in lines(f"history/{n}")]
     gone = next(c for c in calls if c["op"] == "destroy" and c["r"] == "ok")
     other = "d" if gone["p"] == "c" else "c"
@@ -49,16 +49,16 @@ finds() { # finds WHAT TEXT
     changed "$1"
     refused_text 1 "$2" python3 "$here/tests/chaos/check.py" "$DIR/changed" c d
 }
-t "a lost write is found" finds lost 'error: lost: k\.'
-t "an object that is there twice is found" finds twice 'error: duplicates: k\.'
-t "a use in the strict keyring after another client's destroy is found" finds used 'error: stale: .* strict keyring'
+t "the checker detects a lost write" finds lost 'error: lost: k\.'
+t "the checker detects a duplicated object" finds twice 'error: duplicates: k\.'
+t "the checker detects a use of a destroyed key in the strict keyring" finds used 'error: stale: .* strict keyring'
 unchanged() { python3 "$here/tests/chaos/check.py" "$record" c d; }
-t "the unchanged record is right" unchanged
+t "the checker accepts the unmodified record" unchanged
 if [ "$code" -eq 3 ]; then
     skip linearizable "porcupine cannot be had here"
 else
     t "each object's history is linearizable" grep -q '^linearizable: ' "$DIR/out"
     changed stale
-    t "a stale read is found" refused_text 1 'not linearizable' "$here/tests/chaos/porcupine.sh" "$DIR/changed/history.json"
+    t "porcupine detects a stale read" refused_text 1 'not linearizable' "$here/tests/chaos/porcupine.sh" "$DIR/changed/history.json"
 fi
 e2e_finish

@@ -10,7 +10,7 @@ t "a cluster of one is up" up
 export PATH=$BUILD:$PATH HOME=$DIR/home RINGKEEP_CONF=$DIR/client/ringkeep.conf
 mkdir -p "$HOME"
 
-# -- a second machine, by what is printed alone -------------------------------------------
+# -- set up a second member using only the suggested commands --
 offset=$((BASE + 10))
 mkdir "$DIR/m2"
 cat >"$DIR/m2/ringkeepd.conf" <<EOF
@@ -26,7 +26,7 @@ start_member m2
 socket=$DIR/m2/ctl/admin.sock
 at_m2() { ringkeep --socket "$socket" "$@"; }
 printf 'first-password\n' >"$DIR/new.pin" && chmod 600 "$DIR/new.pin"
-# typed TEXT OPTIONS..: the command after "run: ", with what is in capitals filled in.
+# typed TEXT OPTION...: runs the command that follows "run: " in TEXT, with its uppercase placeholders filled in.
 typed() {
     local line=${1#*run: }
     line=${line%% (*}
@@ -40,32 +40,32 @@ typed() {
 step() { grep -m 1 -E '^next|^ +run: ' <<<"$1" | sed 's/^next *//'; }
 t "the second machine answers" wait_ok 20 "m2" at_m2 status
 init_by_status() { typed "$(step "$(at_m2 status)")" --so-pin-file "$DIR/new.pin" | tee "$DIR/init"; grep -q 'member join' "$DIR/init"; }
-t "status of a new member says how to begin, and it works" init_by_status
+t "a new member's status suggests an init command that works" init_by_status
 both_names() { grep -qE '^fingerprint +[a-z]+([- ][a-z]+){5}' "$DIR/init" && grep -qE '^fingerprint_hex +[0-9a-f]{16}$' "$DIR/init"; }
 t "a core's fingerprint is shown in words and in hex" both_names
 known_in_both() { HOME=$DIR/other ringkeep --pins "$DIR/pins" --via "ringkeep --socket $socket relay" auditor init --auditor-pin-file "$DIR/new.pin" 2>&1 | grep -F "$(sed -n 's/^fingerprint_hex *//p' "$DIR/init")" | grep -F "$(sed -n 's/^fingerprint  *//p' "$DIR/init")"; }
-t "from afar, too" known_in_both
+t "a remote command shows the same fingerprint in words and hex" known_in_both
 
 token() { admin m1 --json member invite --po-pin-file "$(pin po)" | json 'd["token"]'; }
 token=$(token)
 join() { at_m2 member join "$token" --so-pin-file "$DIR/new.pin" --domain-pin-file "$1"; }
 printf 'word-word-word-word-word-word-word-word\n' >"$DIR/wrong" && chmod 600 "$DIR/wrong"
-t "a wrong domain secret is named" refused_text 1 'the domain secret .* or the invite is wrong' join "$DIR/wrong"
-t "the right one is taken afterwards, with the same invite" join "$(pin domain)"
+t "a join with a wrong domain secret is refused with the reason" refused_text 1 'the domain secret .* or the invite is wrong' join "$DIR/wrong"
+t "the same invite then works with the right domain secret" join "$(pin domain)"
 
 new_client() {
-    ringkeep client init "$DIR/new" | tee "$DIR/said"
-    typed "$(step "$(cat "$DIR/said")" | sed 's/.*: ringkeep/run: ringkeep/')" --socket "$DIR/m1/ctl/admin.sock" --po-pin-file "$(pin po)" &&
+    ringkeep client init "$DIR/new" | tee "$DIR/output"
+    typed "$(step "$(cat "$DIR/output")" | sed 's/.*: ringkeep/run: ringkeep/')" --socket "$DIR/m1/ctl/admin.sock" --po-pin-file "$(pin po)" &&
         ringkeep --config "$DIR/new/ringkeep.conf" slots
 }
-t "client init says how the client is registered, and it works" new_client
+t "client init suggests a registration command that works" new_client
 new_keyring() {
-    admin m1 keyring create second --co-pin-file "$(pin co)" --password-pin-file "$DIR/new.pin" >"$DIR/said"
-    typed "$(step "$(cat "$DIR/said")")" --po-pin-file "$(pin po)"
+    admin m1 keyring create second --co-pin-file "$(pin co)" --password-pin-file "$DIR/new.pin" >"$DIR/output"
+    typed "$(step "$(cat "$DIR/output")")" --po-pin-file "$(pin po)"
 }
-t "keyring create says how a client gets it, and it works" new_keyring
+t "keyring create suggests an assignment command that works" new_keyring
 
-# -- what the refusals below need ------------------------------------------------------------
+# -- fixtures for the refusals below --
 po() { admin m1 "$@" --po-pin-file "$(pin po)"; }
 key() { admin m1 key "$@" --pin-file "$(pin demo)"; }
 openssl ecparam -name prime256v1 -genkey -noout -out "$DIR/key.pem" 2>/dev/null
@@ -74,17 +74,17 @@ prepare() {
         key generate demo --label twin && key generate demo --label twin && key import demo "$DIR/key.pem" &&
         admin m1 cert import demo "$DIR/client/client.crt" --pin-file "$(pin demo)"
 }
-t "an auditor, two affinity groups, two keys of one name, a certificate" prepare
-t "a keyring without a grace period" admin m1 keyring create graceless --policy 62=0 --co-pin-file "$(pin co)" --password-pin-file "$DIR/new.pin"
-# shellcheck disable=SC2034 # a case names it
+t "an Auditor, two affinity groups, duplicate key labels and a certificate are created" prepare
+t "a keyring without a grace period is created" admin m1 keyring create graceless --policy 62=0 --co-pin-file "$(pin co)" --password-pin-file "$DIR/new.pin"
+# shellcheck disable=SC2034 # used by one of the cases below
 certificate=$(key list demo | awk '/certificate/ { print $1; exit }')
 
-# -- refusals: exit code | what the message names | the command at m1 ------------------------
-says() { eval "refused_text $1 \"\$2\" admin m1 $3"; }
+# -- cases: exit code | message pattern | command at m1 --
+exits_with() { eval "refused_text $1 \"\$2\" admin m1 $3"; }
 cases() {
     local code names line
     while IFS='|' read -r code names line; do
-        t "exit $code, '$names': ${line%% --*}" says "$code" "$names" "$line"
+        t "exit $code, '$names': ${line%% --*}" exits_with "$code" "$names" "$line"
     done
 }
 cases <<'EOF'
@@ -157,9 +157,9 @@ last_try() {
         admin m1 auditor status --auditor-pin-file "$DIR/new.pin" 2>&1 | grep -F '1 attempt left' && return
     done
 }
-t "the auditor has one try left" last_try
-t "m2 becomes a reader" po member demote m2
-t "and knows it" wait_ok 20 "votes" votes m2 "m2 reader"
+t "wrong passwords leave the Auditor one attempt" last_try
+t "m2 is demoted to a non-voting member" po member demote m2
+t "m2 reports itself as non-voting" wait_ok 20 "votes" votes m2 "m2 reader"
 cases <<'EOF'
 4|that was the last attempt|auditor status --auditor-pin-file $DIR/new.pin
 4|: [0-9]+ seconds|auditor status --auditor-pin-file $DIR/new.pin
@@ -169,36 +169,36 @@ EOF
 t "m2 votes again" po member promote m2
 if [ "$(id -u)" -eq 0 ]; then
     foreign_key() { chmod 755 "$DIR" && chmod 711 "$DIR/new" && setpriv --reuid 65534 --regid 65534 --clear-groups "$BUILD/ringkeep" client init "$DIR/new"; }
-    t "a file of another user is named, and whose it is" refused_text 2 'belongs to user 0' foreign_key
+    t "client init names the owner of another user's file" refused_text 2 'belongs to user 0' foreign_key
     install -m 600 -o 65534 "$DIR/new.pin" "$DIR/foreign.pin"
-    t "a password file of another user" refused_text 2 'belongs neither to you nor to root' admin m1 member invite --po-pin-file "$DIR/foreign.pin"
+    t "a password file owned by another user is refused" refused_text 2 'belongs neither to you nor to root' admin m1 member invite --po-pin-file "$DIR/foreign.pin"
 fi
 
-# -- trouble ------------------------------------------------------------------------------------
+# -- status with a member down --
 check() { admin m1 status --check; }
-t "status --check is content with two members that serve" wait_ok 30 "no trouble" check
-t "the verdict agrees" refused_text 0 'demo-cluster: HEALTHY, 2 of 2 members serve' admin m1 status
+t "status --check passes with both members serving" wait_ok 30 "no trouble" check
+t "status reports the cluster as HEALTHY" refused_text 0 'demo-cluster: HEALTHY, 2 of 2 members serve' admin m1 status
 t "m2 is stopped" stop_member m2
 dead() { refused_text 8 'problem: m2 does not answer' check; }
-t "a dead member is trouble for scripts" wait_ok 30 "trouble" dead
-t "the summary says when it was last seen" refused_text 0 'm2 .* unknown +[0-9]+ s ago +unknown' admin m1 status
+t "status --check exits 8 when a member is down" wait_ok 30 "trouble" dead
+t "status shows when the stopped member was last seen" refused_text 0 'm2 .* unknown +[0-9]+ s ago +unknown' admin m1 status
 next_names() { admin m1 --json status | json 'any("m2" in s and "do not answer" in s for s in d["next_steps"])' | grep -q True; }
-t "and the next steps name it" next_names
+t "the next steps in status name the stopped member" next_names
 cases <<'EOF'
 1|the member is not responding: start it|member remove m2 --po-pin-file $(pin po)
 EOF
 
-# -- the daemon's program, once installed ------------------------------------------------------------
+# -- an installed CLI finds ringkeepd --
 mkdir -p "$DIR/any/bin" "$DIR/any/libexec/ringkeep"
 cp "$BUILD/ringkeep" "$DIR/any/bin" && cp "$BUILD/ringkeepd" "$DIR/any/libexec/ringkeep"
-t "an installed command checks a member's folder" "$DIR/any/bin/ringkeep" check "$DIR/m2"
-t "and looks at what could be recovered" refused_text 1 'responds at' "$DIR/any/bin/ringkeep" cluster recover "$DIR/m2/ringkeepd.conf"
+t "an installed CLI checks a member's directory" "$DIR/any/bin/ringkeep" check "$DIR/m2"
+t "an installed CLI refuses cluster recover while a peer responds" refused_text 1 'responds at' "$DIR/any/bin/ringkeep" cluster recover "$DIR/m2/ringkeepd.conf"
 start_member m2
 
 # -- many keyrings ------------------------------------------------------------------------------------
 many() { admin m1 keyring create app --count "$1" --co-pin-file "$(pin co)" --password-pin-file "$DIR/new.pin"; }
-t "three keyrings are made in one act" many 3
-t "five: the two that lack" refused_text 0 'made +2' many 5
+t "keyring create --count 3 succeeds" many 3
+t "--count 5 creates only the two missing keyrings" refused_text 0 'made +2' many 5
 five() { [ "$(admin m1 keyring list | grep -c '^app-')" -eq 5 ]; }
-t "there are five" five
+t "five numbered keyrings are listed" five
 e2e_finish

@@ -11,7 +11,7 @@
 . "$here/tests/lib/running.sh"
 erase() { stop_member "$1" && rm -rf "$1"/{store,raft,core,tls,audit,backup,ctl,run.pid} secrets/cores; }
 start_empty() { start_member "$1" 7>&- && wait_ok 20 "the admin socket" admin "$1" status; }
-# The members sign a new list in their next periodic round.
+# Joins a member, then waits for the periodic round in which the members sign the new membership list.
 add() { start_empty "$1" && join_member "$1" "$2" && nap 2; }
 delete() { wait_ok 30 "the deletion" admin "$2" member delete "$1" "${po[@]}"; }
 replace() { wait_ok 30 "three voters" voters "$2" 3 && erase "$1" && delete "$1" "$2" && add "$1" "$2"; }
@@ -33,49 +33,49 @@ reports() { as "$1" slots && omits "$2"; }
 trusts() { as "$1" client trust "$(ca_field "$2")"; }
 
 t "a cluster of three is up" up
-t "with a key" new_key
-t "and a client that stays offline" register offline
+t "a key is generated" new_key
+t "a client is registered and left offline" register offline
 app_start client
-t "neither knows the recovery key" admin m1 backup key 1 alice --out shares "${po[@]}"
+t "a recovery key is created without either client logging in" admin m1 backup key 1 alice --out shares "${po[@]}"
 nap 2
 t "a backup is taken" admin m1 backup create --out backup
-t "the log grows" write_some
-t "the application sees that" app sign
+t "twenty keys are created after the backup" write_some
+t "the application signs at a state newer than the backup" app sign
 t "the cluster is restored" restore
-t "the application logs in again" resumes
+t "the application logs in again after the restore" resumes
 
 for m in m2 m3; do t "$m joins" add $m m1; done
 t "m1 is replaced" replace m1 m2
 t "m2 is replaced" replace m2 m3
-t "a rotation starts" rotate start
-t "the members follow" members_renew m1 m2 m3
-t "the application too" app_signs 70
-t "the offline client can follow" wait_ok 15 "its report" reports offline offline
-t "no client waits" ca_reaches clients_waiting 0
-t "the rotation ends" rotate end --force
+t "a CA rotation starts" rotate start
+t "the members renew their certificates" members_renew m1 m2 m3
+t "the application keeps signing during the CA rotation" app_signs 70
+t "the offline client catches up with the CA rotation" wait_ok 15 "its report" reports offline offline
+t "the CA rotation waits for no client" ca_reaches clients_waiting 0
+t "the CA rotation ends" rotate end --force
 nap 2
 for c in client offline; do t "$c accepts the new login key" signs $c; done
-t "the application keeps its login" app sign
+t "the application keeps its login across the CA rotation" app sign
 
-t "another rotation starts" rotate start
-t "which a client completes" wait_ok 15 "its report" reports offline offline
-t "m1 is recovered" recover
-t "the application logs in again" resumes
-t "the lost members must be deleted first" refused_text 4 'start or delete the members' trusts client trust_fingerprint
+t "a second CA rotation starts" rotate start
+t "the offline client follows the second CA rotation" wait_ok 15 "its report" reports offline offline
+t "the cluster is recovered from m1 alone" recover
+t "the application logs in again after the recovery" resumes
+t "client trust is refused until the lost members are deleted" refused_text 4 'start or delete the members' trusts client trust_fingerprint
 for m in m2 m3; do t "$m is deleted" delete $m m1; done
-for c in client offline; do t "$c still signs" signs $c; done
-t "but one survivor cannot vouch for a login key, so both wait" ca_reaches clients_waiting 2
-t "the end waits for them" refused_text 1 'clients without' rotate end
-t "a renewal says why" refused_text 4 'too few known members' as offline client renew
-t "the CA's fingerprint vouches for no member" refused_text 4 'too few known members' trusts offline ca_fingerprint
-t "the trust fingerprint does" trusts offline trust_fingerprint
-t "that client no longer waits" ca_reaches clients_waiting 1
+for c in client offline; do t "$c signs after the recovery" signs $c; done
+t "both clients stay pending, since one survivor cannot vouch for a login key" ca_reaches clients_waiting 2
+t "a CA rotation cannot end while clients are pending" refused_text 1 'clients without' rotate end
+t "client renew reports too few known members" refused_text 4 'too few known members' as offline client renew
+t "client trust with the CA fingerprint cannot vouch for members" refused_text 4 'too few known members' trusts offline ca_fingerprint
+t "client trust with the trust fingerprint succeeds" trusts offline trust_fingerprint
+t "the repaired client is no longer pending" ca_reaches clients_waiting 1
 old=$(ca_field trust_fingerprint)
-t "the end is forced" rotate end --force
+t "the CA rotation is ended with --force" rotate end --force
 t "m1 is recovered again" recover
 t "the repaired client signs" signs offline
-t "the other is told the remedy" refused_text 4 'client trust' signs client
-t "an outdated fingerprint is refused" refused_text 1 'nothing was changed' as client client trust "$old"
-t "the current one repairs it" trusts client trust_fingerprint
-t "and its running application" resumes
+t "the unrepaired client is told to run client trust" refused_text 4 'client trust' signs client
+t "an outdated trust fingerprint is refused" refused_text 1 'nothing was changed' as client client trust "$old"
+t "the current trust fingerprint repairs the client" trusts client trust_fingerprint
+t "the running application resumes once its client is repaired" resumes
 e2e_finish

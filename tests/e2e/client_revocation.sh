@@ -14,9 +14,9 @@ registered() {
 }
 t "a second client may use the keyring" registered
 
-# -- its programs, logged in: each draws its members, whichever its file names ------------------
+# -- the client's logged-in applications; each may use any member, not only the configured one --
 declare -A to_program from_program
-program_at() { # program_at MEMBER: its ends are in the two arrays; not within t
+program_at() { # MEMBER: starts an application and saves its pipes; call outside t
     local conf=$THIEF/at-$1.conf from to
     { grep -v '^ *member *=' "$THIEF/ringkeep.conf"; echo "member = $(member_field "$1" address)"; } >"$conf"
     mkfifo "$DIR/$1.in" "$DIR/$1.out"
@@ -33,7 +33,7 @@ heard() {
 asked() { echo sign >&"${to_program[$1]}" && heard "$1" "$2"; }
 port_of() { local address; address=$(member_field "$1" address); echo "${address##*:}"; }
 has_sessions() { local line=; read -r -t 60 line <&7 && is "$line" ready; }
-resume() { # resume PATTERN: each port's line fits
+resume() { # resume PATTERN: resumes the TLS sessions; all three results must match
     local line good=0
     echo again >&8
     while read -r -t 60 line <&7 && [ "$line" != "done" ]; do
@@ -44,53 +44,53 @@ resume() { # resume PATTERN: each port's line fits
 }
 for m in m1 m2 m3; do
     program_at "$m"
-    t "its program whose file names $m logs in" heard "$m" '^ready'
-    t "it signs" asked "$m" '^ok'
+    t "the application configured for $m logs in" heard "$m" '^ready'
+    t "the application signs before the revocation" asked "$m" '^ok'
 done
 coproc resumed { python3 "$here/tests/e2e/resumed.py" "$THIEF" "$(port_of m1)" "$(port_of m2)" "$(port_of m3)" 2>&1; }
 # shellcheck disable=SC2154
 exec 7<&"${resumed[0]}" 8>&"${resumed[1]}"
-t "it has a connection and a TLS session with each member" has_sessions
-t "and resumes it" resume '^[0-9]+ resumed 0$'
+t "the client holds a TLS session with each member" has_sessions
+t "the client resumes its TLS sessions before the revocation" resume '^[0-9]+ resumed 0$'
 
 # -- one member is cut off -------------------------------------------------------------------------
 t "m3 stops" stop_member m3
 revoked() { admin m1 --json client revoke thief --po-pin-file "$(pin po)" | tee "$DIR/revoked"; }
-said() { json "[r['$2'] for r in d['rows'] if r['member'] == '$1'][0]" <"$DIR/revoked"; }
+reply_field() { json "[r['$2'] for r in d['rows'] if r['member'] == '$1'][0]" <"$DIR/revoked"; }
 t "the client is revoked" revoked
-t "m1 has confirmed" is "$(said m1 revocation)" confirmed
-t "m2 has confirmed" is "$(said m2 revocation)" confirmed
-t "m3 has not" is "$(said m3 revocation)" "not confirmed"
-tomorrow() { # 24 hours where the keyring says nothing (policy 53)
+t "m1 confirms the revocation" is "$(reply_field m1 revocation)" confirmed
+t "m2 confirms the revocation" is "$(reply_field m2 revocation)" confirmed
+t "the stopped m3 is listed as not confirmed" is "$(reply_field m3 revocation)" "not confirmed"
+tomorrow() { # keyring policy 53 defaults to 24 hours
     local end
-    end=$(date -u -d "$(said m3 stops | cut -d' ' -f1)" +%s) && [ $((end - $(date +%s))) -gt 80000 ] && [ $((end - $(date +%s))) -le 86400 ]
+    end=$(date -u -d "$(reply_field m3 stops | cut -d' ' -f1)" +%s) && [ $((end - $(date +%s))) -gt 80000 ] && [ $((end - $(date +%s))) -le 86400 ]
 }
-t "it stops a day from now at the latest" tomorrow
+t "the reply says that m3 stops serving the client within a day" tomorrow
 closed_at() {
     local line=
     port_of "$1" >&8 && read -r -t 90 line <&7 && is "$line" closed &&
         wait_ok 10 "a line of the log" grep -h 'client revoked: connection closed' "$DIR/$1"/log/*.log
 }
 for m in m1 m2; do
-    t "$m closed its connections" closed_at "$m"
-    t "the program whose file names $m signs no more" asked "$m" '^error 52 '
+    t "$m closes the revoked client's connections" closed_at "$m"
+    t "the revoked application configured for $m cannot sign" asked "$m" '^error 52 '
 done
 
-# What the reply said: m3 alone knows nothing of it.
+# Runs m3 alone, so that it cannot learn of the revocation.
 alone() {
     stop_member m1 && stop_member m2 && start_member m3 && wait_ok 60 "m3" member_is m3 sealed &&
         admin m3 cluster authorize --co-pin-file "$(pin co)"
 }
 t "m3 runs alone, authorized by its Crypto Officer" alone
 still() { asked m3 '^ok'; }
-t "there it still signs" wait_ok 60 "a signature" still
+t "the revoked client still signs at the isolated m3" wait_ok 60 "a signature" still
 start_member m1
 start_member m2
 no_more() { asked m3 '^error 52 '; }
-t "until m3 hears of it" wait_ok 120 "a refusal" no_more
+t "m3 refuses the client once it learns of the revocation" wait_ok 120 "a refusal" no_more
 for m in m1 m2 m3; do t "$m is authorized" wait_ok 60 "$m" member_is "$m" authorized; done
-t "its TLS sessions are worth nothing anywhere" resume '^[0-9]+ [a-z]+ (52|closed)$'
-t "the other client signs" client --json key list demo --pin-file "$(pin demo)"
-t "a revoked key never comes back" refused_text 1 "refused" admin m1 client register thief "$(openssl pkey -in "$THIEF/client.key" -pubout -outform DER | hex)" --po-pin-file "$(pin po)"
-t "digests agree" digests_agree
+t "every member refuses the revoked client's TLS sessions" resume '^[0-9]+ [a-z]+ (52|closed)$'
+t "the other client still lists keys" client --json key list demo --pin-file "$(pin demo)"
+t "a revoked key cannot be registered again" refused_text 1 "refused" admin m1 client register thief "$(openssl pkey -in "$THIEF/client.key" -pubout -outform DER | hex)" --po-pin-file "$(pin po)"
+t "all members have the same state digest" digests_agree
 e2e_finish

@@ -21,7 +21,7 @@ echo 'nameserver 127.0.0.1' >resolv.conf
 for f in hosts nsswitch.conf resolv.conf; do chmod 644 $f && mount --bind $f /etc/$f || exit 1; done
 all_serve() { admin m1 status | grep '3 of 3 members serve' && all_authorized; }
 serving() { wait_ok 20 "three members" all_serve; }
-while_silent() { # while_silent MEMBER COMMAND...: its kernel still accepts connections and acknowledges data
+while_silent() { # MEMBER COMMAND...: pauses the daemon; the kernel still accepts its connections
     local pid code
     pid=$(daemon_pid "$1") && kill -STOP "$pid" || return 1
     "${@:2}"
@@ -32,7 +32,7 @@ check_waits() {
     local max
     max=$(sort -n waits | tail -n 1) && rm waits
     echo "# $1: the longest signature took $max ms"
-    t "$1: none takes over 2 s" test "$max" -le 2000
+    t "$1: no signature takes over 2 s" test "$max" -le 2000
 }
 measure() { # measure CLIENT TITLE
     app_start "$1"
@@ -46,25 +46,25 @@ move() { # move MEMBER ADDRESS BOUND_ADDRESS
 port() { echo $((BASE + 1782 + 10 * $1)); }
 
 t "a cluster of three is up" up
-t "with a key" new_key
+t "a key is generated" new_key
 balancer_start "$(port 1)" "$(port 2)" "$(port 3)"
 measure client direct
 measure balanced "behind a balancer"
-t "a new process signs there while a member is silent" while_silent m2 signs balanced
+t "a new process signs through the balancer while a member is silent" while_silent m2 signs balanced
 for i in 1 2 3; do t "m$i advertises the balancer" move m$i "127.0.0.1:$(port 10)" "127.0.0.1:$(port $i)"; done
 rm waits && sed -i '/^discovery/d' balanced/ringkeep.conf
 measure balanced "with an advertised balancer"
 
 app_start client
 for i in 1 2 3; do t "an application follows m$i to a new address" move m$i "m$i.test:$(port $i)" "127.0.0.2$i:$(port $i)"; done
-t "and so does a new process" signs client
+t "a new process signs after all members have moved" signs client
 
 python3 -c 'import signal, socket; s = socket.socket(type=socket.SOCK_DGRAM); s.bind(("127.0.0.1", 53)); signal.pause()' 7>&- &
 servers+=($!)
 rm waits && : >hosts
 for m in m1 m2; do
     t "$m stops while the name server is silent" stop_member $m
-    t "no call fails" app_signs 25
+    t "no call fails while a member is down and the name server is silent" app_signs 25
     start_member $m 7>&-
     t "$m returns" serving
 done

@@ -26,13 +26,13 @@ SPKI = PublicFormat.SubjectPublicKeyInfo
 failures = []
 
 
-def say(good, name, detail=None):
+def check(good, name, detail=None):
     print(f"ok {name}" if good else f"{str(detail)[:1500]}\nnot ok {name}", flush=True)
     failures.extend([] if good else [name])
 
 
 def refused(answer, status, words, name):
-    say(answer["http"] == status and words in answer.get("text", ""), name, answer)
+    check(answer["http"] == status and words in answer.get("text", ""), name, answer)
 
 
 def cli(*words, member="m1", client="client"):
@@ -128,32 +128,32 @@ def configure(lines, outcome="console listener open"):
 def sessions():
     secret, mia, root = link("mia"), Browser(), signed_in()
     session = mia.sign_in(link=secret)
-    say("HttpOnly; SameSite=Strict" in mia.received["Set-Cookie"] and mia.works(), "a link signs in", session)
-    say("status" in session["may"] and "keyring create" not in session["may"], "the session lists only its role's commands", session)
+    check("HttpOnly; SameSite=Strict" in mia.received["Set-Cookie"] and mia.works(), "a link signs in", session)
+    check("status" in session["may"] and "keyring create" not in session["may"], "the session lists only its role's commands", session)
     refused(Browser().sign_in(link=secret), 401, "has been used", "a link works once")
-    say(not any(Browser().works(**{name: value}) for name, value in mia.sent.items()), "neither the cookie nor the proof is enough")
-    refused(Browser().sign_in(link=mia.sent["Cookie"][-32:] + session["proof"]), 401, "link", "a session's secret is no link")
+    check(not any(Browser().works(**{name: value}) for name, value in mia.sent.items()), "neither the cookie nor the proof is enough")
+    refused(Browser().sign_in(link=mia.sent["Cookie"][-32:] + session["proof"]), 401, "link", "a session's secret cannot be used as a link")
     refused(mia.ask("/api/v1/console", {}), 403, "prolong", "a session makes no links")
     refused(mia.ask("/api/v1/console/sign-in", {}), 400, "only the web console", "sign-in records cannot be forged")
     for path, body in (("audit", {}), ("keys", None), ("keys/list", {"keyring": "demo"}), ("backup-check", {"backup": "x"}),
                        ("client", {"name": "x", "spki": "00"})):
         refused(mia.ask(f"/console/{path}", body), 403, "your role is monitor", f"a monitor may not use {path}")
-        refused(Browser().ask(f"/console/{path}", body), 401, "authentication", f"nor may a stranger use {path}")
-    say([r["account"] for r in mia.ask("/api/v1/console/sessions")["rows"]] == ["mia"], "a monitor sees only its own sessions")
-    refused(mia.ask("/api/v1/console/end", {"session": root.ask("/console/session")["session"]}), 404, "no such", "and ends no other")
-    say(cli("console", "end", session["session"])["ended"] == 1 and not mia.works() and root.works(), "root ends one session")
-    say(root.ask("/console/sign-out", {})["ok"] and not root.works(), "signing out ends the session on the member")
+        refused(Browser().ask(f"/console/{path}", body), 401, "authentication", f"{path} requires authentication")
+    check([r["account"] for r in mia.ask("/api/v1/console/sessions")["rows"]] == ["mia"], "a monitor sees only its own sessions")
+    refused(mia.ask("/api/v1/console/end", {"session": root.ask("/console/session")["session"]}), 404, "no such", "a monitor cannot end another account's session")
+    check(cli("console", "end", session["session"])["ended"] == 1 and not mia.works() and root.works(), "root ends one session")
+    check(root.ask("/console/sign-out", {})["ok"] and not root.works(), "signing out ends the session on the member")
     cli("account", "create", "tom", "admin", *PO)
     token, tom, old = cli("account", "add-token", "tom", *PO), Browser(), signed_in("tom")
     bearer = {"Authorization": f"Bearer {token['token']}"}
     refused(tom.ask("/api/v1/console", {"account": "root"}, bearer), 409, "only root", "an account gets no link for root")
     links = [tom.ask("/api/v1/console", {}, bearer)["link"] for _ in range(2)]
-    say(tom.sign_in(link=links[0].split("=")[1])["account"] == "tom", "but one for itself")
+    check(tom.sign_in(link=links[0].split("=")[1])["account"] == "tom", "an account gets a link for itself")
     cli("account", "remove-key", "tom", token["id"], *PO)
-    say(not tom.works() and not tom.sign_in(link=links[1].split("=")[1])["ok"], "sessions and links end with their credential")
+    check(not tom.works() and not tom.sign_in(link=links[1].split("=")[1])["ok"], "sessions and links end with their credential")
     cli("account", "delete", "tom", *PO)
     cli("account", "create", "tom", "admin", *PO)
-    say(not old.works(), "a new account of the same name inherits no session")
+    check(not old.works(), "a new account of the same name inherits no session")
 
 
 def guards():
@@ -161,11 +161,11 @@ def guards():
     for headers in ({"Origin": "http://other.invalid"}, {"Origin": "null"}, {"Sec-Fetch-Site": "cross-site"}, {"Sec-Fetch-Site": "same-site"}):
         for path in ("/api/v1/console/end", "/console/sign-in"):
             refused(root.ask(path, {"session": "all"}, headers), 403, "cross-site", f"{path} refuses {headers}")
-    say(root.works(Origin=f"http://127.0.0.1:{root.port}"), "the console's own origin is served")
-    refused(root.ask("/", headers={"Host": "127.0.0.1.other.invalid"}), 403, "localhost", "a rebound name is refused")
-    refused(root.ask("/console/sign-out", {}, {"Content-Type": "text/plain"}), 415, "json", "so is a form's content type")
+    check(root.works(Origin=f"http://127.0.0.1:{root.port}"), "the console's own origin is served")
+    refused(root.ask("/", headers={"Host": "127.0.0.1.other.invalid"}), 403, "localhost", "a DNS-rebound host name is refused")
+    refused(root.ask("/console/sign-out", {}, {"Content-Type": "text/plain"}), 415, "json", "a form's content type is refused")
     status, policy = root.ask("/", headers={"Sec-Fetch-Site": "cross-site"})["http"], root.received["Content-Security-Policy"]
-    say(status == 200 and "frame-ancestors 'none'" in policy and "unsafe" not in policy, "the page can be linked to, but not framed", policy)
+    check(status == 200 and "frame-ancestors 'none'" in policy and "unsafe" not in policy, "the page can be linked to, but not framed", policy)
     for query in ("limit=0", "limit=501", "offset=-1", "order=up", "search=%ff"):
         refused(root.ask(f"/console/list/keyring/list?{query}"), 400, "", f"a list refuses {query}")
     refused(root.ask("/console/list/client/revoke?client=x"), 404, "no such list", "a GET changes nothing")
@@ -181,15 +181,15 @@ def authorize(provider=None, **extra):
 def oidc():
     browser, back = Browser(), authorize()
     session = browser.sign_in(**back)
-    say(session.get("account") == "mia" and browser.works(), "OpenID Connect signs in", session)
-    refused(Browser().sign_in(**back), 401, "invalid_grant", "a code works once")
+    check(session.get("account") == "mia" and browser.works(), "OpenID Connect signs in", session)
+    refused(Browser().sign_in(**back), 401, "invalid_grant", "an authorization code works once")
     refused(Browser().sign_in(**{**authorize(), "flow": back["flow"]}), 401, "another tab", "another tab's state is refused")
-    refused(Browser().sign_in(**{**back, "code": authorize()["code"]}), 401, "invalid_grant", "and its code")
+    refused(Browser().sign_in(**{**back, "code": authorize()["code"]}), 401, "invalid_grant", "another tab's authorization code is refused")
     for claims in ({"aud": "other"}, {"aud": ["ringkeep", "other"]}, {"nonce": "x"}, {"iss": "x"}, {"exp": 1000}, {"sub": ""}):
-        refused(Browser().sign_in(**authorize(claims=json.dumps(claims))), 401, "ID token is refused", f"a token with {claims}")
+        refused(Browser().sign_in(**authorize(claims=json.dumps(claims))), 401, "ID token is refused", f"an ID token with {claims} is refused")
     for forge in ("none", "wrong"):
-        refused(Browser().sign_in(**authorize(forge=forge)), 401, "ID token is refused", f"a token with signature {forge}")
-    refused(Browser().sign_in(**authorize(claims='{"sub": "mia"}')), 401, "add-key ACCOUNT 'oidc:", "an unknown identity learns the command")
+        refused(Browser().sign_in(**authorize(forge=forge)), 401, "ID token is refused", f"an ID token with signature {forge} is refused")
+    refused(Browser().sign_in(**authorize(claims='{"sub": "mia"}')), 401, "add-key ACCOUNT 'oidc:", "an unknown identity is shown the add-key command")
 
 
 def oidc_tls():
@@ -206,58 +206,58 @@ def oidc_tls():
     process = subprocess.Popen([sys.executable, Path(__file__).parent / "../lib/oidc_provider.py", str(provider.port), str(os.getpid()), both],
                                stderr=subprocess.DEVNULL)
     until(lambda: provider.ask("/keys"))
-    refused(Browser().ask("/console/oidc", {}), 503, "certificate", "so is its untrusted certificate")
+    refused(Browser().ask("/console/oidc", {}), 503, "certificate", "a provider's untrusted certificate is named as the cause")
     configure(lines + "oidc_ca = provider.crt")
     cli("account", "add-key", "mia", f"oidc:{issuer}#mia@example.com", *PO)
     for verified in (True, False):
         answer = Browser().sign_in(**authorize(provider, claims=json.dumps({"email": "mia@example.com", "email_verified": verified})))
-        say(answer["ok"] == verified, f"over TLS, by email, verified: {verified}", answer)
+        check(answer["ok"] == verified, f"sign-in by email requires a verified address; verified: {verified}", answer)
     process.terminate()
 
 
 def keys():
     root, name = signed_in(), "--out=<b>x"
-    refused(root.log_in("demo", password("demo")), 409, "register it", "the console has no keyring at first")
-    say(root.as_po("/console/keys/register")["ok"], "the PO registers its client")
-    refused(root.log_in("demo", password("demo")), 409, "assign", "which needs an assignment")
+    refused(root.log_in("demo", password("demo")), 409, "register it", "a keyring login requires the console's client to be registered")
+    check(root.as_po("/console/keys/register")["ok"], "the PO registers the console's client")
+    refused(root.log_in("demo", password("demo")), 409, "assign", "the console's client needs a keyring assignment")
     root.as_po("/api/v1/keyring/assign", keyring="demo", client="console-m1")
     before = cli("keyring", "roles", "demo")["rows"]
     refused(root.log_in("demo", b"not the password"), 403, "KRCO", "a wrong password is refused")
-    say(cli("keyring", "roles", "demo")["rows"] != before, "and counted")
+    check(cli("keyring", "roles", "demo")["rows"] != before, "a wrong password in the console is counted")
     login = root.log_in("demo", password("demo"))
 
     def act(action, **body):
         return root.ask(f"/console/keys/{action}", {**login, **body})
     made = act("create", name=name, type="ecdsa-p256")
-    say(made["ok"], "a key is made, whose name stays text", (login, made))
-    say(act("create", name=name, type="ecdsa-p256").get("error") == "EXISTS", "a repeat makes no second one")
+    check(made["ok"], "a key name that looks like an option or markup is accepted", (login, made))
+    check(act("create", name=name, type="ecdsa-p256").get("error") == "EXISTS", "a repeated key creation makes no second key")
     rotated = [act("rotate", name=name, version=1) for _ in range(2)]
-    say(all(r["ok"] for r in rotated) and cli(*DEMO, "--", "key", "show", "demo", name)["latest_version"] == 2, "a repeated rotation adds one version", rotated)
+    check(all(r["ok"] for r in rotated) and cli(*DEMO, "--", "key", "show", "demo", name)["latest_version"] == 2, "a repeated rotation adds one version", rotated)
     page = act("list", limit=1)
-    say(len(page["rows"]) == 1 and page["all"] == len(cli("key", "list", "demo", *DEMO)["rows"]), "keys are paged", page)
+    check(len(page["rows"]) == 1 and page["all"] == len(cli("key", "list", "demo", *DEMO)["rows"]), "keys are paged", page)
     request = x509.load_pem_x509_csr(act("csr", name=name, subject="/CN=a", san=["a.example", "b.example"])["pem"].encode())
-    say(request.is_signature_valid and request.public_key().public_bytes(Encoding.PEM, SPKI).decode() == act("public", name=name)["pem"],
+    check(request.is_signature_valid and request.public_key().public_bytes(Encoding.PEM, SPKI).decode() == act("public", name=name)["pem"],
         "the CSR is valid and has the public key")
     refused(act("list", ticket=login["ticket"][:-32] + "0" * 32), 409, "refused", "a forged ticket is refused")
-    refused(act("list", ticket=""), 403, "log in", "and a missing one")
+    refused(act("list", ticket=""), 403, "log in", "a missing ticket is refused")
     login = root.log_in("demo", password("demo"), "krso")
     preview = act("policy", policy=1, value=1, dry_run=True)
-    say(preview.get("destroys") and preview["objects"] > 0 and not preview["changed"], "a policy's preview counts what it destroys", preview)
-    say(act("policy", policy=1, value=1).get("error") == "CONFIRM", "which needs its confirmation")
+    check(preview.get("destroys") and preview["objects"] > 0 and not preview["changed"], "a policy's preview counts what it destroys", preview)
+    check(act("policy", policy=1, value=1).get("error") == "CONFIRM", "a destructive policy change needs confirmation")
     cli("keyring", "create", "fresh", "--co-pin-file", DIR / "secrets/co.pin", "--password-pin-file", DEMO[1])
     cli("keyring", "assign", "fresh", "console-m1", *PO)
     logins = root.seal("password", 6, 2, password("co"), b"a new password", root.ask("/console/keys?keyring=fresh"))
     answer = root.ask("/api/v1/console/passwd", {"keyring": "fresh", "role": "krco", "logins": logins})
-    say(answer.get("error") == "PIN_INCORRECT", "console passwd refuses another role's password", answer)
+    check(answer.get("error") == "PIN_INCORRECT", "console passwd refuses another role's password", answer)
     logins = root.seal("password", 6, 2, password("demo"), b"a new password", root.ask("/console/keys?keyring=fresh"))
     changed = root.ask("/api/v1/console/passwd", {"keyring": "fresh", "role": "krco", "logins": logins})
     answer = root.log_in("fresh", password("co"))
-    say(answer.get("error") == "PIN_INCORRECT", "console login refuses another role's password", answer)
+    check(answer.get("error") == "PIN_INCORRECT", "console login refuses another role's password", answer)
     login = root.log_in("fresh", b"a new password")
-    say(act("create", name="k")["ok"], "a new keyring works once its first password is changed", (changed, login))
+    check(act("create", name="k")["ok"], "a new keyring works once its first password is changed", (changed, login))
     cli("client", "revoke", "console-m1", *PO)
     refused(act("list"), 403, "register it", "revoking the client ends its logins")
-    say(root.as_po("/console/keys/register")["ok"], "it can be registered again, with a new key")
+    check(root.as_po("/console/keys/register")["ok"], "the console's revoked client can be registered again")
 
 
 def ca_rotation():
@@ -269,50 +269,50 @@ def ca_rotation():
         deadline = time.monotonic() + 20
         while not (answer := root.ask("/console/keys/list", root.log_in("demo", password("demo"))))["ok"] and time.monotonic() < deadline:
             time.sleep(1)
-        say(answer["ok"], f"the console's client works {when}", answer)
+        check(answer["ok"], f"the console's client works {when}", answer)
     cli("ca", "rotate", "start", *PO)
     works("during a CA rotation")
     for step in (["end", "--force"], ["start"], ["end", "--force"]):
         cli("ca", "rotate", *step, *PO)
         time.sleep(3)  # the member rewrites its TLS files
-    works("after one that it missed")
+    works("after a CA rotation that it missed")
 
 
 def bundle():
     root, key, directory = signed_in(), ec.generate_private_key(ec.SECP256R1()), DIR / "bundle"
     answers = [root.as_po("/console/client", name="web", spki=key.public_key().public_bytes(Encoding.DER, SPKI).hex()) for _ in range(2)]
-    say(all(a["ok"] for a in answers), "registering a client can be repeated", answers)
+    check(all(a["ok"] for a in answers), "registering a client can be repeated", answers)
     directory.mkdir()
     private = {"name": "client.key", "mode": 0o600, "data": key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).hex()}
     for file in answers[1]["files"] + [private]:
         (directory / file["name"]).write_bytes(bytes.fromhex(file["data"]))
         (directory / file["name"]).chmod(file["mode"])
     cli("keyring", "assign", "demo", "web", *PO)
-    say(cli("key", "list", "demo", *DEMO, client="bundle")["rows"], "its bundle logs in")
+    check(cli("key", "list", "demo", *DEMO, client="bundle")["rows"], "the new client's bundle logs in")
 
 
 def backup():
     root, name = signed_in(), cli("backup", "create")["backup"]
     answer = root.ask("/console/backup-check", {"backup": name})
-    say(answer.get("result") == "whole and unchanged", "a backup is checked", answer)
+    check(answer.get("result") == "whole and unchanged", "a backup is checked", answer)
     path = DIR / "m1/backup" / name
     path.write_bytes(path.read_bytes()[:-40])
-    say(not root.ask("/console/backup-check", {"backup": name})["ok"], "a truncated one fails")
+    check(not root.ask("/console/backup-check", {"backup": name})["ok"], "a truncated backup fails the check")
     for name in ("../tls/server.key", "ringkeepd.conf", "-"):
         answer = root.ask("/console/backup-check", {"backup": name})
-        say(answer["http"] in (400, 404), f"{name} is no backup", answer)
+        check(answer["http"] in (400, 404), f"{name} is no backup", answer)
 
 
 def audit():
     root = signed_in()
     for terms in (["console sign-in", "account=mia", "note=oidc", "from=127.0.0.1"], ["console sign-out"], ["console keys", "note=rotate"]):
         found = root.ask("/console/audit", {"terms": terms})
-        say(found.get("total", 0) > 0 and found["rows"][0]["member"] == "m1", f"the audit log has {terms}", found)
+        check(found.get("total", 0) > 0 and found["rows"][0]["member"] == "m1", f"the audit log has {terms}", found)
     rows = root.ask("/console/audit", {"limit": 3})["rows"]
-    say(len(rows) == 3 and rows[0]["n"] > rows[2]["n"], "the newest record comes first", rows)
-    refused(root.ask("/console/audit", {"terms": ["--in=ringkeepd.conf"]}), 400, "no field", "a term is never an option")
+    check(len(rows) == 3 and rows[0]["n"] > rows[2]["n"], "the newest record comes first", rows)
+    refused(root.ask("/console/audit", {"terms": ["--in=ringkeepd.conf"]}), 400, "no field", "a search term is never parsed as an option")
     secrets = [root.sent["X-Ringkeep-Proof"], link(), "s3cret"]
-    say(not any(s in p.read_text() for s in secrets for p in [*DIR.glob("m1/log/*.log"), *DIR.glob("m1/audit/*.*")]), "no log has a secret")
+    check(not any(s in p.read_text() for s in secrets for p in [*DIR.glob("m1/log/*.log"), *DIR.glob("m1/audit/*.*")]), "no log has a secret")
 
 
 def passwords():
@@ -320,20 +320,20 @@ def passwords():
 
     def reason(query):
         return root.ask(f"/console/passwords?command={query}")["reason"]
-    say(reason("console+login&keyring=demo") == "", "passwords are allowed by default")
+    check(reason("console+login&keyring=demo") == "", "passwords are allowed by default")
     cli("keyring", "create", "strict", "--policy", "force_stc=1", "--co-pin-file", DIR / "secrets/co.pin", "--password-pin-file", DEMO[1])
-    say((reason("console+login&keyring=strict"), reason("keyring+assign&keyring=strict")) == ("stc", ""), "but not a keyring's under STC")
+    check((reason("console+login&keyring=strict"), reason("keyring+assign&keyring=strict")) == ("stc", ""), "the console refuses the password of a keyring that requires STC")
     cli("policy", "set", "--policy", "browser_passwords=0", "--so-pin-file", DIR / "secrets/so-m1.pin")
-    say(reason("affinity+create") == "policy", "HSM policy 61 turns them off")
-    refused(root.as_po("/api/v1/affinity/create", group="g"), 409, "policy 61", "and the member refuses them")
-    say(cli("affinity", "create", "g", *PO)["ok"], "but not from the command line")
+    check(reason("affinity+create") == "policy", "HSM policy 61 turns off browser passwords")
+    refused(root.as_po("/api/v1/affinity/create", group="g"), 409, "policy 61", "the member refuses browser passwords when policy 61 is off")
+    check(cli("affinity", "create", "g", *PO)["ok"], "policy 61 does not affect the command line")
 
 
 def quorum():
     root = signed_in()
     for command, reason in (("keyring+create", "quorum"), ("smk+rollover+start", "quorum"), ("keyring+assign", ""), ("console+login&keyring=demo", "")):
         answer = root.ask(f"/console/passwords?command={command}")
-        say(answer["reason"] == reason, f"{command} takes {'no' if reason else 'a'} password", answer)
+        check(answer["reason"] == reason, f"{command} takes {'no' if reason else 'a'} password", answer)
 
 
 def load():
@@ -344,17 +344,17 @@ def load():
     operations = total("operations")
     for _ in range(10):
         cli("key", "list", "demo", *DEMO, client="at-m3")
-    say(until(lambda: total("operations") >= operations + 40) and total("latency_us") > 0, "m1's graphs count the work of m3")
+    check(until(lambda: total("operations") >= operations + 40) and total("latency_us") > 0, "m1's graphs count the work of m3")
     view = until(lambda: (v := root.ask("/console/overview"))["level"] == "HEALTHY" and v)
-    say(view["advice"] and not view["problems"] and not view["steps"] and len(view["members"]) == 3, "advice is kept apart from problems", view)
-    say(not Browser(1800).works(**root.sent), "a session is valid on its member only")
+    check(view["advice"] and not view["problems"] and not view["steps"] and len(view["members"]) == 3, "advice is kept apart from problems", view)
+    check(not Browser(1800).works(**root.sent), "a session is valid on its member only")
 
 
 def settings():
     for lines, words in (("url = http://other.invalid", "url must be"), ("oidc_client_id = x", "given together"),
                          ("oidc_issuer = http://other.invalid\noidc_client_id = x", "oidc_issuer must be"),
                          ("oidc_secret_file = ringkeep", "chmod 600")):
-        say(configure(lines, words) and signed_in().works(), f"a bad setting is named and ignored: {words}")
+        check(configure(lines, words) and signed_in().works(), f"a bad setting is named and ignored: {words}")
 
 
 def certificate():
@@ -363,56 +363,56 @@ def certificate():
     tls.load_cert_chain(DIR / "client/client.crt", DIR / "client/client.key")
     browser = Browser(1811, tls)
     key = hashlib.sha256(x509.load_pem_x509_certificate((DIR / "client/client.crt").read_bytes()).public_key().public_bytes(Encoding.DER, SPKI))
-    refused(browser.sign_in(certificate=True), 401, key.hexdigest(), "an unknown certificate learns its hash")
+    refused(browser.sign_in(certificate=True), 401, key.hexdigest(), "refusing an unknown certificate shows its key hash")
     cli("account", "add-key", "mia", key.hexdigest(), *PO)
     session, cookie = browser.sign_in(certificate=True), browser.received["Set-Cookie"]
-    say(browser.works() and cookie.startswith("__Host-") and "Secure" in cookie, "a certificate signs in", session)
-    say(not Browser(1811, plain).works(**browser.sent), "its session needs the certificate")
-    say(not Browser(1811, tls).works(Origin="https://other.invalid"), "which another site cannot use")
+    check(browser.works() and cookie.startswith("__Host-") and "Secure" in cookie, "a certificate signs in", session)
+    check(not Browser(1811, plain).works(**browser.sent), "a certificate session requires the certificate")
+    check(not Browser(1811, tls).works(Origin="https://other.invalid"), "another site cannot use the client certificate")
 
 
 def expiry():
     configure("idle_seconds = 2")
     browser = signed_in()
-    say(until(lambda: not browser.works(**{"X-Ringkeep-Background": "1"})), "an idle session expires despite refreshes")
+    check(until(lambda: not browser.works(**{"X-Ringkeep-Background": "1"})), "an idle session expires despite refreshes")
     configure("session_seconds = 2")
     browser = signed_in()
-    say(until(lambda: not browser.works()), "a busy one expires too")
+    check(until(lambda: not browser.works()), "an active session expires at its maximum lifetime")
     configure("")
     browser = signed_in()
     for _ in range(20):
         link("mia")
-    say(len(cli("console", "sessions")["rows"]) == 17 and browser.works(), "an account displaces only its own sessions")
+    check(len(cli("console", "sessions")["rows"]) == 17 and browser.works(), "an account displaces only its own sessions")
 
 
 def degraded():
     root = signed_in()
     view = until(lambda: (v := root.ask("/console/overview"))["level"] == "DEGRADED" and v)
-    say([p["severity"] for p in view["problems"]] == ["warning"] and view["steps"] and view["load"]["missing"] == "m3", "the overview names m3", view)
+    check([p["severity"] for p in view["problems"]] == ["warning"] and view["steps"] and view["load"]["missing"] == "m3", "the overview names the member that is down", view)
     found = root.ask("/console/audit", {"limit": 500})
-    say({r["member"] for r in found["rows"]} == {"m1", "m2"} and "m3" in found["warning"], "so does the audit search of the others", found)
+    check({r["member"] for r in found["rows"]} == {"m1", "m2"} and "m3" in found["warning"], "an audit search warns about the member that is down", found)
 
 
 def critical():
     root = signed_in()
     view = until(lambda: (v := root.ask("/console/overview"))["level"] == "CRITICAL" and v)
-    say([p["severity"] for p in view["problems"]] == ["critical"] * 2, "without a quorum one can sign in and see why", view)
+    check([p["severity"] for p in view["problems"]] == ["critical"] * 2, "without a quorum one can sign in and see why", view)
     page = root.ask("/console/list/client/list")
-    say("stale" in page.get("as_of", "") and page["all"] == int(os.environ["CLIENTS"]), "and lists say that they may be stale", page)
+    check("stale" in page.get("as_of", "") and page["all"] == int(os.environ["CLIENTS"]), "without a quorum, lists are marked as possibly stale", page)
 
 
 def lists():
     root, clients = signed_in(), int(os.environ["CLIENTS"])
     answers = [root.ask(path) for path in ("/", "/console.css", "/console.js", "/console/overview")]
-    say(all(a["http"] == 200 for a in answers) and root.size <= 300 * 1024, f"the first view's five requests have {root.size // 1024} KiB")
+    check(all(a["http"] == 200 for a in answers) and root.size <= 300 * 1024, f"the first view's five requests have {root.size // 1024} KiB")
     start, page = time.monotonic(), root.ask("/console/list/client/list?search=HOST-&sort=name&order=desc&offset=10&limit=5")
     print(f"# one page of {clients} clients: {time.monotonic() - start:.2f} s")
-    say([r["name"] for r in page["rows"]] == [f"host-{clients - 12 - n}" for n in range(5)] and (page["total"], page["all"]) == (clients - 2, clients),
+    check([r["name"] for r in page["rows"]] == [f"host-{clients - 12 - n}" for n in range(5)] and (page["total"], page["all"]) == (clients - 2, clients),
         "clients are searched, sorted and paged", page)
     ends = x509.load_pem_x509_certificate((DIR / "client/client.crt").read_bytes()).not_valid_after.date().isoformat()
-    say(root.ask("/console/list/client/list?search=demo-client")["rows"][0]["certificate_ends"] == ends, "with their certificates' dates")
+    check(root.ask("/console/list/client/list?search=demo-client")["rows"][0]["certificate_ends"] == ends, "the client list shows certificate expiry dates")
     page = root.ask("/console/list/keyring/list?search=12&limit=500")
-    say(page["rows"] == [r for r in cli("keyring", "list")["rows"] if "12" in r["label"]] and page["all"] == int(os.environ["KEYRINGS"]),
+    check(page["rows"] == [r for r in cli("keyring", "list")["rows"] if "12" in r["label"]] and page["all"] == int(os.environ["KEYRINGS"]),
         "keyrings agree with the command line", page)
 
 
@@ -420,5 +420,5 @@ for group in sys.argv[1:]:
     try:
         globals()[group]()
     except (AssertionError, KeyError, OSError) as error:
-        say(False, f"{group} runs to its end", f"line {error.__traceback__.tb_next.tb_lineno}: {error!r}")
+        check(False, f"{group} runs to its end", f"line {error.__traceback__.tb_next.tb_lineno}: {error!r}")
 sys.exit(1 if failures else 0)

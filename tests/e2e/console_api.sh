@@ -7,8 +7,8 @@
 . "$here/tests/lib/console.sh"
 prints_link() { CONSOLE=1 MEMBERS=1 up | grep "http://127.0.0.1:$((BASE + 1790))/#link="; }
 t "make up prints a link to the console" prints_link
-t "a monitor's account" admin m1 account create mia monitor --po-pin-file "$(pin po)"
-t "an OpenID provider" console_oidc m1 mia
-t "a recovery key" admin m1 backup key 1 ann --out shares --po-pin-file "$(pin po)"
+t "a monitor account is created" admin m1 account create mia monitor --po-pin-file "$(pin po)"
+t "an OpenID provider is configured" console_oidc m1 mia
+t "a recovery key is created" admin m1 backup key 1 ann --out shares --po-pin-file "$(pin po)"
 /usr/bin/python3 "$here/tests/e2e/console_api.py" sessions guards oidc keys bundle backup audit passwords || e2e_failed=1
 e2e_finish

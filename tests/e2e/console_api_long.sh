@@ -8,13 +8,13 @@
 export KEYRINGS=${KEYRINGS:-3500} CLIENTS=${CLIENTS:-10000}
 check() { /usr/bin/python3 "$here/tests/e2e/console_api.py" "$@" || e2e_failed=1; }
 CONSOLE=1 t "three members are up" up
-t "a monitor's account" admin m1 account create mia monitor --po-pin-file "$(pin po)"
-t "an OpenID provider" console_oidc m1 mia
+t "a monitor account is created" admin m1 account create mia monitor --po-pin-file "$(pin po)"
+t "an OpenID provider is configured" console_oidc m1 mia
 clients_at m3
 check load settings oidc_tls certificate expiry
 t "m3 stops" stop_member m3
 check degraded
-t "$KEYRINGS keyrings and $CLIENTS clients" console_fill $((KEYRINGS - 1)) $((CLIENTS - 2))
+t "the cluster is filled to $KEYRINGS keyrings and $CLIENTS clients" console_fill $((KEYRINGS - 1)) $((CLIENTS - 2))
 check lists
 t "m2 stops" stop_member m2
 check critical

@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/ped.sh
 . "$here/tests/lib/ped.sh"
 CONSOLE=1 MEMBERS=1 t "a member is up" up
-t "three key holders" token_holders alice bob carol
-t "the CO is split among them" enroll co --co-pin-file "$(pin co)" --out co.quorum
+t "three key holders are set up" token_holders alice bob carol
+t "the CO's credential is split among the key holders" enroll co --co-pin-file "$(pin co)" --out co.quorum
 /usr/bin/python3 "$here/tests/e2e/console_api.py" quorum || e2e_failed=1
 e2e_finish

@@ -6,6 +6,6 @@
 # shellcheck source=tests/lib/browser.sh
 . "$here/tests/lib/browser.sh"
 
-MEMBERS=1 t "a cluster with a console" up
+MEMBERS=1 t "a cluster with a console starts" up
 in_browser basics || e2e_failed=1
 e2e_finish

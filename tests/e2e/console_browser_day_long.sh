@@ -8,6 +8,6 @@
 # shellcheck source=tests/lib/approval.sh
 . "$here/tests/lib/approval.sh"
 
-MEMBERS=3 t "a cluster with a console" up
+MEMBERS=3 t "a cluster with a console starts" up
 in_browser day || e2e_failed=1
 e2e_finish

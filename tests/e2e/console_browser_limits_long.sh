@@ -11,7 +11,7 @@
 . "$here/tests/lib/console.sh"
 
 export HTTPS_URL=https://127.0.0.1:$((BASE + 1843))
-# The preference answers Chromium's question which certificate to present.
+# Gives the monitor a client certificate, and sets a preference so that Chromium presents it without prompting.
 install_certificate() {
     cd "$DIR" && mkdir -p .pki/nssdb profile/Default &&
         openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=mona -keyout mona.key -out mona.crt &&
@@ -22,10 +22,10 @@ install_certificate() {
         po m1 account add-key mona "$(openssl pkey -in mona.key -pubout -outform DER | sha256sum | cut -c 1-64)"
 }
 
-MEMBERS=3 t "a cluster with a console" up
-t "a monitor" po m1 account create mona monitor
+MEMBERS=3 t "a cluster with a console starts" up
+t "a monitor account is created" po m1 account create mona monitor
 sed -i "1i [rest]\\nlisten = ${HTTPS_URL#https://}" "$DIR/m3/ringkeepd.conf"
-t "with a certificate in the browser" install_certificate
-t "and an OpenID identity" console_oidc m3 mona
+t "the monitor's certificate is installed in the browser" install_certificate
+t "the monitor gets an OpenID identity" console_oidc m3 mona
 in_browser limits || e2e_failed=1
 e2e_finish

@@ -38,7 +38,7 @@ lacks() {
     [ $? -eq 1 ]
 }
 test_code='(^|_)test_|^(cheap|fixture|__wrap)_|^(worker|keymgr)_probe$|^fastkey_fault_plant$'
-t "the search finds the test code of the tests' core" symbols_match "$BUILD/tests/quick/ringkeep-hsm" "$test_code"
+t "the symbol search finds test code in the test build of the core" symbols_match "$BUILD/tests/quick/ringkeep-hsm" "$test_code"
 t "the shipped core contains no test code" lacks "$BUILD/ringkeep-hsm" "$test_code"
 t "the linker drops functions that only tests call" lacks "$BUILD/ringkeep-hsm" \
     '^(worker_generator_deadline|worker_policy_reads|selftest_rows|core_command_rows|envelope_pin_seal_with)$'

@@ -24,29 +24,29 @@ holds() { grep -qx "$1" "$DIR/build/borrowed/thing/usr/lib/thing.a"; }
 
 pack >"$DIR/sum"
 rows "$(printf '%064d' 0)"
-t "a package with another checksum is refused" refused_text 1 "checksum .* not 0000" faked thing amd64
-t "and is not unpacked" test ! -e "$DIR/build/borrowed/thing"
+t "a package with a wrong checksum is refused" refused_text 1 "checksum .* not 0000" faked thing amd64
+t "a package with a wrong checksum is not unpacked" test ! -e "$DIR/build/borrowed/thing"
 rows "$(cat "$DIR/sum")"
-t "one that is as listed is fetched" faked thing amd64
-t "and unpacked" holds one
+t "a package with the listed checksum is fetched" faked thing amd64
+t "the fetched package is unpacked" holds one
 wanted() { grep -q ' download thing=1:2.0-1$' "$DIR/asked"; }
-t "apt was asked for the version" wanted
+t "apt-get downloads the exact listed version" wanted
 rm -f "$DIR/asked"
 again() { faked thing amd64 && [ ! -e "$DIR/asked" ]; }
-t "apt is not asked again" again
+t "a fetched package is not downloaded again" again
 echo two >"$DIR/package/usr/lib/thing.a"
 rows "$(pack)"
 newer() { faked thing amd64 && holds two; }
-t "a changed row is fetched anew" newer
-t "a name that is not listed is refused" refused_text 1 "has no package for 'nothing' on amd64" borrow nothing amd64
-t "nor is there one for another architecture" refused_text 1 "on arm64" borrow thing arm64
-t "a mirror out of reach is named" refused_text 1 "could not fetch other from file:.*DEBIAN_MIRROR" borrow other amd64
+t "a package is fetched again when its checksum in the list changes" newer
+t "an unlisted package is refused" refused_text 1 "has no package for 'nothing' on amd64" borrow nothing amd64
+t "a package is refused for an unlisted architecture" refused_text 1 "on arm64" borrow thing arm64
+t "the error for an unreachable mirror names it" refused_text 1 "could not fetch other from file:.*DEBIAN_MIRROR" borrow other amd64
 
 release=$(. /etc/os-release && echo "$VERSION_ID")
 case $release in 12) other=13 ;; *) release=13 other=12 ;; esac
 printf 'run everywhere\nrun here %s\nrun elsewhere %s\ntest more\n' "$release" "$other" >"$DIR/deploy/packages.txt"
 installs() { [ "$(PATH=$DIR/bin:$PATH "$DIR/deploy/install.sh" run | tee /dev/stderr)" = "installing with apt: everywhere here" ]; }
-t "a package of one release is installed there alone" installs
+t "install.sh installs only this Debian release's packages" installs
 
 # -- documentation, installed from a tree of links as in `make deb` -----------------------------
 install_docs() {
@@ -61,7 +61,7 @@ t "the changelog in the source tree is unchanged" is "$(cat "$DIR/source/CHANGEL
 # -- purge ------------------------------------------------------------------------------------
 root=$DIR/root info=$DIR/info
 export DEBCONF_SYSTEMRC=$DIR/debconf.conf DEBIAN_FRONTEND=noninteractive
-package() { # the package's scripts, which find all their folders below this one
+package() { # copies the maintainer scripts, with their paths moved under $root
     mkdir -p "$info" "$root"/var/lib/ringkeep/{store,core} "$root"/{var/log/ringkeep,etc/ringkeep,run}
     echo key >"$root/var/lib/ringkeep/core/mtk"
     printf 'Config: configdb\nTemplates: templatedb\n\nName: configdb\nDriver: File\nFilename: %s\n\nName: templatedb\nDriver: File\nFilename: %s\n' \
@@ -75,15 +75,15 @@ package() { # the package's scripts, which find all their folders below this one
 answers_yes() { # dpkg deletes the question's text before the purge
     "$info/ringkeep.postinst" configure "" && rm "$info/ringkeep.templates" && echo SET ringkeep/destroy-keys true | debconf-communicate ringkeep | grep '^0 '
 }
-purge_mounted() { # its data are on a medium of their own
+purge_mounted() { # purges with the data directory as a mount point
     # shellcheck disable=SC2016
     unshare -m sh -c 'mount --bind "$1" "$1" && "$2" purge && [ -d "$1" ] && [ -z "$(ls -A "$1")" ]' sh "$root/var/lib/ringkeep" "$info/ringkeep.postrm"
 }
 if [ "$(id -u)" -eq 0 ] && [ -x /usr/share/debconf/frontend ]; then
-    t "the package is laid out" package
-    [ "$e2e_failed" -eq 0 ] || e2e_finish # its scripts could reach this machine's own folders
-    t "debconf has the question of a purge from the installation on" answers_yes
-    t "with a yes the keys go, also from a mount point" purge_mounted
+    t "the maintainer scripts are confined to a scratch root" package
+    [ "$e2e_failed" -eq 0 ] || e2e_finish # otherwise the scripts could delete this machine's real data
+    t "installation registers the purge question with debconf" answers_yes
+    t "a confirmed purge deletes the keys, even on a mount point" purge_mounted
 else
     skip "the purge" "it wants root and debconf"
 fi

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Members that have DNS names: setup, join, a name with several addresses, a name that moves, a
-# renamed member; further names and the site's own certificate for REST and metrics.
-# The names are in a hosts file that only this script sees, and no name server is asked.
+# Tests members with DNS names: setup, join, a name with several addresses, an address change, a renamed member, and
+# extra names and a site certificate for REST and metrics. The names are in a private hosts file; no name server is
+# used.
 if [ -z "${OWN_MOUNTS:-}" ]; then
     if [ "$(id -u)" -ne 0 ] || ! unshare -m -n true 2>/dev/null; then
         echo "skip names: needs root and namespaces"
@@ -34,12 +34,12 @@ setup() { # setup m1 ADDRESS ARGUMENTS..
     asks=$!
     wait_ok 20 "the configuration" test -s "$DIR/$1/ringkeepd.conf" && start_member "$1" && wait "$asks"
 }
-t "setup takes a name" setup m1 one.test --cluster named --invites 1 --po-pin-file "$(pin po)" \
+t "setup accepts a DNS name as the address" setup m1 one.test --cluster named --invites 1 --po-pin-file "$(pin po)" \
     --co-pin-file "$(pin co)" --domain-out "$(pin domain)"
 token=$(json 'd["tokens"][0]' <"$DIR/answer")
-t "a member joins by name" setup m2 two.test:1802 "$token" --domain-pin-file "$(pin domain)"
-t "a client is given names" make_client
-t "they are in its file" grep 'two.test:1802' "$DIR/client/ringkeep.conf"
+t "a member joins by DNS name" setup m2 two.test:1802 "$token" --domain-pin-file "$(pin domain)"
+t "a client is registered with members that have DNS names" make_client
+t "the client's configuration contains a member's DNS name" grep 'two.test:1802' "$DIR/client/ringkeep.conf"
 t "both members vote" admin m1 cluster pair --po-pin-file "$(pin po)"
 t "a key is made" retry_ok 20 "a key" make_key first
 
@@ -71,7 +71,7 @@ hosts '127.0.7.1 one.test' '127.0.7.10 two.test' '127.0.7.11 two.test' '127.0.7.
 printf '[bind]\nclient = 127.0.7.13:1802\npeer = 127.0.7.13:1803\nadmin = 127.0.7.13:1805\n' >>"$DIR/m2/ringkeepd.conf"
 start_member m2
 t "a member is found at the last address of its name" wait_ok 30 "m2" member_is m2 authorized
-t "writes reach it there" retry_ok 30 "a key" make_key second
+t "a write succeeds after the member's address changed" retry_ok 30 "a key" make_key second
 t "the wrong server was tried first" grep -x 1803 "$DIR/decoys"
 only_two() {
     cp -r "$DIR/client" "$DIR/two" && rm -f "$DIR/two/login.state.members" &&
@@ -80,7 +80,7 @@ only_two() {
 }
 t "a client tries every address" only_two
 reached() { client client doctor | tee /dev/stderr | grep -E '^ok .*two.test:1802'; }
-t "and so does doctor" reached
+t "client doctor tries every address of a name" reached
 kill "$decoys"
 hosts '127.0.7.1 one.test' '127.0.7.13 two.test'
 
@@ -88,10 +88,10 @@ hosts '127.0.7.1 one.test' '127.0.7.13 two.test'
 rename() { sed -i "s/^name = .*/name = $1/" "$DIR/m2/ringkeepd.conf" && restart m2; }
 listed() { votes m1 "$1 voter"; }
 t "a member restarts under another name" rename second
-t "the cluster learns it" wait_ok 20 "the new name" listed second
-t "it restarts under a name that is taken" rename m1
-t "status says so" status_has m2 'knows this member as second: another member has the new name'
-t "and it keeps the old one" listed second
+t "the cluster learns the member's new name" wait_ok 20 "the new name" listed second
+t "the member restarts under a name that is taken" rename m1
+t "status reports that the new name is taken" status_has m2 'knows this member as second: another member has the new name'
+t "a member keeps its old name if the new one is taken" listed second
 in_turn() { # m1 is stopped as soon as m2 answers, before m2 has the SMK again
     stop_member m2 && wait_ok 20 "m1 to miss m2" status_has m1 'do not answer: second' && start_member m2 &&
         wait_ok 30 "the link" linked && restart m1
@@ -103,7 +103,7 @@ linked() { status_lacks m1 'do not answer'; }
 conf=$DIR/m1/ringkeepd.conf
 cp "$conf" "$DIR/plain.conf"
 echo a-token-for-metrics >"$DIR/m1/token" && chown ringkeep "$DIR/m1/token" && chmod 600 "$DIR/m1/token"
-reload() { # reload LINES OF [rest]..
+reload() { # LINE...: reloads m1 with these extra [rest] settings
     { cat "$DIR/plain.conf" && printf '%s\n' '[monitoring]' 'listen = 0.0.0.0:9410' 'token = token' '[rest]' \
         'listen = 127.0.0.1:8443' "$@"; } >"$conf" && kill -HUP "$(member_pid m1)"
 }
@@ -117,7 +117,7 @@ reload 'names = rest.test, more.test 127.0.0.1'
 for name in rest.test more.test 127.0.0.1; do t "REST and metrics answer as $name" wait_ok 20 "$name" serves "$name" "$ca"; done
 reload 'names = rest.test'
 dropped() { serves rest.test "$ca" && ! serves more.test "$ca" && serves rest.test "$ca"; }
-t "a name that is removed leaves the certificate" wait_ok 20 "the new certificate" dropped
+t "a removed name is dropped from the certificate" wait_ok 20 "the new certificate" dropped
 
 site() { # site NAME: makes NAME.crt and NAME.key
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=site.test -days 2 \
@@ -127,13 +127,13 @@ put() { install -o ringkeep -m 600 "$DIR/$1.$2" "$DIR/m1/site.$2"; }
 own=('certificate = site.crt' 'key = site.key')
 site old && site new && put old crt && put old key && reload "${own[@]}"
 t "the site's own certificate is served" wait_ok 20 "the site's certificate" serves site.test "$DIR/old.crt"
-t "clients still get the cluster's" make_key third
+t "clients still work when REST uses a site certificate" make_key third
 put new crt && reload "${own[@]}"
 t "a certificate without its key is refused" logs m1 'site.key is not the key of the first certificate in site.crt'
-t "and the old one stays" serves site.test "$DIR/old.crt"
+t "the old site certificate is served after a refused reload" serves site.test "$DIR/old.crt"
 put new key && chown root "$DIR/m1/site.key" && reload "${own[@]}"
-t "a key that cannot be read is named" logs m1 'cannot read site.key: Permission denied'
+t "an unreadable site key is logged" logs m1 'cannot read site.key: Permission denied'
 put new key && reload "${own[@]}"
-t "SIGHUP loads a renewed one" wait_ok 20 "the renewed certificate" serves site.test "$DIR/new.crt"
-t "all without a restart" is "$(daemon_pid m1)" "$daemon"
+t "SIGHUP loads a renewed site certificate" wait_ok 20 "the renewed certificate" serves site.test "$DIR/new.crt"
+t "certificate reloads do not restart the daemon" is "$(daemon_pid m1)" "$daemon"
 e2e_finish

@@ -19,7 +19,7 @@ fill() {
         admin m1 smk backup "$DIR/safe/one" "${po[@]}" &&
         admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}" && admin m1 backup create
 }
-t "the cluster has something of every kind" fill
+t "one object of every deletable kind is created" fill
 state() {
     local list
     for list in "keyring list" "client list" "keyring clients demo" "affinity list" "account list" "account roles" "backup list" \
@@ -31,56 +31,56 @@ state() {
     client role list demo && client key list demo "${demo[@]}"
 }
 state >"$DIR/before" 2>&1
-would() { # would PATTERN COMMAND...: no password is given
+would() { # would PATTERN COMMAND...: the dry run succeeds without a prompt and prints PATTERN
     refused_text 0 "^would .*$1" "${@:2}" --dry-run </dev/null
 }
-t "keyring delete" would "recovered for 7 days" admin m1 keyring delete demo delete
-t "keyring delete destroy" would "demo and its 2 objects permanently" admin m1 keyring delete demo destroy "${co[@]}"
-t "keyring unassign" would "demo-client from using keyring demo" admin m1 keyring unassign demo demo-client
-t "client revoke" would "demo-client permanently" admin m1 client revoke demo-client "${po[@]}"
-t "member remove" would "m2 .*erase its keys" admin m1 member remove m2 "${po[@]}"
-t "member remove --for-cause" would "m2 .*keep the SMK" admin m1 member remove m2 --for-cause
-t "member delete fails as the command would" refused_text 1 "is still running" admin m1 member delete m2 --dry-run
-t "affinity delete" would north admin m1 affinity delete north
-t "affinity remove" would "m1 from affinity group north" admin m1 affinity remove north m1
-t "affinity remove of a member that is not in the group" refused 5 admin m1 affinity remove north m2 --dry-run
-t "account delete" would "account rita" admin m1 account delete rita
-t "account remove-key" would "from account rita" admin m1 account remove-key rita "$(json 'd["id"]' <"$DIR/token")"
-t "account delete-role" would viewer admin m1 account delete-role viewer
-t "backup delete" would "delete the backup" admin m1 backup delete "$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')"
-t "hsm zeroize" would "the SMK" admin m1 hsm zeroize zeroize --so-pin-file "$(pin so-m1)"
-t "hsm factory-reset" would "the policies" admin m1 hsm factory-reset
-t "smk delete" would "safe/one" admin m1 smk delete "$DIR/safe/one"
-t "key destroy" would "private key" client key destroy demo 01 "${demo[@]}"
-t "role remove" would "role cu" client role remove demo cu "${demo[@]}"
-t "a keyring that does not exist" refused 5 admin m1 keyring delete nope destroy --dry-run
+t "a dry run of keyring delete states the grace period" would "recovered for 7 days" admin m1 keyring delete demo delete
+t "a dry run of keyring delete destroy counts the objects" would "demo and its 2 objects permanently" admin m1 keyring delete demo destroy "${co[@]}"
+t "a dry run of keyring unassign names client and keyring" would "demo-client from using keyring demo" admin m1 keyring unassign demo demo-client
+t "a dry run of client revoke says that it is permanent" would "demo-client permanently" admin m1 client revoke demo-client "${po[@]}"
+t "a dry run of member remove says that keys are erased" would "m2 .*erase its keys" admin m1 member remove m2 "${po[@]}"
+t "a dry run of member remove --for-cause warns about the SMK" would "m2 .*keep the SMK" admin m1 member remove m2 --for-cause
+t "a dry run of member delete refuses a running member" refused_text 1 "is still running" admin m1 member delete m2 --dry-run
+t "a dry run of affinity delete names the group" would north admin m1 affinity delete north
+t "a dry run of affinity remove names member and group" would "m1 from affinity group north" admin m1 affinity remove north m1
+t "a dry run of affinity remove refuses a member outside the group" refused 5 admin m1 affinity remove north m2 --dry-run
+t "a dry run of account delete names the account" would "account rita" admin m1 account delete rita
+t "a dry run of account remove-key names the account" would "from account rita" admin m1 account remove-key rita "$(json 'd["id"]' <"$DIR/token")"
+t "a dry run of account delete-role names the role" would viewer admin m1 account delete-role viewer
+t "a dry run of backup delete describes the deletion" would "delete the backup" admin m1 backup delete "$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')"
+t "a dry run of hsm zeroize mentions the SMK" would "the SMK" admin m1 hsm zeroize zeroize --so-pin-file "$(pin so-m1)"
+t "a dry run of hsm factory-reset mentions the policies" would "the policies" admin m1 hsm factory-reset
+t "a dry run of smk delete names the backup" would "safe/one" admin m1 smk delete "$DIR/safe/one"
+t "a dry run of key destroy names the private key" would "private key" client key destroy demo 01 "${demo[@]}"
+t "a dry run of role remove names the role" would "role cu" client role remove demo cu "${demo[@]}"
+t "a dry run refuses a keyring that does not exist" refused 5 admin m1 keyring delete nope destroy --dry-run
 in_shell() { admin m1 shell <<<"$1"; }
-t "a dry run in the shell" refused_text 0 "^would destroy" in_shell "keyring delete demo destroy --dry-run --co-pin-file $(pin co)"
+t "a dry run works in the interactive shell" refused_text 0 "^would destroy" in_shell "keyring delete demo destroy --dry-run --co-pin-file $(pin co)"
 
-t "a command without a dry run refuses it" refused_text 2 "has no option --dry-run" admin m1 affinity create south --dry-run "${po[@]}"
-t "also in the shell" refused_text 2 "has no option --label" in_shell "affinity create south --label x --po-pin-file $(pin po)"
-t "and when it is sealed for REST" refused_text 2 "has no option --dry-run" admin m1 seal affinity create south --dry-run "${po[@]}"
-t "a command that only reads warns" refused_text 0 "warning: keyring list ignores the option --label" admin m1 keyring list --label x
+t "a command that has no dry run refuses --dry-run" refused_text 2 "has no option --dry-run" admin m1 affinity create south --dry-run "${po[@]}"
+t "the interactive shell refuses an unsupported option" refused_text 2 "has no option --label" in_shell "affinity create south --label x --po-pin-file $(pin po)"
+t "ringkeep seal refuses an unsupported option" refused_text 2 "has no option --dry-run" admin m1 seal affinity create south --dry-run "${po[@]}"
+t "a read-only command warns about an unsupported option" refused_text 0 "warning: keyring list ignores the option --label" admin m1 keyring list --label x
 
 post() { # post PATH BODY
     curl -s --noproxy '*' --max-time 60 --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(json 'd["token"]' <"$DIR/token")" \
         -H 'Content-Type: application/json' --data-binary "$2" -w '%{http_code}\n' "$URL/$1" | tr -d '\n'
 }
 sealed() { admin m1 seal keyring delete demo destroy "${co[@]}" | json "json.dumps({**d, $1})"; }
-t "a dry run over REST" refused_text 0 '"would": "destroy.*200$' post keyring/delete "$(sealed '"dry_run": True')"
-t "a misspelt field is refused" refused_text 0 "does not take 'dryrun'.*400$" post keyring/delete "$(sealed '"dryrun": True')"
-t "so is one in the URL" refused_text 0 'not in the URL.*400$' post 'keyring/delete?dry_run=true' "$(sealed '')"
-t "and a second way to name clients" refused_text 0 "either 'client' or 'clients'.*400$" \
+t "a dry run works over REST" refused_text 0 '"would": "destroy.*200$' post keyring/delete "$(sealed '"dry_run": True')"
+t "REST refuses a misspelled field" refused_text 0 "does not take 'dryrun'.*400$" post keyring/delete "$(sealed '"dryrun": True')"
+t "REST refuses a POST argument in the URL" refused_text 0 'not in the URL.*400$' post 'keyring/delete?dry_run=true' "$(sealed '')"
+t "REST refuses 'client' and 'clients' together" refused_text 0 "either 'client' or 'clients'.*400$" \
     post keyring/assign '{"keyring": "demo", "client": "a", "clients": "b"}'
 unchanged() { state 2>&1 | diff "$DIR/before" -; }
-t "nothing has changed" unchanged
+t "the dry runs and refused commands changed nothing" unchanged
 
 create() { admin m1 keyring create "$@" "${co[@]}" --password-pin-file "$DIR/first"; }
 has() { is "$(admin m1 --json policy list "$1" | json "[r['value'] for r in d['rows'] if r['name'] == '$2'][0]")" "$3"; }
 obeys() { create one --policy strict=2 && has one strict 2; }
 t "keyring create obeys --policy" obeys
 obeys_many() { create many --count 2 --policy strict=2 && has many-2 strict 2; }
-t "also with --count" obeys_many
+t "keyring create --count obeys --policy" obeys_many
 printf '[keyring]\n52 = 1\n53 = 9\n' >"$DIR/template"
 overrides() { create both --policy-template "$DIR/template" --policy strict=2 && has both strict 2 && has both max_stale 9; }
 t "--policy overrides a template" overrides

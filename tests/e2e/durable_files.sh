@@ -32,9 +32,9 @@ sync_of() { echo "^fsync\([0-9]+<$1>.* = 0"; }
 naming_of() { echo "^(rename|link|mkdir|open)[a-z2]*\(.*\"$1\".* = [0-9]"; }
 copies() { find "$DIR/m1/backup" -type f -size +0 | wc -l; }
 
-t "recovery shares need a synced parent directory" refused_text 70 'Input/output error' with_sync_error EIO backup key 2 a,b --out "$safe/shares" "${po[@]}"
+t "writing recovery shares fails if the parent directory cannot be synced" refused_text 70 'Input/output error' with_sync_error EIO backup key 2 a,b --out "$safe/shares" "${po[@]}"
 t "recovery shares are written" traced backup key 2 a,b --out "$safe/shares/" "${po[@]}"
-t "the parent of their new directory is synced" in_order "$(naming_of "$safe/shares/")" "$(sync_of "$safe")"
+t "the parent of the new shares directory is synced" in_order "$(naming_of "$safe/shares/")" "$(sync_of "$safe")"
 for share in "$safe"/shares/*; do
     t "${share##*/} and its directory are synced" in_order "^write\([0-9]+<$share>" "$(sync_of "$share")" "$(sync_of "$safe/shares")"
 done
@@ -52,7 +52,7 @@ t "the redirected backup is synced before the member's copy is deleted" in_order
 t "a file system without directory syncs accepts a backup" with_sync_error EINVAL backup create --out "$safe/backup"
 before=$(copies)
 t "a backup fails if its directory cannot be synced" refused_text 70 'cannot write the backup: Input/output error' with_sync_error EIO backup create --out "$safe/backup"
-t "the member then keeps its copy" is "$(copies)" $((before + 1))
+t "the member keeps its copy of a backup that could not be synced" is "$(copies)" $((before + 1))
 t "an audit log is exported" traced audit export --out "$safe/audit"
 t "the export and its directory are synced" in_order "$(sync_of "$safe/audit")" "$(sync_of "$safe")"
 t "no temporary file is left" is "$(find "$safe" -name '.*')" ""

@@ -11,7 +11,7 @@ second_client() {
     admin m1 client register other --out "$DIR/other" --po-pin-file "$(pin po)" &&
         admin m1 keyring assign demo other --po-pin-file "$(pin po)"
 }
-t "another client of the same keyring" second_client
+t "a second client is assigned the keyring" second_client
 ids() { admin "$1" --json objects demo | python3 -c 'import json,sys; [print(r["id"]) for r in json.load(sys.stdin)["rows"]]' | sort; }
 empty() { is "$(admin m1 --json objects demo | json 'len(d["rows"])')" 0; }
 t "the keyring is empty" empty
@@ -40,13 +40,13 @@ while read -r line <&7; do
 done
 wait "$program" 2>/dev/null && ended=yes
 t "the leader was killed" is "$killed" yes
-# The last third was sent once and cut off: there are both kinds in it.
+# When the leader died, the last third of the requests had not been retried. Some, but not all, must have committed.
 both_kinds() { echo "$before objects" && [ "$before" -gt $((2 * wanted * 2 / 3)) ] && [ "$before" -lt $((2 * wanted)) ]; }
-t "of those cut off and not yet retried some were committed and some not" both_kinds
-t "the retries went to their end" is "$ended" yes
+t "some interrupted requests had committed before the retry, and some had not" both_kinds
+t "all retries complete" is "$ended" yes
 sort -o "$DIR/want" "$DIR/want"
-t "more than a hundred request ids" is "$(wc -l <"$DIR/want")" $((2 * wanted))
-t "digests agree" digests_agree
+t "every request returned two object ids" is "$(wc -l <"$DIR/want")" $((2 * wanted))
+t "all members have the same state digest" digests_agree
 each_once() {
     ids "$1" >"$DIR/have.$1"
     diff "$DIR/want" "$DIR/have.$1"

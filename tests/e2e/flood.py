@@ -24,7 +24,7 @@ HELLO = struct.pack("<IHHQ", 16, 1, 0, 1) + b"\x08\x01\x10\x00"
 failed = False
 
 
-def say(good, what):
+def report(good, what):
     global failed
     failed |= not good
     print(f"{'ok' if good else 'not ok'} {what}", flush=True)
@@ -56,7 +56,7 @@ def is_open(sock):
 
 
 def fill(socks, count, connect, port):
-    """Those that were dropped are made again; a refusal is an answer too."""
+    """Replaces dropped connections until `count` are open or the server refuses one."""
     socks[:] = [s for s in socks if is_open(s) or s.close()]
     while len(socks) < count:
         try:
@@ -83,28 +83,28 @@ class Slow:
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 port = PORTS[0]
-slow = [Slow("of a handshake", plain(port), b"\x16\x03\x01\x02\x00\x01" + bytes(506)),
-        Slow("of a frame's head", greedy(port), HELLO),
-        Slow("of a frame's body", greedy(port), struct.pack("<IHHQ", 4000, 1, 0, 1) + bytes(3988))]
+slow = [Slow("a handshake", plain(port), b"\x16\x03\x01\x02\x00\x01" + bytes(506)),
+        Slow("a frame header", greedy(port), HELLO),
+        Slow("a frame body", greedy(port), struct.pack("<IHHQ", 4000, 1, 0, 1) + bytes(3988))]
 slow[2].sock.send(slow[2].data[:20])
 slow[2].sent = 20
-strangers, takers = [[] for _ in PORTS], [[] for _ in PORTS]
+strangers, greedy_sockets = [[] for _ in PORTS], [[] for _ in PORTS]
 begin, next_byte = time.monotonic(), 0
 while any(s.open for s in slow) and time.monotonic() - begin < LONGEST:
     for i, p in enumerate(PORTS):
         fill(strangers[i], 2 * FILES, plain, p)
-        fill(takers[i], 2 * SHARE, greedy, p)
+        fill(greedy_sockets[i], 2 * SHARE, greedy, p)
     if time.monotonic() >= next_byte:
         next_byte = time.monotonic() + BYTE_EVERY
         for s in slow:
             s.step()
     time.sleep(0.5)
 for s in slow:
-    say(not s.open and s.sent < len(s.data), f"who sends a byte now and then {s.what} is let go")
-begin = time.monotonic()  # those beyond the share count as strangers, and go after ten seconds
-while any(sum(is_open(s) for s in t) > SHARE for t in takers) and time.monotonic() - begin < LONGEST:
+    report(not s.open and s.sent < len(s.data), f"a client that trickles {s.what} is disconnected")
+begin = time.monotonic()  # connections beyond the quota count as unauthenticated and close after ten seconds
+while any(sum(is_open(s) for s in t) > SHARE for t in greedy_sockets) and time.monotonic() - begin < LONGEST:
     time.sleep(0.5)
 for i, p in enumerate(PORTS):
-    kept = sum(is_open(s) for s in takers[i])
-    say(0 < kept <= SHARE, f"m{i + 1}: the greedy client keeps {kept} connections of {2 * SHARE}, {SHARE} at most")
+    kept = sum(is_open(s) for s in greedy_sockets[i])
+    report(0 < kept <= SHARE, f"m{i + 1}: the greedy client keeps {kept} connections of {2 * SHARE}, {SHARE} at most")
 sys.exit(failed)

@@ -12,14 +12,14 @@ gateways_up
 eval "$("$here/tests/lib/docs_block.py" 'vault_api()')"
 export -f vault_api
 
-t "curl: a policy and a token for auto-unseal" recipe 'vault_api sys/policies/acl/unseal'
+t "curl: a policy and a token are created for auto-unseal" recipe 'vault_api sys/policies/acl/unseal'
 mapfile -t seal < <("$here/tests/lib/docs_block.py" 'seal "transit"' | sed -nE 's/^ *(mount_path|key_name) *= "(.*)"/\1=\2/p')
 timeout 300 transit "${seal[@]}" "address=$VAULT_ADDR" "tls_ca_cert=$VAULT_CACERT" "token=$(<"$DIR/unseal.token")" || e2e_failed=1
 
 prints() { "${@:2}" | tee /dev/stderr | grep -- "$1"; }
 with_hvac() { "$here/tests/lib/docs_block.py" 'import base64, os, hvac' | python3; }
 t "hvac: encrypts and decrypts" prints "b'hello'" with_hvac
-t "curl: an AppRole login" prints '^rk\.' recipe 'vault_api sys/policies/acl/orders'
+t "curl: an AppRole login returns a token" prints '^rk\.' recipe 'vault_api sys/policies/acl/orders'
 
 echo 'password: swordfish' >"$DIR/secrets.yaml"
 t "sops: encrypts and decrypts a file" prints swordfish recipe 'vault_api transit/keys/sops'

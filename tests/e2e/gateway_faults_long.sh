@@ -36,7 +36,7 @@ full_log() {
         wait_ok 10 "refusals" encrypts 503 "$third" && rm "$DIR/gateway3/access.log" && kill -HUP "$(gateway_pid gateway3)" &&
         wait_ok 10 "the kept line" grep '"encrypt".*"status":200' "$DIR/gateway3/access.log" && encrypts 200 "$third"
 }
-t "nothing is served while the access log is full, and no use is lost" full_log
+t "the gateway refuses requests while its access log is full, and loses no log line" full_log
 gateway_stop gateway3
 
 first=$(leader)
@@ -46,7 +46,7 @@ mapfile -t rest < <(members | grep -vx "$first")
 stop_member "${rest[0]}"
 checks stress.py keys_work_without_a_majority
 stop_member "${rest[1]}"
-t "without members, health reports sealed" wait_ok 30 "status 503" answers 503 "$VAULT_ADDR" sys/health
+t "the gateway's health check returns 503 when all members are down" wait_ok 30 "status 503" answers 503 "$VAULT_ADDR" sys/health
 t "the cluster returns" up
 t "the gateway recovers by itself" wait_ok 30 "an encryption" encrypts 200 "$VAULT_ADDR"
 e2e_finish

@@ -19,19 +19,19 @@ def check(what, got, want=True):
 
 class Gateway:
     def __init__(self, name):
-        self.home = DIR / name
-        self.port = int(re.search(r"127.0.0.1:(\d+)", (self.home / "env").read_text())[1])
+        self.directory = DIR / name
+        self.port = int(re.search(r"127.0.0.1:(\d+)", (self.directory / "env").read_text())[1])
 
     def tls(self):
-        return ssl.create_default_context(cafile=self.home / "ca.crt")
+        return ssl.create_default_context(cafile=self.directory / "ca.crt")
 
     def transit(self, path, **body):
         c = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=60, context=self.tls())
-        c.request("PUT", "/v1/transit/" + path, json.dumps(body), {"X-Vault-Token": (self.home / "token").read_text().strip()})
+        c.request("PUT", "/v1/transit/" + path, json.dumps(body), {"X-Vault-Token": (self.directory / "token").read_text().strip()})
         answer = json.load(c.getresponse())
         assert "data" in answer, answer
         return answer["data"]
 
     def logged(self, *values):
-        lines = (self.home / "access.log").read_text().split("\n")[:-1]
+        lines = (self.directory / "access.log").read_text().split("\n")[:-1]
         return any(set(values) <= set(json.loads(line).values()) for line in lines)

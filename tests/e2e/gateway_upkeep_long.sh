@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What a gateway does unattended: logging in again and scheduled rotation. Also every route and login through the
-# Secure Trusted Channel.
+# Tests a gateway's unattended work: logging in again and scheduled rotation. Also runs every route and login through
+# the Secure Trusted Channel.
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
@@ -28,9 +28,9 @@ new_password() {
         refused_text 22 503 vault_api transit/encrypt/app '{"plaintext": ""}' && mv "$(pin new)" "$(pin demo)" &&
         wait_ok 10 "a new login" vault_api transit/encrypt/app '{"plaintext": ""}'
 }
-t "after its sessions are ended, it logs in with the new password" new_password
+t "a gateway whose sessions were ended logs in with the new password" new_password
 
-on_schedule() { # a gateway's first round follows its start
+on_schedule() { # restarts the gateways, which check for due keys at startup
     vault_api transit/keys/hourly '{"auto_rotate_period": "1h"}' && clock_shift 3700 && restart &&
         wait_ok 10 "the rotation" grep 'on schedule' "$DIR"/gateway*/gateway.log && sleep 2 &&
         is "$(vault_api transit/keys/hourly | jq .data.latest_version)" 2

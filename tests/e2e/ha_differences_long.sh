@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# An HA group whose members differ without a marker: in keys, labels, rules, policies, roles and passwords.
+# Tests an HA group with unrecorded differences in keys, labels, approval rules, policies, roles and passwords.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/ha.sh
@@ -19,74 +19,74 @@ signs() { client sign both "$1" --in "$here/LICENSE" --out signature --pin-file 
 differs() { refused_text 8 "$1" as_user hagroup list both --check; }
 repairs() { as_user hagroup synchronize both && as_user hagroup list both --check; }
 add_cu() { as_user role set "$1" cu --new-pin-file "$(pin po)" && client keyring passwd "$1" --role cu --pin-file "$(pin po)" --new-pin-file "$(pin co)"; }
-t "enough keys for a checkpoint, and for a clone that exceeds a page of changes" driver client/plain.conf one "$HA_PIN" fill 70
-t "a group" as_user hagroup create both one two
-t "one member has a CU" add_cu one
-t "the role is named" differs 'role (CU|cu) works at one@0'
-t "the other gets one" add_cu two
+t "enough keys are created for a checkpoint and several pages of changes" driver client/plain.conf one "$HA_PIN" fill 70
+t "the HA group is created" as_user hagroup create both one two
+t "only one group member gets a CU" add_cu one
+t "hagroup list reports the role that only one member has" differs 'role (CU|cu) works at one@0'
+t "the other group member gets a CU" add_cu two
 checkpoint() { as_user --json key list two | jq -e '.rows[] | select(.label == "ringkeep/ha-behind") | .handle'; }
 keeps_checkpoint() { local before; before=$(checkpoint) && "$@" && is "$(checkpoint)" "$before"; }
-t "agreement is found without the listing that would renew the checkpoint" keeps_checkpoint repairs
+t "agreement is confirmed from the checkpoint, without a full listing" keeps_checkpoint repairs
 
-t "a key" as_user key generate both --label old
-t "a recovery key" po m1 backup key 1 ann --out shares
-t "a backup" admin m1 backup create --out "$DIR/backup"
+t "a key is generated through the group" as_user key generate both --label old
+t "a recovery key is created" po m1 backup key 1 ann --out shares
+t "a backup is created" admin m1 backup create --out "$DIR/backup"
 t "the key is destroyed" as_user key destroy both old
-t "another is created" as_user key generate both --label new
-t "the first member is deleted" admin m1 keyring delete one destroy --co-pin-file "$(pin co)"
-t "and restored" admin m1 backup restore "$DIR/backup" --keyring one --with-destroyed --share shares/share-1.txt \
+t "a new key is generated after the backup" as_user key generate both --label new
+t "the first group member's keyring is destroyed" admin m1 keyring delete one destroy --co-pin-file "$(pin co)"
+t "the first keyring is restored from the older backup" admin m1 backup restore "$DIR/backup" --keyring one --with-destroyed --share shares/share-1.txt \
     --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"
-t "and assigned" back one
-t "it is behind" differs 'one@0: 2 missing, 2 destroyed'
+t "the restored keyring is assigned to the client" back one
+t "hagroup list reports the restored keyring's missing and destroyed objects" differs 'one@0: 2 missing, 2 destroyed'
 t "a CU signs with the newer key" signs new "$(pin co)" --role cu
-t "but not with the destroyed one" refused_text 5 old signs old "$(pin co)" --role cu
-t "the group is repaired" repairs
-t "a member loses a key" plain key destroy one new
-t "that is found from its history" keeps_checkpoint differs 'one@0: 2 missing'
-t "and repaired" repairs
+t "a CU cannot sign with the destroyed key that the restore revived" refused_text 5 old signs old "$(pin co)" --role cu
+t "synchronization repairs the restored keyring" repairs
+t "a key is destroyed at one member, bypassing the group" plain key destroy one new
+t "the missing key is detected from the member's change history" keeps_checkpoint differs 'one@0: 2 missing'
+t "synchronization copies the missing key back" repairs
 
-t "an id changes at the second member" p11 plain two --type privkey --label new --set-id c0ffee
-t "synchronization" repairs
-t "carries it to the first" refused_text 0 c0ffee as_user key list one
-t "that key can still be rotated" as_user key rotate both new
+t "a CKA_ID is changed at the second member" p11 plain two --type privkey --label new --set-id c0ffee
+t "synchronization succeeds after the CKA_ID change" repairs
+t "the first member has the changed CKA_ID" refused_text 0 c0ffee as_user key list one
+t "a key with a changed CKA_ID can be rotated" as_user key rotate both new
 t "PKCS#11 destroys a protected version at one member" p11 ringkeep two --delete-object --type privkey --label new@2
-t "synchronization keeps the other copy" refused_text 8 'protected from deletion' as_user hagroup synchronize both
-t "which is cloned back" clone one two new
-t "so the members agree" repairs
+t "synchronization keeps the other copy of a protected version" refused_text 8 'protected from deletion' as_user hagroup synchronize both
+t "the destroyed version is cloned back" clone one two new
+t "the members agree after the clone" repairs
 
 change_password() { client keyring passwd "$1" --pin-file "$2" --new-pin-file "$3"; }
 signs_often() { for _ in {1..12}; do signs "$@" || return; done; }
 t "only the second member gets a new password" change_password two "$HA_PIN" "$(pin po)"
-t "it logs in, more often than the first allows failures" signs_often new "$(pin po)"
-t "the difference is named" refused_text 8 'one@0: .*passwords differ' client hagroup list both --check --pin-file "$(pin po)"
-t "the first member is not locked" as_user key list one
+t "twelve group logins succeed with the second member's password" signs_often new "$(pin po)"
+t "hagroup list reports that the passwords differ" refused_text 8 'one@0: .*passwords differ' client hagroup list both --check --pin-file "$(pin po)"
+t "the differing password has not locked the first member" as_user key list one
 t "the password is changed back" change_password two "$(pin po)" "$HA_PIN"
 
 for name in alice bob; do new_approver $name; done
-t "a named key" as_user key create both ca --type ec:P-256
-t "only the second member guards it" po m1 approval rule key 2 alice.pub,bob.pub two ca
-t "the rule is named" differs "one@0 lacks the approval rule 'key ca'"
+t "a named key is created through the group" as_user key create both ca --type ec:P-256
+t "only the second member gets an approval rule for the key" po m1 approval rule key 2 alice.pub,bob.pub two ca
+t "hagroup list reports the missing approval rule" differs "one@0 lacks the approval rule 'key ca'"
 t "the group signs only after an approval" approved signs ca
-t "and does not rotate the key" refused_text 1 'approval rule or a module at two@0' as_user key rotate both ca
-t "the strict member is unavailable" away two
+t "the group refuses to rotate a key that only one member guards" refused_text 1 'approval rule or a module at two@0' as_user key rotate both ca
+t "the member with the approval rule becomes unavailable" away two
 refuses() { ! "${@:2}" >refusal 2>&1 && cat refusal && grep -qE "$1" refusal; }
-t "the other does not take its part" refuses 'less guarded' signs ca
-t "but serves other keys" signs new
+t "a guarded key does not fail over to a less guarded member" refuses 'less guarded' signs ca
+t "the less guarded member serves unguarded keys" signs new
 t "the member returns" back two
-t "deletion is allowed" as_user key config both ca --deletion allow
+t "deletion of the guarded key is allowed" as_user key config both ca --deletion allow
 t "one approval deletes the key" approved as_user key destroy both ca
 
-t "a keyring" domain_keyring open
-t "a FIPS keyring" new_keyring fips {private,secret}_cloning=1 non_fips=0
-t "in the same domain" add_domain fips "$DIR/europe"
-t "their group" as_user hagroup create mixed open fips
-t "the policy is named" refused_text 8 'non_fips\) is 1 at open@0 and 0 at fips@0' as_user hagroup list mixed --check
-t "a key that only the first can hold" as_user key generate open --type ec:secp256k1 --label coin
-t "the first is unavailable" away open
-t "a key is created meanwhile" as_user key generate mixed --type aes:256 --label fresh
-t "and used" seal mixed fresh sealed
-t "the first returns" back open
-t "and cannot take it" refused_text 8 "open@0 refused 'fresh'" as_user hagroup synchronize mixed
-t "the group still decrypts" opens mixed fresh sealed
-t "and signs with the other key" as_user sign mixed coin --in sealed --out signature
+t "a non-FIPS keyring is created" domain_keyring open
+t "a FIPS keyring is created" new_keyring fips {private,secret}_cloning=1 non_fips=0
+t "the FIPS keyring joins the same domain" add_domain fips "$DIR/europe"
+t "a group of FIPS and non-FIPS keyrings is created" as_user hagroup create mixed open fips
+t "hagroup list reports the differing policy" refused_text 8 'non_fips\) is 1 at open@0 and 0 at fips@0' as_user hagroup list mixed --check
+t "a secp256k1 key is generated in the non-FIPS keyring" as_user key generate open --type ec:secp256k1 --label coin
+t "the non-FIPS keyring becomes unavailable" away open
+t "a key is created while only the FIPS keyring is available" as_user key generate mixed --type aes:256 --label fresh
+t "the new key encrypts" seal mixed fresh sealed
+t "the non-FIPS keyring returns" back open
+t "synchronization reports that the non-FIPS keyring refused the key" refused_text 8 "open@0 refused 'fresh'" as_user hagroup synchronize mixed
+t "the group decrypts with a key that only the FIPS keyring holds" opens mixed fresh sealed
+t "the group signs with a key that only the non-FIPS keyring holds" as_user sign mixed coin --in sealed --out signature
 e2e_finish

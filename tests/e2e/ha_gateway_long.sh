@@ -8,8 +8,8 @@
 # shellcheck source=deploy/gateway_lib.sh
 . "$here/deploy/gateway_lib.sh"
 trap 'ha_end; e2e_end' EXIT
-t "two clusters" two_clusters
-t "their group" make_group
+t "two clusters start" two_clusters
+t "the HA group is created" make_group
 cd "$DIR" && umask 077 || exit
 # Gateway 0 keeps its tokens in the group's first keyring, and gateway 1 in the second cluster.
 start_gateway() {
@@ -35,24 +35,24 @@ both_rotate() {
     rotates_thrice 1 && wait $!
 }
 t "a gateway mounts the group" start_gateway 0
-t "it creates a key" api 0 keys/orders '{}'
-t "and encrypts" encrypts 0 before
+t "the first gateway creates a key" api 0 keys/orders '{}'
+t "the first gateway encrypts" encrypts 0 before
 t "the first cluster is lost" kill_cluster
-t "the other region's gateway starts meanwhile" start_gateway 1
-t "it decrypts" decrypts 1 before
-t "and encrypts" encrypts 1 during
-t "and lists the key" refused_text 0 orders api 1 'keys?list=true'
-t "but does not rotate" refused_text 22 'every member' rotates 1
-t "it logs the outage" logs 1 'group member demo@0'
+t "the second gateway starts during the outage" start_gateway 1
+t "the second gateway decrypts during the outage" decrypts 1 before
+t "the second gateway encrypts during the outage" encrypts 1 during
+t "the second gateway lists keys during the outage" refused_text 0 orders api 1 'keys?list=true'
+t "key rotation is refused during the outage" refused_text 22 'every member' rotates 1
+t "the second gateway logs the outage" logs 1 'group member demo@0'
 t "the cluster returns" start_cluster
-t "with its gateway" gateway_start gateway0
-t "that gateway logs in to it" logs 1 'demo@0 is available again'
+t "the first gateway restarts" gateway_start gateway0
+t "the second gateway reconnects to the returned cluster" logs 1 'demo@0 is available again'
 t "both gateways rotate at once" both_rotate
-t "every rotation counts" is "$(second as_user --json key show demo orders | grep -oE '"latest_version": *[0-9]+' | tr -dc 0-9)" 7
-t "the members agree" grouped hagroup list demo-ha --check
-t "synchronization names the tokens" refused_text 0 "ringkeep: note: the gateway's tokens, roles and policies stay in demo@0" grouped hagroup synchronize demo-ha
+t "six concurrent rotations yield version 7" is "$(second as_user --json key show demo orders | grep -oE '"latest_version": *[0-9]+' | tr -dc 0-9)" 7
+t "the group members agree after concurrent rotations" grouped hagroup list demo-ha --check
+t "synchronization notes that gateway tokens are not copied" refused_text 0 "ringkeep: note: the gateway's tokens, roles and policies stay in demo@0" grouped hagroup synchronize demo-ha
 t "a key is created on a real slot" second as_user key generate demo --label direct
-t "the gateways copy it" wait_ok 10 "the copy" holds direct
+t "the gateways copy a key created on a real slot" wait_ok 10 "the copy" holds direct
 t "a new version encrypts" encrypts 1 after
 t "the second cluster is lost" second kill_cluster
 for file in during after; do t "the first region decrypts the data from $file the outage" decrypts 0 $file; done

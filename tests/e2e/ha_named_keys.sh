@@ -10,37 +10,37 @@
 MEMBERS=1 t "a cluster is up" up
 cd "$DIR" && umask 077 || exit
 for k in one two; do t "keyring $k joins a domain" domain_keyring $k; done
-t "one has a rotated key" three_versions one orders
-t "and a blob" as_user key extract one orders --out orders.blob
+t "the first keyring gets a key with three versions" three_versions one orders
+t "the key is extracted into a blob" as_user key extract one orders --out orders.blob
 t "a new group says that it keeps the password" refused_text 0 \
     "ringkeep: note: applications keep the password in locked memory to log in to a cluster that returns; 'ringkeep hagroup recover both automatic' turns that off" \
     as_user hagroup create both one two
 t "the other keyring has every version" opens two orders orders.{1,3}
-t "and the masking key" as_user key insert two orders.blob
-t "the group protects the key" refused_text 1 'deletion' as_user key destroy both orders
-t "and its versions" refused_text 1 'deletion' as_user key destroy both orders@2
-t "the group rotates it" rotate_and_seal both orders orders.4
-t "a setting changes at the second member" as_user key config two orders --min-decryption 2
-t "the group obeys it at once" refused_text 1 'too old' opens both orders orders.1
-t "a change through the group merges it" as_user key config both orders --min-encryption 2
+t "the second keyring can insert the first one's blob" as_user key insert two orders.blob
+t "the group enforces a key's deletion protection" refused_text 1 'deletion' as_user key destroy both orders
+t "the group enforces deletion protection for a single version" refused_text 1 'deletion' as_user key destroy both orders@2
+t "the group rotates the key" rotate_and_seal both orders orders.4
+t "the minimum decryption version is raised at the second member" as_user key config two orders --min-decryption 2
+t "the group enforces one member's minimum version immediately" refused_text 1 'too old' opens both orders orders.1
+t "a settings change through the group merges the members' settings" as_user key config both orders --min-encryption 2
 t "the group trims the key" as_user key trim both orders 2
 t "the first member is unavailable" away one
-t "the group decrypts" opens both orders orders.4
+t "the group decrypts while a member is unavailable" opens both orders orders.4
 refuses() { ! "${@:2}" >refusal 2>&1 && cat refusal && grep -qE "$1" refusal; }
-t "but does not rotate" refuses 'needs every member.*one@0' as_user key rotate both orders
+t "the group refuses to rotate while a member is unavailable" refuses 'needs every member.*one@0' as_user key rotate both orders
 t "the member returns" back one
-t "the members agree" as_user hagroup list both --check
+t "the group members agree after the outage" as_user hagroup list both --check
 
 for k in one two; do t "keyring $k creates its own version 5" rotate_and_seal $k orders $k.5; done
-t "the group refuses to change the key" refuses conflict as_user key rotate both orders
+t "the group refuses to rotate a key with conflicting versions" refuses conflict as_user key rotate both orders
 t "synchronization reports the conflict" refused_text 8 'conflict.*orders@5' as_user hagroup synchronize both
-t "the group decrypts the data of both" opens both orders {one,two}.5
+t "the group decrypts the data of both conflicting versions" opens both orders {one,two}.5
 delete() { as_user key config "$1" orders --deletion allow && as_user key destroy "$1" orders; }
 resolve() { as_user hagroup remove both two && delete two && as_user hagroup add both two; }
 t "the documented steps end the conflict" resolve
-t "and lose nothing" opens two orders {one,two}.5
-t "a real slot deletes the key" delete two
-t "the group can use its name again" as_user key create both orders --type ec:P-256
-t "and delete that key" delete both
-t "the members agree again" as_user hagroup list both --check
+t "both versions' data decrypts after the conflict is resolved" opens two orders {one,two}.5
+t "the key is deleted through a real slot" delete two
+t "the group reuses the deleted key's name" as_user key create both orders --type ec:P-256
+t "the group deletes the new key" delete both
+t "the group members agree after the deletions" as_user hagroup list both --check
 e2e_finish

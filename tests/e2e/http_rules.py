@@ -86,13 +86,13 @@ def heads():
     p = Peer()
     for to in ("h2c", "websocket"):
         check(f"Upgrade: {to} is ignored", p.ask(request("GET /live", "Connection: Upgrade", "Upgrade: " + to)), 200)
-    check("a head of 12 KB, on the same connection", p.ask(request("GET /live", "A: " + "a" * 12000)), 200)
-    check("Date", abs(email.utils.parsedate_to_datetime(p.head["date"]).timestamp() - time.time()) < 100)
+    check("a 12 KB header is accepted", p.ask(request("GET /live", "A: " + "a" * 12000)), 200)
+    check("the Date header is current", abs(email.utils.parsedate_to_datetime(p.head["date"]).timestamp() - time.time()) < 100)
     check("HEAD has no body", p.ask(request("HEAD /live"), bare=True), 200)
-    check("an empty line, then an absolute URL", p.ask(b"\r\n" + request("GET http://h/%6Cive")), 200)
+    check("an absolute URL after an empty line is served", p.ask(b"\r\n" + request("GET http://h/%6Cive")), 200)
     p.ask(b"GET /live HTTP/1.0\r\nConnection: keep-alive\r\n\r\n")
     check("HTTP/1.0 with keep-alive", p.head["connection"], "keep-alive")
-    check("pipelining", [p.ask(request("GET /live") * 3), p.ask(), p.ask()], [200] * 3)
+    check("pipelined requests are answered", [p.ask(request("GET /live") * 3), p.ask(), p.ask()], [200] * 3)
 
 
 def member():
@@ -104,14 +104,14 @@ def member():
     if not TLS:
         return
     auth, kind, path = "Authorization: Bearer " + MORE[1], "Content-Type: application/json", "/api/v1/member/promote"
-    check("REST: Allow", (p.ask(request("GET " + path, auth)), p.head["allow"]), (405, "POST"))
-    check("REST: a token", p.ask(request("GET /api/v1/whoami", "User: a", auth)), 200)
-    check("REST: it does not cover the next request", p.ask(request("GET /api/v1/whoami")), 401)
+    check("REST: 405 has Allow", (p.ask(request("GET " + path, auth)), p.head["allow"]), (405, "POST"))
+    check("REST: a bearer token authenticates a request", p.ask(request("GET /api/v1/whoami", "User: a", auth)), 200)
+    check("REST: a token does not authenticate the connection's next request", p.ask(request("GET /api/v1/whoami")), 401)
     body = b'{"member": "m9"}'
     want = (p.ask(put(path, body, auth, kind)), p.body)
     check("REST: the command is carried out", want[0], 404)
     check("REST: 100 Continue", p.ask(request("POST " + path, auth, kind, CHUNKED, EXPECT)), 100)
-    check("REST: a chunked body", (p.ask(b"10\r\n" + body + b"\r\n0\r\n\r\n"), p.body), want)
+    check("REST: a chunked body is accepted", (p.ask(b"10\r\n" + body + b"\r\n0\r\n\r\n"), p.body), want)
     check("REST: 429 has Retry-After", any(p.ask(request("HEAD /metrics", auth), bare=True) == 429 for _ in range(2000))
           and p.head["retry-after"], "1")
     check("REST: HTTP errors are JSON", (p.ask(request("GET /", "Host: 2")), b'"MALFORMED"' in p.body), (400, True))
@@ -134,10 +134,10 @@ def bodies():
     for byte in request("LIST /a%20b+?aa=0&a=1+%2B", "E:", "a:  x y ", "Cookie: aa=1; a=2", CHUNKED,
                         body=b"1;e=f\r\nx\r\n2\r\nyz\r\n0\r\n\r\n"):
         p.socket.sendall(bytes([byte]))
-    check("LIST, byte by byte", (p.ask(), p.head["x-seen"], p.body), (200, "7|/a b+|1 +|x y|2|0", b"xyz"))
+    check("a LIST request sent byte by byte is parsed", (p.ask(), p.head["x-seen"], p.body), (200, "7|/a b+|1 +|x y|2|0", b"xyz"))
     p.ask(request("GET /", "Cookie: a=1; a=2", CHUNKED, body=b"0\r\nA: trailer\r\n\r\n"))
     check("trailers and ambiguous cookies are ignored", p.head["x-seen"], "1|/|-|-|-|0")
-    check("Upgrade with a body", (p.ask(put("/", b"x", "Connection: upgrade", "Upgrade: h2c")), p.body), (200, b"x"))
+    check("a request with Upgrade keeps its body", (p.ask(put("/", b"x", "Connection: upgrade", "Upgrade: h2c")), p.body), (200, b"x"))
     texts = [os.urandom(size) for size in (1, 20000, 0, 300)]
     p.socket.sendall(b"".join(put(path, text) for path, text in zip(["/later", "/"] * 2, texts)))
     socket.socket.shutdown(p.socket, socket.SHUT_WR)
@@ -166,12 +166,12 @@ def shares():
     peers[0].socket.suppress_ragged_eofs = False  # the server must end TLS with close_notify
     check("an abandoned body is released", socket.socket.shutdown(peers[0].socket, socket.SHUT_WR) or peers[0].ask(), 0)
     p = Peer(4)
-    check("and others can use its memory", p.ask(large), 100)
+    check("another address can use an abandoned body's memory", p.ask(large), 100)
     greedy = [Peer(5) for _ in range(40)]
     check("a greedy address loses its oldest connection", (greedy[0].ask(), greedy[-1].ask(request("GET /"))), (0, 200))
     text = os.urandom(1 << 20) * 32
-    check("others keep theirs: 32 MiB in each direction", (p.ask(text), p.body == text), (200, True))
-    check("and the connection goes on", p.ask(request("GET /")), 200)
+    check("another address keeps its connection and echoes 32 MiB", (p.ask(text), p.body == text), (200, True))
+    check("a connection stays usable after a 32 MiB exchange", p.ask(request("GET /")), 200)
 
 
 def echo():
@@ -197,7 +197,7 @@ def load():
         check("a client that sends all of 33 MiB first still reads 413", Peer().ask(too_large), 413)
         p = Peer()
         p.ask(chunks)
-        check("32 MiB in chunks", p.body == bytes(LARGEST))
+        check("a chunked 32 MiB body is echoed", p.body == bytes(LARGEST))
     resource.setrlimit(resource.RLIMIT_NOFILE, (6000, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
     with server(5100) as process:
         peers = []
@@ -206,7 +206,7 @@ def load():
         time.sleep(1)
         used = int(re.search(r"VmRSS:\s*(\d+)", pathlib.Path(f"/proc/{process.pid}/status").read_text())[1]) // 1024
         check(f"5,000 idle connections take {used} MiB", len(peers) == 5000 and (used < 200 or "/asan/" in MORE[2]))
-        check("and still work", {p.ask(request("GET /")) for p in peers[-500:]}, {200})
+        check("idle connections still serve requests", {p.ask(request("GET /")) for p in peers[-500:]}, {200})
 
 
 {"member": member, "echo": echo, "load": load}[MODE]()

@@ -46,48 +46,48 @@ if [ "$(debian_release)" = 12 ]; then
     [ -z "$why" ] || { skip "suite 2" "$why"; e2e_finish; }
     root=(in_release 13) build=$here/build/dev BUILD=$DIR/bin BIN=$here/build/dev/tests/quick
     mode=(MODE=dev)
-    t "there is a Debian 13 root" prepare_root
+    t "a Debian 13 root is prepared" prepare_root
 fi
 t "the programs are built" "${root[@]}" flock "$here/build/lock" make -C "$here" -s -j"$(nproc)" "${mode[@]}" programs \
     "build/${build##*/}"/tests/{quick/ringkeep-hsm,unit/sks_hybrid}
-t "known answers with ML-KEM" inside env -C "$here" "$build/tests/unit/sks_hybrid"
+t "the known-answer tests pass with ML-KEM" inside env -C "$here" "$build/tests/unit/sks_hybrid"
 
 as_po() { admin m1 "$@" --po-pin-file "$(pin po)"; }
 as_co() { admin m1 "$@" --co-pin-file "$(pin co)"; }
 suite() { as_po cluster suite 2 "$@"; }
-says() { "${@:2}" 2>&1 | tee /dev/stderr | grep -- "$1"; }
+output_has() { "${@:2}" 2>&1 | tee /dev/stderr | grep -- "$1"; }
 byte_is() { is "$(od -An -tu1 -j "$2" -N 1 "$1" | tr -d ' ')" "$3"; }
 backup() { admin m1 backup create --out "$1" && byte_is "$1" 3 "$2"; }
 opens() { /usr/bin/python3 "$here/tests/lib/hybrid.py" opens "$@"; }
 import() { openssl genpkey -algorithm ed25519 -out key.pem && "$1" key import demo key.pem --label "$2"; }
 shares=(--share shares/share-1.txt --share shares/share-3.txt)
 
-# -- enabling it -----------------------------------------------------------------------------------
+# -- enabling suite 2 --
 t "a cluster is up" inside MEMBERS=1 "$here/deploy/up.sh"
-t "and another one" there inside MEMBERS=1 "$here/deploy/up.sh"
-t "a key from before" make_key before
-t "a recovery key from before" as_po backup key 2 x,y,z --out shares
-t "backups are of suite 1" backup first 1
+t "a second cluster is up" there inside MEMBERS=1 "$here/deploy/up.sh"
+t "a key is generated under suite 1" make_key before
+t "a recovery key is created under suite 1" as_po backup key 2 x,y,z --out shares
+t "a backup uses suite 1 by default" backup first 1
 t "suite 2 is enabled" wait_ok 10 "the member's abilities" suite
-t "status warns of the backups" says 'backups still' admin m1 status
-t "doctor shows suite 2" says 'suite 2' client client doctor
-t "a key is imported" import plain hybrid
+t "status warns that backups still use suite 1" output_has 'backups still' admin m1 status
+t "doctor shows suite 2" output_has 'suite 2' client client doctor
+t "a key is imported under suite 2" import plain hybrid
 t "the client has pinned suite 2" byte_is client/login.state 7 1
 mixed "a Debian 12 client still works" old import plain classical
-mixed "and so does an administrator" old register_secure
-[ -d secure ] || t "a client with STC" register_secure
-mixed "and STC" old secure key list demo
-t "--require waits for the recovery key" refused_text 1 'recovery key is still suite 1' suite --require
-t "too few shares" says 'not those of the present recovery key' suite --share shares/share-1.txt
-t "shares without a recovery key" says 'has no recovery key: omit --share' there suite --share "$DIR/shares/share-1.txt"
+mixed "a Debian 12 administrator can register a client" old register_secure
+[ -d secure ] || t "an STC client is registered" register_secure
+mixed "a Debian 12 client can use STC" old secure key list demo
+t "--require is refused while the recovery key uses suite 1" refused_text 1 'recovery key is still suite 1' suite --require
+t "upgrading the recovery key refuses too few shares" output_has 'not those of the present recovery key' suite --share shares/share-1.txt
+t "--share is refused in a cluster without a recovery key" output_has 'has no recovery key: omit --share' there suite --share "$DIR/shares/share-1.txt"
 mixed "shares never travel in suite 1" refused_text 1 'no secret was sent' old suite "${shares[@]}"
 
-# -- requiring it ----------------------------------------------------------------------------------
+# -- requiring suite 2 --
 t "suite 2 is required, with the same shares" suite --require "${shares[@]}"
-t "downgrade: the level never falls" says '"suite_required": *"yes"' suite --json
-mixed "a Debian 12 client gets the cause" refused_text 1 'OpenSSL 3.5' old plain key list demo
-mixed "and so does an administrator" refused_text 1 'suite 2 is required, so no secret was sent' old suite
-# A stand-in for the member, which hides the offer from the command line by renaming its field.
+t "downgrade: suite 2 stays required when --require is omitted" output_has '"suite_required": *"yes"' suite --json
+mixed "a Debian 12 client is told that it needs OpenSSL 3.5" refused_text 1 'OpenSSL 3.5' old plain key list demo
+mixed "a Debian 12 administrator is told that suite 2 is required" refused_text 1 'suite 2 is required, so no secret was sent' old suite
+# A relay that hides the member's suite offer from the CLI by renaming its field.
 cat >hide <<END
 #!/bin/sh
 "$HOST_BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" relay | python3 -c '
@@ -98,9 +98,9 @@ t "downgrade: the core refuses a suite 1 envelope" refused_text 1 'suite 2 is re
     "$HOST_BUILD/ringkeep" --via "sh $DIR/hide" --pins "$DIR/unpinned" member invite "${po[@]}"
 t "a keyring is created and its password changed" add_keyring second
 t "a key is imported through STC" import secure through-stc
-t "backups are of suite 2" backup second 2
-t "X25519 alone opens no backup; the second implementation does" opens second shares/share-{1,2}.txt
-t "an SMK backup" as_po smk backup "$DIR/smk"
+t "a backup now uses suite 2" backup second 2
+t "an independent implementation opens the backup, but not with X25519 alone" opens second shares/share-{1,2}.txt
+t "an SMK backup succeeds under suite 2" as_po smk backup "$DIR/smk"
 
 new_member() { # new_member NUMBER
     mkdir "m$1" && cp "$(pin so-m1)" "$(pin "so-m$1")" || return
@@ -111,17 +111,17 @@ new_member() { # new_member NUMBER
 join() { new_member "$1" && admin "m$1" member join "$invite" --so-pin-file "$(pin so-m1)" --domain-pin-file "$(pin domain)"; }
 restart() { stop_member "$1" && start_member "$1" && wait_ok 8 "$1 to be authorized" "${@:2}"; }
 invite=$(as_po --json member invite | json 'd["token"]')
-mixed "a Debian 12 member cannot join" says 'suite 2 is required' old join 3
+mixed "a Debian 12 member cannot join" output_has 'suite 2 is required' old join 3
 stop_member m3
-t "a member joins, with the same invite" join 2
+t "a member with ML-KEM joins" join 2
 t "the SMK and the login keys are replaced" start --for-cause
-t "and the key from before signs" wait_ok 10 "a signature" plain sign demo before --mechanism ECDSA_SHA256 --in key.pem --out signature
+t "the key generated under suite 1 still signs" wait_ok 10 "a signature" plain sign demo before --mechanism ECDSA_SHA256 --in key.pem --out signature
 t "both members have the new SMK" finish
 t "a member unseals from its peer" restart m2 member_is m2 authorized
-t "and requires suite 2" is "$(member_field m2 suite_required)" yes
-t "a new recovery key" as_po backup key 1 w --out shares2
-t "gives suite 2 backups at once" backup third 2
-t "which the second implementation opens" opens third shares2/share-1.txt
+t "the restarted member requires suite 2" is "$(member_field m2 suite_required)" yes
+t "a new recovery key is created under suite 2" as_po backup key 1 w --out shares2
+t "backups for the new recovery key use suite 2" backup third 2
+t "an independent implementation opens the new recovery key's backup" opens third shares2/share-1.txt
 
 # -- between clusters ------------------------------------------------------------------------------
 cloning=(--policy private_cloning=1 --policy secret_cloning=1)
@@ -131,19 +131,19 @@ export_it() {
 }
 add_domain() { as_co domain add demo shared --secret-pin-file "$1" --password-pin-file "$(pin demo)"; }
 clone() { plain key clone demo named --to demo --target-config "$OTHER/client/ringkeep.conf" --target-pin-file "$(there pin demo)"; }
-t "a domain secret" client domain new shared
-for keyring in demo second; do t "keys of $keyring may move" plain policy set --keyring $keyring "${cloning[@]}"; done
-t "and may arrive" there krso "${cloning[@]}"
-t "a cloning domain here" add_domain "$DIR/shared"
-t "and there" there add_domain "$DIR/shared"
-t "an ML-DSA key" wait_ok 10 "the new member's abilities" plain key create demo named --type ml-dsa:65
+t "a domain secret is generated" client domain new shared
+for keyring in demo second; do t "keyring $keyring allows cloning" plain policy set --keyring $keyring "${cloning[@]}"; done
+t "the target keyring allows cloning" there krso "${cloning[@]}"
+t "the source keyring joins the cloning domain" add_domain "$DIR/shared"
+t "the target keyring joins the cloning domain" there add_domain "$DIR/shared"
+t "an ML-DSA key is created" wait_ok 10 "the new member's abilities" plain key create demo named --type ml-dsa:65
 t "downgrade: no export to suite 1" refused_text 1 'suite 2 is required' export_it request1
 t "downgrade: no clone to suite 1" refused_text 1 'suite 2 is required' clone
 t "the other cluster enables suite 2" there suite
 t "a keyring is exported" export_it request2
-t "in suite 2" byte_is exported 3 2
-t "and imported" there as_co keyring import "$DIR/exported" --core "$(member_field m1 fingerprint)"
-t "a key is cloned" clone
+t "the keyring export uses suite 2" byte_is exported 3 2
+t "the second cluster imports the keyring" there as_co keyring import "$DIR/exported" --core "$(member_field m1 fingerprint)"
+t "a key is cloned between clusters under suite 2" clone
 transit() (
     # shellcheck source=/dev/null
     . "$OTHER/gateway/env"
@@ -152,15 +152,15 @@ transit() (
 transit_signs() {
     local signature
     signature=$(transit sign '{"input":"YQ=="}' | tee /dev/stderr | json 'd["data"]["signature"]') &&
-        says '"valid": *true' transit verify '{"input":"YQ==","signature":"'"$signature"'"}' &&
-        says '"valid": *false' transit verify '{"input":"Yg==","signature":"'"$signature"'"}'
+        output_has '"valid": *true' transit verify '{"input":"YQ==","signature":"'"$signature"'"}' &&
+        output_has '"valid": *false' transit verify '{"input":"Yg==","signature":"'"$signature"'"}'
 }
-t "a gateway starts there" there inside "$here/deploy/gateway.sh"
-t "it signs and verifies with the cloned ML-DSA key" transit_signs
+t "a gateway starts on the second cluster" there inside "$here/deploy/gateway.sh"
+t "the gateway signs and verifies with the cloned ML-DSA key" transit_signs
 
-mixed "that member returns on Debian 12" there old restart m1 as_co cluster authorize
+mixed "the second cluster's member restarts on Debian 12" there old restart m1 as_co cluster authorize
 mixed "downgrade: a pinned client sends no password" refused_text 1 'did not prove its suite 2 key' there plain key list demo
-mixed "downgrade: nor does a pinned administrator" refused_text 1 'did not prove its suite 2 key' there as_po member invite
+mixed "downgrade: a pinned administrator sends no password" refused_text 1 'did not prove its suite 2 key' there as_po member invite
 
 # -- restoring -------------------------------------------------------------------------------------
 stop_member m2

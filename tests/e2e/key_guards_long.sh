@@ -15,7 +15,7 @@
 cd "$DIR" || exit 1
 t "a cluster starts" up
 is_current() { [ "$(admin m1 --json status | json 'd["cluster_version"]')" -ge 7 ]; }
-t "it reaches version 7" wait_ok 30 "version 7" is_current
+t "the cluster reaches command version 7" wait_ok 30 "version 7" is_current
 new_approver alice && new_approver bob && echo text >file && echo more >other
 xz -dc "$here/tests/vectors/release-55745ca/ringkeep.xz" >released && chmod +x released
 old() { ./released --config client/ringkeep.conf "$@" --pin-file "$(pin demo)"; }
@@ -28,87 +28,87 @@ use() { # use LABEL
 cu() { user "$@" --role cu; }
 (umask 077 && echo the-first-password >first)
 t "a CU is created" user role set demo cu --new-pin-file first
-t "with its password" client keyring passwd demo --role cu --pin-file first --new-pin-file "$(pin demo)"
-t "public objects block no name or rotation" "$BUILD/tests/standalone/named_client" client/ringkeep.conf "$(pin demo)" occupy
-t "a key pair" user key generate demo --label ca --id c0ffee
+t "the CU changes its initial password" client keyring passwd demo --role cu --pin-file first --new-pin-file "$(pin demo)"
+t "public objects cannot block a key's name or rotation" "$BUILD/tests/standalone/named_client" client/ringkeep.conf "$(pin demo)" occupy
+t "a key pair is generated" user key generate demo --label ca --id c0ffee
 user key export-public demo ca --out own.pem >/dev/null
 openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout -out foreign.pem
-t "loses its public key" user key destroy demo "$(object_id ca public)"
-t "a CU cannot reuse its label" refused_text 1 'another key has this label' cu key import demo foreign.pem --label ca
-t "nor its CKA_ID" refused_text 1 'another key has this label' cu key import demo foreign.pem --label x --id c0ffee
-t "nor the label of a later version" refused_text 1 role cu key import demo foreign.pem --label ca@2
-t "it stores the true public key" cu key import demo own.pem --label ca
-t "and a duplicate" cu key import demo own.pem --label ca --id 02
-t "which blocks no signature" user sign demo ca --in file --out out
-t "and no verification" user verify demo ca --in file --signature out
-t "it stores other keys, also with 0.4.0" old key import demo foreign.pem --label peer --role cu
+t "the pair's public key is destroyed" user key destroy demo "$(object_id ca public)"
+t "a CU cannot give a foreign public key the pair's label" refused_text 1 'another key has this label' cu key import demo foreign.pem --label ca
+t "a CU cannot give a foreign public key the pair's CKA_ID" refused_text 1 'another key has this label' cu key import demo foreign.pem --label x --id c0ffee
+t "a CU cannot take the label of a later key version" refused_text 1 role cu key import demo foreign.pem --label ca@2
+t "a CU can import the pair's real public key" cu key import demo own.pem --label ca
+t "a CU can import a duplicate of the real public key" cu key import demo own.pem --label ca --id 02
+t "a duplicate public key does not block signing" user sign demo ca --in file --out out
+t "a duplicate public key does not block verification" user verify demo ca --in file --signature out
+t "a CU imports an unrelated public key with the 0.4.0 CLI" old key import demo foreign.pem --label peer --role cu
 
-for key in orders single bound; do t "key $key" rotated $key; done
-t "a client with STC" register_secure
-t "a misspelled name is refused" refused_text 5 'no named key' rule key demo order
-t "a rule for a name" refused_text 0 'demo +orders' rule key demo orders
-t "0.4.0 rotates the key" old key rotate demo orders
-for label in orders@1 orders@1/hmac orders orders@3/hmac; do t "it covers $label" asks use $label; done
-t "a rule for one version" rule key demo single@1
-t "covers it" asks use single@1
-t "and no other" use single
-t "an ordinary key" user key generate demo --label plain --type aes:256
-t "a rule for its object id" rule key demo "$(object_id plain secret)"
-for who in old old secure; do t "a rotation by the $who client" $who key rotate demo plain; done
+for key in orders single bound; do t "key $key is created and rotated" rotated $key; done
+t "an STC client is registered" register_secure
+t "a rule for a misspelled key name is refused" refused_text 5 'no named key' rule key demo order
+t "an approval rule is set by key name" refused_text 0 'demo +orders' rule key demo orders
+t "the 0.4.0 CLI rotates the guarded key" old key rotate demo orders
+for label in orders@1 orders@1/hmac orders orders@3/hmac; do t "the rule for the key's name covers $label" asks use $label; done
+t "an approval rule is set for one key version" rule key demo single@1
+t "the guarded version needs approval" asks use single@1
+t "the key's other version needs no approval" use single
+t "an ordinary key is generated" user key generate demo --label plain --type aes:256
+t "an approval rule is set by object id" rule key demo "$(object_id plain secret)"
+for who in old old secure; do t "the $who client rotates the guarded ordinary key" $who key rotate demo plain; done
 for label in plain@1/hmac plain@2 plain@3 plain@4 plain@4/hmac; do t "$label inherits the rule" asks use $label; done
 
 t "encrypt opens a request" asks use orders
-t "which names the file" vote approve alice --in file
-t "and is approved" vote approve bob
-t "for no other file" asks user encrypt demo orders --in other --out out
-t "but for this one" use orders
-t "and only once" asks use orders
-t "the file decrypts" approved user decrypt demo orders --in out --out back
-t "to its content" cmp file back
-t "the same works through STC" approved secure encrypt demo orders --in file --out out
+t "the encryption request matches its input file" vote approve alice --in file
+t "a second approver approves the encryption" vote approve bob
+t "the approval does not cover another file" asks user encrypt demo orders --in other --out out
+t "the approved file is encrypted" use orders
+t "the encryption approval works only once" asks use orders
+t "the file is decrypted after approval" approved user decrypt demo orders --in out --out back
+t "the decrypted file matches the original" cmp file back
+t "an STC client encrypts after approval" approved secure encrypt demo orders --in file --out out
 
 t "a module is built" build_modules probe
-t "enabled" set_policy_50 1
-t "and loaded" po m1 module load demo --in probe.rkm --publisher publisher.pub --password-pin-file "$(pin demo)"
-t "one version is bound" user module bind demo probe bound@1
-t "and no other" use bound
-t "the key is bound" user module bind demo probe bound
-t "0.4.0 rotates it" old key rotate demo bound
-for label in bound@{1,2,3}{,/hmac}; do t "$label is bound" refused_text 1 'bound to a module' use "$label"; done
+t "modules are enabled by policy 50" set_policy_50 1
+t "the module is loaded" po m1 module load demo --in probe.rkm --publisher publisher.pub --password-pin-file "$(pin demo)"
+t "one key version is bound to the module" user module bind demo probe bound@1
+t "the key's other version is still usable directly" use bound
+t "all versions of the key are bound to the module" user module bind demo probe bound
+t "the 0.4.0 CLI rotates the bound key" old key rotate demo bound
+for label in bound@{1,2,3}{,/hmac}; do t "$label is bound to the module" refused_text 1 'bound to a module' use "$label"; done
 t "one approval binds a guarded key" approved user module bind demo probe plain
-t "it showed all objects" shows '^Objects in all: 8$'
+t "the binding request counts all eight objects" shows '^Objects in all: 8$'
 
 t "old versions are retired" user key config demo orders --min-decryption 3 --min-encryption 3 --deletion allow
-t "one approval trims them" approved user key trim demo orders 3
-t "it showed their objects" shows '^Objects in all: 4$'
+t "one approval trims both old versions" approved user key trim demo orders 3
+t "the trim request counts all four objects" shows '^Objects in all: 4$'
 t "a destruction opens a request" asks user key destroy demo orders
-t "which is approved" consent
-t "a version is added" user key rotate demo orders
-t "so it needs another approval" approved user key destroy demo orders
-t "the key is gone" refused 5 use orders
-t "its rule is removed by name" approved po m1 approval remove-rule key demo orders
+t "the destruction is approved" consent
+t "a version is added after the approval" user key rotate demo orders
+t "the destruction needs a new approval after a rotation" approved user key destroy demo orders
+t "the destroyed key is not found" refused 5 use orders
+t "a destroyed key's rule is removed by name" approved po m1 approval remove-rule key demo orders
 
 t "a key gets a second rule" rule key demo single
-t "and may be deleted" user key config demo single --deletion allow
+t "deletion of the key with two rules is allowed" user key config demo single --deletion allow
 for round in 1 2; do
-    for try in {1..6}; do t "its destruction needs approval $round at any member ($try)" asks user key destroy demo single; done
-    t "which is given" consent
+    for try in {1..6}; do t "destroying a key with two rules needs approval $round at any member ($try)" asks user key destroy demo single; done
+    t "one of the two destruction requests is approved" consent
 done
-t "both together destroy it" user key destroy demo single
+t "the key is destroyed once both rules are satisfied" user key destroy demo single
 
-t "a domain" client domain new europe
+t "a domain secret is generated" client domain new europe
 for keyring in many standby; do
-    t "keyring $keyring" new_keyring $keyring private_cloning=1 secret_cloning=1 secret_masking=1
-    t "joins it" add_domain $keyring europe
+    t "keyring $keyring is created" new_keyring $keyring private_cloning=1 secret_cloning=1 secret_masking=1
+    t "the keyring joins the domain" add_domain $keyring europe
 done
 fill() { user key create many big --type ed25519 && for _ in {1..45}; do user key rotate many big || return; done; }
-t "a key that needs several transfers" fill
-t "signs" user sign many big --in file --out out
-t "a rule for cloning" rule clone many
+t "a key is rotated until cloning it needs several transfers" fill
+t "the 46-version key signs" user sign many big --in file --out out
+t "an approval rule is set for cloning" rule clone many
 mkdir -m 700 hsm
 t "one approval covers an archive" approved user partition archive backup many "$DIR/hsm/one"
-t "with all objects" shows '^Objects in all: 139$'
-t "and no second one" asks user partition archive backup many "$DIR/hsm/two"
+t "the archive request counts all 139 objects" shows '^Objects in all: 139$'
+t "a second archive needs a new approval" asks user partition archive backup many "$DIR/hsm/two"
 t "one approval covers a clone" approved user key clone many big --to standby --target-pin-file "$(pin demo)"
-t "which verifies" user verify standby big --in file --signature out
+t "the clone verifies the original's signature" user verify standby big --in file --signature out
 e2e_finish

@@ -10,7 +10,7 @@ module=$BUILD/libringkeep-pkcs11.so
 
 key() { client key "$1" demo "${@:2}" --pin-file "$(pin demo)"; }
 field() { key list --json | json "[r['$1'] for r in d['rows'] if (r['label'], r['class']) == ('$2', '$3')][0]"; }
-paired() { # LABEL COUNT: that many objects have the label, and they alone share one id
+paired() { # LABEL COUNT: COUNT objects have the label, and share an id that no other has
     key list --json | python3 -c '
 import json, sys
 rows = json.load(sys.stdin)["rows"]
@@ -80,11 +80,11 @@ t "set-id repairs a pair without a certificate" gives older 2 key set-id older
 t "set-id can be repeated" gives old 3 key set-id old
 t "the certificate has kept its id" is "$(field id old certificate)" "$known"
 t "OpenSSH signs with the repaired keys" ssh_signs old older
-t "set-id takes an id" gives old 3 key set-id old --id 0a
+t "set-id accepts an explicit id" gives old 3 key set-id old --id 0a
 t "the key has the given id" is "$(field id old 'private key')" 0a
 
 t "the KRSO forbids changes of attributes" krso --policy change_attributes=0
-t "a new pair still gets an id" gives late 2 make_key late
+t "a new pair gets an id although attributes cannot be changed" gives late 2 make_key late
 t "set-id names the policy that forbids it" refused_text 1 change_attributes key set-id old --id 0b
-t "the refusal has changed nothing" paired old 3
+t "a refused set-id leaves the objects paired" paired old 3
 e2e_finish

@@ -10,23 +10,23 @@ t "make up makes a cluster of three" up
 printf 'first data of the owner' >"$DIR/owner" && printf 'second data' >"$DIR/second" && chmod 600 "$DIR/owner" "$DIR/second"
 echo text >"$DIR/text"
 owner() { client "$@" --pin-file "$(pin demo)"; }
-t "a key for an owner" owner key generate demo --type ec:P-256 --label owned
+t "a key pair is generated" owner key generate demo --type ec:P-256 --label owned
 object_of() {
     owner --json key list demo | python3 -c 'import json, sys
 print(*[r["object"] for r in json.load(sys.stdin)["rows"] if r["label"] == "owned" and "private" in r["class"]])'
 }
 key=$(object_of)
-t "key assign gives it data of its own" owner key assign demo "$key" --new-key-secret-file "$DIR/owner"
-t "it does not sign without them" refused 4 owner sign demo "$key" --in "$DIR/text"
-t "it signs with them" owner sign demo "$key" --in "$DIR/text" --key-secret-file "$DIR/owner"
-t "wrong data are wrong" refused 4 owner key authorize demo "$key" --key-secret-file "$DIR/second"
-t "who does not know them gives it no others" refused 4 owner key assign demo "$key" --new-key-secret-file "$DIR/second"
-t "its owner does" owner key assign demo "$key" --key-secret-file "$DIR/owner" --new-key-secret-file "$DIR/second"
-t "the first ones are wrong now" refused 4 owner key authorize demo "$key" --key-secret-file "$DIR/owner"
-t "the second are right" owner key authorize demo "$key" --key-secret-file "$DIR/second"
-t "a KRCO trusts no key" refused 1 owner key trust demo "$key" --role krco
-t "the KRSO does" owner key trust demo "$key"
-t "and no longer" owner key distrust demo "$key"
-t "a KRCO destroys it" owner key destroy demo "$key"
+t "key assign sets the key's authorization data" owner key assign demo "$key" --new-key-secret-file "$DIR/owner"
+t "the key does not sign without its authorization data" refused 4 owner sign demo "$key" --in "$DIR/text"
+t "the key signs with its authorization data" owner sign demo "$key" --in "$DIR/text" --key-secret-file "$DIR/owner"
+t "wrong authorization data is refused" refused 4 owner key authorize demo "$key" --key-secret-file "$DIR/second"
+t "changing authorization data requires the current data" refused 4 owner key assign demo "$key" --new-key-secret-file "$DIR/second"
+t "the owner changes the authorization data" owner key assign demo "$key" --key-secret-file "$DIR/owner" --new-key-secret-file "$DIR/second"
+t "the old authorization data is refused" refused 4 owner key authorize demo "$key" --key-secret-file "$DIR/owner"
+t "the new authorization data is accepted" owner key authorize demo "$key" --key-secret-file "$DIR/second"
+t "the KRCO cannot mark a key as trusted" refused 1 owner key trust demo "$key" --role krco
+t "the KRSO marks a key as trusted" owner key trust demo "$key"
+t "the KRSO removes a key's trusted status" owner key distrust demo "$key"
+t "the KRCO destroys a key without its authorization data" owner key destroy demo "$key"
 t "all members agree on one digest" digests_agree
 e2e_finish

@@ -86,7 +86,7 @@ class Raw:
         tls = g.tls()
         tls.maximum_version = newest
         if who:
-            tls.load_cert_chain(g.home / f"{who}.crt", g.home / f"{who}.key")
+            tls.load_cert_chain(g.directory / f"{who}.crt", g.directory / f"{who}.key")
         self.socket = tls.wrap_socket(socket.create_connection(("127.0.0.1", g.port + 2), 60), server_hostname="127.0.0.1")
         self.file = self.socket.makefile("rb")
 
@@ -121,7 +121,7 @@ class Raw:
 
 
 def pykmip(g, minor=4):
-    return client.ProxyKmipClient("127.0.0.1", g.port + 2, *(str(g.home / f) for f in ("client.crt", "client.key", "ca.crt")),
+    return client.ProxyKmipClient("127.0.0.1", g.port + 2, *(str(g.directory / f) for f in ("client.crt", "client.key", "ca.crt")),
                                   config_file=os.devnull, kmip_version=E.KMIPVersion[f"KMIP_1_{minor}"])
 
 
@@ -147,11 +147,11 @@ def ciphers(p, r):
         iv, tag = r.last["iv_counter_nonce"][0], r.last["authenticated_encryption_tag"][0]
         back = r.get("data", "decrypt", uid, data=data, iv_counter_nonce=iv, authenticated_encryption_tag=tag, **gcm)
         check(f"GCM of {len(text)} bytes", (data + tag, back), (aead.AESGCM(KEY).encrypt(iv, text, b"aad"), [text]))
-    check("an IV Length that is not generated", [r.ask("encrypt", uid, data=TEXT, cryptographic_parameters={**GCM, "iv_length": n})
+    check("an unsupported IV Length is refused", [r.ask("encrypt", uid, data=TEXT, cryptographic_parameters={**GCM, "iv_length": n})
                                                  == "INVALID_FIELD" for n in (96, 12, 128)], [False, False, True])
     gcm["iv_counter_nonce"] = iv
     check("before 1.4 the tag follows the data", r.get("data", "encrypt", uid, 2, data=TEXT, **gcm), [data + tag])
-    check("a wrong and a shortened tag", [r.ask("decrypt", uid, data=data, authenticated_encryption_tag=t, **gcm)
+    check("a wrong and a shortened GCM tag are refused", [r.ask("decrypt", uid, data=data, authenticated_encryption_tag=t, **gcm)
                                          for t in (bytes(16), tag[:12])], ["CRYPTOGRAPHIC_FAILURE", "INVALID_FIELD"])
     check("CBC does not ignore additional data", r.ask("encrypt", uid, data=TEXT, authenticated_encryption_additional_data=b"a",
           cryptographic_parameters={"block_cipher_mode": MODE.CBC}), "INVALID_FIELD")
@@ -169,11 +169,11 @@ def pairs(p, r):
     p.activate(private)
     sha = hashes.SHA256()
     sealed = serialization.load_der_public_key(p.get(public).value).encrypt(TEXT, padding.OAEP(padding.MGF1(sha), sha, None))
-    check("RSA-OAEP", p.decrypt(sealed, private, {"padding_method": E.PaddingMethod.OAEP, "hashing_algorithm": E.HashingAlgorithm.SHA_256}), TEXT)
+    check("an RSA private key decrypts OAEP", p.decrypt(sealed, private, {"padding_method": E.PaddingMethod.OAEP, "hashing_algorithm": E.HashingAlgorithm.SHA_256}), TEXT)
     check("a pair shares a name and is linked", (r.locate(named("pair")), r.get("linked_object_identifier", "get_attributes", private,
           attribute_name="Link"), len(p.get_attributes(private)[1]) > 5), ([private, public], [public], True))
     public, _ = p.create_key_pair(E.CryptographicAlgorithm.ECDSA, 384)
-    check("an EC pair", serialization.load_der_public_key(p.get(public).value).curve.name, "secp384r1")
+    check("a P-384 key pair is created", serialization.load_der_public_key(p.get(public).value).curve.name, "secp384r1")
 
 
 def versions(p, r):
@@ -183,41 +183,41 @@ def versions(p, r):
     (two,) = r.locate(named("turns@2"))
     check("a name keeps its key after a rotation", (r.locate(named("turns")), one != two), ([one], True))
     SECOND.transit("keys/turns/config", min_encryption_version=2)
-    check("the minimum encryption version", (reason(p.encrypt, TEXT, one, GCM), len(p.encrypt(TEXT, two, GCM)[0])), (DENIED, 32))
+    check("KMIP enforces the minimum encryption version", (reason(p.encrypt, TEXT, one, GCM), len(p.encrypt(TEXT, two, GCM)[0])), (DENIED, 32))
     check("KMIP decrypts what transit encrypted", p.decrypt(sealed[12:], one, GCM, sealed[:12]), TEXT)
     check("KMIP destroys no version", [reason(p.destroy, uid) for uid in (one, two)], [DENIED] * 2)
     check("both versions are readable", len({p.get(uid).value for uid in (one, two)}), 2)
     SECOND.transit("keys/turns/config", min_decryption_version=2)
-    check("the minimum decryption version", (reason(p.decrypt, sealed[12:], one, GCM, sealed[:12]), reason(p.get, one),
+    check("KMIP enforces the minimum decryption version", (reason(p.decrypt, sealed[12:], one, GCM, sealed[:12]), reason(p.get, one),
           r.ask("locate", attribute=named("turns"))), (DENIED,) * 3)
     record = hashlib.sha256(b"ringkeep/1/named-record\0key\0turns").hexdigest()[:32]
-    check("records are out of reach", [r.ask(op, record) for op in ("get", "destroy")], ["ITEM_NOT_FOUND"] * 2)
-    check("so are HMAC secrets", r.locate(named("turns@2/hmac")) + r.locate(attribute("Cryptographic Usage Mask", 0x80)), [])
+    check("KMIP cannot get or destroy a key's settings record", [r.ask(op, record) for op in ("get", "destroy")], ["ITEM_NOT_FOUND"] * 2)
+    check("Locate does not find HMAC secrets", r.locate(named("turns@2/hmac")) + r.locate(attribute("Cryptographic Usage Mask", 0x80)), [])
     SECOND.transit("keys/inside")
-    check("transit's keys stay inside", r.ask("get", r.locate(named("inside"))[0]), DENIED)
-    check("and keep their names", [r.ask("create", **aes(named(n))) for n in ("inside", "inside@2")], ["INVALID_FIELD"] * 2)
+    check("Get refuses a key created by transit", r.ask("get", r.locate(named("inside"))[0]), DENIED)
+    check("Create refuses the name of a transit key", [r.ask("create", **aes(named(n))) for n in ("inside", "inside@2")], ["INVALID_FIELD"] * 2)
 
 
 def attributes(r):
     group = attribute("Object Group", "g")
     ids = [r.create(group, named(name)) for name in ("a", "Zürich \"1\"", "c")]
     check("Locate by name and group", (r.locate(named("Zürich \"1\"")), r.locate(group)), (ids[1:2], ids[::-1]))
-    check("a page", (r.locate(group, maximum_items=1, offset_items=2), r.last["located_items"]), (ids[:1], [3]))
+    check("Locate pages its results", (r.locate(group, maximum_items=1, offset_items=2), r.last["located_items"]), (ids[:1], [3]))
     check("every attribute must match", r.locate(named("a"), attribute("State", E.State.ACTIVE)), [])
     check("a taken name leaves no object", (r.ask("create", **aes(group, named("a"))), len(r.locate(group))), ("INVALID_FIELD", 3))
     for value in ("one", "two"):
         r.ask("add_attribute", ids[0], attribute=attribute("x-note", value))
     r.ask("delete_attribute", ids[0], attribute_name="x-note")
     r.ask("modify_attribute", ids[0], attribute={**attribute("x-note", "three"), "attribute_index": 1})
-    check("add, delete and modify", r.value(ids[0], "x-note"), ["three"])
+    check("attributes are added, deleted and modified", r.value(ids[0], "x-note"), ["three"])
     check("State is read-only", r.ask("modify_attribute", ids[0], attribute=attribute("State", E.State.ACTIVE)), DENIED)
     r.send(message(("locate", {"attribute": named("c")}), ("activate", {})))
-    check("a batch passes on its object", (r.last["unique_batch_item_id"], r.value(ids[2], "State")), ([b"\0", b"\1"], [2]))
+    check("a batch item uses the previous item's object", (r.last["unique_batch_item_id"], r.value(ids[2], "State")), ([b"\0", b"\1"], [2]))
     batch = [("locate", {"attribute": named("a")}), ("create", aes(bits=7)), ("destroy", {})]
     for option, want in ((1, [0, 1, 1]), (2, [0, 1]), (3, [1])):
         r.send(message(*batch, batch_error_continuation_option=E.BatchErrorContinuationOption(option)))
         check(f"a failure in a batch, option {option}", r.last["result_status"], want)
-    accessor = (FIRST.home / "gateway.conf").read_text().split("allow = ")[1].split()[0]
+    accessor = (FIRST.directory / "gateway.conf").read_text().split("allow = ")[1].split()[0]
     check("the access log names the client", FIRST.logged("kmip", "activate", ids[2], accessor))
 
 
@@ -231,24 +231,24 @@ def bad_input(r):
                        "a wrong type": message(("get", {"unique_identifier": 1})), "deep nesting": message(("locate", deep)),
                        "a wrong count": message(query, batch_count=2), "33 items": message(*[query] * 33),
                        "KMIP 2.0": message(query, protocol_version=version(0, 2))}.items():
-        check(what, Raw(FIRST).send(data), "INVALID_MESSAGE")
-    check("Maximum Response Size", r.send(message(query, maximum_response_size=256)), "RESPONSE_TOO_LARGE")
-    check("Sign, and Encrypt in 1.1", [r.ask("sign"), r.ask("encrypt", minor=1)], ["OPERATION_NOT_SUPPORTED"] * 2)
+        check(f"invalid message: {what}", Raw(FIRST).send(data), "INVALID_MESSAGE")
+    check("Maximum Response Size is enforced", r.send(message(query, maximum_response_size=256)), "RESPONSE_TOO_LARGE")
+    check("Sign is unsupported, as is Encrypt in KMIP 1.1", [r.ask("sign"), r.ask("encrypt", minor=1)], ["OPERATION_NOT_SUPPORTED"] * 2)
     for what, more in (("Usage Limits", attribute("Usage Limits", {})), ("a NUL", named("a\0b")), ("a long name", named("n" * 256))):
-        check(what, r.ask("create", **aes(more)), "INVALID_FIELD")
-    check("a key that allow does not list", Raw(FIRST, "unlisted").send(good), "AUTHENTICATION_NOT_SUCCESSFUL")
+        check(f"Create refuses {what}", r.ask("create", **aes(more)), "INVALID_FIELD")
+    check("a client key that is not in the allow list is refused", Raw(FIRST, "unlisted").send(good), "AUTHENTICATION_NOT_SUCCESSFUL")
     for who in (None, "tls"):
         try:
             accepted = bool(Raw(FIRST, who, ssl.TLSVersion.TLSv1_2))
         except ssl.SSLError:
             accepted = False
-        check("another CA's certificate" if who else "no certificate", accepted, False)
+        check("another CA's certificate is refused" if who else "a client without a certificate is refused", accepted, False)
 
 
 def refuses_unreadable(r):
     before, extractable = r.locate(), attribute("Extractable", True)
     check("Register refuses a key that Get could not return", (r.register(), "export_keys" in r.last["result_message"][0]), (DENIED, True))
-    check("and one that expects a wrapped Get", r.register(attribute("Sensitive", True), extractable), DENIED)
+    check("Register refuses a key that expects a wrapped Get", r.register(attribute("Sensitive", True), extractable), DENIED)
     for wish in (extractable, attribute("Sensitive", False), attribute("Cryptographic Usage Mask", 0x4c)):
         check(f"Create does not override {wish['attribute_name']}", r.ask("create", **aes(wish)), DENIED)
     check("the refusals store nothing", r.locate(), before)
@@ -261,7 +261,7 @@ def unreadable():
         uid = p.register(objects.SymmetricKey(AES, 256, KEY, [USE.ENCRYPT, USE.DECRYPT], "intended"))
         p.activate(uid)
         check("accept_unreadable serves a client that only encrypts", len(p.encrypt(KEY, uid, {"block_cipher_mode": MODE.CTR})[0]), 32)
-        check("which can parse the key's attributes", p.get_attributes(uid)[0], uid)
+        check("PyKMIP parses an unreadable key's attributes", p.get_attributes(uid)[0], uid)
     uid = r.register(named("master"))["unique_identifier"][0]
     r.get("unique_identifier", "delete_attribute", uid, attribute_name="x-ringkeep-unreadable")
     check("an earlier key stays unreadable, with a warning", (exporter.ask("get", uid), "Do not stop" in exporter.last["result_message"][0]), (DENIED, True))
@@ -274,14 +274,14 @@ def withheld():
 
 def guarded():
     r = Raw(FIRST, newest=ssl.TLSVersion.TLSv1_2)
-    check("DiscoverVersions", [r.get("protocol_version_minor", "discover_versions", protocol_version=v)[1:]
+    check("DiscoverVersions lists the common versions", [r.get("protocol_version_minor", "discover_versions", protocol_version=v)[1:]
                                for v in ([], [version(0, 2), version(2)])], [[4, 3, 2, 1, 0], [2]])
-    check("Query", [31 in r.get("operation", "query", minor=m, query_function=E.QueryFunction(1)) for m in (1, 2)], [False, True])
+    check("Query lists Encrypt only from KMIP 1.2", [31 in r.get("operation", "query", minor=m, query_function=E.QueryFunction(1)) for m in (1, 2)], [False, True])
     with pykmip(FIRST) as p:
         uid = p.create(AES, 256)
         check("an ordinary keyring gives no key out", (reason(p.get, uid), Raw(SECOND).ask("get", uid)), (DENIED,) * 2)
-        check("nor does export_keys create one there", Raw(SECOND).ask("create", **aes()), DENIED)
-        check("nor does it take a secret", reason(p.register, objects.SecretData(b"x", E.SecretDataType.PASSWORD)), DENIED)
+        check("with export_keys, Create is refused in an ordinary keyring", Raw(SECOND).ask("create", **aes()), DENIED)
+        check("an ordinary keyring refuses Secret Data", reason(p.register, objects.SecretData(b"x", E.SecretDataType.PASSWORD)), DENIED)
         refuses_unreadable(r)
         ciphers(p, r)
         pairs(p, r)
@@ -304,15 +304,15 @@ def exporting():
                 objects.PrivateKey(RSA, 2048, KEY, E.KeyFormatType.PKCS_8), objects.PublicKey(RSA, 2048, KEY), objects.X509Certificate(KEY)]:
             check(f"a registered {type(o).__name__} comes back", p.get(p.register(o)) == o)
         versions(p, r)
-        check("Create and Get", [len(p.get(p.create(a, bits)).value) for a, bits in
+        check("Get returns created keys with the requested lengths", [len(p.get(p.create(a, bits)).value) for a, bits in
                                  ((AES, 128), (AES, 512), (E.CryptographicAlgorithm.HMAC_SHA256, 256))], [16, 64, 32])
         uid = r.create()
-        check("the transparent format", r.get("key", "get", uid, key_format_type=E.KeyFormatType(7)), [p.get(uid).value])
+        check("Get returns the transparent key format", r.get("key", "get", uid, key_format_type=E.KeyFormatType(7)), [p.get(uid).value])
         check("a request to wrap never gets the clear key", r.ask("get", uid, key_wrapping_specification={}), "FEATURE_NOT_SUPPORTED")
-        check("the policy alone is not enough", (Raw(FIRST).ask("get", uid), r.ask("get", Raw(FIRST).create())), (DENIED,) * 2)
+        check("Get requires export_keys as well as the keyring policy", (Raw(FIRST).ask("get", uid), r.ask("get", Raw(FIRST).create())), (DENIED,) * 2)
         for uid in (r.create(attribute("Sensitive", True)), r.create(attribute("Extractable", False)),
                     p.create_key_pair(E.CryptographicAlgorithm.ECDSA, 256)[1]):
-            check("a sensitive key stays inside", reason(p.get, uid), DENIED)
+            check("Get refuses a sensitive or nonextractable key", reason(p.get, uid), DENIED)
 
 
 def stress():
@@ -341,7 +341,7 @@ def stress():
             answered += Raw(FIRST).exchange(data)[:3] == b"\x42\0\x7a"
         check("mutated requests are answered", answered, 200)
         check("a slow sender gets an error", slow.result(), "INVALID_MESSAGE")
-    check("an idle connection outlasts it", idle.locate(name), won)
+    check("an idle connection outlasts the slow sender's timeout", idle.locate(name), won)
 
 
 def create():

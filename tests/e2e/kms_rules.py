@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from gateway_fixture import DIR, Gateway, check, failed
 
 G = Gateway(sys.argv[2])
-SOCKET = G.home / "kms.sock"
+SOCKET = G.directory / "kms.sock"
 
 
 def post(method, body, version="v2"):
@@ -50,30 +50,30 @@ def missing():
 def calls():
     check("KMS: only the owner may connect", SOCKET.stat().st_mode & 0o777, 0o600)
     *status, first = call("Status")
-    check("KMS: Status", status, [0, b"v2", b"ok"])
+    check("KMS: Status reports v2 and ok", status, [0, b"v2", b"ok"])
     seed = bytes(range(240)) * 3
     _, text, key_id = call("Encrypt", seed, b"request-1")
     check("KMS: the largest seed fits 1 KiB, under Status's key id", (len(text) < 1024, key_id), (True, first))
     sealed, aes = base64.b64decode(text[9:]), AESGCM(bytes.fromhex((DIR / "etcd.hex").read_text()))
-    check("KMS: a second implementation decrypts it", aes.decrypt(sealed[:12], sealed[12:], None), seed)
-    check("KMS: so does transit", base64.b64decode(G.transit("decrypt/etcd", ciphertext=text.decode())["plaintext"]), seed)
+    check("KMS: an independent implementation decrypts the ciphertext", aes.decrypt(sealed[:12], sealed[12:], None), seed)
+    check("KMS: transit decrypts a KMS ciphertext", base64.b64decode(G.transit("decrypt/etcd", ciphertext=text.decode())["plaintext"]), seed)
     G.transit("keys/etcd/rotate")
     check("KMS: Encrypt keeps the announced id after a rotation", call("Encrypt", seed)[2], first)
     second = call("Status")[3]
-    check("KMS: then both change", (second != first, call("Encrypt", seed)[2]), (True, second))
+    check("KMS: Encrypt uses the new key id once Status announces it", (second != first, call("Encrypt", seed)[2]), (True, second))
     check("KMS: the old version decrypts, with an annotation", call("Decrypt", text, b"", first, b"\n\1a"), [0, seed])
-    check("KMS: another key id", call("Decrypt", text, b"", second), [5])
-    for what, bad, code in (("a damaged ciphertext", text[:9] + base64.b64encode(sealed[::-1]), 3), ("a short one", text[:13], 3),
-                            ("bad base64", text + b"!", 3), ("version 0", b"vault:v0" + text[8:], 3), ("none", b"", 3),
+    check("KMS: Decrypt refuses a mismatched key id", call("Decrypt", text, b"", second), [5])
+    for what, bad, code in (("a damaged ciphertext", text[:9] + base64.b64encode(sealed[::-1]), 3), ("a short ciphertext", text[:13], 3),
+                            ("bad base64", text + b"!", 3), ("version 0", b"vault:v0" + text[8:], 3), ("an empty ciphertext", b"", 3),
                             ("an unknown version", b"vault:v9" + text[8:], 9), ("version 2^32 + 1", b"vault:v4294967297" + text[8:], 3)):
-        check("KMS: " + what, call("Decrypt", bad, b"", first), [code])
+        check("KMS: Decrypt refuses " + what, call("Decrypt", bad, b"", first), [code])
     G.transit("keys/etcd/config", min_decryption_version=2)
-    check("KMS: the minimum version", call("Decrypt", text, b"", first), [9])
-    check("KMS: an empty and a long seed", call("Encrypt", b"") + call("Encrypt", seed + b"x"), [3, 3])
+    check("KMS: Decrypt enforces the minimum decryption version", call("Decrypt", text, b"", first), [9])
+    check("KMS: Encrypt refuses an empty or oversized seed", call("Encrypt", b"") + call("Encrypt", seed + b"x"), [3, 3])
     for what, body, code in (("no message", b"", 3), ("two messages", bytes(10), 3), ("bad protobuf", b"\0\0\0\0\1\xff", 3),
                              ("compression", b"\1\0\0\0\0", 12), ("70 KB", bytes(70000), 8)):
-        check("KMS: " + what, post("Status", body), [code])
-    check("KMS: v1", post("Version", bytes(5), "v1beta1"), [12])
+        check("KMS: invalid request body: " + what, post("Status", body), [code])
+    check("KMS: the v1 API is unimplemented", post("Version", bytes(5), "v1beta1"), [12])
     check("KMS: HTTP/1.1 is disconnected", raw(b"GET / HTTP/1.1\r\n\r\n").read(), b"")
     check("KMS: a refused call counts no item, so it cannot fill a broken log's backlog", G.logged("kms", "unknown", 1), False)
     check("KMS: the access log has the request id", G.logged("kms", "encrypt", "request-1"))
@@ -87,7 +87,7 @@ def slow():
 
 
 def crowded():
-    """Without a majority. Each token in $DIR/writers has its own share of the threads."""
+    """Runs while the cluster has no majority. Each token in $DIR/writers has its own share of the gateway's threads."""
     def send(token, path):
         c = http.client.HTTPSConnection("127.0.0.1", G.port, timeout=60, context=G.tls())
         c.request("PUT", "/v1/" + path, "{}", {"X-Vault-Token": token})

@@ -17,25 +17,25 @@ stop_leader() {
     maker_end
     tail -n 12 "$DIR/$m/log/ringkeepd.log" | grep 'leadership transfer\|transferring leadership'
     tail -n 1 "$DIR/$m/log/ringkeepd.log" >>"$DIR/last-lines"
-    # The longest time between two acknowledgements from just before the stop on.
+    # Record the longest gap between acknowledgements, starting just before the stop.
     grep '^acked' "$DIR/made" | cut -d' ' -f3 | sort -n |
-        awk -v from="$from" '$1 >= from - 100 { if (last && $1 - last > most) most = $1 - last; last = $1 } END { print most + 0 }' >>"$DIR/gaps"
+        awk -v from="$from" '$1 >= from - 100 { if (last && $1 - last > longest) longest = $1 - last; last = $1 } END { print longest + 0 }' >>"$DIR/gaps"
     start_member "$m"
     wait_ok 30 "$m back" member_is "$m" authorized || return 1
     tail -n 40 "$DIR/$m/log/ringkeepd.log" | grep -q 'leadership transferred' || return 1
     maker_well
 }
 for n in 1 2 3; do t "stop $n: the leader hands over and no creation fails" stop_leader; done
-# It ended at the last moment by a segmentation fault, where something was still being applied.
+# A daemon must not crash if it stops while entries are still being applied.
 no_crash_at_the_stop() { cat "$DIR/last-lines"; [ "$(grep -c ' stopped$' "$DIR/last-lines")" -eq 3 ]; }
-t "each of them ended by itself, with all that it had to apply" no_crash_at_the_stop
+t "all three stopped leaders logged a clean shutdown" no_crash_at_the_stop
 echo "# the longest gaps between two acknowledgements, ms: $(tr '\n' ' ' <"$DIR/gaps")"
-short() { # the middle one of three: the machine may be busy with something else
+short() { # uses the median of three, because the machine may be busy
     local middle
     middle=$(sort -n "$DIR/gaps" | sed -n 2p)
     cat "$DIR/gaps"
     [ "$middle" -gt 0 ] && [ "$middle" -le "$election_ms" ]
 }
 [ -z "${JUDGE_SPEED:-}" ] || t "writes pause for at most one election timeout" short
-t "digests agree" digests_agree
+t "all members have the same state digest" digests_agree
 e2e_finish

@@ -9,25 +9,25 @@ log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 status=0
 
-run() { "$programs/$1" --filter "$1/$2" >"$log" 2>&1; } # run SUITE PATTERN; no test at all passes
-declare -A whole # tests that were seen to pass with all fences in their places
-fails_without() { # fails_without FENCE SUITE PATTERN
-    if [ -z "${whole[$2/$3]:-}" ]; then
+run() { "$programs/$1" --filter "$1/$2" >"$log" 2>&1; } # run SUITE PATTERN: also succeeds if no test matches
+declare -A baseline_ok # tests known to pass with every workaround enabled
+fails_without() { # WORKAROUND SUITE PATTERN
+    if [ -z "${baseline_ok[$2/$3]:-}" ]; then
         run "$2" "$3" || { tail -n 20 "$log"; return 1; }
-        whole[$2/$3]=1
+        baseline_ok[$2/$3]=1
     fi
-    # What ASan finds without the fence is the failure that is asked for, and no report of this script.
+    # An ASan error is an expected failure here, so override the runner's ASAN_OPTIONS to keep it from being reported.
     ! ASAN_OPTIONS=detect_leaks=0 RINGKEEP_WITHOUT=$1 run "$2" "$3"
 }
 
-while read -r fence tests; do
-    [ -z "${ONLY:-}" ] || [ "$ONLY" = "$fence" ] || continue
+while read -r workaround tests; do
+    [ -z "${ONLY:-}" ] || [ "$ONLY" = "$workaround" ] || continue
     while read -r suite pattern; do
-        [[ $suite == raft_* ]] || continue # provoke_workarounds and the simulator take it out themselves
-        if fails_without "$fence" "$suite" "$pattern"; then
-            echo "ok without $fence: $suite $pattern fails"
+        [[ $suite == raft_* ]] || continue # provoke_workarounds and the simulator disable workarounds themselves
+        if fails_without "$workaround" "$suite" "$pattern"; then
+            echo "ok without $workaround: $suite $pattern fails"
         else
-            echo "not ok without $fence: $suite $pattern fails"
+            echo "not ok without $workaround: $suite $pattern fails"
             status=1
         fi
     done < <(printf '%s\n' "${tests//; /$'\n'}")

@@ -5,22 +5,22 @@ cd "$(dirname "$0")/../.." || exit 1
 status=0
 replay() { tests/lifecycle/seed.sh "$@" || status=1; }
 
-# Running clients accept a log index that went back.
+# Running clients accept the lower log index of a restored cluster.
 replay 1 restore_cluster
 # Clients follow a CA rotation after most members have changed.
 replay 1 replace_two,ca_rotation
 replay 1 recover,ca_rotation
-# An expelled member does not replace their list of members.
+# An expelled member cannot replace the clients' membership list.
 replay 1 replace_two,join,remove,theft
 # Running clients learn new addresses.
 replay 1 move_all
-# A login skips a member that has lost the activation.
+# A login skips a member whose key-holder activation was lost in a tamper event.
 replay 1 tamper,clear
 # A returning member gets the new SMK from peers that it has never met.
 replay 1 tamper:m3,smk_rollover,replace_two,clear
 # Members move while another is down, and none of them can be removed meanwhile.
 replay 1 stop:m1,remove_needed_voter,move:m2,move:m3,start
-# A key that returned with its keyring no longer counts as destroyed.
+# A key that was restored with its keyring no longer counts as destroyed.
 replay 1 delete_key,restore_keyring:with-destroyed,restore_keyring:plain
 # The core that an SMK restore created gets keys from its peers.
 replay 1 restore_smk,join,move:m1,smk_rollover

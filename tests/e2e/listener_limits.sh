@@ -10,7 +10,7 @@ FILES=256
 up_with_few_files() { (ulimit -Sn 128 && ulimit -Hn $FILES && up); }
 t "a cluster of three is up, each daemon with $FILES descriptors" up_with_few_files
 raised() { [ "$(awk '/^Max open files/ { print $4 }' "/proc/$(daemon_pid m1)/limits")" = $FILES ]; }
-t "a daemon takes as many descriptors as it is allowed" raised
+t "a daemon raises its descriptor limit to the hard limit" raised
 greedy() { admin m1 client register greedy --out "$DIR/greedy" --po-pin-file "$(pin po)"; }
 t "a second client is registered" greedy
 daemons() { for m in m1 m2 m3; do daemon_pid $m; done; }
@@ -28,12 +28,12 @@ wait $flood || e2e_failed=1
 maker_end
 
 others_served() { maker_well && maker_has 21; }
-t "a client that was there is served meanwhile" others_served
+t "a connected client is served during the flood" others_served
 new_served() { cat "$DIR/refused"; echo "$new new clients served, $refused refused"; [ $new -gt 5 ] && [ $refused -eq 0 ]; }
-t "new clients are served meanwhile" new_served
+t "new clients are served during the flood" new_served
 same_daemons() { [ "$(daemons)" = "$before" ]; }
-t "the daemons are the same processes" same_daemons
-t "the members agree" digests_agree
+t "the daemons are the same processes after the flood" same_daemons
+t "all members have the same state digest" digests_agree
 enough_files() { no_match -hiE 'too many open files|EMFILE' "$DIR"/m*/log/*.log; }
 t "no daemon ran out of descriptors" enough_files
 e2e_finish

@@ -38,7 +38,7 @@ BAD = {
 
 
 def closed_or_error(sock):
-    """True when the door closes or answers with an error instead of hanging."""
+    """True when the listener closes or answers with an error instead of hanging."""
     sock.settimeout(TIMEOUT)
     try:
         data = sock.recv(4096)
@@ -50,7 +50,7 @@ def closed_or_error(sock):
 
 
 def field(number, value):
-    """Protobuf: a number or bytes."""
+    """Encodes one protobuf field, either a varint or bytes."""
     if isinstance(value, int):
         out = bytes([number << 3])
         while value > 127:
@@ -70,7 +70,7 @@ GOOD = {
 
 
 def greet(connect, kind):
-    """The error in the answer to a whole greeting; None: closed without a word."""
+    """Sends a well-formed greeting. Returns the reply's error code, or None if the connection closes without one."""
     payload = GOOD[kind]
     try:
         with connect() as sock:
@@ -81,14 +81,14 @@ def greet(connect, kind):
         return None
     if len(data) < 18:
         return None
-    # Every reply begins with its error: field 1, a number.
+    # Every reply begins with its error code: protobuf field 1, a varint.
     return data[17] if struct.unpack("<H", data[4:6])[0] == kind | 0x8000 and data[16] == 8 else -1
 
 
 def expect(name, connect, kind, good):
     error = greet(connect, kind)
     right = good(error)
-    print(f"{'ok' if right else 'not ok'} {name}: a greeting without a fault: {'closed' if error is None else f'error {error}'}")
+    print(f"{'ok' if right else 'not ok'} {name}: a well-formed greeting: {'closed' if error is None else f'error {error}'}")
     if not right:
         failed.append((name, "greeting"))
 
@@ -115,7 +115,7 @@ def attempt(name, connect):
             good = True
         except TimeoutError:
             good = False
-        say(good, name, what)
+        report(good, name, what)
 
 
 def client_context(cert=None, key=None):
@@ -131,7 +131,7 @@ def tls(port, cert=None, key=None):
     return client_context(cert, key).wrap_socket(socket.create_connection(("127.0.0.1", port), TIMEOUT))
 
 
-def say(good, name, what):
+def report(good, name, what):
     print(f"{'ok' if good else 'not ok'} {name}: {what}")
     if not good:
         failed.append((name, what))
@@ -141,7 +141,7 @@ OLD = {"TLS 1.0": ssl.TLSVersion.TLSv1, "TLS 1.1": ssl.TLSVersion.TLSv1_1, "TLS 
 
 
 def old_versions(name, port, cert, key):
-    """With all that was ever in them: RC4, CBC, renegotiation. The door must say no, not we."""
+    """Offers TLS 1.0 to 1.2 with every cipher enabled, so that the refusal must come from the server."""
     for what, version in OLD.items():
         context = client_context(cert, key)
         context.set_ciphers("ALL:@SECLEVEL=0")
@@ -152,7 +152,7 @@ def old_versions(name, port, cert, key):
             context.wrap_socket(socket.create_connection(("127.0.0.1", port), TIMEOUT)).close()
         except ssl.SSLError as error:
             reason = error.reason
-        say(reason == "TLSV1_ALERT_PROTOCOL_VERSION", name, f"{what} ({reason})")
+        report(reason == "TLSV1_ALERT_PROTOCOL_VERSION", name, f"{what} ({reason})")
 
 
 def hello_bytes():
@@ -164,15 +164,15 @@ def hello_bytes():
 
 
 def records(name, port, cert, key):
-    """Beside the session that is open, on the bare socket; and as a twin, nothing of it."""
+    """Writes invalid TLS records to the raw socket of an open session. A normal hello is the positive control."""
     bad = {"a second hello": hello_bytes(),
            "a record above 16 KiB": struct.pack(">BHH", 23, 0x0303, 20000) + bytes(20000),
-           "a record that was not sealed": struct.pack(">BHH", 23, 0x0303, 64) + bytes(64),
-           "the old compressed kind": struct.pack(">BHH", 20, 0x0303, 2) + b"\x01\x01"}
+           "a record that is not encrypted": struct.pack(">BHH", 23, 0x0303, 64) + bytes(64),
+           "a malformed ChangeCipherSpec": struct.pack(">BHH", 20, 0x0303, 2) + b"\x01\x01"}
     with tls(port, cert, key) as sock:
         sock.sendall(frame(16, payload=b"\x08\x01\x10\x00"))
         sock.settimeout(TIMEOUT)
-        say(struct.unpack("<H", sock.recv(4096)[4:6])[0] == 0x8001, name, "TLS 1.3, and a hello is answered")
+        report(struct.unpack("<H", sock.recv(4096)[4:6])[0] == 0x8001, name, "TLS 1.3, and a hello is answered")
     for what, data in bad.items():
         with tls(port, cert, key) as sock:
             socket.socket.sendall(sock, data)
@@ -183,7 +183,7 @@ def records(name, port, cert, key):
                 good = True
             except TimeoutError:
                 good = False
-        say(good, name, what)
+        report(good, name, what)
 
 
 def unix():
@@ -193,14 +193,14 @@ def unix():
 
 
 def hidden_name(subject):
-    """A subjectAltName that reads as the subject's CN to whoever stops at a NUL."""
+    """Returns a subjectAltName that matches the subject's CN if a parser stops at the NUL."""
     name = subject.rpartition("CN=")[2].split("/")[0].strip().encode() + b"\0.stranger.example"
     entry = bytes([0x82, len(name)]) + name
     return "subjectAltName=DER:" + (bytes([0x30, len(entry)]) + entry).hex(":")
 
 
-def make_certificate(folder, name, subject, *more):
-    cert, key = os.path.join(folder, name + ".crt"), os.path.join(folder, name + ".key")
+def make_certificate(directory, name, subject, *more):
+    cert, key = os.path.join(directory, name + ".crt"), os.path.join(directory, name + ".key")
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", key,
                     "-out", cert, "-subj", subject, "-days", "2", "-addext", "extendedKeyUsage=clientAuth,serverAuth", *more],
                    check=True, capture_output=True)
@@ -217,32 +217,32 @@ with tempfile.TemporaryDirectory() as work:
     own = (os.path.join(DIR, "client/client.crt"), os.path.join(DIR, "client/client.key"))
     member = (os.path.join(DIR, "m2/tls/member.crt"), os.path.join(DIR, "m2/tls/member.key"))
     plain = socket.create_connection
-    expect("client door, registered client", lambda: tls(CLIENT, *own), HELLO, served)
-    expect("client door, unknown certificate", lambda: tls(CLIENT, cert, key), HELLO, closed)
+    expect("client listener, registered client", lambda: tls(CLIENT, *own), HELLO, served)
+    expect("client listener, unknown certificate", lambda: tls(CLIENT, cert, key), HELLO, closed)
     namesake = make_certificate(work, "namesake", subject_of(own[0]))
-    expect("client door, a registered client's name on another key", lambda: tls(CLIENT, *namesake), HELLO, closed)
+    expect("client listener, a registered client's name on another key", lambda: tls(CLIENT, *namesake), HELLO, closed)
     hidden = make_certificate(work, "hidden", "/CN=stranger", "-addext", hidden_name(subject_of(own[0])))
-    expect("client door, a registered client's name before a NUL", lambda: tls(CLIENT, *hidden), HELLO, closed)
-    expect("client door, no certificate", lambda: tls(CLIENT), HELLO, closed)
-    expect("client door, a member's certificate", lambda: tls(CLIENT, *member), HELLO, closed)
-    expect("client door, no TLS", lambda: plain(("127.0.0.1", CLIENT), TIMEOUT), HELLO, closed)
-    expect("peer door, a member's key with another's name", lambda: tls(PEER, *member), PEER_HELLO, refused)
-    expect("peer door, stranger", lambda: tls(PEER, cert, key), PEER_HELLO, closed)
-    expect("peer door, a client's certificate", lambda: tls(PEER, *own), PEER_HELLO, closed)
-    expect("peer door, no TLS", lambda: plain(("127.0.0.1", PEER), TIMEOUT), PEER_HELLO, closed)
-    expect("join door, a stranger who asks for the SMK", lambda: tls(JOIN, cert, key), CLONE_BEGIN, lambda e: e != 0)
-    attempt("client door, registered client", lambda: tls(CLIENT, *own))
-    attempt("client door, unknown certificate", lambda: tls(CLIENT, cert, key))
-    attempt("client door, no certificate", lambda: tls(CLIENT))
-    attempt("client door, no TLS", lambda: socket.create_connection(("127.0.0.1", CLIENT), TIMEOUT))
-    attempt("peer door, stranger", lambda: tls(PEER, cert, key))
-    attempt("peer door, a client's certificate", lambda: tls(PEER, *own))
-    attempt("peer door, no TLS", lambda: socket.create_connection(("127.0.0.1", PEER), TIMEOUT))
-    attempt("join door, stranger", lambda: tls(JOIN, cert, key))
-    attempt("join door, no TLS", lambda: socket.create_connection(("127.0.0.1", JOIN), TIMEOUT))
-    attempt("admin door", unix)
-    old_versions("client door", CLIENT, *own)
-    old_versions("peer door", PEER, cert, key)
-    old_versions("join door", JOIN, cert, key)
-    records("client door", CLIENT, *own)
+    expect("client listener, a registered client's name before a NUL", lambda: tls(CLIENT, *hidden), HELLO, closed)
+    expect("client listener, no certificate", lambda: tls(CLIENT), HELLO, closed)
+    expect("client listener, a member's certificate", lambda: tls(CLIENT, *member), HELLO, closed)
+    expect("client listener, no TLS", lambda: plain(("127.0.0.1", CLIENT), TIMEOUT), HELLO, closed)
+    expect("peer listener, a member's key with another's name", lambda: tls(PEER, *member), PEER_HELLO, refused)
+    expect("peer listener, stranger", lambda: tls(PEER, cert, key), PEER_HELLO, closed)
+    expect("peer listener, a client's certificate", lambda: tls(PEER, *own), PEER_HELLO, closed)
+    expect("peer listener, no TLS", lambda: plain(("127.0.0.1", PEER), TIMEOUT), PEER_HELLO, closed)
+    expect("join listener, a stranger who asks for the SMK", lambda: tls(JOIN, cert, key), CLONE_BEGIN, lambda e: e != 0)
+    attempt("client listener, registered client", lambda: tls(CLIENT, *own))
+    attempt("client listener, unknown certificate", lambda: tls(CLIENT, cert, key))
+    attempt("client listener, no certificate", lambda: tls(CLIENT))
+    attempt("client listener, no TLS", lambda: socket.create_connection(("127.0.0.1", CLIENT), TIMEOUT))
+    attempt("peer listener, stranger", lambda: tls(PEER, cert, key))
+    attempt("peer listener, a client's certificate", lambda: tls(PEER, *own))
+    attempt("peer listener, no TLS", lambda: socket.create_connection(("127.0.0.1", PEER), TIMEOUT))
+    attempt("join listener, stranger", lambda: tls(JOIN, cert, key))
+    attempt("join listener, no TLS", lambda: socket.create_connection(("127.0.0.1", JOIN), TIMEOUT))
+    attempt("admin listener", unix)
+    old_versions("client listener", CLIENT, *own)
+    old_versions("peer listener", PEER, cert, key)
+    old_versions("join listener", JOIN, cert, key)
+    records("client listener", CLIENT, *own)
 sys.exit(1 if failed else 0)

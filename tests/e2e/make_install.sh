@@ -7,7 +7,7 @@
 root=$DIR/root
 mode=$(basename "$BUILD")
 install_all() { make -C "$here" -s MODE="$mode" DESTDIR="$root" PREFIX=/usr install; }
-t "make install with DESTDIR" install_all
+t "make install succeeds with DESTDIR" install_all
 modules=$(pkg-config --variable=p11_module_path p11-kit-1) modules=${modules#/usr/}
 configs=$(pkg-config --variable=p11_module_configs p11-kit-1)
 is_there() {
@@ -20,11 +20,11 @@ is_there() {
         share/p11-kit/modules/ringkeep.module share/doc/ringkeep/examples/client.conf.example; do
         [ -e "$root/usr/$f" ] || { echo "no $f"; return 1; }
     done
-    [ "$(find "$root" -mindepth 1 -maxdepth 1)" = "$root/usr" ] # and nothing beside it
+    [ "$(find "$root" -mindepth 1 -maxdepth 1)" = "$root/usr" ] # nothing is installed outside the prefix
 }
-t "everything is where it should be" is_there
-no_place() { no_match -r "$root" "$root/usr/lib/pkgconfig" "$root/usr/share" && no_match -rn '@PREFIX@\|@MODULES@\|@VERSION@' "$root/usr/lib/pkgconfig" "$root/usr/share"; }
-t "no file names the staging folder" no_place
+t "all expected files are installed under the prefix" is_there
+no_staging_path() { no_match -r "$root" "$root/usr/lib/pkgconfig" "$root/usr/share" && no_match -rn '@PREFIX@\|@MODULES@\|@VERSION@' "$root/usr/lib/pkgconfig" "$root/usr/share"; }
+t "no installed metadata contains the staging path or a placeholder" no_staging_path
 docs=$root/usr/share/doc/ringkeep
 t "the installed pages have no dead link" "$here/tests/lint/links.py" "$docs"
 all_pages() { (cd "$here/docs" && find . -type f) | while read -r page; do [ -s "$docs/$page" ] || exit 1; done; }
@@ -42,15 +42,15 @@ t "NOTICE and the licences of the bundled libraries are installed" licences
 
 export PKG_CONFIG_PATH=$root/usr/lib/pkgconfig PKG_CONFIG_SYSROOT_DIR=$root
 flags() { pkg-config --cflags --libs ringkeep; }
-t "pkg-config knows it" flags
+t "pkg-config finds ringkeep" flags
 module_is_there() { [ -e "$root/$(pkg-config --variable=p11_module ringkeep | sed "s|^$root||")" ]; }
-t "and where the module is" module_is_there
-# What programs were linked with stays: a name may be added to the list, none may go.
+t "pkg-config gives the PKCS#11 module's path" module_is_there
+# The exported symbols must equal client/symbols.txt. Removing one from that list would break linked applications.
 promised() {
     nm -D --defined-only "$root/usr/lib/libringkeep.so.0" | awk '$2 == "T" {sub(/@.*/, "", $3); print $3}' | LC_ALL=C sort |
         diff "$here/client/symbols.txt" - && echo "as client/symbols.txt says"
 }
-t "the library exports what it promised" promised
+t "the library exports exactly the symbols in client/symbols.txt" promised
 sanitize=()
 [[ $BUILD != */asan ]] || sanitize=(-fsanitize=address -fsanitize=undefined)
 compile() { # EXAMPLE
@@ -62,17 +62,17 @@ cxx() {
     # shellcheck disable=SC2046
     g++ -Wall -Werror -c -o "$DIR/x.o" "$DIR/x.cc" $(pkg-config --cflags ringkeep)
 }
-for e in sign_many async objects encrypt; do t "$e is compiled" compile "$e"; done
-command -v g++ >/dev/null && t "the header is C++, too" cxx
+for e in sign_many async objects encrypt; do t "the example $e compiles against the installed library" compile "$e"; done
+command -v g++ >/dev/null && t "ringkeep.h compiles as C++" cxx
 
-# Below a folder of one's own, without DESTDIR, and started from there as it is.
+# Install under a private prefix without DESTDIR, and run a member from there.
 touch "$DIR/before"
 under_prefix() {
     make -C "$here" -s MODE="$mode" PREFIX="$DIR/own" install || return 1
     [ -e "$DIR/own/etc/pkcs11/modules/ringkeep.module" ] && prints_nothing find /etc -newer "$DIR/before" -path '*ringkeep*'
 }
-t "make install PREFIX=folder writes nothing beside it" under_prefix
-example() { # the member of the installed example configuration, on loopback
+t "make install with a private PREFIX writes nothing to /etc" under_prefix
+example() { # starts a member on loopback from the installed example configuration
     local run
     mkdir -p "$DIR/example"
     sed "s/192\.0\.2\.1:179/127.0.0.1:$((BASE / 10))/" "$DIR/own/share/doc/ringkeep/examples/ringkeepd.conf.example" >"$DIR/example/ringkeepd.conf"
@@ -90,17 +90,17 @@ t "the installed example configuration starts" example
 
 t "a cluster of three is up" up
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
-run() { # EXAMPLE WORDS
+run() { # EXAMPLE PATTERN
     local out
     out=$("$DIR/$1" demo "$(pin demo)" 2000) || { echo "$out"; return 1; }
     echo "$out"
     grep -qE "$2" <<<"$out"
 }
-t "sign_many signs and verifies 2,000 in two calls" run sign_many 'signed 2000, verified: ok'
-t "async signs 2,000 with a key that it holds itself" run async 'signed 2000, failed 0'
-t "encrypt decrypts what it encrypted, and nothing else" run encrypt 'the same, changed: refused'
-t "objects lists" run objects 'member m[123] at'
-# In a file system of its own the module's file is where p11-kit looks; only its path is the staging folder's.
+t "the sign_many example signs and verifies 2,000 messages" run sign_many 'signed 2000, verified: ok'
+t "the async example makes 2,000 signatures" run async 'signed 2000, failed 0'
+t "the encrypt example round-trips data and refuses modified ciphertext" run encrypt 'the same, changed: refused'
+t "the objects example runs and names a member" run objects 'member m[123] at'
+# Mounts the module file, adjusted to the staging path, over p11-kit's configuration in a private mount namespace.
 p11kit() {
     mkdir -p "$DIR/modules"
     sed "s|^module: |&$root|" "$root$configs/ringkeep.module" >"$DIR/modules/ringkeep.module"

@@ -18,7 +18,7 @@ done
 maker_end
 three_kills() { [ "$killed" -eq 3 ]; }
 t "three daemons were killed" three_kills
-t "no creation saw an error" maker_well
+t "no key creation fails while daemons are killed" maker_well
 t "more than a hundred keys were acknowledged" maker_has 101
 t "digests agree after the kills" digests_agree
 all_there() { # every acknowledged id is in the member's own store, once
@@ -31,24 +31,23 @@ all_there() { # every acknowledged id is in the member's own store, once
 }
 for m in m1 m2 m3; do t "every acknowledged key is on $m" all_there "$m"; done
 
-# A whole restart. The password files are out of reach meanwhile: no daemon and no
-# core reads one.
+# Restart all members with the password files moved away, to show that no daemon or core reads them.
 mv "$DIR/secrets" "$DIR/away"
 mkdir "$DIR/secrets" && cp "$DIR/away/cores" "$DIR/secrets/cores"
 for m in m1 m2 m3; do stop_member "$m"; done
 for m in m1 m2 m3; do start_member "$m"; done
 sealed_all() { member_is m1 sealed && member_is m2 sealed && member_is m3 sealed; }
-t "all three come back sealed" wait_ok 30 "sealed" sealed_all
-says_not_authorized() {
+t "all three members restart sealed" wait_ok 30 "sealed" sealed_all
+fails_not_authorized() {
     local out
     out=$(client key list demo --pin-file "$DIR/away/demo.pin" 2>&1)
     [ $? -eq 7 ] && echo "$out" | grep -qi "authorize"
 }
-t "a key operation answers not authorized" says_not_authorized
+t "a key operation on a sealed cluster fails as not authorized" fails_not_authorized
 still() { sleep 5; sealed_all; }
-t "they stay sealed" still
-t "the Crypto Officer authorizes one" admin m2 cluster authorize --co-pin-file "$DIR/away/co.pin"
-t "then all three serve" wait_ok 30 "authorized" all_authorized
-t "keys sign again" client key list demo --pin-file "$DIR/away/demo.pin"
+t "the members stay sealed without the CO" still
+t "the CO authorizes one member" admin m2 cluster authorize --co-pin-file "$DIR/away/co.pin"
+t "the other members unseal from the authorized one" wait_ok 30 "authorized" all_authorized
+t "the client lists keys after the cluster is unsealed" client key list demo --pin-file "$DIR/away/demo.pin"
 rm -rf "$DIR/secrets" && mv "$DIR/away" "$DIR/secrets"
 e2e_finish

@@ -11,7 +11,7 @@ t "a cluster of three is up" up
 set +e +o pipefail
 
 po() { admin "$@" --po-pin-file "$(pin po)"; }
-field_of() { # field_of OBSERVER MEMBER FIELD: of the member's row
+field_of() { # OBSERVER MEMBER FIELD: prints MEMBER's field from OBSERVER's status
     admin "$1" --json status | python3 -c '
 import json, sys
 print(next((r[sys.argv[2]] for r in json.load(sys.stdin)["rows"] if r["name"] == sys.argv[1]), "none"))' "$2" "$3"
@@ -21,44 +21,44 @@ first=$(await_role leader)
 second=$(others "$first" | head -n 1)
 third=$(others "$first" | tail -n 1)
 
-# -- what is refused ------------------------------------------------------------------
-t "no member removes itself" refused_text 1 'cannot remove itself' po "$first" member remove "$first"
-t "a name that no member has" refused_text 5 'member list' po "$first" member remove m9
-t "a living member is not deleted" refused_text 1 'member remove' po "$first" member delete "$second"
-t "without the PO nobody is removed" refused_text 4 . admin "$second" member remove "$third" --po-pin-file "$(pin co)"
-t "three vote still" voters "$first" 3
+# -- refusals --
+t "a member cannot remove itself" refused_text 1 'cannot remove itself' po "$first" member remove "$first"
+t "member remove refuses an unknown name" refused_text 5 'member list' po "$first" member remove m9
+t "member delete refuses a running member" refused_text 1 'member remove' po "$first" member delete "$second"
+t "member remove requires the PO's password" refused_text 4 . admin "$second" member remove "$third" --po-pin-file "$(pin co)"
+t "three members still vote after the refusals" voters "$first" 3
 
-# -- orderly, and the leader -----------------------------------------------------------
+# -- removing the running leader --
 maker_begin
-t "the leader is removed in an orderly way" po "$second" member remove "$first"
+t "the running leader is removed" po "$second" member remove "$first"
 gone() { [ "$(field_of "$1" "$2" name)" = none ]; }
-t "its row is gone at once" wait_ok 2 "gone" gone "$second" "$first"
+t "the removed member promptly disappears from status" wait_ok 2 "gone" gone "$second" "$first"
 erased() { admin "$1" status --verbose | tee /dev/stderr | grep -q 'removed from the cluster'; }
-t "its core has nothing of the cluster" wait_ok 10 "erased" erased "$first"
+t "the removed member reports its removal" wait_ok 10 "erased" erased "$first"
 maker_more 50
 maker_end
-t "no creation saw an error" maker_well
-t "of two one votes" wait_ok 20 "one voter" voters "$second" 1
+t "no key creation fails during the leader's removal" maker_well
+t "one of the two remaining members votes" wait_ok 20 "one voter" voters "$second" 1
 sealed_for_good() { sleep 4; reports_no_smk "$1"; }
-t "it gets no SMK any more" sealed_for_good "$first"
+t "the removed member cannot obtain the SMK" sealed_for_good "$first"
 
 # -- replaced under a new id -------------------------------------------------------------
-t "the removed one stops" stop_member "$first"
+t "the removed member stops" stop_member "$first"
 old_id=$(member_field "$second" cluster_id)
 wipe() { rm -rf "${DIR:?}/$1/store" "${DIR:?}/$1/raft"; start_member "$1"; wait_for 20 "$1 up" member_is "$1" initialised; }
-t "it comes back empty" wipe "$first"
-join_again() { # as join_member does, which would wait until it is authorized
+t "the removed member restarts with an empty store" wipe "$first"
+join_again() { # like join_member, but does not wait for authorization
     local token
     token=$(admin "$second" --json member invite --po-pin-file "$(pin po)" | json 'd["token"]') &&
         admin "$first" member join "$token" --so-pin-file "$(pin "so-$first")" --domain-pin-file "$(pin domain)"
 }
-t "under its old id it may not join" refused_text 1 . join_again
+t "a removed member cannot join under its old id" refused_text 1 . join_again
 zeroize() { admin "$1" hsm zeroize zeroize --so-pin-file "$(pin "so-$1")"; }
-t "its core is zeroized" zeroize "$first"
-t "then it joins under a new id" join_member "$first" "$second"
-t "it is the same cluster" test "$old_id" = "$(member_field "$first" cluster_id)"
-t "three vote" wait_ok 30 "three voters" voters "$second" 3
-t "digests agree" digests_agree
+t "the removed member's core is zeroized" zeroize "$first"
+t "the zeroized member joins under a new id" join_member "$first" "$second"
+t "the rejoined member has the original cluster id" test "$old_id" = "$(member_field "$first" cluster_id)"
+t "three members vote after the rejoin" wait_ok 30 "three voters" voters "$second" 3
+t "all members have the same state digest" digests_agree
 
 # -- new addresses -----------------------------------------------------------------------
 moved=$third
@@ -69,23 +69,23 @@ move() {
 }
 t "a member gets new addresses in its configuration" move
 now_at() { [ "$(field_of "$second" "$moved" address)" = "$(sed -n 's/^client = //p' "$DIR/$moved/ringkeepd.conf")" ] && [ "$(field_of "$second" "$moved" alive)" = yes ]; }
-t "the others know where it is" wait_ok 30 "the new address" now_at
+t "a peer learns the member's new address" wait_ok 30 "the new address" now_at
 clients_at "$moved"
 at_new() { "$BUILD/ringkeep" --config "$(at "$moved")" key list demo --pin-file "$(pin demo)"; }
-t "a client is served there" wait_ok 30 "served" at_new
+t "a client is served at the new address" wait_ok 30 "served" at_new
 
-# -- a dead one ------------------------------------------------------------------------
+# -- deleting a dead member --
 dead=$(await_role leader)
 rest=$(others "$dead" | head -n 1)
-t "the leader dies" stop_member "$dead"
+t "the leader is stopped" stop_member "$dead"
 silent() { [ "$(field_of "$rest" "$dead" alive)" = no ]; }
-t "it is silent" wait_ok 20 "silent" silent
-t "a silent member cannot leave by itself" refused_text 1 'member delete' po "$rest" member remove "$dead"
-t "the others delete it" po "$rest" member delete "$dead"
-t "one of two votes" wait_ok 20 "one voter" voters "$rest" 1
+t "a peer reports the stopped leader as not alive" wait_ok 20 "silent" silent
+t "member remove of a dead member suggests member delete" refused_text 1 'member delete' po "$rest" member remove "$dead"
+t "the dead member is deleted" po "$rest" member delete "$dead"
+t "one of two members votes after the deletion" wait_ok 20 "one voter" voters "$rest" 1
 start_member "$dead"
-t "it comes back and the others refuse its key" wait_ok 20 "refused" log_has "$rest" 'the key belongs to no member'
-t "it stays sealed" sealed_for_good "$dead"
-t "the others do not show it" gone "$rest" "$dead"
-t "and serve" client key list demo --pin-file "$(pin demo)"
+t "a peer refuses the deleted member's key when it restarts" wait_ok 20 "refused" log_has "$rest" 'the key belongs to no member'
+t "the deleted member stays sealed" sealed_for_good "$dead"
+t "status does not list the deleted member" gone "$rest" "$dead"
+t "the remaining members serve clients" client key list demo --pin-file "$(pin demo)"
 e2e_finish

@@ -20,12 +20,12 @@ replace() { # replace MEMBER PEER: a new core with a new identity takes its name
         becomes "$1" initialised && as_so "$1" hsm zeroize zeroize && join_member "$1" "$2" && wait_ok 30 "the voters" voters "$2" 3
 }
 t "three members are up" up
-t "and healthy" healthy m1
+t "the new cluster is healthy" healthy m1
 clients_at m3
 t "m3 is tampered with" machine m3 tamper signal door
-t "m1 names the cause" wait_ok 20 "the report" refused_text 0 'tamper response keeps it out' admin m1 --json status
-t "and does not advise unsealing it" status_lacks m1 'unseal m3'
-t "the SMK is replaced without it" roll --without m3
+t "m1's status reports m3's tamper response" wait_ok 20 "the report" refused_text 0 'tamper response keeps it out' admin m1 --json status
+t "status does not advise unsealing a tampered member" status_lacks m1 'unseal m3'
+t "the SMK is rolled over without m3" roll --without m3
 t "a key is created under the new SMK" make_key later
 cp -p "$(pin co)" "$(pin previous)" && echo a-new-co-password >"$(pin co)"
 t "the CO password changes" admin m1 co password --co-pin-file "$(pin previous)" --new-pin-file "$(pin co)"
@@ -34,31 +34,31 @@ t "m2 is replaced" replace m2 m1
 t "the digests agree" digests_agree
 
 for m in m1 m2 m3; do t "$m stops" stop_member "$m"; done
-t "recovering m3 warns" refused_text 0 'WARNING: .* lacks the SMK' recover m3
-t "recovering m1 does not" prints_no WARNING recover m1
+t "cluster recover warns that m3 lacks the current SMK" refused_text 0 'WARNING: .* lacks the SMK' recover m3
+t "cluster recover gives no warning for the up-to-date m1" prints_no WARNING recover m1
 start_member m3
-t "m3 is still locked" shows m3 locked
-t "the event is cleared" as_so m3 tamper clear
-t "the current password is not called wrong" refused_text 4 'had another password.*give the previous' unseal m3
-t "the previous one unseals it" admin m3 cluster authorize --co-pin-file "$(pin previous)"
-t "it does not count as serving" reports m3 '0 of 3 members serve'
+t "m3 is still tamper-locked after a restart" shows m3 locked
+t "m3's tamper event is cleared" as_so m3 tamper clear
+t "given the new CO password, m3 asks for the previous one" refused_text 4 'had another password.*give the previous' unseal m3
+t "the previous CO password unseals m3" admin m3 cluster authorize --co-pin-file "$(pin previous)"
+t "a member with an outdated SMK does not count as serving" reports m3 '0 of 3 members serve'
 t "without a majority, status advises recovery" status_has m3 'cluster recover'
-t "and no deletion" status_lacks m3 'member delete'
-t "an officer learns why logins fail" refused_text 1 'is unsealed but lacks the current SMK' unseal m3
+t "without a majority, status does not advise deleting members" status_lacks m3 'member delete'
+t "a CO login at m3 reports the missing SMK" refused_text 1 'is unsealed but lacks the current SMK' unseal m3
 start_member m1
-t "another member reports it too" reports m1 'm3 serves no clients: its core does not use the current SMK'
+t "m1 reports that m3 lacks the current SMK" reports m1 'm3 serves no clients: its core does not use the current SMK'
 t "m1 is unsealed" unseal m1
 start_member m2
-for m in m1 m2 m3; do t "m3 fetches the SMK from a new member, so $m reports health" healthy "$m"; done
-t "it signs with the new key" signs_at_m3 later
+for m in m1 m2 m3; do t "$m reports a healthy cluster once m3 fetches the SMK from a new peer" healthy "$m"; done
+t "m3 signs with the key created under the new SMK" signs_at_m3 later
 
 for m in m1 m2 m3; do t "$m stops again" stop_member "$m"; done
-t "recovering m3 no longer warns" prints_no WARNING recover m3
-t "it is recovered" recover m3 "$(recover m3 | sed -n 's/.*confirmation code //p')"
+t "cluster recover no longer warns about m3" prints_no WARNING recover m3
+t "the cluster is recovered from m3" recover m3 "$(recover m3 | sed -n 's/.*confirmation code //p')"
 start_member m3
-t "it starts sealed" becomes m3 sealed
-t "and takes the current password" unseal m3
+t "the recovered m3 starts sealed" becomes m3 sealed
+t "the current CO password unseals the recovered m3" unseal m3
 for m in m1 m2; do t "$m is deleted at the first attempt" admin m3 member delete "$m" "${po[@]}"; done
-t "the cluster is healthy" healthy m3
-t "and the key signs" signs_at_m3 later
+t "the recovered cluster is healthy" healthy m3
+t "the key signs after the recovery" signs_at_m3 later
 e2e_finish

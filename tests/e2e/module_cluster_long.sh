@@ -7,18 +7,18 @@
 . "$here/tests/lib/module.sh"
 cd "$DIR" || exit 1
 t "a cluster is up" up
-t "the validator is built" build_modules validator
+t "the validator module is built" build_modules validator
 t "modules are enabled" set_policy_50 1
-t "it is loaded" install_module validator ec:Ed25519
+t "the validator module is loaded" install_module validator ec:Ed25519
 clients_at m1 m2 m3
 key=$(key_id validator)
 signs() { call validator "$1" --out signature && printf %s "$1" >block && openssl pkeyutl -verify -pubin -inkey public.pem -rawin -in block -sigfile signature; }
 refuses() { refused_text 1 'another block was signed' call validator "$1"; }
 application() { exec "$BUILD/tests/standalone/module_client" "$(at "$1")" "$(pin demo)" validator "$key"; }
 user key export-public demo validator --out public.pem >/dev/null
-AS=at-m1 t "it signs a block" signs '1 a'
+AS=at-m1 t "the validator signs a block" signs '1 a'
 AS=at-m2 t "another member signs the same block" signs '1 a'
-AS=at-m3 t "but none signs another one" refuses '1 b'
+AS=at-m3 t "a third member refuses a different block at the same height" refuses '1 b'
 
 declare -A to from pid
 for m in m1 m2 m3; do
@@ -34,11 +34,11 @@ for height in $(seq 2 61); do
     for m in m1 m2 m3; do read -r -t 60 -u "${from[$m]}" line && echo "$line"; done
 done >race
 t "three members are asked at once, and each of 60 heights is signed once" is "$(awk '$1 == "signed" { print $2 }' race)" "$(seq 2 61)"
-t "the other 120 requests are refused" is "$(grep -c MODULE_REFUSED race)" 120
+t "the 120 requests that lost the race are refused" is "$(grep -c MODULE_REFUSED race)" 120
 
 officers=(--so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)")
 t "a recovery key is made" po backup key 1 alice --out shares "${officers[@]}"
-t "and a backup" admin m1 backup create --out backup
+t "a backup is created" admin m1 backup create --out backup
 
 # The leader's core signs, and the new state enters its log, but no follower can acknowledge it.
 old=$(leader)
@@ -47,30 +47,30 @@ last=$(member_field "$old" last)
 has_appended() { [ "$(member_field "$old" last)" -gt "$last" ]; }
 for follower in $followers; do kill -STOP "$follower"; done
 echo '70 lost' >&"${to[$old]}"
-t "the leader proposes the state" wait_ok 5 "its log" has_appended
+t "the leader appends the new module state to its log" wait_ok 5 "its log" has_appended
 read -r -t 1 -u "${from[$old]}" line
-t "no signature leaves without a majority" is "$line" ""
+t "no signature is released without a majority" is "$line" ""
 kill -KILL "$(daemon_pid "$old")"
 for follower in $followers; do kill -CONT "$follower"; done
 rival=$(members | grep -v "$old" | head -n 1)
 echo '70 rival' >&"${to[$rival]}"
 for m in "$old" "$rival"; do read -r -t 60 -u "${from[$m]}" line && echo "$line"; done >race
-t "after its death, one of the two blocks is signed" is "$(grep -c '^signed' race) $(grep -c MODULE_REFUSED race)" "1 1"
+t "after the leader dies, exactly one of two conflicting blocks is signed" is "$(grep -c '^signed' race) $(grep -c MODULE_REFUSED race)" "1 1"
 kill "${pid[@]}"
 t "the old leader returns" wait_ok 30 "all members to see $old" all_connected
-AS=at-$old t "and knows that height" refuses '70 third'
+AS=at-$old t "the old leader refuses another block at the contested height" refuses '70 third'
 
 t "an SMK rollover starts" po smk rollover start "${officers[@]}"
 is_resealed() { call validator '71 a' && admin m1 smk rollover status | grep -q 'ready to end'; }
-t "it reseals code and state" wait_ok 30 "the rollover" is_resealed
-t "and ends" po smk rollover end
-t "the state holds" refuses '71 b'
+t "the rollover reseals the module's code and state" wait_ok 30 "the rollover" is_resealed
+t "the SMK rollover ends" po smk rollover end
+t "the module's state survives the rollover" refuses '71 b'
 t "the keyring is destroyed" admin m1 keyring delete demo destroy "${officers[@]}"
-t "and restored" po backup restore backup --share shares/share-1.txt --keyring demo "${officers[@]}"
+t "the keyring is restored from the backup" po backup restore backup --share shares/share-1.txt --keyring demo "${officers[@]}"
 t "a member stops" stop_member m2
-t "its data is consistent" "$BUILD/ringkeep" check "$DIR/m2"
+t "the stopped member's data is consistent" "$BUILD/ringkeep" check "$DIR/m2"
 start_member m2
-t "it restarts with an empty cache" wait_ok 30 m2 member_is m2 authorized
-AS=at-m2 t "the module and the backup's state are back" refuses '61 other'
-AS=at-m2 t "later heights are forgotten, as documented" signs '70 third'
+t "m2 restarts, which empties its module cache" wait_ok 30 m2 member_is m2 authorized
+AS=at-m2 t "the restored module refuses a height signed before the backup" refuses '61 other'
+AS=at-m2 t "heights signed after the backup are forgotten, as documented" signs '70 third'
 e2e_finish

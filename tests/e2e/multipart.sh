@@ -10,11 +10,11 @@ new_pin() { (umask 077 && head -c 12 /dev/urandom | base64 >"$DIR/secrets/$1.pin
 new_pin first
 new_pin parts
 printf '[keyring]\n9 = 1\n' >"$DIR/policies"
-t "a keyring whose keys may be digested" admin m1 keyring create parts --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" --policy-template "$DIR/policies"
-t "the client may use it" admin m1 keyring assign parts demo-client --po-pin-file "$(pin po)"
-t "its first password is changed" client keyring passwd parts --pin-file "$(pin first)" --new-pin-file "$(pin parts)"
+t "a keyring that allows key digests is created" admin m1 keyring create parts --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" --policy-template "$DIR/policies"
+t "the keyring is assigned to the client" admin m1 keyring assign parts demo-client --po-pin-file "$(pin po)"
+t "the keyring's first password is changed" client keyring passwd parts --pin-file "$(pin first)" --new-pin-file "$(pin parts)"
 
-start() { # start KEYRING: into descriptors 7 and 8
+start() { # start KEYRING: runs parts_client, with replies on descriptor 7 and commands on 8
     local line
     coproc program { "$BUILD/tests/standalone/parts_client" "$RINGKEEP_CONF" "$1" "$(pin "$1")" 2>&1; }
     # shellcheck disable=SC2154
@@ -22,7 +22,7 @@ start() { # start KEYRING: into descriptors 7 and 8
     eval "exec ${program[0]}<&- ${program[1]}>&-"
     read -r -t 90 line <&7 && [ "$line" = ready ]
 }
-says() { # says SECONDS PATTERN: the program's next line
+says() { # says SECONDS PATTERN: matches the application's next line
     local line=
     read -r -t "$1" line <&7
     echo "it said: $line"
@@ -33,19 +33,19 @@ asked() { # asked COMMAND PATTERN
     says 120 "$2"
 }
 
-# -- parts --------------------------------------------------------------------------
+# -- multi-part operations --
 kill_member() {
     local pid
     pid=$(daemon_pid "$1") && kill -9 "$pid"
 }
-in_parts() { # in_parts TYPE: two parts, a member dies, two more, each other member in turn
-    t "$1: a pair" asked "key $1" '^ok key'
-    t "$1: a signature and a digest over a key begin" asked begin '^ok begin'
-    t "$1: they go on" asked more '^ok more'
-    t "$1: another key, operation or a changed bit is refused" asked tamper '^ok tamper'
+in_parts() { # in_parts TYPE MEMBER: kills MEMBER in the middle of a multi-part signature and digest
+    t "$1: a key pair is generated" asked "key $1" '^ok key'
+    t "$1: a multi-part signature and a key digest begin" asked begin '^ok begin'
+    t "$1: the signature and the digest accept more parts" asked more '^ok more'
+    t "$1: a context is refused with another key, another operation or a flipped bit" asked tamper '^ok tamper'
     t "$1: $2 is killed" kill_member "$2"
-    t "$1: they go on elsewhere" asked more '^ok more'
-    t "$1: and end right" asked end '^ok end'
+    t "$1: the multi-part operations continue after the member is killed" asked more '^ok more'
+    t "$1: the multi-part operations finish with correct results" asked end '^ok end'
     t "$1: $2 is back" wait_ok 120 "$2 to be authorized" member_is "$2" authorized
 }
 start parts || { echo "not ok a program logs in"; e2e_failed=1; }
@@ -56,12 +56,12 @@ in_parts ec m3
 exec 8>&- 7<&-
 
 start demo || { echo "not ok a program logs in"; e2e_failed=1; }
-t "where policy 9 is off, no key is digested" asked "key ec" '^ok key'
-t "and the operation says why" asked begin '^error begin 61 '
+t "keys are generated in a keyring with policy 9 off" asked "key ec" '^ok key'
+t "digesting a key is refused while policy 9 is off" asked begin '^error begin 61 '
 exec 8>&- 7<&-
 
-# -- trusted keys: read as the record says, by a program that has its list already --------
-trusted() { # trusted COUNT: sets key
+# -- CKA_TRUSTED follows the keyring record, even after an application has listed the keys --
+trusted() { # trusted COUNT: expects COUNT trusted keys, and sets $key to the secret key's id
     local line
     echo trusted >&8
     read -r -t 90 line <&7
@@ -70,28 +70,27 @@ trusted() { # trusted COUNT: sets key
     [[ $line == "ok trusted $1,"* ]]
 }
 start demo || { echo "not ok a program logs in"; e2e_failed=1; }
-t "a secret key" asked "key ec" '^ok key'
+t "a secret key is generated for the trust checks" asked "key ec" '^ok key'
 t "no key is trusted" trusted 0
 trusted 0 >/dev/null
-t "the KRSO trusts it" client key trust demo "$key" --pin-file "$(pin demo)"
+t "the KRSO marks the key as trusted" client key trust demo "$key" --pin-file "$(pin demo)"
 sees() { trusted "$1"; }
 t "CKA_TRUSTED reads true" wait_ok 30 "the record to be seen" sees 1
-t "the KRSO trusts it no longer" client key distrust demo "$key" --pin-file "$(pin demo)"
+t "the KRSO removes the key's trusted status" client key distrust demo "$key" --pin-file "$(pin demo)"
 t "CKA_TRUSTED reads false" wait_ok 30 "the record to be seen" sees 0
 exec 8>&- 7<&-
 
-# -- long keys ------------------------------------------------------------------------
-# Longer than a request's 5 s and a call's 20 s may be: others must not wait for it. One of
-# 8,192 bits may need 40 s of a processor, which a busy machine does not give in time.
+# Generating a large RSA key may outlast the 5 s request and 20 s call timeouts, and must not block other clients.
+# 8,192 bits can take 40 s of CPU time, too long for a busy machine, so that size needs JUDGE_SPEED.
 bits=6144
 [ -z "${JUDGE_SPEED:-}" ] || bits=8192
 start demo || { echo "not ok a program logs in"; e2e_failed=1; }
-t "a key to sign with" asked "key ec" '^ok key'
+t "a signing key is generated" asked "key ec" '^ok key'
 long() { echo "long $bits" | "$BUILD/tests/standalone/parts_client" "$RINGKEEP_CONF" demo "$(pin demo)" >"$DIR/long" 2>&1; }
 long &
 maker=$!
-t "another program makes $bits bits" wait_ok 60 "the key to be begun" grep -qx ready "$DIR/long"
-signs_meanwhile() { # not one error, and none that waited for the key
+t "another application starts generating a $bits-bit RSA key" wait_ok 60 "the key to be begun" grep -qx ready "$DIR/long"
+signs_meanwhile() { # signing must keep succeeding until the key is generated
     local line
     while kill -0 "$maker" 2>/dev/null; do
         echo "signs 2" >&8
@@ -100,10 +99,10 @@ signs_meanwhile() { # not one error, and none that waited for the key
         [[ $line =~ ^ok\ signs\ [1-9] ]] || return 1
     done
 }
-t "signing goes on meanwhile" signs_meanwhile
+t "signing continues while the large RSA key is generated" signs_meanwhile
 wait "$maker"
 made() { cat "$DIR/long" && grep -q '^ok long' "$DIR/long"; }
-t "the key is there" made
+t "the large RSA key is generated" made
 exec 8>&- 7<&-
 t "all members agree on one digest" digests_agree
 e2e_finish

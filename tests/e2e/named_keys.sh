@@ -12,11 +12,11 @@ user() { client "$@" --pin-file "$(pin demo)"; }
 grep -v '^#' "$here/tests/vectors/encrypted-file.txt" | unhex >known
 head -c 200000 /dev/urandom >plain
 t "a key is imported" user key import demo key.hex --type aes:256 --label files
-t "it is rotated by its label" refused_text 0 'latest_version +2' user key rotate demo files
-t "version 1 opens the known answer" is "$(user decrypt demo files --in known)" "known answer"
+t "the key is rotated by its label" refused_text 0 'latest_version +2' user key rotate demo files
+t "key version 1 decrypts the known-answer file" is "$(user decrypt demo files --in known)" "known answer"
 t "a file is encrypted" user encrypt demo files --in plain --out sealed
-t "and decrypted" cmp plain <(user decrypt demo <sealed)
+t "the file decrypts to its plaintext" cmp plain <(user decrypt demo <sealed)
 truncate -s -1 sealed
-t "a cut file is refused" refused_text 1 'truncated or modified' user decrypt demo --in sealed --out opened
-t "and leaves no output" test ! -e opened
+t "a truncated file is refused" refused_text 1 'truncated or modified' user decrypt demo --in sealed --out opened
+t "a failed decryption leaves no output file" test ! -e opened
 e2e_finish

@@ -17,20 +17,20 @@ import jsonschema
 
 PORT, CA, TOKEN = sys.argv[1:]
 TLS = ssl.create_default_context(cafile=CA)
-# The document gives types. These are values that mean something, for names whose type says too little.
+# Valid values for arguments that cannot be generated from their schema type alone.
 VALUES = {"keyring": "demo", "client": "demo-client", "account": "rita", "member": "m1", "role": "monitor",
           "address": "127.0.0.1:1", "spki": "ab" * 32, "needed": "1", "verbs": "status", "classes": "manage",
           "word": "destroy", "operation": "invite", "interval": "90d", "need": "1",
           "approvers": "alice=SHA256:" + "A" * 43, "id": "ab" * 16, "key": "ab" * 32}
 VALUES |= {"request": "ab" * 16, "suite": "2", "size": "4K"}
-# Where a name means something else on one route.
+# Overrides for routes on which an argument has a different meaning.
 ROUTE_VALUES = {"/ped/present": {"answer": "ab" * 80}, "/partition/create": {"rate": "10", "partition_version": "1"},
                 "/partition/resize": {"rate": "10"}}
 ROUTE_VALUES |= dict.fromkeys(("/ped/enroll", "/ped/holders", "/ped/remove"), {"role": "po"})
 ROUTE_VALUES |= dict.fromkeys(("/ped/login", "/role/activate", "/role/deactivate"), {"role": "krco"})
-# Refusals of a request's form, as opposed to refusals of what it asks for.
+# Matches errors about a request's syntax, as opposed to refusals of the operation.
 FORM = re.compile(r"' (must be|needs|does not take)|has no argument|must have|is missing")
-# Their required argument is a file or a token that only another cluster or command can produce.
+# Routes that require a file or a token that only another cluster or command can produce.
 OPAQUE = {"/member/join", "/keyring/export", "/keyring/import", "/backup/open", "/smk/restore", "/client/register",
           "/member/address", "/ped/load"}
 # These refuse a bearer token; console_api.py tests them with a session.
@@ -99,16 +99,16 @@ def check(path, method, operation):
     schema, url = inputs(operation), DOC["servers"][0]["url"] + path
     every = {n: sample(s, n) for n, s in schema["properties"].items()} | ROUTE_VALUES.get(path, {})
     required = schema.get("required", [])
-    least = {n: v for n, v in every.items() if n in required or n == "logins"}
+    minimal = {n: v for n, v in every.items() if n in required or n == "logins"}
     if path == "/partition/resize":  # it needs either of its optional arguments
-        least["size"] = every["size"]
+        minimal["size"] = every["size"]
     assert not errors(schema, every), path
 
     def expect(good, what, answer):
         if not good:
             faults.append(f"{method.upper()} {path} {what}: {answer}")
 
-    for values in [least] + ([every] if every != least else []):
+    for values in [minimal] + ([every] if every != minimal else []):
         status, answer = ask(method, url, values)
         text = answer.get("text", "") if status != 200 else ""
         expect(not FORM.search(text), f"refuses the form of {sorted(values)}", answer)
@@ -120,9 +120,9 @@ def check(path, method, operation):
         wrong = errors(response["content"]["application/json"]["schema"], answer)
         expect(not wrong, "answers against its schema", wrong)
     for name in required:
-        status, answer = ask(method, url, {n: v for n, v in least.items() if n != name})
+        status, answer = ask(method, url, {n: v for n, v in minimal.items() if n != name})
         expect(status == 400 or (name == "logins" and status != 200), f"does not require {name}", answer)
-    status, answer = ask(method, url, least, None)
+    status, answer = ask(method, url, minimal, None)
     anonymous = {} in operation.get("security", DOC["security"])
     expect((status != 401) == anonymous, "disagrees about anonymous calls", answer)
 

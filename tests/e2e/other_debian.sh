@@ -4,19 +4,19 @@
 # (tests/lib/release_root.sh), builds Ringkeep there, signs, and serves nginx with keys from a keyring. Then switches
 # the members of a running cluster to that build one by one, and back, while keys are created and used. `make
 # test-release` runs every test in that release, and shares the build.
-CORE=shipped # as in the root: a core with cheap password hashing derives another key from the domain secret
+CORE=shipped # must match the chroot's core: cheap password hashing derives another key from the domain secret
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/release_root.sh
 . "$here/tests/lib/release_root.sh"
 set +e +o pipefail
 other=$(other_release)
-none() { # REASON
+none() { # none REASON: skips the rest of the script
     skip "Debian $other" "$1"
     e2e_finish
 }
 
-mounted() { # a tmpfs below a root, in a namespace of this test's own
+mounted() { # mounts a tmpfs inside a Debian root, in a private mount namespace
     # shellcheck disable=SC2016
     RELEASE_ROOTS=$DIR/roots unshare --mount -- bash -c '
         mkdir -p "$RELEASE_ROOTS/1/dev" && mount -t tmpfs none "$RELEASE_ROOTS/1/dev" && touch "$RELEASE_ROOTS/1/dev/null" || exit 1
@@ -27,9 +27,9 @@ mounted() { # a tmpfs below a root, in a namespace of this test's own
 [[ $BUILD != */asan ]] || none "it has a build of its own, without sanitizers"
 why=$(release_hindrance)
 [ -z "$why" ] || none "$why"
-t "no root is removed while something is mounted below it" mounted
+t "a Debian root is not removed while something is mounted inside it" mounted
 
-# -- that release ---------------------------------------------------------------------------
+# -- the other release alone --
 (release_make "$other") >"$DIR/root.log" 2>&1 || none "$(tail -n 1 "$DIR/root.log")"
 there() { in_release "$other" "$@"; }
 if ! there flock /build/lock "$here/deploy/install.sh" build run release >"$DIR/packages.log" 2>&1; then
@@ -38,8 +38,8 @@ if ! there flock /build/lock "$here/deploy/install.sh" build run release >"$DIR/
     echo "not ok Debian $other has the packages"
     exit 1
 fi
-build=$here/build/dev # the root's own
-t "it builds on Debian $other" there flock /build/lock make -C "$here" -s -j"$(nproc)" programs
+build=$here/build/dev # inside the chroot, this path is the other release's build
+t "Ringkeep builds on Debian $other" there flock /build/lock make -C "$here" -s -j"$(nproc)" programs
 there env RINGKEEP_TEST_BUILD="$build" "$here/tests/run/release_light.sh" >"$DIR/light.log" 2>&1 || e2e_failed=1
 sed -E "s/^(ok|not ok|skip) /&Debian $other: /" "$DIR/light.log"
 
@@ -49,7 +49,7 @@ sed -E "s/^(ok|not ok|skip) /&Debian $other: /" "$DIR/light.log"
 set +e +o pipefail
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 t "a cluster of three is up" up
-users() { # the members' folders belong to them on either side
+users() { # the same uids must own the members' directories inside and outside the chroot
     local user
     for user in ringkeep ringkeep-core; do
         there useradd --system --no-create-home --uid "$(id -u "$user")" "$user" || there usermod --uid "$(id -u "$user")" "$user" || return 1
@@ -61,8 +61,8 @@ start_there() {
 }
 runs_there() { [ "$(readlink "/proc/$(daemon_pid "$1")/root")" != / ]; }
 
-# ML-DSA, which only Debian 13 has: a key is made where all three are of it. Once there, it signs as
-# long as one of them is.
+# Only Debian 13 has ML-DSA. Generating a key requires Debian 13 on all three members, but an existing key signs as
+# long as one member runs it.
 keys() { "$BUILD/tests/standalone/pqc_client" "$RINGKEEP_CONF" demo "$(pin demo)" "$@"; }
 makes() { keys ML-DSA-65 >"$DIR/quantum.new" && awk '{ print $3 }' "$DIR/quantum.new" >"$DIR/quantum"; }
 refuses() { [[ $(keys ML-DSA-65) =~ ^error.*"not every member's OpenSSL" ]]; }
@@ -75,7 +75,7 @@ quantum() {
     [ -e "$DIR/quantum" ] || return 0
     if [ "$able" -gt 0 ]; then keys "$(cat "$DIR/quantum")"; else [[ $(keys "$(cat "$DIR/quantum")") =~ ^error.*"OpenSSL" ]]; fi
 }
-t "keys of ML-DSA are for Debian 13 alone" quantum
+t "ML-DSA keys can be generated only on Debian 13" quantum
 
 "$BUILD/tests/standalone/key_generator" "$RINGKEEP_CONF" demo "$(pin demo)" 900 2 "$DIR/enough" 20 >"$DIR/made" &
 maker=$!
@@ -84,32 +84,32 @@ signer=$!
 made() { [ "$(grep -c '^acked' "$DIR/made")" -gt "$1" ] && grep -q '^ok signs' "$DIR/signed"; }
 t "keys are made and used" wait_ok 60 "keys" made 10
 
-# A new machine of the other release takes the place of a member that leaves.
-replace() { # m1 m2
+# Removes a member and replaces it with a new one that runs the other release.
+replace() { # replace MEMBER VIA_MEMBER
     admin "$2" member remove "$1" --po-pin-file "$(pin po)" && stop_member "$1" || return 1
     find "$DIR/$1" -mindepth 1 ! -name ringkeepd.conf -delete
-    rm -f "$DIR/secrets/cores" # the new core has a name that is known with another key
+    rm -f "$DIR/secrets/cores" # the CLI has pinned the old core's key under this name
     start_there "$1"
     wait_ok 30 "the admin socket of $1" admin "$1" --json status && join_member "$1" "$2" && wait_ok 60 "three voters" voters "$2" 3 && runs_there "$1"
 }
-t "m2 gives way to one of Debian $other" replace m2 m1
-t "no key of ML-DSA is made that some member cannot use" quantum
-t "m3 gives way to one of Debian $other" replace m3 m2
+t "m2 is replaced by a member on Debian $other" replace m2 m1
+t "a cluster of mixed releases refuses to generate ML-DSA keys" quantum
+t "m3 is replaced by a member on Debian $other" replace m3 m2
 group_of() { admin m2 status --json | json 'next(r["links"] for r in d["rows"] if r["name"] == "m1")'; }
 classical() { is "$(group_of)" X25519; }
-t "a link between both releases has the key exchange that both know" wait_ok 30 "the links" classical
-t "m1 gives way to one of Debian $other" replace m1 m3
-t "nor where none can use it, and it is made where all can" quantum
-# And the same machine with another system on its disk.
+t "a link between the two releases negotiates X25519" wait_ok 30 "the links" classical
+t "m1 is replaced by a member on Debian $other" replace m1 m3
+t "with all members replaced, ML-DSA works only if they run Debian 13" quantum
+# Restarts a member on the host's release, keeping its data.
 back() {
     stop_member "$1" && start_member "$1" && wait_ok 60 "$1 back" member_is "$1" authorized && ! runs_there "$1"
 }
 for m in m1 m2 m3; do
     t "$m goes back to this machine's release with its data" back "$m"
-    t "ML-DSA follows" quantum
+    t "ML-DSA support matches the releases that the members now run" quantum
 done
 count=$(grep -c '^acked' "$DIR/made")
-t "keys are made all the while" wait_ok 60 "more keys" made $((count + 10))
+t "key generation continues after all the switches" wait_ok 60 "more keys" made $((count + 10))
 touch "$DIR/enough"
 wait "$maker"
 maker_code=$?

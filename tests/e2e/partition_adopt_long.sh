@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# keyring adopt from SoftHSM2 and from the soft token of NSS.
+# Tests `keyring adopt`, which copies objects from SoftHSM2 and from the NSS soft token.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/partition.sh
@@ -31,42 +31,42 @@ fill_softhsm() {
         old --write-object "$DIR/cert" --type data --label open &&
         old --write-object "$DIR/cert" --type data --label hidden --private
 }
-t "an NSS database" fill_nss
-t "a SoftHSM token" fill_softhsm
+t "an NSS database is filled with keys and certificates" fill_nss
+t "a SoftHSM token is filled with objects" fill_softhsm
 sources() { cat "$DIR"/tokens/*/*-*.object "$DIR"/nss/*.db | sha256sum; }
 before=$(sources)
 adopt() { as_user keyring adopt "$@" --module "${MODULE:-$softhsm}" --source-pin-file "$(pin "${PIN:-tenant}")"; }
-t "a small partition" new_partition shop --size 3K
-t "no library" refused_text 2 'keyring adopt requires --module' as_user keyring adopt shop
-MODULE=$DIR/cert t "not a library" refused_text 2 'not a PKCS#11 library' adopt shop
-PIN=first t "a wrong PIN" refused_text 4 'wrong PIN for the source' adopt shop
-SOFTHSM2_CONF=$DIR/none t "a library that does not start" refused_text 1 "check the library's configuration" adopt shop
-t "a wrong token" refused_text 2 "name one token with --source-token; the library has 'old'" adopt shop --source-token new
-t "a dry run" refused_text 8 '9 would be copied, 0 already present, 1 cannot' adopt shop --dry-run
-t "stores nothing" is "$(figure shop objects)" 0
-t "a full partition interrupts" refused_text 1 'partition is full' adopt shop
-t "it grows" partition resize shop --size 64K
-t "the next run names what stays" refused_text 8 "'fixed'.*not extractable" adopt shop
-t "a third has nothing to do" refused_text 8 '^0 copied, 9 already present' adopt shop
-t "nothing is there twice" is "$(figure shop objects)" 9
+t "a small partition is created" new_partition shop --size 3K
+t "adopt requires --module" refused_text 2 'keyring adopt requires --module' as_user keyring adopt shop
+MODULE=$DIR/cert t "adopt refuses a file that is not a PKCS#11 library" refused_text 2 'not a PKCS#11 library' adopt shop
+PIN=first t "adopt reports a wrong source PIN" refused_text 4 'wrong PIN for the source' adopt shop
+SOFTHSM2_CONF=$DIR/none t "adopt reports a library that fails to initialize" refused_text 1 "check the library's configuration" adopt shop
+t "adopt lists the available tokens when the named one is missing" refused_text 2 "name one token with --source-token; the library has 'old'" adopt shop --source-token new
+t "adopt --dry-run counts the objects that it would copy" refused_text 8 '9 would be copied, 0 already present, 1 cannot' adopt shop --dry-run
+t "adopt --dry-run stores nothing" is "$(figure shop objects)" 0
+t "adopt stops when the partition is full" refused_text 1 'partition is full' adopt shop
+t "the partition is enlarged" partition resize shop --size 64K
+t "adopt resumes and names the non-extractable key" refused_text 8 "'fixed'.*not extractable" adopt shop
+t "repeating a finished adopt copies nothing" refused_text 8 '^0 copied, 9 already present' adopt shop
+t "repeated adopts create no duplicates" is "$(figure shop objects)" 9
 signs_for_old() {
     as_user sign shop "$1" --in "$DIR/cert" --out "$DIR/signature" --raw &&
         says 'signature is valid' old --verify --id "$2" -m "$3" -i "$4" --signature-file "$DIR/signature"
 }
 openssl dgst -sha256 -binary -out "$DIR/hash" "$DIR/cert"
 t "the RSA key matches its old public key" signs_for_old rsa 01 SHA256-RSA-PKCS "$DIR/cert"
-t "the EC key does" signs_for_old ec 02 ECDSA "$DIR/hash"
+t "the adopted EC key matches its old public key" signs_for_old ec 02 ECDSA "$DIR/hash"
 echo 'slots.mechanisms = CKM_AES_KEY_GEN,CKM_RSA_PKCS_OAEP' >>"$SOFTHSM2_CONF"
-t "a source that refuses to wrap" refused_text 8 'refuses to wrap' adopt demo --dry-run
+t "adopt reports a source token that refuses to wrap" refused_text 8 'refuses to wrap' adopt demo --dry-run
 nss() {
     MODULE=libsoftokn3.so adopt demo --source-token 'NSS Certificate DB' --source-config "configdir=sql:$DIR/nss flags=readOnly"
 }
-t "NSS's objects move, except for its trust records" refused_text 8 '^6 copied' nss
-t "once" refused_text 8 '^0 copied, 6 already present' nss
+t "adopt copies NSS's objects, except for its trust records" refused_text 8 '^6 copied' nss
+t "a second adopt from NSS copies nothing" refused_text 8 '^0 copied, 6 already present' nss
 for k in rsa ec; do
     certutil -L -d "sql:$DIR/nss" -n "nss-$k" -a | openssl x509 -pubkey -noout >"$DIR/public"
     id=$(nss | sed -n "s/.*certificate 'nss-$k' id //p") # NSS labels only the certificate
     t "NSS's $k key matches its certificate" signs_as demo "$id" "$DIR/public"
 done
-t "the sources are unchanged" is "$(sources)" "$before"
+t "adopt leaves the source tokens unchanged" is "$(sources)" "$before"
 e2e_finish

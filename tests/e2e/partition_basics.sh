@@ -6,43 +6,43 @@
 # shellcheck source=tests/lib/partition.sh
 . "$here/tests/lib/partition.sh"
 MEMBERS=1 t "a member starts" start
-t "a profile is set" admin m1 policy set --profile standard --so-pin-file "$(pin so-m1)"
-t "an unknown profile" refused_text 2 'must be standard, enterprise' admin m1 policy set --profile huge
-t "no size" refused_text 2 'requires a size' partition create shop
+t "the standard profile is set" admin m1 policy set --profile standard --so-pin-file "$(pin so-m1)"
+t "an unknown profile is refused" refused_text 2 'must be standard, enterprise' admin m1 policy set --profile huge
+t "partition create requires a size" refused_text 2 'requires a size' partition create shop
 for size in -1 5 1G 4Kx 99999999999999999999M; do
-    t "size $size" refused_text 2 'size must be from' partition create shop --size="$size"
+    t "partition size $size is refused" refused_text 2 'size must be from' partition create shop --size="$size"
 done
-t "a bad rate" refused_text 2 'rate must be' partition create shop --size 4K --rate fast
-t "a bad version" refused_text 2 'version must be 0 or 1' partition create shop --size 4K --version 2
-t "a partition gets its officers" new_partition shop --size 4K --policy private_masking=1
-t "a label is taken once" refused_text 6 'a partition or keyring has this label' partition create shop --size 4K
-t "it stores a key" as_user key generate shop --label tls
+t "an invalid partition rate is refused" refused_text 2 'rate must be' partition create shop --size 4K --rate fast
+t "an invalid partition version is refused" refused_text 2 'version must be 0 or 1' partition create shop --size 4K --version 2
+t "a partition is created with its officers" new_partition shop --size 4K --policy private_masking=1
+t "a duplicate partition label is refused" refused_text 6 'a partition or keyring has this label' partition create shop --size 4K
+t "the partition stores a key" as_user key generate shop --label tls
 t "C_GetTokenInfo reports the quota" is "$(application shop memory)" "4096 $(figure shop free_bytes)"
-t "V0 refuses extraction" refused_text 1 'policy 41' as_user key extract shop tls --out "$DIR/blob"
+t "a V0 partition refuses key extraction" refused_text 1 'policy 41' as_user key extract shop tls --out "$DIR/blob"
 used=$(figure shop used_bytes)
-t "a second key" as_user key generate shop --label spare
-t "is destroyed" as_user key destroy shop spare
-t "and frees its space" is "$(figure shop used_bytes)" "${used:-none}"
+t "a second key is generated" as_user key generate shop --label spare
+t "the second key is destroyed" as_user key destroy shop spare
+t "destroying a key frees its space" is "$(figure shop used_bytes)" "${used:-none}"
 t "a full partition returns CKR_DEVICE_MEMORY" application shop fill
-t "and says so" refused_text 1 'partition is full' as_user key generate shop --label more
-t "it cannot shrink below its use" refused_text 1 'need more than this size' partition resize shop --size 1K
-t "or outgrow the profile" refused_text 1 'policy 63' partition resize shop --size 5M
-t "resize needs a limit" refused_text 2 'give --size, --rate or both' partition resize shop
-t "it grows" partition resize shop --size 1M
-for n in 2 3 4 5; do t "partition $n" partition create "p$n" --size 1K --version 1; done
-t "standard refuses a sixth" refused_text 1 'policy 62' partition create p6 --size 1K
-t "five are listed" is "$(admin m1 partition list --json | json 'len(d["rows"])')" 5
-t "with their versions" is "$(figure shop partition_version)$(figure p2 partition_version)" 01
-t "a keyring is not deleted as a partition" refused_text 1 'not a partition' partition delete demo destroy
-t "deleting takes the CO" refused 4 admin m1 partition delete p5 destroy --co-pin-file "$(pin po)"
-t "a partition is" partition delete p5 destroy
-t "which makes room" partition create p6 --size 1K
+t "the CLI reports that the partition is full" refused_text 1 'partition is full' as_user key generate shop --label more
+t "a partition cannot shrink below its used size" refused_text 1 'need more than this size' partition resize shop --size 1K
+t "a partition cannot grow beyond the profile's limit" refused_text 1 'policy 63' partition resize shop --size 5M
+t "partition resize requires --size or --rate" refused_text 2 'give --size, --rate or both' partition resize shop
+t "the partition is enlarged" partition resize shop --size 1M
+for n in 2 3 4 5; do t "partition $n is created" partition create "p$n" --size 1K --version 1; done
+t "the standard profile refuses a sixth partition" refused_text 1 'policy 62' partition create p6 --size 1K
+t "partition list shows five partitions" is "$(admin m1 partition list --json | json 'len(d["rows"])')" 5
+t "each partition reports its version" is "$(figure shop partition_version)$(figure p2 partition_version)" 01
+t "partition delete refuses an ordinary keyring" refused_text 1 'not a partition' partition delete demo destroy
+t "partition delete requires the CO password" refused 4 admin m1 partition delete p5 destroy --co-pin-file "$(pin po)"
+t "a partition is deleted" partition delete p5 destroy
+t "deleting a partition allows a new one" partition create p6 --size 1K
 application shop sign "$DIR/stop" >"$DIR/signer" &
 signer=$!
 t "an application signs" wait_ok 10 "a signature" grep -q signing "$DIR/signer"
-t "its partition migrates" partition migrate shop
+t "the partition migrates to a keyring while the application signs" partition migrate shop
 touch "$DIR/stop"
 wait "$signer"
-t "it keeps its slot, handle and login" is $? 0
-t "the keyring is V1" as_user key extract shop tls --out "$DIR/blob"
+t "the application keeps its slot, handle and login through the migration" is $? 0
+t "the migrated keyring is V1 and allows key extraction" as_user key extract shop tls --out "$DIR/blob"
 e2e_finish

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Whatever ends an activation says so, status reports it on every member, and a drill tests a keyring with its holders.
+# Commands that end an activation must warn about it, and status must report a lapsed activation on every member. Also
+# runs a backup drill with a keyring's key holders.
 # shellcheck disable=SC2034 # read by e2e.sh
 CORE=shipped # the core of the drill refuses cheap password hashes
 # shellcheck source=tests/lib/e2e.sh
@@ -26,28 +27,28 @@ drill_with_holders() {
     return "${PIPESTATUS[0]}"
 }
 MEMBERS=2 t "two members are up" up
-t "holders have keys" token_holders alice bob carol
+t "three key holders get PED keys" token_holders alice bob carol
 t "a key pair exists" make_key kept
-t "activations end with a restart" krso --policy auto_activation=0
+t "auto-activation is turned off" krso --policy auto_activation=0
 t "the KRCO is enrolled" enroll krco --keyring demo --pin-file "$(pin demo)"
-t "and activated" activate
+t "the KRCO is activated" activate
 t "the cluster is healthy" healthy
 
 t "a recovery key is created" admin m1 backup key 1 erin --out "$DIR/shares" "${po[@]}"
-t "and a backup" admin m1 backup create --out "$DIR/full"
+t "a backup is created" admin m1 backup create --out "$DIR/full"
 says 0 "private objects were NOT tested" drill --pin-file other.pin
-t "the holders answer at the temporary member" drill_with_holders
-t "with them the drill opens the private key" wait_ok 10 "the result" status_has m1 '2 of 2 objects opened'
+t "the key holders authenticate at the drill's temporary member" drill_with_holders
+t "the drill with key holders opens the private key" wait_ok 10 "the result" status_has m1 '2 of 2 objects opened'
 
 t "m2 restarts" restart m2 authorized
-t "m1 reports the lapse" reports m1 "m2 cannot serve every key: a role's activation"
-t "m2 names the remedy" reports m2 "role activate demo krco"
-t "which is applied" activate
-t "and works" healthy
+t "m1 reports that m2 lost the activation" reports m1 "m2 cannot serve every key: a role's activation"
+t "status on m2 suggests role activate" reports m2 "role activate demo krco"
+t "the KRCO is activated again" activate
+t "reactivation makes the cluster healthy" healthy
 
 says 0 "ends all logins and activations" admin m1 smk rollover start --for-cause "${po[@]}" "${co[@]}"
-t "status reports that lapse too" reports m1 "role activate demo krco"
-t "the role is deactivated instead" retry_ok 20 "the change" admin m1 role deactivate demo krco
-t "which also restores health" healthy
+t "status reports the activation lost in a rollover for cause" reports m1 "role activate demo krco"
+t "the lapsed role is deactivated" retry_ok 20 "the change" admin m1 role deactivate demo krco
+t "deactivation makes the cluster healthy" healthy
 says 0 "changing the holders ends the keyring's sessions" enroll krco --keyring demo
 e2e_finish

@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/ped.sh
 . "$here/tests/lib/ped.sh"
 MEMBERS=1 t "a cluster of one is up" up
-t "holders have keys on a token" token_holders alice bob carol
+t "three holders get PED keys protected by a PKCS#11 token" token_holders alice bob carol
 m1() { admin m1 "$@"; }
 create() { ringkeep ped key create erin --out erin.ped --new-pin-file holder.pin "$@"; }
 
@@ -20,7 +20,7 @@ says 2 "token protects this key" create --protect token:cards/ped
 says 2 "cannot load --token-module" create --protect token:cards/ped --token-module "$DIR/none.so"
 says 5 "no token has the label" create --protect token:none/ped --token-module "$SOFTHSM"
 says 5 "exactly one RSA private key" create --protect token:cards/none --token-module "$SOFTHSM"
-t "the token has a short key" token_key short 1024
+t "a 1024-bit RSA key is generated on the token" token_key short 1024
 says 1 "use an RSA key of 2048" create --protect token:cards/short --token-module "$SOFTHSM"
 says 4 "wrong token PIN" ringkeep ped key check alice.ped --token-module "$SOFTHSM" --pin-file other.pin
 says 5 "if it is lost, use a duplicate" ringkeep ped key check lost.ped
@@ -34,7 +34,7 @@ says 4 "for the key of alice: try again" ringkeep ped key check spare.ped --pin-
 sed 's/$/\r/' bob.ped.pub | iconv -t UTF-16 >mailed.pub
 
 # -- FIDO2, with libfido2's device calls replaced
-t "the simulated device is built" gcc -shared -fPIC -o fido.so "$here/tests/ped/fido_device.c" -lcrypto
+t "the simulated FIDO2 device is built" gcc -shared -fPIC -o fido.so "$here/tests/ped/fido_device.c" -lcrypto
 fido() { LD_PRELOAD=$DIR/fido.so ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 "$@"; }
 says 5 "cannot open a FIDO2 device" create --protect "fido2:$DIR/none"
 says 1 "the FIDO2 device reports" fido create --protect fido2:old
@@ -58,7 +58,7 @@ says 4 "has a password and no key holders" m1 role activate demo krco --new-pin-
 says 4 "to end its sessions, run" m1 role deactivate demo krco
 says 4 "has no key holders on this core" m1 hsm clock --ped so
 says 2 "give the keyring by its id" m1 seal role activate demo krco --challenges none
-t "a mailed public key enrolls" quorum "alice bob" ped enroll po --need 2 alice.ped.pub mailed.pub "${po[@]}"
+t "a public key file in UTF-16 with CRLF can be enrolled" quorum "alice bob" ped enroll po --need 2 alice.ped.pub mailed.pub "${po[@]}"
 t "a holder is added" quorum "alice bob" ped enroll po --need 2 alice bob erin.ped.pub
 t "the quorum file is written" m1 ped holders po --out po.quorum
 
@@ -84,12 +84,12 @@ says 4 "a core that you have not pinned" "${saved[@]}" --pins none
 says 2 "read the request above" setsid -w "${saved[@]}" --pins secrets/cores
 declines() { for _ in {1..20}; do sleep 0.5 && echo no || break; done | timeout 20 script -qec "${saved[*]} --pins secrets/cores" /dev/null; }
 says 1 "canceled; nothing was done" declines
-t "a duplicate answers" present "$id" spare
-t "and its original counts no more" refused 6 present "$id" alice
+t "a duplicate PED key answers a request" present "$id" spare
+t "the original key cannot answer after its duplicate" refused 6 present "$id" alice
 t "the FIDO2 holder answers" fido present "$id" erin --device blue
-t "the command runs" m1 member invite --ped po --ped-credential saved
-t "only once" refused_text 4 "has 0 of 2" m1 member invite --ped po --ped-credential saved
-t "the token's key is replaced" pkcs11-tool --module "$SOFTHSM" --token-label cards --login --pin holder-secret --delete-object --type privkey --label ped
-t "by another" token_key ped 2048
+t "the command runs once its quorum is complete" m1 member invite --ped po --ped-credential saved
+t "a quorum credential cannot be used twice" refused_text 4 "has 0 of 2" m1 member invite --ped po --ped-credential saved
+t "the token's RSA key is deleted" pkcs11-tool --module "$SOFTHSM" --token-label cards --login --pin holder-secret --delete-object --type privkey --label ped
+t "a new token key is generated under the same label" token_key ped 2048
 says 1 "is the right key and can decrypt" ringkeep ped key check alice.ped "${unlock[@]}"
 e2e_finish

@@ -14,15 +14,15 @@ lapse() { machine "$1" tamper signal door && shows "$1" locked && wait_ok 20 "th
 MEMBERS=2 t "a cluster of two is up" up
 clients_at m2
 balancer_start $((BASE + 1792)) $((BASE + 1802))
-t "holders have keys" token_holders alice bob carol
+t "three key holders get PED keys" token_holders alice bob carol
 t "the KRCO is enrolled" enroll krco --keyring demo --pin-file "$(pin demo)"
-t "and activated" quorum "alice bob" role activate demo krco --new-pin-file "$(pin demo)"
+t "the KRCO is activated" quorum "alice bob" role activate demo krco --new-pin-file "$(pin demo)"
 app_start at-m2
 nap 2
 t "m2 loses the activation" lapse m2
 t "an application that prefers m2 keeps its login" app_signs 20
 for c in at-m2 balanced; do t "every login of $c succeeds" logs_in $c; done
-t "m1 loses it too" lapse m1
-t "the application's login ends" app sign 0x101
-t "a login says why" refused_text 4 'role activate' logs_in client
+t "m1 also loses the activation" lapse m1
+t "the application's login ends when no member has the activation" app sign 0x101
+t "the refused login suggests role activate" refused_text 4 'role activate' logs_in client
 e2e_finish

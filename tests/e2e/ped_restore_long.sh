@@ -13,54 +13,54 @@ state_is() { refused_text 0 "authentication +$1" admin m1 ped holders krco demo;
 signs() { client sign demo kept --in holder.pin --out signature --pin-file other.pin; }
 new_client() { rm -rf client && both client register "$1" --out "$DIR/client" --ped po && both keyring assign demo "$1" --ped po; }
 MEMBERS=2 t "two members are up" up
-t "holders have keys" token_holders alice bob carol
+t "three key holders get PED keys" token_holders alice bob carol
 stop_member m2 && rm secrets/cores
 t "m1 is emptied" empty m1
 t "m2 is emptied" empty m2
 says 1 "exists only in a cluster" admin m1 ped holders po
-t "a domain is split before there is a cluster" enroll domain --out domain.quorum
-t "so is the HSM SO" enroll so "${so[@]}"
-t "they create a cluster" both cluster create prod --ped so --ped domain=domain.quorum --po-pin-file other.pin --co-pin-file holder.pin
-t "at version 6" wait_ok 20 "the version" refused_text 0 '"cluster_version": [6-9]' admin m1 --json status
+t "a domain secret is split before there is a cluster" enroll domain --out domain.quorum
+t "the HSM SO is enrolled before there is a cluster" enroll so "${so[@]}"
+t "the HSM SO and domain quorums create a cluster" both cluster create prod --ped so --ped domain=domain.quorum --po-pin-file other.pin --co-pin-file holder.pin
+t "the cluster reaches version 6 or later" wait_ok 20 "the version" refused_text 0 '"cluster_version": [6-9]' admin m1 --json status
 t "the PO is enrolled" enroll po --pin-file other.pin
 t "the CO is enrolled" enroll co --pin-file holder.pin --out co.quorum
 t "a keyring is created" both keyring create demo --ped co --policy private_cloning=1 --policy secret_cloning=1 --password-pin-file holder.pin
-t "with a client" new_client first
-t "and a password" client keyring passwd demo --pin-file holder.pin --new-pin-file "$(pin demo)"
-t "its KRCO is enrolled" enroll krco --keyring demo --pin-file "$(pin demo)"
-t "and activated" both role activate demo krco --new-pin-file other.pin
+t "a client is registered and assigned" new_client first
+t "the keyring's first password is changed" client keyring passwd demo --pin-file holder.pin --new-pin-file "$(pin demo)"
+t "the KRCO is enrolled" enroll krco --keyring demo --pin-file "$(pin demo)"
+t "the KRCO is activated" both role activate demo krco --new-pin-file other.pin
 t "a key is generated" client key generate demo --label kept --pin-file other.pin
 t "a recovery key is created" both backup key 1 erin --out "$DIR/shares" --ped po
-t "and a backup" admin m1 backup create --out "$DIR/full"
-t "and an SMK backup" both smk backup "$DIR/smk" --ped po
+t "a backup is created" admin m1 backup create --out "$DIR/full"
+t "an SMK backup is created" both smk backup "$DIR/smk" --ped po
 
 t "the keyring is destroyed" both keyring delete demo destroy --ped co
-t "and restored" both backup restore "$DIR/full" --share shares/share-1.txt --keyring demo --ped so --ped co
-t "without its activation" state_is quorum
+t "the keyring is restored by quorum" both backup restore "$DIR/full" --share shares/share-1.txt --keyring demo --ped so --ped co
+t "the restored keyring's KRCO is enrolled but not activated" state_is quorum
 
 t "the core is zeroized" both hsm zeroize zeroize --ped so
 rm -f secrets/cores
-t "and initialized" new_core m1
+t "the core is initialized again" new_core m1
 t "the quorum files restore the SMK" both smk restore "$DIR/smk" "${so[@]}" --ped domain=domain.quorum --ped co=co.quorum
 
 rm -f secrets/cores
 t "m1 is emptied again" empty m1
 t "the cluster is restored" admin m1 backup restore "$DIR/full" --share shares/share-1.txt "${so[@]}"
-t "also without the activation" wait_ok 20 "the role" state_is quorum
+t "the restored cluster's KRCO is enrolled but not activated" wait_ok 20 "the role" state_is quorum
 t "a client is registered" new_client second
-t "a dry run needs no holder" refused_text 0 'would replace the key holders of role krco' admin m1 ped remove krco demo --dry-run
+t "ped remove --dry-run needs no key holder" refused_text 0 'would replace the key holders of role krco' admin m1 ped remove krco demo --dry-run
 t "the holders return the role to a password" both ped remove krco demo --new-pin-file other.pin
-t "and the key signs" wait_ok 20 "a signature" signs
+t "the restored key signs after a password login" wait_ok 20 "a signature" signs
 invite=$(both --json member invite --ped po 2>/dev/null | json 'd["token"]')
 AT=m2 t "the domain's holders let a member join" both member join "$invite" "${so[@]}" --ped domain=domain.quorum
-t "the PO's holders remove it" both member remove m2 --ped po
+t "the PO's holders remove the new member" both member remove m2 --ped po
 
 rm -f secrets/cores
 t "m2 is emptied again" empty m2
-t "and becomes another cluster" admin m2 cluster create second "${so[@]}" --po-pin-file other.pin --co-pin-file holder.pin --domain-out second.domain
-t "which requests a keyring" admin m2 keyring request --out wanted
+t "m2 creates a second cluster" admin m2 cluster create second "${so[@]}" --po-pin-file other.pin --co-pin-file holder.pin --domain-out second.domain
+t "the second cluster requests a keyring" admin m2 keyring request --out wanted
 t "the keyring is enrolled again" enroll krco --keyring demo --pin-file other.pin
-t "the CO's holders export it" both keyring export demo --to wanted --out demo.rkkeyring --ped co
-t "it is imported" admin m2 keyring import demo.rkkeyring --co-pin-file holder.pin
-AT=m2 t "and its holders activate it there" both role activate demo krco --new-pin-file other.pin
+t "the CO's holders export the keyring" both keyring export demo --to wanted --out demo.rkkeyring --ped co
+t "the second cluster imports the keyring" admin m2 keyring import demo.rkkeyring --co-pin-file holder.pin
+AT=m2 t "the key holders activate the KRCO in the second cluster" both role activate demo krco --new-pin-file other.pin
 e2e_finish

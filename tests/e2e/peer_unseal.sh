@@ -11,15 +11,16 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 t "a cluster of three is up" up
 
 program "$RINGKEEP_CONF"
-t "a program logs in and makes a key" ready
-t "it signs" asked sign '^ok '
+t "an application logs in and generates a key" ready
+t "the application signs" asked sign '^ok '
 
-# -- one of three ------------------------------------------------------------------
+# -- one of three members restarts --
 echo "signs 20" >&8
-t "m3 is stopped whole" stop_member m3
+t "m3 is stopped" stop_member m3
 gone() { ! member_pid m3 && ! pgrep -f -- "--dir $DIR/m3 "; }
-t "nothing of m3 is left" gone
-# lost OBSERVER MEMBER..: it shows them as silent, for how long, and claims no state of them.
+t "no process of m3 is left" gone
+# lost OBSERVER MEMBER...: OBSERVER's status shows each MEMBER as not alive, silent for over 2 s, and in an unknown
+# state.
 lost() {
     admin "$1" --json status | python3 -c '
 import json, sys
@@ -33,36 +34,36 @@ for m in sys.argv[1:]:
 t "m1 shows that it lost m3" wait_ok 15 "m3 lost" lost m1 m3
 start_member m3
 t "m3 comes back authorized by itself" wait_ok 30 "m3 authorized" member_is m3 authorized
-t "its log says that it inherited" logs m3 'was unsealed from a peer'
-t "the program signed all the while" says '^ok signs .* [0-9]{2,}$'
+t "m3 logs that it unsealed from a peer" logs m3 'was unsealed from a peer'
+t "the application kept signing while m3 restarted" says '^ok signs .* [0-9]{2,}$'
 t "digests agree" digests_agree
 
-# -- one alone ----------------------------------------------------------------------
+# -- one member starts alone --
 for m in m1 m2 m3; do t "$m is stopped" stop_member "$m"; done
 start_member m3
 t "m3 alone comes back sealed" wait_ok 20 "m3 sealed" member_is m3 sealed
 still_sealed() { sleep 6 && member_is m3 sealed; }
-t "it stays sealed" still_sealed
-t "status says what to do" status_has m3 "cluster authorize"
+t "m3 stays sealed without peers" still_sealed
+t "status of the sealed member suggests cluster authorize" status_has m3 "cluster authorize"
 t "status says that there is no majority" status_has m3 "no majority"
 not_authorized() { refused_text 7 authorize client key list demo --pin-file "$(pin demo)"; }
-t "a client is told so, exit 7" not_authorized
-t "the program too" asked sign '^error 19 '
+t "the CLI exits with 7 at a sealed member and suggests authorize" not_authorized
+t "the application gets an error from the sealed member" asked sign '^error 19 '
 wrong_co() { refused_text 4 . admin m3 cluster authorize --co-pin-file "$(pin demo)" && member_is m3 sealed; }
-t "a wrong password authorizes nothing" wrong_co
+t "a wrong CO password leaves the member sealed" wrong_co
 t "the Crypto Officer authorizes m3" admin m3 cluster authorize --co-pin-file "$(pin co)"
 t "m3 is authorized" wait_ok 10 "m3 authorized" member_is m3 authorized
-t "the program signs at m3 alone" asked sign '^ok '
-t "and goes on" asked "signs 5" '^ok signs .* [0-9]{2,}$'
-t "a creation there fails and says why" asked create '^error (13|14) '
+t "the application signs with only m3 running" asked sign '^ok '
+t "the application keeps signing with only m3 running" asked "signs 5" '^ok signs .* [0-9]{2,}$'
+t "key creation fails without a majority" asked create '^error (13|14) '
 t "status shows that m1 and m2 do not answer" lost m3 m1 m2
-t "and still that there is no majority" status_has m3 "no majority"
-t "a login there fails and says why" refused_text 3 'majority|answer|response|timed out|unknown' client key list demo --pin-file "$(pin demo)"
-t "it is no leader" no_leader
+t "status still reports no majority after unsealing" status_has m3 "no majority"
+t "login fails without a majority and reports why" refused_text 3 'majority|answer|response|timed out|unknown' client key list demo --pin-file "$(pin demo)"
+t "a lone member does not become leader" no_leader
 
 for m in m1 m2; do start_member "$m"; done
-t "the others come back and inherit from m3" wait_ok 40 "authorized" all_authorized
-t "the program writes again" asked create '^ok '
+t "the other members restart and unseal from m3" wait_ok 40 "authorized" all_authorized
+t "the application can create keys again" asked create '^ok '
 t "digests agree again" digests_agree
 
 # -- the master tamper key -------------------------------------------------------------
@@ -72,11 +73,11 @@ t "m2 is stopped" stop_member m2
 mv "$DIR/m2/core/mtk" "$DIR/mtk.aside"
 start_member m2
 t "a core without its MTK stays down" logs m2 'not restarted.* keeper 78' run
-t "its log says why" logs m2 'master tamper key is missing' keeper
+t "the key manager logs that the MTK is missing" logs m2 'master tamper key is missing' keeper
 t "status says that the core does not answer" wait_ok 15 "status" status_has m2 "core does not answer"
 no_new_key() { [ ! -e "$DIR/m2/core/mtk" ]; }
-t "no new key was made" no_new_key
-t "the others serve on" asked create '^ok '
+t "a missing MTK is not replaced with a new one" no_new_key
+t "the other members keep serving" asked create '^ok '
 t "m2 is stopped" stop_member m2
 mv "$DIR/mtk.aside" "$DIR/m2/core/mtk"
 start_member m2
@@ -87,10 +88,10 @@ mkdir "$DIR/stick" && chmod 711 "$DIR/stick" && mv "$DIR/m2/core/mtk" "$DIR/stic
 start_member m2 --mtk "$DIR/stick/mtk"
 t "with its MTK on another path m2 is authorized" wait_ok 30 "m2 authorized" member_is m2 authorized
 elsewhere() { [ "$(member_field m2 mtk)" = elsewhere ] && status_lacks m2 "$mtk_text"; }
-t "status warns no more" elsewhere
+t "status no longer warns about the MTK's location" elsewhere
 own_no_key() { [ ! -e "$DIR/m2/core/mtk" ]; }
-t "no key was made beside the state" own_no_key
-t "the program is served to the end" asked "signs 3" '^ok signs .* [0-9]{2,}$'
+t "no new MTK was created beside the state" own_no_key
+t "the application still signs at the end" asked "signs 3" '^ok signs .* [0-9]{2,}$'
 exec 8>&-
 t "digests agree at the end" digests_agree
 e2e_finish

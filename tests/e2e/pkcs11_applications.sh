@@ -8,7 +8,7 @@ export MEMBERS=1 RINGKEEP_CONF=$DIR/client/ringkeep.conf
 module=$BUILD/libringkeep-pkcs11.so
 web=$DIR/etc/web
 suite() { "$BUILD/tests/conformance/conformance" "$module" demo "$(pin demo)" "$@"; }
-t "a cluster" up
+t "a cluster is up" up
 
 # -- the module's calls -------------------------------------------------------------------------
 if printf '3.2\n%s\n' "$(openssl version | cut -d' ' -f2)" | sort -CV; then
@@ -43,9 +43,9 @@ CKM_HKDF_DATA needs keyring policy readable_derived=1
 CKA_SENSITIVE = false: a key derived from a sensitive one is readable only
 END
 discreet() { no_match -F -e "$(cat "$(pin demo)")" -e "objects of this class do not have it" "$DIR/debug"; }
-t "it shows no PIN and does not blame CKA_VALUE" discreet
+t "debug output shows no PIN and no misleading error about CKA_VALUE" discreet
 
-# import_key LABEL GENPKEY_OPTIONS: into the keyring, and as LABEL.key
+# import_key LABEL GENPKEY_OPTIONS: generates LABEL.key and imports it into the keyring.
 import_key() {
     openssl genpkey -quiet "${@:2}" -out "$DIR/$1.key" &&
         client key import demo "$DIR/$1.key" --label "$1" --pin-file "$(pin demo)"
@@ -62,15 +62,15 @@ import_keys() {
 has_info() { # LABEL CLASS
     grep -x "info $1 $2 $(openssl pkey -in "$DIR/$1.key" -pubout -outform DER | hex)" "$DIR/info"
 }
-t "keys and a certificate from openssl" import_keys
+t "keys and a certificate from openssl are imported" import_keys
 for key in rsa ed25519 x448 p256 p521; do
     t "CKA_PUBLIC_KEY_INFO of the public key is openssl's, $key" has_info "$key" 2
     t "CKA_PUBLIC_KEY_INFO of the private key is openssl's, $key" has_info "$key" 3
 done
 t "CKA_PUBLIC_KEY_INFO of the certificate is openssl's" has_info p256 1
 
-# -- the documentation's recipes ----------------------------------------------------------------
-# block FIRST_LINE [TEXT]: as printed, but for the paths of an installation and the port
+# -- examples from the documentation --
+# block FIRST_LINE [TEXT]: prints a documented code block, with this test's paths and port substituted.
 block() {
     local text
     text=$("$here/tests/lib/docs_block.py" "$@") || return 1
@@ -78,7 +78,7 @@ block() {
         -e "s|/usr/lib/[^ ]*/engines-3|$(openssl version -e | cut -d'"' -f2)|" \
         -e "s|-accept 4433|-accept 127.0.0.1:$((BASE + 90))|" -e '/^apt-get /d' <<<"$text"
 }
-# What a person does beside the recipes: type the first password, and connect to the server.
+# Wrappers for the examples' manual steps: typing the first password, and connecting to the server.
 cat >"$DIR/person.sh" <<END
 ringkeep() {
     [ "\$2" != passwd ] || set -- "\$@" --pin-file "$(pin first)"
@@ -107,7 +107,7 @@ register() {
         admin m1 keyring assign web web --po-pin-file "$(pin po)" &&
         wait_ok 30 "the keyring" has_web
 }
-# The recipe decrypts, too, so it needs an RSA key in place of that of pkcs11-tool.
+# This example also decrypts, so an RSA key replaces the key that the pkcs11-tool example generated.
 engine_recipe() {
     local use=("$BUILD/ringkeep" --config "$web/ringkeep.conf")
     "${use[@]}" key destroy web web --pin-file "$web/pin" &&
@@ -119,14 +119,14 @@ engine_recipe() {
         recipe 'export OPENSSL_CONF=' '-engine pkcs11' &&
         openssl dgst -sha256 -prverify "$DIR/rsa.key" -signature sig data
 }
-t "the client and keyring of the recipes" register
-t "the first recipe" recipe 'apt-get install ./ringkeep-client_' urandom
-t "its PIN file is short enough for libp11" test "$(wc -c <"$web/pin")" -le 31
+t "the client and keyring for the documented examples are created" register
+t "the documented client setup runs" recipe 'apt-get install ./ringkeep-client_' urandom
+t "the documented PIN file is short enough for libp11" test "$(wc -c <"$web/pin")" -le 31
 if [[ $BUILD == */asan ]]; then
     skip "the recipes of applications" "they do not run under AddressSanitizer"
 else
-    t "the recipe of pkcs11-tool" recipe 'export PIN=' --keypairgen
-    t "the recipe of openssl's engine" engine_recipe
+    t "the documented pkcs11-tool example runs" recipe 'export PIN=' --keypairgen
+    t "the documented OpenSSL engine example runs" engine_recipe
 fi
 RINGKEEP_CONF=$web/ringkeep.conf "$BUILD/tests/conformance/conformance" "$module" web "$web/pin" \
     hkdf-data || e2e_failed=1

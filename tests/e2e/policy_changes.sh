@@ -15,75 +15,75 @@ value_of() { # value_of FIELD NUMBER LIST-COMMAND..
 so() { admin "$1" policy set --so-pin-file "$(pin "so-$1")" "${@:2}"; }
 new_pin() { (umask 077 && head -c 12 /dev/urandom | base64 >"$DIR/secrets/$1"); }
 
-# -- of a core -----------------------------------------------------------------------
-t "the list of a core has bounds" is "$(value_of most 33 admin m1 policy list)" 3500
-t "what is not supported is listed so" is "$(value_of supported 56 admin m1 policy list)" "not supported"
-t "the HSM SO sets two at once" so m1 --policy 16,33 --value 1,1
-t "the list shows it" is "$(value_of value 33 admin m1 policy list)" 1
+# -- HSM policies --
+t "the HSM policy list shows a policy's maximum" is "$(value_of most 33 admin m1 policy list)" 3500
+t "the HSM policy list marks unsupported policies" is "$(value_of supported 56 admin m1 policy list)" "not supported"
+t "the HSM SO sets two policies at once" so m1 --policy 16,33 --value 1,1
+t "the HSM policy list shows the new value" is "$(value_of value 33 admin m1 policy list)" 1
 create() { admin "$1" keyring create "$2" --co-pin-file "$(pin co)" --password-pin-file "$(pin demo-first)" "${@:3}"; }
 new_pin demo-first.pin
-t "m1 makes no second keyring" refused_text 1 "denied by HSM policy 33 .keyrings." create m1 second
-t "m2, whose policy 33 is as it was, makes it" create m2 second
+t "policy 33 makes m1 refuse a second keyring" refused_text 1 "denied by HSM policy 33 .keyrings." create m1 second
+t "m2, whose policy 33 is unchanged, creates the keyring" create m2 second
 differs() { admin m2 --json status | json "[r['policies'] for r in d['rows'] if r['name'] == 'm1'][0]" | grep -qx differ; }
-t "status of m2 shows that m1 differs" wait_ok 10 "m1 to differ" differs
-t "m1 takes it back" so m1 --policy 33=3500
-t "what no core can is refused, and why" refused_text 1 "not supported" so m1 --policy 56=1
-t "a value out of its bounds is refused, and which are possible" refused_text 1 "1..3500" so m1 --policy 33=0
+t "status on m2 shows that m1's policies differ" wait_ok 10 "m1 to differ" differs
+t "policy 33 is reset on m1" so m1 --policy 33=3500
+t "an unsupported HSM policy is refused" refused_text 1 "not supported" so m1 --policy 56=1
+t "an out-of-range policy value is refused with the valid range" refused_text 1 "1..3500" so m1 --policy 33=0
 t "an unknown policy is refused" refused_text 2 "is not a policy" so m1 --policy noise=1
-t "the wrong password sets nothing" refused 4 admin m1 policy set --so-pin-file "$(pin po)" --policy 33=5
+t "policy set refuses a wrong HSM SO password" refused 4 admin m1 policy set --so-pin-file "$(pin po)" --policy 33=5
 dry_says() { so m3 --policy 15=1 --dry-run | tee /dev/stderr | grep -q "2 other members respond and hold the SMK"; }
-t "a dry run says what a destructive change destroys" dry_says
-t "without its word it is refused" refused_text 1 "dry-run" so m3 --policy 15=1
-t "it changed nothing" is "$(value_of value 15 admin m3 policy list)" 0
+t "the dry run of a destructive change counts the other members that hold the SMK" dry_says
+t "a destructive HSM policy change requires a confirmation code" refused_text 1 "dry-run" so m3 --policy 15=1
+t "the refused change leaves the policy unchanged" is "$(value_of value 15 admin m3 policy list)" 0
 
-# -- of a keyring ----------------------------------------------------------------------
+# -- keyring policies --
 t "a key is made" make_key before
 program "$RINGKEEP_CONF"
-t "a program logs in" ready
-t "the KRSO forbids the making of keys" krso --policy key_management=0
+t "an application logs in" ready
+t "the KRSO disables key management" krso --policy key_management=0
 seen_at() { is "$(value_of value 28 admin "$1" policy list demo)" 0; }
-for m in m1 m2 m3; do t "the list at $m shows it" wait_ok 5 "$m to see it" seen_at "$m"; done
+for m in m1 m2 m3; do t "the policy list at $m shows key management disabled" wait_ok 5 "$m to see it" seen_at "$m"; done
 no_key() { refused_text 1 "^ringkeep: [^;]*: denied by keyring policy 28 .key_management." make_key "$1"; }
-t "no key is made" no_key after
-t "nor by a program that was logged in before" asked create '^error .*policy'
-t "it still signs" asked sign '^ok '
+t "policy 28 denies key generation" no_key after
+t "policy 28 also applies to an application that was already logged in" asked create '^error .*policy'
+t "the application still signs with key management disabled" asked sign '^ok '
 t "an unsupported policy is refused" refused_text 1 "not supported" krso --policy 16=1
-t "looser than the core's is refused" refused_text 1 "always 0" krso --policy 34=1
+t "a keyring policy cannot be more permissive than the core allows" refused_text 1 "always 0" krso --policy 34=1
 word=$(krso --policy 28=1 --dry-run --json | json "d['word']")
 says_objects() { krso --policy 28=1 --dry-run | tee /dev/stderr | grep -qE 'all keys and objects of the keyring .currently [1-9]'; }
-t "a dry run counts the objects" says_objects
-t "without the word it is refused" refused_text 1 "dry-run" krso --policy 28=1
-t "another word is refused" refused 1 krso --policy 28=1 --confirm 00000000
+t "a dry run counts the objects that the change would destroy" says_objects
+t "a destructive keyring policy change requires a confirmation code" refused_text 1 "dry-run" krso --policy 28=1
+t "a wrong confirmation code is refused" refused 1 krso --policy 28=1 --confirm 00000000
 listed() { client --json key list demo --pin-file "$(pin demo)" | json "len(d.get('rows', []))"; }
 still_there() { [ "$(listed)" -ge 2 ]; }
-t "the keys are still there" still_there
-t "with the word it is done" krso --policy 28=1 --confirm "$word"
-t "the password must be changed first" refused_text 4 "changed first" make_key after
+t "the refused changes destroyed no keys" still_there
+t "the destructive change succeeds with its confirmation code" krso --policy 28=1 --confirm "$word"
+t "the password must be changed after a destructive change" refused_text 4 "changed first" make_key after
 new_pin demo-next.pin
-t "it is changed" client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file "$(pin demo-next)"
+t "the keyring's password is changed" client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file "$(pin demo-next)"
 cp "$(pin demo-next)" "$(pin demo)"
-t "nothing of the keys is left" is "$(listed)" 0
-for m in m1 m2 m3; do t "nor in the store of $m" is "$(admin "$m" --json objects demo | json "len(d.get('rows', []))")" 0; done
+t "the destructive change destroyed all keys" is "$(listed)" 0
+for m in m1 m2 m3; do t "the store of $m has no objects of the keyring" is "$(admin "$m" --json objects demo | json "len(d.get('rows', []))")" 0; done
 t "a new key is made" make_key after
 t "digests agree" digests_agree
 
 # -- templates -------------------------------------------------------------------------
 t "the policies are exported" client policy export "$DIR/policies" --keyring demo
 has_line() { grep -qE '^28 = 1  # key_management$' "$DIR/policies"; }
-t "with their names" has_line
+t "the exported template names the policies" has_line
 edit() { sed -i "/^\[keyring\]/,\$ { $1 }" "$DIR/policies"; }
 edit 's/^20 = .*/20 = 4/; s/^16 = .*/16 = 1/; s/^25 = .*/25 = 7/'
 both_lines() { create m1 third --policy-template "$DIR/policies" 2>&1 | tee /dev/stderr | grep -cE 'policies:[0-9]+: (16|25) = '; }
-t "a template with lines that cannot be says each" is "$(both_lines 2>/dev/null)" 2
+t "each invalid line of a template is reported" is "$(both_lines 2>/dev/null)" 2
 edit 's/^16 = .*/16 = 0/; s/^25 = .*/25 = 12/'
-t "repaired, it makes a keyring" create m1 third --policy-template "$DIR/policies"
-t "with its values" is "$(value_of value 25 admin m1 policy list third)" 12
+t "a keyring is created from the corrected template" create m1 third --policy-template "$DIR/policies"
+t "the new keyring has the template's values" is "$(value_of value 25 admin m1 policy list third)" 12
 
-# -- a core goes ------------------------------------------------------------------------
+# -- a change that zeroizes a core --
 word=$(so m3 --policy 15=1 --dry-run --json | json "d['word']")
-t "with its word a destructive change zeroizes a member's core" so m3 --policy 15=1 --confirm "$word"
+t "a destructive HSM policy change succeeds with its confirmation code" so m3 --policy 15=1 --confirm "$word"
 uninitialised() { is "$(admin m3 --json status | json "d['state']")" uninitialised; }
-t "which is uninitialised then" wait_ok 10 "m3 uninitialised" uninitialised
-t "and kept its policies" is "$(value_of value 15 admin m3 policy list)" 1
-t "the others make keys" make_key last
+t "the destructive change leaves the core uninitialized" wait_ok 10 "m3 uninitialised" uninitialised
+t "the zeroized core keeps the new policy value" is "$(value_of value 15 admin m3 policy list)" 1
+t "the other members still generate keys" make_key last
 e2e_finish

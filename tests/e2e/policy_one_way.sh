@@ -21,24 +21,24 @@ t "a core's dry run warns and does not ask" refused_text 0 "masking. to 0 $smk" 
 t "JSON marks the one-way lines of a keyring's template" is "$(marks "${keyring[@]}" "${template[@]}")" "(True, [28, 37])"
 t "JSON marks the one-way lines of a core's template" is "$(marks "${core[@]}" "${template[@]}")" "(True, [6])"
 t "a change that is destructive in both directions is one-way" is "$(marks "${keyring[@]}" --policy 40=1)" "(True, [40])"
-t "a destructive change with a free way back is not one-way" is "$(marks "${keyring[@]}" --policy 18=1)" "(False, [])"
+t "a destructive change that can be undone without loss is not one-way" is "$(marks "${keyring[@]}" --policy 18=1)" "(False, [])"
 
 t "the KRSO declines a template" refused_text 1 "$canceled" answering no "${keyring[@]}" "${template[@]}"
-t "an empty answer declines" refused_text 1 "$canceled" answering '' "${keyring[@]}" --policy 28=0
-t "the keyring is unchanged" has_value key_management 1 demo
+t "an empty answer cancels a one-way change" refused_text 1 "$canceled" answering '' "${keyring[@]}" --policy 28=0
+t "declining leaves the keyring policy unchanged" has_value key_management 1 demo
 t "the HSM SO declines a template" refused_text 1 "$canceled" answering no "${core[@]}" "${template[@]}"
-t "the core is unchanged" has_value masking 1
-t "the KRSO confirms" refused_text 0 "$keys" answering yes "${keyring[@]}" --policy 28=0
-t "the keyring is changed" has_value key_management 0 demo
-t "the HSM SO confirms" refused_text 0 "$smk" answering yes "${core[@]}" --policy 6=0
-t "the core is changed" has_value masking 0
+t "declining leaves the HSM policy unchanged" has_value masking 1
+t "the KRSO confirms a one-way change" refused_text 0 "$keys" answering yes "${keyring[@]}" --policy 28=0
+t "the confirmed keyring policy is applied" has_value key_management 0 demo
+t "the HSM SO confirms a one-way change" refused_text 0 "$smk" answering yes "${core[@]}" --policy 6=0
+t "the confirmed HSM policy is applied" has_value masking 0
 
 t "unchanged and reversible keyring policies need no answer" answering no "${keyring[@]}" --policy 28=0,20=5
 t "unchanged and reversible HSM policies need no answer" answering no "${core[@]}" "${template[@]}"
-t "--yes replaces the answer" refused_text 0 "$keys" answering no "${keyring[@]}" --policy 33=0 --yes
+t "--yes skips the confirmation prompt" refused_text 0 "$keys" answering no "${keyring[@]}" --policy 33=0 --yes
 t "a script's standard output has no warning" is "$("${keyring[@]}" --policy 5=0 2>"$DIR/warning")" $'policy 5: 1 -> 0\nok'
-t "its standard error has the warning" grep "$keys" "$DIR/warning"
+t "a script gets the one-way warning on standard error" grep "$keys" "$DIR/warning"
 t "a script changes an HSM policy with a warning" refused_text 0 "$smk" "${core[@]}" --policy 7=0
-t "a new keyring's template is announced" refused_text 0 "force_stc. to 1 $keys" \
+t "keyring create warns about one-way policies in its template" refused_text 0 "force_stc. to 1 $keys" \
     admin m1 keyring create frozen "${template[@]}" --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 e2e_finish

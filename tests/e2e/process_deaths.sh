@@ -14,7 +14,7 @@ if [ "$(id -u)" -eq 0 ]; then
     t "a missing daemon user is refused" refused_text 2 "daemon as user 'absent': there is no such" launch --user absent
     t "a missing core user is refused" refused_text 2 "core as user 'absent': there is no such" launch --core-user absent
     t "root is refused as a user" refused_text 2 "root's user or group" launch --user root
-    t "one user for both is refused" refused_text 2 "the daemon's user ID" launch --core-user ringkeep
+    t "the daemon and the core cannot share a user" refused_text 2 "the daemon's user ID" launch --core-user ringkeep
     t "a refused launcher creates nothing" rmdir "$DIR/refused"
 else
     skip "the launcher's users" "not root"
@@ -32,15 +32,15 @@ crash_daemon() {
     pid=$(daemon_pid m2) && kill -ABRT "$pid" && wait_ok 10 "its end" test ! -e "/proc/$pid" && wait_ok 20 "m2" member_is m2 authorized
 }
 for n in 1 2; do t "the daemon returns after crash $n" crash_daemon; done
-t "two restarts are no problem" wait_ok 20 "health" admin m2 status --check
+t "status stays healthy after two restarts" wait_ok 20 "health" admin m2 status --check
 t "the daemon returns after crash 3" crash_daemon
 t "status --check names process and signal" refused_text 8 "keeps restarting.*daemon \(SIGABRT\)" admin m2 status --check
-t "the JSON status names them" is "$(member_field m2 restarting)" "daemon (SIGABRT)"
-t "another member names them" wait_ok 10 "the report" refused_text 8 "m2 keeps restarting.*daemon \(SIGABRT\)" admin m1 status --check
-t "the member's metric is set" wait_ok 10 "the metric" has_metric m2 "ringkeep_process_restarting 1"
-t "the other member's metric is set" wait_ok 10 "the metric" has_metric m1 "ringkeep_members_restarting 1"
+t "the JSON status names the restarting process and its signal" is "$(member_field m2 restarting)" "daemon (SIGABRT)"
+t "another member's status names the restarting process and its signal" wait_ok 10 "the report" refused_text 8 "m2 keeps restarting.*daemon \(SIGABRT\)" admin m1 status --check
+t "m2 sets ringkeep_process_restarting" wait_ok 10 "the metric" has_metric m2 "ringkeep_process_restarting 1"
+t "m1 sets ringkeep_members_restarting" wait_ok 10 "the metric" has_metric m1 "ringkeep_members_restarting 1"
 stop_member m2 && start_member m2
-t "restarting the member ends the report" wait_ok 20 "health" admin m1 status --check
+t "restarting the member clears the restart warning" wait_ok 20 "health" admin m1 status --check
 t "the deaths that the test caused are not reported" is "$(unexpected_deaths "$DIR")" ""
 
 is_reported() { unexpected_deaths "$DIR" | grep -F "$1"; }
@@ -60,7 +60,7 @@ demo_with_crash() (
     builtin kill -ABRT "$1" && wait_ok 10 "the report" is_reported "(pid $1)"
 )
 pid=$(daemon_pid m1)
-t "a demo fails and names the signal" refused_text 1 "ringkeepd \(pid $pid\) died of SIGABRT" demo_with_crash "$pid"
+t "a crash fails a demo, which names the signal" refused_text 1 "ringkeepd \(pid $pid\) died of SIGABRT" demo_with_crash "$pid"
 expect_death ABRT "$pid"
 test_with_crash() {
     bash -c '. "$0/tests/lib/e2e.sh"
@@ -71,7 +71,7 @@ test_with_crash() {
         rm -r "$DIR/m1/log"
         e2e_finish' "$here"
 }
-t "a test fails even if it deleted the logs" refused_text 1 "ringkeep-run .* died of SIGABRT" test_with_crash
+t "a crash fails a test even if the test deleted the logs" refused_text 1 "ringkeep-run .* died of SIGABRT" test_with_crash
 printf '1 started ringkeepd 7\n2 died by signal ringkeepd 11\n' >"$DIR/released.log"
-t "an earlier release's log is understood" refused_text 0 "ringkeepd \(pid 7\) died of SIGSEGV" awk -f "$deaths_awk" "$DIR/released.log"
+t "a crash is detected in an earlier release's log format" refused_text 0 "ringkeepd \(pid 7\) died of SIGSEGV" awk -f "$deaths_awk" "$DIR/released.log"
 e2e_finish

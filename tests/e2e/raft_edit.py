@@ -9,11 +9,11 @@ import pathlib
 import struct
 import sys
 
-COMMAND, LARGE = 1, 400  # an object's blob is larger, all else that is written to the log smaller
+COMMAND, LARGE = 1, 400  # only entries with an object's blob exceed LARGE bytes
 
 
 def crc(data):
-    """CRC-32, highest bit first, begun with 0, not inverted, as libraft has it."""
+    """libraft's CRC-32: most significant bit first, initial value 0, no final inversion."""
     value = 0
     for byte in data:
         value ^= byte << 24
@@ -23,7 +23,7 @@ def crc(data):
 
 
 def batches(data):
-    """(start, entries, end) of each: two sums, the count, then term, type and size of each entry, then their bytes."""
+    """Yields (start, entries, end) per batch. Layout: two CRCs, a count, each entry's term, type and size, the data."""
     at = 8
     while at + 16 <= len(data):
         count = struct.unpack_from("<Q", data, at + 8)[0]
@@ -39,15 +39,15 @@ def batches(data):
         at = start
 
 
-def segments(folder):
-    """Closed ones by their first index, then open ones that were begun."""
-    closed = sorted(p for p in folder.iterdir() if p.name[0].isdigit())
-    opened = sorted((p for p in folder.glob("open-*")), key=lambda p: int(p.name[5:]))
+def segments(directory):
+    """Returns the closed segments in index order, then the non-empty open segments."""
+    closed = sorted(p for p in directory.iterdir() if p.name[0].isdigit())
+    opened = sorted((p for p in directory.glob("open-*")), key=lambda p: int(p.name[5:]))
     return closed + [p for p in opened if any(p.read_bytes()[:24])]
 
 
-def edit_entry(folder):
-    for path in reversed(segments(folder)):
+def edit_entry(directory):
+    for path in reversed(segments(directory)):
         data = bytearray(path.read_bytes())
         found = [(at, entries, end, e) for at, entries, end in batches(data) for e in entries if e[0] == COMMAND and e[2] > LARGE]
         if not found:
@@ -61,20 +61,20 @@ def edit_entry(folder):
     sys.exit("no entry that is large enough")
 
 
-def edit_term(folder, term, vote):
-    newest = max((p.read_bytes()[8:16][::-1], p) for p in folder.glob("metadata?") if p.stat().st_size == 32)[1]
+def edit_term(directory, term, vote):
+    newest = max((p.read_bytes()[8:16][::-1], p) for p in directory.glob("metadata?") if p.stat().st_size == 32)[1]
     data = newest.read_bytes()
     newest.write_bytes(data[:16] + struct.pack("<QQ", term, vote))
     print(f"{newest.name}: term {term}, vote {vote}")
 
 
-def edit_snapshot(folder, index):
-    path = max((p for p in folder.glob("snapshot-*") if p.suffix != ".meta"), key=lambda p: int(p.name.split("-")[2]))
+def edit_snapshot(directory, index):
+    path = max((p for p in directory.glob("snapshot-*") if p.suffix != ".meta"), key=lambda p: int(p.name.split("-")[2]))
     data = bytearray(path.read_bytes())
     struct.pack_into("<Q", data, 48, index)
     path.write_bytes(data)
     print(f"{path.name}: up to {index}")
 
 
-verb, where, numbers = sys.argv[1], pathlib.Path(sys.argv[2]), [int(n, 0) for n in sys.argv[3:]]
-{"entry": edit_entry, "term": edit_term, "snapshot": edit_snapshot}[verb](where, *numbers)
+action, where, numbers = sys.argv[1], pathlib.Path(sys.argv[2]), [int(n, 0) for n in sys.argv[3:]]
+{"entry": edit_entry, "term": edit_term, "snapshot": edit_snapshot}[action](where, *numbers)

@@ -13,6 +13,6 @@ rounds() {
 }
 t "keys are made at one member and used at another" rounds
 none_missed() { grep "^misses 0 of $ROUNDS at m1 and m2\$" "$DIR/seen" || { cat "$DIR/seen"; return 1; }; }
-t "none was missed" none_missed
+t "the second member found every new key" none_missed
 sed 's/^/# ms, half and p99, /' "$DIR/seen" | tail -n 3
 e2e_finish

@@ -17,13 +17,13 @@ step() { # like t, but the remaining steps depend on this one
     [ "$e2e_failed" -eq 0 ] || e2e_finish
 }
 step "the last release is built" release_build "$LAST_RELEASE" programs
-MEMBERS=3 step "it starts a cluster of three" old "$tree/deploy/up.sh"
+MEMBERS=3 step "the last release starts a cluster of three" old "$tree/deploy/up.sh"
 has_version_of() { # has_version_of SOURCES
     local m version
     version=$(sed -n 's/^#define COMMAND_VERSION \([0-9]*\)u$/\1/p' "$1/keyring/store/store.h")
     for m in $(members); do is "$(member_field "$m" cluster_version)" "$version" || return 1; done
 }
-step "the cluster has that release's version" wait_ok 30 "the cluster version" has_version_of "$tree"
+step "the cluster has the last release's version" wait_ok 30 "the cluster version" has_version_of "$tree"
 
 head -c 200000 /dev/urandom >"$DIR/plain"
 rsa_sign() { user sign demo rsa --mechanism SHA256_RSA_PKCS --in "$DIR/plain" --out "$DIR/$1"; }
@@ -54,7 +54,7 @@ replace() { # replace MEMBER: restarts it with the programs in BIN
 }
 first=$(await_role leader)
 step "the leader is upgraded while the application works" replace "$first"
-step "that member is rolled back while the application works" old replace "$first"
+step "the upgraded member is rolled back while the application works" old replace "$first"
 for m in $(members); do
     step "$m is upgraded while the application works" replace "$m"
     t "after $m, the new command line decrypts and signs with the old keys" use_data
@@ -64,7 +64,7 @@ t "the application works in the upgraded cluster" keeps_working
 rm "$DIR/running"
 wait "$application"
 t "no call failed, and every key still gives its first signature" is $? 0
-t "each of its $(rounds) keys is stored exactly once" is "$(count_objects)" $((objects + $(rounds)))
+t "each of the application's $(rounds) keys is stored exactly once" is "$(count_objects)" $((objects + $(rounds)))
 t "the old command line decrypts and signs with the old keys" old use_data
 t "all members have the same state" digests_agree
 for m in $(members); do t "$m stops" stop_member "$m"; done

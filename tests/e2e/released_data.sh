@@ -14,7 +14,7 @@ CORE=shipped
 . "$here/tests/lib/released_features.sh"
 command -v pkcs11-tool >/dev/null || { skip "released data" "no pkcs11-tool"; e2e_finish; exit; }
 
-lay() { # RELEASE: its cluster's folders, as its administrator has them
+lay() { # RELEASE: unpacks its cluster directories and restores their owners
     tar -C "$DIR" -xJf "$1/data.tar.xz" && xz -dc "$1/module.so.xz" >"$DIR/module-then.so" || return 1
     [ ! -e "$1/ringkeep.xz" ] || { xz -dc "$1/ringkeep.xz" >"$DIR/ringkeep-then" && chmod +x "$DIR/ringkeep-then"; } || return 1
     chmod 711 "$DIR"
@@ -25,7 +25,7 @@ lay() { # RELEASE: its cluster's folders, as its administrator has them
             chown -R ringkeep-core: "$member/core" || return 1
     done
 }
-# Certificates of clients end after 825 days: then this client comes with another one.
+# Client certificates expire after 825 days. Registers a new client if the recorded certificate has under a day left.
 in_date() {
     openssl x509 -in "$DIR/client/client.crt" -checkend 86400 >/dev/null && return 0
     rm -rf "$DIR/client"
@@ -34,7 +34,7 @@ in_date() {
     [ ! -e "$made/blob" ] || keyrings+=(shop quorum)
     for keyring in "${keyrings[@]}"; do admin m1 keyring assign "$keyring" anew --po-pin-file "$(pin po)" || return 1; done
 }
-use() { # MODULE: what was made then opens, by each key
+use() { # MODULE: uses every recorded key and object through this PKCS#11 module
     local module=$1 made=$DIR/made-with
     export PIN RINGKEEP_CONF=$DIR/client/ringkeep.conf
     PIN=$(cat "$(pin demo)")
@@ -50,11 +50,11 @@ use() { # MODULE: what was made then opens, by each key
         user --read-object --type data --label "$label" --output-file "$DIR/back" && cmp "$DIR/back" "$made/short" || return 1
     done
     user --read-object --type cert --id 01 --output-file "$DIR/back" && cmp "$DIR/back" "$made/cert.der" || return 1
-    # And new ones are made.
+    # Creating and deleting keys must work too.
     user --keypairgen --key-type EC:prime256v1 --label later --id 09 && user --delete-object --type privkey --id 09 && user --delete-object --type pubkey --id 09
 }
-# `make backup-test`: all is lost then, and restored into another core.
-# A single login must be enough for the client to pin the new recovery key.
+# For `make backup-test`: creates a backup, erases the member and restores it into a new core. A single login must be
+# enough for the client to pin the new recovery key.
 restored() {
     local file=$DIR/all.rkbackup
     admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)" && client key list demo --pin-file "$(pin demo)" &&
@@ -159,7 +159,7 @@ restore_named_key() {
 }
 since_55745ca() {
     t "$1: its recorded Raft logs are unchanged" same_logs "$1"
-    t "$1: they cannot be recorded again" refused_text 1 'log-v6 is released' "$here/tests/run/record_log.sh" "$DIR/log-v6"
+    t "$1: a released Raft log cannot be recorded again" refused_text 1 'log-v6 is released' "$here/tests/run/record_log.sh" "$DIR/log-v6"
     t "$1: its named key rotates again, and every version decrypts" use_named_key
     t "$1: a gateway serves its keyring" start_gateway
     t "$1: its gateway tokens and AppRole keep their permissions" use_tokens
@@ -176,21 +176,21 @@ since_55745ca() {
 for release in "$here"/tests/vectors/release-${RELEASES:-*}; do
     name=$(basename "$release")
     rm -rf "${DIR:?}"/*
-    t "$name: its folders are laid" lay "$release"
+    t "$name: the recorded data is unpacked" lay "$release"
     go_back
-    t "$name: check finds them sound" sound
+    t "$name: ringkeep check passes on the recorded data" sound
     printf '[rest]\nlisten = 127.0.0.1:%s\n' $((8443 + BASE)) >>"$DIR/m1/ringkeepd.conf"
     start_member m1
-    t "$name: this release opens them, sealed as they were" wait_for 30 "the member" member_is m1 sealed
-    t "$name: the Crypto Officer's password opens the cluster" admin m1 cluster authorize --co-pin-file "$(pin co)"
-    t "$name: the client is known" in_date
+    t "$name: this build starts sealed on the recorded data" wait_for 30 "the member" member_is m1 sealed
+    t "$name: the CO password unseals the member" admin m1 cluster authorize --co-pin-file "$(pin co)"
+    t "$name: the client has a valid certificate" in_date
     t "$name: every object is there" same_objects
-    t "$name: programs go on with the module of then" use "$DIR/module-then.so"
-    t "$name: and with this one" use "$BUILD/libringkeep-pkcs11.so"
+    t "$name: the keys work through the released PKCS#11 module" use "$DIR/module-then.so"
+    t "$name: the keys work through the current PKCS#11 module" use "$BUILD/libringkeep-pkcs11.so"
     [ ! -e "$made/blob" ] || since_55745ca "$name"
     [ ! -e "$DIR/ringkeep-then" ] || since_4db5461 "$name"
-    [ -z "${WITH_BACKUP:-}" ] || t "$name: a backup brings all of it back" restored "$BUILD/libringkeep-pkcs11.so"
-    t "$name: the member stops in order" stop_member m1
-    t "$name: and its folders are sound" sound
+    [ -z "${WITH_BACKUP:-}" ] || t "$name: a new backup restores working keys" restored "$BUILD/libringkeep-pkcs11.so"
+    t "$name: the member stops cleanly" stop_member m1
+    t "$name: ringkeep check still passes after use" sound
 done
 e2e_finish

@@ -10,53 +10,53 @@ rest_on() {
     printf '[rest]\nlisten = 127.0.0.1:%s\n' "$PORT" >>"$DIR/m1/ringkeepd.conf"
     stop_member m1 && start_member m1 && wait_ok 40 "its admin socket" admin m1 status && admin m1 cluster authorize --co-pin-file "$(pin co)"
 }
-t "it listens for REST" rest_on
+t "the member restarts with a REST listener" rest_on
 po=(--po-pin-file "$(pin po)")
-account() { # account NAME ROLE: its token to $DIR/NAME.token
+account() { # account NAME ROLE: creates it and saves its token in $DIR/NAME.token
     admin m1 account create "$1" "$2" "${po[@]}" &&
         (umask 077 && admin m1 --json account add-token "$1" "${po[@]}" | json 'd["token"]' >"$DIR/$1.token")
 }
-t "an administrator's account" account rita admin
-t "a monitor's" account mia monitor
+t "an admin account is created" account rita admin
+t "a monitor account is created" account mia monitor
 named() {
     local key
     key=$(openssl x509 -in "$DIR/client/client.crt" -noout -pubkey | openssl pkey -pubin -outform DER | sha256sum | cut -d' ' -f1)
     admin m1 account create cert monitor "${po[@]}" && admin m1 account add-key cert "$key" "${po[@]}"
 }
-t "one that a certificate proves" named
-t "a partition" admin m1 partition create shop --size 4K --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
+t "an account that authenticates by certificate is created" named
+t "a partition is created" admin m1 partition create shop --size 4K --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 
-# Somebody at another address sends bad HTTP all the time.
+# Malformed HTTP arrives from another source address while the other checks run.
 python3 "$here/tests/e2e/bad_http.py" "$PORT" "$DIR/client/ca.crt" "$(cat "$DIR/rita.token")" >"$DIR/bad" 2>&1 &
 bad=$!
 
-# -- a password --------------------------------------------------------------------------------
+# -- sealed passwords --
 ask() { # ask PATH [BODY FILE]: as rita; prints the answer and its status
     curl -s --noproxy '*' --max-time 60 --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(cat "$DIR/rita.token")" \
         ${2:+-H 'Content-Type: application/json' --data-binary "@$2"} -w '%{http_code}\n' "$URL/api/v1/$1"
 }
-# Only what REST answers is used: no socket of the member.
-seal() { # seal LOGINS VERB..: the body to $DIR/body
+# Seals passwords using only challenges fetched over REST, without the member's admin socket.
+seal() { # seal CHALLENGE_COUNT COMMAND...: writes $DIR/body
     rm -f "$DIR/challenges"
     for _ in $(seq "$1"); do ask challenge | head -n 1 >>"$DIR/challenges"; done
     "$BUILD/ringkeep" --socket /nowhere --pins "$DIR/rest.pins" --challenges "$DIR/challenges" seal "${@:2}" >"$DIR/body"
 }
 invite() { seal 1 member invite "${po[@]}" && ask member/invite "$DIR/body" | grep -q '"token": "rk1-'; }
-t "a sealed password is taken" invite
+t "REST accepts a sealed password" invite
 again() { ask member/invite "$DIR/body" | tail -n 1 | grep -qx 409; }
-t "once" again
+t "a sealed password cannot be replayed" again
 (umask 077 && echo not-the-password >"$DIR/wrong" && echo the-first-password >"$DIR/first")
 wrong() { seal 1 member invite --po-pin-file "$DIR/wrong" && ask member/invite "$DIR/body" | tee /dev/stderr | grep -q 'wrong password.*attempts left'; }
-t "a wrong one is refused and counted" wrong
+t "a wrong sealed password is refused and counted" wrong
 create() {
     seal 2 keyring create payments --co-pin-file "$(pin co)" --password-pin-file "$DIR/first" && ask keyring/create "$DIR/body" | tail -n 1 | grep -qx 200 &&
         seal 2 keyring create payments --co-pin-file "$(pin co)" --password-pin-file "$DIR/first" && ask keyring/create "$DIR/body" | tail -n 1 | grep -qx 409
 }
-t "a keyring is made, and not a second one of its name" create
+t "REST creates a keyring and refuses a duplicate name" create
 
 # -- one of everything that a GET can show ---------------------------------------------------------
 ssh-keygen -q -N '' -t ed25519 -f "$DIR/alice"
-load_module() { # the smallest one: a page of memory and an empty rk_main
+load_module() { # a minimal module: one page of memory and an empty rk_main
     unhex <<<'0061736d01000000 010401600000 03020100 0503010001 070b0107726b5f6d61696e0000 0a040102000b' >"$DIR/empty.wasm" &&
         python3 "$here/tests/lib/module.py" pack empty 1 "$DIR/empty.wasm" "$DIR/alice" >"$DIR/empty.rkm" &&
         admin m1 policy set --policy 50=1 --so-pin-file "$(pin so-m1)" &&

@@ -27,7 +27,7 @@ def connect(port, session):
 
 
 def receive(sock):
-    """Empty where the other side has closed."""
+    """Returns the next bytes, or none if the peer has closed the connection."""
     try:
         return sock.recv(65536)
     except (ssl.SSLError, ConnectionError):
@@ -35,7 +35,7 @@ def receive(sock):
 
 
 def hello(sock):
-    """The answer's error."""
+    """Sends a hello and returns the reply's error code, or "closed"."""
     sock.sendall(HELLO)
     data = receive(sock)
     # The payload begins with field 1, the error.
@@ -60,10 +60,10 @@ def await_end(sock):
 
 
 kept, sessions = {}, {}
-for door in PORTS:
-    kept[door] = connect(door, None)
-    hello(kept[door])
-    sessions[door] = kept[door].session
+for listener in PORTS:
+    kept[listener] = connect(listener, None)
+    hello(kept[listener])
+    sessions[listener] = kept[listener].session
 print("ready", flush=True)
 for line in sys.stdin:
     print(resume_all() if line.strip() == "again" else await_end(kept[int(line)]), flush=True)

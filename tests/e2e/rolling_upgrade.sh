@@ -16,7 +16,7 @@ version_is() { [ "$(member_field "$1" cluster_version)" = "$2" ]; }
 all_have() { version_is m1 "$1" && version_is m2 "$1" && version_is m3 "$1"; }
 newest=$(sed -n 's/^#define COMMAND_VERSION \([0-9]*\)u$/\1/p' "$repo/keyring/store/store.h")
 was=$((newest - 1))
-t "it has version $was" wait_ok 60 "version $was" all_have "$was"
+t "the cluster has version $was" wait_ok 60 "version $was" all_have "$was"
 
 maker_begin
 t "keys are made" maker_has 10
@@ -25,17 +25,17 @@ update() {
 }
 held_back() { admin m1 status --verbose | grep -F "stays at version $was until these members have the new release" | grep -E "$1"; }
 t "m2 is updated" update m2
-t "status says who holds the version back" wait_ok 30 "m1 and m3" held_back ": (m1, m3|m3, m1)"
+t "status names the members that still run the old release" wait_ok 30 "m1 and m3" held_back ": (m1, m3|m3, m1)"
 t "m3 is updated" update m3
-t "and that one does still" wait_ok 30 "m1" held_back ": m1"
-t "the version has not moved" all_have "$was"
+t "status names m1 as the last member on the old release" wait_ok 30 "m1" held_back ": m1"
+t "the cluster version is unchanged while one old member remains" all_have "$was"
 t "m1 is updated" update m1
-t "the version rises by itself" wait_ok 60 "version $newest" all_have "$newest"
+t "the cluster version rises automatically" wait_ok 60 "version $newest" all_have "$newest"
 quiet() { prints_no "stays at version" admin m1 status --verbose; }
-t "nobody holds it back" quiet
-t "keys are made all the while" maker_more 10
+t "status no longer reports members on the old release" quiet
+t "key generation continues after the upgrade" maker_more 10
 maker_end
-t "no creation saw an error" maker_well
+t "no key creation failed during the upgrade" maker_well
 indexed() { client key list demo --pin-file "$(pin demo)" >/dev/null && is "$(admin m1 --json keyring list | json 'd["rows"][0]["unindexed"]')" 0; }
 t "keys from before and during the update get into the search index" wait_ok 60 "the index" indexed
 t "digests agree" digests_agree
@@ -44,10 +44,10 @@ t "digests agree" digests_agree
 t "m3 stops" stop_member m3
 BIN=$older start_member m3
 refuses() { grep -hE "install a newer release here|update this member's packages" "$DIR/m3/log/ringkeepd.log"; }
-t "the old release says what to do" wait_ok 30 "a sentence" refuses
+t "the old release refuses the upgraded store and asks for an update" wait_ok 30 "a sentence" refuses
 left_down() { sleep 3; ! daemon_pid m3 && [ "$(refuses | wc -l)" -eq 1 ]; }
-t "and is not started again" left_down
-t "its launcher stops" stop_member m3
+t "the old release's daemon is not restarted in a loop" left_down
+t "the old release's launcher stops" stop_member m3
 start_member m3
-t "with the new release it is back" wait_ok 60 "m3" member_is m3 authorized
+t "m3 serves again with the new release" wait_ok 60 "m3" member_is m3 authorized
 e2e_finish

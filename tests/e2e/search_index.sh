@@ -20,16 +20,16 @@ trap end_both EXIT
 up_there() { DIR=$NEW BASE=$((BASE + 50)) MEMBERS=1 "$here/deploy/up.sh"; }
 user() { client "$@" --pin-file "$demo_pin"; }
 MEMBERS=1 t "a cluster is up" up
-t "and another one" up_there
+t "a second cluster is up" up_there
 
 # -- filtered and full searches agree ------------------------------------------------------------------
 agree() { wait_ok 30 "the index" is_indexed "$1" && index_client "$1" agree "$module"; }
-t "a keyring of two objects" new_keyring two
+t "a keyring with two objects is created" new_keyring two
 t "150 pairs are made" index_client demo fill 150
-t "they are indexed as they are made" is "$(unindexed demo)" 0
-t "some are renamed, copied and destroyed" index_client demo churn 50
-t "the module follows what another client changes" index_client demo follow "$module"
-t "searches agree" agree demo
+t "new objects are indexed on creation" is "$(unindexed demo)" 0
+t "some objects are renamed, copied and destroyed" index_client demo churn 50
+t "the PKCS#11 module sees another client's changes" index_client demo follow "$module"
+t "indexed and full searches agree" agree demo
 
 no_label_in_store() {
     python3 - "$DIR"/m1/store/*/data.mdb "$DIR"/m1/raft/* <<'END'
@@ -41,7 +41,7 @@ for value in (b"label-of-key-100", b"label-of-many", b"id-of-many"):
     assert not any(needle in stored for needle in [value[:8], *hashes]), value
 END
 }
-t "the store and the log hold no label, and no plain hash of one" no_label_in_store
+t "the store and the Raft log contain neither labels nor their unkeyed hashes" no_label_in_store
 
 moved() {
     local core
@@ -53,12 +53,12 @@ moved() {
         there admin m1 keyring assign moved demo-client --po-pin-file "$(there pin po)"
 }
 t "the keyring is exported to the other cluster" moved
-t "it arrives without an index" test "$(there unindexed moved)" -gt 64
-t "a key is found all the same" there index_client moved sign label-of-key-149
-t "the resealer indexes it, and searches agree" there agree moved
+t "the imported keyring has no index yet" test "$(there unindexed moved)" -gt 64
+t "a key is found before it is indexed" there index_client moved sign label-of-key-149
+t "the imported keyring gets indexed, and indexed and full searches agree" there agree moved
 # index_client compares ids as text, and a random one may contain a zero byte.
-t "with new objects beside them, under that cluster's SMK" there user key generate moved --type aes:256 --label label-of-many --id 6e6577
-t "they still agree" there agree moved
+t "a key is added to the imported keyring under the new cluster's SMK" there user key generate moved --type aes:256 --label label-of-many --id 6e6577
+t "searches agree on a mix of imported and new objects" there agree moved
 t "the other cluster stops" there "$here/deploy/down.sh"
 
 restored() {
@@ -68,36 +68,36 @@ restored() {
             --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"
 }
 t "the keyring is destroyed and restored from a backup" restored
-t "searches agree again" agree demo
+t "indexed and full searches agree after the restore" agree demo
 
 # -- commands name keys by label or id -----------------------------------------------------------------
 (umask 077 && echo owner-of-the-key >"$DIR/owner")
-t "a label of several keys is an error that lists them" refused_text 2 "names several keys; select one by its object id: private key [0-9a-f]{32} 'label-of-many', private" \
+t "an ambiguous label is refused with a list of the matching keys" refused_text 2 "names several keys; select one by its object id: private key [0-9a-f]{32} 'label-of-many', private" \
     user key assign demo label-of-many --new-key-secret-file "$DIR/owner"
 t "key assign takes a label" user key assign demo label-of-key-100 --new-key-secret-file "$DIR/owner"
 t "key authorize takes an id, also in capitals" user key authorize demo 69642D313030 --key-secret-file "$DIR/owner"
 t "key trust takes the label of a public key" user key trust demo label-of-key-101
-t "key distrust, too" user key distrust demo label-of-key-101
+t "key distrust takes the label of a public key" user key distrust demo label-of-key-101
 t "the KRSO is told why it finds no private object" refused_text 5 'the KRSO finds only public objects by label or CKA_ID' \
     user key trust demo nothing-public
 t "key destroy refuses a label of several keys" refused_text 2 'nothing was destroyed' user key destroy demo label-of-many
-t "a key whose label is the id of another" user key generate demo --type aes:256 --label 69642d313032
-t "is not destroyed by that name" refused_text 2 'nothing was destroyed' user key destroy demo 69642d313032
+t "a key is labeled with another key's id" user key generate demo --type aes:256 --label 69642d313032
+t "key destroy refuses a name that is one key's label and another's id" refused_text 2 'nothing was destroyed' user key destroy demo 69642d313032
 destroyed() { user key destroy demo label-of-key-103 && prints_no label-of-key-103 user key list demo; }
 t "key destroy takes the label of a pair" destroyed
-t "an unknown label" refused_text 5 "no object 'label-of-key-103'" user key export-public demo label-of-key-103
+t "an unknown label is reported as not found" refused_text 5 "no object 'label-of-key-103'" user key export-public demo label-of-key-103
 
 listed() { new_keyring listed && index_client listed fill 599 && user --json key list listed | json 'd["ok"], len({r["object"] for r in d["rows"]})'; }
 t "key list --json streams 1,200 objects as one document" is "$(listed | tail -n 1)" "(True, 1200)"
-t "the module follows changes also after it has listed so many" index_client listed follow "$module"
+t "the PKCS#11 module sees changes after listing 1,200 objects" index_client listed follow "$module"
 
 # -- the cost of a look-up -----------------------------------------------------------------------------
-t "a keyring gets a pair" new_keyring many
-t "and 100,000 objects more" grow many 100000
-# Processor time here, since the machine may be busy; `make bench-index` judges wall time.
+t "a keyring with one key pair is created" new_keyring many
+t "100,000 objects are added to the keyring" grow many 100000
+# Compares CPU time, because the machine may be busy. `make bench-index` checks wall time.
 cheap() { local figures && figures=$(sign_cost "$1" 5 two many) && echo "$figures" && within_goal "$figures" cpu memory; }
-for how in cli_label cli_id library_label; do t "find and sign costs what it does with two objects: $how" cheap "$how"; done
-t "and through pkcs11-tool" foreign cheap pkcs11_id
+for how in cli_label cli_id library_label; do t "find and sign costs about the same among 100,000 objects as among two: $how" cheap "$how"; done
+t "pkcs11-tool signs as cheaply among 100,000 objects as among two" foreign cheap pkcs11_id
 uri='pkcs11:token=many;object=label-of-key-0;type=private'
 t "p11tool signs" foreign env GNUTLS_PIN="$(cat "$demo_pin")" p11tool --provider "$module" --login --test-sign "$uri"
 if [ -n "$(find /usr/lib -name pkcs11.so -path '*engines-3*')" ]; then
@@ -106,9 +106,9 @@ if [ -n "$(find /usr/lib -name pkcs11.so -path '*engines-3*')" ]; then
 else
     skip "libp11 signs" "no engine"
 fi
-# The member logs each page of these objects that it tries to open.
+# The filler objects cannot be unsealed, so any search that read them would have logged an error.
 none_opened() { no_match 'cannot be opened' "$DIR/m1/log/ringkeepd.log"; }
-t "none of these searches touched another object" none_opened
+t "no indexed search opened a filler object" none_opened
 t "the member stops" stop_member m1
-t "and its index is consistent" "$BUILD/ringkeep" check "$DIR/m1"
+t "ringkeep check finds the index consistent" "$BUILD/ringkeep" check "$DIR/m1"
 e2e_finish

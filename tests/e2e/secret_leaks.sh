@@ -11,7 +11,7 @@ if [ "$(id -u)" -ne 0 ]; then
 fi
 canary=$(dirname "$0")/canary.py
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
-# The core with its hooks marks the SMK in its memory.
+# The core built with test hooks puts a marker before the SMK in its memory, so that the test can read the SMK.
 BIN=$DIR/bin
 mkdir "$BIN" && cp "$BUILD/ringkeepd" "$BIN/" && cp "$BUILD/ringkeep-hsm-hooks" "$BIN/ringkeep-hsm"
 MEMBERS=2 t "a cluster of two is up" up
@@ -30,9 +30,9 @@ join_m3() {
     wait_ok 30 "m3 authorized" member_is m3 authorized
 }
 
-# -- what is looked for ----------------------------------------------------------
+# -- the secrets to search for --
 openssl ecparam -name prime256v1 -genkey -noout -out "$DIR/x.key" && openssl pkey -in "$DIR/x.key" -outform DER -out "$DIR/x.der"
-# Its PIN is in no environment but its own.
+# PIN is set only for pkcs11-tool, so that no searched process inherits it.
 tool() { PIN=$(cat "$(pin demo)") foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --login --pin env:PIN "$@"; }
 head -c 32 /dev/urandom >"$DIR/data"
 use() { tool --sign --mechanism ECDSA --id ab --input-file "$DIR/data" --output-file "$DIR/sig"; }
@@ -52,7 +52,7 @@ print(json.dumps(out))
 END
 }
 
-# -- load, a capture, a member that joins -------------------------------------------
+# -- a member joins under load, while traffic is captured --
 begin_capture() {
     : >"$DIR/capture.ready"
     "$canary" capture "$DIR/capture" $((1792 + BASE)) $((1815 + BASE)) >"$DIR/capture.ready" &
@@ -62,26 +62,26 @@ begin_capture() {
 begin_capture
 maker_begin
 t "a key is imported" tool --write-object "$DIR/x.der" --type privkey --label imported --id ab
-t "it signs" use
+t "the imported key signs" use
 t "a member joins" join_m3
 needles=$DIR/needles
-t "the SMK is found in a keeper, after its marker" list_needles "$needles"
+t "the SMK is located in a key manager by its marker" list_needles "$needles"
 many_needles() { [ "$(python3 -c 'import json,sys; print(len(json.load(open(sys.argv[1]))))' "$needles")" -ge 9 ]; }
-t "there are as many secrets as there should be" many_needles
+t "the search list has at least nine secrets" many_needles
 same_smk() { [ "$("$canary" smk "$(keymgr_of "$1")")" = "$(python3 -c 'import json,sys; print(json.load(open(sys.argv[1]))["smk"])' "$needles")" ]; }
 for m in m2 m3; do t "$m holds the same SMK" same_smk "$m"; done
 t "the imported key signs while others are made" use
 make_backup() { admin m1 backup key 2 alice,bob --out "$DIR/secrets/shares" --po-pin-file "$(pin po)" && admin m1 backup create; }
 t "a recovery key and a backup are made" make_backup
 
-# -- the search finds what is there --------------------------------------------------
+# -- controls: the search finds planted secrets --
 python3 -c 'import json,sys; sys.stdout.buffer.write(bytes.fromhex(json.load(open(sys.argv[1]))["imported key"]))' "$needles" >"$DIR/planted"
 mkfifo "$DIR/hold"
 "$canary" hold "$DIR/planted" "$DIR"/secrets/*.pin <"$DIR/hold" >"$DIR/hold.ready" &
 holder=$!
 exec 9>"$DIR/hold"
 wait_ok 10 "the holder" grep -q ready "$DIR/hold.ready"
-finds_in() { # names of needles that must be found
+finds_in() { # PID NEEDLE_NAME...: all must be found
     local out name missing=0
     out=$("$canary" memory "$needles" "$1")
     shift
@@ -91,13 +91,13 @@ finds_in() { # names of needles that must be found
 names() { python3 -c 'import json,sys; print("\n".join(n for n in json.load(open(sys.argv[1])) if n != "smk"))' "$needles"; }
 mapfile -t planted < <(names)
 t "planted passwords and key are found in a process of the test" finds_in "$holder" "${planted[@]}"
-t "the SMK is found in each keeper by the same search" finds_in "$(keymgr_of m2)" smk
+t "control: the search finds the SMK in a key manager" finds_in "$(keymgr_of m2)" smk
 exec 9>&-
 wait "$holder"
 finds_file() { "$canary" files "$needles" "$DIR/planted" | grep -q '^imported key '; }
 t "a planted key is found in a file" finds_file
 
-add_share() { # what alice holds, as the core had it
+add_share() { # adds the raw bytes of alice's recovery share to the needles
     python3 - "$here/tests/lib" "$needles" "$DIR/secrets/shares/share-1.txt" <<'END'
 import json, sys
 sys.path.insert(0, sys.argv[1])
@@ -107,9 +107,9 @@ found["share"] = backup.read_share(sys.argv[3])[1].hex()
 json.dump(found, open(sys.argv[2], "w"))
 END
 }
-t "a share is looked for, too" add_share
+t "a recovery share is added to the search list" add_share
 
-# -- and nothing elsewhere -------------------------------------------------------------
+# -- no secret appears anywhere else --
 alive() { kill -0 "$maker" 2>/dev/null; }
 t "keys are still being made" alive
 for m in $(members); do
@@ -118,7 +118,7 @@ for m in $(members); do
 done
 maker_end
 served() { maker_well && maker_has 51; }
-t "creations went on without an error" served
+t "no key creation failed during the searches" served
 for m in $(members); do
     mapfile -t workers < <(workers_of "$m")
     t "no secret left in the workers of $m" "$canary" memory "$needles" "${workers[@]}"
@@ -129,13 +129,13 @@ python3 - "$needles" >"$DIR/passwords" <<'END'
 import json, sys
 print(json.dumps({n: v for n, v in json.load(open(sys.argv[1])).items() if n != "smk"}))
 END
-for m in $(members); do t "no password and no key is left in the keeper of $m" "$canary" memory "$DIR/passwords" "$(keymgr_of "$m")"; done
+for m in $(members); do t "no password and no imported key is left in the key manager of $m" "$canary" memory "$DIR/passwords" "$(keymgr_of "$m")"; done
 
 t "no secret in the backup" "$canary" files "$needles" "$DIR/m1/backup"
 
-# -- the wire --------------------------------------------------------------------------
-# Its twin: a secret sent in clear to a peer door is in the capture.
-say_in_clear() { python3 -c '
+# -- network traffic --
+# For the control: sends a secret unencrypted to a peer listener.
+send_in_clear() { python3 -c '
 import socket, sys
 s = socket.create_connection(("127.0.0.1", int(sys.argv[1])), 5)
 s.sendall(b"in clear: " + open(sys.argv[2], "rb").read())
@@ -143,17 +143,17 @@ s.close()' $((1793 + BASE)) "$DIR/planted"; }
 is_zero() { [ "$1" -eq 0 ]; }
 kill -TERM "$capture"
 wait "$capture"
-t "the capture lost nothing" is_zero $?
+t "the traffic capture dropped no packets" is_zero $?
 on_wire() { "$canary" streams "$needles" "$DIR/capture" >"$DIR/found"; }
 t "no secret on the wire while a member joined" on_wire
 went_by() { for port in "$@"; do grep -q "^ports .*\b$port\b" "$DIR/found" || { echo "nothing of port $port"; return 1; }; done; }
-t "the capture has client and peer doors" went_by $((1792 + BASE)) $((1793 + BASE)) $((1803 + BASE)) $((1813 + BASE))
-by_join_door() { went_by $((1795 + BASE)) || went_by $((1805 + BASE)); }
-t "and the join door of one member" by_join_door
+t "the capture includes client and peer traffic" went_by $((1792 + BASE)) $((1793 + BASE)) $((1803 + BASE)) $((1813 + BASE))
+join_was_captured() { went_by $((1795 + BASE)) || went_by $((1805 + BASE)); }
+t "the capture includes the join traffic" join_was_captured
 begin_capture
-say_in_clear
+send_in_clear
 kill -TERM "$capture"
 wait "$capture"
 seen_in_clear() { "$canary" streams "$needles" "$DIR/capture" | grep -q '^imported key '; }
-t "the same capture finds what is sent in clear" seen_in_clear
+t "control: the capture finds a secret that is sent unencrypted" seen_in_clear
 e2e_finish

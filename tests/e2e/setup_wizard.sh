@@ -14,7 +14,7 @@ setup() { # setup m1 PORT OPTIONS..
     shift 2
     "$BUILD/ringkeep" setup "$m" "$@" --dir "$DIR/$m" --address "127.0.0.1:$port" --so-pin-file "$(pin so)" --json </dev/null
 }
-by_hand() { # by_hand COMMAND..: as setup says, the member is started while it waits
+by_hand() { # by_hand setup MEMBER ARG...: starts the member manually once setup asks for that
     local code asks
     : >"$DIR/advice"
     "$@" >"$DIR/answer" 2>"$DIR/advice" &
@@ -31,20 +31,20 @@ first() {
 }
 t "setup makes a cluster with the first member" first
 says_so() { is "$(member_field m1 state)" authorized && admin m1 status --verbose | grep -E '^mtk +elsewhere' && admin m1 policy list | grep -E '^15 .* (1|on)( |$)'; }
-t "with its policy, and the MTK where it was wanted" says_so
+t "setup applied the requested policy and MTK location" says_so
 token=$(json 'd["tokens"][0]' <"$DIR/answer") another=$(json 'd["tokens"][1]' <"$DIR/answer")
 second() { by_hand setup m2 $((BASE + 11)) "$token" --mtk "$DIR/m2.mtk" --domain-pin-file "$(pin domain)"; }
 t "a policy that contradicts the invite is refused" refused_text 1 "contradict the cluster's \(15=1\)" setup m2 $((BASE + 11)) "$token" --policy 15=0
-t "so is one out of range" refused_text 1 "cannot be set to 7" setup m2 $((BASE + 11)) "$token" --policy 15=7
-t "and a token without its end" refused_text 4 "the token is incomplete or mistyped" setup m2 $((BASE + 11)) "${token%????????}"
-t "before anything is written" test ! -e "$DIR/m2"
-t "and another joins by the invite" second
+t "setup refuses an out-of-range policy value" refused_text 1 "cannot be set to 7" setup m2 $((BASE + 11)) "$token" --policy 15=7
+t "setup refuses a truncated invite token" refused_text 4 "the token is incomplete or mistyped" setup m2 $((BASE + 11)) "${token%????????}"
+t "a refused setup creates no directory" test ! -e "$DIR/m2"
+t "a second member joins with the invite" second
 same_policies() { is "$(admin m2 --json policy list)" "$(admin m1 --json policy list)"; }
-t "with the cluster's policies" same_policies
+t "the new member has the cluster's policies" same_policies
 both() { [ "$(admin m1 --json member list | json 'len(d["rows"])')" -eq 2 ]; }
-t "both are members" both
+t "the cluster lists two members" both
 
-# -- a machine that was copied, with its name ---------------------------------------------------
+# -- a cloned machine that kept the original's member name --
 mkdir "$DIR/m3"
 third() { "$BUILD/ringkeep" setup "$1" "$another" --dir "$DIR/m3" --address "127.0.0.1:$((BASE + 21))" --mtk "beside the data" --policy 15=1 --so-pin-file "$(pin so)" --domain-pin-file "$(pin domain)" </dev/null; }
 copied() {
@@ -53,42 +53,42 @@ copied() {
 }
 t "a third member starts with the name of the first" copied
 so=(--so-pin-file "$(pin so)")
-t "its core is initialised without policy 15" admin m3 init m3 "${so[@]}"
-t "member join refuses that" refused_text 1 "correcting them after the join could destroy its keys.*policy set --policy 15=1" \
+t "the third core is initialized without policy 15" admin m3 init m3 "${so[@]}"
+t "member join refuses a core whose policy 15 differs" refused_text 1 "correcting them after the join could destroy its keys.*policy set --policy 15=1" \
     admin m3 member join "$another" "${so[@]}" --domain-pin-file "$(pin domain)"
-t "the policy is set as it says" admin m3 policy set --policy 15=1,33=50 "${so[@]}"
-t "its name is taken" refused_text 6 "another member has this name" third m1
-t "setup names the file that has it" refused_text 6 "m3/ringkeepd.conf says that this member is 'm1' at " third m3
+t "policy 15 is set as the error suggests" admin m3 policy set --policy 15=1,33=50 "${so[@]}"
+t "setup refuses a member name that is already in use" refused_text 6 "another member has this name" third m1
+t "setup points to the configuration file with the conflicting name" refused_text 6 "m3/ringkeepd.conf says that this member is 'm1' at " third m3
 renamed() { sed -i 's/^name = m1$/name = m3/' "$DIR/m3/ringkeepd.conf" && stop_member m3 && start_member m3 && wait_ok 30 "m3" member_is m3 initialised && third m3; }
-t "corrected and restarted it joins, and names the policy that still differs" refused_text 0 "to match them, run: ringkeep policy set --policy 33=" renamed
+t "the renamed member joins, and setup names the policy that still differs" refused_text 0 "to match them, run: ringkeep policy set --policy 33=" renamed
 
 # -- the files of the service -------------------------------------------------------------------
 if [ "$(id -u)" -eq 0 ]; then
     mkdir -p "$DIR"/machine/{etc/systemd/system,lib/{medium,ringkeep/core}}
     cp /etc/{passwd,group} "$DIR/machine/etc"
-    # With folders of its own, and no service manager.
+    # Runs a command in a mount namespace with its own /etc and /var/lib, and no service manager.
     # shellcheck disable=SC2016
     machine=(unshare -m sh -c 'mount --bind "$0/lib" /var/lib && mount --bind "$0/etc" /etc && mount -t tmpfs none /run && exec "$@" </dev/null' "$DIR/machine")
     service=("${machine[@]}" "$BUILD/ringkeep" setup --address 192.0.2.1 --cluster x --mtk /var/lib/medium/mtk --policy "15=1" --invites 0)
     core=$DIR/machine/lib/ringkeep/core medium=$DIR/machine/lib/medium
     echo data >"$core/state.0"
-    t "data whose key is elsewhere get no other" refused_text 6 "the core has data, but its MTK file /var/lib/medium/mtk" "${service[@]}" m1
+    t "setup creates no new MTK for a core that already has data" refused_text 6 "the core has data, but its MTK file /var/lib/medium/mtk" "${service[@]}" m1
     echo key >"$core/mtk"
-    t "nor those with the key beside them" refused_text 6 "the core already has an MTK" "${service[@]}" m1
+    t "setup refuses another MTK path while the MTK is beside the data" refused_text 6 "the core already has an MTK" "${service[@]}" m1
     mv "$core/mtk" "$medium/mtk"
     moved() {
         : >"$DIR/advice"
         "${service[@]}" m1 2>"$DIR/advice" &
         wait_ok 20 "its advice" grep -q 'ringkeep-run --dir' "$DIR/advice"
         local code=$?
-        kill $! # it waits for the member
+        kill $! # setup is waiting for the member to start
         cat "$DIR/advice"
         return "$code"
     }
-    t "once it was moved, setup goes on" moved
+    t "setup continues once the MTK has been moved" moved
     drop_in() { grep -x 'Environment="MTK=--mtk /var/lib/medium/mtk"' "$DIR/machine/etc/systemd/system/ringkeep.service.d/mtk.conf" && is "$(cat "$medium/mtk")" key; }
-    t "and the service is told where the key is" drop_in
-    t "another name for it is refused" refused_text 6 "says that this member is 'm1'" "${service[@]}" m2
+    t "setup writes the MTK path into a systemd drop-in" drop_in
+    t "setup refuses a name that differs from the configured one" refused_text 6 "says that this member is 'm1'" "${service[@]}" m2
 else
     skip "the service's files" "they are root's"
 fi
@@ -106,28 +106,28 @@ wait_ok 10 "a manager" test -S "$DIR/manager"
 hears() { wait_ok 30 "$1" grep -qx "$1" "$DIR/told"; }
 NOTIFY_SOCKET=$DIR/manager start_member m1 --mtk "$DIR/m1.mtk"
 serves() { hears READY=1 && admin m1 status; }
-t "a manager hears that the member serves" serves
+t "the launcher sends READY=1 to the service manager" serves
 stops() { stop_member m1 && hears STOPPING=1; }
-t "and that it stops" stops
+t "the launcher sends STOPPING=1 to the service manager" stops
 ends() {
     NOTIFY_SOCKET=$DIR/manager timeout 60 "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" --mtk "$DIR/m1.mtk"
     is $? 2 && hears "STATUS=ringkeepd was not restarted: see its log"
 }
 cp "$DIR/m1/ringkeepd.conf" "$DIR/right.conf"
 echo nonsense >>"$DIR/m1/ringkeepd.conf"
-t "a daemon that cannot go on ends the launcher, too" ends
+t "an invalid daemon configuration makes the launcher exit with 2" ends
 sed 's/= 127.0.0.1:/= local..host:/' "$DIR/right.conf" >"$DIR/m1/ringkeepd.conf"
-t "so does one with a malformed name in place of its address" ends
+t "a malformed host name in the configuration makes the launcher exit with 2" ends
 kill "$listener"
 
-# -- made from the tables -------------------------------------------------------------------
+# -- generated shell completion and manual page --
 completes() { # completes "WORDS" WANTED
     # shellcheck disable=SC2016
     is "$(bash -c 'eval "$("$0" manual bash)"; read -ra COMP_WORDS <<<"$1"; [[ $1 != *" " ]] || COMP_WORDS+=(""); COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _ringkeep; echo "${COMPREPLY[*]}"' "$BUILD/ringkeep" "$1")" "$2"
 }
-t "bash completes verbs" completes "ringkeep mem" member
-t "and their second words" completes "ringkeep --socket x member inv" invite
-t "and options" completes "ringkeep init --so" "--socket --so-pin-file"
+t "bash completes commands" completes "ringkeep mem" member
+t "bash completes subcommands" completes "ringkeep --socket x member inv" invite
+t "bash completes options" completes "ringkeep init --so" "--socket --so-pin-file"
 page() { "$BUILD/ringkeep" manual >"$DIR/page.1" && grep -q '^.B member invite' "$DIR/page.1" && ! grep -nE '@[A-Z]+@' "$DIR/page.1"; }
-t "the manual page has the verbs" page
+t "the manual page lists the commands" page
 e2e_finish

@@ -7,7 +7,7 @@ set -uo pipefail
 sim=$RINGKEEP_TEST_BUILD/ringkeep-sim
 seeds=1000
 [[ $RINGKEEP_TEST_BUILD == *asan ]] && seeds=60
-if "$sim" --seeds=$seeds; then echo "ok $seeds seeds"; else echo "not ok $seeds seeds"; fi
+if "$sim" --seeds=$seeds; then echo "ok $seeds seeds violate no invariant"; else echo "not ok $seeds seeds violate no invariant"; fi
 for seed in 3 8 13; do
     if "$sim" --seed=$seed | tail -n 2; then
         echo "ok seed $seed runs the same way twice"
@@ -15,4 +15,4 @@ for seed in 3 8 13; do
         echo "not ok seed $seed runs the same way twice"
     fi
 done
-"$sim" --mutants --short || echo "not ok the short hunt for seeded bugs"
+"$sim" --mutants --short || echo "not ok the short search finds its injected bugs"

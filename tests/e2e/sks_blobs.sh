@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Blobs that applications keep, and cloning, through the command line and the PKCS#11 module.
+# Tests extracting keys into application-held blobs, and cloning, through the CLI and the PKCS#11 module.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/blobs.sh
@@ -10,16 +10,16 @@ cd "$DIR" && umask 077 || exit
 t "a domain secret is generated" client domain new europe
 for k in users copies; do
     t "keyring $k allows masking and cloning" new_keyring $k {private,secret}_{masking,cloning}=1
-    t "and joins the domain" add_domain $k "$DIR/europe"
+    t "keyring $k joins the domain" add_domain $k "$DIR/europe"
 done
 for role in cu lco; do
     t "the role $role is created" as_user role set users $role --new-pin-file "$(pin first)"
-    t "and gets its password" client keyring passwd users --role $role --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
+    t "the role $role changes its first password" client keyring passwd users --role $role --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
 done
 if [ -n "${WITH_STC:-}" ]; then
     for k in demo users copies; do t "the client has an STC identity in $k" as_user stc register $k self; done
     sed -i '/^\[client\]/a stc = yes' client/ringkeep.conf
-    for k in users copies; do t "which $k requires" as_user policy set --keyring $k --policy 37=1; done
+    for k in users copies; do t "keyring $k requires STC" as_user policy set --keyring $k --policy 37=1; done
 fi
 RINGKEEP_CONF=$DIR/client/ringkeep.conf "$BUILD/tests/standalone/p11_blobs" "$BUILD/libringkeep-pkcs11.so" "$(pin demo)" || e2e_failed=1
 
@@ -28,41 +28,41 @@ as_user key export-public users alice --out alice.pem >/dev/null
 before=$(objects_of users)
 extract() { as_user key extract users alice "$@"; }
 insert() { as_user key insert users "$@"; }
-t "a blob that cannot be written destroys nothing" refused_text 70 'No such file' extract --out missing/blob --destroy
-t "nor is a file overwritten" refused_text 6 'exists' extract --out alice.pem --destroy
+t "extract --destroy fails if the blob cannot be written" refused_text 70 'No such file' extract --out missing/blob --destroy
+t "extract does not overwrite a file" refused_text 6 'exists' extract --out alice.pem --destroy
 t "the pair is extracted and destroyed" extract --out blob --destroy
-t "so it cannot sign" refused 5 signs_as users alice alice.pem
+t "the extracted and destroyed key cannot sign" refused 5 signs_as users alice alice.pem
 cp blob altered && flip_byte altered 200
 head -c 300 blob >truncated
 head -c 70000 /dev/zero | cat blob - >oversized
 t "an altered blob is refused" refused_text 1 'altered; use an intact copy' insert altered
-t "a truncated one" refused_text 1 'truncated.*use an intact copy' insert truncated
-t "an oversized one" refused_text 1 'exceeds 64 KiB; check' insert oversized
-t "one of another keyring" refused_text 1 'masking key; use the keyring that extracted it' as_user key insert demo blob
+t "a truncated blob is refused" refused_text 1 'truncated.*use an intact copy' insert truncated
+t "an oversized blob is refused" refused_text 1 'exceeds 64 KiB; check' insert oversized
+t "another keyring's blob is refused" refused_text 1 'masking key; use the keyring that extracted it' as_user key insert demo blob
 t "the blob is inserted" insert blob
-t "and again" insert blob
-t "the keyring is as before" is "$(objects_of users)" "$before"
-t "and the key signs" signs_as users alice alice.pem
+t "inserting a blob twice succeeds" insert blob
+t "the keyring has the same objects as before the extraction" is "$(objects_of users)" "$before"
+t "the inserted key signs" signs_as users alice alice.pem
 
 for n in 1 2 3 4; do echo "password number $n" >p$n; done
 printf '\xef\xbb\xbfpassword number 3\r\n' >p3-windows
-t "a blob gets three passwords" extract --out locked --blob-pin-file=p{1,2,3} --needed 2 --destroy
-t "one is too few" refused_text 4 'needs 2 of its 3 passwords' insert locked --blob-pin-file p1
-t "also if given twice" refused_text 4 'wrong or too few' insert locked --blob-pin-file=p{1,1}
-t "or with a wrong one" refused_text 4 'wrong or too few' insert locked --blob-pin-file=p{1,4}
-t "two insert it" insert locked --blob-pin-file=p{3-windows,1}
-t "equal passwords are refused" refused_text 2 'must all differ' extract --out x --blob-pin-file=p{1,1}
-t "and too many" refused_text 2 'a blob takes at most 16 passwords' extract --out x --blob-pin-file=p{1..17}
-t "and an impossible threshold" refused_text 2 'must be from 1 to the number of passwords' extract --out x --blob-pin-file p1 --needed 2
+t "a blob is protected by two of three passwords" extract --out locked --blob-pin-file=p{1,2,3} --needed 2 --destroy
+t "one password does not open a 2-of-3 blob" refused_text 4 'needs 2 of its 3 passwords' insert locked --blob-pin-file p1
+t "the same password twice does not open a 2-of-3 blob" refused_text 4 'wrong or too few' insert locked --blob-pin-file=p{1,1}
+t "one correct and one wrong password do not open a 2-of-3 blob" refused_text 4 'wrong or too few' insert locked --blob-pin-file=p{1,4}
+t "two correct passwords open a 2-of-3 blob" insert locked --blob-pin-file=p{3-windows,1}
+t "duplicate blob passwords are refused" refused_text 2 'must all differ' extract --out x --blob-pin-file=p{1,1}
+t "more than 16 blob passwords are refused" refused_text 2 'a blob takes at most 16 passwords' extract --out x --blob-pin-file=p{1..17}
+t "a threshold above the number of blob passwords is refused" refused_text 2 'must be from 1 to the number of passwords' extract --out x --blob-pin-file p1 --needed 2
 make_key plain >/dev/null
 t "extraction is off by default" refused_text 1 'policy 3 .private_masking' as_user key extract demo plain --out x
-t "no rollover can end before its start" refused_text 1 'no rollover is in progress' as_user keyring rollover end users --dry-run
+t "keyring rollover end is refused without a rollover" refused_text 1 'no rollover is in progress' as_user keyring rollover end users --dry-run
 
 clone() { as_user key clone users alice --target-pin-file "$(pin demo)" --to "$@"; }
-t "a keyring outside the domain gets no key" refused_text 1 'no cloning domain in common' clone demo
-t "nor is a key cloned onto itself" refused_text 2 'the source and the target are the same keyring' clone users
-t "one inside does" clone copies
-t "and signs with it" signs_as copies alice alice.pem
-t "an empty label is refused" refused_text 2 "label must have 1 to 32 printable" admin m1 domain remove users '' --dry-run
-t "a chosen secret is refused" refused_text 2 'the secret is mistyped or was not generated' add_domain demo "$DIR/p1"
+t "a key cannot be cloned to a keyring outside the domain" refused_text 1 'no cloning domain in common' clone demo
+t "a key cannot be cloned into its own keyring" refused_text 2 'the source and the target are the same keyring' clone users
+t "a key is cloned to a keyring in the domain" clone copies
+t "the cloned key signs" signs_as copies alice alice.pem
+t "an empty domain label is refused" refused_text 2 "label must have 1 to 32 printable" admin m1 domain remove users '' --dry-run
+t "a domain secret that was not generated is refused" refused_text 2 'the secret is mistyped or was not generated' add_domain demo "$DIR/p1"
 e2e_finish

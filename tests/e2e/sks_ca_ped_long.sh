@@ -8,11 +8,11 @@
 # shellcheck source=tests/lib/stc.sh
 . "$here/tests/lib/stc.sh"
 MEMBERS=1 t "a cluster of one is up" up
-t "with an STC client" register_secure
-t "holders have keys" token_holders alice bob carol
+t "an STC client is registered" register_secure
+t "three key holders get PED keys" token_holders alice bob carol
 t "the PO is enrolled" enroll po --po-pin-file "$(pin po)"
-t "and so is the KRCO" enroll krco --keyring demo --pin-file "$(pin demo)"
-t "which is activated" quorum "alice bob" role activate demo krco --out challenge.pin
+t "the KRCO is enrolled" enroll krco --keyring demo --pin-file "$(pin demo)"
+t "the KRCO is activated" quorum "alice bob" role activate demo krco --out challenge.pin
 cp challenge.pin "$(pin demo)"
 application secure marker-of-the-rotation
 t "an application signs through STC" gives OK key label sign
@@ -21,11 +21,11 @@ follows() { gives OK sign && [ $SECONDS -gt $((started + 7)) ] && cmp secure/ca.
 for n in 1 2; do
     t "rotation $n starts" quorum "alice bob" ca rotate start --ped po
     started=$SECONDS
-    t "the application follows" wait_ok 30 "its new CA" follows
-    t "the role logs in" client key list demo --pin-file challenge.pin
-    t "it ends" quorum "alice bob" ca rotate end --force --ped po
-    t "the role still logs in" client key list demo --pin-file challenge.pin
+    t "the application adopts the new CA" wait_ok 30 "its new CA" follows
+    t "the activated KRCO logs in during the rotation" client key list demo --pin-file challenge.pin
+    t "rotation $n ends" quorum "alice bob" ca rotate end --force --ped po
+    t "the activated KRCO logs in after the rotation" client key list demo --pin-file challenge.pin
     t "the application keeps its login" gives OK sign verify list
-    t "and a new channel opens" secure key list demo
+    t "a new STC channel opens after the rotation" secure key list demo
 done
 e2e_finish

@@ -11,15 +11,15 @@
 . "$here/tests/lib/gateway.sh"
 clock_shift_begin && shifts=yes
 MEMBERS=1 t "a cluster of one is up" up
-t "with a key" new_key
-t "a client for the released CLI" register old
-t "a recovery key" admin m1 backup key 1 alice --out shares "${po[@]}"
-t "and a gateway" "$here/deploy/gateway.sh"
+t "a key is generated" new_key
+t "a client is registered for the released CLI" register old
+t "a recovery key is created" admin m1 backup key 1 alice --out shares "${po[@]}"
+t "a gateway starts" "$here/deploy/gateway.sh"
 # shellcheck source=/dev/null
 . gateway/env
 transit() { curl -fsS -m 30 --cacert "$VAULT_CACERT" -H "X-Vault-Token: $VAULT_TOKEN" -d "$2" "$VAULT_ADDR/v1/transit/$1"; }
 encrypts() { transit encrypt/rotation '{"plaintext": "AA=="}'; }
-t "which has a key" transit keys/rotation '{}'
+t "a transit key is created through the gateway" transit keys/rotation '{}'
 xz -dc "$here/tests/vectors/release-4db5461/ringkeep.xz" >released && chmod +x released && cp old/ca.crt first.crt
 printf '[rest]\nlisten = 127.0.0.1:%d\n' $((BASE + 1807)) >>m1/ringkeepd.conf && kill -HUP "$(daemon_pid m1)"
 rest() { curl -sS -m 10 -o /dev/null --cacert "$1" "https://127.0.0.1:$((BASE + 1807))/api/v1/status"; }
@@ -28,27 +28,27 @@ t "REST answers" wait_ok 20 "its listener" rest first.crt
 t "a rotation starts" rotate start
 for file in first.crt m1/tls/ca.crt; do t "REST is trusted with $file" rest $file; done
 CLI=./released t "the released client signs" signs old
-CLI=./released t "renews its certificate" as old client renew
-CLI=./released t "and signs with that" signs old
-t "but is listed, since it lacks the CA" lists 'old +client certificate'
-for c in old client; do t "this release's CLI updates $c" as $c client renew; done
+CLI=./released t "the released client renews its certificate" as old client renew
+CLI=./released t "the released client signs with its renewed certificate" signs old
+t "the released client is still listed as lacking the new CA" lists 'old +client certificate'
+for c in old client; do t "the current CLI renews client $c" as $c client renew; done
 all_follow() { encrypts && ca_is clients_waiting 0; }
-t "the gateway follows by itself" wait_ok 20 "its report" all_follow
-t "the end waits for older tickets" refused_text 1 'previous ticket key for another 7[0-9]{2} minutes' rotate end
-t "the SMK is replaced meanwhile" roll
-t "and a backup is created" admin m1 backup create --out during
+t "the gateway adopts the new CA automatically" wait_ok 20 "its report" all_follow
+t "the rotation cannot end while older tickets are valid" refused_text 1 'previous ticket key for another 7[0-9]{2} minutes' rotate end
+t "the SMK is replaced during the CA rotation" roll
+t "a backup is created during the CA rotation" admin m1 backup create --out during
 t "the rotation ends" rotate end --force
-t "REST has left the old CA" refused 60 rest first.crt
-t "for the new one" rest client/ca.crt
+t "the REST certificate no longer chains to the old CA" refused 60 rest first.crt
+t "the REST certificate chains to the new CA" rest client/ca.crt
 t "the daemon restarts" restart_daemon m1
 t "the gateway reconnects" wait_ok 20 "a ciphertext" encrypts
 CLI=./released t "the released client signs" signs old
 
 stop_member m1 && rm -rf m1/{store,raft,core,tls,audit,backup,ctl,run.pid} secrets/cores
 start_member m1
-t "an empty member" wait_ok 20 "the member" admin m1 init m1 --so-pin-file "$(pin so-m1)"
-t "restores the backup" admin m1 backup restore during --share shares/share-1.txt --so-pin-file "$(pin so-m1)" "${co[@]}"
-t "with its overlap" ca_is phase overlap
+t "an empty member is initialized" wait_ok 20 "the member" admin m1 init m1 --so-pin-file "$(pin so-m1)"
+t "the backup made during the rotation is restored" admin m1 backup restore during --share shares/share-1.txt --so-pin-file "$(pin so-m1)" "${co[@]}"
+t "the restored cluster is in the overlap phase" ca_is phase overlap
 t "a client signs" wait_ok 20 "a signature" signs old
 if [ -n "${shifts:-}" ]; then
     clock_shift $((12 * 3600))

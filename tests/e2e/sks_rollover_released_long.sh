@@ -34,17 +34,17 @@ t "the release's data is unpacked" unpack
 [ -z "${own_disk:-}" ] || clock_shift $(($(cat "$made/time") + 3600 - $(date +%s)))
 start_member m1
 t "the member starts" wait_ok 30 "the member" member_is m1 sealed
-t "and is unsealed" admin m1 cluster authorize "${co[@]}"
-t "its key signs" wait_ok 30 "a signature" signs_as_then
+t "the CO unseals the member" admin m1 cluster authorize "${co[@]}"
+t "the recorded key signs" wait_ok 30 "a signature" signs_as_then
 application_begin "$DIR/module-then.so"
 t "a rollover starts" wait_ok 30 "cluster version 6" start
 demo_waits() { rollover status | grep '^ *demo '; }
 if [ -n "${own_disk:-}" ]; then
-    t "it switches" wait_ok 20 "the switch" demo_waits
+    t "the cluster switches to the new SMK" wait_ok 20 "the switch" demo_waits
     fallocate -l $(($(df -B1 --output=avail "$DIR/m1" | tail -n 1) - 40000000)) "$DIR/m1/filler"
     t "on a full disk, status says what to do" wait_ok 20 "the advice" status_has m1 'the disk of m1 is full: free up space'
-    t "resealing pauses" logs m1 'SMK rollover: a step failed'
-    t "with objects left" demo_waits
+    t "resealing pauses while the disk is full" logs m1 'SMK rollover: a step failed'
+    t "the keyring still has objects to reseal" demo_waits
     t "the application keeps signing" wait_ok 20 "signatures" awk -v n="$(wc -l <"$DIR/application.signs")" 'END { exit NR < n + 10 }' "$DIR/application.signs"
     rm "$DIR/m1/filler"
 else
@@ -54,12 +54,12 @@ t "the rollover ends" finish
 is_resealed() { prints_no '^ *demo ' rollover status; }
 t "the keyring is resealed" wait_ok 30 "its objects" is_resealed
 application_end
-t "its key signs as it did then" signs_as_then
+t "the resealed key reproduces its recorded signature" signs_as_then
 t "a backup is created" admin m1 backup create --out "$DIR/after"
-t "that release's shares open it" python3 "$here/tests/lib/backup.py" "$DIR/after" "${shares[1]}" "${shares[3]}"
+t "the release's recovery shares open the new backup" python3 "$here/tests/lib/backup.py" "$DIR/after" "${shares[1]}" "${shares[3]}"
 t "the keyring is destroyed" admin m1 keyring delete demo destroy "${co[@]}"
-t "that release's backup restores it" admin m1 backup restore "$made/all.rkbackup" --keyring demo "${shares[@]}" --so-pin-file "$(pin so-m1)" "${co[@]}"
-t "and its key signs" signs_as_then
+t "the release's backup restores the keyring" admin m1 backup restore "$made/all.rkbackup" --keyring demo "${shares[@]}" --so-pin-file "$(pin so-m1)" "${co[@]}"
+t "the restored key reproduces its recorded signature" signs_as_then
 t "the member stops" stop_member m1
-t "its data is consistent" "$BUILD/ringkeep" check "$DIR/m1"
+t "the member's data is consistent" "$BUILD/ringkeep" check "$DIR/m1"
 e2e_finish

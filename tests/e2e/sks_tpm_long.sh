@@ -8,7 +8,7 @@
 command -v swtpm >/dev/null || { skip "the MTK in a TPM" "there is no swtpm: deploy/install.sh sks"; e2e_finish; }
 export TPM2TOOLS_TCTI=swtpm:path=$DIR/tpm.sock
 tpm_off() { [ -z "${tpm:-}" ] || { kill "$tpm"; wait "$tpm"; tpm=; }; }
-boot() { # boot TPM; not within t
+boot() { # boot NAME: restarts swtpm with that TPM's state; do not call inside t
     tpm_off
     mkdir -p "$DIR/tpm-$1"
     timeout 600 swtpm socket --tpm2 --tpmstate "dir=$DIR/tpm-$1" --flags not-need-init,startup-clear \
@@ -30,39 +30,39 @@ fails_with() { stop_member m1 && : >"$DIR/m1/log/keeper.log" && start_member m1 
 extend() { tpm2_pcrextend "$1:sha256=$(printf '%064d' 1)"; }
 
 MEMBERS=1 t "a member is up" up
-t "it has a key" make_key kept
+t "a key is generated" make_key kept
 cp "$DIR/m1/core/mtk" "$DIR/mtk"
-t "a running member is not enrolled" refused_text 1 "stop the member before moving its MTK" machine m1 hsm tpm enroll
-t "it is stopped" stop_member m1
-t "PCRs are checked" refused_text 2 "up to eight PCRs from 0 to 23" machine m1 hsm tpm enroll 7,24
-t "there is nothing to remove" refused_text 5 "MTK is not in a TPM" machine m1 hsm tpm remove
-t "a missing TPM is named" refused_text 1 "TPM does not answer" machine m1 hsm tpm enroll
-t "so are missing tools" refused_text 1 "install tpm2-tools" env PATH="$DIR" "$BUILD/ringkeep" hsm tpm enroll --dir "$DIR/m1"
+t "tpm enroll refuses a running member" refused_text 1 "stop the member before moving its MTK" machine m1 hsm tpm enroll
+t "the member is stopped" stop_member m1
+t "tpm enroll refuses an invalid PCR number" refused_text 2 "up to eight PCRs from 0 to 23" machine m1 hsm tpm enroll 7,24
+t "tpm remove is refused if the MTK is not in a TPM" refused_text 5 "MTK is not in a TPM" machine m1 hsm tpm remove
+t "tpm enroll reports a missing TPM" refused_text 1 "TPM does not answer" machine m1 hsm tpm enroll
+t "tpm enroll reports missing tpm2-tools" refused_text 1 "install tpm2-tools" env PATH="$DIR" "$BUILD/ringkeep" hsm tpm enroll --dir "$DIR/m1"
 boot own
 head -c 32 /dev/urandom >"$DIR/foreign"
-t "another file is not taken for the MTK" refused_text 1 "core/mtk" machine m1 hsm tpm enroll --mtk "$DIR/foreign"
-t "the MTK is untouched" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
+t "tpm enroll refuses a file that is not the member's MTK" refused_text 1 "core/mtk" machine m1 hsm tpm enroll --mtk "$DIR/foreign"
+t "refused enrollments leave the MTK file unchanged" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
 t "the member is enrolled, with a warning that PCR 7 is empty" refused_text 0 "ringkeep: warning: .*no boot measurement" machine m1 hsm tpm enroll
-t "the MTK has left the disk" test ! -s "$DIR/m1/core/mtk"
-t "the TPM's owner cannot read it" refused_text 1 "authorization" tpm2_nvread -C o -s 32 "$(cut -d ' ' -f 1 "$DIR/m1/mtk.tpm")"
+t "enrollment empties the MTK file" test ! -s "$DIR/m1/core/mtk"
+t "the TPM's owner cannot read the MTK" refused_text 1 "authorization" tpm2_nvread -C o -s 32 "$(cut -d ' ' -f 1 "$DIR/m1/mtk.tpm")"
 boot own
 t "the member serves after a reboot" serves
 t "status names the TPM" is "$(member_field m1 mtk)" "in the TPM"
-t "the move is audited" audited m1 "MTK moved.*to TPM index"
+t "moving the MTK into the TPM is audited" audited m1 "MTK moved.*to TPM index"
 t "PCR 7 changes" extend 7
-t "the core does not start, and says why" fails_with "PCRs have changed"
-t "nor can the MTK be moved" refused_text 1 "PCRs have changed" machine m1 hsm tpm remove
+t "the core does not start with changed PCRs, and logs why" fails_with "PCRs have changed"
+t "tpm remove fails with changed PCRs" refused_text 1 "PCRs have changed" machine m1 hsm tpm remove
 boot other
-t "another TPM opens nothing" fails_with "it is another TPM"
+t "the core does not start with another TPM" fails_with "it is another TPM"
 boot own
-t "before an update the MTK returns to its file" machine m1 hsm tpm remove
-t "unchanged" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
-t "and leaves no index" indexes 0
-t "the update changes PCR 7" extend 7
+t "tpm remove moves the MTK back to its file" machine m1 hsm tpm remove
+t "the MTK returned by the TPM is unchanged" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
+t "tpm remove leaves no NV index" indexes 0
+t "a simulated firmware update changes PCR 7" extend 7
 t "the member is enrolled again" machine m1 hsm tpm enroll
-t "and then for more PCRs" machine m1 hsm tpm enroll 0,7
-t "which leaves one index" indexes 1
-t "no key was lost" serves
+t "the member is re-enrolled with more PCRs" machine m1 hsm tpm enroll 0,7
+t "re-enrollment leaves one NV index" indexes 1
+t "the key still signs after re-enrollment" serves
 
 advises() { admin m1 --json status | grep -F "$1"; }
 no_warning() { admin m1 --json status >"$DIR/status" && ! grep "hsm tpm" "$DIR/status"; }
@@ -77,9 +77,9 @@ t "a start waits for a TPM that is not ready" with_fault $NV_READ $NV_UNAVAILABL
 leaves_copy() { stop_member m1 && with_fault $NV_UNDEFINE $NV_UNAVAILABLE refused_text 1 "may still hold a copy of the MTK" machine m1 hsm tpm "$1"; }
 t "a removal that cannot erase the index fails" leaves_copy remove
 t "the member serves after the failed removal" serves
-t "status reports the copy" advises "copy of the MTK in the TPM"
+t "status reports the leftover copy of the MTK in the TPM" advises "copy of the MTK in the TPM"
 stop_member m1
-t "the removal can be repeated" machine m1 hsm tpm remove
+t "the failed tpm remove can be repeated" machine m1 hsm tpm remove
 t "the repeated removal erases the index" indexes 0
 t "an enrollment that cannot write fails" with_fault $NV_WRITE $NV_UNAVAILABLE refused_text 1 "cannot write TPM index" machine m1 hsm tpm enroll
 t "the failed enrollment leaves no index" indexes 0
@@ -90,7 +90,7 @@ t "only the SHA-1 bank is enabled" tpm2_pcrallocate sha1:all+sha256:none+sha384:
 boot sha1
 t "enrollment without the SHA-256 bank is refused" refused_text 1 "SHA-256 bank lacks" machine m1 hsm tpm enroll
 t "the refusal leaves the MTK in its file" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
-enroll_unbound() { # as release 0.4.0 did
+enroll_unbound() { # enrolls without an effective PCR binding, as release 0.4.0 could
     tpm2_createpolicy --policy-pcr -l sha256:7 -L "$DIR/policy" &&
         tpm2_nvdefine 0x01000001 -C o -s 32 -L "$DIR/policy" -a 'policyread|policywrite|writeall|writedefine' &&
         tpm2_nvwrite 0x01000001 -P pcr:sha256:7 -i "$DIR/mtk" &&
@@ -105,20 +105,20 @@ t "the unbound MTK can be removed" machine m1 hsm tpm remove
 
 # -- decommissioning --------------------------------------------------------------------------
 boot own
-t "the member returns to its TPM" machine m1 hsm tpm enroll
+t "the member is enrolled in its original TPM again" machine m1 hsm tpm enroll
 t "an enrollment that cannot erase the former index fails" leaves_copy enroll
 t "two indexes hold the MTK" indexes 2
 t "the member serves from the new index" serves
 mkdir "$DIR/image" && cp -a "$DIR/m1/core" "$DIR/m1/mtk.tpm" "$DIR/image"
 t "the HSM SO allows decommissioning" as_so m1 policy set --policy 46=0
 tpm_off
-t "a failed erasure is reported" refused_text 70 "cannot erase TPM index" machine m1 hsm decommission decommission
+t "decommission reports that it cannot erase the TPM index" refused_text 70 "cannot erase TPM index" machine m1 hsm decommission decommission
 boot own
-t "and can be repeated" machine m1 hsm decommission decommission
-t "both indexes are gone" indexes 0
+t "decommission succeeds once the TPM is back" machine m1 hsm decommission decommission
+t "decommissioning erases both NV indexes" indexes 0
 t "the member is stopped" stop_member m1
 rm "$DIR/m1/core.hold" && cp -a "$DIR/image/." "$DIR/m1"
-t "an earlier image is unreadable" fails_with "the index was erased"
+t "a disk image from before decommissioning is unreadable" fails_with "the index was erased"
 
 set_up() {
     "$here/tests/lib/typist.py" "MTK=tpm" -- "$BUILD/ringkeep" setup m2 --dir "$DIR/m2" --address "127.0.0.1:$((BASE + 41))" \
@@ -129,9 +129,9 @@ set_up() {
     wait "$asks"
 }
 t "setup offers the TPM" refused_text 0 "This machine has a TPM" set_up
-t "its member serves" becomes m2 authorized
-t "with an MTK that never was on the disk" test ! -e "$DIR/m2/core/mtk"
+t "the member set up with a TPM is authorized" becomes m2 authorized
+t "setup with a TPM creates no MTK file" test ! -e "$DIR/m2/core/mtk"
 t "policy 40 spares the only copy of an SMK" refused_text 0 locked machine m2 tamper signal lid
-t "which is only locked" shows m2 locked
-t "and keeps its index" indexes 1
+t "the only holder of the SMK is locked instead of decommissioned" shows m2 locked
+t "the locked member keeps its NV index" indexes 1
 e2e_finish

@@ -29,7 +29,7 @@ two_at_once() {
 }
 
 MEMBERS=1 WORKERS=1 t "a cluster starts" up
-t "it reaches version 6" wait_ok 30 "version 6" has_annex
+t "the cluster reaches version 6" wait_ok 30 "version 6" has_annex
 t "a key of 8,192 bits is written" write_largest_key
 t "a key of 4,608 bits is written" openssl genrsa -out 4608.pem 4608
 t "an unwrapping key is stored" slow store
@@ -43,5 +43,5 @@ CLIENT=secure t "a large key is unwrapped through STC" slow unwrap sealed-unwrap
 new_approver alice && new_approver bob
 t "the unwrapping key gets an approval rule" po m1 approval rule key 2 alice.pub,bob.pub demo "$(object_id kek private)"
 t "a large key is unwrapped with one approval" approved slow unwrap approved 4608.pem
-t "that unwrap spent the approval" asks slow unwrap approved 4608.pem
+t "a second unwrap needs a new approval" asks slow unwrap approved 4608.pem
 e2e_finish

@@ -10,15 +10,15 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 t "make up makes a cluster of three" up
 cluster_of() { member_field m1 cluster_id; }
 first=$(cluster_of)
-t "make up again keeps the cluster" up
+t "a second make up succeeds" up
 same_cluster() { [ -n "$first" ] && [ "$(cluster_of)" = "$first" ]; }
-t "it is the same cluster" same_cluster
+t "a second make up keeps the cluster id" same_cluster
 t "all members agree on one digest" digests_agree
 status_says() { admin m1 keyring list | tee /dev/stderr | grep -w demo | grep -qw none; }
 t "the list says that a keyring is not strict" status_says
 
 tool() { foreign pkcs11-tool --module "$module" "$@"; }
-# pkcs11-tool takes the PIN from a variable of its own; it is not our program.
+# pkcs11-tool reads the PIN from this variable (--pin env:PIN).
 PIN=$(cat "$(pin demo)")
 export PIN
 t "the module lists its slots" tool --list-slots
@@ -45,13 +45,13 @@ for type in rsa:2048 rsa:3072 ec:P-256 ec:P-384 ec:P-521 ec:secp256k1 ec:brainpo
     t "ringkeep key generate $type" client key generate demo --type "$type" --label "cli-$type" --pin-file "$(pin demo)"
 done
 listed() { client --json key list demo --pin-file "$(pin demo)" | grep -q "cli-aes:256"; }
-t "ringkeep key list shows it" listed
+t "ringkeep key list shows the generated key" listed
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$DIR/x.key" -out "$DIR/x.pem" -subj /CN=x -days 2 2>/dev/null
 openssl x509 -in "$DIR/x.pem" -outform DER -out "$DIR/x.der"
 openssl pkey -in "$DIR/x.key" -outform DER -out "$DIR/x.key.der"
-t "a certificate becomes an object" tool --login --pin env:PIN --write-object "$DIR/x.der" --type cert --label x --id aa
+t "pkcs11-tool stores a certificate" tool --login --pin env:PIN --write-object "$DIR/x.der" --type cert --label x --id aa
 reads_back() { tool --read-object --type cert --label x --output-file "$DIR/back.der" && cmp "$DIR/back.der" "$DIR/x.der"; }
-t "it reads back the same, without a login" reads_back
+t "the certificate reads back unchanged without a login" reads_back
 t "a private key is imported" tool --login --pin env:PIN --write-object "$DIR/x.key.der" --type privkey --label imported --id ab
 imported_signs() {
     head -c 100 /dev/urandom >"$DIR/data"
@@ -60,35 +60,35 @@ imported_signs() {
 }
 t "the imported key signs" imported_signs
 destroys() { tool --login --pin env:PIN --delete-object --type privkey --id ab && prints_no imported tool --login --pin env:PIN --list-objects --type privkey; }
-t "it is destroyed, and gone" destroys
+t "the imported key is destroyed and no longer listed" destroys
 
-# The function list itself: every key type and mechanism, lengths, fork.
+# Calls the PKCS#11 functions directly, covering every key type and mechanism, output lengths and fork.
 "$BUILD/tests/standalone/p11_ops" "$module" "$(pin demo)" || e2e_failed=1
 
 says_authorized() { admin m2 --json cluster inherit | grep -q '"authorized"'; }
 t "cluster inherit at an authorized member changes nothing" says_authorized
 
-# from afar: the far end here is the same machine's
+# Remote administration with --via, here through a relay on the same machine.
 via() { "$BUILD/ringkeep" --via "$BUILD/ringkeep --socket $DIR/m2/ctl/admin.sock relay" --pins "$DIR/secrets/via" "$@"; }
 via_status() { [ "$(via --json status | python3 -c 'import json,sys; print(json.load(sys.stdin)["name"])')" = m2 ]; }
-t "a member is asked through a command" via_status
-t "a password reaches its core so" via member invite --po-pin-file "$(pin po)"
-t "a wrong one is refused" refused 4 via member invite --po-pin-file "$(pin demo)"
+t "status works through a --via relay" via_status
+t "a password login works through a relay" via member invite --po-pin-file "$(pin po)"
+t "a wrong password is refused through a relay" refused 4 via member invite --po-pin-file "$(pin demo)"
 pinned() { grep -q 'relay$' "$DIR/secrets/via"; }
-t "the core is pinned by that command" pinned
-t "a command that ends at once is unreachable" refused 3 "$BUILD/ringkeep" --via false status
+t "the core is pinned under the relay command" pinned
+t "a --via command that exits at once is reported as unreachable" refused 3 "$BUILD/ringkeep" --via false status
 t "a relay through a relay is a usage error" refused 2 "$BUILD/ringkeep" --via false relay
 
-# Only here does a password cost what it costs a user.
-t "200 programs log in at once, as after a recovery" "$BUILD/tests/standalone/login_storm" "$RINGKEEP_CONF" demo "$(pin demo)" 200
+# This check belongs here because CORE=shipped hashes passwords at full cost.
+t "200 applications log in at once, as after a recovery" "$BUILD/tests/standalone/login_storm" "$RINGKEEP_CONF" demo "$(pin demo)" 200
 
-# wrong input
+# -- invalid input --
 PIN=wrong-password-x
 wrong_pin() { tool --login --pin env:PIN --list-objects 2>&1 | grep -q CKR_PIN_INCORRECT; }
-t "a wrong PIN is said to be one" wrong_pin
+t "a wrong PIN gives CKR_PIN_INCORRECT" wrong_pin
 PIN=$(cat "$(pin demo)")
-t "the right one works after it" tool --login --pin env:PIN --list-objects
-t "an unknown verb is a usage error" refused 2 admin m1 no such verb
+t "the correct PIN works after a wrong one" tool --login --pin env:PIN --list-objects
+t "an unknown command is a usage error" refused 2 admin m1 no such verb
 t "an unknown keyring is not found" refused 5 client key list nowhere --pin-file "$(pin demo)"
 t "a second init is refused" refused 6 admin m1 init again --so-pin-file "$(pin so-m1)"
 t "a keyring with a label that exists is refused" refused 6 admin m1 keyring create demo --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"

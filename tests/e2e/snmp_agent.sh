@@ -23,7 +23,7 @@ start_agent() { # NAME COMMAND...: logs to NAME.log, and reports a crash
     wait_ok 10 "the agent's process" test -s "$DIR/snmp/$1.pid" && pids+=("$(cat "$DIR/snmp/$1.pid")")
 }
 
-# As on plain Debian: no IETF module is there, and snmp.conf loads none.
+# Like a stock Debian system, this has no IETF MIB modules, and snmp.conf loads none.
 cp "$here/deploy/monitoring/RINGKEEP-MIB.txt" "$DIR/mibs"
 echo 'mibs :' >"$DIR/snmp/snmp.conf"
 
@@ -41,7 +41,7 @@ authUser log watcher authPriv
 EOF
 
 as=()
-if [ "$(id -u)" -eq 0 ]; then # as docs/operations/monitoring.md has it
+if [ "$(id -u)" -eq 0 ]; then # run the agent unprivileged, as in docs/operations/monitoring.md
     as=(setpriv --reuid=ringkeep --regid=ringkeep --clear-groups)
     echo "agentXPerms 0660 0550 root ringkeep" >>"$DIR/snmp/snmpd.conf"
 fi
@@ -49,9 +49,9 @@ fi
 t "a cluster is up" up
 watch_on() {
     printf '[watch]\nlisten = 127.0.0.1:%s\n' $((9410 + BASE)) >>"$DIR/m1/ringkeepd.conf"
-    stop_member m1 && up # which authorizes it, too
+    stop_member m1 && up # up restarts and unseals m1
 }
-t "m1 is watched" watch_on
+t "monitoring is enabled on m1" watch_on
 snmptrapd -m RINGKEEP-MIB -f -Lf "$DIR/snmp/traps" -C -c "$DIR/snmp/snmptrapd.conf" "udp:127.0.0.1:$TRAPS" &
 pids+=($!)
 snmpd -m '' -f -Lf "$DIR/snmp/snmpd.log" -C -c "$DIR/snmp/snmpd.conf" &
@@ -60,8 +60,8 @@ start_agent agent "${as[@]}" "$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix
 
 walk() { snmpwalk "${user[@]}" -t 5 "127.0.0.1:$SNMP" "RINGKEEP-MIB::${1:-ringkeepMIB}"; }
 has() { walk "$1" | tee "$DIR/walk" | grep -qE -- "$2"; }
-t "the member is ready" wait_ok 60 "the agent" has ringkeepReady '^RINGKEEP-MIB::ringkeepReady.0 = Counter64: 1$'
-whole() { # but for backups, of which there is none
+t "SNMP reports the member as ready" wait_ok 60 "the agent" has ringkeepReady '^RINGKEEP-MIB::ringkeepReady.0 = Counter64: 1$'
+has_all_objects() { # backup objects are absent until a backup has run
     local object
     walk >"$DIR/walk"
     for object in $(sed -n 's/^\(ringkeep[A-Za-z0-9]*\) OBJECT-TYPE$/\1/p' "$DIR/mibs/RINGKEEP-MIB.txt" | grep -vE '(Table|Entry|Name)$|^ringkeepBackup'); do
@@ -69,31 +69,31 @@ whole() { # but for backups, of which there is none
     done
     ! grep -E 'Wrong Type|No Such' "$DIR/walk"
 }
-t "each object of the MIB is there, of its type" whole
-documented() { # the line of the docs, with this test's password and port
+t "a walk returns each MIB object with its declared type" has_all_objects
+documented() { # runs the documented snmpwalk command with this test's password and port
     local line
     read -ra line < <(grep -rh '^snmpwalk ' "$here/docs" | sed "s/PASSWORD/$word/g; s/localhost/127.0.0.1:$SNMP/")
     "${line[@]}" >"$DIR/walk" 2>"$DIR/complaints" && grep '^RINGKEEP-MIB::ringkeepObjects.0 = ' "$DIR/walk" &&
         ! grep -i 'mib\|module' "$DIR/complaints"
 }
 t "the documented snmpwalk resolves every name without a complaint" documented
-t "members are told by name" has ringkeepMemberTable 'ringkeepMemberAlive."m1" = INTEGER: true\(1\)'
-t "alerts are told by name" has ringkeepAlertTable 'ringkeepAlertRaised."RingkeepWorkerDied" = INTEGER: false\(2\)'
+t "the member table is indexed by name" has ringkeepMemberTable 'ringkeepMemberAlive."m1" = INTEGER: true\(1\)'
+t "the alert table is indexed by name" has ringkeepAlertTable 'ringkeepAlertRaised."RingkeepWorkerDied" = INTEGER: false\(2\)'
 no_password() { ! snmpwalk -v3 -u watcher -l noAuthNoPriv -t 2 -r 1 "127.0.0.1:$SNMP" RINGKEEP-MIB::ringkeepMIB && ! snmpwalk -v2c -c public -t 2 -r 1 "127.0.0.1:$SNMP" RINGKEEP-MIB::ringkeepMIB; }
-t "who does not prove who he is gets nothing" no_password
+t "unauthenticated SNMP requests are refused" no_password
 
 kill_worker() { kill -KILL "$(pgrep -P "$(member_pid m1)" -f 'ringkeep-hsm worker' | head -n 1)"; }
 t "a worker is killed" kill_worker
 trapped() { grep -q "$1" "$DIR/snmp/traps"; }
-t "its alert comes as a trap" wait_ok 60 "the trap" trapped 'ringkeepAlertOn.*"RingkeepWorkerDied" = STRING: warning'
-t "and stands in the table" has ringkeepAlertTable 'ringkeepAlertRaised."RingkeepWorkerDied" = INTEGER: true\(1\)'
+t "the worker's death raises a trap" wait_ok 60 "the trap" trapped 'ringkeepAlertOn.*"RingkeepWorkerDied" = STRING: warning'
+t "the alert table shows the worker alert as raised" has ringkeepAlertTable 'ringkeepAlertRaised."RingkeepWorkerDied" = INTEGER: true\(1\)'
 t "m1 stops" stop_member m1
 gone() { prints_no 'ringkeepReady.0 = Counter64' walk ringkeepValues; }
 t "a member that does not answer has no values" wait_ok 60 "that to be noticed" gone
-t "the log has the system's reason" grep -q "cannot fetch $HTTP: .*Connection re" "$DIR/snmp/agent.log"
+t "the agent logs why it cannot reach the member" grep -q "cannot fetch $HTTP: .*Connection re" "$DIR/snmp/agent.log"
 start_agent token "$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix:$DIR/snmp/absent" --token "$DIR/no-token"
-t "so does a missing token file" wait_ok 30 "the message" grep -q "$DIR/no-token: No such file or directory" "$DIR/snmp/token.log"
+t "the agent logs a missing token file" wait_ok 30 "the message" grep -q "$DIR/no-token: No such file or directory" "$DIR/snmp/token.log"
 usage() { refused_text 2 "usage" "$BUILD/ringkeep-snmp" "$@"; }
-t "wrong options are refused" usage --port 5
-t "and a certificate without its key" usage --certificate x
+t "ringkeep-snmp refuses an unknown option" usage --port 5
+t "ringkeep-snmp refuses a certificate without its key" usage --certificate x
 e2e_finish

@@ -10,7 +10,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 status=0
 
-say() { # say EXPECTED FOUND WHAT
+report() { # report EXPECTED FOUND NAME
     if [ "$1" = "$2" ]; then echo "ok $3"; else
         echo "not ok $3"
         status=1
@@ -19,7 +19,7 @@ say() { # say EXPECTED FOUND WHAT
 build() ( # build MODEL
     cp "$1" "$work/model" && cd "$work" && spin -a model && gcc -O2 -w -DSAFETY -DCOLLAPSE -DNOREDUCE -DMEMLIM=8000 -o pan pan.c
 )
-# How many forbidden states; it ends at the first one.
+# Prints 1 if a forbidden state is reachable, 0 if none is, or "unknown" if the search was incomplete.
 search() (
     cd "$work" && ./pan -E -m100000 -w22 >out 2>&1
     if grep -q 'errors: 0' out && grep -q 'not completed' out; then echo "unknown"; else sed -n 's/.*errors: //p' out; fi
@@ -28,14 +28,14 @@ search() (
 for model in tests/models/*.pml; do
     name=$(basename "$model" .pml)
     while read -r file; do
-        [ -e "$file" ] || say "there" "gone" "$name describes $file"
+        [ -e "$file" ] || report "there" "gone" "$name describes $file"
     done < <(grep -oE '[a-z-]+(/[a-z_0-9-]+)+\.[a-z]+' "$model" | sort -u)
-    build "$model" || { say built "" "$name"; continue; }
+    build "$model" || { report built "" "$name"; continue; }
     found=$(search)
     [ "$found" = 0 ] || (cd "$work" && cat out && ./pan -r)
-    say 0 "$found" "$name: $(sed -n 's/^ *\([0-9.e+]*\) states, stored.*/\1/p' "$work/out") states"
+    report 0 "$found" "$name: $(sed -n 's/^ *\([0-9.e+]*\) states, stored.*/\1/p' "$work/out") states"
     while read -r bug number; do
-        say 1 "$(unset WIDE; BROKEN=$number search)" "$name: $bug is found"
+        report 1 "$(unset WIDE; BROKEN=$number search)" "$name: $bug is found"
     done < <(sed -nE 's/^#define ([a-z_]+) ([0-9]+) +\/\*.*/\1 \2/p' "$model")
 done
 exit $status

@@ -7,24 +7,24 @@
 . "$here/tests/lib/stc.sh"
 t "a cluster of three is up" up
 reports() { "${@:2}" 2>"$DIR/reported" && grep -q "$1" "$DIR/reported"; }
-t "client register --stc" reports 'is ready, and reaches keyring demo through STC' register_secure
-t "without a keyring, it names the next step" reports 'once a keyring is assigned to it' admin m1 client register later --out "$DIR/later" --stc --po-pin-file "$(pin po)"
+t "client register --stc sets up and verifies an STC client" reports 'is ready, and reaches keyring demo through STC' register_secure
+t "client register --stc without a keyring names the next step" reports 'once a keyring is assigned to it' admin m1 client register later --out "$DIR/later" --stc --po-pin-file "$(pin po)"
 hash=$(sha256sum <"$DIR/secure/client.spki" | cut -c1-64)
 listed() { is "$(plain --json stc list demo | json "' '.join(r['$1'] for r in d['rows'])")" "$2"; }
-t "stc list shows its key" listed spki_sha256 "$hash"
-t "a taken name" refused_text 6 'another key is registered as' plain stc register demo secure
-t "an empty name" refused_text 2 'bytes of printable UTF-8' plain stc register demo ''
-t "a file without a key" refused_text 2 'is neither a DER public key nor a PEM certificate' plain stc register demo x "$0"
-t "an unknown identity" refused_text 5 'has no STC identity' plain stc revoke demo nobody
-t "by certificate" plain stc register demo first "$DIR/client/client.crt"
-t "by public key, which renames it" plain stc register demo 'zweiter Schlüssel' "$DIR/client/client.spki"
-t "by hash" plain stc register demo third "${hash//?/a}"
-t "a dry run revokes nothing" refused_text 0 "would revoke STC identity third" plain stc revoke demo third --dry-run
-t "all are listed" listed name 'secure zweiter Schlüssel third'
-t "revoked by hash" plain stc revoke demo "${hash//?/a}"
-t "the audit log names the key" wait_ok 20 "the record" grep -rq "revoke ${hash//?/a}" "$DIR"/m?/audit
+t "stc list shows the client's key" listed spki_sha256 "$hash"
+t "stc register refuses a name that is in use" refused_text 6 'another key is registered as' plain stc register demo secure
+t "stc register refuses an empty name" refused_text 2 'bytes of printable UTF-8' plain stc register demo ''
+t "stc register refuses a file without a key" refused_text 2 'is neither a DER public key nor a PEM certificate' plain stc register demo x "$0"
+t "stc revoke refuses an unknown identity" refused_text 5 'has no STC identity' plain stc revoke demo nobody
+t "an STC identity is registered by certificate" plain stc register demo first "$DIR/client/client.crt"
+t "registering the same public key again renames the identity" plain stc register demo 'zweiter Schlüssel' "$DIR/client/client.spki"
+t "an STC identity is registered by key hash" plain stc register demo third "${hash//?/a}"
+t "stc revoke --dry-run names the identity" refused_text 0 "would revoke STC identity third" plain stc revoke demo third --dry-run
+t "stc list shows all three identities" listed name 'secure zweiter Schlüssel third'
+t "an STC identity is revoked by key hash" plain stc revoke demo "${hash//?/a}"
+t "the audit log names the revoked key" wait_ok 20 "the record" grep -rq "revoke ${hash//?/a}" "$DIR"/m?/audit
 mkdir "$DIR/old" && cp "$DIR/client/ringkeep.conf" "$DIR/old"
-t "a configuration that is kept" refused_text 2 'existed already: set stc = yes' admin m1 client register old --out "$DIR/old" --stc --po-pin-file "$(pin po)"
+t "client register --stc keeps an existing configuration and says to set stc" refused_text 2 'existed already: set stc = yes' admin m1 client register old --out "$DIR/old" --stc --po-pin-file "$(pin po)"
 
 # A daemon wipes a request once it is answered, so the workers are stopped, and the search covers the whole call until
 # it times out. A daemon caches labels only while it has a login, so the running application must look its key up.
@@ -44,7 +44,7 @@ scan_during_call() {
     done
     [ "$result" = TIMEOUT ] || echo "unexpected-result-$result"
 }
-search() { # search MARKER: prints what the daemons hold of it
+search() { # search MARKER: prints which of its data and label markers are in the daemons' memory
     local stopped
     mapfile -t stopped < <(workers)
     printf '{"data": "%s", "label": "%s"}' "$(printf %s "$1-data" | hex)" "$(printf %s "$1-label" | hex)" >"$DIR/needles"
@@ -53,35 +53,35 @@ search() { # search MARKER: prints what the daemons hold of it
     kill -CONT "${stopped[@]}"
 }
 application client open-marker
-t "a plain client signs and labels" gives OK key label sign list find
-t "and searches" plain sign demo open-marker-label --in "$here/VERSION" --out "$DIR/signature"
-[ "$(id -u)" -ne 0 ] || t "control: the daemons' memory has its markers" is "$(search open-marker)" "data label"
-t "policy 37" secure policy set --keyring demo --policy 37=1
+t "a client without STC labels a key and signs" gives OK key label sign list find
+t "a client without STC finds a key by label" plain sign demo open-marker-label --in "$here/VERSION" --out "$DIR/signature"
+[ "$(id -u)" -ne 0 ] || t "control: without STC, the daemons' memory contains the data and the label" is "$(search open-marker)" "data label"
+t "policy 37 makes STC mandatory" secure policy set --keyring demo --policy 37=1
 application secure hidden-marker
-t "a client with STC signs and labels" gives OK key label sign list find
-t "and searches" secure sign demo hidden-marker-label --in "$here/VERSION" --out "$DIR/signature2"
+t "an STC client labels a key and signs" gives OK key label sign list find
+t "an STC client finds a key by label" secure sign demo hidden-marker-label --in "$here/VERSION" --out "$DIR/signature2"
 if [ "$(id -u)" -eq 0 ]; then
-    t "the daemons' memory has no marker from data or labels" is "$(search hidden-marker)" ""
+    t "with STC, the daemons' memory contains neither the data nor the label" is "$(search hidden-marker)" ""
 else
     skip "the daemons' memory has no marker" "needs root"
 fi
 
 if [ "$(uname -m)" = x86_64 ]; then
     xz -dc "$here/tests/vectors/release-4db5461/module.so.xz" >"$DIR/old.so"
-    t "a released client is refused with the cause" refused_text 1 'policy 37|ACTION_PROHIBITED|0x1b' env RINGKEEP_DEBUG=1 \
+    t "policy 37 refuses a released client that lacks STC" refused_text 1 'policy 37|ACTION_PROHIBITED|0x1b' env RINGKEEP_DEBUG=1 \
         RINGKEEP_CONF="$DIR/client/ringkeep.conf" pkcs11-tool --module "$DIR/old.so" --login --pin "$(cat "$(pin demo)")" -O
 fi
 t "turning policy 37 off is destructive" refused_text 0 'destr' secure policy set --keyring demo --policy 37=0 --dry-run
 
 application secure failover
-t "one login" gives OK key sign
+t "an STC application logs in and signs" gives OK key sign
 for m in $(members); do
     pid=$(daemon_pid "$m")
     kill -STOP "$pid"
     t "signing goes on while $m is silent" gives OK sign verify
     kill -CONT "$pid"
 done
-t "by hedged requests" gives OK hedged
+t "the STC client used hedged requests" gives OK hedged
 for m in $(members); do
     kill -KILL "$(daemon_pid "$m")"
     t "failover from $m needs no password" gives OK sign verify key label list
@@ -91,10 +91,10 @@ done
 # shellcheck source=tests/lib/rollover.sh
 . "$here/tests/lib/rollover.sh"
 t "an SMK rollover starts" start
-t "the login works meanwhile" gives OK sign verify
-t "it reseals every object under policy 37" reaches phase "ready to end"
-t "private ones too" reaches objects_left 0
-t "and ends" end
-t "the login goes on" gives OK sign verify list
+t "the STC login works during the rollover" gives OK sign verify
+t "the rollover reseals the records under policy 37" reaches phase "ready to end"
+t "the rollover reseals private objects under policy 37" reaches objects_left 0
+t "the SMK rollover ends" end
+t "the STC login works after the rollover" gives OK sign verify list
 t "all members agree on one digest" digests_agree
 e2e_finish

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Crosses each kind in proto/table/stored.def with each operation, and expects what the table declares.
+# Runs every operation on every kind in proto/table/stored.def, and checks the outcome that the table declares.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/stored_samples.sh
@@ -12,7 +12,7 @@ while IFS=, read -ra row; do
     kinds+=("${row[0]}")
     for i in "${!columns[@]}"; do cell[${row[0]}.${columns[i]}]=${row[i + 1]}; done
 done < <(gcc -E -P -x c '-DSTORED(...)=__VA_ARGS__' "$here/proto/table/stored.def" | sed 's/, */,/g; s/"//g; /^ *$/d')
-t "every row of the table is read" is "${#kinds[@]}" "$(grep -c '^STORED(' "$here/proto/table/stored.def")"
+t "every row of stored.def is parsed" is "${#kinds[@]}" "$(grep -c '^STORED(' "$here/proto/table/stored.def")"
 for kind in "${kinds[@]}"; do t "$kind has a sample" declare -F "make_$kind" "use_$kind"; done
 [ "$e2e_failed" -eq 0 ] || e2e_finish
 
@@ -36,7 +36,7 @@ expect() {
             t "$1: $kind works" "use_$kind"
         else
             t "$1: $kind is left out" unusable "$kind"
-            [[ ! $value =~ REPORT|SEED ]] || t "$1: $kind is named" is_named "$kind" "$2"
+            [[ ! $value =~ REPORT|SEED ]] || t "$1: the report names $kind as left out" is_named "$kind" "$2"
         fi
     done
 }
@@ -45,9 +45,9 @@ MEMBERS=1 t "a cluster is up" up
 cd "$DIR" && umask 077 && mkdir vault || exit
 as_co=(--co-pin-file "$(pin co)")
 delete_keyring() { admin m1 keyring delete demo destroy "${as_co[@]}"; }
-t "the first keyring gives up its label" delete_keyring
+t "the default keyring is deleted to free its label" delete_keyring
 for k in demo cloned used archived inserted mirror single; do t "keyring $k joins a domain" domain_keyring $k; done
-t "two of them form an HA group" as_user hagroup create group demo mirror
+t "keyrings demo and mirror form an HA group" as_user hagroup create group demo mirror
 t "a gateway is up" both_up gateway $((BASE + 1797))
 for kind in "${kinds[@]}"; do t "$kind is created" "make_$kind"; done
 [ "$e2e_failed" -eq 0 ] || e2e_finish
@@ -68,13 +68,13 @@ audited_as_declared() {
     *) logged "${ids:?}" ;;
     esac
 }
-for kind in "${kinds[@]}"; do t "audit: $kind" audited_as_declared "$kind"; done
+for kind in "${kinds[@]}"; do t "$kind is audited as stored.def declares" audited_as_declared "$kind"; done
 
 # -- copies, which exit with 8 because of the bound key -------------------------------------------
 t "the keyring is cloned" reporting 8 clone demo cloned --all-objects --masking-key
 R=cloned expect "clone" clone 'COPY|MERGE|SEED'
 t "another target has a key" as_user key generate used --label own
-t "the keyring is cloned there" reporting 8 clone demo used --all-objects --masking-key
+t "the keyring is cloned into a non-empty target" reporting 8 clone demo used --all-objects --masking-key
 R=used expect "clone into a used keyring" clone 'COPY|MERGE'
 t "the keyring is archived" reporting 8 as_user partition archive backup demo vault/all
 t "the archive is restored" as_user partition archive restore archived vault/all
@@ -89,25 +89,25 @@ R=mirror expect "synchronize" synchronize 'COPY|MERGE'
 R=single
 unnamed=$(jq -r '.[0]' kmip.json)
 for key in etcd signer ca retiring private-half "$unnamed"; do t "key ${key/$unnamed/without a name} is cloned alone" clone demo single "$key"; done
-t "a gateway serves those keys" serve
+t "a gateway serves the individually cloned keys" serve
 for kind in "${kinds[@]}"; do
     [[ ${cell[$kind.owner]} != KEY || ${cell[$kind.clone]} == REPORT ]] || t "clone by name: $kind works" "use_$kind"
 done
 t "KMIP revokes the copy of a key" protocol kmip revoke
-t "a repeated clone keeps that state" refused_text 0 'left out KMIP state' clone demo single "$unnamed"
+t "a repeated clone leaves the target's KMIP state alone" refused_text 0 'left out KMIP state' clone demo single "$unnamed"
 t "the key stays revoked" protocol kmip revoked
 t "the revoked key is cloned onward" clone single used "$unnamed"
-t "this keyring creates a version 4" api transit/keys/etcd/rotate '{}'
-t "transit encrypts with it" transit_seal etcd conflict.transit
-t "KMS encrypts with it" protocol kms_encrypt conflict.kms
+t "the source keyring rotates the key to version 4" api transit/keys/etcd/rotate '{}'
+t "transit encrypts with version 4" transit_seal etcd conflict.transit
+t "KMS encrypts with version 4" protocol kms_encrypt conflict.kms
 R=used
-t "another keyring creates a version 4" as_user key rotate used etcd
-t "a clone reports the conflict" refused_text 8 conflict clone single used etcd
+t "the target keyring creates a different version 4" as_user key rotate used etcd
+t "cloning reports the version conflict" refused_text 8 conflict clone single used etcd
 t "a gateway serves the target" serve
-t "the revocation has arrived" protocol kmip revoked
+t "the KMIP revocation was cloned to the target" protocol kmip revoked
 t "transit points to the conflict copy" refused_text 22 'conflict copy' api transit/decrypt/etcd @conflict.transit
-t "transit decrypts with the copy" transit_opens "$(conflict_copy used etcd)" conflict.transit
-t "KMS finds the copy" protocol kms_decrypt conflict.kms
+t "transit decrypts with the conflict copy" transit_opens "$(conflict_copy used etcd)" conflict.transit
+t "KMS decrypts with the conflict copy" protocol kms_decrypt conflict.kms
 R=demo
 
 # -- rollover, backups and deletion ---------------------------------------------------------------
@@ -128,21 +128,21 @@ t "every object is destroyed" stored wipe
 t "the destroyed keys are restored" reporting 0 restore_keyring --with-destroyed
 expect "restore" restore 'COPY|MERGE'
 
-# Clients cannot destroy what the keyring itself owns, so that returns with it.
+# Clients cannot destroy data that the keyring itself owns, so restoring the keyring brings that data back.
 t "every object is destroyed again" stored wipe
 t "the keyring is deleted" delete_keyring
 t "the keyring is restored" restore_keyring
-t "its client is assigned" po keyring assign demo demo-client
+t "the restored keyring is assigned to the client" po keyring assign demo demo-client
 expect "deletion" deletion FORGET
 
 gateway_stop gateway
 t "the member is stopped" stop_member m1
 rm -rf "$DIR"/m1/{store,raft,core,tls,backup,log,ctl,run.pid} "$DIR/secrets/cores"
 start_member m1
-t "it starts empty" wait_ok 20 "the admin socket of m1" admin m1 --json status
-t "its core is initialized" admin m1 init m1 --so-pin-file "$(pin so-m1)"
-t "an empty cluster is restored" restore
+t "the member starts empty" wait_ok 20 "the admin socket of m1" admin m1 --json status
+t "the new core is initialized" admin m1 init m1 --so-pin-file "$(pin so-m1)"
+t "the backup is restored into the empty member" restore
 t "the member is authorized" wait_ok 20 "m1 authorized" member_is m1 authorized
-t "it allows modules" set_policy_50 1
+t "modules are enabled on the restored member" set_policy_50 1
 expect "backup" backup COPY
 e2e_finish

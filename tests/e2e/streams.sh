@@ -26,20 +26,20 @@ survives() { # survives CONF KEYRING COMMAND...
     return "$code"
 }
 conf=$DIR/client/ringkeep.conf
-MEMBERS=3 t "a cluster of three" start_cluster
-t "the C library" streams "$conf" demo library
-t "PKCS#11" streams "$conf" demo module "$module"
-t "a client with STC" register_secure
-t "the C library through STC" streams "$DIR/secure/ringkeep.conf" demo library
-t "PKCS#11 through STC" streams "$DIR/secure/ringkeep.conf" demo module "$module"
+MEMBERS=3 t "a cluster of three is up" start_cluster
+t "large streams work through the C library" streams "$conf" demo library
+t "large streams work through PKCS#11" streams "$conf" demo module "$module"
+t "an STC client is registered" register_secure
+t "large streams work through the C library with STC" streams "$DIR/secure/ringkeep.conf" demo library
+t "large streams work through PKCS#11 with STC" streams "$DIR/secure/ringkeep.conf" demo module "$module"
 t "streams survive a member's death" survives "$conf" demo kill -9 "$(daemon_pid m2)"
 if [ -n "${FULL:-}" ]; then
     t "the member is back" wait_ok 120 "m2 to be authorized" member_is m2 authorized
-    t "the largest sizes" streams "$conf" demo limits
-    t "a second cluster" second_cluster
-    t "an HA group" make_group
-    t "with only its virtual slot" grouped hagroup only on
-    t "PKCS#11 on the group" streams "$HA_CONF" demo-ha module "$module"
+    t "streams work up to their size limits" streams "$conf" demo limits
+    t "a second cluster is up" second_cluster
+    t "an HA group is created" make_group
+    t "the client shows only the HA group's virtual slot" grouped hagroup only on
+    t "large streams work through PKCS#11 on the HA group" streams "$HA_CONF" demo-ha module "$module"
     t "streams survive a cluster's death" survives "$HA_CONF" demo-ha kill_cluster
 fi
 e2e_finish

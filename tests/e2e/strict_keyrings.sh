@@ -16,45 +16,45 @@ clients_at m1 m2 m3
 listed() { client --json key list demo "$@" --pin-file "$(pin demo)" | json "len(d.get('rows', []))"; }
 
 t "a key is made" client key generate demo --type ec:P-256 --label stays --pin-file "$(pin demo)"
-t "races in a keyring that is not strict end" races 200
+t "control: destroy and use race in a keyring that is not strict" races 200
 echo "# not strict: $(cat "$DIR/races")"
 all_listed() { is "$(listed --linearizable)" "$(listed)"; }
-t "a find with what anybody was told" all_listed
+t "a linearizable key list has as many objects as an ordinary one" all_listed
 
 # -- becoming strict ---------------------------------------------------------------------
 m3_daemon=$(daemon_pid m3)
 kill -STOP "$m3_daemon"
-t "with a member that does not answer it is not acknowledged" refused_text 3 "every member" krso --policy strict=2
+t "making a keyring strict is not acknowledged while a member is unresponsive" refused_text 3 "every member" krso --policy strict=2
 kill -CONT "$m3_daemon"
-t "with all it is" retry_ok 30 "strict" krso --policy strict=2
-t "the client sees it" is "$(client --json slots | json "[r['strict'] for r in d['rows']][0]")" True
+t "the keyring becomes strict once all members respond" retry_ok 30 "strict" krso --policy strict=2
+t "the client sees the keyring as strict" is "$(client --json slots | json "[r['strict'] for r in d['rows']][0]")" True
 for m in m1 m2 m3; do
-    t "$m shows it" is "$(admin "$m" --json keyring list | json "[r['strict'] for r in d['rows'] if r['label'] == 'demo'][0]")" confirm
+    t "$m lists the keyring's strict mode as confirm" is "$(admin "$m" --json keyring list | json "[r['strict'] for r in d['rows'] if r['label'] == 'demo'][0]")" confirm
 done
 
 # -- races -----------------------------------------------------------------------------------
-t "races in the strict keyring" races "$RACES"
+t "destroy and use race in the strict keyring" races "$RACES"
 t "no use after an acknowledged destroy" none_stale
-t "they were refused for want of the key" most_refused
+t "most racing uses were refused because the key was gone" most_refused
 echo "# strict: $(cat "$DIR/races")"
-t "races while leaders are stopped and go on" races_under_stops 2.1
-t "no use after an acknowledged destroy" none_stale
+t "destroy and use race while leaders are paused and resumed" races_under_stops 2.1
+t "no use follows an acknowledged destroy despite paused leaders" none_stale
 echo "# strict, leaders stopped: $(cat "$DIR/races")"
 
 # -- without a majority ----------------------------------------------------------------------
 sign() { echo text >"$DIR/text"; client sign demo stays --mechanism ECDSA_SHA256 --in "$DIR/text" --out "$DIR/signature" --pin-file "$(pin demo)"; }
-t "it signs" sign
+t "the strict keyring signs" sign
 program "$(at m1)"
-t "a program logs in" ready
-t "it signs" asked sign '^ok'
+t "an application logs in" ready
+t "the application signs" asked sign '^ok'
 for m in m2 m3; do kill -STOP "$(daemon_pid "$m")"; done
-t "without a majority it does not" asked sign '^error (13|17|18) '
+t "the strict keyring refuses to sign without a majority" asked sign '^error (13|17|18) '
 for m in m2 m3; do kill -CONT "$(daemon_pid "$m")"; done
 again() { asked sign '^ok'; }
-t "with one it does" wait_ok 20 "a signature" again
+t "signing resumes when the majority returns" wait_ok 20 "a signature" again
 
-# -- no longer ---------------------------------------------------------------------------------
-t "it may be given up" krso --policy strict=0
-t "the list shows it" is "$(admin m1 --json keyring list | json "[r['strict'] for r in d['rows'] if r['label'] == 'demo'][0]")" none
+# -- turning strict mode off --
+t "the KRSO turns strict mode off" krso --policy strict=0
+t "keyring list shows strict mode off" is "$(admin m1 --json keyring list | json "[r['strict'] for r in d['rows'] if r['label'] == 'demo'][0]")" none
 t "digests agree" digests_agree
 e2e_finish

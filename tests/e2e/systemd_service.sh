@@ -7,14 +7,14 @@
 # directory with the last release's packages, to test an upgrade from them.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
-export SERVICE_NET=192.0.2 # as in the page
+export SERVICE_NET=192.0.2 # the addresses in install.md
 # shellcheck source=tests/lib/release_root.sh
 . "$here/tests/lib/release_root.sh"
 # shellcheck source=tests/lib/service.sh
 . "$here/tests/lib/service.sh"
 set +e +o pipefail
 release=${RELEASE:-$(debian_release)}
-none() { # REASON
+none() { # none REASON: skips the rest of the script
     skip "the service" "$1"
     e2e_finish
 }
@@ -36,28 +36,28 @@ packages() {
     [ -z "${RELEASED_PACKAGES:-}" ] || cp -r "$RELEASED_PACKAGES" "$DIR/packages/released" || return 1
     cp "$SERVICE_PACKAGES"/*.deb "$DIR/packages/1"
 }
-newer() { # the same with another version
+newer() { # repacks the packages with a higher Debian revision
     local p
     for p in "$DIR"/packages/1/*.deb; do
         dpkg-deb -R "$p" "$DIR/packages/tree" && sed -i 's/-1~deb/-2~deb/' "$DIR/packages/tree/DEBIAN/control" &&
             dpkg-deb --root-owner-group -Znone -b "$DIR/packages/tree" "$DIR/packages/2" >/dev/null && rm -r "$DIR/packages/tree" || return 1
     done
 }
-t "make deb" packages
-t "and a newer release" newer
+t "the Debian packages are built" packages
+t "the packages are repacked with a newer version" newer
 
 # -- three machines -------------------------------------------------------------------------
 service_net
-page() { # page FIRST: the block of commands in docs/operations that begins so
+page() { # page PREFIX: prints the command block in docs/operations that starts with PREFIX
     awk -v first="$1" '/^```sh/ { inside = 1; text = ""; next }
         /^```/ { if (inside && index(text, first) == 1) printf "%s", text; inside = 0 }
         inside { text = text $0 "\n" }' "$here"/docs/operations/{install,accounts,restart-and-unseal}.md
 }
-install_on() { # install_on m1 1
+install_on() { # install_on MACHINE PACKAGE_SET
     on "$1" sh -c "cd /packages/$2 && $(page "apt-get install ./ringkeep_")" 2>&1
 }
 tpm_at() { echo "SYSTEMD_TPM2_DEVICE=swtpm:host=127.0.0.1,port=$1"; }
-starts() { # what apt would ask is answered, and it takes what is in its cache
+starts() { # starts N: boots machine mN and makes apt non-interactive
     machine_up "$release" "m$1" "$1" --bind-ro="$DIR/packages:/packages" --setenv="$(tpm_at 2321)" &&
         on "m$1" sh -c 'cat >/etc/apt/apt.conf.d/00test' <<<'APT::Get::Assume-Yes "1"; APT::Install-Recommends "0"; quiet "2";'
 }
@@ -70,16 +70,16 @@ t "the service waits for setup" waits_for_setup
 level() { # "Overall exposure level for ringkeep.service: 2.4 OK"
     on m1 systemd-analyze security ringkeep --no-pager | tail -n 1 | tee /dev/stderr | grep -qE 'service: [0-2]\.[0-9] '
 }
-t "it is sandboxed" level
+t "systemd rates the service's exposure below 3" level
 goes_on() { is "$(on m1 systemctl show -P OOMPolicy ringkeep)" continue; }
-t "and does not end with a process that memory was short for" goes_on
-t "setup is root's" refused_text 1 "installing the service requires root" on m1 setpriv --reuid=ringkeep --clear-groups ringkeep setup m1 --address 192.0.2.1
+t "the service survives an OOM kill of one process (OOMPolicy=continue)" goes_on
+t "installing the service requires root" refused_text 1 "installing the service requires root" on m1 setpriv --reuid=ringkeep --clear-groups ringkeep setup m1 --address 192.0.2.1
 
-# -- the page's commands --------------------------------------------------------------------
+# -- the commands of install.md --
 page "ringkeep setup m1" >"$DIR/commands"
 ten() { [ "$(wc -l <"$DIR/commands")" -eq 10 ]; }
-t "the page has ten commands" ten
-type_line() { # type_line m1 LINE: answers are the same for all officers, and differ for keyrings
+t "the installation guide's setup block has ten commands" ten
+type_line() { # type_line MACHINE LINE: runs LINE at a terminal and answers its prompts
     local fresh="second password"
     [[ $2 != *"keyring create"* ]] || fresh="first password"
     "$here/tests/lib/typist.py" '\]: $=' "domain secret=$(cat "$DIR/domain" 2>/dev/null)" "Current keyring=first password" "New keyring=$fresh" \
@@ -103,21 +103,21 @@ while read -r line; do
         t "$machine: ${line:0:60}" type_line "$machine" "$line"
     fi
 done <"$DIR/commands"
-[ "$e2e_failed" -eq 0 ] || e2e_finish # nothing of what follows could be
+[ "$e2e_failed" -eq 0 ] || e2e_finish # everything below needs a working cluster
 all_well() { on "$1" ringkeep status --check; }
-for m in m1 m2 m3; do t "$m is well" wait_ok 30 "$m" all_well "$m"; done
+for m in m1 m2 m3; do t "$m is healthy" wait_ok 30 "$m" all_well "$m"; done
 again() { refused_text 6 "belongs to a cluster already" type_line m1 "ringkeep setup m1 --address 192.0.2.1"; }
-t "setup does not set up twice" again
+t "setup refuses a member that already belongs to a cluster" again
 stays() { grep "keeping the existing configuration" "$DIR/typed"; }
-t "and leaves the configuration" stays
+t "a repeated setup keeps the existing configuration" stays
 
-# -- people, only in make service-test --------------------------------------------------------
-# m1 is reached by ssh, from m2, where alice's key is.
+# -- SSH users, only in make service-test --
+# alice connects to m1 from m2, which holds her key.
 desk() {
     on m2 sh -c 'apt-get install openssh-client && ssh-keygen -q -t ed25519 -N "" -f .ssh/id_ed25519 && echo "192.0.2.1 m1" >>/etc/hosts' &&
         on m2 cat .ssh/id_ed25519.pub | on m1 sh -c 'cat >alice.pub'
 }
-types() { # types m1 FIRST: each line of that block of the page
+types() { # types MACHINE PREFIX: runs each line of that documented block
     local line
     while read -r line; do t "$1: ${line:0:60}" type_line "$1" "$line"; done < <(page "$2")
 }
@@ -125,13 +125,13 @@ is_user() { on m1 id alice; }
 no_user() { ! is_user; }
 if [ -n "${WHOLE:-}" ]; then
     exports=""
-    t "alice has a key on her machine" desk
+    t "alice generates an SSH key on m2" desk
     types m1 "ringkeep account create"
     types m1 "apt-get install openssh-server"
-    t "she is a user of the member's machine" wait_ok 20 "a user" is_user
+    t "alice becomes a Unix user on m1" wait_ok 20 "a user" is_user
     types m2 "ssh alice@m1"
-    t "with the exit code of the command" refused 5 on m2 ssh alice@m1 keyring roles nothing
-    t "and with no other program" refused 2 on m2 ssh alice@m1 /bin/sh
+    t "ssh returns the exit code of the command" refused 5 on m2 ssh alice@m1 keyring roles nothing
+    t "the SSH account cannot run /bin/sh" refused 2 on m2 ssh alice@m1 /bin/sh
 fi
 
 # -- an upgrade -----------------------------------------------------------------------------
@@ -157,23 +157,23 @@ restarts() {
     again_there() { all_well m2 && [ "$(on m2 systemctl show -P MainPID ringkeep)" != "$run" ]; }
     wait_ok 60 "m2 back" again_there
 }
-t "a member that is killed is started again" restarts
+t "systemd restarts a killed launcher" restarts
 
 # -- only in make service-test ---------------------------------------------------------------
-alone() { # alone TIMES: after all were down nobody else can give the master key
+alone() { # alone COUNT: restarts all members together; ringkeep-authorize must then have run COUNT times
     local m
     for m in m1 m2 m3; do on "$m" systemctl stop ringkeep || return 1; done
     for m in m1 m2 m3; do on "$m" systemctl start ringkeep || return 1; done
     for m in m1 m2 m3; do wait_ok 60 "$m authorized" all_well "$m" || { on m1 journalctl -u ringkeep-authorize --no-pager | tail; return 1; }; done
     [ "$(on m1 journalctl -u ringkeep-authorize --no-pager | grep -c "Finished")" -eq "$1" ]
 }
-# TPMs in software, which systemd asks as it would ask one of the machine.
+# Starts a software TPM, which systemd uses like a hardware one.
 tpm() { # tpm PORT
     on m1 sh -c "mkdir /var/tpm$1 && swtpm socket --tpm2 --daemon --tpmstate dir=/var/tpm$1 --flags not-need-init,startup-clear \
         --server type=tcp,port=$1 --ctrl type=tcp,port=$(($1 + 1))"
 }
 tpms() { on m1 apt-get install swtpm tpm2-tools libtss2-tcti-swtpm0 && tpm 2321 && tpm 2331; }
-sealed() { # the page's line, but for what systemd-creds finds out by itself where it sees a TPM
+sealed() { # runs the documented command, selecting the TPM that systemd-creds would normally detect
     type_line m1 "$(page "systemd-ask-password" | sed -n "1s/systemd-creds encrypt/$(tpm_at 2321) & --with-key=host+tpm2/p")"
 }
 opens() { on m1 env "$(tpm_at "$1")" systemd-creds decrypt --name=co /etc/ringkeep/co.cred -; }
@@ -182,8 +182,9 @@ roll() {
     local m
     for m in m1 m2 m3; do install_on "$m" 2 >/dev/null && wait_ok 60 "$m authorized" all_well "$m" && signs || return 1; done
 }
-# The page's example for one protocol, to a receiver on m1's loopback.
-forwards() { # forwards tls PORT
+# Installs the example rsyslog configuration for one protocol, and expects a login record at a receiver on m1's
+# loopback.
+forwards() { # forwards PROTOCOL PORT
     on m1 sh -c 'cat >/etc/rsyslog.d/ringkeep.conf' <"$here/deploy/package/rsyslog/$1.conf" && on m1 systemctl restart rsyslog || return 1
     seen() { on m1 ringkeep cluster authorize --co-pin-file co >/dev/null; on m1 grep "class=.login" "/var/log/received-$2"; }
     wait_ok 30 "a line" seen "$@"
@@ -206,7 +207,7 @@ ruleset(name="tls") { action(type="omfile" file="/var/log/received-6514") }
 input(type="imrelp" port="2514" ruleset="relp") ruleset(name="relp") { action(type="omfile" file="/var/log/received-2514") }
 END
 }
-# As docs/operations/monitoring.md has it. The member is watched from the next reload on.
+# Sets up SNMP as in docs/operations/monitoring.md. A reload is enough to enable the monitoring endpoint.
 snmp() {
     on m1 sh -c 'apt-get install -y -qq --no-install-recommends /packages/1/ringkeep-snmp_*.deb snmp &&
         printf "\n[monitoring]\nlisten = 127.0.0.1:9410\n" >>/etc/ringkeep/ringkeepd.conf && systemctl reload ringkeep && umask 077 &&
@@ -215,44 +216,44 @@ snmp() {
 }
 walks() {
     on m1 snmpwalk -v3 -u watcher -l authPriv -a SHA-256 -A a-word-of-ours -x AES -X a-word-of-ours 127.0.0.1 .1.3.6.1.4.1.8072.9999.9999.1792 >"$DIR/walk" &&
-        [ "$(grep -c Counter64 "$DIR/walk")" -gt 50 ] && grep '\.2\.109\.51 = ' "$DIR/walk" # m3, as the index of a table
+        [ "$(grep -c Counter64 "$DIR/walk")" -gt 50 ] && grep '\.2\.109\.51 = ' "$DIR/walk" # the name m3, encoded as a table index
 }
 snmp_newer() { on m1 sh -c 'apt-get install /packages/2/ringkeep-snmp_*.deb && systemctl is-active ringkeep-snmp' && wait_ok 60 "the table" walks; }
 still_there() { on m1 systemctl is-active ringkeep-people.path && on m2 ssh alice@m1 member list; }
 if [ -n "${WHOLE:-}" ]; then
-    t "ringkeep-snmp is installed beside it" snmp
-    t "and snmpwalk sees the member" wait_ok 60 "the table" walks
-    t "it goes on after an upgrade" snmp_newer
+    t "ringkeep-snmp is installed on m1" snmp
+    t "snmpwalk returns the member's metrics" wait_ok 60 "the table" walks
+    t "ringkeep-snmp keeps working after an upgrade" snmp_newer
     t "all members are rolled to the newer release" roll
-    t "alice is still let in" still_there
-    t "her account is deleted" type_line m2 "ringkeep account delete alice"
-    t "and she is no user any more" wait_ok 20 "no user" no_user
-    t "nor let in" refused 255 on m2 ssh alice@m1 member list
+    t "alice can still log in over SSH after the upgrade" still_there
+    t "alice's account is deleted" type_line m2 "ringkeep account delete alice"
+    t "the deleted account's Unix user is removed" wait_ok 20 "no user" no_user
+    t "sshd refuses the deleted account" refused 255 on m2 ssh alice@m1 member list
     types m1 "systemd-ask-password"
-    t "a sealed password authorizes a member without a person" alone 1
-    t "there are two TPMs" tpms
-    t "the password is sealed by one of them" sealed
-    t "which authorizes the member, too" alone 2
-    t "the other one does not open it" bound
-    t "a receiver of logs runs" receiver
+    t "a CO password stored with systemd-creds unseals the cluster unattended" alone 1
+    t "two software TPMs start" tpms
+    t "the CO password is sealed to the first TPM" sealed
+    t "the TPM-sealed password unseals the cluster unattended" alone 2
+    t "the second TPM cannot decrypt the password" bound
+    t "an rsyslog receiver starts" receiver
     for way in "udp 514-udp" "tcp 514" "tls 6514" "relp 2514"; do
         # shellcheck disable=SC2086
-        t "logs go over ${way% *}" forwards $way
+        t "logs are forwarded over ${way% *}" forwards $way
     done
 fi
 
-# -- away with it ---------------------------------------------------------------------------
+# -- removal and purge --
 holds_keys() { on m3 test -e /var/lib/ringkeep/store/CURRENT; }
 remove() { on m3 apt-get remove -y -qq ringkeep && holds_keys && ! pgrep --ns "$(machine_lead m3)" --nslist pid -x ringkeepd; }
 t "removal stops the member and keeps its keys" remove
 back() { install_on m3 2 && wait_ok 60 "m3 authorized" all_well m3; }
-t "installed again it goes on" back
+t "the member serves again after reinstallation" back
 purge() { on m3 apt-get purge -y -qq ringkeep 2>&1 | tee /dev/stderr | grep -q "the keys of this member stay in /var/lib/ringkeep" && holds_keys; }
-t "purge without an answer keeps them, too" purge
+t "purge keeps the keys by default" purge
 destroy() {
     install_on m3 2 && on m3 sh -c 'echo ringkeep ringkeep/destroy-keys boolean true | debconf-set-selections' && on m3 apt-get purge -y -qq ringkeep && ! holds_keys
 }
-t "purge with a yes destroys them" destroy
+t "purge destroys the keys when destroy-keys is confirmed" destroy
 
 elsewhere() {
     install_on m3 2 >/dev/null && on m3 sh -c '
@@ -260,9 +261,9 @@ elsewhere() {
         ringkeep setup m3 --address 192.0.2.3 --cluster x --mtk /mnt/mtk --so-pin-file so --po-pin-file po --co-pin-file co --domain-out domain </dev/null &&
             ringkeep status --verbose | grep "^mtk .*elsewhere"' && [ "$(on m3 stat -c '%U %a %s' /mnt/mtk)" = "ringkeep-core 600 32" ]
 }
-t "the core makes its key on another medium" elsewhere
+t "setup creates the MTK on a separate medium" elsewhere
 forget() { destroy && on m3 sh -c 'rm -rf /mnt/mtk /etc/ringkeep /etc/systemd/system/ringkeep.service.d && systemctl daemon-reload'; }
-t "and is purged again" forget
+t "the member is purged again" forget
 
 # -- an upgrade from the last release's packages -----------------------------------------------
 old_cluster() {
@@ -286,13 +287,13 @@ decrypts() {
 if [ -n "${RELEASED_PACKAGES:-}" ]; then
     t "the client package is purged, too" on m3 apt-get purge ringkeep-client
     t "the last release's packages set up a member and encrypt a file" old_cluster
-    t "these packages replace them and restart the service" from_release
+    t "the current packages replace the released ones and restart the service" from_release
     t "the upgraded member decrypts the file" decrypts
     t "the installed changelog is readable" on m3 grep -q '^# Changelog' /usr/share/doc/ringkeep/CHANGELOG.md
 fi
 
 # -- data of a released version -------------------------------------------------------------
-released() { # released DIRECTORY: its member takes the place of the previous one
+released() { # released DIRECTORY: replaces m3's data with that release's recorded member
     local old=/root/${1##*/}
     forget && on m3 mkdir "$old" && xz -dc "$1/data.tar.xz" | on m3 tar -C "$old" -x ./m1 ./secrets &&
         on m3 sh -c 'mkdir -p /var/lib/ringkeep && cp -a "$0/m1/." /var/lib/ringkeep && cd /var/lib/ringkeep && chown root: . &&
@@ -303,15 +304,15 @@ released() { # released DIRECTORY: its member takes the place of the previous on
 for r in "$here"/tests/vectors/release-*; do t "$(basename "$r"): the packages serve its data" released "$r"; done
 
 if [ -n "${WHOLE:-}" ]; then
-    t "one more account" type_line m1 "ringkeep account create bob monitor"
-    t "is already a user" wait_ok 20 "a user" on m1 id bob
+    t "an account is created for bob" type_line m1 "ringkeep account create bob monitor"
+    t "bob becomes a Unix user automatically" wait_ok 20 "a user" on m1 id bob
     purged() { on m1 apt-get purge ringkeep && ! on m1 id bob && ! on m1 systemctl is-active ringkeep-people.path; }
-    t "until the packages are purged" purged
+    t "purging the package removes the accounts' Unix users" purged
 fi
-t "a broken configuration is told" refused_text 3 "the service failed to start; see " on m3 sh -c '
+t "setup reports that a broken configuration stops the service from starting" refused_text 3 "the service failed to start; see " on m3 sh -c '
     systemctl stop ringkeep; echo nonsense >>/var/lib/ringkeep/ringkeepd.conf; ringkeep setup m1 --address 127.0.0.1:5792 --cluster x </dev/null'
 has_key() {
     refused_text 6 "the core already has an MTK; stop the member" on m3 ringkeep setup m3 --address 192.0.2.3 --cluster x --mtk /mnt/mtk
 }
-t "a core that has its key gets no other" has_key
+t "setup refuses a new MTK for a core that already has one" has_key
 e2e_finish

@@ -14,39 +14,39 @@ t "a cluster of three is up" up
 is_level() { wait_ok 90 "$bad" member_is "$bad" authorized && digests_agree; }
 aside() { rm -rf "${DIR:?}/kept" && cp -a "$DIR/$bad" "$DIR/kept"; }
 put_back() { rm -rf "${DIR:?}/$bad" && mv "$DIR/kept" "$DIR/$bad"; }
-# starts_not TEXT: the daemon of $bad says this each time, and is not there for long.
+# starts_not TEXT: starts $bad, which must log TEXT and must not become authorized.
 starts_not() { start_member "$bad"; wait_ok 60 "its refusal" log_has "$bad" "$1" && ! member_is "$bad" authorized; }
 
 keys_until_snapshot() { for _ in $(seq 1 60); do make_key filler || return 1; [ "$(member_field "$bad" snapshot)" -gt 0 ] && return 0; done; return 1; }
 bad=$(await_role follower)
-t "logs are cut" keys_until_snapshot
-t "all agree" digests_agree
+t "keys are created until the follower takes a snapshot" keys_until_snapshot
+t "all members agree on the state digest" digests_agree
 
-# -- an entry -------------------------------------------------------------------------------
-# The store is from before the entry, which is applied anew, as after a crash.
+# -- a log entry --
+# The store is rolled back to before the entry, so that the edited entry is applied again, as after a crash.
 t "$bad is stopped" stop_member "$bad"
 cp -a "$DIR/$bad/store" "$DIR/store.before"
 start_member "$bad"
-t "it comes back" is_level
+t "$bad restarts and catches up" is_level
 t "a key is made" make_key victim
-t "all have it" digests_agree
+t "all members have the new key" digests_agree
 before=$(member_field "$bad" id)
 edited() { stop_member "$bad" && rm -rf "${DIR:?}/$bad/store" && mv "$DIR/store.before" "$DIR/$bad/store" && "$edit" entry "$DIR/$bad/raft"; }
-t "the key's entry is edited in the log of $bad, with right sums" edited
+t "the key's entry is edited in the log of $bad, with valid checksums" edited
 sound() { "$BUILD/ringkeep" check "$DIR/$bad"; }
-t "nothing is wrong with the folder by itself" sound
+t "the offline check cannot detect the edited entry" sound
 start_member "$bad"
-t "the others' digests find it out, and it stops" wait_ok 90 "the comparison" log_has "$bad" 'this member is stopping: its state at index [0-9]* differs from the majority'
-t "it comes back with the others' state" is_level
-t "under its own id" test "$(member_field "$bad" id)" = "$before"
+t "comparing digests exposes the edit, and the member stops" wait_ok 90 "the comparison" log_has "$bad" 'this member is stopping: its state at index [0-9]* differs from the majority'
+t "the member recovers with the majority's state" is_level
+t "the recovered member keeps its id" test "$(member_field "$bad" id)" = "$before"
 
 # -- term and vote --------------------------------------------------------------------------
 term=$(member_field "$bad" term)
 forgets() { stop_member "$bad" && "$edit" term "$DIR/$bad/raft" $((term - 1)) 0; }
-t "the term of $bad is set back, its vote taken out" forgets
+t "the term of $bad is lowered and its vote erased" forgets
 known() { cat "$DIR"/m*/log/ringkeepd.log | grep "rollback detected on member $bad"; }
-# On a busy machine it may hear of the present term before it has said what it has. That is seen by
-# its vote alone, and harms nobody where it had given none: then once more.
+# On a busy machine the member may learn the current term before it reports its own. Then only an erased vote reveals
+# the rollback. If it had not voted, the rollback is harmless and undetected, so try again.
 found_out() {
     for _ in 1 2 3 4 5; do
         start_member "$bad"
@@ -56,22 +56,22 @@ found_out() {
     done
     return 1
 }
-t "the others know better: it is in quarantine" found_out
-t "it serves, and may vote in later terms only" is_level
+t "the rolled-back term is detected" found_out
+t "the rolled-back member serves again and agrees with the others" is_level
 t "$bad is stopped" stop_member "$bad"
 aside
-t "its term is set to the last there is" "$edit" term "$DIR/$bad/raft" 0xffffffffffffffff 0
-t "it does not start" starts_not 'is implausibly high'
-t "it is stopped" stop_member "$bad"
-t "its disk is put back" put_back
+t "the term of $bad is set to the maximum" "$edit" term "$DIR/$bad/raft" 0xffffffffffffffff 0
+t "a member with an implausibly high term refuses to start" starts_not 'is implausibly high'
+t "$bad is stopped after the refusal" stop_member "$bad"
+t "the unedited disk of $bad is restored" put_back
 
 # -- the snapshot ---------------------------------------------------------------------------
 aside
-t "its snapshot speaks of more than there is" "$edit" snapshot "$DIR/$bad/raft" 1000000
-t "it does not start" starts_not 'not a Ringkeep manifest\|is behind the log'
-t "it is stopped" stop_member "$bad"
-t "its disk is put back" put_back
+t "the snapshot's index is raised beyond the store" "$edit" snapshot "$DIR/$bad/raft" 1000000
+t "a member with an edited snapshot refuses to start" starts_not 'not a Ringkeep manifest\|is behind the log'
+t "$bad is stopped after the second refusal" stop_member "$bad"
+t "the unedited disk of $bad is restored again" put_back
 start_member "$bad"
-t "it serves again, and all agree" is_level
+t "$bad serves again, and all digests agree" is_level
 t "keys are made" make_key after
 e2e_finish

@@ -15,11 +15,11 @@ terminal() { # terminal ARGUMENTS..: the output is also in $DIR/screen
 }
 on_screen() { grep -E -- "$1" "$DIR/screen"; }
 shows() { terminal "${@:2}" && on_screen "$1"; } # shows PATTERN ARGUMENTS..
-silent() { local said; said=$("$@" 2>&1 >/dev/null) && is "$said" ""; }
+silent() { local errors; errors=$("$@" 2>&1 >/dev/null) && is "$errors" ""; }
 
 # -- key types ------------------------------------------------------------------------------------
 while read -r type shown; do
-    t "--type $type" shows "^as-$type +(private|secret) key +$shown +[0-9a-f]{32} " key generate demo --type "$type" --label "as-$type" "${user[@]}"
+    t "--type $type is accepted" shows "^as-$type +(private|secret) key +$shown +[0-9a-f]{32} " key generate demo --type "$type" --label "as-$type" "${user[@]}"
 done <<'EOF'
 ed25519 ED25519 +255
 EC:p256 P-256 +256
@@ -37,57 +37,57 @@ once() { client key generate demo --label once "${user[@]}" "$@"; }
 objects() { once --type p256 --if-absent --json | json 'sorted(r["object"] for r in d["rows"])'; }
 twice() { local first; first=$(objects) && [ "${#first}" -gt 64 ] && is "$(objects)" "$first"; }
 t "--if-absent returns the same pair twice" twice
-t "and says so" refused_text 0 "no key was generated" once --if-absent
-t "another type is an error" refused_text 6 "exists with a different type" once --if-absent --type p384
-t "and so is another CKA_ID" refused_text 6 "exists with a different type" once --if-absent --id 77
-t "it requires a label" refused_text 2 "requires --label" client key generate demo --if-absent "${user[@]}"
-t "without it, a label that is taken gets a warning" refused_text 0 "another key already has the label 'once'" once
-t "and a new label gets none" silent make_key fresh
+t "--if-absent reports that no key was generated" refused_text 0 "no key was generated" once --if-absent
+t "--if-absent refuses an existing key of another type" refused_text 6 "exists with a different type" once --if-absent --type p384
+t "--if-absent refuses an existing key with another CKA_ID" refused_text 6 "exists with a different type" once --if-absent --id 77
+t "--if-absent requires a label" refused_text 2 "requires --label" client key generate demo --if-absent "${user[@]}"
+t "a duplicate label gets a warning" refused_text 0 "another key already has the label 'once'" once
+t "a new label gets no warning" silent make_key fresh
 
 # -- progress -------------------------------------------------------------------------------------
 truncate -s 8M "$DIR/large"
 sign=(sign demo fresh --in "$DIR/large" --out "$DIR/signature" "${user[@]}")
 t "signing a large file shows progress" shows 'Reading: [0-9.]+ of 8.0 MiB' "${sign[@]}"
-t "but not in a pipe" silent client "${sign[@]}"
-t "so does keyring create --count" shows 'Creating: 0 of 10 keyrings' keyring create k --count 10 --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
+t "no progress is shown without a terminal" silent client "${sign[@]}"
+t "keyring create --count shows progress" shows 'Creating: 0 of 10 keyrings' keyring create k --count 10 --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 
 # -- lists ----------------------------------------------------------------------------------------
 t "keyring list has a header" shows '^LABEL +KEYRING ID +OBJECTS' keyring list
 in_order() { is "$(grep -oE '^k-[0-9]+' "$DIR/screen" | xargs)" "$(echo k-{1..10})"; }
-t "and is sorted by label" in_order
-t "member list" shows '^NAME +ID +CLIENT +PEER' member list
-t "client list" shows '^NAME +CLIENT ID .* EXPIRES' client list
-t "an empty list says so" shows '^\(no entries\)' affinity list
-t "smk list" shows '^SLOT +LABEL +CLUSTER +TIME' smk list "$DIR/client"
-t "slots" shows '^LABEL +SLOT +KEYRING ID +STATE' slots
-t "role list" shows '^ROLE +STATE +ATTEMPTS LEFT' role list demo
+t "keyring list is sorted by label" in_order
+t "member list has a header" shows '^NAME +ID +CLIENT +PEER' member list
+t "client list has a header" shows '^NAME +CLIENT ID .* EXPIRES' client list
+t "an empty list prints (no entries)" shows '^\(no entries\)' affinity list
+t "smk list has a header" shows '^SLOT +LABEL +CLUSTER +TIME' smk list "$DIR/client"
+t "slots has a header" shows '^LABEL +SLOT +KEYRING ID +STATE' slots
+t "role list has a header" shows '^ROLE +STATE +ATTEMPTS LEFT' role list demo
 key() { client key "$1" demo "${@:2}" "${user[@]}"; }
 rotated() { key create "$@" && key rotate "$1"; }
 day='[0-9]{4}-[0-9]{2}-[0-9]{2}'
 t "a secret key is rotated" rotated orders --rotate-every 90d
-t "and a key pair" rotated signer --type ec:P-256
-t "key list" shows '^LABEL +CLASS +TYPE +BITS +VERSIONS +CREATED +ROTATED +NEXT ROTATION +GUARDS' key list demo "${user[@]}"
-t "shows versions, dates and guards" on_screen "^orders +secret key +AES +256 +1-2 +$day +$day +$day +no deletion"
-t "in one row for each key" is "$(on_screen '^(orders|signer|as-RSA-2048|ringkeep/)' | cut -d' ' -f1 | xargs)" "as-RSA-2048 orders signer"
+t "a key pair is rotated" rotated signer --type ec:P-256
+t "key list has a header" shows '^LABEL +CLASS +TYPE +BITS +VERSIONS +CREATED +ROTATED +NEXT ROTATION +GUARDS' key list demo "${user[@]}"
+t "key list shows versions, dates and guards" on_screen "^orders +secret key +AES +256 +1-2 +$day +$day +$day +no deletion"
+t "key list shows one row per key" is "$(on_screen '^(orders|signer|as-RSA-2048|ringkeep/)' | cut -d' ' -f1 | xargs)" "as-RSA-2048 orders signer"
 signer() { key list --json "${@:2}" | json "sorted(($1) for r in d['rows'] if (r['label'] or '').startswith('signer'))"; }
-t "JSON keeps the objects, with type and size" is "$(signer "r['type'] + '/' + str(r['bits'])" | tr -d "[]',")" \
+t "key list --json lists each object with its type and size" is "$(signer "r['type'] + '/' + str(r['bits'])" | tr -d "[]',")" \
     "P-256/256 P-256/256 P-256/256 P-256/256 generic/256 generic/256"
-t "unless it is asked for keys" is "$(signer "r['latest_version'], r['objects'], r['problem']" --keys)" "[(2, 7, None)]"
+t "key list --json --keys groups objects by key" is "$(signer "r['latest_version'], r['objects'], r['problem']" --keys)" "[(2, 7, None)]"
 t "key show keeps the transit type" is "$(key show signer --json | json "d['type']")" ecdsa-p256
 ssh-keygen -q -N '' -t ed25519 -f "$DIR/alice"
 t "a key gets an approval rule" admin m1 approval rule key 1 "alice=$DIR/alice.pub" demo signer --po-pin-file "$(pin po)"
-t "which its row shows" shows '^signer +private key .* approval 1 of 1, no deletion' key list demo "${user[@]}"
-t "key list --objects" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +CKA_ID' key list demo --objects "${user[@]}"
-t "with type and size" on_screen '^as-RSA-2048 +private key +RSA +2048 '
+t "key list shows the approval rule" shows '^signer +private key .* approval 1 of 1, no deletion' key list demo "${user[@]}"
+t "key list --objects has a header" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +CKA_ID' key list demo --objects "${user[@]}"
+t "key list --objects shows type and size" on_screen '^as-RSA-2048 +private key +RSA +2048 '
 piped() { "${@:2}" >"$DIR/piped" && grep -E "$1" "$DIR/piped" && ! grep -E '^(LABEL|ROLE)' "$DIR/piped"; }
-t "a piped key list keeps its columns" piped '^[0-9a-f]{32}  secret key   as-aes256 +[0-9a-f]{32}$' client key list demo "${user[@]}"
-t "and so do slots" piped '^ *[0-9]+  [0-9a-f]{32}  demo +active$' client slots
-t "and keyring list" piped '^label +keyring +objects' admin m1 keyring list
+t "a piped key list keeps its script-friendly columns" piped '^[0-9a-f]{32}  secret key   as-aes256 +[0-9a-f]{32}$' client key list demo "${user[@]}"
+t "a piped slot list keeps its script-friendly columns" piped '^ *[0-9]+  [0-9a-f]{32}  demo +active$' client slots
+t "a piped keyring list keeps its script-friendly columns" piped '^label +keyring +objects' admin m1 keyring list
 
 # -- the warning of a password change ---------------------------------------------------------------
 install -m 600 <(echo "another password") "$DIR/new.pin"
 t "a new keyring is assigned" admin m1 keyring assign k-1 demo-client --po-pin-file "$(pin po)"
-t "its first password change does not warn" silent client keyring passwd k-1 "${user[@]}" --new-pin-file "$DIR/new.pin"
-t "nor does another while it is empty" silent client keyring passwd k-1 --pin-file "$DIR/new.pin" --new-pin-file "$(pin demo)"
-t "a keyring with keys does" refused_text 0 "existing keys stay at risk" client keyring passwd demo "${user[@]}" --new-pin-file "$DIR/new.pin"
+t "a keyring's first password change does not warn" silent client keyring passwd k-1 "${user[@]}" --new-pin-file "$DIR/new.pin"
+t "changing an empty keyring's password does not warn" silent client keyring passwd k-1 --pin-file "$DIR/new.pin" --new-pin-file "$(pin demo)"
+t "a password change warns that existing keys stay at risk" refused_text 0 "existing keys stay at risk" client keyring passwd demo "${user[@]}" --new-pin-file "$DIR/new.pin"
 e2e_finish

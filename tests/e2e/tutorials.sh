@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 
-# The pages work in the source directory. This copy of its layout has the test's own build and cluster.
+# The pages' commands assume the source directory. This tree mimics its layout with the test's own build and cluster.
 tree=$DIR/tree
 mkdir -p "$tree/build"
 ln -s "$BUILD" "$tree/build/dev"

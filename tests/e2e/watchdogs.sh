@@ -16,20 +16,20 @@ hung=$(await_role leader)
 # shellcheck disable=SC2046
 hang() { kill -STOP $(core_of "$hung") && wait_ok 15 "another leader" moved "$hung"; }
 t "the leader's core hangs: leadership moves and no creation fails" while_making hang
-t "its log says why" logs "$hung" 'core is unavailable'
+t "the old leader logs that its core is unavailable" logs "$hung" 'core is unavailable'
 # shellcheck disable=SC2046
 kill -CONT $(core_of "$hung")
-t "it serves again" wait_ok 30 "authorized" member_is "$hung" authorized
+t "the member serves again once its core resumes" wait_ok 30 "authorized" member_is "$hung" authorized
 
 killed=$(await_role leader)
 end_core() { kill -KILL "$(keymgr_of "$killed")" && wait_ok 30 "authorized again" member_is "$killed" authorized; }
-t "the leader's core dies: it inherits anew, and no creation fails" while_making end_core
+t "the leader's key manager dies: it unseals from a peer, and no creation fails" while_making end_core
 t "digests agree" digests_agree
 
 # -- a full disk ------------------------------------------------------------------------
 full=m3
 disk=$DIR/$full/raft
-room() { # the log of m3 on a disk of its own, with a floor that suits it
+use_small_disk() { # moves m3's Raft log to a small tmpfs and lowers disk_floor to match
     stop_member $full && mv "$disk" "$disk.aside" && mkdir "$disk" || return 1
     mount -t tmpfs -o size=128m,mode=700 ringkeep-test "$disk" || { mv "$disk.aside"/* "$disk"; return 1; }
     cp -a "$disk.aside/." "$disk/" && chown --reference="$disk.aside" "$disk" || return 1
@@ -45,14 +45,14 @@ PY
     wait_ok 30 "$full" member_is $full authorized
 }
 unmount() { mountpoint -q "$disk" && umount -l "$disk"; }
-disk_says() { # disk_says PATTERN: what m1 shows of it
+disk_says() { # disk_says PATTERN: matches m3's disk state as m1 reports it
     admin m1 --json status | python3 -c '
 import json, sys
 print(next(r["disk"] for r in json.load(sys.stdin)["rows"] if r["name"] == sys.argv[1]))' $full | grep -q "$1"
 }
-if unshare -m true 2>/dev/null && t "m3 gets a small disk" room; then
+if unshare -m true 2>/dev/null && t "m3 gets a small disk" use_small_disk; then
     trap 'unmount; e2e_end' EXIT
-    # Nobody else tells this client of entries that the member lacks, so that it logs in there.
+    # This client knows only m3. It therefore learns of no log index that m3 lacks, and attempts its login there.
     group() {
         admin m1 affinity create full --po-pin-file "$(pin po)" &&
             admin m1 affinity add full $full --po-pin-file "$(pin po)" &&
@@ -60,19 +60,19 @@ if unshare -m true 2>/dev/null && t "m3 gets a small disk" room; then
             admin m1 keyring assign demo near-full --po-pin-file "$(pin po)" &&
             sed -i "/^member/{/$(sed -n 's/^client = //p' "$DIR/$full/ringkeepd.conf")/!d}" "$DIR/near/ringkeep.conf"
     }
-    t "a client prefers it" group
+    t "a client that prefers m3 is registered" group
     filler() { head -c "$(($(df --output=avail -B1 "$disk" | tail -n 1) - 6291456))" /dev/zero >"$disk/filler"; }
-    t "it fills up" filler
-    t "the others see it" wait_ok 10 "full" disk_says full
-    t "it does not lead" wait_ok 15 "another leader" moved "$full"
+    t "m3's disk is filled" filler
+    t "m1 reports m3's disk as full" wait_ok 10 "full" disk_says full
+    t "the member with the full disk is not the leader" wait_ok 15 "another leader" moved "$full"
     starts() { timeout 10 "$BUILD/tests/standalone/key_generator" "$DIR/near/ringkeep.conf" demo "$(pin demo)" 1 1; }
-    t "a program that prefers it starts, and makes keys" starts
-    t "they write on without an error" while_making true
+    t "an application that prefers the full member still logs in and creates keys" starts
+    t "key creation continues without errors while one disk is full" while_making true
     behind() { [ "$(member_field $full last)" -lt "$(member_field m1 last)" ]; }
-    t "it takes nothing" behind
+    t "the full member stops appending to its log" behind
     rm -f "$disk/filler"
-    t "with room again it says so" wait_ok 10 "room" disk_says 'enough'
-    t "and catches up: digests agree" digests_agree
+    t "status reports enough space once the disk is freed" wait_ok 10 "room" disk_says 'enough'
+    t "m3 catches up, and digests agree" digests_agree
     stop_member $full
     unmount
 else

@@ -20,7 +20,7 @@ more_clients() {
 t "there are five clients" more_clients
 
 makers=()
-make_keys() { # all clients at once, without a pause: a worker always has something in hand
+make_keys() { # all clients generate keys without pausing, which keeps the workers busy
     local i
     makers=()
     rm -f "$DIR/enough"
@@ -31,7 +31,7 @@ make_keys() { # all clients at once, without a pause: a worker always has someth
     done
     more_each 5
 }
-more_each() { # more_each COUNT: keys than now, for each client
+more_each() { # more_each COUNT: waits until each client has created COUNT more keys
     local i wanted=()
     for i in "${!confs[@]}"; do wanted+=($(($(grep -c '^acked' "$DIR/made.$i") + $1))); done
     have_more() { for i in "${!confs[@]}"; do [ "$(grep -c '^acked' "$DIR/made.$i")" -ge "${wanted[i]}" ] || return 1; done; }
@@ -50,7 +50,7 @@ for _ in 1 2 3 4 5; do
     signal_worker KILL && more_each 5 && killed=$((killed + 1))
 done
 enough_keys
-t "five workers were killed, and each client went on" is "$killed" 5
+t "every client keeps working while five workers are killed" is "$killed" 5
 no_error() { no_match -h '^error' "$DIR"/made.*; }
 t "no client saw an error" no_error
 python3 - "$DIR"/made.* >"$DIR/longest" <<'PY'
@@ -64,12 +64,12 @@ PY
 longest=$(cat "$DIR/longest")
 echo "# the longest time in which a client got no key: $longest ms"
 short() { [ "$longest" -lt 5000 ]; }
-[ -z "${JUDGE_SPEED:-}" ] || t "nobody waited for long" short
-t "no request is refused" is "$(member_field m1 quarantined)" 0
+[ -z "${JUDGE_SPEED:-}" ] || t "no client waited five seconds for a key" short
+t "externally killed workers cause no request to be quarantined" is "$(member_field m1 quarantined)" 0
 
-# A worker that crashes is another matter: the one request that it had under work is to blame.
-# Of several that were in one computation, or waited for something, none is until it happens again.
-# 64 signatures in flight keep the workers busy, so that a crash always finds something under work.
+# Unlike an external kill, a crash is blamed on the request that the worker was running. If several shared a batch or
+# were waiting, none is blamed until the crash repeats. 64 signatures in flight keep the workers busy, so that a crash
+# always interrupts a request.
 make_keys
 "$BUILD/ringkeep-bench" rsa2048_sign "$DIR/client/ringkeep.conf" demo "$(pin demo)" 300 64 0 "" "" >"$DIR/signed" 2>&1 &
 signer=$!
@@ -82,7 +82,7 @@ for _ in $(seq 1 40); do
 done
 kill "$signer"
 enough_keys
-# Its client sees that, or no error where it had asked a second time before.
+# The client of a blamed request gets error 21, or no error if it had already sent a second attempt.
 blamed_alone() {
     local errors count
     errors=$(grep -h '^error' "$DIR"/made.*)

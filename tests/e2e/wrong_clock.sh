@@ -12,63 +12,63 @@ days() { clock_shift $(($1 * 86400)); }
 signs() { client sign demo k --in "$0" --out "$DIR/signature" --pin-file "$(pin demo)"; }
 officer() { admin m1 "$@" --co-pin-file "$(pin co)"; }
 remedy() { admin m1 hsm clock --so-pin-file "$(pin so-m1)" && officer cluster clock; }
-# As an older client or curl judges it: with all dates.
+# Verifies the chain including all validity dates, as curl or an older client would.
 chain_holds() { openssl verify -CAfile "$DIR/m1/tls/ca.crt" "$DIR/m1/tls/server.crt" "$@"; }
 healthy() { admin m1 status --check; }
 
 # -- made while the clock was ahead ---------------------------------------------------------------
 days 30
-MEMBERS=1 WORKERS=1 t "a cluster is made 30 days ahead" up
-t "with a key" make_key k
+MEMBERS=1 WORKERS=1 t "a cluster is created with the clock 30 days ahead" up
+t "a key is generated" make_key k
 stop_member m1 && days 0 && start_member m1
 wait_ok 30 "m1" member_is m1 sealed
-t "status --check names the server certificate" refused_text 8 'clients cannot connect: the server certificate is not valid yet' healthy
-t "it is authorized" officer cluster authorize
+t "status --check reports that the server certificate is not valid yet" refused_text 8 'clients cannot connect: the server certificate is not valid yet' healthy
+t "the CO unseals the member" officer cluster authorize
 t "the server certificate is issued again, and the CA is valid" wait_ok 20 "a valid chain" chain_holds
-t "status --check still fails, for the core's time" refused_text 8 'clients cannot log in: .*ringkeep hsm clock' healthy
-t "the documented remedy" remedy
+t "status --check still fails because the core's time is ahead" refused_text 8 'clients cannot log in: .*ringkeep hsm clock' healthy
+t "hsm clock and cluster clock accept the corrected time" remedy
 t "a client with a certificate from the future signs" wait_ok 20 "a signature" signs
 t "status --check passes" wait_ok 20 "health" healthy
 advised() { client client doctor | grep -A1 'client.crt is dated .* Ringkeep accepts that' | grep 'client renew'; }
 t "doctor advises a renewal" advised
-t "the client renews it" client client renew
-t "to one that every program accepts" chain_holds "$DIR/client/client.crt"
+t "the client renews its certificate" client client renew
+t "openssl accepts the renewed client certificate" chain_holds "$DIR/client/client.crt"
 
-# -- a jump while it runs -------------------------------------------------------------------------
-t "the keyring is deleted" officer keyring delete demo delete
+# -- the clock jumps while the member runs --
+t "the keyring is soft-deleted" officer keyring delete demo delete
 days 400
-t "the clock jumps past its grace period; the certificate follows" wait_ok 20 "a valid chain" chain_holds
-sleep 4 # deleted keyrings are looked at every three seconds
+t "the server certificate is valid after the clock jumps 400 days ahead" wait_ok 20 "a valid chain" chain_holds
+sleep 4 # the purge task checks deleted keyrings every three seconds
 days 0
-t "the clock is corrected; the certificate follows" wait_ok 20 "a valid chain" chain_holds
-t "the remedy again" remedy
-t "the keyring was not destroyed" officer keyring undelete demo
-t "and its key signs" wait_ok 20 "a signature" signs
+t "the server certificate is valid after the clock is corrected" wait_ok 20 "a valid chain" chain_holds
+t "hsm clock and cluster clock succeed after the jump" remedy
+t "the clock jump did not purge the soft-deleted keyring" officer keyring undelete demo
+t "the undeleted keyring's key signs" wait_ok 20 "a signature" signs
 
 # -- restored while the clock was ahead -----------------------------------------------------------
 t "a recovery key is made" admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)"
 learns() { signs && has_pinned_recovery_key; }
-t "the client learns of it" wait_ok 20 "the client to pin the recovery key" learns
+t "the client pins the recovery key" wait_ok 20 "the client to pin the recovery key" learns
 t "a backup is made" admin m1 backup create --out "$DIR/one.rkbackup"
 stop_member m1 && rm -rf "$DIR"/m1/{store,raft,core,tls,backup,log,ctl,run.pid} "$DIR/secrets/cores"
 days 30 && start_member m1
 wait_ok 30 "m1" admin m1 --json status
-t "the member is new" admin m1 init m1 --so-pin-file "$(pin so-m1)"
-t "it is restored 30 days ahead" admin m1 backup restore "$DIR/one.rkbackup" --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)"
+t "an empty member is initialized" admin m1 init m1 --so-pin-file "$(pin so-m1)"
+t "the backup is restored with the clock 30 days ahead" admin m1 backup restore "$DIR/one.rkbackup" --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)"
 wait_ok 30 "m1" member_is m1 authorized
 days 0
-t "the remedy after the restore" remedy
+t "hsm clock and cluster clock succeed after the restore" remedy
 t "the existing client accepts the login key from the future" wait_ok 30 "a signature" signs
-t "status --check reports that older clients refuse it" wait_ok 20 "the report" refused_text 8 'clients cannot log in: the login key .* older than 0.3.0' healthy
+t "status --check reports that older clients refuse the future-dated login key" wait_ok 20 "the report" refused_text 8 'clients cannot log in: the login key .* older than 0.3.0' healthy
 
 # -- made while the clock was far behind ----------------------------------------------------------
 if [ -n "${FULL:-}" ]; then
     stop_member m1 && rm -rf "$DIR"/{m1,client,made,secrets}
     days -7300
-    MEMBERS=1 WORKERS=1 t "a cluster is made 20 years behind" up
-    t "with a key" make_key k
+    MEMBERS=1 WORKERS=1 t "a cluster is created with the clock 20 years behind" up
+    t "a key is generated with the clock behind" make_key k
     days 0
-    t "its CA and its client's certificate hold" wait_ok 20 "a valid chain" chain_holds "$DIR/client/client.crt"
+    t "the CA and client certificates are valid after the clock is corrected" wait_ok 20 "a valid chain" chain_holds "$DIR/client/client.crt"
     t "the client signs" wait_ok 20 "a signature" signs
 fi
 
@@ -80,11 +80,11 @@ made_s=$(date -d "$(openssl x509 -noout -startdate -in "$DIR/client/ca.crt" | cu
 days 0 && days $(((made_s - $(date +%s)) / 86400 - 10))
 BIN=$BUILD start_member m1
 wait_ok 30 "m1" member_is m1 sealed
-t "status --check names the CA" refused_text 8 'the CA certificate is not valid yet' healthy
-t "it is authorized" officer cluster authorize
-t "the CA is signed again" wait_ok 20 "a valid chain" chain_holds
-t "the remedy once more" remedy
-t "its client works with the old files" wait_ok 20 "a login" client key list demo --pin-file "$(pin demo)"
+t "status --check reports that the CA certificate is not valid yet" refused_text 8 'the CA certificate is not valid yet' healthy
+t "the CO unseals the released cluster" officer cluster authorize
+t "the CA certificate is reissued with valid dates" wait_ok 20 "a valid chain" chain_holds
+t "hsm clock and cluster clock succeed on the released cluster" remedy
+t "the released cluster's client works with its old files" wait_ok 20 "a login" client key list demo --pin-file "$(pin demo)"
 t "a client is registered" admin m1 client register later --out "$DIR/later" --po-pin-file "$(pin po)"
-t "it gets a valid CA" openssl verify -CAfile "$DIR/later/ca.crt" "$DIR/later/client.crt"
+t "the new client gets a valid CA certificate" openssl verify -CAfile "$DIR/later/ca.crt" "$DIR/later/client.crt"
 e2e_finish

@@ -11,7 +11,7 @@
 #include "base/log.h"
 
 static const char *seed_dir;
-static int said = STDERR_FILENO; /* goes on when -close_fd_mask=2 has shut the log up */
+static int said = STDERR_FILENO; /* a copy of stderr that survives -close_fd_mask=2 */
 
 void fuzz_must(bool holds, const char *rule)
 {
@@ -77,7 +77,7 @@ uint16_t fuzz_u16(struct fuzz_input *in)
     return (uint16_t)(low | (unsigned)fuzz_u8(in) << 8);
 }
 
-/* A copy of one section with a byte changed, so that good pieces go bad. */
+/* Replaces one section with a copy that has one byte changed, to produce almost valid input. */
 static void change(struct fuzz_input *in, struct fuzz_request *out)
 {
     const unsigned section = fuzz_u8(in);

@@ -22,7 +22,7 @@ struct fuzz_input fuzz_open(const uint8_t *data, size_t size);
 /* These return zero at the end of the input. */
 uint8_t fuzz_u8(struct fuzz_input *in);
 uint16_t fuzz_u16(struct fuzz_input *in);
-/* At most this many bytes. */
+/* Consumes `size` bytes, or fewer at the end of the input. */
 struct bytes fuzz_bytes(struct fuzz_input *in, size_t size);
 struct bytes fuzz_rest(struct fuzz_input *in);
 
@@ -38,7 +38,7 @@ typedef struct bytes (*fuzz_item_cb)(void *arg, unsigned item);
 struct fuzz_request {
     struct core_request request;
     const struct core_command_row *row;
-    unsigned handle; /* for the target to choose */
+    unsigned handle; /* an index that the target maps to a real handle */
     uint8_t changed[LIMIT_RING_LARGE];
 };
 void fuzz_request_read(struct fuzz_input *in,
@@ -48,11 +48,11 @@ void fuzz_request_read(struct fuzz_input *in,
 
 /* Types for writing a request script as a seed. */
 struct fuzz_section {
-    unsigned item; /* FUZZ_LITERAL: bytes */
+    unsigned item; /* a target's item, or FUZZ_LITERAL to use `bytes` */
     struct bytes bytes;
 };
 struct fuzz_line {
-    unsigned command; /* CORE_.. */
+    unsigned command; /* a CORE_* operation */
     uint8_t handle, number, mechanism, count;
     struct fuzz_section section[CORE_SECTIONS];
 };

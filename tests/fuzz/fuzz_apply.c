@@ -44,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         const unsigned length = fuzz_u16(&in);
         apply(fuzz_bytes(&in, length));
     }
-    if (fixture.index > 4000) { /* not to grow for ever */
+    if (fixture.index > 4000) { /* start over to bound the store's size */
         fixture_close(&fixture);
         made = false;
     }

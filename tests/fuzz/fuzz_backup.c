@@ -15,7 +15,7 @@
 
 static const uint8_t key[CRYPT_KEY] = "a key of 32 bytes for everything";
 
-/* -- parts ---------------------------------------------------------------------------------- */
+/* -- individual structures -- */
 
 static void try_head(struct bytes in)
 {
@@ -62,9 +62,9 @@ static void try_box(struct bytes in)
               "nobody sealed this box");
 }
 
-static const uint8_t asking[32] = { 7 }; /* the private key of a core that asks for a keyring */
+static const uint8_t asking[32] = { 7 }; /* private key of the importing core */
 
-/* What counts as a request says the same again, and is signed. */
+/* An accepted migration request must encode back to the same signed bytes. */
 static void try_request(struct bytes in)
 {
     struct migration_request q;
@@ -127,13 +127,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
-/* -- seeds ---------------------------------------------------------------------------------------
- */
+/* seeds */
 
 #define BOX 40u
 #define ROWS "rows"
 
-/* A small file, whole and signed. */
+/* Writes a small, complete and signed backup file, and returns its size. */
 static size_t make_file(uint8_t *out)
 {
     const struct backup_share_manifest share_manifest = {

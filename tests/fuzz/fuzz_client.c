@@ -13,19 +13,19 @@
 #include "tests/lib/fake/fake_cluster.h"
 #include "tests/lib/raw_frame.h"
 
-#define CALL_MS 400u /* what is tried again is not for long */
+#define CALL_MS 400u /* call timeout; keeps retries short */
 #define OBJECTS 3u
-#define CHUNK 600u /* of an input, for one answer */
+#define CHUNK 600u /* maximum input bytes added to one reply */
 
 static struct fake_cluster cluster;
 static struct buf attributes;
 static CK_FUNCTION_LIST_PTR f;
-static struct fuzz_input input; /* under the cluster's lock */
+static struct fuzz_input input; /* guarded by cluster.mutex */
 
-/* Each answer takes from the input what happens to it. */
+/* The mutation of a reply, which the next input byte selects. */
 enum twist {
     TWIST_NONE,
-    TWIST_FIELDS, /* more fields behind: the last of a name counts, rows add up */
+    TWIST_FIELDS, /* append fields: singular ones override, repeated ones accumulate */
     TWIST_BYTE,
     TWIST_CUT,
     TWIST_PAYLOAD,
@@ -69,8 +69,8 @@ static void set_input(const uint8_t *data, size_t size)
 {
     (void)pthread_mutex_lock(&cluster.mutex);
     input = fuzz_open(data, size);
-    cluster.request_count = cluster.write_count = 0; /* it remembers so many, */
-    cluster.object_count = OBJECTS;                  /* and keeps what is made */
+    cluster.request_count = cluster.write_count = 0; /* the fake's history is bounded */
+    cluster.object_count = OBJECTS;                  /* drop objects of earlier inputs */
     (void)pthread_mutex_unlock(&cluster.mutex);
 }
 
@@ -96,10 +96,9 @@ static void open_cluster(void)
               "an environment");
 }
 
-/* -- what a program does -------------------------------------------------------------------------
- */
+/* the application's calls */
 
-/* Of exactly this size. */
+/* Allocates exactly `size` bytes, so that ASan catches any overrun. */
 static void *room(size_t size)
 {
     void *p = calloc(1, size > 0 ? size : 1);
@@ -145,7 +144,7 @@ static void use(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
         return;
     }
     for (CK_ULONG size = 1; size <= 64;
-         size *= 8) { /* the operation goes on where a buffer is too small */
+         size *= 8) { /* CKR_BUFFER_TOO_SMALL keeps the operation active */
         CK_ULONG got = size;
         CK_BYTE *out = room(size);
         rv = f->C_Sign(session, data, sizeof data, out, &got);
@@ -210,8 +209,8 @@ static void be_a_program(void)
     free(slots);
 }
 
-/* The members are threads: what they are just using looks lost to a check between inputs. The
- * unit tests of the client are looked through for leaks (make asan). */
+/* Disables leak detection: the fake members are threads, and memory that they are using looks
+ * leaked between inputs. `make asan` checks the client's unit tests for leaks instead. */
 int __lsan_is_turned_off(void);
 int __lsan_is_turned_off(void)
 {
@@ -224,7 +223,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         open_cluster();
     }
     set_input(data, size);
-    fake_cluster_pin(&cluster, 1); /* what an answer of the input before made it trust is gone */
+    fake_cluster_pin(&cluster, 1); /* undo pins that the previous input changed */
     if (f->C_Initialize(NULL) == CKR_OK) {
         be_a_program();
         (void)f->C_Finalize(NULL);
@@ -233,8 +232,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
-/* -- seeds: the n-th answer is changed
- * ----------------------------------------------------------------- */
+/* seeds: each mutates the nth reply */
 
 void fuzz_seeds(void)
 {

@@ -20,35 +20,35 @@ static const ProtobufCMessageDescriptor *const descriptors[] = {
 #undef FRAME
 };
 
-/* What a step may do besides a request. */
+/* Actions that a step can take instead of sending a well-formed request. */
 enum act {
-    ACT_CORE_ERROR = DISPATCH_TYPES, /* a verb is answered with an error from now on */
+    ACT_CORE_ERROR = DISPATCH_TYPES, /* one core operation fails from now on */
     ACT_CORE_WAITS,
     ACT_CORE_GOES_ON,
-    ACT_REFUSE, /* the next proposals are, on the way */
-    ACT_LATER,  /* time passes */
-    ACT_ROLE,   /* whose tickets are opened from now on */
+    ACT_REFUSE, /* the next Raft proposals fail */
+    ACT_LATER,  /* advance the clock */
+    ACT_ROLE,   /* set the role of tickets opened from now on */
     ACT_RECONNECT,
-    ACT_RAW, /* any type and any payload */
+    ACT_RAW, /* send a frame of any type and payload */
     ACTS
 };
 
 struct caller {
     int fd;
-    uint64_t session; /* the newest that it opened */
+    uint64_t session; /* the client's most recent session */
     struct buf in;
 };
 
 static struct appliance_fixture fixture;
 static struct server *listener;
 static struct caller callers[CLIENTS];
-static unsigned arriving;      /* whose connection is being taken */
-static bool foreign[REQUESTS]; /* the request names a session of somebody else */
+static unsigned arriving;      /* the client that is being accepted */
+static bool foreign[REQUESTS]; /* the request names another client's session */
 static unsigned requests;
-static unsigned objects;     /* number of the newest that a request made */
-static struct buf last_blob; /* of a session object that was made */
+static unsigned objects;     /* number of the most recently created object */
+static struct buf last_blob; /* blob of the most recent session object */
 
-/* -- the door: without TLS, the client is who `arriving` says ----------------------------- */
+/* -- the listener: without TLS, `arriving` identifies the client -- */
 
 static enum err on_ready(void *arg, struct server_conn *conn)
 {
@@ -129,7 +129,7 @@ static void start(void)
     }
 }
 
-/* A request that waits for a second of real time waits a millisecond. */
+/* Shortens an active timer to one millisecond, so that waiting requests do not slow fuzzing. */
 static void hurry(uv_handle_t *handle, void *arg)
 {
     uv_timer_t *timer = (uv_timer_t *)handle;
@@ -164,8 +164,8 @@ static void stop(void)
 
 /* -- a message, field by field ----------------------------------------------------------------- */
 
-/* For each field one byte says what it is: absent (one that must be there is good), good,
- * what the input says, or somebody else's. */
+/* One input byte selects each field's value: absent (valid, if the field is required), valid, read
+ * from the input, or another client's. */
 enum choice { CHOICE_ABSENT, CHOICE_GOOD, CHOICE_LITERAL, CHOICE_OTHER };
 
 static const uint8_t zeros[4096];
@@ -229,7 +229,8 @@ static bool has(const ProtobufCMessageDescriptor *m, const char *name)
     return protobuf_c_message_descriptor_get_field_by_name(m, name) != NULL;
 }
 
-/* K: keyrings, r: requests, O and p: objects, where what makes one gives it a new id. */
+/* Writes a sample id with the prefix K (keyring), r (request), or O or p (object). A request that
+ * creates an object gets a fresh id. */
 static void put_id(const ProtobufCMessageDescriptor *m,
                    const char *name,
                    unsigned choice,
@@ -271,7 +272,7 @@ static void value(struct fuzz_input *in,
         put_sized(out, buf_bytes(&list));
         return;
     }
-    if (strcmp(name, "envelope") == 0) { /* of a password, or of a key's material or data */
+    if (strcmp(name, "envelope") == 0) { /* holds a password, or key material or data */
         put_sized(out, bytes_of(zeros, has(m, "role") ? ENVELOPE_PIN : 200));
         return;
     }
@@ -284,7 +285,8 @@ static void value(struct fuzz_input *in,
     put_id(m, name, choice, out);
 }
 
-/* A blob stands for an object's id and a continuation for a key: not both at once. */
+/* A blob replaces an object id, and a continuation replaces a key. A valid request does not have
+ * both, so CHOICE_GOOD omits these fields. */
 static bool is_instead(const char *name)
 {
     return strcmp(name, "blob") == 0 || strcmp(name, "continuation") == 0;
@@ -319,8 +321,7 @@ static void fill(struct fuzz_input *in,
     }
 }
 
-/* -- steps ---------------------------------------------------------------------------------------
- */
+/* steps */
 
 static void take_reply(unsigned who, const struct frame *frame)
 {
@@ -358,7 +359,7 @@ static void take_replies(unsigned who)
         }
     }
     if (n == 0) {
-        reconnect(who); /* it was let go */
+        reconnect(who); /* the daemon closed the connection */
     }
 }
 
@@ -367,7 +368,7 @@ static void send_frame(unsigned who, unsigned type, struct bytes payload)
     BUF_SCOPED out = { 0 };
     const struct op_row *row = dispatch_find(type);
     foreign[requests] &=
-        row != NULL && row->roles != ROLES_ANYONE; /* LOGIN has a field for CONTEXT */
+        row != NULL && row->roles != ROLES_ANYONE; /* LOGIN ignores the session field of CONTEXT */
     if (frame_append(&out, type, requests, payload, LIMIT_FRAME_CLIENT) == ERR_OK) {
         (void)send(callers[who].fd, out.data, out.size, MSG_NOSIGNAL);
     }
@@ -429,8 +430,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
-/* -- seeds: each request after a login, with every field and with the fewest ----------------------
- */
+/* seeds: each request after a login, with all fields and with only required ones */
 
 static void step(struct buf *out, unsigned who, unsigned what, unsigned choice)
 {
@@ -442,7 +442,7 @@ static void step(struct buf *out, unsigned who, unsigned what, unsigned choice)
     unsigned count = m->n_fields;
     for (unsigned i = 0; i < m->n_fields; i++) {
         if (what != FRAME_VERIFY && strcmp(m->fields[i].name, "signature") == 0) {
-            choices[count - m->n_fields + i] = CHOICE_ABSENT; /* the message is VERIFY's as well */
+            choices[count - m->n_fields + i] = CHOICE_ABSENT; /* only VERIFY sets this field */
         }
         if (m->fields[i].type == PROTOBUF_C_TYPE_MESSAGE &&
             (choice != CHOICE_ABSENT || m->fields[i].label == PROTOBUF_C_LABEL_REQUIRED)) {

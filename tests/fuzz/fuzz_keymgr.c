@@ -27,7 +27,7 @@ static void no_secret(struct bytes b)
     }
 }
 
-/* The peer answers what the core as donor says, so that later messages are good. */
+/* Lets the peer core answer the donor's cloning messages, so that the next messages are valid. */
 static void follow_clone(const struct core_request *q, const struct core_reply *r)
 {
     world.peer_used = world.peer_used || q->command == CORE_CLONE_M1 || q->command == CORE_CLONE_M3;
@@ -96,8 +96,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     {                                                                                              \
         .item = (i)                                                                                \
     }
-static const uint8_t change[5] = { POLICY_PIN_MIN, 9 }; /* number, value u32 */
-/* A good request of each verb; [0] in the name of a sequence's first line only. */
+static const uint8_t change[5] = { POLICY_PIN_MIN, 9 }; /* policy number, then its value as u32 */
+/* Valid requests for the main operations. plain_seeds covers the others. */
 static const struct {
     const char *name;
     struct fuzz_line line;
@@ -253,7 +253,8 @@ static void plain_seeds(void)
     }
 }
 
-/* Each alone, and the donor's side of a whole inheritance. */
+/* Writes each request as its own seed, and one seed with the donor's side of a complete peer
+ * unseal. */
 void fuzz_seeds(void)
 {
     plain_seeds();

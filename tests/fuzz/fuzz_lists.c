@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Attribute lists and mechanism parameters: read entry by entry, edited, checked,
- * and made into objects by the core's attribute rules. */
+/* Fuzzes attribute lists and mechanism parameters: parsing, editing, validation, and creating
+ * objects under the core's attribute rules. */
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
@@ -10,7 +10,7 @@
 #include "sks/attributes.h"
 #include "tests/fuzz/fuzz.h"
 
-/* The two readers of one format agree on what is whole. */
+/* Both readers of the attribute list format must see the same number of entries in a valid list. */
 static void list(struct fuzz_input *in)
 {
     const struct bytes b = fuzz_rest(in);
@@ -66,7 +66,7 @@ static void parameters(struct fuzz_input *in)
     }
 }
 
-/* The parameters of derivations, counters and sizes: what is found lies in the input. */
+/* Parses CTR, MAC length and key derivation parameters. Parsed fields must fit within the input. */
 static void derivations(struct fuzz_input *in)
 {
     const struct bytes b = fuzz_rest(in);
@@ -200,7 +200,7 @@ void fuzz_seeds(void)
                   mechanism_gcm_append(&p, &gcm) == ERR_OK &&
                   mechanism_oaep_append(&q, &oaep) == ERR_OK,
               "seeds can be made");
-    /* Found: it was taken into an object that then could not be sealed. */
+    /* Regression seed: an empty date in a nested template must not yield an unsealable object. */
     static const uint8_t empty_date[] = { 3, 0, 0,    4, 0, 0x12, 2, 0, 0x40, 8, 0,
                                           0, 0, 0x11, 1, 0, 0,    0, 0, 0,    0 };
     fuzz_seed("an_empty_date_in_a_template", bytes_of(empty_date, sizeof empty_date));

@@ -65,7 +65,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
-/* Every field once, filled by its type. */
+/* Encodes a message with a dummy value in every field, and returns its size. */
 static size_t fill(const ProtobufCMessageDescriptor *m, uint8_t *out)
 {
     size_t n = 0;

@@ -55,7 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)answer_command(fuzz_u8(&in) % commands(), &v);
     fuzz_must(buf_append(&text, fuzz_rest(&in), BODY) == ERR_OK, "memory");
     if (v.read_only && (text.size == 0 || text.data[text.size - 1] != '\0')) {
-        return 0; /* the door puts a zero behind each part of a query */
+        return 0; /* the listener ends each query parameter with NUL */
     }
     if (form_frame(&v, &text, &frame, wrong) != ERR_OK) {
         return 0;

@@ -41,7 +41,7 @@ static void prepare(void)
     }
 }
 
-/* -- raw --------------------------------------------------------------------------- */
+/* -- untrusted bytes -- */
 
 static void raw_blob(struct bytes b)
 {
@@ -92,7 +92,8 @@ static void raw_small(struct bytes b)
     (void)envelope_identities_decode(b, &i);
 }
 
-/* What the header says is what the key is asked for: with the right one its tag decides. */
+/* Opens a continuation with its own header as the expected context, so that only the tag can reject
+ * it. */
 static void raw_continuation(struct bytes b)
 {
     struct continuation c;
@@ -122,7 +123,7 @@ static void raw_envelopes(struct bytes b)
     }
 }
 
-/* -- behind the tag ------------------------------------------------------------------- */
+/* -- parsers behind the authentication tag -- */
 
 static void state(struct bytes b)
 {
@@ -210,7 +211,7 @@ static void invite_body(struct bytes b)
     (void)invite_open(bytes_of(sealed, sizeof sealed), id, &opener, 1800000000, &i);
 }
 
-/* A slot of the state's file as a stranger's, and one whose body is the input. */
+/* Parses the input as an untrusted core state slot, then round-trips it as a slot's body. */
 static void slot(struct bytes b)
 {
     BUF_SCOPED sealed = { 0 };
@@ -236,7 +237,7 @@ static void clone_parameters(struct bytes b)
     }
 }
 
-/* What a wrapping key has opened: a private key's PKCS#8, or all of section K. */
+/* Parses unwrapped key material: a private key in PKCS#8, or a complete sealed key section (K). */
 static void unwrapped(struct bytes b)
 {
     static uint8_t material[LIMIT_IMPORT_MATERIAL], again[LIMIT_WRAPPED];
@@ -253,7 +254,7 @@ static void unwrapped(struct bytes b)
     }
 }
 
-/* A and K of an object: u16 size of A, then both. */
+/* Parses an object's attribute section (A) and key section (K). Input: u16 size of A, A, K. */
 static void sections(struct bytes b)
 {
     struct fuzz_input in = fuzz_open(b.data, b.size);
@@ -274,7 +275,7 @@ static void sections(struct bytes b)
     (void)attributes_check(a, true);
 }
 
-/* Whole blobs of the right ids: header from the input, both sections sealed. */
+/* Opens the input as a complete sealed object. The seed has the right ids and valid tags. */
 static void blob(struct bytes b)
 {
     struct seal_opened opened = { 0 };
@@ -307,7 +308,8 @@ static void delegation_body(struct bytes b)
     }
 }
 
-/* The clear part of a backup of an SMK, signed by whoever made it; then what its locks hold. */
+/* Parses an SMK backup as given and then with a valid signature, which anyone can make, and tries
+ * to open its key box. */
 static void smk_file(struct bytes b)
 {
     uint8_t file[SMK_BACKUP], again[SMK_BACKUP_HEAD];
@@ -442,7 +444,7 @@ static void seed_continuation(void)
     seed("continuation", RAW_CONTINUATION, bytes_of(sealed, sizeof sealed));
 }
 
-/* Of each type that can be wrapped. */
+/* Seeds for unwrapped AES, EC and Edwards keys. */
 static void seed_unwrapped(void)
 {
     static const uint8_t pkcs8[] = { 0x30, 0x2e, 2,    1,    0, 0x30, 5, 6,
@@ -506,7 +508,7 @@ void fuzz_seeds(void)
     seed("set", SET, bytes_of(plain, sizeof plain));
     seed("ticket", TICKET_BODY, bytes_of(small, BLOB_TICKET_SEALED));
     small[0] = RECORD_PO;
-    put_u64(small + 16, 1); /* its end */
+    put_u64(small + 16, 1); /* expiry time */
     small[24] = 'a';
     seed("lent", DELEGATION_BODY, bytes_of(small, DELEGATION_SEALED));
     memset(small, 0, DELEGATION_SEALED);

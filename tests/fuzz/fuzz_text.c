@@ -80,8 +80,8 @@ static enum err audit_ordered(void *arg, const struct audit_check *run, struct b
     return ERR_OK;
 }
 
-/* Whatever stands there is read to the first thing that is wrong: in order, and in any order or
- * as a proof. */
+/* Feeds the input's lines to the sequential verifier and to the one for unordered logs and proofs.
+ * Each stops at its first error and must describe it. */
 static void audit_log(struct bytes b)
 {
     static struct audit_check c;
@@ -153,7 +153,7 @@ static void seed_certificate(void)
     (void)rmdir(dir);
 }
 
-/* A log of one record: a mark, the record, its seal. */
+/* Seeds an audit log of three lines: a starting mark, one record and its seal. */
 static void seed_audit(void)
 {
     static const char record[] = "{\"n\":1,\"what\":\"x\"}";

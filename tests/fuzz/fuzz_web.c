@@ -91,8 +91,8 @@ static void begin(void)
     fixture_spin(&fixture);
 }
 
-/* Turns the door until the other end is closed, or nothing more comes. What was answered is in
- * out, as text. */
+/* Runs the listener's loop until it closes the connection, for at most MAX_ITERATIONS. Stores the
+ * response in `out` as a string. */
 static void turn(int fd, char *out, size_t size)
 {
     size_t used = 0;
@@ -105,7 +105,7 @@ static void turn(int fd, char *out, size_t size)
             break;
         }
         used += n > 0 ? (size_t)n : 0;
-        used = used == size - 1 ? size / 2 : used; /* the head is what is looked at */
+        used = used == size - 1 ? size / 2 : used; /* when full, keep the start */
     }
     out[used] = '\0';
 }
@@ -119,7 +119,7 @@ static int connect_listener(enum web_site site)
     return fds[1];
 }
 
-/* The door hears of it. */
+/* Closes the connection and runs the loop so that the listener notices. */
 static void leave(int fd)
 {
     (void)close(fd);
@@ -164,7 +164,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     leave(fd);
     web_expire(&web, UINT64_MAX);
     fixture.now_ms += 10000; /* pipelined requests may have used up the quota */
-    /* That it lives, or that its loop stands still while this clock goes on. */
+    /* Any status is fine: /live may report a stalled loop, because the fake clock jumps ahead. */
     fuzz_must(says(WEB_MONITORING, "GET /live HTTP/1.1\r\nHost: m1\r\n\r\n", "HTTP/1.1 "),
               "others are answered");
     fuzz_must(says(WEB_REST,

@@ -55,7 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
-/* One request of each row, with full sections where they are small. */
+/* Seeds one request per core operation, with up to 64 bytes per section, and the reply formats. */
 void fuzz_seeds(void)
 {
     static uint8_t bytes[1 + LIMIT_RING_LARGE];

@@ -16,7 +16,7 @@
 #include "tests/lib/fixture/worker.h"
 
 #define REQUESTS 8u
-#define FIRST_DIGEST 250u /* as a line's mechanism */
+#define FIRST_DIGEST 250u /* mechanism indexes from here on select a digest */
 #define DONE(call) fuzz_must((call) == ERR_OK, #call)
 
 enum {
@@ -52,7 +52,7 @@ enum {
     ITEM_RECORD,
     ITEM_INLINE,
     ITEM_SPLIT,   /* the stream section that asks for two segments */
-    ITEM_SEGMENT, /* the first of them, finished */
+    ITEM_SEGMENT, /* the state after the first segment */
     ITEM_SEGMENT_2,
     ITEM_CONFLICT,
     ITEMS
@@ -173,7 +173,7 @@ static void make_parameters(void)
     DONE(mechanism_chunk_append(&pool[ITEM_KBKDF], &fixed));
 }
 
-/* What goes with keys from keys: made as a client would. */
+/* Creates valid items for wrapping, derivation, multi-part signing and key authorization. */
 static void make_wrapping(void)
 {
     const uint32_t open = SEAL_EXTRACTABLE | SEAL_MODIFIABLE | SEAL_COPYABLE | SEAL_DESTROYABLE;
@@ -237,7 +237,8 @@ static void check_reply(const struct core_reply *r)
     }
 }
 
-/* Digests have no row in the table of mechanisms: they come behind it. */
+/* Maps an index to a mechanism. Digests are not in the mechanism table, so they use the indexes
+ * from FIRST_DIGEST up. */
 static uint64_t mechanism_of(uint64_t index)
 {
     static const uint64_t digests[] = { CKM_SHA_1, CKM_SHA256, CKM_SHA512, CKM_SHA3_256 };
@@ -250,7 +251,7 @@ static void ask(struct fuzz_input *in)
 {
     static struct fuzz_request q;
     fuzz_request_read(in, item, NULL, &q);
-    /* Making RSA keys takes seconds and no parser. */
+    /* Skip RSA key generation: it takes seconds and exercises no further parser. */
     const bool slow = q.row->command == CORE_GENERATE_PAIR || q.row->command == CORE_CA_CREATE;
     q.request.mechanism = mechanism_of(q.request.mechanism);
     if (q.row->runs != CORE_RUNS_WORKER || !core_command_fits(q.row, &q.request) ||
@@ -294,7 +295,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     {                                                                                              \
         .item = (i)                                                                                \
     }
-/* verb, key, parameter, data, for each mechanism; then the others. */
+/* Seeds for operations other than sign, verify, encrypt and decrypt; see seed_operations for
+ * those. */
 static const struct fuzz_line others[] = {
     { CORE_GENERATE_KEY,
       FIXTURE_USER,
@@ -362,7 +364,7 @@ static void seed_lines(const struct fuzz_line *lines, size_t count)
     }
 }
 
-/* Keys from keys, and what is done with a key's data: each good to the end. */
+/* Seeds valid requests that wrap, unwrap, derive, copy, reveal or otherwise use existing keys. */
 static void seed_keys_of_keys(void)
 {
     const uint8_t whole = row_of(CKM_RINGKEEP_KEY_WRAP), hkdf = row_of(CKM_HKDF_DERIVE);

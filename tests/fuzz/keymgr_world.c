@@ -60,8 +60,8 @@ static uint64_t open_public(struct world *w)
     return r.number;
 }
 
-/* Opened when first asked for: each login writes the core's state twice. A core that
- * the input has changed may refuse. */
+/* Handles are opened lazily, because each login writes the core's state twice. The login may fail
+ * if the input has changed the core. */
 uint64_t world_handle(struct world *w, unsigned which)
 {
     static const struct {
@@ -86,7 +86,8 @@ uint64_t world_handle(struct world *w, unsigned which)
     return *handle;
 }
 
-/* The KRSO chooses a password and makes the KRCO, who does the same. */
+/* Creates a dual-identity keyring, sets the KRSO and KRCO passwords, and saves a ticket for
+ * each. */
 static void make_keyring(struct world *w)
 {
     uint64_t krso = 0;
@@ -111,9 +112,9 @@ void world_make(struct world *w)
     make_keyring(w);
     fixture_must_invite(&w->core, 3600, &w->invite);
     fixture_signed_heartbeat(&w->peer, w->signed_heartbeat);
-    DONE(fixture_restart(&w->peer)); /* sealed again: only such a core inherits */
+    DONE(fixture_restart(&w->peer)); /* peer unsealing needs a sealed core */
     DONE(fixture_peer_unseal_begin(&w->peer, &w->run));
-    /* Nobody copies their audit logs away. */
+    /* Nothing drains these audit logs, so a full log must not block requests. */
     keymgr_test_policy(w->core.keymgr, POLICY_HSM_AUDIT_FULL, 0);
     keymgr_test_policy(w->peer.keymgr, POLICY_HSM_AUDIT_FULL, 0);
     save(&w->core, &w->core_slots);

@@ -67,7 +67,7 @@ struct world {
 void world_make(struct world *w);
 /* Restores both cores if an input changed them. */
 void world_restore(struct world *w);
-/* Returns 0 if the core refuses. */
+/* Returns a handle of this enum world_handle kind, or 0 if the core refuses to open it. */
 uint64_t world_handle(struct world *w, unsigned which);
 struct bytes world_item(void *world, unsigned item);
 

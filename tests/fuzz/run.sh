@@ -11,7 +11,7 @@ ONLY=${ONLY:-}
 BUILD=${FUZZ_BUILD:-build/fuzz}
 mkdir -p $BUILD/corpus $BUILD/findings $BUILD/logs
 export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1 LSAN_OPTIONS=suppressions=tests/run/lsan.supp:print_suppressions=0
-one() { # target
+one() { # one TARGET: writes its seeds, then fuzzes it
     local name=$1 log=$BUILD/logs/$1.log
     rm -f "$log" $BUILD/logs/"$name".san.*
     "$BUILD/tests/fuzz/$name" "--seeds=$BUILD/corpus/$name" >"$log" 2>&1 || return 1

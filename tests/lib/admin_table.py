@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 
 class Command(NamedTuple):
-    may: str  # LOOK, AUDIT, OPERATE or GOVERN
+    may: str  # the required permission, as named in admin.def
     internal: bool  # only programs send it; it cannot be typed
 
 

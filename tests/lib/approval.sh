@@ -7,7 +7,7 @@ user() { client "$@" --pin-file "$(pin demo)"; }
 new_approver() { ssh-keygen -q -N '' -f "$1" -t "${2:-ed25519}" "${@:3}"; }
 has_annex() { [ "$(admin m1 --json status | json 'd["cluster_version"]')" -ge 6 ]; }
 request() { cat request.id; }
-# asks COMMAND...: it is refused for want of approvals, and names the request.
+# asks COMMAND...: the command must be refused for lack of approvals. Saves the approval request's id in request.id.
 asks() {
     refused_text 1 'request [0-9a-f]{32} has [0-9]+ of' "$@" >asked || { cat asked; return 1; }
     grep -oE -m 1 'request [0-9a-f]{32}' asked | cut -d ' ' -f 2 >request.id

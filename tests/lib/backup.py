@@ -65,8 +65,8 @@ def to_words(data: bytes) -> str:
     return "-".join(C[n >> 12] + V[n >> 10 & 3] + C[n >> 6 & 15] + V[n >> 4 & 3] + C[n & 15] for n in numbers)
 
 
-def checksum(said: bytes) -> bytes:
-    return hashlib.sha256(b"ringkeep/1/share-words" + said).digest()[:4]
+def checksum(payload: bytes) -> bytes:
+    return hashlib.sha256(b"ringkeep/1/share-words" + payload).digest()[:4]
 
 
 def read_share(path: str) -> tuple[int, bytes]:
@@ -157,8 +157,8 @@ def check_end(b: Backup, found: list[tuple[int, bytes]]) -> None:
 def main() -> None:
     if sys.argv[1] == "--wrong":
         x, y = read_share(sys.argv[2])
-        said = bytes([1, x, 0, 2]) + bytes(4) + bytes(c ^ 1 for c in y)
-        print(to_words(said + checksum(said)))
+        payload = bytes([1, x, 0, 2]) + bytes(4) + bytes(c ^ 1 for c in y)
+        print(to_words(payload + checksum(payload)))
         return
     with open(sys.argv[1], "rb") as file:
         b = parse(file.read())

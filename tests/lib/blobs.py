@@ -30,7 +30,7 @@ def xaes(key: bytes, aad: bytes, plain: bytes) -> bytes:
 
 
 def container(key_id: bytes, key: bytes, purpose: int, body: bytes, passwords: tuple[bytes, ...] = ()) -> bytes:
-    """With passwords, two of them are needed."""
+    """Seals a container. If passwords are given, any two of them open it."""
     both = hk(key, b"", "container", key_id, 64)
     key, lock = both[:32], both[32:]
     front = b"RK\2\1\3\0\0\0" + key_id + NONCE

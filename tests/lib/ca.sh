@@ -19,9 +19,9 @@ new_key() { client key generate demo --type ec:P-256 --label key --id 01 "${krco
 holds() { is "$(grep -c BEGIN "$1")" "$2"; }
 fingerprint() { openssl x509 -noout -fingerprint -sha256 -in "$1" | cut -d = -f 2; }
 has_new_ca() { is "$(fingerprint "$1/ca.crt" | tr -d : | tr A-F a-f)" "$(ca_field ca_fingerprint)"; }
-# is_renewed DIRECTORY FILE: the first certificate of its ca.crt is the cluster's, and has issued this one.
+# is_renewed DIRECTORY FILE: DIRECTORY/ca.crt begins with the cluster's current CA, which issued DIRECTORY/FILE.
 is_renewed() { has_new_ca "$1" && openssl verify -trusted <(openssl x509 -in "$1/ca.crt") "$1/$2"; }
-# A request whose worker is killed is blocked for a minute.
+# Waits over a minute, because a renewal request whose worker is killed is blocked for that long.
 members_renew() { for m; do wait_ok 70 "the certificate of $m" is_renewed "$m/tls" server.crt || return 1; done; }
 restart_daemon() {
     local old

@@ -6,9 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Decides whether password rows may have a cost below the product's minimum. */
+/* Sets whether password rows may have a scrypt cost below the product's minimum. */
 void cheap_scrypt_allow(bool allowed);
-/* Allows such rows, and uses log_n (1 to 14) for every new password row and domain key. */
+/* Allows cheap password rows, and uses log_n (1 to 14) for every new row and domain key. */
 void cheap_scrypt_use(uint8_t log_n);
 
 #endif

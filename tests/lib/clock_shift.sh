@@ -7,7 +7,7 @@ if [ -z "${OWN_MOUNTS:-}" ] && [ "$(id -u)" -eq 0 ] && [[ ${RINGKEEP_TEST_BUILD:
     OWN_MOUNTS=1 exec unshare -m --propagation private bash "$0" "$@"
 fi
 
-# Fails without root, a mount namespace or an overlay file system, and under ASan.
+# Installs the preloaded library. Fails without root, a mount namespace or an overlay file system, and under ASan.
 clock_shift_begin() {
     local layer
     [ -n "${OWN_MOUNTS:-}" ] && layer=$(mktemp -d) && mount -t tmpfs tmpfs "$layer" && mkdir -m 755 "$layer"/{etc,work} || return 1
@@ -46,6 +46,6 @@ EOF
     chmod 644 "$layer"/etc/*
     mount -t overlay overlay -o "lowerdir=/etc,upperdir=$layer/etc,workdir=$layer/work" /etc && umount -l "$layer" && rmdir "$layer"
 }
-clock_shift() { # clock_shift SECONDS: from the true time, also for processes that run already
+clock_shift() { # clock_shift SECONDS: sets the offset from the real time, also for running processes
     python3 -c 'import struct, sys; open("/etc/skew", "r+b").write(struct.pack("l", int(sys.argv[1])))' "$1"
 }

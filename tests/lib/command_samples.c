@@ -196,7 +196,7 @@ static void pack(struct buf *out, struct sample *s, unsigned field, void *op)
 }
 #define PACK(NAME, op) pack(out, s, RINGKEEP__COMMAND__OP_##NAME, (op))
 
-/* A blob's kk_id, in clear. */
+/* Offset of the keyring key id in a blob's cleartext header. */
 #define BLOB_KK_ID 40u
 
 static void seal_under(const struct sample *s, const struct buf *blob)
@@ -206,7 +206,7 @@ static void seal_under(const struct sample *s, const struct buf *blob)
     }
 }
 
-/* A member row and what it points to. */
+/* A member row, with storage for the ids and strings that it points to. */
 struct member_text {
     Ringkeep__MemberRow row;
     uint8_t id[ID_SIZE], spki[32];
@@ -267,7 +267,7 @@ void sample_member_put(struct buf *out, struct sample *s, unsigned member)
     PACK(MEMBER_PUT, &put);
 }
 
-/* from 0: the present incarnation. */
+/* If `from` is 0, the command names the current recovery epoch. */
 void sample_cluster_recover(struct buf *out, struct sample *s, unsigned from, unsigned to)
 {
     Ringkeep__ClusterRecover m = RINGKEEP__CLUSTER_RECOVER__INIT;

@@ -13,13 +13,14 @@ struct sample {
     struct command_origin origin;
     uint64_t stamp_s;
     void (*edit)(void *op_message);
-    unsigned key;        /* keyring key of blobs and records; 0: the first, omitted in records */
-    uint32_t knows;      /* a joiner's highest command version; 0: omitted */
-    const uint8_t *tags; /* SEARCH_TAGS bytes, for objects that are made or changed; NULL: none */
+    unsigned key;        /* keyring key number; 0 is the default key, which records omit */
+    uint32_t knows;      /* a joiner's highest command version, or 0 to omit it */
+    const uint8_t *tags; /* SEARCH_TAGS bytes for created or updated objects, or NULL */
 };
 /* Initializes `s` with the recovery epoch of sample_init, no request id and a fixed timestamp. */
 void sample_begin(struct sample *s);
-/* Marks the next command as request n of this client; its hash is derived from both. */
+/* Marks the following commands as request n of this client. The request's id and hash derive from
+ * n. */
 void sample_request(struct sample *s, unsigned n, unsigned client, uint64_t base_index);
 void sample_no_request(struct sample *s);
 
@@ -27,10 +28,10 @@ void sample_no_request(struct sample *s);
  * cluster, k keyring key, I recovery epoch, D domain, M member, K keyring, O object, V invite, A
  * attempt, R request, S SMK. */
 void sample_id(uint8_t out[ID_SIZE], char letter, unsigned n);
-void sample_spki(uint8_t out[32], unsigned client);        /* a client's */
-void sample_member_spki(uint8_t out[32], unsigned member); /* of its TLS key */
+void sample_spki(uint8_t out[32], unsigned client);        /* hash of a client's TLS key */
+void sample_member_spki(uint8_t out[32], unsigned member); /* hash of a member's TLS key */
 
-/* Sealed formats; out is cleared first. */
+/* These build sealed formats, and clear `out` first. */
 void sample_blob(struct buf *out,
                  unsigned kind,
                  unsigned keyring,
@@ -40,10 +41,10 @@ void sample_blob(struct buf *out,
 void sample_record(struct buf *out, unsigned keyring, uint64_t version, uint64_t epoch);
 void sample_cluster_record(struct buf *out, uint64_t version, uint64_t epoch);
 void sample_invite(struct buf *out, unsigned invite);
-/* Bit i of a mask is member i + 1. */
+/* Builds a membership list. Bit i of `active` and `removed` stands for member i + 1. */
 void sample_membership(struct buf *out, uint64_t version, unsigned active, unsigned removed);
 
-/* Packed commands; out is cleared first. */
+/* The remaining functions build packed commands, and clear `out` first. */
 void sample_init(struct buf *out,
                  struct sample *s,
                  unsigned active); /* member 1, membership list version 1 */
@@ -56,11 +57,11 @@ void sample_cluster_raise(struct buf *out,
 void sample_cluster_pair(struct buf *out, struct sample *s, bool pair);
 void sample_backup_made(struct buf *out, struct sample *s);
 void sample_cluster_clock(struct buf *out, struct sample *s, uint64_t to_s);
-/* A test-only command that stands for one of the next release. */
+/* SAMPLE_NEXT is the version of sample_trial, a test-only command that stands for a future one. */
 #define SAMPLE_NEXT 99u
 void sample_trial(struct buf *out, struct sample *s);
 void sample_member_non_voting(struct buf *out, struct sample *s, unsigned member, bool non_voting);
-/* joiner 0: without a member row. */
+/* If `joiner` is 0, the command has no member row. */
 void sample_membership_put(struct buf *out,
                            struct sample *s,
                            uint64_t version,
@@ -71,8 +72,8 @@ void sample_membership_put(struct buf *out,
 void sample_smk_restored(
     struct buf *out, struct sample *s, uint64_t version, unsigned member, unsigned before);
 void sample_invite_put(struct buf *out, struct sample *s, unsigned invite, uint64_t expiry);
-/* The subject's nth request, which replaces the one before and lasts a minute. Client 0 is an
- * administrator. */
+/* Opens the subject's nth approval request, which replaces the previous one and lasts a minute.
+ * Client 0 is an administrator. */
 void sample_approval_open(
     struct buf *out, struct sample *s, unsigned subject, uint8_t nth, uint8_t client);
 void sample_approval_vote(
@@ -80,14 +81,15 @@ void sample_approval_vote(
 void sample_approval_close(
     struct buf *out, struct sample *s, unsigned subject, uint8_t nth, bool used);
 void sample_invite_spend(struct buf *out, struct sample *s, unsigned invite);
-/* label NULL: none given. */
+/* A NULL label is omitted from the command. */
 void sample_keyring_put(struct buf *out,
                         struct sample *s,
                         unsigned keyring,
                         const char *label,
                         uint64_t version,
                         uint64_t epoch);
-/* The usual pair: version 1 and, active, version 2. */
+/* Stores a keyring record and marks the keyring active, usually as version 2 after
+ * sample_keyring_put. */
 void sample_keyring_activate(
     struct buf *out, struct sample *s, unsigned keyring, uint64_t version, uint64_t epoch);
 void sample_keyring_delete(struct buf *out, struct sample *s, unsigned keyring);
@@ -98,7 +100,7 @@ void sample_client_put(struct buf *out, struct sample *s, unsigned client, const
 void sample_client_revoke(struct buf *out, struct sample *s, unsigned client);
 void sample_assign(struct buf *out, struct sample *s, unsigned keyring, unsigned client);
 void sample_unassign(struct buf *out, struct sample *s, unsigned keyring, unsigned client);
-/* Objects first .. first + count - 1 of kind 1; count is 1 or 2. */
+/* Creates the token objects first .. first + count - 1. `count` is 1 or 2. */
 void sample_objects_create(
     struct buf *out, struct sample *s, unsigned keyring, unsigned first, unsigned count);
 void sample_object_update(
@@ -167,16 +169,16 @@ void sample_client_affinity(struct buf *out, struct sample *s, unsigned client, 
  * keyring with record version 70 and epoch 60. */
 void sample_keyring_stage(
     struct buf *out, struct sample *s, unsigned keyring, unsigned first, unsigned count);
-/* destroyed_s 0: no tombstone is named. */
+/* `destroyed_s` is the time of the object's tombstone, or 0 to name no tombstone. */
 void sample_object_restore(
     struct buf *out, struct sample *s, unsigned keyring, unsigned object, uint64_t destroyed_s);
-/* destroys: enum destroys. */
+/* `destroys` is a value of enum destroys. */
 void sample_object_destroy_as(
     struct buf *out, struct sample *s, unsigned keyring, unsigned object, unsigned destroys);
-/* Objects `first` and the next one. */
+/* Inserts the objects `first` and `first` + 1. */
 void sample_objects_insert(struct buf *out, struct sample *s, unsigned keyring, unsigned first);
 void sample_keyring_rename(struct buf *out, struct sample *s, unsigned keyring, const char *label);
-/* KeyringDelete that remembers the assignments, and KeyringRestore that gives them back. */
+/* A KeyringDelete that keeps the client assignments, and a KeyringRestore that reinstates them. */
 void sample_keyring_retire(struct buf *out, struct sample *s, unsigned keyring);
 void sample_keyring_reassign(struct buf *out,
                              struct sample *s,
@@ -188,8 +190,8 @@ void sample_restore_rows(struct buf *out, struct sample *s, unsigned keyring, un
 /* Packs any command that a test has filled in. */
 void sample_command(struct buf *out, struct sample *s, unsigned field, void *op);
 
-/* A fixed log with every command and some refusals. Builds entry i (log index i + 1), for i <
- * SAMPLE_LOG. */
+/* A fixed log with the basic commands and some refusals. sample_log builds entry i (log index i +
+ * 1), for i < SAMPLE_LOG. */
 #define SAMPLE_LOG 45u
 void sample_log(struct buf *out, unsigned i);
 

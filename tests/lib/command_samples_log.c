@@ -187,7 +187,7 @@ static void log_try_wrong(struct buf *o, struct sample *s)
     sample_key_resolve(o, s, 1, 1, 4, false);
 }
 
-/* request 0: a command of the cluster itself. */
+/* Request 0 marks a command that the cluster issues itself, without a client request. */
 static const struct {
     entry_cb make;
     unsigned request, client, later_s;

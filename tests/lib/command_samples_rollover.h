@@ -7,25 +7,25 @@
 #include "keyring/store/rollover.h"
 #include "tests/lib/command_samples.h"
 
-/* In the order of a rollover. Those from CENSUS to OBJECTS concern keyring 1. */
+/* The steps of a rollover, in order. STEP_CENSUS to STEP_OBJECTS apply to keyring 1. */
 enum sample_step {
     STEP_BEGIN,
-    STEP_CONFIRM, /* of one member that has not */
+    STEP_CONFIRM, /* one more member confirms the new SMK */
     STEP_SWITCH,
     STEP_CENSUS,
-    STEP_DROP_ALL, /* a record without any share */
+    STEP_DROP_ALL, /* a record that drops even needed shares */
     STEP_RECORD,
-    STEP_OBJECTS, /* up to four */
+    STEP_OBJECTS, /* reseals up to four objects */
     STEP_END,
     STEP_ABORT,
     SAMPLE_STEPS
 };
-/* False: the view has no cluster or no keyring 1. */
+/* Builds the command for this step. Returns false if the view has no cluster or no keyring 1. */
 bool sample_rollover(struct buf *out,
                      struct sample *s,
                      const struct store_view *v,
                      enum sample_step step);
-/* Makes everything sealed in these bytes name this SMK. */
+/* Sets the SMK id in every sealed header found in `data` to SMK number `smk`. */
 void sample_under(uint8_t *data, size_t size, unsigned smk);
 unsigned sample_current_smk(const struct store_view *v);
 

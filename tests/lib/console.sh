@@ -4,15 +4,15 @@
 # Fixtures for the tests of the web console. Source after e2e.sh, and start the cluster with `CONSOLE=1 up`.
 OIDC_ISSUER=http://127.0.0.1:$((BASE + 1791))
 
-# console_fill KEYRINGS CLIENTS: adds so many, named app-N and host-N.
+# console_fill KEYRINGS CLIENTS: creates that many keyrings (app-N) and clients (host-N).
 console_fill() {
     admin m1 keyring create app --count "$1" --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)" >/dev/null &&
         admin m1 po delegate root --for 1h --out "$DIR/fill.token" --po-pin-file "$(pin po)" &&
         /usr/bin/python3 "$here/tests/lib/register_clients.py" "$DIR/m1/ctl/admin.sock" "$DIR/fill.token" "$2"
 }
 
-# console_oidc MEMBER ACCOUNT: starts a provider that signs everybody in as this account at once, and ends with the
-# script. The member is reloaded, which ends its sessions. [console] must be the last section of its configuration.
+# console_oidc MEMBER ACCOUNT: starts a mock provider that signs anyone in as ACCOUNT without a prompt, and exits with
+# the script. Reloads the member, which ends its sessions. [console] must be the last section of its configuration.
 console_oidc() {
     /usr/bin/python3 "$here/tests/lib/oidc_provider.py" "${OIDC_ISSUER##*:}" $$ >"$DIR/provider.log" 2>&1 &
     disown

@@ -35,7 +35,7 @@ struct core_local {
     int state_fd[2], audit_fd;
     struct local_call *first, **last;
     unsigned ended, keymgr_calls;
-    struct secret out; /* LIMIT_RING_LARGE */
+    struct secret out; /* reply buffer of LIMIT_RING_LARGE bytes */
 };
 
 static void finish(struct local_call *c, enum err e, const struct core_reply *reply)
@@ -46,7 +46,7 @@ static void finish(struct local_call *c, enum err e, const struct core_reply *re
     free(c);
 }
 
-/* -- the worker's way to the keeper -------------------------------------------------- */
+/* -- the worker's link to the key manager -- */
 
 struct asked {
     uint8_t *scratch;
@@ -78,7 +78,7 @@ static enum err local_ask(void *impl,
     struct core_local *l = impl;
     struct asked asked = { .scratch = scratch, .scratch_size = scratch_size, .reply = reply };
     keymgr_answer(l->keymgr, request, internal, on_asked, &asked);
-    assert(asked.done); /* no verb for workers waits for scrypt */
+    assert(asked.done); /* a worker's requests never wait for scrypt */
     return asked.error;
 }
 
@@ -156,7 +156,7 @@ unsigned core_local_run(struct core_local *c)
     return c->ended - before;
 }
 
-/* -- life ------------------------------------------------------------------------------ */
+/* -- opening and closing -- */
 
 static int open_in(const char *dir, const char *name)
 {
@@ -168,7 +168,7 @@ static int open_in(const char *dir, const char *name)
     return open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 }
 
-/* The test's MTK: 32 bytes beside the state, made at the first opening. */
+/* Reads the MTK from a file beside the state, generating it on first use. */
 static enum err read_mtk(const char *dir, struct secret *mtk)
 {
     int fd = open_in(dir, "mtk");

@@ -7,8 +7,8 @@
 #include "hsm-sim/driver/core_client.h"
 
 struct core_local;
-/* state_dir: an existing directory for the core's state. Replies come when
- * core_local_run is called (so never from inside core_call). */
+/* Opens a core that keeps its state in the existing directory `state_dir`. Replies are delivered by
+ * core_local_run, never from inside core_call. */
 enum err core_local_open(const char *state_dir, struct core_local **out) MUST_USE;
 const struct core *core_local_core(struct core_local *c);
 /* Runs all queued calls and returns how many completed. */

@@ -12,7 +12,7 @@ expect_death() {
     [ -w "${RINGKEEP_DEATH_LOG:-}" ] || return 0
     for pid in "${@:2}"; do echo "expected $pid $1" >>"$RINGKEEP_DEATH_LOG"; done
 }
-# The shell's kill expects the deaths that it causes, also in the scripts that the test runs.
+# Wraps kill so that the deaths it causes count as expected. It is exported to the scripts that the test runs.
 kill() {
     case ${1:-} in
         -0 | -l) ;;
@@ -24,7 +24,8 @@ kill() {
 }
 export -f expect_death kill
 
-# unexpected_deaths DIRECTORY: also reads the logs below it, for launchers of other releases or environments.
+# unexpected_deaths DIRECTORY: prints them. Also reads the run.log files below DIRECTORY, for launchers that do not
+# write to RINGKEEP_DEATH_LOG.
 unexpected_deaths() {
     local logs
     mapfile -t logs < <(find "$1" -type f -path '*/log/run.log' 2>/dev/null)
@@ -33,7 +34,7 @@ unexpected_deaths() {
 # deaths_end DIRECTORY: call it once, after everything has stopped. Reports each death as a failed test.
 deaths_end() {
     local found
-    for _ in {1..20}; do # a watcher writes its line just after its program has gone
+    for _ in {1..20}; do # watch.sh logs a death just after the process exits
         pgrep -f "/watch\.sh $1/" >/dev/null || break
         sleep 0.1
     done

@@ -5,8 +5,8 @@
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 BUILD=${RINGKEEP_TEST_BUILD:-$here/build/dev}
 DIR=$(mktemp -d /tmp/ringkeep-e2e.XXXXXX)
-BASE=${BASE:-$((10000 + (RANDOM % 200) * 100))} # below the ports that the kernel gives out
-# Its passwords cost next to nothing. CORE=shipped: a script that wants the one that ships.
+BASE=${BASE:-$((10000 + (RANDOM % 200) * 100))} # below the ephemeral port range
+# By default, tests use a core with cheap password hashing. A script sets CORE=shipped to use the real one.
 if [ "${CORE:-quick}" = quick ] && [ "$BUILD/tests/quick/ringkeep-hsm" -nt "$BUILD/ringkeep-hsm" ]; then
     BIN=${BIN:-$BUILD/tests/quick}
 fi
@@ -21,7 +21,7 @@ set +e +o pipefail
 # shellcheck source=tests/lib/deaths.sh
 . "$here/tests/lib/deaths.sh"
 add_users
-# What a failure's reader wants to know of each member: its warnings, its last lines.
+# Prints each member's recent warnings and last log lines, to help diagnose a failure.
 e2e_tell() {
     local m
     for m in $(members); do
@@ -46,41 +46,41 @@ trap e2e_end EXIT
 up() { MEMBERS=${MEMBERS:-3} "$here/deploy/up.sh"; }
 hex() { od -An -v -tx1 | tr -d ' \n'; }
 unhex() { python3 -c 'import sys; sys.stdout.buffer.write(bytes.fromhex(sys.stdin.read()))'; }
-# flip_byte FILE OFFSET: inverts it. A fixed value would change nothing in one sealed file of 256.
+# flip_byte FILE OFFSET: inverts the byte. Writing a fixed value would leave one sealed file in 256 unchanged.
 flip_byte() {
     local old
     old=$(od -An -tu1 -j "$2" -N 1 "$1") || return
     printf '%02x' $((old ^ 255)) | unhex | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 client() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" "$@"; }
-# has_pinned HEX: the client trusts a list of members with these bytes. A login takes a new list once two
-# cores sign it, and a core hears of one in its member's next round.
+# has_pinned HEX: the client's pinned membership list contains these bytes. A login pins a new list once two cores have
+# signed it, and a core learns of a new list only in its member's next periodic round.
 has_pinned() { hex <"$DIR/client/login.state" | grep -q "${1:?}"; }
-has_pinned_recovery_key() { has_pinned fefefefefefefefe; } # so begins its id
+has_pinned_recovery_key() { has_pinned fefefefefefefefe; } # the prefix of a recovery key's id
 pin() { printf '%s/secrets/%s.pin' "$DIR" "$1"; }
 krso() { client policy set --keyring demo --pin-file "$(pin demo)" "$@"; }
 make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
 json() { python3 -c 'import json,sys; d=json.load(sys.stdin); print(eval(sys.argv[1]))' "$1"; }
 is() { [ "$1" = "$2" ] || { echo "'$1', not '$2'"; return 1; }; }
-# A client draws its members from the map, whichever its file names. One with an affinity group of one
-# member stays there while that member answers.
+# A client chooses among all members, not only those in its configuration. An affinity group with a single member keeps
+# it at that member while the member responds.
 at() { echo "$DIR/at-$1/ringkeep.conf"; }
-client_at() { # client_at MEMBER: registers the client whose file `at MEMBER` names
+client_at() { # client_at MEMBER: registers such a client; `at MEMBER` prints its configuration path
     local name=at-$1 po=(--po-pin-file "$(pin po)")
     admin "$1" affinity create "$name" "${po[@]}" && admin "$1" affinity add "$name" "$1" "${po[@]}" &&
         admin "$1" client register "$name" --out "$DIR/$name" --affinity "$name" "${po[@]}" &&
         admin "$1" keyring assign demo "$name" "${po[@]}" &&
-        sed -i '/^ *member *=/d' "$(at "$1")" && # another member may not have heard of it yet
+        sed -i '/^ *member *=/d' "$(at "$1")" && # other members may not know this client yet
         echo "member = $(member_field "$1" address)" >>"$(at "$1")"
 }
-clients_at() { # clients_at MEMBER...; not within t
+clients_at() { # clients_at MEMBER...; do not call inside t
     local m
-    for m; do t "a client that stays at $m" client_at "$m"; done
+    for m; do t "a client with affinity to $m is registered" client_at "$m"; done
 }
 
-# -- keys made while something happens: no creation may fail -----------------------------------
-# At most 250 a second: more would only take the processors from what is tested.
-maker_begin() { # not within t; the keys are in $DIR/made
+# -- background key creation, which must never fail --
+# The rate is limited to 250 keys per second, to leave CPU time for the code under test.
+maker_begin() { # logs each key to $DIR/made; call maker_end from the same shell
     rm -f "$DIR/enough"
     : >"$DIR/made"
     "$BUILD/tests/standalone/key_generator" "$DIR/client/ringkeep.conf" demo "$(pin demo)" 900 4 "$DIR/enough" 15 >"$DIR/made" &
@@ -92,19 +92,19 @@ maker_begin() { # not within t; the keys are in $DIR/made
     return 1
 }
 maker_has() { [ "$(grep -c '^acked' "$DIR/made")" -ge "$1" ]; }
-maker_more() { # maker_more COUNT: than now, or it ended by an error
+maker_more() { # maker_more COUNT: waits for COUNT more keys, or for the generator to exit
     local want=$(($(grep -c '^acked' "$DIR/made") + $1))
     has_more() { maker_has "$want" || ! kill -0 "$maker" 2>/dev/null; }
     wait_ok 60 "$1 more keys" has_more
 }
-maker_end() { # not within t; after some more keys, so that it outlives what happened
+maker_end() { # stops the generator after ten more keys, which show that it still works
     maker_more 10
     touch "$DIR/enough"
     wait "$maker"
     maker_code=$?
 }
 maker_well() { tail -n 1 "$DIR/made" && [ "$maker_code" -eq 0 ] && ! grep '^error' "$DIR/made"; }
-while_making() { # while_making COMMAND...: it succeeds, and so does each creation
+while_making() { # while_making COMMAND...: runs COMMAND under key creation; both must succeed
     local code
     maker_begin || { kill "$maker" 2>/dev/null; return 1; }
     "$@"
@@ -128,8 +128,8 @@ start_member() {
         "$(launcher)" --dir "$DIR/$m" --bin "$BIN" --workers 2 --lanes "${CORE_MULTIBUF:-yes}" "$@" </dev/null >>"$DIR/$m/start.log" 2>&1 &
     disown
 }
-# A program that nobody here wrote and that loads the module: under ASan the runtime
-# must come first, and its own leaks are its own.
+# Runs a third-party program that loads the PKCS#11 module. Under ASan, this preloads the runtime and turns off leak
+# detection, because the program's leaks are not ours.
 foreign() {
     if [[ $BUILD == */asan ]]; then
         LD_PRELOAD=$(gcc -print-file-name=libasan.so):$(gcc -print-file-name=libubsan.so) ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 "$@"

@@ -19,7 +19,7 @@ ha_end() { # keeps the exit status
     return "$code"
 }
 driver() { "$BUILD/tests/standalone/ha_client" "$@"; }
-load_begin() { # not within t
+load_begin() { # starts two signing clients; do not call inside t
     local mode
     rm -f "$DIR"/{stop,sign.out,queue.out}
     for mode in sign queue; do
@@ -28,7 +28,7 @@ load_begin() { # not within t
         wait_for 20 "the load" test -s "$DIR/$mode.out"
     done
 }
-load_end() { # not within t
+load_end() { # stops the signing clients; do not call inside t
     touch "$DIR/stop"
     wait "${ha_pids[@]: -2}" || true
     ha_pids=("${ha_pids[@]:0:${#ha_pids[@]}-2}")
@@ -37,6 +37,6 @@ load_says() { cat "$DIR"/{sign,queue}.out && grep -qE "$1" "$DIR/sign.out" && gr
 holds() { as_user key list demo --linearizable | grep -w "$1"; }
 lacks() { local all; all=$(as_user key list demo --linearizable) && ! grep -w "$1" <<<"$all"; }
 both() { "$@" && second "$@"; }
-# An outage of one keyring as its client sees it, and its end.
+# `away` simulates a keyring's outage by unassigning its client, and `back` ends the outage.
 away() { admin m1 keyring unassign "$1" demo-client --po-pin-file "$(pin po)"; }
 back() { admin m1 keyring assign "$1" demo-client --po-pin-file "$(pin po)"; }

@@ -12,10 +12,10 @@ import signal
 import sys
 import time
 
-pid, path, most, filler = int(sys.argv[1]), sys.argv[2], int(sys.argv[3]), sys.argv[4]
+pid, path, threshold, filler = int(sys.argv[1]), sys.argv[2], int(sys.argv[3]), sys.argv[4]
 left = sys.argv[5] if len(sys.argv) > 5 else "0"
 end = time.monotonic() + 60
-# It must get a processor before the file is whole, however many others want one.
+# Raise the priority, so that on a busy machine this script still runs before the file is complete.
 try:
     os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
 except PermissionError:
@@ -25,7 +25,7 @@ with open(filler, "wb"):
     pass
 while True:
     try:
-        if os.stat(path).st_blocks * 512 >= most:
+        if os.stat(path).st_blocks * 512 >= threshold:
             break
     except FileNotFoundError:
         pass
@@ -43,7 +43,7 @@ try:
         while (disk := os.statvfs(filler)).f_bavail * disk.f_frsize > int(left):
             file.write(bytes(1 << 16))
 except OSError:
-    pass  # it is full
+    pass  # the disk is full
 finally:
     time.sleep(max(0.0, held + 1.5 - time.monotonic()))
     os.kill(pid, signal.SIGCONT)

@@ -16,7 +16,7 @@
 #define IN_TIME_ATTEMPTS 4u
 
 struct in_time {
-    uint64_t limit_ms; /* for each span from a start to its stop */
+    uint64_t limit_ms; /* applies to each span between a start and its stop */
     uint64_t started_ms, longest_ms;
     unsigned attempts;
 };

@@ -6,16 +6,16 @@ module=$BUILD/libringkeep-pkcs11.so demo_pin=$DIR/secrets/demo.pin
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 
 index_client() { "$BUILD/tests/standalone/index_client" "$DIR/client/ringkeep.conf" "$1" "$demo_pin" "${@:2}"; }
-unindexed() { # unindexed KEYRING
+unindexed() { # unindexed KEYRING: prints how many of its objects are not indexed
     admin m1 --json keyring list |
         python3 -c 'import json,sys; print(*(r["unindexed"] for r in json.load(sys.stdin)["rows"] if r["label"] == sys.argv[1]))' "$1"
 }
-# The resealer needs a login, so each try brings one.
+# Background indexing needs a login to the keyring, so each check logs in first.
 is_indexed() {
     "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" key list "$1" --pin-file "$demo_pin" >/dev/null &&
         [ "$(unindexed "$1")" = 0 ]
 }
-# new_keyring LABEL: with the password of demo, and with pair 0 of index_client.
+# new_keyring LABEL: creates an indexed keyring with demo's password and one key pair, label-of-key-0.
 new_keyring() {
     (umask 077 && echo first-password-1 >"$DIR/secrets/first.pin")
     admin m1 keyring create "$1" --co-pin-file "$DIR/secrets/co.pin" --password-pin-file "$DIR/secrets/first.pin" &&
@@ -30,7 +30,8 @@ grow() {
         admin m1 cluster authorize --co-pin-file "$DIR/secrets/co.pin" &&
         wait_for 60 "m1 to be authorized" member_is m1 authorized && wait_for 60 "m1 to serve" is_served
 }
-# sign_cost cli_label|cli_id|library_label|pkcs11_id RUNS SMALL LARGE: figures of process_cost.py
+# sign_cost cli_label|cli_id|library_label|pkcs11_id RUNS SMALL LARGE: measures finding a key and signing in both
+# keyrings.
 sign_cost() {
     local cost=("$here/tests/lib/process_cost.py" "${@:2}") id=69642d30 # "id-0"
     local sign=(--in "$DIR/digest" --out "$DIR/signature" --pin-file "$demo_pin")

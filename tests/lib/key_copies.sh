@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Keyrings of one cloning domain, and files that their keys encrypt. Source it after e2e.sh, and work in $DIR.
+# Helpers that create keyrings in one cloning domain and encrypt files with their keys. Source after e2e.sh, and run in
+# $DIR.
 # shellcheck source=tests/lib/blobs.sh
 . "${here:?}/tests/lib/blobs.sh"
 domain_keyring() {

@@ -15,7 +15,7 @@ struct keyring_fixture {
     struct store_txn *txn; /* open between fixture_apply and fixture_commit */
     struct sample sample;
     struct buf command; /* output of the builders: sample_x(&f->command, &f->sample, ..) */
-    uint64_t index;     /* last one applied */
+    uint64_t index;     /* index of the last applied command */
     struct outcome last;
     bool skipped;
 };
@@ -23,17 +23,17 @@ struct keyring_fixture {
 
 /* Opens an empty store with a 64 MiB map and no sync. A `window` of 0 selects the default. */
 void fixture_open(struct keyring_fixture *f, uint64_t window);
-/* Also adds members 1 to 3, to the membership list and as rows (indexes 1 to 3). */
+/* Like fixture_open, and adds members 1 to 3 at log indexes 1 to 3. */
 void fixture_cluster(struct keyring_fixture *f, uint64_t window);
-/* Also adds the active keyring 1 "one", and assigns client 1 "web" to it. */
+/* Like fixture_cluster, and adds the active keyring 1 "one", assigned to client 1 "web". */
 void fixture_keyring(struct keyring_fixture *f, uint64_t window);
 void fixture_close(struct keyring_fixture *f); /* removes the directory */
-/* Closes and opens the store; an open transaction is thrown away. */
+/* Closes and reopens the store, discarding any open transaction. */
 void fixture_reopen(struct keyring_fixture *f);
 
 /* Applies f->command at the next index and returns the outcome's error. */
 enum err fixture_apply(struct keyring_fixture *f);
-/* The same at this index: may be skipped. */
+/* Applies f->command at this index. An index that was already applied sets f->skipped. */
 enum err fixture_apply_at(struct keyring_fixture *f, uint64_t index);
 /* Returns the result of apply_command itself, for testing local failures. */
 enum err fixture_try(struct keyring_fixture *f, uint64_t index);
@@ -41,7 +41,7 @@ void fixture_commit(struct keyring_fixture *f);
 /* These commit, then compute the digest or run the full scan. */
 void fixture_digest(struct keyring_fixture *f, uint8_t out[DIGEST_SIZE]);
 enum err fixture_check(struct keyring_fixture *f, char *text, size_t size);
-/* A view of what is committed; commits first. */
+/* Commits, then opens a view, which the caller must close. */
 struct store_view *fixture_view(struct keyring_fixture *f);
 
 /* Removes a directory recursively; only below /tmp/. */

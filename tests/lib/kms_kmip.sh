@@ -14,7 +14,7 @@ kmip_certify() (
     echo "allow = $(eval "$(recipe kmip sh | grep ^openssl)")"
 )
 
-both_up() { # both_up NAME PORT [LINE...]: KMIP at PORT + 2; the lines follow in [kmip]
+both_up() { # both_up NAME PORT [LINE...]: starts a gateway with KMS, and KMIP at PORT + 2; LINEs go in [kmip]
     gateway_configure "$1" "$2" && {
         recipe kubernetes ini | sed 's|/run/ringkeep-gateway/||'
         recipe kmip ini | sed "s/0.0.0.0:5696/127.0.0.1:$(($2 + 2))/"

@@ -32,21 +32,21 @@ def xaes_open(key: bytes, nonce: bytes, aad: bytes, sealed: bytes) -> bytes:
     return AESGCM(derived).decrypt(nonce[12:], sealed, aad)
 
 
-# -- the core that asks ----------------------------------------------------------------------------
+# -- the requesting core --
 def request(out: str, keys: str) -> None:
     identity, agreement = Ed25519PrivateKey.from_private_bytes(os.urandom(32)), X25519PrivateKey.from_private_bytes(os.urandom(32))
     public = identity.public_key().public_bytes(*RAW)
     now = int(time.time())
-    said = (b"RK\x01\x01\x2c\0\0\0" + os.urandom(48) + public + agreement.public_key().public_bytes(*RAW) +
+    signed = (b"RK\x01\x01\x2c\0\0\0" + os.urandom(48) + public + agreement.public_key().public_bytes(*RAW) +
             struct.pack("<QQ", now, now + 3600) + b"elsewhere".ljust(32, b"\0"))
     with open(out, "wb") as file:
-        file.write(said + identity.sign(b"ringkeep/1/house" + said))
+        file.write(signed + identity.sign(b"ringkeep/1/house" + signed))
     with open(keys, "wb") as file:
         file.write(agreement.private_bytes(RAW[0], serialization.PrivateFormat.Raw, serialization.NoEncryption()))
     print(to_words(hashlib.sha256(public).digest()[:12]))
 
 
-# -- what it gets --------------------------------------------------------------------------------------
+# -- opening the export --
 def open_box(b: Backup, private: X25519PrivateKey) -> bytes:
     public = private.public_key().public_bytes(*RAW)
     assert public == b.recovery and b.clear[200 + 88:200 + 120] == public, "sealed to the core that asked"
@@ -55,7 +55,7 @@ def open_box(b: Backup, private: X25519PrivateKey) -> bytes:
 
 
 def keyring_key(record: bytes, key: bytes, pin: bytes) -> tuple[bytes, bytes, bytes]:
-    """Keyring id, kk_id and KK, by the password of its KRCO."""
+    """Unwraps the keyring key (KK) with the KRCO's password. Returns the keyring id, kk_id and KK."""
     header, owner = record[:96], record[24:40]
     size = struct.unpack("<I", record[56:60])[0]
     assert len(record) == 96 + size + 16
@@ -74,7 +74,7 @@ def keyring_key(record: bytes, key: bytes, pin: bytes) -> tuple[bytes, bytes, by
 
 
 def first_field(message: bytes) -> bytes:
-    """Of a protobuf message that begins with bytes of field 1."""
+    """Returns field 1 of a protobuf message, which must come first and be length-delimited."""
     assert message[0] == 0x0A
     size = shift = 0
     at = 1

@@ -7,7 +7,7 @@ user() { "$BUILD/ringkeep" --config "$DIR/${AS:-client}/ringkeep.conf" --pin-fil
 po() { admin "${AT:-m1}" "$@" --po-pin-file "$DIR/secrets/po.pin"; }
 set_policy_50() { local m; for m in $(members); do admin "$m" policy set --policy "50=$1" --so-pin-file "$DIR/secrets/so-$m.pin" || return; done; }
 sign_module() { "$BUILD/ringkeep" module sign "$1" "$2" --in "$1.wasm" --out "$1.rkm" --ssh-key publisher "${@:3}"; }
-build_modules() { # NAME...: into NAME.rkm, as version 1
+build_modules() { # NAME...: builds each module and signs it as version 1 into NAME.rkm
     local name
     ssh-keygen -q -N '' -t ed25519 -f publisher || return
     for name; do
@@ -16,10 +16,10 @@ build_modules() { # NAME...: into NAME.rkm, as version 1
     done
 }
 load() { po module load demo --in "$1" --publisher "${PUBLISHER:-publisher.pub}" --password-pin-file "$DIR/secrets/${KRSO:-demo}.pin"; }
-# install_module NAME [KEY_TYPE]: loads it, with a bound key of the same name.
+# install_module NAME [KEY_TYPE]: loads the module, and generates a key of the same name that is bound to it.
 install_module() { load "$1.rkm" && user key generate demo --label "$1" --module "$1" --type "${2:-ec:P-256}"; }
 add_client() { po client register "$1" --out "$DIR/$1" && po keyring assign demo "$1"; }
-# call MODULE INPUT [ARGUMENT...]: with the key of the module's name, or KEY.
+# call MODULE INPUT [ARGUMENT...]: calls the module with $KEY, or by default with the key of the same name.
 call() { printf %s "$2" >"input.$BASHPID" && user module call demo "$1" "${KEY:-$1}" --in "input.$BASHPID" "${@:3}"; }
 gives() { is "$(call "${@:2}")" "$1"; }
 module_pids() { pgrep -P "$(member_pid "$1")" -x ringkeep-module; }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154 # e2e.sh sets here
-# Partitions for tests. The KRSO has the password `tenant`, and the KRCO that of `demo`.
+# Helpers that create partitions. The KRSO's password is in tenant.pin, and the KRCO's in demo.pin.
 # shellcheck source=tests/lib/blobs.sh
 . "$here/tests/lib/blobs.sh"
 partition() { admin m1 partition "$@" --co-pin-file "$(pin co)" --password-pin-file "$(pin first)"; }

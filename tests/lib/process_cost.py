@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""What a new process costs in a large keyring, as ratios to the same in a small one.
+"""Compares the cost of running a command on a large keyring with that on a small one.
 
 process_cost.py RUNS SMALL LARGE COMMAND..
 
-Runs the command by turns with SMALL and with LARGE in place of KEYRING in its arguments, and prints
+Runs the command alternately with SMALL and with LARGE in place of KEYRING in its arguments, and prints
 the medians of wall time, processor time and peak memory. A failed run ends it with exit code 1.
 """
 import os
@@ -16,7 +16,7 @@ import time
 
 
 def run(command):
-    # GNU time, because a child of this process would inherit its peak memory.
+    # Measure with GNU time, because a direct child would inherit this process's peak memory.
     with tempfile.NamedTemporaryFile("r") as peak:
         began = time.perf_counter()
         child = subprocess.Popen(["/usr/bin/time", "-f", "%M", "-o", peak.name, *command],

@@ -2,7 +2,8 @@
 # shellcheck shell=bash
 # Helpers that query a test's cluster. Part of tests/lib/e2e.sh.
 
-# await_role leader: who has it. A busy machine makes elections at any time, so `leader` alone may name nobody.
+# await_role ROLE: prints a member with this Raft role. It waits, because a busy machine can cause an election at any
+# time.
 await_role() {
     local end=$((SECONDS + 30 * WAIT_FACTOR))
     until in_role "$1"; do
@@ -24,19 +25,19 @@ status_has() { admin "$1" status --verbose | tee /dev/stderr | grep -qF -- "$2";
 status_lacks() { prints_no "$2" admin "$1" status --verbose; } # status_lacks MEMBER PATTERN
 reports_no_smk() { wait_ok 20 "the status of $1" admin "$1" status && prints_no '^authorized$' member_field "$1" state; }
 log_has() { grep -q -- "$2" "$DIR/$1/log/${3:-ringkeepd}.log"; } # log_has MEMBER PATTERN [PROCESS]
-# The same, but it waits: a line may be written after what it tells of can be seen.
+# Like log_has, but waits: an event's effects can be visible before its log line is written.
 logs() { wait_ok 20 "a line of $1: $2" log_has "$@"; }
 voters() { # voters OBSERVER COUNT
     [ "$(admin "$1" --json member list | json 'sum(r["vote"] == "voter" for r in d["rows"])')" -eq "$2" ]
 }
-votes() { # votes OBSERVER "m1 voter" "m4 reader" ...: its list says so
+votes() { # votes OBSERVER "m1 voter" "m4 reader" ...: OBSERVER's member list has these entries
     admin "$1" --json member list | python3 -c '
 import json, sys
 has = {r["name"] + " " + r["vote"] for r in json.load(sys.stdin)["rows"]}
 print(sorted(has))
 sys.exit(not set(sys.argv[1:]) <= has)' "${@:2}"
 }
-# All members answer with the same index and digest; fails after two minutes.
+# Waits up to two minutes for all members to report the same applied index and state digest.
 digests_agree() {
     local end=$((SECONDS + 120)) seen=""
     while [ "$SECONDS" -lt "$end" ]; do

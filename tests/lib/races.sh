@@ -3,7 +3,7 @@
 # Races a key's destruction against its use on each of three members, for strict_keyrings.sh and strict_lease.sh.
 # Requires `clients_at m1 m2 m3`.
 RACES=${RACES:-100}
-races() { # races COUNT: the writer at the leader, one user at each member
+races() { # races COUNT: one client destroys keys at the leader, while one per member uses them
     local m first users=()
     first=$(at "$(await_role leader)")
     for m in m1 m2 m3; do users+=("$(at "$m")"); done
@@ -11,7 +11,7 @@ races() { # races COUNT: the writer at the leader, one user at each member
 }
 none_stale() { grep '^stale 0 races' "$DIR/races"; }
 most_refused() { awk '{ exit !($6 * 2 > $4 * 3) }' "$DIR/races"; }
-stop_leaders() { # stop_leaders SECONDS: for so long, again and again while "racing" is there
+stop_leaders() { # stop_leaders SECONDS: repeatedly pauses the leader that long, while $DIR/racing exists
     local pid
     while [ -e "$DIR/racing" ]; do
         sleep 0.3

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Derives, compares and unwraps in one call, which the key manager does in separate steps. kk may
- * be NULL, and is zeroed if the row has no wrapped key. */
+/* Checks a role's password and unwraps the keyring key in one call; the key manager does this in
+ * separate steps. `kk` may be NULL, and is zeroed if the row has no wrapped key. */
 #ifndef RINGKEEP_TESTS_LIB_RECORD_LOGIN_H
 #define RINGKEEP_TESTS_LIB_RECORD_LOGIN_H
 

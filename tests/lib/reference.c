@@ -9,7 +9,7 @@
 #include "base/crypt/scoped.h"
 #include "proto/key/pqc.h"
 
-#define SCALAR 32 /* bytes, of P-256 */
+#define SCALAR 32 /* size of a P-256 scalar in bytes */
 
 static void encrypt_block(const uint8_t in[16], uint8_t out[16], const void *ctx)
 {
@@ -17,7 +17,7 @@ static void encrypt_block(const uint8_t in[16], uint8_t out[16], const void *ctx
     IS(EVP_EncryptUpdate(*(EVP_CIPHER_CTX *const *)ctx, out, &n, in, 16), 1);
 }
 
-/* Unlike EVP, this interface takes an IV of any length. */
+/* Encrypts with OpenSSL's low-level GCM interface, which unlike EVP takes an IV of any length. */
 static size_t long_iv_gcm(const struct reference *r,
                           EVP_CIPHER_CTX *ecb,
                           struct bytes plain,

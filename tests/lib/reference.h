@@ -8,13 +8,13 @@
 #include "tests/lib/fixture/token.h"
 
 #define REFERENCE_SIGNATURE_MAX 17088u /* SLH-DSA-SHA2-128f */
-#define REFERENCE_SALT 20u             /* of PSS */
+#define REFERENCE_SALT 20u             /* PSS salt length in bytes */
 
 struct reference {
     const struct mechanism_row *row;
-    const char *name; /* of the cipher's mode, or of the hash; NULL: there is no hash */
-    bool hashes;      /* the signature's input is a message for that hash, not a digest */
-    int padding;      /* of RSA */
+    const char *name; /* cipher mode or hash name; NULL if there is no hash */
+    bool hashes;      /* the input is a message to hash, not a digest */
+    int padding;      /* RSA padding mode */
     EVP_PKEY *pair;
     struct bytes secret, iv, aad;
     size_t tag; /* the size of the tag or MAC */

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# shellcheck shell=bash disable=SC2154 # repo is of deploy/lib.sh
+# shellcheck shell=bash disable=SC2154 # deploy/lib.sh sets repo
 # Installs another Debian release into a directory, for building and testing there. Source after deploy/lib.sh.
 # debootstrap creates it once under RELEASE_ROOTS, and `make clean` does not remove it.
 RELEASE_ROOTS=$(realpath -m "${RELEASE_ROOTS:-/var/cache/ringkeep}")
@@ -8,7 +8,7 @@ RELEASE_BASES=$RELEASE_ROOTS/minimal
 . "$repo/deploy/debian.sh"
 PATH=$PATH:/usr/sbin:/sbin
 
-# Why there can be none here; no word: there can.
+# Prints why a Debian root cannot be created here, or nothing if it can.
 release_hindrance() {
     if [ -e /release-root ]; then
         echo "this is such a root itself"
@@ -21,7 +21,7 @@ release_hindrance() {
     fi
 }
 
-# release_remove 13: never while something is mounted below, such as the machine's own /dev.
+# release_remove 13: deletes the root. Refuses while anything is mounted in it, which could be the host's /dev.
 release_remove() {
     local root=$RELEASE_ROOTS/$1
     if awk -v root="$root" '$5 == root || index($5, root "/") == 1 { found = 1 } END { exit !found }' /proc/self/mountinfo; then
@@ -46,10 +46,10 @@ release_bootstrap() (
     say "installing a minimal Debian $1 in $root, once"
     # These roots are disposable, so dpkg need not sync each file.
     mkdir -p "$root/etc/dpkg/dpkg.cfg.d" && echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/disposable"
-    # The mounts of debootstrap end with its namespace.
+    # A private mount namespace keeps debootstrap from leaving mounts behind.
     unshare --mount env ${proxy:+"http_proxy=$proxy"} debootstrap --variant=minbase "$name" "$root" "$mirror" >"$root.log" 2>&1 ||
         fail "debootstrap could not install Debian $1 from $mirror: $(tail -n 1 "$root.log")"
-    # apt reaches the mirror there with this machine's settings.
+    # Copy the host's apt settings, so that apt in the root can reach the mirror.
     apt-config dump | grep -E '^Acquire::' | grep -vE '^Acquire::(IndexTargets|Languages|Changelogs)' >"$root/etc/apt/apt.conf.d/99machine"
     cp -a /etc/apt/auth.conf* "$root/etc/apt/" 2>/dev/null || true
     touch "$root/bootstrapped"
@@ -66,8 +66,8 @@ release_make() (
     release_bootstrap "$1" && cp -a "$RELEASE_BASES/$1" "$root" && touch "$root/release-root"
 )
 
-# in_release 13 COMMAND...: there, with this tree at its own place, but for a build folder that is
-# that release's own, and the same /tmp. What is mounted for it is seen by it alone and ends with it.
+# in_release 13 COMMAND...: runs COMMAND in that root, with this checkout at the same path, the root's own build
+# directory, and the host's /tmp. The mounts are private to the command and disappear when it exits.
 in_release() {
     local root=$RELEASE_ROOTS/$1
     shift
@@ -77,7 +77,7 @@ in_release() {
     unshare --mount -- bash -euc '
         root=$1 repo=$2
         shift 2
-        mount --bind "$root" "$root" # for programs there that mount, too
+        mount --bind "$root" "$root" # programs that mount need / to be a mount point
         mount -t proc proc "$root/proc"
         for folder in /sys /dev /tmp "$repo"; do
             mkdir -p "$root$folder"

@@ -18,8 +18,8 @@ delete_key() { key config "$1" --deletion allow && key destroy "$1"; }
 trim_key() { key config "$1" --min-decryption "$2" --min-encryption "$2" && key trim "$1" "$2"; }
 encrypt() { krco encrypt "${KEYRING:-demo}" "$1" --in short --out "$2"; }
 decrypts() { cmp short <(krco decrypt "${KEYRING:-demo}" "$1" --in "$2"); }
-api() { # api PATH [BODY [CURL_OPTION...]]: with the root token, or the one in the file TOKEN
+api() { # api PATH [BODY [CURL_OPTION...]]: calls the gateway with the root token, or the one in the file $TOKEN
     curl -sS --fail-with-body --noproxy '*' --max-time 60 --cacert gateway/ca.crt -H "X-Vault-Token: $(<"${TOKEN:-gateway/token}")" \
         ${2:+-d "$2"} "${@:3}" "https://127.0.0.1:$((BASE + 1797))/v1/$1"
 }
-restart_gateway() { gateway_stop gateway && gateway_start gateway; } # which empties its caches
+restart_gateway() { gateway_stop gateway && gateway_start gateway; } # empties the gateway's caches

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reports that a test repeats a step that failed. The runner lists and counts these reports. This
- * is a header, so that programs which link no test library can use it. Any thread or process. */
+/* Reports that a test repeats a failed step. The runner lists and counts these reports.
+ * Header-only, so that programs without the test library can use it. Safe in any thread or
+ * process. */
 #ifndef RINGKEEP_TESTS_LIB_RETRIED_H
 #define RINGKEEP_TESTS_LIB_RETRIED_H
 

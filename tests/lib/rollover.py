@@ -69,7 +69,7 @@ def main() -> None:
         return
     old, new = Opened(paths[0], paths[-1]), Opened(paths[-2], paths[-1])
     if what == "opens":
-        named = b"\0\0\0" + hk16(old.smk)  # the end of a sealed format's prefix, then its SMK
+        named = b"\0\0\0" + hk16(old.smk)  # the end of a sealed header's prefix, then the SMK id
         print(sum(named in row or old.record(row) is not None for row in new.rows) + (old.smk in new.box))
     elif what == "shares":
         print(*sorted(body[3] for body in map(new.record, new.rows) if body))

@@ -3,7 +3,7 @@
 # Helpers for tests/e2e/state_transfer.sh and bench/join_scale.sh; source after deploy/lib.sh. They create members
 # with large stores, add a member, and measure the longest pause in writes.
 
-# write_conf m1 1 [MORE LINES OF [raft]]: before up.sh, which keeps what is there.
+# write_conf MEMBER NUMBER [RAFT_SETTINGS]: writes a configuration. Call it before up.sh, which keeps existing ones.
 write_conf() {
     local offset=$((10 * ($2 - 1) + BASE))
     mkdir -p "$DIR/$1"
@@ -26,7 +26,7 @@ end_member() {
     return 1
 }
 
-# fill_members KEYRING COUNT [--indexed]: all members are stopped, get the same objects, and run again.
+# fill_members KEYRING COUNT [--indexed]: stops all members, adds the same objects to each store, and restarts them.
 fill_members() {
     local m owner
     for m in $(members); do end_member "$m" || return 1; done
@@ -38,7 +38,7 @@ fill_members() {
     for m in $(members); do run_member "$m"; done
 }
 
-# begin_join m4 [MORE OPTIONS OF member join]: it runs, has a core and an invite of m1.
+# begin_join MEMBER [JOIN_OPTION...]: starts the member, initializes its core, and joins with an invite from m1.
 begin_join() {
     [ -s "$DIR/secrets/so-$1.pin" ] || (umask 077 && head -c 15 /dev/urandom | base64 | tr -d '\n' | tr '+/' 'ab' >"$DIR/secrets/so-$1.pin")
     run_member "$1"
@@ -48,7 +48,7 @@ begin_join() {
     admin "$1" member join "$(cat "$DIR/secrets/token.$1")" --so-pin-file "$DIR/secrets/so-$1.pin" --domain-pin-file "$DIR/secrets/domain.pin" "${@:2}"
 }
 
-# watch_writes FILE: key_generator's lines; "N writes, longest gap M ms, E errors" at its end.
+# watch_writes FILE: reads key_generator's output, then writes "WRITES LONGEST_GAP_MS ERRORS" to FILE.
 watch_writes() {
     python3 -u -c '
 import sys, time

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-# shellcheck shell=bash disable=SC2154 # of tests/lib/release_root.sh
+# shellcheck shell=bash disable=SC2154 # tests/lib/release_root.sh sets these variables
 # Starts test machines with systemd-nspawn, each a minimal Debian with systemd as init. Source after release_root.sh.
 # The machines share one root file system, and their writes are discarded when they stop. A private network with no
 # outside route connects them.
-RELEASE_ROOTS=$RELEASE_ROOTS/bare # the others have a compiler
+RELEASE_ROOTS=$RELEASE_ROOTS/bare # separate from the roots that have a compiler
 SERVICE_NET=${SERVICE_NET:-10.77.0}
 machine_lead() { cat "$DIR/$1.lead"; }
 
-# Why there can be none here; no word: there can.
+# Prints why test machines cannot run here, or nothing if they can.
 service_hindrance() {
     local why
     why=$(release_hindrance)
@@ -20,8 +20,8 @@ service_hindrance() {
     fi
 }
 
-# service_root 12 PACKAGES..: that release with systemd, and what the packages depend on in apt's
-# cache, with SERVICE_MORE. Made once, as release_make has it.
+# service_root RELEASE PACKAGE...: creates a root with systemd, and downloads the packages' dependencies and
+# $SERVICE_MORE into its apt cache. The root is reused while that list is unchanged.
 service_root() {
     local release=$1
     shift
@@ -39,11 +39,11 @@ service_net() {
     ip link add ringkeep0 type bridge && ip link set ringkeep0 up
 }
 
-# machine_up 12 m1 1 [OPTIONS OF systemd-nspawn]: at address .1
+# machine_up RELEASE NAME N [NSPAWN_OPTION...]: boots a machine with the address $SERVICE_NET.N.
 machine_up() {
     local release=$1 name=$2 number=$3 init=() group
     shift 3
-    # Debian 13's systemd wants to be told where a machine has control groups of the first version.
+    # Debian 13's systemd needs these options on a host with cgroup v1.
     [ -e /sys/fs/cgroup/cgroup.controllers ] || init=(SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1 systemd.unified_cgroup_hierarchy=0)
     (
         for group in $(machine_groups "$name"); do mkdir "$group" && echo "$BASHPID" >"$group/cgroup.procs"; done
@@ -55,18 +55,18 @@ machine_up() {
     machine_net "$name" ip addr add "$SERVICE_NET.$number/24" dev host0 && machine_net "$name" ip link set host0 up || return 1
     wait_ok 60 "$name runs" machine_runs "$name"
 }
-# Where its systemd makes control groups. In one that they share, machines would end each other's services.
+# Prints the machine's own cgroup directories. Machines that shared a cgroup would stop each other's services.
 machine_groups() {
     local top
     for top in /sys/fs/cgroup /sys/fs/cgroup/{systemd,unified}; do [ ! -w "$top/cgroup.procs" ] || echo "$top/$(basename "$DIR")-$1"; done
 }
 machine_find() { pgrep -P "$(cat "$DIR/$1.pid")" -x systemd >"$DIR/$1.lead"; }
-machine_net() { # with this machine's programs in that one's network
+machine_net() { # MACHINE COMMAND...: runs a host program in the machine's network namespace
     nsenter --target "$(machine_lead "$1")" --net "${@:2}"
 }
 machine_runs() { [[ $(on "$1" systemctl is-system-running) =~ running|degraded ]]; }
 
-# on m1 COMMAND..: there, as root
+# on MACHINE COMMAND...: runs COMMAND in the machine as root.
 on() {
     nsenter --target "$(machine_lead "$1")" --mount --uts --ipc --net --pid --cgroup --root --wdns=/root \
         env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive "${@:2}"

@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 HEAD, BOX = 192, 336
-SHIPPED, QUICK = 17, 4  # log2 of scrypt's N: of the core that ships, of the one of tests
+SHIPPED, QUICK = 17, 4  # log2 of scrypt's N in the shipped core and in the test core
 
 
 def hk(key: bytes, salt: bytes, label: str, context: bytes, size: int = 32) -> bytes:
@@ -37,7 +37,7 @@ def keys(head: bytes, dk: bytes, cuk: bytes) -> tuple[AESGCM, AESGCM]:
 
 
 def unwrap(row: bytes, cluster: bytes, cuk_id: bytes, password: bytes) -> bytes:
-    """The Crypto Officer's row of section 3."""
+    """Unwraps the CUK from the CO's password row (formats.md 3)."""
     assert row[0] == 4, "the CO's"
     owner = cluster + b"\x04"
     dk = scrypt(password, row[16:48] + owner, row[2], 64)
@@ -68,7 +68,7 @@ def read(data: bytes, domain: bytes, password: bytes) -> None:
 
 
 def vector() -> bytes:
-    """Keys are 32 times one byte: ID 1, SMK 2, DK 3, CUK 4, heir 5. The row is no password's."""
+    """Each key repeats one byte: ID 1, SMK 2, DK 3, CUK 4, HEIR 5. The password row is filler."""
     signer, smk = Ed25519PrivateKey.from_private_bytes(b"\1" * 32), b"\2" * 32
     head = b"RK\x01\x01\x29\0\0\0" + b"C" * 16 + hk(smk, b"", "id", b"", 16) + b"B" * 16 + b"M" * 16 + public(signer)
     head += b"D" * 16 + struct.pack("<Q", 1700000000) + b"cluster".ljust(32, b"\0") + b"safe".ljust(32, b"\0")
@@ -76,8 +76,8 @@ def vector() -> bytes:
     smk_set = b"\1" + bytes(7) + smk + bytes(96) + struct.pack("<Q", 7)
     row = bytes([4, 0, 17, 8, 1, 10, 0, 0]) + struct.pack("<Q", 9) + b"s" * 32 + b"c" * 16 + b"w" * 48
     plain = row + b"U" * 16 + inside.encrypt(bytes(12), smk_set + b"\5" * 32, head)
-    said = head + outside.encrypt(bytes(12), plain, head)
-    return said + signer.sign(b"ringkeep/1/smk-backup" + said)
+    signed = head + outside.encrypt(bytes(12), plain, head)
+    return signed + signer.sign(b"ringkeep/1/smk-backup" + signed)
 
 
 def secret(path: str) -> bytes:

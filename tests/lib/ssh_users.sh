@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Starts a real sshd on loopback, with private users, groups and /run, for scripts that test SSH users. Source after
-# e2e.sh. The script must call ssh_users_alone before it sources e2e.sh.
-# shellcheck disable=SC2154 # here: of e2e.sh
-ssh_users_alone() { # ssh_users_alone SCRIPT ARGUMENTS..: it goes on in mounts of its own
+# Starts a real sshd on loopback, with private users, groups and /run, for scripts that test SSH users. Source this
+# file and call ssh_users_alone before sourcing e2e.sh; the other functions need e2e.sh.
+# shellcheck disable=SC2154 # e2e.sh sets here
+ssh_users_alone() { # SCRIPT ARGUMENT...: re-executes the script in a private mount namespace
     if [ "$(id -u)" -eq 0 ] && [ -z "${OWN_MOUNTS:-}" ]; then
         OWN_MOUNTS=1 exec unshare -m --propagation private "$@"
     fi
 }
-# Why there can be no such accounts here; empty: there can.
+# Prints why SSH accounts cannot be tested here, or nothing if they can.
 ssh_users_missing() {
     if [ "$(id -u)" -ne 0 ]; then
         echo "only root can make users"
@@ -18,7 +18,7 @@ ssh_users_missing() {
         echo "sshd starts the shell without the sanitizer's options"
     fi
 }
-ssh_users_end() { # instead of e2e_end
+ssh_users_end() { # the EXIT trap to use instead of e2e_end
     [ ! -s "$DIR/sshd.pid" ] || kill "$(cat "$DIR/sshd.pid")" 2>/dev/null
     e2e_end
 }
@@ -33,10 +33,10 @@ ssh_users_machine() {
         mkdir -p /run/sshd /run/ringkeep /run/ringkeep-people/keys && ln -s "$DIR/m1/ctl/people.sock" /run/ringkeep/people.sock
     chmod 755 "$DIR/own/users"
 }
-ssh_users_noted() { grep -q "^account $1 " "$DIR/m1/ctl/people"; } # by the daemon
+ssh_users_noted() { grep -q "^account $1 " "$DIR/m1/ctl/people"; } # the daemon's user list has this account
 ssh_users_keyed() { grep -A 1 "^account $1 " "$DIR/m1/ctl/people" | grep -q '^key '; }
 ssh_users_users() { "$BUILD/ringkeep-people" "$DIR/m1/ctl/people" "$DIR/own/bin/ringkeep-shell"; }
-ssh_users_sshd() { # ssh_users_sshd PORT NAME..: each gets a key
+ssh_users_sshd() { # PORT NAME...: generates a key for each NAME, and starts sshd
     local who port=$1
     shift
     ssh-keygen -q -t ed25519 -N '' -f "$DIR/own/host"
@@ -52,6 +52,6 @@ END
     mkdir -p "$DIR/desk" && ln -s ../ssh "$DIR/desk/ssh"
     /usr/sbin/sshd -f "$DIR/own/sshd_config" -E "$DIR/sshd.log"
 }
-ssh_users_desk() { # ssh_users_desk ACCOUNT VERB..: from a person's own machine
+ssh_users_desk() { # ACCOUNT COMMAND...: runs the CLI over SSH, as from the user's workstation
     KEY=$DIR/own/$1 PATH=$DIR/desk:$PATH "$BUILD/ringkeep" --member "$1@127.0.0.1" --pins "$DIR/own/cores" "${@:2}"
 }

@@ -10,7 +10,7 @@ TEXT = b"data from before"
 
 
 def kms(method, *fields):
-    """The fields of the response. All are shorter than 128 bytes."""
+    """Calls a KMS method and returns the response's fields. Every field must be shorter than 128 bytes."""
     message = b"".join(bytes([n << 3 | 2, len(f)]) + f for n, f in enumerate(fields, 1))
     rest = subprocess.run(["curl", "-sS", "-m", "60", "--noproxy", "*", "--http2-prior-knowledge", "--unix-socket", f"{GATEWAY}/kms.sock",
                            "-H", "content-type: application/grpc", "--data-binary", "@-", f"http://localhost/v2.KeyManagementService/{method}"],

@@ -13,7 +13,7 @@ R=demo
 stored() { "$BUILD/tests/standalone/stored_client" client/ringkeep.conf "$(pin demo)" "$R" "$@"; }
 p11() { RINGKEEP_CONF=$DIR/client/ringkeep.conf PIN=$(<"$(pin demo)") foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --token-label "$R" --login --pin env:PIN "$@"; }
 protocol() { /usr/bin/python3 -B -W ignore "$here/tests/lib/stored_samples.py" gateway $((BASE + 1799)) "$@"; }
-api() { # PATH [BODY]: with the root token, or the one in the file $TOKEN
+api() { # PATH [BODY]: calls the gateway with the root token, or the one in the file $TOKEN
     curl -sS --fail-with-body --noproxy '*' --max-time 60 --cacert gateway/ca.crt -H "X-Vault-Token: $(<"${TOKEN:-gateway/token}")" \
         ${2:+-d "$2"} "https://127.0.0.1:$((BASE + 1797))/v1/$1"
 }
@@ -63,7 +63,7 @@ use_BOUND_KEY() {
 }
 make_MODULE_CODE() { load probe.rkm && printf c >count; }
 use_MODULE_CODE() { as_user module call "$R" probe --in count; }
-# A counter that was lost would not reach 8 again within one round of checks.
+# Counts to 8, because a counter that had been reset could not exceed that within one round of checks.
 make_MODULE_STATE() { for _ in {1..8}; do use_MODULE_CODE || return; done; }
 use_MODULE_STATE() { local count; count=$(use_MODULE_CODE) && ((16#$count > 8)); }
 make_MASKING_KEY() { three_versions demo outside && as_user key config demo outside --deletion allow && as_user key extract demo outside --out outside.blob; }

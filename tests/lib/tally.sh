@@ -2,9 +2,9 @@
 # shellcheck shell=bash
 # Result reporting for tests/e2e/*.sh. Source after deploy/lib.sh.
 e2e_failed=0
-# What an idle machine does in a second may take a busy one four.
+# Multiplies timeouts, because a busy machine can be four times slower than an idle one.
 export WAIT_FACTOR=${WAIT_FACTOR:-4}
-# t NAME COMMAND...: one test. LATE=seconds: it comes so much later, as it may on a busy machine.
+# t NAME COMMAND...: runs one test in a subshell. LATE=SECONDS delays it, to simulate a busy machine.
 t() {
     local name=$1 out
     shift
@@ -21,7 +21,7 @@ t() {
 retried() { echo "retry $1" >>"${RINGKEEP_TEST_RETRIES:-/dev/stderr}"; }
 # skip NAME REASON
 skip() { echo "skip $1: $2"; }
-# refused CODE COMMAND...: it fails with this exit code and says something.
+# refused CODE COMMAND...: the command must exit with CODE and print a message.
 refused() {
     local code=$1 out got
     shift
@@ -31,7 +31,8 @@ refused() {
     echo "exit $got, wanted $code: $out"
     return 1
 }
-# refused_text CODE PATTERN COMMAND...: and with these words.
+# refused_text CODE PATTERN COMMAND...: the command must exit with CODE (which may be 0) and print PATTERN, in any
+# case.
 refused_text() {
     local out got
     out=$("${@:3}" 2>&1)

@@ -10,9 +10,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define TIMING_BOUND 4.5 /* of |t| */
+#define TIMING_BOUND 4.5 /* a larger Welch's |t| indicates a leak */
 #define TIMING_ATTEMPTS 3u
-/* The samples of one class in all attempts together. */
+/* Total samples per class over all attempts, given the number in the first. */
 #define TIMING_ALL_SAMPLES(first) ((first) * ((1u << TIMING_ATTEMPTS) - 1))
 
 double timing_now_ns(void);

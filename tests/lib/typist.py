@@ -12,13 +12,13 @@ import select
 import sys
 
 PROMPT = re.compile(r"(: |\)\? |\w@\w+> )$")
-HINT = "(press TAB for no echo) "  # behind a prompt of systemd, in a piece of its own or not
+HINT = "(press TAB for no echo) "  # systemd prints this after a prompt, sometimes in a separate write
 at = sys.argv.index("--")
 answers = [a.split("=", 1) for a in sys.argv[1:at]]
 pid, terminal = pty.fork()
 if pid == 0:
     os.execvp(sys.argv[at + 1], sys.argv[at + 1 :])
-said = asked = ""
+output = asked = ""
 while select.select([terminal], [], [], 240)[0]:
     try:
         piece = os.read(terminal, 4096).decode(errors="replace")
@@ -26,14 +26,14 @@ while select.select([terminal], [], [], 240)[0]:
         break
     if not piece:
         break
-    said += piece
+    output += piece
     asked += piece.replace(HINT, "")
     if PROMPT.search(asked):
         prompt = asked.splitlines()[-1]
         answer = next((a for p, a in answers if re.search(p, prompt)), None)
         if answer is None:
-            sys.exit(f"{said}\nno answer to: {prompt}")
+            sys.exit(f"{output}\nno answer to: {prompt}")
         os.write(terminal, answer.encode() + b"\n")
         asked = ""
-print(said.replace("\r", ""))
+print(output.replace("\r", ""))
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))

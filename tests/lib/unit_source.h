@@ -6,7 +6,7 @@
 #include <glob.h>
 #include <stdio.h>
 
-/* If there is no such test, the path names no file. */
+/* Writes the path of the test's source, or a nonexistent path if there is no such test. */
 static inline void unit_source(const char *name, char *path, size_t size)
 {
     glob_t found;

@@ -95,7 +95,8 @@ static bool is_end(const char *const *ends, const char *name)
     return false;
 }
 
-/* "a = b", "[a = b]", "[a]", "a". The name, or NULL for nothing. */
+/* Parses "a = b", "[a = b]", "[a]" or "a". Returns the name, or NULL for a section line or
+ * prose. */
 static const char *take_line(struct vectors *v, char *line)
 {
     char *equals;
@@ -113,7 +114,7 @@ static const char *take_line(struct vectors *v, char *line)
             return NULL;
         }
         if (strlen(line) >= sizeof v->entry[0].name) {
-            return NULL; /* prose */
+            return NULL; /* too long for a name */
         }
         set(v, line, "", false);
         return line;
@@ -127,7 +128,8 @@ static const char *take_line(struct vectors *v, char *line)
     return section ? NULL : line;
 }
 
-/* PKCS#1's form: the next title, or anything that is not hex, ends the value before. */
+/* Reads a record in the PKCS#1 vector format, where a value ends at the next title or non-hex
+ * line. */
 static bool next_titled(struct vectors *v, const char *const *ends)
 {
     char *line = NULL, title[40] = "";

@@ -17,17 +17,17 @@ struct vectors {
     FILE *file;
     const char *path;
     unsigned line;
-    bool titled; /* PKCS#1's own form: "# Name:", then the value on lines of its own */
+    bool titled; /* PKCS#1 vector format: "# Name:", then the value on following lines */
     char section[128], outer[128]; /* the last "[...]" without " = ", and the one before */
     unsigned count;
     struct {
         char name[40];
         char *value;
     } entry[VECTORS_NAMES];
-    uint8_t room[16 * VECTORS_VALUE]; /* what vectors_hex decoded since the record began */
+    uint8_t room[16 * VECTORS_VALUE]; /* decoded values of the current record */
     size_t used;
 };
-/* `path` is relative to the package's directory. */
+/* `path` is relative to the package's directory, unless it begins with '/' or '.'. */
 void vectors_open(struct vectors *v, const char *path);
 void vectors_close(struct vectors *v);
 /* Reads the next record; returns false at the end of the file. `ends` is a NULL-terminated list of
@@ -40,7 +40,7 @@ void vectors_set(struct vectors *v, const char *name, const char *value);
 void vectors_forget(struct vectors *v, const char *name);
 /* Ends the test if the value is missing or not hex. The result is valid until the next record. */
 struct bytes vectors_hex(struct vectors *v, const char *name);
-/* The same number, left-padded or cut down to `size` bytes. */
+/* Decodes a hex number to exactly `size` bytes, by adding or removing leading zeros. */
 struct bytes vectors_number(struct vectors *v, const char *name, size_t size);
 unsigned vectors_size(const struct vectors *v, const char *name);
 /* Compares algorithm names, so that "SHA-224" in a file matches SHA224. */

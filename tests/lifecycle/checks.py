@@ -9,7 +9,7 @@ from commands import RECOVERY_SECONDS, Failure, eventually, note, require
 from model import ENCODED
 from world import ANCHOR, FIXED_PIN, GROUP, OPERATOR, copy_of_client
 
-LAPSED_LOGINS = 16  # a client picks a member at random
+LAPSED_LOGINS = 16  # enough to reach every member, since a client picks one at random
 
 
 def compare(things, live, works):
@@ -122,7 +122,7 @@ def check_lapsed_activation(w):
 def check_offline_client(w):
     """Given an endpoint, it works, or its error names the one command that repairs it."""
     if w.ca_started:
-        return  # the copy would take the client off the list of those that wait
+        return  # connecting would remove the client from the CA rotation's list of pending clients
     config = copy_of_client("offline", w.serving)
     if not w.offline_needs_trust:  # the error may take a client's full timeout, so it is checked once
         result = w.user("key list demo", config=config, codes=None, record=False)

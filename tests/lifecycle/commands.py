@@ -10,9 +10,9 @@ from pathlib import Path
 REPO = Path(__file__).resolve().parents[2]
 BUILD, BASE = os.environ["BUILD"], int(os.environ["BASE"])
 WAIT_FACTOR = int(os.environ["WAIT_FACTOR"])
-RECOVERY_SECONDS = 10 * WAIT_FACTOR  # until an application works again
-PROCEDURE_SECONDS = 45 * WAIT_FACTOR  # until a step of a procedure takes effect
-CALL_SECONDS = 90 * WAIT_FACTOR  # until a command or call counts as hung
+RECOVERY_SECONDS = 10 * WAIT_FACTOR  # time limit for an application to work again
+PROCEDURE_SECONDS = 45 * WAIT_FACTOR  # time limit for a step of a procedure to take effect
+CALL_SECONDS = 90 * WAIT_FACTOR  # a command or call that takes longer counts as hung
 transcript = []
 
 

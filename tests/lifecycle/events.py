@@ -99,7 +99,7 @@ def expel(w, member):
 
 @event(4, lambda w: len(w.members) >= 3, lambda w: w.members if can_remove_from(w, len(w.members) + 1) else w.absent)
 def replace(w, member):
-    """The member is lost, unless that would cost the majority."""
+    """Replaces a member with a new one. The old one crashes first, unless that would cost the majority."""
     lost = w.absent in ([], [member])
     if lost:
         member.stop(crash=True)
@@ -169,7 +169,7 @@ def clear(w, member):
 
 @event(3)
 def cold_start(w):
-    """The HA group changes meanwhile."""
+    """Stops and restarts all running members, and replaces a key of the HA group while they are down."""
     running = [m for m in w.members if m.process]
     for member in running:
         member.stop(crash=w.random.random() < 0.5)
@@ -228,7 +228,7 @@ def recover(w, survivor):
     survivor.authorize(w.co)
     rebuild(w, survivor)
     w.may_need_trust = set(ONLINE_CLIENTS)
-    if w.random.random() < 0.5:  # otherwise the next CA rotation must list them
+    if w.random.random() < 0.5:  # otherwise the next CA rotation must list the online clients as waiting
         w.repair_trust()
 
 
@@ -393,7 +393,7 @@ def begin_rotation(w, options=""):
 
 
 def end_rotation(w):
-    w.admin(f"ca rotate end --force {w.po}")  # instead of waiting 12 hours
+    w.admin(f"ca rotate end --force {w.po}")  # --force skips the 12-hour wait
     w.ca_started, w.offline_may_need_trust = None, True
     w.back_up()
 

@@ -41,7 +41,7 @@ class Gateway:
 
     def write(self, path, **body):
         note(f"gateway: PUT /v1/{path}")
-        self.connection.close()  # it may have been idle for too long
+        self.connection.close()  # the gateway may have closed the idle connection
         return self.request(path, body)
 
     @contextmanager

@@ -14,18 +14,18 @@ ENCODED = base64.b64encode(TEXT).decode()
 @dataclass
 class State:
     """All values are immutable, so a shallow copy is a snapshot."""
-    po: str  # the files of the current passwords
+    po: str  # paths of the current password files
     co: str
     krco: str
     versions: frozenset = frozenset()
     credentials: frozenset = frozenset()
-    blobs: frozenset = frozenset()  # those that open
-    next_blob: str = ""  # during a keyring rollover, the one under the new masking key
-    counter: int = 0  # a module's state
+    blobs: frozenset = frozenset()  # the extracted key blobs that can still be inserted
+    next_blob: str = ""  # during a keyring rollover, the blob under the new masking key
+    counter: int = 0  # the counter in the probe module's state
 
 
 class Version:
-    """One version of a key, with what it once produced. After a restore, another key may take its name and number."""
+    """One version of a key, with a ciphertext or signature that it made. After a restore, another key may take its name and number."""
 
     def __init__(self, name, number):
         self.name, self.number = name, number

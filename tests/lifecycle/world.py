@@ -18,10 +18,10 @@ from gateway import Gateway
 from member import SO, Member
 from model import AesVersion, State
 
-FIRST_HOST = "127.0.1.1"  # every client's configuration names it
+FIRST_HOST = "127.0.1.1"  # the endpoint in every client's configuration
 OPERATOR, GROUP = "operator/ringkeep.conf", "ha/group.conf"
 ONLINE_CLIENTS = ("operator", "pkcs11", "stc", "ha", "client")  # the last is the gateway's
-FIXED_PIN = "secrets/fixed.pin"  # of everything whose password no event changes
+FIXED_PIN = "secrets/fixed.pin"  # the password of all keyrings whose password no event changes
 DOMAIN = "--domain-pin-file secrets/domain.pin"
 ANCHOR = "anchor"  # a key in each keyring that no event removes
 
@@ -39,7 +39,7 @@ class World:
         self.anchors, self.sample_checks = {}, {}
         self.may_log_in = set()  # the applications whose login the current procedure ends
         self.may_need_trust = set()  # the clients that have not run `client trust` since a recovery
-        self.lapsed = set()  # the members that have lost the activation
+        self.lapsed = set()  # the members that have lost the role activation of keyring `quorum`
         self.activation_ended = self.group_may_differ = False
         self.ca_started = None
         self.offline_may_need_trust, self.offline_needs_trust, self.offline_missed_rotations = False, False, 0
@@ -163,7 +163,7 @@ class World:
         self.backup_file, self.backup_state = self.unique("./backup"), copy.copy(self.state)
         self.admin(f"backup create --out {self.backup_file}")
 
-    # -- stored things --
+    # -- keys, credentials and blobs --
 
     def add_version(self, kind, name, number):
         def use():
@@ -289,7 +289,7 @@ def with_endpoints(config, members):
 
 
 def copy_of_client(name, members):
-    """Returns the configuration of a copy of a client's directory, so that using it teaches the original nothing."""
+    """Returns the configuration of a copy of a client's directory, so that using it leaves the original's state unchanged."""
     shutil.rmtree(f"{name}-copy", ignore_errors=True)
     shutil.copytree(name, f"{name}-copy")
     return with_endpoints(f"{name}-copy/ringkeep.conf", members)

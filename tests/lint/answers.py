@@ -16,17 +16,17 @@ sources = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "appli
 found = []
 
 
-def say(text: str) -> None:
+def report(text: str) -> None:
     found.append(f"{TABLE}: {text}")
 
 
-for verb in set(re.findall(rf'^ADMIN\({TEXT}', table, re.M)) - {r[0] for r in rows}:
-    say(f"'{verb}' does not have the columns that the head of the table names")
-for verb, logins, _, _, _, does, takes, gives, _ in rows:
+for command in set(re.findall(rf'^ADMIN\({TEXT}', table, re.M)) - {r[0] for r in rows}:
+    report(f"'{command}' does not have the columns that the head of the table names")
+for command, logins, _, _, _, does, takes, gives, _ in rows:
     if does == "DESTROYS" and not ("dry_run" in takes.split() and "would" in gives.split()):
-        say(f"'{verb}' has a dry run: it takes dry_run and gives would")
+        report(f"'{command}' has a dry run: it takes dry_run and gives would")
     if does == "LOOKS" and logins != "":
-        say(f"'{verb}' wants passwords, which a GET has no place for: ACTS")
+        report(f"'{command}' wants passwords, which a GET has no place for: ACTS")
 
 names, meanings = set(), set()
 for *_, takes, gives, of_rows in rows:
@@ -35,17 +35,17 @@ for *_, takes, gives, of_rows in rows:
     names |= {word.split("=")[0] for word in f"{gives} {of_rows}".split()}
 known = [f[0] for f in fields]
 for meaning in sorted(meanings ^ set(known)):
-    say(f"'{meaning}' stands in a list and has no FIELD row" if meaning in meanings else f"no list has '{meaning}'")
+    report(f"'{meaning}' stands in a list and has no FIELD row" if meaning in meanings else f"no list has '{meaning}'")
 for meaning in {m for m in known if known.count(m) > 1}:
-    say(f"'{meaning}' has several FIELD rows")
+    report(f"'{meaning}' has several FIELD rows")
 
 answered = {}
 for source in sources:
     for name in re.findall(r'\badmin_(?:text|number|hex|data)\(\s*[\w>.-]+,\s*"(\w+)"', Path(source).read_text(encoding="utf-8")):
         answered.setdefault(name, source)
 for name in sorted(answered.keys() - names):
-    say(f"no verb answers '{name}', but {answered[name]} does")
+    report(f"no command answers '{name}', but {answered[name]} does")
 for name in sorted(names - answered.keys()):
-    say(f"no handler answers '{name}'")
+    report(f"no handler answers '{name}'")
 print("\n".join(found))
 sys.exit(1 if found else 0)

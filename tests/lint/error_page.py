@@ -33,7 +33,7 @@ def rows() -> Iterator[str]:
     pkcs11 = mapping("client/pkcs11/rv.c", r"\{ ERR_(\w+), CKR_(\w+) \}")
     yield "|No.|Name|Exit|HTTP|`CKR_`|Meaning|\n|---|---|---|---|---|---|\n"
     for number, name, kind, literals in find("base/err.h", r'X\(([1-9]\d*), (\w+), (\w+), \w+,((?:\s*"[^"]*")+)\)'):
-        status = http.get(name, "503" if kind == "RETRY" else "409")  # as reply_status()
+        status = http.get(name, "503" if kind == "RETRY" else "409")  # the same defaults as reply_status()
         rv = f"`{pkcs11[name]}`" if pkcs11.get(name, "DEVICE_ERROR") != "DEVICE_ERROR" else ""
         text = "".join(re.findall(r'"([^"]*)"', literals))
         mark = "†" if kind == "RETRY" else ""

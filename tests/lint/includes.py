@@ -20,7 +20,7 @@ ALLOWED = {
     "gateway": {"gateway", "base", "http", "proto", "client"},
     "bench": {"bench", "base", "proto", "client"},
 }
-# Header -> the only places (folders or files without ending) that may include it.
+# Maps a header to the only path prefixes that may include it.
 ONLY = {
     "llhttp.h": ("http/",),
     "lmdb.h": ("keyring/",),
@@ -49,10 +49,10 @@ def problems(path):
         kind, name = match.groups()
         if path.endswith(".h") and name.endswith(".pb-c.h"):
             yield f"{path}:{number}: {name} in a header"
-        for header, places in ONLY.items():
+        for header, prefixes in ONLY.items():
             if name == header or (header.endswith("/") and name.startswith(header)):
-                if not path.startswith(places):
-                    yield f"{path}:{number}: <{name}> only in {', '.join(places)}"
+                if not path.startswith(prefixes):
+                    yield f"{path}:{number}: <{name}> only in {', '.join(prefixes)}"
         if kind == '"' and "/" in name and folder in ALLOWED:
             if not may_include(path, name):
                 yield f"{path}:{number}: may not include {name}"

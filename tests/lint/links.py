@@ -10,7 +10,7 @@ LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
 
 
 def anchors(text: str) -> set[str]:
-    """The names that a page's headings get: small letters, digits and hyphens."""
+    """Returns the anchors of a page's headings: lowercase, without punctuation, and with hyphens for spaces."""
     heads = re.findall(r"^#+ +(.*?) *$", text, re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", head.lower()).replace(" ", "-") for head in heads}
 

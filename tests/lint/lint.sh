@@ -35,20 +35,20 @@ analyzer_inputs() {
     echo "${nodes[*]}"
     git ls-files -co --exclude-standard -z '*.h' '*.def' '*.proto' '*.clang-tidy' deploy/borrowed.txt "${included[@]}" | xargs -0 sha256sum
 }
-# How far the analyzer follows the paths of one function (clang's own bound is 225,000): a few
-# files take most of its time. `make test` looks less deep than `make lint`. "Optimistic" has it
-# heed FREES_FIRST of base/err.h.
+# NODES limits how far the analyzer explores one function (clang's default is 225,000), because a few files take most
+# of its time; `make test` sets it lower than `make lint`. "Optimistic" makes the analyzer honor FREES_FIRST of
+# base/err.h.
 nodes=(-Xclang -analyzer-config -Xclang "max-nodes=${NODES:-225000},unix.DynamicMemoryModeling:Optimistic=true")
-# Many files a process: to load clang takes it as long as to read a file. tests/.clang-tidy has
-# the checks for tests.
+# Each process checks many files, because starting clang takes as long as checking one. tests/.clang-tidy lists the
+# checks for tests.
 clang_tidy() {
     printf '%s\n' "${sources[@]}" | NODES="${nodes[*]/#/--extra-arg=}" xargs -P "$(nproc)" -n 32 bash -c '
         # shellcheck disable=SC2086
         clang-tidy --quiet $NODES "$@" -- -std=gnu11 -D_GNU_SOURCE -I. -Iclient -isystem client/sdk -isystem build/gen \
             -isystem build/borrowed/raft/usr/include -isystem build/borrowed/llhttp/usr/include -isystem /usr/include/p11-kit-1 "-DRINGKEEP_VERSION=\"0\""' clang_tidy 2>/dev/null
 }
-# With -j it would begin a process for each file, which takes nearly as long as to check it. ctu*: what it finds
-# between files would depend on which ones a process has. It reads no system header, so -D stands in for sys/queue.h.
+# Uses xargs because -j starts a process per file, which nearly doubles the time. Cross-file (ctu) findings would
+# depend on the batching, so they are suppressed. cppcheck reads no system headers; -D replaces sys/queue.h.
 cpp_check() {
     printf '%s\n' "${sources[@]}" | xargs -P "$(nproc)" -n 32 cppcheck --quiet --enable=warning,performance,portability --std=c11 \
         --inline-suppr --error-exitcode=1 --suppress=missingIncludeSystem --suppress=unknownMacro -D_GNU_SOURCE -I. \
@@ -63,7 +63,7 @@ shell_inputs() { find build/lint/outlines -type f -exec sha256sum {} + | sort; }
 shell_check() {
     printf '%s\n' "${sources[@]/#/$PWD/}" | (cd build/lint/outlines && xargs -P "$(nproc)" -n 32 shellcheck -x -S warning -e SC1091)
 }
-scripts() { # those of tests/e2e are programs, too
+scripts() { # runs shellcheck, and requires the scripts in tests/e2e to be executable
     ! git ls-files -s 'tests/e2e/*.sh' | grep -v '^100755' && tests/lint/outlines.py build/lint/outlines &&
         check_changed shellcheck shell_check shell_inputs '*.sh' .ci/run
 }

@@ -14,10 +14,10 @@ TABLE, SCRIPT = "tests/unit/client/cli/cli_errors.def", "tests/e2e/cli_errors.sh
 ADMIN_DIRECTORIES = ("account", "admin", "admin_listener", "command", "keyring")
 STRING = r'"(?:[^"\\]|\\.)*"'
 TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")
-# Which argument is the text; those behind it may hold more of it.
-SAYS = {"cli_error": 2, "fault": 1, "doctor_add_finding": 5, "fprintf": 1}
+# The index of each function's message argument. Later arguments may hold further parts of the message.
+PRINTERS = {"cli_error": 2, "fault": 1, "doctor_add_finding": 5, "fprintf": 1}
 REFUSES = {"admin_fail": 2, "send_failure": 2, "begin_zeroize": 2}
-LEAST = 10  # letters by which a row names a message
+MIN_MATCH = 10  # characters that a row must share with a message to cover it
 NO_REFUSAL = r"\b(?:admin_text|admin_core|admin_propose|admin_preview|log_\w+)\("
 
 
@@ -28,7 +28,7 @@ class Message(NamedTuple):
 
 
 class Row(NamedTuple):
-    source: str  # "": any
+    source: str  # empty to match any source
     words: str
 
 
@@ -37,12 +37,12 @@ def unquote(text: str) -> str:
 
 
 def joined(text: str) -> list[str]:
-    """The literals of C text, neighbours as one."""
+    """Returns the string literals of C code, with adjacent ones concatenated."""
     return [unquote("".join(re.findall(r'"((?:[^"\\]|\\.)*)"', m[0]))) for m in re.finditer(rf"{STRING}(?:\s*{STRING})*", text)]
 
 
 def arguments(text: str, at: int) -> list[str]:
-    """Of the call whose bracket is open before `at`."""
+    """Returns the arguments of the call whose opening parenthesis precedes `at`."""
     depth, out = 1, [""]
     while depth > 0:
         token = TOKEN.match(text, at)
@@ -57,33 +57,33 @@ def arguments(text: str, at: int) -> list[str]:
 
 
 def source_name(path: Path) -> str:
-    """Its room and its name."""
+    """Returns the path without its top-level directory and suffix."""
     return "/".join(path.with_suffix("").parts[1:])
 
 
 def source_text(path: Path) -> str:
-    """Without comments; lines stay where they are."""
+    """Returns the file with its comments blanked, which keeps the line numbers."""
     text = path.read_text(encoding="utf-8")
     return re.sub(r"/\*.*?\*/", lambda m: re.sub(r"[^\n]", " ", m[0]), text, flags=re.S)
 
 
 def of_shell(path: Path) -> Iterator[Message]:
     text = source_text(path)
-    for call in re.finditer(rf"\b({'|'.join(SAYS)})\(", text):
+    for call in re.finditer(rf"\b({'|'.join(PRINTERS)})\(", text):
         given = arguments(text, call.end())
         if "DOCTOR_OK, ERR_OK" in ", ".join(a.strip() for a in given) or (call[1] == "fprintf" and not given[0].endswith("err")):
             continue
         line = text.count("\n", 0, call.start()) + 1
-        for i, argument in enumerate(given[SAYS[call[1]]:]):
+        for i, argument in enumerate(given[PRINTERS[call[1]]:]):
             for literal in joined(argument):
                 if call[1] == "fprintf" and not literal.startswith(("ringkeep: ", "problem: ")):
-                    continue  # a note, or a part of one
+                    continue  # not an error message
                 if i == 0 or literal.count(" ") > 2:
                     yield Message(source_name(path).removeprefix("cli/").removeprefix("command/"), line, literal)
 
 
 def refusals_only(text: str) -> str:
-    """Blanks in place of calls whose words are no refusal: answers, logs, what is being done."""
+    """Blanks the arguments of calls whose strings are not refusals: reply fields, log lines and progress texts."""
     for call in re.finditer(NO_REFUSAL, text):
         inside = "".join(arguments(text, call.end())) + "," * (len(arguments(text, call.end())) - 1)
         text = text[:call.end()] + re.sub(r"[^\n]", " ", inside) + text[call.end() + len(inside):]
@@ -96,7 +96,7 @@ def functions(text: str) -> dict[str, tuple[int, str]]:
 
 
 def of_member(path: Path) -> Iterator[Message]:
-    """All sentences in functions that refuse, and in those that these take their text from."""
+    """Yields the sentences in the daemon's functions that refuse a command, and in the helpers that supply their text."""
     text = refusals_only(source_text(path))
     known = functions(text)
     refusing = {n for n, (_, body) in known.items() if re.search(rf"\b(?:{'|'.join(REFUSES)})\(", body)}
@@ -111,7 +111,7 @@ def of_member(path: Path) -> Iterator[Message]:
 
 def rows() -> Iterator[Row]:
     text = Path(TABLE).read_text(encoding="utf-8")
-    for m in re.finditer(r"^(SAYS|HEARS|TYPES|TESTED|NEVER)\(", text, re.M):
+    for m in re.finditer(r"^(OFFLINE|HEARS|TYPES|TESTED|NEVER)\(", text, re.M):
         given = arguments(text, m.end())
         source, words = joined(given[0])[0], joined(given[1])[0]
         if m[1] == "TESTED" and words not in Path(joined(given[2])[0]).read_text(encoding="utf-8"):
@@ -122,17 +122,17 @@ def rows() -> Iterator[Row]:
 
 
 def fixed(message: str) -> list[str]:
-    """What stands in it whatever it is about."""
+    """Returns the constant parts of a format string."""
     return [p.strip() for p in re.split(r"%[-.*\d]*(?:ll|z)?[a-z]|\n", message.removeprefix("ringkeep: "))]
 
 
 def weight(message: str, words: str) -> int:
-    """How much of the message stands in the words; 0: too little to name it."""
+    """Returns how many characters of the message occur in `words`, or 0 if too few do to identify it."""
     pieces = fixed(message)
     if not re.search("[a-z]{3}", "".join(pieces)):
-        return 1  # all words come from the system or the library
+        return 1  # the entire text comes from the system or the library
     common = [SequenceMatcher(None, p, words, False).find_longest_match().size for p in pieces]
-    return sum(c for c in common if c > 3) if max(common) >= min(LEAST, max(map(len, pieces))) else 0
+    return sum(c for c in common if c > 3) if max(common) >= min(MIN_MATCH, max(map(len, pieces))) else 0
 
 
 def main() -> int:
@@ -145,7 +145,7 @@ def main() -> int:
         fits = [(weight(m.text, row.words), m) for m in messages if row.source in ("", m.source)]
         best = max((w for w, _ in fits), default=0)
         named |= {(m.source, m.text) for w, m in fits if w == best > 0}
-        if best == 0 and row.source != "" and len(row.words) >= LEAST:
+        if best == 0 and row.source != "" and len(row.words) >= MIN_MATCH:
             wrong.append(f"{TABLE}: {row.source} does not say '{row.words}'")
     wrong += [f"{m.source}.c:{m.line}: no case for: {m.text.strip()}" for m in own if (m.source, m.text) not in named]
     print("\n".join(wrong) if wrong else f"{len({(m.source, m.text) for m in own})} messages have a case")

@@ -12,8 +12,8 @@ sys.dont_write_bytecode = True
 from links import dead_links  # noqa: E402
 
 FILES = subprocess.run(["git", "ls-files"], check=True, capture_output=True, text=True).stdout.split()
-FOLDERS = sorted({name.split("/")[0] for name in FILES if "/" in name})
-NAMED = re.compile(r"(?<![\w/.$}{~-])(?:" + "|".join(map(re.escape, FOLDERS)) + r")/[\w./*-]*\.(?:c|h|def|md|mk|proto|py|sh|txt)\b(?!\.)")
+DIRECTORIES = sorted({name.split("/")[0] for name in FILES if "/" in name})
+NAMED = re.compile(r"(?<![\w/.$}{~-])(?:" + "|".join(map(re.escape, DIRECTORIES)) + r")/[\w./*-]*\.(?:c|h|def|md|mk|proto|py|sh|txt)\b(?!\.)")
 
 
 def read(name: str) -> str:

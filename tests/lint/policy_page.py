@@ -17,22 +17,22 @@ DESTRUCTIVE = {"NEVER": "no", "UP": "raising", "DOWN": "lowering", "BOTH": "both
 # Defaults that policy_first() in proto/policy.c overrides. The test policy_coverage compares the page with that function.
 DEFAULTS = {("KEYRING", "DELAY_LOCKOUT"): 1}
 
-Policy = namedtuple("Policy", "scope number name default least most looser destructive text")
+Policy = namedtuple("Policy", "scope number name default minimum maximum looser destructive text")
 
 
 def read():
     limits = dict(re.findall(r"^#define (LIMIT_\w+)\s+(\d+)u\b", (ROOT / "base/limits.h").read_text(), re.M))
     for head, text in re.findall(r'^POLICY\(([^"]*),\s*"(.*)"\)', (ROOT / "proto/table/policy.def").read_text(), re.M):
         scope, number, name, *values, looser, destructive, _ = re.split(r",\s*", head)
-        initial, least, most = (int(limits.get(value, value)) for value in values)
-        yield Policy(scope, number, name.removeprefix("HSM_").lower(), DEFAULTS.get((scope, name), initial), least, most,
+        initial, minimum, maximum = (int(limits.get(value, value)) for value in values)
+        yield Policy(scope, number, name.removeprefix("HSM_").lower(), DEFAULTS.get((scope, name), initial), minimum, maximum,
                      looser, DESTRUCTIVE[destructive], text)
 
 
 def settable(policies):
     yield "|No.|Name|Default|Range|Destructive|Meaning|\n|---|---|---|---|---|---|\n"
     for p in policies:
-        yield f"|{p.number}|`{p.name}`|{p.default}|{p.least}..{p.most}|{p.destructive}|{p.text}|\n"
+        yield f"|{p.number}|`{p.name}`|{p.default}|{p.minimum}..{p.maximum}|{p.destructive}|{p.text}|\n"
     stricter = ", ".join(f"`{p.name}`" for p in policies if p.looser == "DOWN")
     yield f"\nA higher value is more permissive, except for {stricter}.\n"
 
@@ -45,7 +45,7 @@ def fixed(policies):
 
 def block(match):
     begin, scope, kind, end = match.groups()
-    policies = [p for p in read() if p.scope == scope and (p.least == p.most) == (kind == "fixed")]
+    policies = [p for p in read() if p.scope == scope and (p.minimum == p.maximum) == (kind == "fixed")]
     return begin + "".join((fixed if kind == "fixed" else settable)(policies)) + end
 
 

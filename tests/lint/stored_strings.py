@@ -48,7 +48,7 @@ def main() -> int:
     names = subprocess.run(["git", "ls-files", *PRODUCT], capture_output=True, text=True, check=True).stdout.split()
     sources = {name: code_of(name) for name in names if name.endswith((".c", ".h", ".def"))}
     strings = {text for code in sources.values() for text in literals(code)}
-    # The source holds exactly these lists.
+    # For these categories, the page must list exactly the strings that the source contains.
     complete = {
         "HK labels": {label for name, code in sources.items() for prefix, pattern in HK_USES if name.startswith(prefix)
                       for use in re.findall(pattern, code) for label in literals(use)},
@@ -56,7 +56,7 @@ def main() -> int:
         "Magics and token prefixes": {text for text in strings if re.fullmatch(r"RK[A-Z0-9]*|R[A-Z]{2}\d|rk\w[-_]", text)},
         "LMDB tables": set(re.findall(r'^(?:RAW|RECORDS)\(\w+,\s*"(\w+)"', sources["keyring/store/tables.def"], re.MULTILINE)),
     }
-    # Other strings may also follow a directory, as in "%s/past".
+    # A string of any other category may also be the end of a path, as in "%s/past".
     present = strings | {text.removeprefix("%s/") for text in strings} | {text.rsplit("/", 1)[-1] for text in strings}
     page = listed()
     problems = [f"'{text}' ({title}) is no longer in the source, but stored data depends on it"

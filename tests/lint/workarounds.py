@@ -112,7 +112,7 @@ rows = ROW.findall(open(TABLE, encoding="utf-8").read())
 
 # The workarounds that each seeded bug disables together, for the bugs that the simulator finds.
 budget = dict(re.findall(r"^X\((\w+), (\d+),", open("tests/sim/mutants.def", encoding="utf-8").read(), re.M))
-hunted = [re.findall(r"WORKAROUND_(\w+)", fences) for mutant, fences in re.findall(
+hunted = [re.findall(r"WORKAROUND_(\w+)", disabled) for mutant, disabled in re.findall(
     r"\{ MUTANT_(\w+),\s+\d,\s+\{([^}]*)\}", open("tests/sim/mutants.c", encoding="utf-8").read()) if budget.get(mutant) != "0"]
 
 

@@ -15,26 +15,26 @@
  * holds leases, and another (the settler) acknowledges the destruction. Other members can only
  * delay these two, so their stores are assumed to be up to date. */
 
-/* Bugs: tests/e2e/spin_models.sh switches on one after the other, and each must be found. Most are
- * in tests/sim/mutants.def, too. */
+/* Seeded bugs. tests/e2e/spin_models.sh enables each in turn, and Spin must find it. Most are also
+ * in tests/sim/mutants.def. */
 #define own_barrier 1        /* a new leader answers before its own barrier is committed */
-#define leader_alone 2       /* a leader confirms itself */
-#define join_round 3         /* who asks during a round shares its index */
-#define old_answer 4         /* a voter's answer to the round before counts */
-#define stamp_at_receipt 5   /* the lease counts from the answer */
-#define old_reply 6          /* a later note, but the answer to the earlier question */
-#define lease_unseen 7       /* the store need not show the lease's index */
-#define turn_clock 8         /* the clock is read at the start of the loop's turn */
+#define leader_alone 2       /* a leader confirms its leadership without a majority */
+#define join_round 3         /* a request during a round gets that round's index */
+#define old_answer 4         /* a voter's reply to the previous round counts */
+#define stamp_at_receipt 5   /* the lease starts at the reply, not at the request */
+#define old_reply 6          /* an old request's reply gets a newer request's timestamp */
+#define lease_unseen 7       /* the store need not have applied the lease's index */
+#define turn_clock 8         /* the clock is read only once per loop iteration */
 #define leader_exempt 9      /* a leader needs no lease */
-#define no_wait_again 10     /* what the store has already is not waited for */
-#define some_suffice 11      /* one other member that shows the destroy is enough */
-#define clocks_agree 12      /* the wait has nothing for clocks that differ */
-#define removed_leases 13    /* who was removed takes a lease */
-#define removed_forgotten 14 /* who was removed a moment ago is not waited for */
-#define restart_forgotten 15 /* nor is anybody after a restart */
+#define no_wait_again 10     /* a destruction already applied is acknowledged at once */
+#define some_suffice 11      /* one other member applying the destruction suffices */
+#define clocks_agree 12      /* the wait has no margin for clock drift */
+#define removed_leases 13    /* a removed member obtains a lease */
+#define removed_forgotten 14 /* a just-removed member's lease is not awaited */
+#define restart_forgotten 15 /* a restart forgets recently removed members' leases */
 
 #define VOTERS 3
-#define STANDBY 3 /* holds leases like a voter */
+#define STANDBY 3 /* the standby member; it holds leases like a voter */
 #define MEMBERS 4
 #define NOBODY 7
 #define LEASE 2 /* LIMIT_USE_LEASE_MS in ticks of the clock */
@@ -42,16 +42,16 @@
 
 c_decl { \#include <stdlib.h> }
 #define has(bug) (chosen == bug)
-byte chosen; /* 0: none */
-byte terms;  /* how many there may be; where the holder is a standby, one less */
-byte t;      /* of a step */
+byte chosen; /* the enabled bug, or 0 */
+byte terms;  /* the highest term; one less if the holder is the standby */
+byte t;      /* scratch variable within one step */
 
-/* -- raft: `end` commands are committed, whoever knows it ------------------------------- */
+/* -- Raft: `end` is the true commit index, even if no member knows it -- */
 
-byte end, destroy, removal; /* the last two: their indexes, 0 while they are not committed */
+byte end, destroy, removal; /* log indexes; 0 until the command is committed */
 byte term[VOTERS], commit[VOTERS];
-bit leads[VOTERS], ready[VOTERS]; /* ready: its own barrier is committed */
-byte shows[MEMBERS];              /* the index of the store of holder and settler */
+bit leads[VOTERS], ready[VOTERS]; /* a leader is ready once its barrier is committed */
+byte shows[MEMBERS];              /* applied index, tracked for holder and settler */
 
 #define gone(member, view) (member == STANDBY && removal != 0 && removal <= view)
 #define is_leader(member) (member != STANDBY && leads[member % VOTERS])
@@ -100,7 +100,7 @@ inline commit_removal(i, k)
 {
     d_step { may_commit(i, k) && removal == 0 && holder == STANDBY -> commit_next(i, k, removal) }
 }
-/* A follower hears from some leader, and a leader shows what it has committed itself. */
+/* Applies the next committed entry. A leader applies only up to its own commit index. */
 inline apply(m)
 {
     d_step {
@@ -109,16 +109,16 @@ inline apply(m)
     }
 }
 
-/* -- rounds of read indexes, at one leader at a time --------------------------------------- */
+/* -- read-index rounds, at one leader at a time -- */
 
-byte round = NOBODY; /* whose */
+byte round = NOBODY; /* the leader that runs the current round */
 byte round_index, told;
-byte late, late_term; /* (old_answer) who told the leader of that term when the round was over */
+byte late, late_term; /* for old_answer: voters that replied too late, and in which term */
 
 #define bit_of(k) (1 << (k))
 #define is_majority(voters) ((voters) == 3 || (voters) >= 5)
 #define in_term(k, round) ((term[k] == term[round]) << (k))
-/* Rounds for others matter only where one can be joined, or answered twice. */
+/* Rounds for other members' requests matter only to these two bugs. */
 #define others_ask (has(join_round) || has(old_answer))
 
 inline begin_round(j)
@@ -162,7 +162,7 @@ inline end_round()
         drop_round()
     }
 }
-/* Its time is up, or the leader was deposed: the question goes to another, its note stays. */
+/* The round times out or its leader is deposed. The request is retried with its old timestamp. */
 inline fail_round()
 {
     d_step {
@@ -183,13 +183,13 @@ inline fail_round()
 
 /* -- the holder's lease ------------------------------------------------------------------ */
 
-mtype = { idle, asked, flies, answered }; /* flies: in a round */
+mtype = { idle, asked, flies, answered }; /* `flies` means part of the current round */
 mtype question = idle;
 byte holder, index;
-byte age;                /* ticks since the note of the clock */
-byte lease, lease_index; /* what is left of it, and what a view must have */
-bit lost, lease_lost;    /* the holder's clock has lost a tick since the note; since the lease's */
-bit turn_held;           /* the lease held when the loop's turn began */
+byte age;                /* ticks since the request's timestamp */
+byte lease, lease_index; /* ticks left, and the minimum index of a view */
+bit lost, lease_lost;    /* the holder's clock lost a tick during the request, or the lease */
+bit turn_held;           /* the lease was valid when the loop iteration began */
 
 inline forget_question()
 {
@@ -207,7 +207,7 @@ inline give_up()
 {
     d_step { question != idle && question != flies -> forget_question() }
 }
-/* Behind the answer's index, where a removed member finds no row of its own. */
+/* Grants the lease once the reply's index is applied, so a removed member sees its removal. */
 inline grant()
 {
     d_step {
@@ -232,8 +232,8 @@ inline grant()
 bit acknowledged, settling, counting;
 bit asks_holder;
 byte settler, wait;
-byte left;     /* ticks until the members' word is enough again: use_lease_counts_all */
-bit sees_left; /* that the standby went */
+byte left;     /* ticks until a removed member's lease has expired: use_lease_counts_all */
+bit sees_left; /* the settler has noticed the standby's removal */
 
 inline acknowledge()
 {
@@ -252,7 +252,7 @@ inline settle()
         fi
     }
 }
-/* The directory is read anew at each command that concerns it. */
+/* The settler notices the removal, because it rereads the member list after each change. */
 inline see_left()
 {
     d_step { gone(holder, shows[settler]) && !sees_left && !acknowledged -> sees_left = 1; left = WAIT }
@@ -274,7 +274,7 @@ inline settled()
         acknowledge()
     }
 }
-/* Whoever asked hears nothing, and asks again. */
+/* The settler restarts. Its client gets no reply and repeats the request. */
 inline restart_settler()
 {
     d_step {
@@ -284,7 +284,7 @@ inline restart_settler()
     }
 }
 
-/* -- a use that is asked for behind the acknowledgement ------------------------------------ */
+/* -- a key use that is requested after the acknowledgement -- */
 
 bit viewing;
 byte view;
@@ -317,7 +317,7 @@ inline tick()
         age = (question != idle && age < LEASE -> age + 1 : age)
     }
 }
-/* The holder's clock is slower than the others': one tick in the life of a lease. */
+/* The holder's clock runs slow: it loses at most one tick during a lease. */
 inline slow_tick()
 {
     d_step {

@@ -15,37 +15,37 @@
  *   trusted   all passwords are correct, and a member dies once;
  *   hostile   the daemon lies about the log, so only its core counts attempts. */
 
-/* Bugs: tests/e2e/spin_models.sh switches on one after the other, and each must be found. */
-#define not_reserved 1      /* a try is always granted (also in tests/sim/mutants.def) */
-#define any_age 2           /* a core compares under a reservation that has expired */
-#define late_success 3      /* a right password clears the count though its reservation has expired */
-#define round_goes_on 4     /* a reservation is handed on behind a wrong password */
+/* Seeded bugs. tests/e2e/spin_models.sh enables each in turn, and Spin must find it. */
+#define not_reserved 1      /* every attempt is granted (also in tests/sim/mutants.def) */
+#define any_age 2           /* a core checks a password under an expired reservation */
+#define late_success 3      /* a success resets the count after its reservation expired */
+#define round_goes_on 4     /* a reservation is reused after a wrong password */
 #define many_at_a_member 5  /* a member has several reservations for one role */
-#define counted_after 6     /* a core counts a try after the comparison */
-#define flight_forgotten 7  /* a right password forgets the comparisons that are under way */
+#define counted_after 6     /* a core counts an attempt only after checking it */
+#define flight_forgotten 7  /* a success also clears the count of checks in progress */
 
 #define SLOTS 3
 
 c_decl { \#include <stdlib.h> }
 #define has(bug) (chosen == bug)
-byte chosen; /* 0: none */
+byte chosen; /* the enabled bug, or 0 */
 byte limit;  /* policy max_failed */
 
 mtype = { guessed, trusted, hostile };
 mtype = { idle, reserved, counted, right, wrong, refused };
 mtype world;
 mtype slot[SLOTS] = idle;
-bit open[SLOTS];        /* its reservation is pending in the replicated state */
-bit orphan[SLOTS];      /* nobody resolves that any more */
-bit proven[SLOTS];      /* an earlier login under it was right */
+bit open[SLOTS];        /* the slot's reservation is pending in the replicated state */
+bit orphan[SLOTS];      /* the reservation was abandoned and can only expire */
+bit proven[SLOTS];      /* an earlier login under this reservation succeeded */
 bit cut[2];             /* the member reaches no majority */
-byte failed;            /* as replicated */
-byte own[2], flying[2]; /* what each core counts: on disk; comparisons under way */
-byte guesses;           /* wrong ones since the last right one that was committed in time */
-byte core_guesses;      /* at core 0, since its last right one */
+byte failed;            /* the replicated count of failed logins */
+byte own[2], flying[2]; /* per core: attempts counted on disk, and checks in progress */
+byte guesses;           /* wrong passwords since the last success committed in time */
+byte core_guesses;      /* wrong passwords at core 0 since its last success */
 byte crashes = 1;
 
-/* Two slots at the first member, which is alone where its daemon lies. */
+/* Member 0 has slots 0 and 1, and member 1 has slot 2. In `hostile`, member 0 has all three. */
 #define member_of(i) (i == 2 && world != hostile -> 1 : 0)
 #define pending (open[0] + open[1] + open[2])
 #define is_over(i) (slot[i] == right || slot[i] == wrong || slot[i] == refused)
@@ -120,7 +120,7 @@ inline compare_wrong(i)
         slot[i] = wrong
     }
 }
-/* Too late for a comparison: the core takes its count back. */
+/* The reservation has expired, so the core skips the check and does not count the attempt. */
 inline compare_nothing(i)
 {
     d_step {
@@ -131,7 +131,7 @@ inline compare_nothing(i)
     }
 }
 
-/* -- the end ----------------------------------------------------------------------------------- */
+/* -- resolving a login -- */
 
 inline hand_on(i)
 {
@@ -141,12 +141,12 @@ inline hand_on(i)
         proven[i] = 1
     }
 }
-/* A wrong one behind right ones, by itself; the reservation is theirs. */
+/* Counts a wrong password separately if earlier logins under its reservation succeeded. */
 inline count_wrong(i)
 {
     d_step { slot[i] == wrong && proven[i] && !cut[member_of(i)] -> fail(); slot[i] = refused }
 }
-/* One that was right clears the count, for its whole round. */
+/* Commits a reservation's result. Any correct password under it resets the failure count. */
 inline resolve(i)
 {
     d_step {

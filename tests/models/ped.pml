@@ -11,15 +11,15 @@
  *   use        ped_officer_login and ped_permits, hsm-sim/core/login/ped_login.c
  *   reenroll   finish_enroll, hsm-sim/core/login/ped_change.c */
 
-/* Bugs: tests/e2e/spin_models.sh switches on one after the other, and each must be found. */
-#define unbound_answer 1  /* an answer opens for any request */
-#define unsigned_text 2   /* the holder reads the daemon's description */
-#define unbound_id 3      /* the id does not depend on the credential */
+/* Seeded bugs. tests/e2e/spin_models.sh enables each in turn, and Spin must find it. */
+#define unbound_answer 1  /* a holder's answer is valid for any request */
+#define unsigned_text 2   /* the holder trusts the daemon's description */
+#define unbound_id 3      /* the request id does not depend on the credential */
 #define any_credential 4  /* a complete request serves every caller */
 #define no_scope 5        /* the login allows every operation */
-#define never_spent 6     /* or allows its own repeatedly */
-#define counts_twice 7    /* a holder's second answer takes another's place */
-#define unchecked_share 8 /* so does a wrong share */
+#define never_spent 6     /* the login allows its operation repeatedly */
+#define counts_twice 7    /* a holder's second answer counts as another share */
+#define unchecked_share 8 /* a wrong share counts toward the quorum */
 #define keeps_secret 9    /* new holders get shares of the old secret */
 
 c_decl { \#include <stdlib.h> }
@@ -28,11 +28,11 @@ byte chosen;
 
 #define TRAITOR 2
 #define WANTED 0    /* the command that the honest holders agree to */
-#define REQUESTER 0 /* the credential whose id they were told; 1 is the daemon's */
-byte serial;        /* of the present request, 1 or 2 */
+#define REQUESTER 0 /* the credential that the holders expect; 1 is the daemon's */
+byte serial;        /* number of the current request, 1 or 2 */
 bit is_open, command, credential, spent, ran, spoiled;
-bit generation, dealt; /* of the role's quorum, and of the request's */
-bit answered[6];       /* by serial and honest holder */
+bit generation, dealt; /* the quorum's generation now, and when the request opened */
+bit answered[6];       /* indexed by request number and honest holder */
 bit marked[3];
 byte shares;
 

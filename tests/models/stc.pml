@@ -14,27 +14,27 @@
  *   password   the password, and so a ticket and ts of its own, in the registered client's name;
  *   stranger   the same in the name of its own, unregistered key. */
 
-/* Bugs: tests/e2e/spin_models.sh switches on one after the other, and each must be found. */
-#define proof_without_share 1     /* the proof of ts does not cover the client's share */
-#define signature_without_share 2 /* nor does the signature */
-#define any_identity 3            /* the annex is not consulted */
-#define keys_without_ts 4         /* the keys depend on the exchange alone */
+/* Seeded bugs. tests/e2e/spin_models.sh enables each in turn, and Spin must find it. */
+#define proof_without_share 1     /* the proof of the ticket secret omits the client's share */
+#define signature_without_share 2 /* the signature omits the client's share */
+#define any_identity 3            /* the registered identities are not checked */
+#define keys_without_ts 4         /* the channel keys do not depend on the ticket secret */
 #define fixed_core_share 5        /* the core uses one share for all handshakes */
-#define spent_at_worker 6         /* a change's number is not spent at the key manager */
+#define spent_at_worker 6         /* only workers, not the key manager, detect replays */
 
 c_decl { \#include <stdlib.h> }
 #define has(bug) (chosen == bug)
 byte chosen;
 
-#define DAEMON 3 /* its share; the client's and the core's are 1 and 2 */
+#define DAEMON 3 /* the daemon's key share; the client and the core use 1 and 2 */
 mtype = { tls_key, password, stranger };
 mtype world;
-bit sent[4];      /* the client's hello with this share is known */
-byte peer[4];     /* the share with which the client completed it */
-byte made[4];     /* how often the core made the change that the client then sent */
+bit sent[4];      /* the client has sent a hello with this share */
+byte peer[4];     /* the peer's share with which the client completed that handshake */
+byte made[4];     /* how often the core executed the change sent on that channel */
 byte handles;
-byte offered[3];  /* by handle: the client's share */
-byte answered[3]; /* and the core's */
+byte offered[3];  /* the client's share, by channel handle */
+byte answered[3]; /* the core's share, by channel handle */
 bit spent[3], seen[6];
 
 #define any_sent (sent[1] || sent[2])
@@ -55,7 +55,7 @@ inline open(share)
     }
 }
 
-/* The confirmation needs the client's ts, which the daemon never has. */
+/* Only the core can confirm a handshake: the daemon never has the client's ticket secret (ts). */
 #define by_core(h, share, other) (offered[h] == share && answered[h] == other)
 inline finish(share, other)
 {

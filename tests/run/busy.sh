@@ -7,16 +7,16 @@ cd "$(dirname "$0")/../.." || exit 1
 runs=${1:-1}
 [[ $runs =~ ^[1-9][0-9]{0,2}$ ]] || { echo "error: RUNS=$runs: give a number from 1 to 999" >&2; exit 2; }
 
-# Among dozens of processes of its own rank the loop would get a fraction of a processor. So it has the
-# highest one, which only root may give. Linux may share the processors among sessions first, so it has
-# one of its own, of that rank too. It ends with this script, whatever ends that.
+# At normal priority the loop would get only a fraction of a processor, so it runs at the highest, which requires root.
+# Linux may divide processor time among sessions first (autogroup), so the loop also gets its own session at that
+# priority. It exits when this script does.
 # shellcheck disable=SC2016
 setsid nice -n -20 bash -c '[ ! -e /proc/self/autogroup ] || echo -20 >/proc/self/autogroup
     while [ -e "/proc/$0" ]; do for ((i = 0; i < 10000; i++)); do :; done; done' $$ &
 loop=$!
 loop_ticks() { awk '{ print $14 + $15 }' "/proc/$loop/stat"; }
 
-one_run() { # NUMBER: the exit code of make test
+one_run() { # NUMBER: runs make test once and returns its exit code
     local logs began=$SECONDS ticks code took
     logs=build/busy/$(date +%Y%m%d-%H%M%S)
     ticks=$(loop_ticks)

@@ -10,6 +10,6 @@ work=$(mktemp -d /tmp/ringkeep-compose.XXXXXX)
 compose() { make -s "compose-$1" CLUSTERS="$clusters" DIR="$work/clusters-$clusters"; }
 trap 'compose clean >/dev/null 2>&1; rm -rf "$work"' EXIT
 for clusters in 1 2; do
-    for step in up demo status clean; do t "make compose-$step CLUSTERS=$clusters" compose "$step"; done
+    for step in up demo status clean; do t "make compose-$step CLUSTERS=$clusters succeeds" compose "$step"; done
 done
 e2e_finish

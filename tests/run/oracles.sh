@@ -15,7 +15,7 @@ for name in oracle_timing oracle_decrypt oracle_nonce oracle_compare oracle_fiel
     echo "$name, $count samples"
     "$programs/$name" "$count" | tee -a "$log"
     code=${PIPESTATUS[0]}
-    # A program that ends without a "not ok" of its own has not told everything.
+    # A nonzero exit without any "not ok" line is a crash, and counts as a failure.
     [ "$code" -eq 0 ] || grep -q '^not ok ' "$log" || crashed=$((crashed + 1))
 done
 passed=$(grep -c '^ok ' "$log") failed=$(($(grep -c '^not ok ' "$log") + crashed)) skipped=$(grep -c '^skip ' "$log")

@@ -4,8 +4,8 @@
 # namespace, so ports cannot collide; without root, tests run one at a time. The directory $out holds each test's
 # NAME.log, NAME.pid and NAME.result ("passed failed skipped processor-seconds").
 : "${out:?}"
-JOBS=${JOBS:-$(($(nproc) + 6))} # most of them wait for something, most of the time
-# shellcheck disable=SC2034 # run.sh's script
+JOBS=${JOBS:-$(($(nproc) + 6))} # more than the processors, because tests mostly wait
+# shellcheck disable=SC2034 # used by the scripts that source this file
 isolated=()
 if [ "$(id -u)" -eq 0 ] && unshare -n true 2>/dev/null; then
     # shellcheck disable=SC2016,SC2034
@@ -14,10 +14,10 @@ else
     JOBS=1
 fi
 parallel_passed=0 parallel_failed=0 parallel_skipped=0 parallel_cpu=0 parallel_retries=0
-declare -A parallel_name=() parallel_since=() # by the pid of who runs it
+declare -A parallel_name=() parallel_since=() # indexed by the job's pid
 parallel_failures=()
 
-parallel_end() { # TERM or INT: what runs is told, and takes its clusters down
+parallel_end() { # on TERM or INT: signals the running tests and waits while they stop their clusters
     local name
     for name in "${parallel_name[@]}"; do
         [ ! -s "$out/$name.pid" ] || kill -TERM "$(cat "$out/$name.pid")" 2>/dev/null
@@ -31,7 +31,7 @@ parallel_open() {
     [ "$JOBS" -le 1 ] || echo "$JOBS tests at once, what measures time by itself at the end"
 }
 
-# What failed, first by name, then the end of what the test said besides.
+# Prints a test's failed checks, then the end of its other output.
 parallel_excerpt() { # NAME
     echo "--- $out/$1.log"
     grep -E '^not ok |^\[FAIL\]|^error: ' "$out/$1.log" | tail -n 40
@@ -56,11 +56,11 @@ parallel_account() { # NAME SECONDS
     parallel_excerpt "$1"
 }
 
-# The next one that ends.
+# Waits for the next test to finish, and adds its result to the totals.
 parallel_reap() {
     local pid=""
     wait -n -p pid "${!parallel_name[@]}"
-    if [ -z "${pid:-}" ]; then # a signal came between
+    if [ -z "${pid:-}" ]; then # a signal interrupted the wait
         pid=$(printf '%s\n' "${!parallel_name[@]}" | head -n 1)
         wait "$pid"
     fi
@@ -71,7 +71,7 @@ parallel_wait() {
     while [ "${#parallel_name[@]}" -gt 0 ]; do parallel_reap; done
 }
 
-# parallel_run FUNCTION NAME: begins once a lane is free; no FUNCTION: there is no such test.
+# parallel_run FUNCTION NAME: starts the test once fewer than JOBS are running. Does nothing if FUNCTION is empty.
 parallel_run() {
     [ -n "$1" ] || return 0
     while [ "${#parallel_name[@]}" -ge "$JOBS" ]; do parallel_reap; done
@@ -79,7 +79,7 @@ parallel_run() {
     parallel_name[$!]=$2 parallel_since[$!]=$SECONDS
 }
 
-# Once more what failed, a line each, and the last line.
+# Prints one line per failed test, then the totals. Fails if a test failed or none passed.
 parallel_close() {
     local name
     for name in "${parallel_failures[@]}"; do

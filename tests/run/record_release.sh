@@ -55,7 +55,7 @@ user --write-object "$made/short" --type data --label private-data --private
 openssl req -x509 -newkey rsa:2048 -nodes -keyout "$work/k" -subj /CN=released -days 36500 -outform DER -out "$made/cert.der" 2>/dev/null
 user --write-object "$made/cert.der" --type cert --id 01 --label rsa
 
-# What the state holds besides: groups, a client that was withdrawn, keyrings with roles and without.
+# Other replicated state: an affinity group, a revoked client, a keyring with two roles and a soft-deleted keyring.
 printf 'first-pass-1' >"$work/first" && chmod 600 "$work/first"
 po=(--po-pin-file "$DIR/secrets/po.pin") co=(--co-pin-file "$DIR/secrets/co.pin")
 rk affinity create north "${po[@]}"
@@ -92,7 +92,7 @@ rk --json account add-token robot 3650 "${po[@]}" >"$made/token.json"
 rk backup key 2 alice,bob,carol --out "$made/shares" "${po[@]}"
 mkdir "$made/backup-hsm"
 rk smk backup "$made/backup-hsm/one" --label released "${po[@]}"
-sleep 3 # until the core has signed the membership list with these two
+sleep 3 # until the core has signed a membership list with the recovery key and the SMK backup
 "$BUILD/ringkeep" policy set --keyring demo --pin-file "$DIR/secrets/demo.pin" --policy private_cloning=1 --policy secret_cloning=1
 rk backup create --out "$made/all.rkbackup"
 DIR=$DIR/other BASE=$((BASE + 50)) "$repo/deploy/up.sh"

@@ -1,21 +1,21 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# For tests/e2e/other_debian.sh, which runs it in another release of Debian: a first signature, and
-# nginx with its keys in a keyring.
+# Tests a first signature, and nginx with its keys in a keyring. tests/e2e/other_debian.sh runs this script in the
+# other Debian release.
 CORE=shipped
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/clients/sides.sh
 . "$here/tests/clients/sides.sh"
 export HERE=$here/tests/clients
-t "a cluster is up" clients_world
-signs() { # as testing.md has it
+t "a cluster starts" clients_world
+signs() { # generates a key, signs a file, and verifies the signature with openssl
     client key generate demo --type ec:P-256 --label first --id 01 --pin-file "$(pin demo)" &&
         client sign demo first --mechanism ECDSA_SHA256 --in "$here/README.md" --out "$DIR/signature" --pin-file "$(pin demo)" &&
         client key export-public demo 01 --out "$DIR/public.pem" --pin-file "$(pin demo)" &&
         openssl dgst -sha256 -verify "$DIR/public.pem" -signature "$DIR/signature" "$here/README.md"
 }
-t "openssl verifies a key's signature" signs
+t "openssl verifies a signature made with a new P-256 key" signs
 WORK=$DIR/ringkeep/nginx/work PORT=$((BASE + 1900))
 export WORK PORT
 mkdir -p "$WORK"

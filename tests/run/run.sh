@@ -16,30 +16,30 @@ mkdir -p "$out"
 rm -rf "${out:?}"/*
 export RINGKEEP_TEST_BUILD=$PWD/$BUILD
 export UBSAN_OPTIONS="print_stacktrace=1"
-# A deadline ends a test that hangs. Sanitizers take a program three to ten times as long.
+# Deadlines stop hung tests. They are doubled under sanitizers, which slow programs down.
 deadline_factor=${DEADLINE_FACTOR:-1}
 [ "$MODE" = dev ] || deadline_factor=$((deadline_factor * 2))
 # shellcheck source=tests/run/parallel.sh
 . tests/run/parallel.sh
 
-# Debian's own tools before others of their names: some scripts start python3 a thousand
-# times, and that of a version manager takes ten times as long to begin.
+# Prefer Debian's tools: some scripts start python3 a thousand times, and a version manager's python3 takes ten times
+# as long to start.
 build_path=$PATH
 PATH=/usr/bin:$PATH
 
-# -- one test, in a process of its own: NAME.log, and NAME.result with its counts ---------
+# -- running one test in a subshell, which writes NAME.log and NAME.result --
 
-# A sanitizer's report is a failure of the program that made it, and LeakSanitizer's
-# does not change Criterion's exit code: a file of reports for each program.
+# Sends each test's sanitizer reports to its own files. Any report fails the test, and the exit code is not enough to
+# tell, because a leak does not change Criterion's.
 sanitized() { # NAME
     export ASAN_OPTIONS="log_path=$PWD/$out/san.$1:detect_leaks=1:abort_on_error=0"
     export LSAN_OPTIONS="suppressions=$PWD/tests/run/lsan.supp:print_suppressions=0"
 }
-reports() { # NAME
+reports() { # NAME: appends the test's sanitizer reports to its log; fails if there are none
     compgen -G "$out/san.$1.*" >/dev/null || return 1
     { echo "not ok $1: a sanitizer's report"; cat "$out/san.$1".*; } >>"$out/$1.log"
 }
-# run_for SECONDS NAME COMMAND...: its exit code; what it says is in the log.
+# run_for SECONDS NAME COMMAND...: runs the command with a deadline, logs its output and returns its exit code.
 run_for() {
     local seconds=$(($1 * deadline_factor)) name=$2 code
     shift 2
@@ -51,14 +51,14 @@ run_for() {
     [ "$code" -ne 124 ] || echo "not ok $name: not done after $seconds s" >>"$out/$name.log"
     return "$code"
 }
-# Every test has a shell of its own, so what its children used is what the test used. `times` may
-# not run in a pipe or $(): that would be another shell.
+# Writes a test's counts and processor time. Each test has its own subshell, so the time of that shell's children is
+# the test's. `times` must not run in a pipe or $(), which would start another shell.
 result() { # NAME PASSED FAILED SKIPPED
     times >"$out/$1.times"
     echo "$2 $3 $4 $(awk 'NR == 2 { split($1, u, /[ms]/); split($2, s, /[ms]/); printf "%.0f", 60 * (u[1] + s[1]) + u[2] + s[2] }' "$out/$1.times")" >"$out/$1.result"
 }
 
-# A Criterion program: counts from its JSON, since its summary hides skips.
+# Runs a Criterion program. The counts come from its JSON report, because its summary omits skipped tests.
 unit() { # NAME
     local name=$1 json=$out/$1.json p f s code
     run_for 600 "$name" "${isolated[@]}" "$BUILD/tests/unit/$name" --json="$json"
@@ -69,7 +69,7 @@ unit() { # NAME
     result "$name" "$p" "$f" "$s"
 }
 
-# A script or plain program: lines "ok NAME", "not ok NAME", "skip NAME: reason".
+# Runs a script or standalone program, and counts its "ok NAME", "not ok NAME" and "skip NAME: reason" lines.
 lines() { # NAME SECONDS COMMAND...
     local name=$1 seconds=$2 log=$out/$1.log p f s code
     shift 2
@@ -83,7 +83,7 @@ lines() { # NAME SECONDS COMMAND...
     if [ $((p + f + s)) -eq 0 ]; then f=1; fi
     result "$name" "$p" "$f" "$s"
 }
-standalone() { # NAME: seconds and arguments are in its .run file
+standalone() { # NAME: runs the program with the timeout and arguments of its .run file
     local seconds arguments
     read -r seconds arguments <"tests/standalone/$1.run"
     # shellcheck disable=SC2086
@@ -94,13 +94,13 @@ host_script() { lines "$1" 1800 "tests/e2e/$1.sh"; }
 tsan() { lines tsan 1800 tests/run/tsan.sh; }
 lint() { NODES=15000 lines lint 1800 tests/lint/lint.sh; }
 
-# -- which, and where -----------------------------------------------------------------------
+# -- selecting and ordering the tests --
 
-# What compares times runs by itself at the end.
+# Timing tests run one at a time, after all other tests.
 alone=(oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing)
-# These need the machine's own network: of the container engine, of Debian's mirror, to the checker's module.
+# These tests need the host's network, for the container engine, the Debian mirror or the history checker's Go module.
 host=(other_debian hybrid_cluster_long docker_compose chaos_short)
-# The longest go first, so that none of them is the last one in its lane.
+# The longest tests start first, so that none of them prolongs the end of the run.
 first=(docker_compose lint fuzz_short tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
 
 is_one_of() { # NAME LIST...
@@ -109,7 +109,7 @@ is_one_of() { # NAME LIST...
     for one in "$@"; do [ "$one" != "$name" ] || return 0; done
     return 1
 }
-kind_of() { # NAME: how it is run; nothing: there is no such test
+kind_of() { # NAME: prints the function that runs the test, or nothing if there is no such test
     if compgen -G "tests/unit/*/$1.c" >/dev/null || compgen -G "tests/unit/*/*/$1.c" >/dev/null; then
         echo unit
     elif [ -e "tests/standalone/$1.run" ]; then

@@ -10,12 +10,12 @@ slow_units=(cluster_members cluster_transfer hsm_key_checks hsm_pqc keymgr_clone
 
 is_long() { [[ $1 == *_long && -e tests/e2e/$1.sh ]] || is_one_of "$1" "${rare[@]}"; }
 
-# `make test`
+# The suite of `make test`.
 in_default_suite() { ! is_long "$1"; }
-# Its two halves, each of which is a release stage under ASan.
+# The two halves of the default suite, each of which is a release stage under ASan.
 in_scripts_suite() { [ -e "tests/e2e/$1.sh" ] && in_default_suite "$1"; }
 in_programs_suite() { [ ! -e "tests/e2e/$1.sh" ] && in_default_suite "$1"; }
 # `make test-long`: also the scripts that check more when FULL is set. The upgrade has a release stage of its own.
 in_long_suite() { [ "$1" != release_upgrade_long ] && { is_long "$1" || grep -qs '{FULL' "tests/e2e/$1.sh"; }; }
-# `make check`
+# The suite of `make check`: lint, the smoke test and the fast unit tests.
 in_quick_suite() { is_one_of "$1" lint smoke || { [ "$(kind_of "$1")" = unit ] && ! is_one_of "$1" "${slow_units[@]}" "${rare[@]}"; }; }

@@ -7,12 +7,12 @@ cd "$(dirname "$0")/../.." || exit 1
 mapfile -t programs < <(make -s --no-print-directory MODE=tsan tsan-list)
 [ "${#programs[@]}" -gt 0 ] || { echo "not ok tsan: no programs"; exit 1; }
 echo "building for TSan"
-# The compiler lets the clusters of other tests go first. The programs do not: they have a deadline.
+# Only the build runs at low priority, to spare other tests' clusters. The programs have a deadline to meet.
 nice -n 5 make -s --no-print-directory -j"$(nproc)" MODE=tsan tsan-build || { echo "not ok tsan: the programs do not build"; exit 1; }
 failed=0
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-# A race is exit code 66 and a report; a program's own failure is another code.
+# TSan exits with 66 after reporting a race, which distinguishes it from a program's own failure.
 export TSAN_OPTIONS="halt_on_error=0:exitcode=66:second_deadlock_stack=1:suppressions=$PWD/tests/run/tsan.supp"
 for program in "${programs[@]}"; do
     name=$(basename "$program") arguments=()

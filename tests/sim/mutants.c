@@ -22,7 +22,7 @@ static const struct {
 #undef X
 };
 
-/* Which mutant takes which fences out; none more than LIST_MAX. */
+/* The libraft workarounds that each mutant disables, at most LIST_MAX. */
 enum { LIST_MAX = 3 };
 static const struct {
     enum mutant mutant;
@@ -116,9 +116,10 @@ enum mutant mutants_find(const char *name)
     exit(2);
 }
 
-/* -- the hunt ------------------------------------------------------------------------- */
+/* -- searching for mutants -- */
 
-/* Seeds come in blocks, so that a bug which is caught at once costs little. */
+/* Runs seeds in growing blocks, so that an easily caught mutant costs little. Returns the position
+ * of the first failing seed, or 0 if none fails. */
 static uint64_t hunt(const struct sim_plan *plan, enum mutant m, uint64_t seeds, char verdict[240])
 {
     uint64_t tried = 0;
@@ -141,7 +142,7 @@ static uint64_t hunt(const struct sim_plan *plan, enum mutant m, uint64_t seeds,
     return 0;
 }
 
-/* `brief`: those that few seeds catch. */
+/* Checks that the simulator catches each mutant. `brief` skips those that need many seeds. */
 int mutants_run(const struct sim_plan *plan, bool brief)
 {
     enum { BRIEF = 200, LEAST = 25 };

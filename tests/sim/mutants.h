@@ -16,9 +16,9 @@ enum mutant {
 };
 
 extern enum mutant mutant_on;
-bool mutant_takes_out(unsigned workaround); /* enum workaround */
-uint64_t mutant_clock(void);                /* what a member's own clock shows */
-uint64_t mutant_turn_ms(void);              /* its boot clock when the loop's turn began */
+bool mutant_takes_out(unsigned workaround); /* whether the mutant disables this workaround */
+uint64_t mutant_clock(void);                /* the current member's wall clock, in seconds */
+uint64_t mutant_turn_ms(void);              /* its boot clock at the start of the loop iteration */
 bool mutant_leads(void);                    /* leader_exempt is on, and this member leads */
 bool mutant_seen(uint64_t index);           /* no_wait_again is on, and the store has index */
 

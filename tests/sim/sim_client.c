@@ -29,26 +29,26 @@ struct mine {
 struct client {
     unsigned number;
     enum kind kind;
-    unsigned request, serial; /* the request, the attempt under way */
+    unsigned request, serial; /* numbers of the current request and attempt */
     unsigned object, login;
     uint64_t generation;
-    bool right;    /* the password; of a change: it destroys what is there */
+    bool right;    /* the password is correct; for CHANGE, reset the keyring */
     uint64_t base; /* highest index seen when the request was first tried */
     uint64_t seen;
-    uint64_t want, floor; /* index of a read; what was told to anybody before it */
+    uint64_t want, floor; /* index that a read awaits; lowest index that a barrier may return */
     uint64_t begun;
-    struct mine mine[MINE]; /* what exists as far as it knows */
+    struct mine mine[MINE]; /* the objects that this client believes it owns */
     unsigned mine_count;
 };
 
-/* One try: what is asked, of whom. */
+/* One attempt at a client's request. */
 struct attempt {
     struct client *client;
-    struct client asked; /* as it was when this was sent */
-    unsigned object;     /* of a creation */
+    struct client asked; /* the client's state when the attempt was sent */
+    unsigned object;     /* the object that a CREATE makes */
     bool copied;         /* delivered more than once */
-    bool forwarded;      /* asked of a member that need not lead */
-    bool takes, settles; /* something away; which members may use under their leases */
+    bool forwarded;      /* sent to any member, which forwards it to the leader */
+    bool takes, settles; /* whether it revokes access, and must wait for leases */
     enum err error;
     struct outcome outcome;
 };
@@ -56,8 +56,8 @@ struct attempt {
 static struct {
     struct client client[CLIENTS];
     unsigned requests, objects, logins, keys;
-    bool closing;  /* nothing new begins */
-    unsigned hint; /* slot that last took a proposal */
+    bool closing;  /* clients start no new requests */
+    unsigned hint; /* slot of the member that last accepted a proposal */
 } all;
 
 static void begin(struct client *c);
@@ -104,7 +104,7 @@ static void learn(struct client *c, const struct attempt *a)
         at++;
     }
     if (o->error != ERR_OK && (c->kind == UPDATE || c->kind == DESTROY)) {
-        c->mine_count = 0; /* its view of them is not right */
+        c->mine_count = 0; /* the client's list of objects is out of date */
     } else if (o->error == ERR_OK && c->kind == CREATE && c->mine_count < MINE &&
                sim_model_has(a->object, o->index)) {
         c->mine[c->mine_count++] = (struct mine){ a->object, 1 };
@@ -140,7 +140,7 @@ static void finish(struct attempt *a)
     learn(c, a);
     c->seen = a->outcome.index > c->seen ? a->outcome.index : c->seen;
     if (c->kind == BARRIER) {
-        begin_read(c, a->outcome.index); /* what the barrier was for */
+        begin_read(c, a->outcome.index); /* a linearizable read follows its barrier */
         return;
     }
     if (granted) {
@@ -168,7 +168,7 @@ static void on_reply(struct sim_member *none, void *arg)
 
 static void answer(struct attempt *a, enum err e, const struct outcome *o)
 {
-    struct attempt *reply = sim_alloc(sizeof(*reply)); /* a copy may still be on its way */
+    struct attempt *reply = sim_alloc(sizeof(*reply)); /* a duplicate may still use `a` */
     *reply = *a;
     reply->error = e;
     reply->outcome = o != NULL ? *o : (struct outcome){ 0 };
@@ -196,7 +196,7 @@ static void on_settled(void *arg, enum err e, uint64_t index)
     }
 }
 
-/* As appliance/request/strict.c: whoever answers waits until no member uses what was taken. */
+/* As in appliance/request/strict.c, delays the reply until no member can use what was revoked. */
 static void settle(struct attempt *a, const struct outcome *o)
 {
     struct attempt *held = sim_alloc(sizeof(*held));
@@ -211,7 +211,7 @@ static void settle(struct attempt *a, const struct outcome *o)
 static void on_outcome(void *arg, enum err e, const struct outcome *o)
 {
     struct attempt *a = arg;
-    const bool never = e == ERR_NOT_LEADER || e == ERR_NO_QUORUM; /* it was not logged */
+    const bool never = e == ERR_NOT_LEADER || e == ERR_NO_QUORUM; /* the command never entered the log */
     if (e == ERR_OK) {
         sim.result->acks++;
         sim_trace("answers request %u: %s at %llu", a->asked.request, err_name(o->error),
@@ -235,8 +235,8 @@ static void on_outcome(void *arg, enum err e, const struct outcome *o)
     answer(a, e, o);
 }
 
-/* A new record of the keyring: it is opened again after what destroyed it, destroyed, or gets
- * other policies or a new password, and another key where it is empty. */
+/* Builds a change of the keyring's record: either a reset that destroys its objects, or a new
+ * version that activates it. An active keyring that is reset or empty gets a new key. */
 static void build_change(const struct client *c,
                          const Ringkeep__KeyringRow *row,
                          struct sample *s,
@@ -277,7 +277,8 @@ static void build(const struct attempt *a, const Ringkeep__KeyringRow *row, stru
     }
 }
 
-/* Whom does it concern, as this member's store has it? */
+/* Determines from the member's store whether the command revokes access and must wait for
+ * leases. */
 static void check_at_taking(const struct store_view *view, struct attempt *a, struct bytes command)
 {
     MESSAGE_SCOPED *arena = NULL;
@@ -288,12 +289,12 @@ static void check_at_taking(const struct store_view *view, struct attempt *a, st
     const Ringkeep__Command *c = message;
     a->takes = revocation_is_any(c->op_case);
     const struct revocation_target taking =
-        revocation_of_command(c->op_case, c->object_destroy); /* a union: any verb */
+        revocation_of_command(c->op_case, c->object_destroy); /* any member of the union will do */
     a->settles = revocation_concerns_leases(view, &taking, false);
 }
 
-/* The request as this member makes it. False: the keyring is not there yet, and so no session
- * that could ask. */
+/* Builds the attempt's command from m's view of the keyring. Returns false if m does not have the
+ * keyring yet, in which case no session could have sent the request. */
 static bool prepare(struct sim_member *m, struct attempt *a, struct buf *out)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -314,7 +315,7 @@ static bool prepare(struct sim_member *m, struct attempt *a, struct buf *out)
     return true;
 }
 
-/* At a leader itself, or at any member, which passes it on. */
+/* Proposes the attempt's command at m, either directly or by forwarding it to the leader. */
 static void on_proposal(struct sim_member *m, void *arg)
 {
     struct attempt *a = arg;
@@ -500,7 +501,7 @@ static void begin(struct client *c)
     } else {
         c->object = x->object;
         c->generation =
-            x->generation + (sim_randomness(100) ? 0 : 1); /* an old one, now and then */
+            x->generation + (sim_randomness(100) ? 0 : 1); /* sometimes stale, which must be refused */
         ask(c, dice < 80 ? UPDATE : DESTROY);
     }
 }

@@ -17,9 +17,9 @@ struct question {
     struct sim_member *from, *to;
     unsigned from_life, to_life;
     struct frame frame;
-    struct guest guest; /* at the other side's door */
+    struct guest guest; /* the connection as the receiver sees it */
     uint64_t deadline_ms;
-    peer_reply_cb cb; /* NULL: told */
+    peer_reply_cb cb; /* NULL once it has been called */
     void *arg;
 };
 
@@ -27,7 +27,7 @@ static struct {
     struct cluster cluster;
     struct log_state log;
     struct question *first;
-    uint64_t rows; /* sim_oracle_rows when the directory was read */
+    uint64_t rows;
 } all[SIM_SLOTS];
 
 struct cluster *sim_cluster(const struct sim_member *m)
@@ -35,7 +35,7 @@ struct cluster *sim_cluster(const struct sim_member *m)
     return &all[m->slot].cluster;
 }
 
-/* -- what other files are for those that are here ------------------------------------------- */
+/* -- stand-ins for the production files that are not linked -- */
 
 static void on_rows(struct cluster *c, struct directory *rows)
 {
@@ -47,7 +47,7 @@ static void on_rows(struct cluster *c, struct directory *rows)
 
 static const struct cluster_events events = { .on_rows = on_rows };
 
-/* greet.c is here for what it says of a hello; its own frames are not sent. */
+/* Stubs for greet.c, which is linked only to build and check hellos and sends no frames here. */
 enum err link_peer_hash(struct link *l, uint8_t out[X509_SPKI_HASH])
 {
     (void)l;
@@ -75,7 +75,7 @@ void rollback_sync_hello(struct cluster *c, const struct directory_row *from, co
     (void)hello;
 }
 
-/* -- questions ---------------------------------------------------------------------------- */
+/* -- peer requests -- */
 
 static struct bytes packed(const void *message)
 {
@@ -90,7 +90,7 @@ static bool is_listed(struct cluster *c, uint64_t raft_id)
     return directory_by_raft_id(&c->directory, raft_id) != NULL;
 }
 
-/* Does `to` take the hello of `from`? */
+/* Returns true if `to` accepts the hello of `from`, or does not list it. */
 static bool takes_hello(struct sim_member *from, struct sim_member *to)
 {
     struct cluster *c = sim_cluster(to);
@@ -130,7 +130,7 @@ static void on_reply(struct sim_member *m, void *arg)
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     if (q->cb == NULL) {
-        return; /* answered after its time */
+        return; /* the request has already timed out */
     }
     if (sim_net_waits(reply->from, m, on_reply, arg)) {
         return;
@@ -141,7 +141,7 @@ static void on_reply(struct sim_member *m, void *arg)
     report(q, ERR_OK, message);
 }
 
-/* Only replies leave this way: the link of a guest is the question that it came with. */
+/* Sends a reply to a peer request. The link pointer is really that request (see peer_call). */
 enum err link_send(struct link *l, unsigned type, uint64_t request, const void *message)
 {
     struct question *q = (struct question *)(void *)l;
@@ -161,7 +161,7 @@ void link_close(struct link *l, enum err e, const char *why)
     (void)why;
 }
 
-/* Whoever is no member in this one's eyes has no connection here. */
+/* Delivers a peer request to m, which drops it unless it lists the sender as a member. */
 static void on_question(struct sim_member *m, void *arg)
 {
     struct question *q = arg;
@@ -206,7 +206,7 @@ enum err peer_call(struct cluster *c,
     return ERR_OK;
 }
 
-/* Time is up, or the other side's process is another one. */
+/* Fails m's requests that have timed out, or whose receiver has crashed since they were sent. */
 static void expire(struct sim_member *m, uint64_t now_ms)
 {
     struct question **at = &all[m->slot].first;
@@ -227,7 +227,7 @@ static void expire(struct sim_member *m, uint64_t now_ms)
     }
 }
 
-/* -- with each process ---------------------------------------------------------------------- */
+/* -- member start and callbacks -- */
 
 void sim_cluster_boot(struct sim_member *m)
 {

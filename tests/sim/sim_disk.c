@@ -14,12 +14,12 @@
 struct sim_write {
     struct sim_write *next;
     enum { APPEND, TRUNCATE, INSTALL } kind;
-    uint64_t first; /* of a truncation */
+    uint64_t first; /* TRUNCATE: the first index to remove */
     unsigned count;
     struct sim_entry *entries;
     struct raft_io_append *req;
     raft_io_append_cb cb;
-    const struct sim_snapshot *snapshot; /* of an install */
+    const struct sim_snapshot *snapshot; /* INSTALL: the snapshot to install */
     struct raft_io_snapshot_put *put;
     raft_io_snapshot_put_cb put_cb;
 };
@@ -71,8 +71,8 @@ static void make_durable(struct sim_disk *d, const struct sim_write *w)
     }
 }
 
-/* B6: the snapshot is stored, the old open segments are not removed yet. They carry
- * no index, so at the next load they follow the snapshot. */
+/* Simulates B6, a crash after storing a snapshot but before removing the old open segments. Their
+ * entries carry no index, so the next load numbers them as if they followed the snapshot. */
 static void renumber(struct sim_disk *d, const struct sim_write *w)
 {
     const uint64_t have = d->last + 1 - d->first;
@@ -95,7 +95,7 @@ void sim_disk_alone(struct sim_member *m)
 {
     struct raft_configuration c;
     struct raft_buffer b;
-    sim.cur = m; /* whose heap it is */
+    sim.cur = m; /* libraft allocates from the current member's heap */
     raft_configuration_init(&c);
     (void)raft_configuration_add(&c, m->raft_id, m->address, RAFT_VOTER);
     (void)raft_configuration_encode(&c, &b);
@@ -128,7 +128,7 @@ static void limit_keyring(void *command)
     put->active = 1;
 }
 
-/* A cluster, its members, a keyring, a client assigned to it. */
+/* The initial log creates a cluster, its members, a keyring, and a client assigned to it. */
 void sim_disk_begin(struct sim_member *m)
 {
     struct sim_disk *d = &m->disk;
@@ -217,9 +217,9 @@ static void kick(struct sim_member *m)
 {
     if (m->disk.writes != NULL && !m->disk.busy) {
         m->disk.busy = true;
-        /* Begins with a write to the log: that is what the product watches. */
+        /* A stall begins only at an append, because the product detects only stalled appends. */
         if (m->disk.writes->kind == APPEND && sim_strikes(FAULT_STALL, 2)) {
-            m->disk.stall_until = UINT64_MAX; /* until the process is another one */
+            m->disk.stall_until = UINT64_MAX; /* until the member restarts */
         }
         sim_after(sim_disk_time(m), 'd', m, on_written, NULL);
     }
@@ -322,7 +322,7 @@ void sim_disk_crash(struct sim_member *m)
 void sim_disk_harm(struct sim_member *m)
 {
     struct sim_disk *d = &m->disk;
-    /* Only below the store's index; above it: sim_rollback.c. */
+    /* Damages the log only below the store's index. sim_rollback.c simulates losses above it. */
     if (m->committed <= d->first + 1 || d->last < m->committed || m->copied >= m->committed) {
         return;
     }
@@ -393,7 +393,7 @@ static int io_start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_
     return 0;
 }
 
-/* Set by replica.c; libraft wants something before. */
+/* libraft needs a clock before replica.c installs its own. */
 static raft_time io_time(struct raft_io *io)
 {
     return sim_mono_us(member_of(io)) / SIM_MS;

@@ -27,7 +27,7 @@ uint64_t sim_mono_us(const struct sim_member *m)
     return c->mono_us + rollback + (uint64_t)((int64_t)rollback * c->rate_ppm / 1000000);
 }
 
-/* What the clock shows now becomes its new beginning. */
+/* Makes the clock's current reading the base for later readings. */
 static void rebase(struct sim_member *m)
 {
     m->time.mono_us = sim_mono_us(m);
@@ -45,7 +45,7 @@ void sim_clock_freeze(struct sim_member *m, uint64_t until)
 {
     rebase(m);
     m->time.frozen_until = until;
-    m->time.since = until; /* it goes on from there */
+    m->time.since = until; /* the clock resumes at that time */
     m->paused_until = until;
 }
 
@@ -81,7 +81,7 @@ static void fill_random(void *impl, void *out, size_t size)
 
 /* -- the loop's timers ----------------------------------------------------------------- */
 
-struct alarm { /* what a timer is started for; it points here */
+struct alarm { /* one start of a timer; timer->u.reserved[0] points to it */
     uv_timer_t *timer;
     bool live;
     uint64_t repeat;
@@ -132,7 +132,7 @@ int uv_timer_stop(uv_timer_t *timer)
 {
     struct alarm *a = timer->u.reserved[0];
     if (a != NULL) {
-        a->live = false; /* the timer's memory may be gone when it goes off */
+        a->live = false; /* the timer may be freed before the alarm's event runs */
     }
     timer->flags = 0;
     return 0;
@@ -190,7 +190,7 @@ static void complete(void *impl, executor_done_cb done, void *arg)
 static void keep_image(struct sim_member *m);
 static unsigned current_of(const struct sim_member *m);
 
-/* Another member's state took the place of what was here. */
+/* Forgets the store's images if m has adopted another member's state. */
 static void note_adoption(struct sim_member *m)
 {
     const unsigned directory = current_of(m);
@@ -264,7 +264,7 @@ static enum err post(void *impl, executor_work_cb work, executor_done_cb done, v
 
 /* -- the store's file ------------------------------------------------------------------------ */
 
-/* The folder of the store that CURRENT names. */
+/* Returns the number of the store directory that the file CURRENT names, or 0. */
 static unsigned current_of(const struct sim_member *m)
 {
     char path[160], text[16] = "";
@@ -325,11 +325,11 @@ static void keep_image(struct sim_member *m)
     m->image_have += m->image_have < SIM_IMAGES ? 1u : 0u;
 }
 
-/* A power cut may take the last commits with it; LMDB's commit itself is whole. */
+/* Reverts the store to a recent commit. A power cut may lose commits, but never tears one. */
 static void go_back(struct sim_member *m)
 {
     unsigned have = m->image_have;
-    const uint64_t least = sim_snapshot_needs(m); /* was synced before raft cut its log */
+    const uint64_t least = sim_snapshot_needs(m); /* synced before libraft compacted its log */
     while (have > 0 && m->images[(m->image_count - have) % SIM_IMAGES].index < least) {
         have--;
     }
@@ -338,7 +338,7 @@ static void go_back(struct sim_member *m)
     }
     const unsigned back = (unsigned)sim_generate(1, have);
     sim_store_write(m, &m->images[(m->image_count - back) % SIM_IMAGES]);
-    m->image_count -= back - 1; /* the later ones never were */
+    m->image_count -= back - 1; /* discard the later images */
     m->image_have -= back - 1;
 }
 
@@ -350,8 +350,7 @@ static void make_store_dir(struct sim_member *m)
     }
 }
 
-/* -- incarnations --------------------------------------------------------------------------------
- */
+/* creating, starting and crashing members */
 
 void sim_member_create(struct sim_member *m, unsigned slot)
 {
@@ -371,7 +370,7 @@ void sim_member_create(struct sim_member *m, unsigned slot)
     m->time = time;
     m->knows = sim_update_release();
     m->number = ++sim.numbers;
-    m->raft_id = 1000 + m->number; /* as its row says (tests/lib/command_samples.c) */
+    m->raft_id = 1000 + m->number; /* must match the member row in tests/lib/command_samples.c */
     (void)snprintf(m->address, sizeof(m->address), "m%u", slot);
     m->recovery_epoch = sim.recovery_epoch;
     m->exists = true;
@@ -472,7 +471,7 @@ static void open_replica(struct sim_member *m)
     }
 }
 
-/* Its disk says that it must not go on; only what was harmed may say so. */
+/* Handles a member that refuses to start, which is a violation unless its disk was damaged. */
 static void refuse(struct sim_member *m, const char *text)
 {
     sim_trace("refuses to start: %s", text);

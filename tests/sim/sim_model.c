@@ -17,7 +17,7 @@
 enum { PENDING = 8 };
 
 struct object {
-    uint64_t created, destroyed; /* indexes; 0 not yet */
+    uint64_t created, destroyed; /* log indexes, or 0 if it has not happened */
     uint64_t generation, handle;
     unsigned request;
     unsigned smk;
@@ -27,7 +27,7 @@ struct object {
 struct request {
     bool remembered; /* its outcome is in the table */
     bool executed;
-    unsigned objects; /* created in its name */
+    unsigned objects; /* number of objects that the request created */
     struct outcome first;
 };
 
@@ -48,18 +48,18 @@ static struct {
     uint64_t next_handle, count;
     unsigned recovery_epoch;
     uint32_t release;    /* the cluster version */
-    uint64_t membership; /* its version */
-    uint32_t rows;       /* members that have one: bit number - 1 */
+    uint64_t membership; /* version of the membership list */
+    uint32_t rows;       /* mask of listed members; member n is bit n - 1 */
     struct {
         uint64_t version, epoch;
-        unsigned key; /* that its objects lie under */
+        unsigned key; /* the keyring key that seals its objects */
         bool active;
     } keyring;
-    uint64_t versions[SIM_INDEXES]; /* of the keyring, after each command */
+    uint64_t versions[SIM_INDEXES]; /* the keyring's version after each command */
     struct {
-        unsigned current, next, previous; /* that cores hold; 0: none */
+        unsigned current, next, previous; /* the SMKs that cores hold, or 0 */
         unsigned generation, switches, of_record;
-        uint32_t confirmed; /* like rows */
+        uint32_t confirmed; /* mask of members that confirmed the next SMK */
         bool counted, share[256];
     } smk;
     unsigned failed, pending;
@@ -90,7 +90,7 @@ void sim_model_begin(void)
     model.rows = (1u << sim.members) - 1;
 }
 
-/* A blob's kk_id, in clear. */
+/* Returns the number of the keyring key (kk_id) in a blob's plaintext header. */
 static unsigned key_of(ProtobufCBinaryData blob)
 {
     struct blob_header h;
@@ -114,7 +114,7 @@ static void carry_share(void)
     model.smk.of_record = model.smk.current;
 }
 
-/* -- verbs -------------------------------------------------------------------------------- */
+/* -- commands -- */
 
 static struct object *object_at(unsigned number)
 {
@@ -129,7 +129,7 @@ static bool lives(const struct object *o)
     return o->created != 0 && o->destroyed == 0;
 }
 
-/* May an object be stored under this key? */
+/* Checks that the keyring is active, and that the blob is sealed under its key and a valid SMK. */
 static enum err check_key(ProtobufCBinaryData blob)
 {
     if (!model.keyring.active) {
@@ -282,8 +282,8 @@ static void close_attempt(unsigned at)
     }
 }
 
-/* An attempt that nobody closed in a minute has failed. What is only found here is
- * written by a command that writes: the others look anew. */
+/* Counts the login attempts that have been open longer than LIMIT_RESERVATION_S, and so have
+ * failed. Only a successful command stores this (expire); a refused one changes nothing. */
 static unsigned expired(void)
 {
     unsigned n = 0;
@@ -311,7 +311,7 @@ static enum err reserve(const Ringkeep__LoginReserve *r, struct expected *x)
     const unsigned pending = model.pending - expired();
     const unsigned member = number_of(r->member_id);
     if ((model.rows >> (member - 1) & 1u) == 0) {
-        return ERR_REFUSED; /* it was removed */
+        return ERR_REFUSED; /* the member was removed */
     }
     x->number = failed;
     if (failed >= SIM_MAX_FAIL) {
@@ -490,7 +490,7 @@ static enum err evaluate(const Ringkeep__Command *c, struct expected *x)
         case RINGKEEP__COMMAND__OP_SMK_CENSUS: return smk_census(x);
         case RINGKEEP__COMMAND__OP_SMK_RECORD: return smk_record(c->smk_record);
         case RINGKEEP__COMMAND__OP_SMK_OBJECTS: return smk_objects(c->smk_objects, x);
-        default: x->known = false; return ERR_OK; /* of the beginning, and of the operator */
+        default: x->known = false; return ERR_OK; /* setup and operator commands are not modeled */
     }
 }
 

@@ -41,7 +41,7 @@ static void cut_one_way(struct sim_member *victim)
 
 /* -- disks that may be lost ------------------------------------------------------------- */
 
-/* Somebody's store says that it was removed: the others close its connections. */
+/* Returns true if m is being removed, or if a running member no longer lists and so refuses it. */
 static bool is_removed(const struct sim_member *m)
 {
     bool removed = m->going;
@@ -63,7 +63,7 @@ struct tally {
     unsigned voters, whole;
 };
 
-/* A standby that is harmed may be made a voter before anybody knows. */
+/* A damaged standby counts as a voter, because it may be promoted before the damage is noticed. */
 static void count(struct tally *t, uint64_t id, int role, const struct sim_member *without)
 {
     const bool whole = is_whole(id, without);
@@ -73,7 +73,7 @@ static void count(struct tally *t, uint64_t id, int role, const struct sim_membe
     }
 }
 
-/* A machine that waits knows of nobody, and there is nothing to keep. */
+/* A machine that has not joined yet has an empty configuration, which needs no majority. */
 static bool has_majority(const struct tally *t)
 {
     return t->voters == 0 || t->whole > t->voters / 2;
@@ -88,7 +88,8 @@ static bool keeps_majority(const struct raft_configuration *c, const struct sim_
     return has_majority(&t);
 }
 
-/* The same of an encoded one: u8 version, u64 count, each u64 id, text, 0, u8 role. */
+/* Like keeps_majority, for a log entry: u8 version, u64 count, then each u64 id, address, 0, u8
+ * role. */
 static bool keeps_majority_in(const struct sim_entry *e, const struct sim_member *without)
 {
     struct tally t = { 0 };
@@ -101,7 +102,7 @@ static bool keeps_majority_in(const struct sim_entry *e, const struct sim_member
     return has_majority(&t);
 }
 
-/* And of a snapshot's. */
+/* Like keeps_majority, for a snapshot's configuration. */
 static bool keeps_majority_of(const struct sim_snapshot *s, const struct sim_member *without)
 {
     struct tally t = { 0 };
@@ -111,7 +112,7 @@ static bool keeps_majority_of(const struct sim_snapshot *s, const struct sim_mem
     return has_majority(&t);
 }
 
-/* The two newest configurations on a disk: either may turn out to be the one. */
+/* Checks the two newest configurations on a disk, because the newer may never be committed. */
 static bool disk_keeps_majority(const struct sim_disk *d, const struct sim_member *without)
 {
     unsigned seen = 0;
@@ -182,7 +183,7 @@ static struct sim_member *free_slot(void)
     return NULL;
 }
 
-/* A new machine is started and waits to be told. */
+/* Starts a new machine with an empty disk, which waits to be added to the cluster. */
 static void start_machine(void)
 {
     struct sim_member *m = free_slot();
@@ -206,12 +207,13 @@ static bool has_row(const struct sim_member *leader, uint64_t raft_id)
     return directory_by_raft_id(&sim_cluster(leader)->directory, raft_id) != NULL;
 }
 
-/* Raft's servers follow the members' rows, as with cluster/health/membership.c. False: they do. */
+/* Adds or removes one Raft server to match the membership list, as cluster/health/membership.c
+ * does. Returns false if it attempts no change. */
 static bool follow_rows(struct sim_member *leader)
 {
     const struct raft_configuration *c = &sim_raft(leader)->configuration;
     if (!sim_cluster(leader)->directory.complete) {
-        return false; /* it was removed itself: the next leader does it */
+        return false; /* this leader was removed; the next one continues */
     }
     for (unsigned i = 0; i < SIM_SLOTS; i++) {
         const struct sim_member *m = &sim.member[i];
@@ -219,7 +221,7 @@ static bool follow_rows(struct sim_member *leader)
             has_row(leader, m->raft_id) && !is_member(leader, m) &&
             replica_add(leader->replica, m->raft_id, m->address, on_changed, leader) !=
                 ERR_EXISTS) {
-            return true; /* else its address is a lost one's, which goes first */
+            return true; /* on ERR_EXISTS, a lost member with this address is removed first */
         }
     }
     for (unsigned i = 0; i < c->n; i++) {
@@ -238,7 +240,7 @@ static void on_rows(struct sim_member *leader, void *arg)
 }
 
 struct row_change {
-    struct sim_member *leader, *member; /* member: who goes, or NULL */
+    struct sim_member *leader, *member; /* member is the one being removed, or NULL */
 };
 
 static void on_membership(void *arg, enum err e, const struct outcome *o)
@@ -251,7 +253,7 @@ static void on_membership(void *arg, enum err e, const struct outcome *o)
     sim_after(sim_generate(0, 400) * SIM_MS, 'n', c->leader, on_rows, NULL);
 }
 
-/* The row comes or goes first. */
+/* Proposes a membership list with or without the member. Raft's configuration follows later. */
 static void put_row(struct sim_member *leader, uint64_t raft_id, bool joins)
 {
     const struct directory *d = &sim_cluster(leader)->directory;
@@ -266,7 +268,7 @@ static void put_row(struct sim_member *leader, uint64_t raft_id, bool joins)
     }
     if (!d->complete || store_view_open(leader->store, &view) != ERR_OK ||
         query_cluster(view, &cluster) != ERR_OK) {
-        return; /* its store is far behind, or it was removed itself */
+        return; /* the leader's store is far behind, or the leader was removed */
     }
     sim_trace("row of member %u %s", number, joins ? "comes" : "goes");
     sample_begin(&s);
@@ -278,7 +280,7 @@ static void put_row(struct sim_member *leader, uint64_t raft_id, bool joins)
     struct row_change *change = sim_alloc(sizeof(*change));
     *change = (struct row_change){ leader, joins ? NULL : sim_member_of(raft_id) };
     if (change->member != NULL) {
-        change->member->going = true; /* from now on it may be as good as gone */
+        change->member->going = true; /* the removal may now commit at any time */
     }
     (void)!replica_propose(leader->replica, buf_bytes(&command), on_membership, change);
 }
@@ -308,7 +310,7 @@ static void remove_member(struct sim_member *leader, const struct raft_server *s
     if (s->role != RAFT_VOTER || sim_nemesis_may_lose(m)) {
         put_row(leader, s->id, false);
         if (m != NULL && sim_strikes(FAULT_ISLAND, 500)) {
-            sim_nemesis_divide(1u << m->slot); /* it does not hear of it */
+            sim_nemesis_divide(1u << m->slot); /* so that it does not learn of its removal */
         }
     }
 }
@@ -331,7 +333,7 @@ static void change_members(struct sim_member *leader, void *arg)
     if (sim_randomness(500) && follow_rows(leader)) {
         return;
     }
-    if (m == NULL || m->refused) { /* to be replaced */
+    if (m == NULL || m->refused) { /* the member is lost and must be replaced */
         remove_member(leader, s);
     } else if (s->role == RAFT_STANDBY && has_row(leader, s->id) && sim_randomness(600)) {
         (void)!replica_assign(leader->replica, s->id, REPLICA_VOTER, on_changed, leader);
@@ -347,13 +349,13 @@ static void change_members(struct sim_member *leader, void *arg)
     }
 }
 
-/* -- libraft's transfer, which the product does not use: its faults are fenced ------------ */
+/* -- direct calls of raft_transfer, which exercise the workarounds for its bugs -- */
 
 static void transfer(struct sim_member *leader, void *arg)
 {
     static unsigned turn;
     struct raft *r = sim_raft(leader);
-    const bool rivals = (sim.mix >> FAULT_RIVALS & 1u) != 0; /* to one after the other */
+    const bool rivals = (sim.mix >> FAULT_RIVALS & 1u) != 0; /* picks the servers in turn */
     const unsigned at = rivals ? ++turn : (unsigned)sim_generate(0, r->configuration.n - 1);
     const struct raft_server *s = &r->configuration.servers[at % r->configuration.n];
     (void)arg;
@@ -376,7 +378,7 @@ static void on_handed_over(void *arg, enum err e, uint64_t index)
         sim_violation("m%u has handed over and leads", m->slot);
     }
     if (e == ERR_OK && sim_randomness(300)) {
-        sim_member_crash(m); /* what it was for */
+        sim_member_crash(m); /* a hand-over usually precedes a stop */
     }
 }
 
@@ -403,8 +405,8 @@ static void on_kill(struct sim_member *m, void *arg)
     sim_member_crash(m);
 }
 
-/* Each leader's entries reach too few, and the next one is of the others: what
- * counting and old tails get wrong shows here (figure 8 of the Raft paper). */
+/* Crashes or partitions each new leader before its entries reach a majority. This exposes bugs in
+ * committing and replacing entries of older terms (figure 8 of the Raft paper). */
 static void on_storm(struct sim_member *m, void *arg)
 {
     const unsigned friend = (unsigned)sim_generate(0, SIM_SLOTS - 1);
@@ -534,7 +536,7 @@ void sim_nemesis_start(void)
     sim_recover_start();
 }
 
-/* The operator goes on until no member is left that does not start. */
+/* After healing, the operator keeps removing members that are gone or refuse to start. */
 static void on_repair(struct sim_member *none, void *arg)
 {
     struct sim_member *l = sim_member_leader();

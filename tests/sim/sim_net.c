@@ -28,7 +28,7 @@ static void on_sent(struct sim_member *m, void *arg)
     s->cb(s->req, s->status);
 }
 
-/* What is held by a partition keeps its entries referenced. */
+/* Schedules the send callback. A held message completes late, so its entries stay referenced. */
 static void complete(
     struct sim_member *m, struct raft_io_send *req, raft_io_send_cb cb, int status, bool held)
 {
@@ -40,7 +40,7 @@ static void complete(
     sim_after(held ? sim_generate(1, 4000) * SIM_MS : sim_generate(1, 500), 's', m, on_sent, s);
 }
 
-/* One batch a message: libraft frees that of the first entry only. */
+/* Copies a message's entries into one batch, because libraft frees only the first entry's batch. */
 static void unfold(struct raft_append_entries *a, const struct sim_entry *entries)
 {
     size_t size = 0;
@@ -62,7 +62,7 @@ static void unfold(struct raft_append_entries *a, const struct sim_entry *entrie
     }
 }
 
-/* What is said about votes; entries are too many. */
+/* Traces only election messages, because appends would flood the trace. */
 static void trace_message(const char *how, unsigned from, const struct raft_message *m)
 {
     if (m->type == RAFT_IO_REQUEST_VOTE) {
@@ -82,7 +82,7 @@ static void on_message(struct sim_member *m, void *arg)
 {
     const struct letter *l = arg;
     if (sim.cut[l->from][m->slot]) {
-        if ((sim.mix >> FAULT_HOLD & 1u) != 0) { /* the bytes wait in some buffer */
+        if ((sim.mix >> FAULT_HOLD & 1u) != 0) { /* retry until the partition heals */
             sim_after(sim_generate(1, 300) * SIM_MS, 'h', m, on_message, arg);
         }
         return;
@@ -118,8 +118,8 @@ static uint64_t arrival(unsigned from, unsigned to)
     return at;
 }
 
-/* The first order to campaign waits for the next one of its leader, to another member:
- * libraft votes for both (B4). */
+/* Holds a leader's TimeoutNow until it sends another to a different member in the same term, then
+ * delivers both. Without its workaround, libraft votes for both candidates (B4). */
 static void pair_rivals(struct sim_member *from, struct sim_member *to, struct letter *l)
 {
     static struct rival {
@@ -156,17 +156,17 @@ static void post(struct sim_member *from, struct sim_member *to, const struct ra
         return;
     }
     const bool votes = m->type == RAFT_IO_REQUEST_VOTE || m->type == RAFT_IO_REQUEST_VOTE_RESULT;
-    if (votes && (sim.mix >> FAULT_RIVALS & 1u) != 0) { /* before either is heard as a leader */
+    if (votes && (sim.mix >> FAULT_RIVALS & 1u) != 0) { /* deliver before either rival can lead */
         sim_after(sim_generate(100, 300), 'm', to, on_message, l);
         return;
     }
-    if (sim_strikes(FAULT_HELD, 3)) { /* in an old connection's buffer; the next one goes on */
+    if (sim_strikes(FAULT_HELD, 3)) { /* stuck in an old connection while later messages pass */
         sim_after(sim_generate(1, 20000) * SIM_MS, 'm', to, on_message, l);
         return;
     }
     uint64_t delay = arrival(from->slot, to->slot) - sim.now;
     if (m->type == RAFT_IO_TIMEOUT_NOW && sim_strikes(FAULT_TRANSFER, 700)) {
-        delay = sim_generate(1, 1300) * SIM_MS; /* meets that of the next transfer */
+        delay = sim_generate(1, 1300) * SIM_MS; /* to overlap with the next transfer */
     }
     sim_after(delay, 'm', to, on_message, l);
     if (sim_strikes(FAULT_DUPLICATE, 30)) {
@@ -238,7 +238,7 @@ int sim_net_send(struct raft_io *io,
     const bool held = there && sim.cut[from->slot][to->slot] && (sim.mix >> FAULT_HOLD & 1u) != 0;
     const bool met = there && sim_rollback_met(from, to) && sim_cluster_admits(from, to);
     if (!met || (sim.cut[from->slot][to->slot] && !held) || sim_strikes(FAULT_LOSS, 60)) {
-        if (met && sim_randomness(200)) { /* the connection ends, though both live */
+        if (met && sim_randomness(200)) { /* the connection breaks although both are running */
             report_ended(from, to);
         }
         complete(from, req, cb, RAFT_NOCONNECTION, false);

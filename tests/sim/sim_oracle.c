@@ -25,7 +25,7 @@ static struct {
     struct canon at[SIM_INDEXES];
     uint64_t end; /* highest committed index known */
     uint64_t floor;
-    uint64_t led_by[SIM_TERMS]; /* member and life */
+    uint64_t led_by[SIM_TERMS]; /* slot and run number of each term's leader */
 } history;
 
 static uint64_t hash_of(const struct raft_buffer *b)
@@ -78,7 +78,7 @@ static void check_applied(struct sim_member *m, uint64_t index)
     }
     const struct canon *c = &history.at[index];
     if (e == NULL) {
-        return; /* below the start of a cut log */
+        return; /* the entry has been compacted away */
     }
     if (!c->known) {
         first_seen(m, index, e);
@@ -93,7 +93,7 @@ static void check_applied(struct sim_member *m, uint64_t index)
 
 /* -- leaders --------------------------------------------------------------------------------- */
 
-/* Of what was committed in terms below its own a leader has everything. */
+/* Leader completeness: a new leader must have every entry committed in earlier terms. */
 static void check_complete(struct sim_member *m)
 {
     const struct raft *r = sim_raft(m);
@@ -188,7 +188,7 @@ static void check_digest(struct sim_member *m, uint64_t index, const struct stor
     }
 }
 
-/* Every apply of every member passes here (the linker puts it in front). */
+/* Wraps apply_command (ld --wrap) to check every member's outcome and digest after each command. */
 enum err __real_apply_command(
     struct store_txn *t, uint64_t index, struct bytes command, struct outcome *out, bool *skipped);
 enum err __wrap_apply_command(
@@ -246,8 +246,7 @@ uint64_t sim_oracle_command(uint64_t index)
     return index;
 }
 
-/* -- the end
- * --------------------------------------------------------------------------------------------- */
+/* final checks */
 
 bool sim_oracle_converged(void)
 {
@@ -279,7 +278,7 @@ static bool is_member(struct sim_member *leader, const struct sim_member *m)
     return false;
 }
 
-/* No change is under way for either. */
+/* Returns true if m has applied the leader's configuration, and neither has a change pending. */
 static bool is_settled(struct sim_member *leader, struct sim_member *m)
 {
     const struct raft *l = sim_raft(leader);
@@ -288,7 +287,7 @@ static bool is_settled(struct sim_member *leader, struct sim_member *m)
            r->configuration_uncommitted_index == 0 && r->last_applied >= l->configuration_index;
 }
 
-/* Everybody believes in the same members. */
+/* Checks that m has the same Raft configuration as the leader. */
 static void check_configuration(struct sim_member *m, const struct raft_configuration *want)
 {
     const struct raft_configuration *c = &sim_raft(m)->configuration;

@@ -14,9 +14,9 @@
 enum { FIRST_MS = 3000, LAST_MS = 9000, CUT_MS = 2500, TAIL = 60, AGAIN_MS = 300 };
 
 static struct {
-    struct sim_member *old;  /* cut off */
-    struct sim_member *last; /* recovered */
-    uint64_t lost[3];        /* the members of before */
+    struct sim_member *old;  /* the partitioned former leader */
+    struct sim_member *last; /* the recovered member */
+    uint64_t lost[3];        /* Raft ids of the members before the recovery */
     bool renamed;
 } recovery;
 
@@ -25,24 +25,25 @@ static bool is_there(const struct sim_member *m)
     return m->up && m->replica != NULL && m->paused_until <= sim.now;
 }
 
-/* The members at the beginning, where all are up. */
+/* Returns true if the three original members are running and not paused. */
 static bool are_all_there(void)
 {
     return is_there(&sim.member[0]) && is_there(&sim.member[1]) && is_there(&sim.member[2]);
 }
 
-/* -- afterwards -------------------------------------------------------------------------- */
+/* -- after the recovery -- */
 
 static void on_renamed(void *arg, enum err e, const struct outcome *o)
 {
     (void)arg;
     if (e == ERR_OK && (o->error == ERR_OK || o->error == ERR_EXISTS)) {
         recovery.renamed = true;
-        sim.recovery_epoch = 2; /* clients are told that history was cut */
+        sim.recovery_epoch = 2; /* clients switch to the new recovery epoch */
     }
 }
 
-/* As cluster/join/recover.c: the first command names the history anew. */
+/* As in cluster/join/recover.c, the recovered member's first command starts a new recovery
+ * epoch. */
 static void on_leads(struct sim_member *m, void *arg)
 {
     struct sample s;
@@ -56,7 +57,7 @@ static void on_leads(struct sim_member *m, void *arg)
     (void)!replica_propose(m->replica, buf_bytes(&command), on_renamed, m);
 }
 
-/* The lost ones are deleted, and new machines may join. */
+/* Deletes a lost member, so that a new machine can replace it. */
 static void on_forget(struct sim_member *m, void *arg)
 {
     const uint64_t *id = arg;
@@ -92,15 +93,15 @@ static void on_return(struct sim_member *none, void *arg)
     sim_member_boot(m);
 }
 
-/* -- the end of a majority ------------------------------------------------------------------ */
+/* -- losing the majority -- */
 
 static void stop(struct sim_member *m)
 {
-    m->refused = true; /* it is not started again by itself */
+    m->refused = true; /* prevents the automatic restart */
     sim_member_crash(m);
 }
 
-/* a and b are left. */
+/* Recovers the survivor with the more advanced log, and schedules the other's return. */
 static void recover(struct sim_member *a, struct sim_member *b)
 {
     const struct rollback_point of_a = sim_disk_end(&a->disk), of_b = sim_disk_end(&b->disk);
@@ -151,8 +152,8 @@ static void on_ignored(void *arg, enum err e, const struct outcome *o)
     (void)o;
 }
 
-/* What the old leader takes and cannot commit: changes of a version that is not next, so
- * that they would change nothing. */
+/* Gives the partitioned leader a log tail that it cannot commit. The commands carry a stale keyring
+ * version, so they would change nothing if applied. */
 static void on_tail(struct sim_member *m, void *arg)
 {
     struct sample s;

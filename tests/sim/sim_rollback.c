@@ -13,7 +13,7 @@
 
 enum { IMAGES = 3, AWAY_MS = 2000, LAG_MS = 6000 };
 
-struct image { /* a whole disk */
+struct image { /* a copy of a member's entire disk */
     uint64_t term, vote, first, last, copied;
     struct sim_snapshot snapshot;
     struct sim_entry *entries;
@@ -26,7 +26,7 @@ static struct {
     unsigned taken;
 } images[SIM_SLOTS];
 
-/* Lives that have said hello to each other. */
+/* greeted[a][b] is the run number of b when it last exchanged hellos with a. */
 static unsigned greeted[SIM_SLOTS][SIM_SLOTS];
 static bool asked[SIM_SLOTS][SIM_SLOTS]; /* a hello is under way */
 
@@ -35,7 +35,7 @@ bool sim_rollback_on(void)
     return (sim.mix >> FAULT_OLD_IMAGE & 1u) != 0;
 }
 
-/* -- the file ------------------------------------------------------------------------- */
+/* -- the rollback detection file -- */
 
 static void on_kept(struct sim_member *m, void *arg)
 {
@@ -57,7 +57,7 @@ void sim_rollback_keep(void *arg, struct bytes rollback, bool now)
     sim_after(sim_generate(100, 8000), 'p', m, on_kept, late);
 }
 
-/* -- who knows what was forgotten ------------------------------------------------------ */
+/* -- which members can detect a rollback -- */
 
 static struct rollback_claim claim_of(const struct sim_disk *d)
 {
@@ -84,7 +84,8 @@ static bool has_kept(const struct sim_member *x, const struct sim_member *m)
            knows(&p, m);
 }
 
-/* Not in quarantine, as seen from outside: it has again what it had, in a later term. */
+/* A rolled-back member is intact once it knows of its loss and has its log again, in a later
+ * term. */
 bool sim_rollback_is_whole(const struct sim_member *m)
 {
     const struct rollback_claim now = claim_of(&m->disk);
@@ -92,7 +93,8 @@ bool sim_rollback_is_whole(const struct sim_member *m)
                                  now.term > m->rollback.lost.term && !m->rollback.unreported);
 }
 
-/* What it loses now, with what it has not got back since the last time. */
+/* Returns what a rollback would make m forget, including what it still lacks from an earlier
+ * one. */
 static struct rollback_claim loss_of(const struct sim_member *m)
 {
     struct rollback_claim lost = claim_of(&m->disk);
@@ -119,7 +121,7 @@ static bool somebody_knows(const struct sim_member *m)
     return false;
 }
 
-/* -- going back -------------------------------------------------------------------------- */
+/* -- rolling a disk back -- */
 
 static void take_image(struct sim_member *m)
 {
@@ -176,7 +178,7 @@ static bool put_back_image(struct sim_member *m)
     return true;
 }
 
-/* Above the store's index, where nothing but its past can tell. */
+/* Truncates the log above the store's index, a loss that only rollback detection can notice. */
 static bool lose_tail(struct sim_member *m)
 {
     struct sim_disk *d = &m->disk;
@@ -210,7 +212,7 @@ static bool go_back(struct sim_member *m)
     return true;
 }
 
-/* -- when ----------------------------------------------------------------------------------- */
+/* -- scheduling rollbacks -- */
 
 static void catch_up(void)
 {
@@ -229,7 +231,7 @@ static void on_catch_up(struct sim_member *none, void *arg)
     catch_up();
 }
 
-/* A minority hears of entries, but does not store them. */
+/* Makes a minority of followers stop storing entries, so that commits depend on the victim v. */
 static void hold_back(const struct sim_member *v)
 {
     unsigned left = sim.members / 2;
@@ -266,13 +268,13 @@ void sim_rollback_hurt(struct sim_member *v)
     sim_after(sim_generate(300, 2500) * SIM_MS, 'i', NULL, on_fall, v);
 }
 
-/* Long enough that everybody has heard of what it had. */
+/* A member about to be rolled back stays down long enough for gossip about its state to spread. */
 uint64_t sim_rollback_away_ms(const struct sim_member *m)
 {
     return m->rollback.going && !sim.healed ? AWAY_MS : 0;
 }
 
-/* The leader, who has what was forgotten, is gone when it comes back. */
+/* After the rollback, usually crashes the leader too, because it holds the forgotten entries. */
 void sim_rollback_return(struct sim_member *m)
 {
     const bool going = m->rollback.going;
@@ -313,7 +315,8 @@ static void take_news(struct sim_member *m, void *arg)
     }
 }
 
-/* What m says; `to`: only what it knows of that one, as in a hello. */
+/* Builds m's gossip about itself and its peers. If `to` is set, it is the only peer, as in a
+ * hello. */
 static void fill_news(struct sim_member *m, const struct sim_member *to, struct news *n)
 {
     *n = (struct news){ .from_id = m->raft_id, .from = m->slot, .from_life = m->life };
@@ -332,7 +335,7 @@ static bool runs(const struct sim_member *m)
     return m->up && m->replica != NULL && m->replica->started;
 }
 
-/* Who came back meets one first who can tell. */
+/* A rolled-back member must first meet a peer that knows what it lost. */
 static bool may_meet(const struct sim_member *m, struct sim_member *x)
 {
     return !m->rollback.unreported || knows(&x->replica->workarounds.rollback, m);
@@ -367,7 +370,6 @@ static void on_hello(struct sim_member *none, void *arg)
     greeted[b->slot][a->slot] = a->life;
 }
 
-/* Nothing is sent before it; else one is begun. */
 bool sim_rollback_met(const struct sim_member *from, const struct sim_member *to)
 {
     if (!sim_rollback_on() || (greeted[from->slot][to->slot] == to->life &&
@@ -394,7 +396,7 @@ static void on_news(struct sim_member *m, void *arg)
     }
 }
 
-/* Those who knew have gone, or went back themselves: it is to be replaced. */
+/* Stops a rolled-back member for replacement if no peer remains that knows what it lost. */
 static void give_up(struct sim_member *m)
 {
     if (m->rollback.unreported && !somebody_knows(m)) {
@@ -421,8 +423,7 @@ static void on_gossip(struct sim_member *m, void *arg)
     }
 }
 
-/* -- begin and end
- * ---------------------------------------------------------------------------------- */
+/* setup and healing */
 
 void sim_rollback_boot(struct sim_member *m)
 {

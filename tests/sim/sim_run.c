@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Many seeds; see sim_run.h. A worker per processor starts a process per seed and
- * waits for it; results come back through shared memory. */
+/* Runs many seeds; see sim_run.h. One worker per processor forks a process for each seed and waits
+ * for it. Results return through shared memory. */
 #include "tests/sim/sim_run.h"
 
 #include <assert.h>
@@ -24,7 +24,7 @@ enum { SEED_S = 60, SHOWN = 8 };
 
 struct shared {
     volatile bool stop;
-    struct sim_result result; /* of the seed under way */
+    struct sim_result result; /* result of the running seed */
     struct sim_totals totals;
 };
 
@@ -90,9 +90,9 @@ static _Noreturn void run_seed(const struct sim_plan *plan,
         (void)setvbuf(stdout, NULL, _IOLBF, 0);
     }
     (void)alarm(SEED_S);
-    /* LMDB asks for 2 MiB of zeroes each time that it opens a store, a replica for a table
-     * of proposals, and both touch little of it: from mmap zeroes cost nothing. A threshold
-     * that is set does not grow. */
+    /* Opening a store (2 MiB) or a replica allocates large zeroed blocks that stay mostly
+     * untouched, and mmap provides those for free. Setting the threshold keeps glibc from raising
+     * it. */
     (void)mallopt(M_MMAP_THRESHOLD, 128 << 10);
     mutant_on = plan->mutant;
     sim_heap_init();
@@ -172,7 +172,7 @@ static void add(struct sim_totals *t, uint64_t seed, const struct sim_result *r)
     }
 }
 
-/* A list of faults for the command line, where it is not all or none of them. */
+/* Prints `name` and the faults in `mask`, separated by commas, unless the mask is 0 or `all`. */
 static void print_faults(const char *name, uint64_t mask, uint64_t all)
 {
     if (mask == 0 || mask == all) {
@@ -239,7 +239,7 @@ static double seconds(void)
     return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
-/* Waits for the workers; a line every five seconds. */
+/* Waits for the workers, and prints progress every five seconds. */
 static void wait_for(const struct sim_plan *plan, const struct shared *all, unsigned left)
 {
     const double begun = seconds();
@@ -269,7 +269,7 @@ static void wait_for(const struct sim_plan *plan, const struct shared *all, unsi
 void sim_run_plan(const struct sim_plan *plan, struct sim_totals *out)
 {
     uint8_t digest[DIGEST_SIZE];
-    digest_sha256(NULL, 0, digest); /* OpenSSL wakes up here, not in each seed */
+    digest_sha256(NULL, 0, digest); /* initializes OpenSSL once, before the forks */
     const size_t size = plan->jobs * sizeof(struct shared);
     struct shared *all =
         mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);

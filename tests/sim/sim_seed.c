@@ -9,8 +9,8 @@
 
 enum { FAULTY_S = 15, AFTER_S = 3, END_S = 30 };
 
-/* Swarm: each seed has a subset of the faults of its own, which finds more than all
- * of them at once. */
+/* Swarm testing: each seed enables a random subset of the faults, which finds more bugs than
+ * enabling all at once. */
 static uint64_t generate_mix(void)
 {
     static const unsigned permille[] = {
@@ -30,8 +30,8 @@ static uint64_t generate_mix(void)
     return mix;
 }
 
-/* Two of three are lost, and the third has everything: with no other harm to disks and
- * no other members. */
+/* Allows RECOVER only with three members, and then excludes disk damage and membership changes, so
+ * that the recovered member has every acknowledged write. */
 static uint64_t sort_out(uint64_t mix, unsigned members)
 {
     static const enum sim_fault never[] = { FAULT_MEMBERS,   FAULT_OLD_IMAGE, FAULT_LOST_END,

@@ -67,7 +67,8 @@ struct put {
     raft_io_snapshot_put_cb cb;
 };
 
-/* A snapshot of its own: old entries go once it is stored. */
+/* Stores a snapshot that the member took itself, and drops all but the trailing entries before
+ * it. */
 static void on_stored(struct sim_member *m, void *arg)
 {
     const struct put *p = arg;
@@ -155,8 +156,8 @@ static void copy_file(const char *from, const char *to)
     close(out);
 }
 
-/* Here a committed store is its file: LMDB's compacting copy (the linker puts this in front
- * of it) starts a thread and clears 2 MiB each time, a tenth of a seed's time. */
+/* Replaces LMDB's compacting copy (ld --wrap) with a plain file copy, which is safe in one thread.
+ * The original starts a thread and clears 2 MiB, and would take a tenth of a seed's time. */
 int __wrap_mdb_env_copyfd2(MDB_env *env, int fd, unsigned flags);
 int __wrap_mdb_env_copyfd2(MDB_env *env, int fd, unsigned flags)
 {

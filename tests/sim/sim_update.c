@@ -10,7 +10,7 @@
 #include "tests/lib/command_samples.h"
 
 static struct {
-    uint64_t begins; /* 0: not in this seed */
+    uint64_t begins; /* start time of the upgrade, or 0 if this seed has none */
     bool begun, taken;
 } update;
 
@@ -97,7 +97,7 @@ static void on_step(struct sim_member *none, void *arg)
     }
     if (old != NULL && sim.now >= update.begins) {
         update.begun = true;
-        old->knows = SAMPLE_NEXT; /* from its next start on */
+        old->knows = SAMPLE_NEXT; /* takes effect at the restart */
         sim_count(FAULT_UPDATE);
         sim_member_crash(old);
     }

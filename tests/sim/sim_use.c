@@ -4,7 +4,7 @@
  * core knows the keyring's record (appliance/state/strict_sync.h). Invariant: a use requested after
  * a destruction, lock or policy change was acknowledged sees that change in both the state and the
  * core, and therefore fails (docs/internals/replication.md 1 and 2). */
-#define RINGKEEP_MUTANTS /* appliance/state/strict_sync.h has two */
+#define RINGKEEP_MUTANTS /* enables the two mutants in appliance/state/strict_sync.h */
 #include "tests/sim/mutants.h"
 
 #include <string.h>
@@ -20,12 +20,13 @@
 enum { USE_MS = 3000, STEPS = 30 };
 
 struct use {
-    uint64_t floor, version; /* what was acknowledged when it was asked for */
+    uint64_t floor, version; /* index and keyring version acknowledged before the request */
     bool confirmed;
     unsigned steps;
 };
 
-/* The keeper's record, and the worker's copy of its policies. */
+/* The keyring version that a core's key manager knows, and the version that its worker has
+ * cached. */
 struct core {
     struct strict_sync strict_sync;
     uint64_t keymgr, worker, worker_ms;
@@ -68,7 +69,7 @@ static bool core_passes(struct sim_member *m, struct use *u, uint64_t version)
 {
     struct core *c = &cores[m->slot];
     uint64_t wait_ms = 0;
-    if (c->keymgr == 0) { /* the first session opens and shows the record */
+    if (c->keymgr == 0) { /* opening the first session gives the core the record */
         c->keymgr = c->strict_sync.version = version;
     }
     const enum strict_sync_step step =
@@ -83,11 +84,11 @@ static bool core_passes(struct sim_member *m, struct use *u, uint64_t version)
     return step == STRICT_SYNC_PASSES;
 }
 
-/* -- what must hold --------------------------------------------------------------------- */
+/* -- the invariant -- */
 
-/* A machine whose clocks stood still with it keeps its lease for so much longer: that is
- * the limit of strict=lease (docs/concepts/security-model.md), shown by the hunt for frozen_lease.
- */
+/* Exempts a member whose clocks were just frozen, because a freeze extends its lease. This is the
+ * documented limit of strict=lease (docs/concepts/security-model.md), which the mutant frozen_lease
+ * demonstrates. */
 static bool was_frozen(const struct sim_member *m)
 {
     return sim.now < m->time.frozen_until + (LIMIT_USE_LEASE_MS + 100) * SIM_MS &&
@@ -120,7 +121,7 @@ static void use_key(struct sim_member *m, const struct use *u, const struct stor
     }
 }
 
-/* -- the gate --------------------------------------------------------------------------- */
+/* -- the checks before a key use -- */
 
 static void on_fresh(void *arg, enum err e, uint64_t index)
 {
@@ -151,7 +152,7 @@ static void evaluate(struct sim_member *m, void *arg)
     cluster_raft_status(c, &before);
     if (++u->steps > STEPS || store_view_open(m->store, &view) != ERR_OK ||
         query_uses(view, keyring, &uses) != ERR_OK) {
-        return; /* refused */
+        return; /* the use is refused */
     }
     if (!u->confirmed && !leasing_covers(c, uses.strict, before.visible_index)) {
         (void)!reads_index(c, USE_MS, on_confirmed, u);
@@ -160,7 +161,7 @@ static void evaluate(struct sim_member *m, void *arg)
     }
 }
 
-/* -- who uses ------------------------------------------------------------------------------ */
+/* -- requesting key uses -- */
 
 static void ask(struct sim_member *m, uint64_t delay)
 {
@@ -169,7 +170,7 @@ static void ask(struct sim_member *m, uint64_t delay)
     sim_after(delay, 'u', m, evaluate, u);
 }
 
-/* Often enough that a lease is renewed while there is a majority. */
+/* Requests key uses often enough to keep m's lease renewed while a majority is reachable. */
 static void on_user(struct sim_member *m, void *arg)
 {
     (void)arg;

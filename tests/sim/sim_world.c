@@ -14,11 +14,11 @@
 #define MAGIC 0xa110cu
 #define FREED 0xf4eeu
 #define EVENTS 65536u
-#define HUGE ((size_t)2 << 20) /* one page fault instead of 512 */
+#define HUGE ((size_t)2 << 20) /* size of a huge page: one page fault instead of 512 */
 
 struct sim sim;
 
-/* -- chance ---------------------------------------------------------------------- */
+/* -- randomness -- */
 
 static uint64_t next_random(void)
 {
@@ -86,7 +86,8 @@ void sim_trace(const char *format, ...)
     va_end(arguments);
 }
 
-/* Zeroed, in huge pages where there are some: faults were a fifth of a seed's time. */
+/* Maps zeroed memory, in huge pages if possible: page faults would take a fifth of a seed's
+ * time. */
 static uint8_t *map_pages(size_t size)
 {
     uint8_t *at = mmap(NULL, size + HUGE, PROT_READ | PROT_WRITE,
@@ -197,7 +198,8 @@ static void mix_event(const struct event *e)
     }
 }
 
-/* False: the member is stopped, its events wait in their order. */
+/* Runs an event, or drops it if its member has crashed. If paused, requeues it and returns
+ * false. */
 static bool dispatch(struct event *e)
 {
     struct sim_member *m = e->member;
@@ -213,7 +215,7 @@ static bool dispatch(struct event *e)
         push(*e);
         return false;
     }
-    if (m->paused_until != sim.now) { /* else it was stopped in the middle of a turn */
+    if (m->paused_until != sim.now) { /* a resumed member continues its old loop iteration */
         m->turn_ms = sim_boot_us(m) / SIM_MS;
     }
     (void)sim_enter(m, e->run, e->arg);
@@ -237,7 +239,7 @@ void sim_run(uint64_t end, bool (*done)(void))
     sim.now = end;
 }
 
-/* -- libraft's heap: an arena per member, of which a crash keeps nothing -------------------- */
+/* -- libraft's heap: one arena per member, which a restart empties -- */
 
 struct block {
     unsigned order, magic;
@@ -264,7 +266,7 @@ static void *heap_malloc(void *data, size_t size)
         m->arena_top += (size_t)1 << order;
     }
     *b = (struct block){ order, MAGIC, 0 };
-    /* The same junk each time: what is read without having been written shows. */
+    /* A fixed fill pattern exposes reads of uninitialized memory, reproducibly. */
     return memset(b + 1, 0xa5, size);
 }
 

@@ -108,8 +108,8 @@ static void import_keys(unsigned count, FILE *out)
     bytes_wipe(key, sizeof key);
 }
 
-/* Not sensitive and extractable: the core gives such a value out, sealed for this
- * login, so that the daemon must not see it either. */
+/* Generates extractable, non-sensitive keys and reads them back. The core seals each value for this
+ * login, so even these values must never appear in the daemon. */
 static void generate_keys(unsigned count, FILE *out)
 {
     BUF_SCOPED t = { 0 };
@@ -145,8 +145,8 @@ static bool keep_secret(void *arg, const struct ringkeep_object *object)
     return true;
 }
 
-/* No IV twice: a caller never repeats itself, and the very request that a worker died at would
- * be refused for a minute. */
+/* `number` makes each IV unique, as a real caller's would be. Repeating the exact request during
+ * which a worker died would be refused for a minute. */
 static int encrypt(const uint8_t id[ID_SIZE], uint64_t number)
 {
     static const uint8_t plain[64] = "to be encrypted";
@@ -168,8 +168,8 @@ static void use_keys(long seconds, const char *stop)
     must(ringkeep_find(client, keyring_id, keep_secret, NULL), "find");
     while (id_count > 0 && time(NULL) < end && (used < id_count || access(stop, F_OK) != 0)) {
         const int e = encrypt(ids[used % id_count], used);
-        /* The operation that a worker died of is retried nowhere: it could end the workers of
-         * all members. */
+        /* An operation whose worker died is not retried, because it could crash the workers of all
+         * members. */
         lost += e == ERR_WORKER_DIED ? 1u : 0u;
         must(e == ERR_WORKER_DIED ? 0 : e, "encrypt");
         used++;
@@ -177,7 +177,7 @@ static void use_keys(long seconds, const char *stop)
             printf("in use\n");
             (void)fflush(stdout);
         }
-        (void)usleep(1000); /* not all that the processors can do */
+        (void)usleep(1000); /* avoids saturating the processors */
     }
     printf("keys %u\nlost %lu\nused %lu\n", id_count, lost, used);
 }

@@ -50,7 +50,7 @@ static void *work(void *arg)
             case 2: e = number == 2 ? login() : sign(); break;
             default: e = sign(); break;
         }
-        /* The fake cluster knows one ticket: a login voids that of the others. */
+        /* The fake cluster keeps only one ticket, so a login invalidates the one in use. */
         failures += e == ERR_OK || e == ERR_LOGIN_REQUIRED ? 0 : 1;
         if (e != ERR_OK && e != ERR_LOGIN_REQUIRED) {
             (void)fprintf(stderr, "thread %u round %u: %s\n", number, i, ringkeep_error_text(e));

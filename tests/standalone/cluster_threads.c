@@ -15,8 +15,8 @@ enum { WRITES = 300 };
 static struct cluster_fixture k;
 static struct cluster_fixture_answer writes[WRITES], reads[WRITES];
 
-/* libuv closes a socket by the bare system call, which TSan does not see: the next file of that
- * number would be a race with whoever made the socket. */
+/* libuv closes sockets with a raw system call that TSan does not see, so TSan would report the
+ * reuse of the descriptor as a race with the thread that opened the socket. */
 const char *__tsan_default_suppressions(void);
 const char *__tsan_default_suppressions(void)
 {
@@ -33,7 +33,7 @@ static bool has_leader(void *arg)
     return cluster_fixture_leader(arg) < CLUSTER_FIXTURE_MEMBERS;
 }
 
-/* All that callers may look at, as administrators and signatures do. */
+/* Calls the cluster's status functions from the client loop, as real requests do. */
 static void look(const struct cluster_fixture_member *m)
 {
     struct cluster_member member[LIMIT_MEMBERS];
@@ -82,7 +82,7 @@ static void begin_read(unsigned i)
     assert(e == ERR_OK);
 }
 
-/* A read ends after LIMIT_REQUEST_MS, and an election may last longer. A client would ask again. */
+/* Waits for a read, and retries it as a client would: an election may outlast LIMIT_REQUEST_MS. */
 static void await_read(unsigned i)
 {
     for (unsigned attempts = 0; attempts < 6; attempts++) {
@@ -115,8 +115,8 @@ int main(void)
 {
     cluster_fixture_open(&k);
     k.threads = true;
-    k.election_ms = 3000;            /* TSan is slow, */
-    k.store_map = (size_t)256 << 20; /* and has less room */
+    k.election_ms = 3000;            /* TSan slows the members down */
+    k.store_map = (size_t)256 << 20; /* TSan leaves less address space */
     for (unsigned i = 0; i < 3; i++) {
         cluster_fixture_up(&k, i);
         if (i == 0) {
@@ -126,19 +126,19 @@ int main(void)
         }
     }
     must(cluster_fixture_until(&k, has_three_voters, &k, 60000),
-         "three members, each with two loops");
+         "three members with separate consensus threads become voters");
     write_and_read(0, WRITES / 3);
     const unsigned leader = cluster_fixture_leader(&k);
     k.member[leader].frozen = true;
     cluster_fixture_run(&k, 1000);
     k.member[leader].frozen = false;
     write_and_read(WRITES / 3, WRITES / 3);
-    must(true, "writes and reads beside a loop that stood still");
+    must(true, "writes and reads succeed after the leader's client loop stalled");
     cluster_fixture_down(&k, leader);
     cluster_fixture_up(&k, leader);
-    must(cluster_fixture_until(&k, has_leader, &k, 60000), "a leader stops and comes back");
+    must(cluster_fixture_until(&k, has_leader, &k, 60000), "the cluster has a leader again after its leader restarts");
     write_and_read(2 * (WRITES / 3), WRITES / 3);
-    must(cluster_fixture_until(&k, cluster_fixture_digests_equal, &k, 60000), "all have the same");
+    must(cluster_fixture_until(&k, cluster_fixture_digests_equal, &k, 60000), "all members have the same state digest");
     cluster_fixture_close(&k);
     return 0;
 }

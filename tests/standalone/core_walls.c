@@ -20,7 +20,7 @@
 #include "tests/lib/ring_hooks.h"
 #include "tests/lib/retried.h"
 
-#define PATIENCE_MS 3000 /* for one answer */
+#define PATIENCE_MS 3000 /* for one reply, or for a process to exit */
 #define START_MS 30000
 #define COMMAND_PROBE 60u
 #define COMMAND_PROBE_KEYMGR 61u
@@ -158,8 +158,8 @@ static bool status_works(void)
     return ask(&request, &reply, &out) == ERR_OK && out.error == ERR_OK;
 }
 
-/* Waits for the worker that was just started: it tests itself first, which takes its
- * time on a busy machine. */
+/* Waits until a newly started worker answers. Its self-test runs first, and can be slow on a busy
+ * machine. */
 static bool new_worker_serves(void)
 {
     bool came = false;
@@ -192,7 +192,8 @@ static bool alive(pid_t pid)
     return waitpid(pid, NULL, WNOHANG) == 0;
 }
 
-/* A client's fault: too large a section. The daemon's: a head that lies. */
+/* An oversized section (a client's fault) gets an error; a bad header (the daemon's) ends the
+ * worker. */
 static pid_t check_frames(pid_t worker)
 {
     BUF_SCOPED reply = { 0 };
@@ -202,11 +203,11 @@ static pid_t check_frames(pid_t worker)
                                           .section = { { large, sizeof(large) } } };
     const enum err e = ask(&request, &reply, &out);
     report(e == ERR_OK && out.error != ERR_OK && alive(worker),
-           "a section over its bound is an error reply");
+           "an oversized section gets an error reply");
     uint8_t broken[CORE_REQUEST_HEAD] = { 0xff, 0xff };
     report(exchange(bytes_of(broken, sizeof(broken)), &reply) != ERR_OK,
            "a broken frame gets no reply");
-    report(exit_of(worker) == 75, "a broken frame ends the worker with 75");
+    report(exit_of(worker) == 75, "a broken frame ends the worker with exit code 75");
     return start_worker();
 }
 
@@ -232,21 +233,21 @@ int main(int argc, char **argv)
     }
     const pid_t keymgr = start_keymgr();
     pid_t worker = start_worker();
-    report(new_worker_serves(), "keeper and worker answer");
+    report(new_worker_serves(), "the key manager and the worker answer a status request");
     report(ring_is_sealed(), "the ring's memory can be neither shrunk nor grown");
-    check_process(keymgr, "keeper");
+    check_process(keymgr, "key manager");
     check_process(worker, "worker");
     check_probe(COMMAND_PROBE, "worker");
-    check_probe(COMMAND_PROBE_KEYMGR, "keeper");
+    check_probe(COMMAND_PROBE_KEYMGR, "key manager");
     worker = check_frames(worker);
-    report(new_worker_serves(), "a new worker serves on the same ring and keeper");
+    report(new_worker_serves(), "a new worker serves on the same ring and key manager");
     BUF_SCOPED reply = { 0 };
     struct core_reply out = { 0 };
     const struct core_request abort_it = { .command = COMMAND_PROBE, .number = 1 };
     report(ask(&abort_it, &reply, &out) == ERR_TIMEOUT || exit_of(worker) >= 256,
            "an operation that aborts its worker gets no reply");
     worker = start_worker();
-    report(new_worker_serves() && alive(keymgr), "the keeper outlives it");
+    report(new_worker_serves() && alive(keymgr), "the key manager survives an aborted worker");
     (void)kill(worker, SIGKILL);
     (void)kill(keymgr, SIGKILL);
     return failed;

@@ -27,7 +27,7 @@ static void say(bool good, const char *name)
     failed |= !good;
 }
 
-/* The key of a blob under a new object id each time. */
+/* Reseals a blob's key under a new object id, because a fault disables the object that it hit. */
 static struct buf again(const struct buf *blob)
 {
     static uint8_t plain[LIMIT_BLOB];
@@ -53,7 +53,8 @@ static enum err sign(const struct buf *blob, uint64_t mechanism, struct bytes p)
                                   none);
 }
 
-/* `runs` faults, each in a key of its own; then the fault in a row and the key afterwards. */
+/* Injects a fault into each of `runs` copies of a key. Each must keep failing; the original
+ * signs. */
 static void faults(
     const char *name, const struct buf *blob, uint64_t mechanism, struct bytes p, unsigned runs)
 {
@@ -68,7 +69,8 @@ static void faults(
     say(good, name);
 }
 
-/* The same among eight that are computed at once: the one that is hit, and no other. */
+/* Injects one fault into a batch of eight signatures. Only that one may fail, and disables the
+ * key. */
 static bool one_of_eight(const struct buf *key, uint64_t mechanism)
 {
     struct core_request r = { .command = CORE_SIGN,
@@ -119,8 +121,8 @@ static void faults_in_multibuf(const char *name,
     say(good, name);
 }
 
-/* A faulty raw decryption would reveal a prime too. The batch must leave it to be computed again.
- */
+/* A faulty raw decryption would also reveal a prime, so the batch must discard it for
+ * recomputation. */
 static void decryption_faults(const char *name, unsigned runs)
 {
     static const uint8_t cipher[256] = { 1, 2, 3 };
@@ -157,7 +159,8 @@ static void decryption_faults(const char *name, unsigned runs)
 
 enum { RSA_PUBLIC = 256 + 8, RSA_ALL = RSA_PUBLIC + 256 + 5 * 128 };
 
-/* What comes out, if anything, is the right signature: OpenSSL may do without the part. */
+/* With one key bit flipped, signing must fail or be correct (OpenSSL may not use that
+ * component). */
 static bool broken_key_signs_rightly(const struct key_info *info,
                                      unsigned at,
                                      const struct buf *public)
@@ -186,13 +189,13 @@ static void broken_keys(const struct buf blob[2], unsigned runs)
                 opened.info.material.size == RSA_ALL;
     for (unsigned i = 0; i < runs && good; i++) {
         const unsigned at =
-            RSA_PUBLIC + i * 7919u % (RSA_ALL - RSA_PUBLIC); /* all, in a mixed order */
+            RSA_PUBLIC + i * 7919u % (RSA_ALL - RSA_PUBLIC); /* scatters over all private bytes */
         good = broken_key_signs_rightly(&opened.info, at, &blob[0]);
     }
     say(good, "no_faulty_signature_of_a_broken_rsa_key_comes_out");
 }
 
-/* Hedged, as it is without a parameter. */
+/* Injects faults into post-quantum signatures, which are hedged because no parameter is given. */
 static void pqc_faults(
     const char *name, uint64_t generator, uint64_t set, uint64_t mechanism, unsigned runs)
 {
@@ -214,7 +217,7 @@ int main(int argc, char **argv)
     struct buf blob[2] = { { 0 } }, a[2] = { { 0 } };
     BUF_SCOPED pss = { 0 };
     const struct mechanism_pss wire = { CKM_SHA256, CKG_MGF1_SHA256, 32 };
-    (void)!freopen("/dev/null", "w", stderr); /* a line in the security log for each */
+    (void)!freopen("/dev/null", "w", stderr); /* each fault writes a line to the security log */
     worker_fixture_open(&fixture);
     fixture.keyring_policy.value[POLICY_CHECK_ECDSA] = 1;
     if (mechanism_pss_append(&pss, &wire) != ERR_OK) {

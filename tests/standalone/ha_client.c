@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Drives a slot for the tests and the benchmark of HA groups. Any error ends it.
  *
- *   ha_client CONF LABEL PIN_FILE sign|queue STOP   signs with a new stored key and a session key
- *                                                   until the file STOP exists
- *   ha_client CONF LABEL PIN_FILE fill COUNT        creates key pairs
- *   ha_client CONF LABEL PIN_FILE threads ROUNDS    four threads create, use, change and destroy
- * keys ha_client CONF LABEL PIN_FILE forbid KEY        clears CKA_SIGN ha_client CONF LABEL
- * PIN_FILE brim MOST         fills a partition, and destroys a tiny object */
+ * ha_client CONF LABEL PIN_FILE MODE ARGUMENT
+ *   sign|queue STOP  signs with a new stored key and a session key until the file STOP exists
+ *   fill COUNT       creates key pairs
+ *   threads ROUNDS   four threads create, use, change and destroy keys
+ *   forbid KEY       clears CKA_SIGN
+ *   brim MAX         fills a partition with at most MAX tiny objects, and destroys one */
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,7 +79,7 @@ static void create(unsigned long count, bool token, struct ha_objects *keys)
     ringkeep_data_free(&public);
 }
 
-/* Returns milliseconds. */
+/* Signs once, and returns the duration in milliseconds. */
 static uint64_t sign(const struct ringkeep_object *o, bool queued)
 {
     uint8_t digest[32] = { 1 }, out[64];

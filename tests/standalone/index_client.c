@@ -37,7 +37,7 @@ static void must(bool holds, const char *what, int line)
     }
 }
 
-/* What a search asks for; an empty text and CKO_DATA ask for nothing. */
+/* A search filter. An empty label or id, and the class CKO_DATA, match everything. */
 struct query {
     CK_ULONG class;
     char label[NAME], id[NAME];
@@ -222,7 +222,7 @@ static CK_ULONG module_search(struct query q, CK_OBJECT_HANDLE out[MOST])
     return count;
 }
 
-/* "" if the handle is invalid. */
+/* Returns an object's label through the PKCS#11 module, or "" if the handle is invalid. */
 static const char *module_label(CK_OBJECT_HANDLE handle)
 {
     static char label[NAME];
@@ -270,7 +270,8 @@ static void agree(void)
     MUST(ringkeep_list(fixture.client, fixture.keyring_id, false, note, &listed) == 0);
     MUST(memcmp(&all, &listed, sizeof all) == 0);
     for (size_t i = 0; i < all.count; i++) {
-        /* By turns: all three, class and label, class and id, and a label that may be gone. */
+        /* Alternates filters: class, label and id; class and label; class and id; an original
+         * label. */
         struct query q = i % 4 == 3 ? query_of(CKO_DATA, (unsigned)i / 4) : all.row[i].is;
         if (i % 4 != 0) {
             (i % 4 == 2 ? q.label : q.id)[0] = 0;
@@ -287,7 +288,8 @@ static void agree(void)
     printf("%zu objects\n", all.count);
 }
 
-/* Uses up pairs first to first + 2. */
+/* Checks that the module sees another client's rename and destroy. Uses pairs first to first +
+ * 2. */
 static void follow(unsigned first)
 {
     static CK_OBJECT_HANDLE renamed[MOST], destroyed[MOST], other[MOST];
@@ -295,7 +297,7 @@ static void follow(unsigned first)
                        b = query_of(CKO_PRIVATE_KEY, first + 1),
                        c = query_of(CKO_PRIVATE_KEY, first + 2);
     MUST(strcmp(module_label(matching(c)->row[0].handle), c.label) ==
-         0); /* a handle unseen so far */
+         0); /* a handle that the module has not seen yet */
     MUST(module_search(a, renamed) == 1 && module_search(b, destroyed) == 1);
     set_text(a, CKA_LABEL, "label-of-follower");
     destroy(b);

@@ -18,7 +18,7 @@
 
 static struct client_fixture fixture;
 static time_t end;
-static const char *stop_path; /* NULL: none */
+static const char *stop_path; /* the STOP file, or NULL */
 static useconds_t pause_us;
 static pthread_mutex_t print_lock = PTHREAD_MUTEX_INITIALIZER;
 static int failures;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Logs many processes in to one role at once, each over its own connections, as happens after a
  * recovery. Prints how many failed and when the last one succeeded. Fails if any was refused or the
- * last took longer than MOST_MS. A login that times out on a busy machine is retried, as a
+ * last took longer than MAX_MS. A login that times out on a busy machine is retried, as a
  * supervisor would do.
  *
- *   login_storm CONF KEYRING PIN_FILE PROGRAMS [MOST_MS] */
+ *   login_storm CONF KEYRING PIN_FILE PROGRAMS [MAX_MS] */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +22,7 @@
 
 struct outcome {
     int error;
-    unsigned again; /* starts after one without an answer */
+    unsigned again; /* number of retries */
     uint64_t took_ms;
     char text[128];
 };
@@ -37,7 +37,7 @@ static void log_in(char **argv, int gate, struct outcome *out)
 {
     struct client_fixture fixture = { 0 };
     char byte;
-    (void)!read(gate, &byte, 1); /* ends when all stand ready */
+    (void)!read(gate, &byte, 1); /* blocks until the parent releases all children */
     const uint64_t start = clock_mono_ms(clock_system());
     do {
         retried_if(out->again > 0, "a login failed: %s", ringkeep_error_text(out->error));
@@ -80,7 +80,7 @@ int main(int argc, char **argv)
         return 2;
     }
     for (unsigned i = 0; i < count; i++) {
-        all[i].error = -1; /* a child that dies says nothing */
+        all[i].error = -1; /* counts as a failure if the child dies */
         if (fork() == 0) {
             (void)close(gate[1]);
             log_in(argv, gate[0], &all[i]);

@@ -27,7 +27,7 @@ static int sign_for(long seconds, unsigned *count)
     while (error == ERR_OK && time(NULL) < end) {
         error = client_fixture_sign(&fixture, key_id);
         (*count)++;
-        (void)usleep(1000); /* not all that the processors can do */
+        (void)usleep(1000); /* avoids saturating the processors */
     }
     return error;
 }

@@ -365,7 +365,7 @@ static bool store_under(const uint8_t id[ID_SIZE])
     return record_find(&(struct record_store){ c, ring }, id, 0, &list, &o) == ERR_OK;
 }
 
-/* The KRCO's objects stand for those that a CU stored with 0.4.0. */
+/* Public objects must not block a named key's ids. The KRCO creates those that a 0.4.0 CU could. */
 static void occupy(const char *password)
 {
     HANDLE_SCOPED *key = NULL;

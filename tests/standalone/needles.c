@@ -20,7 +20,7 @@ struct needle {
     uint8_t *bytes;
     size_t size;
     char *name;
-    struct needle *next; /* of the same prefix's place */
+    struct needle *next; /* next in the same hash bucket */
 };
 static struct needle needles[NEEDLES];
 static struct needle *place[PLACES];
@@ -108,7 +108,7 @@ static bool search(const char *where, const uint8_t *data, size_t size)
     return found;
 }
 
-/* At the end of stdin between two pieces: 0 in *size and false. */
+/* Reads one length-prefixed field from stdin. Returns false at the end of the input. */
 static bool read_sized(void *out, size_t capacity, uint32_t *size)
 {
     *size = 0;

@@ -30,7 +30,7 @@ static struct worker_fixture fixture;
 static struct buf mac_key, blob;
 static struct record_row row;
 static uint8_t dk[RECORD_DK], pka[SEAL_PKA], ticket[BLOB_TICKET_SIZE], mac[MAC];
-static const uint8_t right[MAC]; /* what one flips against, for the twin */
+static const uint8_t right[MAC]; /* all zeros: the value that the positive control compares with */
 
 static void must(bool good, const char *what)
 {
@@ -40,11 +40,11 @@ static void must(bool good, const char *what)
     }
 }
 
-/* One secret of `size` bytes: wrong in its first byte (class 0) or in its last. */
+/* The secret under test, which is made wrong in its first byte (class 0) or its last (class 1). */
 static struct guess {
     uint8_t *at;
     size_t size;
-    uint8_t first, last; /* the bits that are wrong there now */
+    uint8_t first, last; /* the bits currently flipped in those two bytes */
 } guess;
 
 static void set_wrong(uint8_t first, uint8_t last)
@@ -91,8 +91,8 @@ static enum err compare_blob(void)
                      &opened);
 }
 
-/* Bytes that a hasty comparison of the check value reads before it knows; some times over,
- * so that a busy machine shows it too. */
+/* The positive control: a comparison that stops at the first difference. It is repeated so that the
+ * leak shows even on a busy machine. */
 static enum err compare_leaky(void)
 {
     const volatile uint8_t *a = row.check, *b = right;
@@ -146,7 +146,7 @@ static void make_keys(void)
     must(seal_pka_make(bytes_of_text(PASSWORD), salt, pka) == ERR_OK, "an authorization");
 }
 
-/* -- the measure ---------------------------------------------------------------------------- */
+/* -- measurement -- */
 
 static const struct compared *now;
 static const struct compared {
@@ -202,7 +202,7 @@ static int measure_leak(size_t samples)
     static const struct compared leaky = { "row_49_twin", compare_leaky, ERR_PIN_INCORRECT };
     const struct timing_case c = { "row_49_the_measure_sees_a_comparison_that_stops_early", spoil,
                                    run, evaluate, true };
-    memset(row.check, 0, sizeof row.check); /* as `right`; dk's is another */
+    memset(row.check, 0, sizeof row.check); /* equals `right`, but no longer matches dk */
     now = &leaky;
     guess = guess_of(0);
     return timing_check(&c, samples);
@@ -217,7 +217,7 @@ int main(int argc, char **argv)
     return 0;
 #endif
     worker_fixture_open(&fixture);
-    must(samples > 0 && freopen("/dev/null", "w", stderr) != NULL, "set up"); /* refusals' lines */
+    must(samples > 0 && freopen("/dev/null", "w", stderr) != NULL, "set up"); /* hides logged refusals */
     make_row();
     make_ticket();
     make_keys();

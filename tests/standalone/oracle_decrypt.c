@@ -30,9 +30,9 @@
 #define HASH 32u
 #define PS_LEAST 8u
 #define MESSAGE_MOST (K - 3u - PS_LEAST)
-#define LEAK 3000000.0 /* steps of the planted leak, over the root of the samples */
+#define LEAK 3000000.0 /* the planted leak spins LEAK / sqrt(samples) steps */
 #define TWIN_MOST 5000u
-#define CHECK_AGAIN 16u /* every so many ciphertexts are decrypted twice */
+#define CHECK_AGAIN 16u /* one ciphertext in this many is decrypted twice */
 
 static const struct bytes none;
 static const struct key_info key = {
@@ -44,14 +44,14 @@ static const struct key_info key = {
 };
 static struct worker_fixture fixture;
 static struct rsa_st *rsa;
-static struct multibuf *multibuf; /* NULL: requests run alone */
+static struct multibuf *multibuf; /* NULL unless requests are batched */
 static EVP_MD *sha256;
 static struct buf blob, parameter;
 static uint8_t em[K], unmasked[K], cipher[K];
-static unsigned kind;  /* of the input: 0 right, else how it was mauled */
-static size_t message; /* bytes, of a right one */
+static unsigned kind;  /* 0 for a valid input, else its kind of corruption */
+static size_t message; /* size of the plaintext in the block */
 static unsigned leak, made;
-static uint64_t *heads; /* first 8 bytes of what mauled ones gave */
+static uint64_t *heads; /* first 8 bytes of each corrupted ciphertext's result */
 static size_t head_count, mauled, size_sum, seen_right, again;
 
 static void must(bool good, const char *what)
@@ -62,7 +62,7 @@ static void must(bool good, const char *what)
     }
 }
 
-/* A twin has something to see: fewer do. */
+/* Limits the samples of a positive control, whose planted leak is easy to detect. */
 static size_t twin_samples(size_t samples)
 {
     return samples > TWIN_MOST ? TWIN_MOST : samples;
@@ -75,7 +75,7 @@ static unsigned randomness(unsigned below)
     return n % below;
 }
 
-/* em -> cipher. */
+/* Encrypts the padded block `em` into `cipher`. */
 static void seal_em(void)
 {
     must(fastkey_rsa_public(rsa, em, cipher) == ERR_OK, "em is below n");
@@ -119,19 +119,19 @@ static void maul_type2(void)
         case 2: em[1] = (uint8_t)(3 + randomness(253)); break;
         case 3: em[2 + randomness(PS_LEAST)] = 0; break;
         case 4: em[K - 1 - message] |= 1; break;
-        default: /* what a bit changed in a ciphertext gives */
+        default: /* a random block, as from a flipped ciphertext bit */
             (void)!crypt_random(em, K);
             em[0] = (uint8_t)(1 + randomness(0x7f));
     }
 }
 
-/* Right messages measure what made-up ones do: anything from none to the most. */
+/* Makes a valid (class 0) or corrupted ciphertext. Sizes are uniform, like synthetic messages'. */
 static void prepare_type2(unsigned class)
 {
     (void)!crypt_random(em, K);
     message = randomness(MESSAGE_MOST + 1);
     for (unsigned i = 0; i < K; i++) {
-        em[i] |= 1; /* none is zero, of the message neither */
+        em[i] |= 1; /* no zero bytes, even in the message */
     }
     em[0] = 0;
     em[1] = 2;
@@ -188,7 +188,7 @@ static int ascending(const void *a, const void *b)
     return memcmp(a, b, sizeof *heads);
 }
 
-/* No two mauled ones gave the same, and their sizes are spread evenly (six deviations). */
+/* Checks that the synthetic messages all differ, and that their mean size is within six sigma. */
 static int evaluate_answers(void)
 {
     const double mean = (double)size_sum / (double)mauled, middle = MESSAGE_MOST / 2.0;
@@ -208,7 +208,7 @@ static int evaluate_answers(void)
     return good ? 0 : 1;
 }
 
-/* The log for the time of a measure. A refusal, last, shows that it would have spoken. */
+/* Checks that nothing is logged during a measurement. A final refusal proves that logging works. */
 static int measure_in_silence(const struct timing_case *c, size_t samples)
 {
     const int log = memfd_create("log", 0), screen = dup(STDERR_FILENO);
@@ -239,7 +239,7 @@ static int row_33(size_t samples)
         "row_33_the_measure_sees_a_planted_leak", prepare_type2, run_leaky, evaluate_type2, true,
     };
     heads = calloc(TIMING_ALL_SAMPLES(samples), sizeof *heads);
-    must(heads != NULL, "room");
+    must(heads != NULL, "memory allocation");
     int failed = measure_in_silence(&even, samples);
     failed |= evaluate_answers();
     head_count = 0;
@@ -250,7 +250,7 @@ static int row_33(size_t samples)
 
 /* -- OAEP --------------------------------------------------------------------------------- */
 
-/* seed and DB into em, masked (RFC 8017 7.1.1). */
+/* Masks the seed and DB in `em` (RFC 8017 7.1.1), and sets the first byte. */
 static void mask_oaep(uint8_t first)
 {
     uint8_t mask[K];
@@ -267,8 +267,8 @@ static void mask_oaep(uint8_t first)
     }
 }
 
-/* Class 1: right but for the first byte, Manger's question. Class 0: a right first byte and
- * something else wrong. Class 2 is right. */
+/* Class 1 is wrong only in its first byte, which is what Manger's attack probes. Class 0 has a
+ * correct first byte and another error. Class 2 is valid. */
 static void prepare_oaep(unsigned class)
 {
     uint8_t *db = em + 1 + HASH;
@@ -279,11 +279,11 @@ static void prepare_oaep(unsigned class)
     em[K - 1 - message] = 1;
     kind = class == 2 ? 0 : class == 1 ? 1 : 2 + made++ % 3;
     if (kind == 2) {
-        db[randomness(HASH)] ^= (uint8_t)(1 + randomness(255)); /* of another label */
+        db[randomness(HASH)] ^= (uint8_t)(1 + randomness(255)); /* wrong label hash */
     } else if (kind == 3) {
-        em[K - 1 - message] = 2; /* neither padding nor its end */
+        em[K - 1 - message] = 2; /* wrong separator */
     } else if (kind == 4) {
-        memset(db + HASH, 0, K - 1 - HASH - HASH); /* without end */
+        memset(db + HASH, 0, K - 1 - HASH - HASH); /* no separator */
     }
     memcpy(unmasked, em, K);
     mask_oaep(class == 1 ? (uint8_t)(1 + randomness(0x7f)) : 0);

@@ -19,7 +19,7 @@ static struct store_view *view;
 static uint8_t us[32], id[ID_SIZE];
 static enum err answer;
 
-/* Class 0 is another's, 1 nobody's. */
+/* Class 0 is another client's keyring, and class 1 a keyring that does not exist. */
 static void prepare(unsigned class)
 {
     sample_id(id, 'K', FIRST + (unsigned)rand() % KEYRINGS + class * KEYRINGS);

@@ -3,7 +3,7 @@
  * nonce: k = (h + r d) / s mod n.
  *
  *     oracle_nonce [signatures]
- *     oracle_nonce signer COUNT     (internal: writes the first bytes of each r to stdout)
+ *     oracle_nonce signer KEY       (internal: writes the first bytes of each r to stdout)
  *
  * Attack 42: r never repeats for identical or similar messages, across two forks with identical
  * state, or after the signer is killed and restarted. The first byte of k is uniform (chi-square).
@@ -39,11 +39,11 @@
 #define FORKS 2u
 #define KILLS 10u
 #define BINS 256u
-#define CHECKED 64u /* nonces whose point is computed: x must be r */
-#define NOISE 3.16  /* deviations of a correlation of 1 / sqrt(signatures) */
+#define CHECKED 64u /* recovered nonces that are verified against r */
+#define NOISE 3.16  /* tolerated correlation, in units of 1 / sqrt(signatures) */
 #define CORRELATION 0.01
-#define SPIN_PER_BIT 2000u /* half a microsecond: what a step of a ladder takes */
-#define SPIN_ABOVE 240     /* bits: shorter nonces are rare, and the leak's own noise is not */
+#define SPIN_PER_BIT 2000u /* about 0.5 us, like one step of a Montgomery ladder */
+#define SPIN_ABOVE 240     /* only bits above this spin, which limits the leak's noise */
 
 struct signature {
     uint8_t rs[2 * N], digest[N];
@@ -54,8 +54,8 @@ static const struct bytes none;
 static struct worker_fixture fixture;
 static struct buf blob;
 static struct fastkey_ec *ec;
-static struct multibuf *multibuf;             /* NULL: none here */
-static uint8_t material[FASTKEY_EC_MATERIAL]; /* scalar, point */
+static struct multibuf *multibuf;             /* NULL if crypto-mb is unavailable */
+static uint8_t material[FASTKEY_EC_MATERIAL]; /* private scalar, then public point */
 static EC_GROUP *group;
 static BN_CTX *ctx;
 static BIGNUM *order, *d, *k, *r, *s, *h;
@@ -78,7 +78,7 @@ static void say(bool good, const char *name)
     failed |= !good;
 }
 
-/* The key is drawn anew in each process that is started, or given. */
+/* Sets up the worker and a P-256 key: the hex scalar `given`, or a new key if that is NULL. */
 static void open_all(const char *given)
 {
     worker_fixture_open(&fixture);
@@ -118,7 +118,8 @@ static void close_all(void)
     worker_fixture_close(&fixture);
 }
 
-/* Half of all are of one message, the others of messages that differ in few bits. */
+/* Half of the signatures use the same message, and the rest use messages that differ in few
+ * bits. */
 static uint32_t message_of(size_t i)
 {
     return i % 2 == 0 ? 0 : (uint32_t)i;
@@ -134,7 +135,8 @@ static void sign(uint32_t message, struct signature *out)
     must(EVP_Digest(&message, sizeof message, out->digest, NULL, EVP_sha256(), NULL) == 1, "hash");
 }
 
-/* k of a signature: the order has as many bits as the digest. */
+/* Recovers a signature's nonce into k. The digest is as long as the order, so it is not
+ * truncated. */
 static void nonce_of(const struct signature *x)
 {
     r = BN_bin2bn(x->rs, N, r);
@@ -145,7 +147,7 @@ static void nonce_of(const struct signature *x)
          "the nonce");
 }
 
-/* The point k G has r as its x: so k is the nonce. */
+/* Verifies a recovered nonce: the x coordinate of k G must equal r. */
 static bool nonce_is_real(const struct signature *x)
 {
     EC_POINT *p = EC_POINT_new(group);
@@ -163,7 +165,7 @@ static bool nonce_is_real(const struct signature *x)
 
 static void keep_r(const uint8_t *of)
 {
-    must(seen_count < seen_room, "room");
+    must(seen_count < seen_room, "enough memory");
     memcpy(seen[seen_count++], of, R_KEPT);
 }
 
@@ -193,7 +195,7 @@ static void write_signatures(int to, size_t count)
     }
 }
 
-/* Takes what the other end writes, `most` of them or to its end. */
+/* Reads and stores up to `max_count` values of r from a pipe, and returns their number. */
 static size_t read_signatures(int from, size_t most)
 {
     uint8_t at[R_KEPT];
@@ -227,7 +229,7 @@ static void sign_in_forks(size_t count)
     }
 }
 
-/* A signer of its own program, with the same key, killed while it signs; then the next. */
+/* Repeatedly starts a signer process with the same key, and kills it while it signs. */
 static void sign_and_kill(size_t count)
 {
     char hex[2 * N + 1];
@@ -256,7 +258,7 @@ static void all_r_differ(const struct signature *x, size_t count)
     const size_t part = count / KILLS;
     seen_room = count + FORKS * part + KILLS * part + 1;
     seen = calloc(seen_room, R_KEPT);
-    must(seen != NULL, "room");
+    must(seen != NULL, "enough memory");
     for (size_t i = 0; i < count; i++) {
         keep_r(x[i].rs);
     }
@@ -272,7 +274,7 @@ static void all_r_differ(const struct signature *x, size_t count)
 
 /* -- 42: the first byte of k ----------------------------------------------------------------- */
 
-/* Deviations of a chi-square of 255 degrees. every: so many nonces are small (0: none). */
+/* Chi-square z-score of the nonces' first byte. A nonzero `every` zeroes one in that many. */
 static double bias(const struct signature *x, size_t count, unsigned every)
 {
     double expected = (double)count / BINS, chi = 0;
@@ -315,9 +317,8 @@ static int always_ready(void)
     return 1;
 }
 
-/* OpenSSL's nonce with that generator: from SHA-512(i || key || digest || 64 random bytes),
- * i counting hashes, the key on 96 bytes, big-endian; one byte more than the order, whose
- * first is none of the hash's. */
+/* Computes the nonce that OpenSSL derives with the stuck generator: the first 32 bytes of
+ * SHA-512(counter 0 || key as 96 big-endian bytes || digest || 64 "random" bytes). */
 static void expected_nonce(const uint8_t digest[N], uint8_t out[N])
 {
     uint8_t in[1 + 96 + N + 64] = { 0 }, hash[64];
@@ -357,7 +358,7 @@ static void broken_generator(size_t count)
     say(documented, "row_42_nonces_mix_key_digest_and_chance_as_decision_0022_says");
     seen_room = seen_count = 0;
     seen = calloc(count, R_KEPT);
-    must(seen != NULL, "room");
+    must(seen != NULL, "enough memory");
     seen_room = count;
     for (size_t i = 0; i < count; i++) {
         keep_r(x[i].rs);
@@ -375,7 +376,7 @@ static void broken_generator(size_t count)
 
 enum way { BY_COMMAND, BARE, IN_MULTIBUF };
 
-/* Eight signatures of one digest at once, of which this one is kept. */
+/* Signs one digest eight times in a batch, and returns signature number `kept`. */
 static void sign_in_multibuf(unsigned kept, struct signature *out)
 {
     const struct key_info key = { .class = SEAL_CLASS_PRIVATE,
@@ -392,17 +393,17 @@ static void sign_in_multibuf(unsigned kept, struct signature *out)
     multibuf_compute(multibuf);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         must(multibuf_job_run(multibuf_job_at(multibuf, i), &q, rs[i]) == ERR_OK,
-             "signed in a lane");
+             "signed in a batch");
         multibuf_job_end(multibuf_job_at(multibuf, i));
     }
     memcpy(out->rs, rs[kept], 2 * N);
 }
 
-/* spin: steps for each bit of the nonce, the planted leak. */
+/* Correlates signing time with nonce length. A nonzero `spin` plants a leak for each bit. */
 static double follow(struct signature *x, size_t count, enum way way, unsigned spin)
 {
     double *bits = calloc(count, sizeof *bits), *ns = calloc(count, sizeof *ns);
-    must(bits != NULL && ns != NULL, "room");
+    must(bits != NULL && ns != NULL, "enough memory");
     for (size_t i = 0; i < count; i++) {
         const uint32_t message = message_of(i);
         must(EVP_Digest(&message, 4, x[i].digest, NULL, EVP_sha256(), NULL) == 1, "hash");

@@ -26,10 +26,10 @@ static struct rsa_st *rsa;
 static EVP_MD *sha256;
 static uint8_t em[K];
 
-/* -- classes: 0 right (or wrong late), 1 wrong early -------------------------------------- */
+/* -- unpadding: class 0 is valid or fails late, and class 1 fails early -- */
 
-/* Both classes are made alike; sizes of messages spread over all that there are, as
- * those that are made up do. */
+/* The classes differ only in the block type. Message sizes cover the full range, as those of the
+ * synthetic messages for invalid blocks do. */
 static void make_type2(unsigned class)
 {
     uint8_t place;
@@ -43,7 +43,8 @@ static void make_type2(unsigned class)
     em[10 + place % (K - 10)] = 0;
 }
 
-/* Wrong in the first byte, or wrong in the hash of the label alone: Manger's question. */
+/* Both classes are invalid, but only class 1 has a wrong first byte, which Manger's attack
+ * probes. */
 static void make_oaep(unsigned class)
 {
     (void)!crypt_random(em, K);
@@ -70,7 +71,7 @@ static void run_oaep(void)
     }
 }
 
-/* What the measure must see: a wrong block ends a little earlier. */
+/* The positive control: an invalid block finishes slightly earlier. */
 static void run_leaky(void)
 {
     run_type2();

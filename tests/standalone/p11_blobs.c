@@ -105,9 +105,9 @@ static void generate(void)
     CK_ATTRIBUTE public[] = { { CKA_TOKEN, &yes, 1 }, { CKA_EC_PARAMS, p256, sizeof p256 } };
     CK_ATTRIBUTE private[] = { { CKA_TOKEN, &yes, 1 }, { CKA_EXTRACTABLE, &no, 1 } };
     CK_ATTRIBUTE secret = { CKA_VALUE_LEN, &length, sizeof length };
-    is("a non-extractable pair",
+    is("a non-extractable key pair is generated",
        p->C_GenerateKeyPair(session, &ec, public, 2, private, 2, &objects[0], &objects[1]), CKR_OK);
-    is("a session key", p->C_GenerateKey(session, &aes, &secret, 1, &objects[2]), CKR_OK);
+    is("a session key is generated", p->C_GenerateKey(session, &aes, &secret, 1, &objects[2]), CKR_OK);
 }
 
 static void round_trip(void)
@@ -116,27 +116,27 @@ static void round_trip(void)
     for (unsigned i = 0; i < 3; i++) {
         before[i] = attributes(session, objects[i]);
     }
-    is("a size query for all objects",
+    is("CA_SIMExtract answers a size query for all objects",
        CA(SIMExtract)(session, 0, NULL, 0, 0, 0, NULL, NULL, CK_TRUE, &size, NULL), CKR_OK);
-    is("a short buffer",
+    is("CA_SIMExtract refuses a short buffer",
        CA(SIMExtract)(session, 3, objects, 0, 0, 0, NULL, NULL, CK_TRUE, &small, other.data),
        CKR_BUFFER_TOO_SMALL);
-    is("neither destroys", stored(), 2);
-    is("CA_SIMExtract", extract(3, CK_TRUE, &other), CKR_OK);
-    is("has the announced size", other.size, size);
-    is("a count query", CA(SIMInsert)(session, 0, 0, NULL, NULL, size, other.data, &count, NULL),
+    is("a size query or a short buffer destroys no object", stored(), 2);
+    is("CA_SIMExtract extracts three objects", extract(3, CK_TRUE, &other), CKR_OK);
+    is("the blob has the size that the query returned", other.size, size);
+    is("CA_SIMInsert answers a count query", CA(SIMInsert)(session, 0, 0, NULL, NULL, size, other.data, &count, NULL),
        CKR_OK);
-    is("counts", count, 3);
-    is("a short list", insert(session, &other, 2), CKR_BUFFER_TOO_SMALL);
-    is("a read-only session", insert(read_only, &other, 3), CKR_SESSION_READ_ONLY);
-    is("none of them inserts", stored(), 0);
-    is("CA_SIMInsert", insert(session, &other, 3), CKR_OK);
-    is("stores only the token objects", stored(), 2);
+    is("the count query reports three objects", count, 3);
+    is("CA_SIMInsert refuses a short list", insert(session, &other, 2), CKR_BUFFER_TOO_SMALL);
+    is("a read-only session cannot insert", insert(read_only, &other, 3), CKR_SESSION_READ_ONLY);
+    is("a count query or a refused insert stores nothing", stored(), 0);
+    is("CA_SIMInsert inserts three objects", insert(session, &other, 3), CKR_OK);
+    is("CA_SIMInsert stores only the token objects", stored(), 2);
     for (unsigned i = 0; i < 3; i++) {
         CK_OBJECT_HANDLE copy = 0;
-        is("in order, with identical attributes", attributes(session, objects[i]), before[i]);
-        is("CA_CloneObject", CA(CloneObject)(target, session, 0, objects[i], &copy), CKR_OK);
-        is("keeps them too", attributes(target, copy), before[i]);
+        is("an inserted object keeps its attributes", attributes(session, objects[i]), before[i]);
+        is("CA_CloneObject succeeds", CA(CloneObject)(target, session, 0, objects[i], &copy), CKR_OK);
+        is("a clone has the original's attributes", attributes(target, copy), before[i]);
     }
     is("a blob of two keys does not sign", sign(&other, 0, 1, 80), CKR_KEY_HANDLE_INVALID);
 }
@@ -144,39 +144,39 @@ static void round_trip(void)
 static void signing(void)
 {
     is("a pair is extracted", extract(2, CK_FALSE, &plain), CKR_OK);
-    is("CA_SIMMultiSign", sign(&plain, 0, MESSAGES, 80), CKR_OK);
-    is("short signature buffers", sign(&plain, 0, 2, 63), CKR_BUFFER_TOO_SMALL);
-    is("a password that the blob does not check", sign(&plain, 1, 1, 80), CKR_PIN_INCORRECT);
+    is("CA_SIMMultiSign signs 300 messages", sign(&plain, 0, MESSAGES, 80), CKR_OK);
+    is("short signature buffers are refused", sign(&plain, 0, 2, 63), CKR_BUFFER_TOO_SMALL);
+    is("an unprotected blob refuses a password", sign(&plain, 1, 1, 80), CKR_PIN_INCORRECT);
     other.size = sizeof other.data;
-    is("two of three passwords",
+    is("a blob that needs two of three passwords is extracted",
        CA(SIMExtract)(session, 2, objects, 3, 2, 1, sizes, secrets, CK_FALSE, &other.size,
                       other.data),
        CKR_OK);
-    is("none does not sign", sign(&other, 0, 1, 80), CKR_PIN_INCORRECT);
-    is("nor does one", sign(&other, 1, 1, 80), CKR_PIN_INCORRECT);
-    is("two do", sign(&other, 2, 3, 80), CKR_OK);
-    is("CA_SMKRollover(1)", CA(SMKRollover)(session, 1), CKR_OK);
-    is("the old blob still signs", sign(&plain, 0, 8, 80), CKR_OK);
-    is("it is extracted again", extract(2, CK_FALSE, &other), CKR_OK);
-    is("CA_SMKRollover(0)", CA(SMKRollover)(session, 0), CKR_OK);
-    is("the old blob is refused", sign(&plain, 0, 1, 80), CKR_WRAPPED_KEY_INVALID);
-    is("the new one signs", sign(&other, 0, 1, 80), CKR_OK);
-    is("a second end", CA(SMKRollover)(session, 0), CKR_OPERATION_NOT_INITIALIZED);
+    is("a 2-of-3 blob does not sign without passwords", sign(&other, 0, 1, 80), CKR_PIN_INCORRECT);
+    is("a 2-of-3 blob does not sign with one password", sign(&other, 1, 1, 80), CKR_PIN_INCORRECT);
+    is("a 2-of-3 blob signs with two passwords", sign(&other, 2, 3, 80), CKR_OK);
+    is("CA_SMKRollover(1) starts a rollover", CA(SMKRollover)(session, 1), CKR_OK);
+    is("an old blob still signs during a rollover", sign(&plain, 0, 8, 80), CKR_OK);
+    is("a key pair is extracted during a rollover", extract(2, CK_FALSE, &other), CKR_OK);
+    is("CA_SMKRollover(0) ends the rollover", CA(SMKRollover)(session, 0), CKR_OK);
+    is("a finished rollover voids old blobs", sign(&plain, 0, 1, 80), CKR_WRAPPED_KEY_INVALID);
+    is("a blob extracted during a rollover signs after it", sign(&other, 0, 1, 80), CKR_OK);
+    is("a rollover cannot end twice", CA(SMKRollover)(session, 0), CKR_OPERATION_NOT_INITIALIZED);
 }
 
 /* The script has given the LCO and the CU the same password. */
 static void roles(CK_BYTE *pin, CK_ULONG size)
 {
-    is("logout", p->C_Logout(session), CKR_OK);
+    is("C_Logout succeeds", p->C_Logout(session), CKR_OK);
     is("a blob needs a login", sign(&other, 0, 1, 80), CKR_USER_NOT_LOGGED_IN);
-    is("Luna's Crypto User", p->C_Login(session, CKU_CRYPTO_USER, pin, size), CKR_OK);
-    is("signs with a blob", sign(&other, 0, 1, 80), CKR_OK);
-    is("stores nothing", insert(session, &other, 2), CKR_USER_NOT_LOGGED_IN);
-    is("extracts nothing", extract(2, CK_FALSE, &plain), CKR_USER_NOT_LOGGED_IN);
-    is("logout", p->C_Logout(session), CKR_OK);
-    is("Luna's LCO", p->C_Login(session, CKU_LIMITED_CRYPTO_OFFICER, pin, size), CKR_OK);
-    is("extracts", extract(2, CK_FALSE, &plain), CKR_OK);
-    is("but starts no rollover", CA(SMKRollover)(session, 1), CKR_USER_NOT_LOGGED_IN);
+    is("the CU logs in", p->C_Login(session, CKU_CRYPTO_USER, pin, size), CKR_OK);
+    is("the CU signs with a blob", sign(&other, 0, 1, 80), CKR_OK);
+    is("the CU cannot insert a blob", insert(session, &other, 2), CKR_USER_NOT_LOGGED_IN);
+    is("the CU cannot extract keys", extract(2, CK_FALSE, &plain), CKR_USER_NOT_LOGGED_IN);
+    is("C_Logout succeeds", p->C_Logout(session), CKR_OK);
+    is("the LCO logs in", p->C_Login(session, CKU_LIMITED_CRYPTO_OFFICER, pin, size), CKR_OK);
+    is("the LCO extracts keys", extract(2, CK_FALSE, &plain), CKR_OK);
+    is("the LCO cannot start a rollover", CA(SMKRollover)(session, 1), CKR_USER_NOT_LOGGED_IN);
 }
 
 static int by_number(const void *a, const void *b)
@@ -197,17 +197,17 @@ int main(int argc, char **argv)
     }
     const CK_ULONG size = fread(pin, 1, sizeof pin, f);
     (void)fclose(f);
-    is("no CA_GetFunctionList", dlsym(module, "CA_GetFunctionList") == NULL, 1);
+    is("CA_GetFunctionList is not exported", dlsym(module, "CA_GetFunctionList") == NULL, 1);
     is("the module loads", ((CK_C_GetFunctionList)dlsym(module, "C_GetFunctionList"))(&p), CKR_OK);
-    is("and starts", p->C_Initialize(NULL), CKR_OK);
-    is("with three slots", p->C_GetSlotList(CK_TRUE, slots, &count) == CKR_OK ? count : 0, 3);
+    is("C_Initialize succeeds", p->C_Initialize(NULL), CKR_OK);
+    is("there are three slots", p->C_GetSlotList(CK_TRUE, slots, &count) == CKR_OK ? count : 0, 3);
     qsort(slots, 3, sizeof slots[0], by_number);
     is("sessions open",
        p->C_OpenSession(slots[1], rw, NULL, NULL, &session) |
            p->C_OpenSession(slots[1], CKF_SERIAL_SESSION, NULL, NULL, &read_only) |
            p->C_OpenSession(slots[2], rw, NULL, NULL, &target),
        CKR_OK);
-    is("and log in",
+    is("the user logs in to both keyrings",
        p->C_Login(session, CKU_USER, pin, size) | p->C_Login(target, CKU_USER, pin, size), CKR_OK);
     generate();
     round_trip();

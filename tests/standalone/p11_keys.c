@@ -66,38 +66,38 @@ static void try_wrapping(CK_BBOOL *token)
     CK_BYTE wrapped[128];
     CK_ULONG size = 0;
     CK_ATTRIBUTE reads = { CKA_WRAP, wrapped, 1 };
-    want(CKR_OK, make_aes(both, 2, &kek), "a key to wrap and decrypt is made to decrypt");
-    want(CKR_OK, p11->C_GetAttributeValue(session, kek, &reads, 1), "and says so");
-    want(0, wrapped[0], "it does not wrap");
-    want(CKR_OK, make_aes(wraps, COUNT(wraps), &kek), "a wrapping key");
-    want(CKR_OK, make_aes(leaves, COUNT(leaves), &key), "a key that may leave");
-    want(CKR_OK, make_aes(stays, COUNT(stays), &kept), "a key that stays");
-    want(CKR_OK, p11->C_WrapKey(session, &kwp, kek, key, NULL, &size), "its size when wrapped");
+    want(CKR_OK, make_aes(both, 2, &kek), "a template with CKA_WRAP and CKA_DECRYPT is accepted");
+    want(CKR_OK, p11->C_GetAttributeValue(session, kek, &reads, 1), "CKA_WRAP can be read");
+    want(0, wrapped[0], "a key that asks to wrap and decrypt does not get CKA_WRAP");
+    want(CKR_OK, make_aes(wraps, COUNT(wraps), &kek), "a wrapping key is generated");
+    want(CKR_OK, make_aes(leaves, COUNT(leaves), &key), "an extractable key is generated");
+    want(CKR_OK, make_aes(stays, COUNT(stays), &kept), "a non-extractable key is generated");
+    want(CKR_OK, p11->C_WrapKey(session, &kwp, kek, key, NULL, &size), "C_WrapKey returns the size");
     want(CKR_BUFFER_TOO_SMALL, p11->C_WrapKey(session, &kwp, kek, key, wrapped, (size = 3, &size)),
-         "a short buffer");
+         "C_WrapKey refuses a short buffer");
     size = sizeof(wrapped);
-    want(CKR_OK, p11->C_WrapKey(session, &kwp, kek, key, wrapped, &size), "it is wrapped");
+    want(CKR_OK, p11->C_WrapKey(session, &kwp, kek, key, wrapped, &size), "C_WrapKey wraps a key");
     want(CKR_KEY_UNEXTRACTABLE,
          p11->C_WrapKey(session, &kwp, kek, kept, wrapped + 64, &(CK_ULONG){ 64 }),
-         "the other is not");
+         "a non-extractable key cannot be wrapped");
     want(CKR_OK, p11->C_UnwrapKey(session, &kwp, kek, wrapped, size, back, COUNT(back), &made),
-         "it is unwrapped");
+         "C_UnwrapKey unwraps a key");
     want(CKR_TEMPLATE_INCONSISTENT,
          p11->C_UnwrapKey(session, &kwp, kek, wrapped, size, weaker, COUNT(weaker), &made),
-         "not as one that can be read");
+         "a key cannot be unwrapped as non-sensitive");
     wrapped[5] ^= 1;
     want(CKR_WRAPPED_KEY_INVALID,
          p11->C_UnwrapKey(session, &kwp, kek, wrapped, size, back, COUNT(back), &made),
-         "a flipped bit");
-    want(CKR_OK, p11->C_CopyObject(session, key, leaves, 1, &copy), "a copy");
+         "a wrapped key with a flipped bit is refused");
+    want(CKR_OK, p11->C_CopyObject(session, key, leaves, 1, &copy), "C_CopyObject copies a key");
     want(CKR_ATTRIBUTE_READ_ONLY, p11->C_CopyObject(session, key, wraps + 1, 1, &copy),
-         "not a copy that wraps");
+         "a copy cannot gain CKA_WRAP");
     want(CKR_OK,
          p11->C_SetAttributeValue(session, key, &(CK_ATTRIBUTE)BOOL(CKA_EXTRACTABLE, no), 1),
-         "attributes become narrower");
+         "CKA_EXTRACTABLE can be cleared");
     size = sizeof(wrapped);
     want(CKR_KEY_UNEXTRACTABLE, p11->C_WrapKey(session, &kwp, kek, key, wrapped, &size),
-         "and bind at once");
+         "clearing CKA_EXTRACTABLE prevents wrapping at once");
 }
 
 static void try_derivation(void)
@@ -112,21 +112,21 @@ static void try_derivation(void)
     CK_ATTRIBUTE get = { CKA_EC_POINT, point, sizeof(point) };
     CK_ATTRIBUTE secret = { CKA_VALUE, value, sizeof(value) };
     want(CKR_OK, p11->C_GenerateKeyPair(session, &ec_gen, public_one, 1, NULL, 0, &pub, &priv),
-         "a session pair");
-    want(CKR_OK, p11->C_GetAttributeValue(session, pub, &get, 1), "its point");
+         "a session key pair is generated");
+    want(CKR_OK, p11->C_GetAttributeValue(session, pub, &get, 1), "CKA_EC_POINT can be read");
     CK_ECDH1_DERIVE_PARAMS p = { CKD_NULL, 0, NULL, get.ulValueLen, point };
     CK_MECHANISM ecdh = { CKM_ECDH1_DERIVE, &p, sizeof(p) };
-    want(CKR_OK, p11->C_DeriveKey(session, &ecdh, priv, derived, 2, &made), "a derived secret");
+    want(CKR_OK, p11->C_DeriveKey(session, &ecdh, priv, derived, 2, &made), "ECDH derives a secret");
     want(CKR_ATTRIBUTE_SENSITIVE, p11->C_GetAttributeValue(session, made, &secret, 1),
-         "is not told");
+         "a derived secret's value cannot be read");
     want(CKR_TEMPLATE_INCONSISTENT, p11->C_DeriveKey(session, &ecdh, priv, readable, 4, &made),
-         "nor is one asked for in clear, without policy 48");
+         "a readable secret cannot be derived without policy 48");
     CK_BYTE signature[64], text[] = "text";
     CK_ULONG size = sizeof(signature);
-    want(CKR_OK, p11->C_SignInit(session, &ecdsa, priv), "the session key signs: begun");
+    want(CKR_OK, p11->C_SignInit(session, &ecdsa, priv), "C_SignInit accepts a session key");
     want(CKR_OK, p11->C_Sign(session, text, 4, signature, &size), "the session key signs");
     want(CKR_OK, p11->C_VerifyInit(session, &ecdsa, pub),
-         "the session's public key verifies: begun");
+         "C_VerifyInit accepts a session key");
     want(CKR_OK, p11->C_Verify(session, text, 4, signature, size),
          "the session's public key verifies");
 }
@@ -150,18 +150,18 @@ static void try_always(void)
     CK_OBJECT_HANDLE pub = 0, priv = 0;
     want(CKR_OK,
          p11->C_GenerateKeyPair(session, &ec_gen, public_one, 2, private_one, 2, &pub, &priv),
-         "an always-authenticate key");
+         "an always-authenticate key is generated");
     want(CKR_OPERATION_NOT_INITIALIZED,
          p11->C_Login(session, CKU_CONTEXT_SPECIFIC, (CK_BYTE *)pin, strlen(pin)),
-         "no context login before Init");
-    want(CKR_USER_NOT_LOGGED_IN, sign_once(priv, NULL), "it does not sign without one");
-    want(CKR_OK, sign_once(priv, pin), "it signs with one");
-    want(CKR_USER_NOT_LOGGED_IN, sign_once(priv, NULL), "once");
-    want(CKR_PIN_INCORRECT, sign_once(priv, "not the password"), "a wrong password");
-    want(CKR_OK, sign_once(priv, pin), "and the right one clears the count");
+         "a context login needs an active operation");
+    want(CKR_USER_NOT_LOGGED_IN, sign_once(priv, NULL), "always-authenticate needs a context login");
+    want(CKR_OK, sign_once(priv, pin), "an always-authenticate key signs after a context login");
+    want(CKR_USER_NOT_LOGGED_IN, sign_once(priv, NULL), "a context login is valid only once");
+    want(CKR_PIN_INCORRECT, sign_once(priv, "not the password"), "a context login refuses a wrong password");
+    want(CKR_OK, sign_once(priv, pin), "a correct context login succeeds after a wrong one");
 }
 
-/* A login is for the operation that was begun last, not for the first one that wanted one. */
+/* A context-specific login applies to the operation that was initialized last. */
 static void try_two_at_once(void)
 {
     CK_ULONG bits = 2048;
@@ -173,17 +173,17 @@ static void try_two_at_once(void)
     CK_ULONG size = sizeof(sealed), room = sizeof(back), length = sizeof(signature);
     want(CKR_OK,
          p11->C_GenerateKeyPair(session, &rsa_gen, public_one, 1, private_one, 1, &pub, &priv),
-         "a key for two operations");
+         "an always-authenticate RSA key is generated");
     (void)p11->C_EncryptInit(session, &rsa, pub);
-    want(CKR_OK, p11->C_Encrypt(session, text, 4, sealed, &size), "something to decrypt");
-    want(CKR_OK, p11->C_SignInit(session, &rsa, priv), "a signature is begun");
+    want(CKR_OK, p11->C_Encrypt(session, text, 4, sealed, &size), "the RSA public key encrypts");
+    want(CKR_OK, p11->C_SignInit(session, &rsa, priv), "C_SignInit needs no context login yet");
     want(CKR_OK, p11->C_Login(session, CKU_CONTEXT_SPECIFIC, (CK_BYTE *)pin, strlen(pin)),
-         "with its login");
-    want(CKR_OK, p11->C_DecryptInit(session, &rsa, priv), "and a decryption");
+         "a context login for the signature succeeds");
+    want(CKR_OK, p11->C_DecryptInit(session, &rsa, priv), "a decryption starts during a signature");
     want(CKR_OK, p11->C_Login(session, CKU_CONTEXT_SPECIFIC, (CK_BYTE *)pin, strlen(pin)),
-         "with its own");
-    want(CKR_OK, p11->C_Decrypt(session, sealed, size, back, &room), "it decrypts");
-    want(CKR_OK, p11->C_Sign(session, text, 4, signature, &length), "and signs");
+         "a second context login for the decryption succeeds");
+    want(CKR_OK, p11->C_Decrypt(session, sealed, size, back, &room), "the later of two authenticated operations decrypts");
+    want(CKR_OK, p11->C_Sign(session, text, 4, signature, &length), "the earlier of two authenticated operations signs");
 }
 
 static void try_private_data(void)
@@ -195,29 +195,29 @@ static void try_private_data(void)
                          { CKA_VALUE, text, sizeof(text) } };
     CK_ATTRIBUTE get = { CKA_VALUE, back, sizeof(back) };
     CK_OBJECT_HANDLE made = 0;
-    want(CKR_OK, p11->C_CreateObject(session, a, COUNT(a), &made), "a private datum");
-    want(CKR_OK, p11->C_GetAttributeValue(session, made, &get, 1), "its owner reads it");
+    want(CKR_OK, p11->C_CreateObject(session, a, COUNT(a), &made), "a private data object is made");
+    want(CKR_OK, p11->C_GetAttributeValue(session, made, &get, 1), "private data can be read");
     want(CKR_OK,
          get.ulValueLen == sizeof(text) && memcmp(back, text, sizeof(text)) == 0
              ? CKR_OK
              : CKR_GENERAL_ERROR,
-         "as it was");
+         "a private data object keeps its value");
 }
 
-/* Gives the named key data of its own, as its owner would with the command. */
 static bool on_object(void *arg, const struct ringkeep_object *object)
 {
     memcpy(arg, object->object_id, 16);
     return false;
 }
 
+/* Generates a key through libringkeep, and assigns it `data` as its authorization data. */
 static int assign(const char *conf, const char *data, uint8_t id[16])
 {
     struct ringkeep_client *c = NULL;
     struct ringkeep_slot slot;
     const char *text = NULL;
     size_t count = 0;
-    /* CKA_EC_PARAMS as a list of attributes. */
+    /* An encoded template that holds only CKA_EC_PARAMS. */
     uint8_t params[18] = { 0x80, 0x01, 0, 0, 10, 0, 0, 0 };
     memcpy(params + 8, oid256, 10);
     int e = ringkeep_open(conf, &c, &text);
@@ -236,7 +236,7 @@ static int assign(const char *conf, const char *data, uint8_t id[16])
     return e;
 }
 
-/* Another program made it: the member that the module asks may show it a little later. */
+/* Polls for the assigned key: another client created it, so the module's member may lag behind. */
 static CK_OBJECT_HANDLE find_assigned(void)
 {
     CK_ATTRIBUTE a[] = { BOOL(ASSIGNED, yes) };
@@ -255,19 +255,19 @@ static void try_assigned(const char *conf)
 {
     static const char data[] = "the owner's code";
     uint8_t id[16] = { 0 };
-    want(0, (CK_RV)assign(conf, data, id), "a key gets data of its own");
+    want(0, (CK_RV)assign(conf, data, id), "a key is assigned authorization data");
     const CK_OBJECT_HANDLE key = find_assigned();
-    want(CKR_OK, key != 0 ? CKR_OK : CKR_GENERAL_ERROR, "the module shows it");
-    want(CKR_USER_NOT_LOGGED_IN, sign_once(key, NULL), "it does not sign for whoever is logged in");
-    want(CKR_PIN_INCORRECT, sign_once(key, "another's code"), "nor with other data");
-    want(CKR_OK, sign_once(key, data), "it signs for its owner");
+    want(CKR_OK, key != 0 ? CKR_OK : CKR_GENERAL_ERROR, "the module finds the assigned key");
+    want(CKR_USER_NOT_LOGGED_IN, sign_once(key, NULL), "an assigned key needs authorization");
+    want(CKR_PIN_INCORRECT, sign_once(key, "another's code"), "an assigned key refuses wrong data");
+    want(CKR_OK, sign_once(key, data), "an assigned key signs with its authorization data");
     for (unsigned i = 0; i < 6; i++) {
-        want(CKR_OK, sign_once(key, NULL), "and stays authorized, whichever member is asked");
+        want(CKR_OK, sign_once(key, NULL), "an assigned key stays authorized for later calls");
     }
     for (unsigned i = 0; i < 10; i++) {
         (void)sign_once(key, "another's code");
     }
-    want(CKR_PIN_LOCKED, sign_once(key, data), "ten wrong tries lock it");
+    want(CKR_PIN_LOCKED, sign_once(key, data), "ten wrong attempts lock an assigned key");
 }
 
 static int begin(const char *module, const char *pin_file)
@@ -304,6 +304,6 @@ int main(int argc, char **argv)
     try_always();
     try_two_at_once();
     try_assigned(argv[3]);
-    want(CKR_OK, p11->C_Finalize(NULL), "the end");
+    want(CKR_OK, p11->C_Finalize(NULL), "C_Finalize succeeds");
     return failed;
 }

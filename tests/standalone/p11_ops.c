@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The module through its function list: every key type and mechanism that it
- * offers, round trips and refusals. Prints "ok NAME" or "not ok NAME".
+/* Tests the PKCS#11 module's key types and mechanisms through its function list, with round trips
+ * and refusals. Prints "ok NAME" or "not ok NAME".
  *
- * p11_ops MODULE PIN_FILE */
+ *   p11_ops MODULE PIN_FILE */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <string.h>
@@ -148,11 +148,11 @@ static void test_pair(const struct pair_kind *kind)
     (void)snprintf(name, sizeof(name), "%s: a short signature is refused", kind->name);
     want(CKR_SIGNATURE_LEN_RANGE, verify(&m, public_key, data, sizeof(data), signature, size - 1),
          name);
-    (void)snprintf(name, sizeof(name), "%s: destroyed", kind->name);
+    (void)snprintf(name, sizeof(name), "%s: the private key is destroyed", kind->name);
     want(CKR_OK, p11->C_DestroyObject(session, private_key), name);
-    (void)snprintf(name, sizeof(name), "%s: cannot be used after that", kind->name);
+    (void)snprintf(name, sizeof(name), "%s: a destroyed key cannot sign", kind->name);
     want(CKR_KEY_HANDLE_INVALID, p11->C_SignInit(session, &m, private_key), name);
-    want(CKR_OK, p11->C_DestroyObject(session, public_key), "its public key is destroyed");
+    want(CKR_OK, p11->C_DestroyObject(session, public_key), "a public key is destroyed");
 }
 
 static CK_RV make_aes(CK_ULONG bytes, CK_BBOOL *token, CK_OBJECT_HANDLE *key)
@@ -203,7 +203,7 @@ static void test_gcm(CK_OBJECT_HANDLE key)
          "AES-GCM: a short parameter is refused unread");
 }
 
-/* Modes by the standard's own parameter structures. */
+/* Tests round trips of AES modes with the standard PKCS#11 parameter structures. */
 static void test_modes(CK_OBJECT_HANDLE key)
 {
     CK_BYTE nonce[13] = "thirteen byt";
@@ -224,7 +224,7 @@ static void test_modes(CK_OBJECT_HANDLE key)
         CK_MECHANISM m = modes[i].m;
         CK_BYTE data[64] = "plain";
         CK_BYTE sealed[200];
-        CK_ULONG size = sizeof(data) + modes[i].more; /* exactly what it takes */
+        CK_ULONG size = sizeof(data) + modes[i].more; /* the exact size of the ciphertext */
         want(CKR_OK, crypt_both(&m, key, key, data, sizeof(data), sealed, &size), modes[i].name);
     }
 }
@@ -251,7 +251,7 @@ static void test_aead(CK_OBJECT_HANDLE aes)
     struct ck_ccm_params ccm = { 65535, nonce, sizeof(nonce), NULL, 0, 16 };
     struct ck_chacha20_poly1305_params chacha = { nonce, sizeof(nonce), nonce, 3 };
     CK_GCM_PARAMS gcm = { NULL, 0, 0, NULL, 0, 128 };
-    want(CKR_OK, p11->C_GenerateKey(session, &generate, &length, 1, &key), "a ChaCha20 key");
+    want(CKR_OK, p11->C_GenerateKey(session, &generate, &length, 1, &key), "a ChaCha20 key is made");
     test_longest((CK_MECHANISM){ CKM_AES_GCM, &gcm, sizeof(gcm) }, aes, "AES-GCM of 65,535 bytes");
     test_longest((CK_MECHANISM){ CKM_AES_CCM, &ccm, sizeof(ccm) }, aes, "AES-CCM of 65,535 bytes");
     test_longest((CK_MECHANISM){ CKM_CHACHA20_POLY1305, &chacha, sizeof(chacha) }, key,
@@ -324,7 +324,7 @@ static void test_aes(void)
     want(CKR_OK, p11->C_DestroyObject(session, key), "AES key destroyed");
 }
 
-/* -- parts ---------------------------------------------------------------------------- */
+/* -- multi-part operations -- */
 
 #define PARTS_SIZE 200000u
 #define PARTS_WHOLE 65536u
@@ -333,7 +333,7 @@ static CK_BYTE parts_data[PARTS_SIZE], parts_sealed[PARTS_SIZE + 16], parts_back
 typedef CK_RV (*part_call)(CK_SESSION_HANDLE, CK_BYTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG_PTR);
 typedef CK_RV (*final_call)(CK_SESSION_HANDLE, CK_BYTE_PTR, CK_ULONG_PTR);
 
-/* In pieces that grow by no round number, whole or from a first odd byte on. */
+/* Runs a multi-part operation with growing chunks that are not aligned to the block size. */
 static CK_RV in_parts(part_call part,
                       final_call final,
                       CK_BYTE *data,
@@ -367,8 +367,8 @@ static void test_parts_of(CK_MECHANISM *m, CK_OBJECT_HANDLE key, const char *nam
     rv = rv != CKR_OK ? rv : p11->C_Encrypt(session, parts_data, PARTS_WHOLE, parts_back, &first);
     want(CKR_OK,
          rv != CKR_OK || memcmp(parts_back, parts_sealed, PARTS_WHOLE) == 0 ? rv : CKR_DATA_INVALID,
-         "parts: the same as in one");
-    if (m->mechanism != CKM_AES_CBC_PAD) { /* that one is collected, up to a limit */
+         "multi-part and single-part ciphertexts are equal");
+    if (m->mechanism != CKM_AES_CBC_PAD) { /* padded decryption is buffered, up to a limit */
         rv = p11->C_DecryptInit(session, m, key);
         rv = rv != CKR_OK ? rv
                           : in_parts(p11->C_DecryptUpdate, p11->C_DecryptFinal, parts_sealed, size,
@@ -377,18 +377,18 @@ static void test_parts_of(CK_MECHANISM *m, CK_OBJECT_HANDLE key, const char *nam
              rv != CKR_OK || (back == PARTS_SIZE && memcmp(parts_back, parts_data, back) == 0)
                  ? rv
                  : CKR_DATA_INVALID,
-             "parts: and back");
+             "multi-part decryption restores the plaintext");
     }
     memcpy(parts_back, parts_data, PARTS_SIZE);
     CK_ULONG got = 5, rest = 0;
     rv = p11->C_EncryptInit(session, m, key);
     rv = rv != CKR_OK ? rv : p11->C_EncryptUpdate(session, parts_data, 5, parts_back, &got);
     want(CKR_OK, rv != CKR_OK || got == 0 ? rv : CKR_DATA_INVALID,
-         "parts: of five bytes comes nothing");
+         "C_EncryptUpdate returns nothing for a partial block");
     got = 15;
     want(CKR_BUFFER_TOO_SMALL,
          p11->C_EncryptUpdate(session, parts_back + 5, 11, parts_back + 5, &got),
-         "parts: too little room");
+         "C_EncryptUpdate refuses a short buffer");
     got = PARTS_SIZE;
     rv = p11->C_EncryptUpdate(session, parts_back + 5, PARTS_SIZE - 5, parts_back + 5, &got);
     memmove(parts_back, parts_back + 5, got);
@@ -396,10 +396,10 @@ static void test_parts_of(CK_MECHANISM *m, CK_OBJECT_HANDLE key, const char *nam
          rv != CKR_OK || (got == PARTS_SIZE && memcmp(parts_back, parts_sealed, got) == 0)
              ? rv
              : CKR_DATA_INVALID,
-         "parts: in place, and nothing was lost by that");
+         "C_EncryptUpdate continues in place after a short buffer");
     rest = 16;
-    want(CKR_OK, p11->C_EncryptFinal(session, parts_back, &rest), "parts: the end");
-    report(rest == (m->mechanism == CKM_AES_CBC_PAD ? 16 : 0), "parts: of the right size", rest);
+    want(CKR_OK, p11->C_EncryptFinal(session, parts_back, &rest), "C_EncryptFinal succeeds");
+    report(rest == (m->mechanism == CKM_AES_CBC_PAD ? 16 : 0), "the last part is only padding", rest);
 }
 
 static void test_parts(void)
@@ -412,18 +412,18 @@ static void test_parts(void)
     for (size_t i = 0; i < PARTS_SIZE; i++) {
         parts_data[i] = (CK_BYTE)(i * i >> 3);
     }
-    want(CKR_OK, make_aes(32, &no, &key), "a key for parts");
-    test_parts_of(&ecb, key, "parts: AES-ECB");
-    test_parts_of(&cbc, key, "parts: AES-CBC");
-    test_parts_of(&pad, key, "parts: AES-CBC-PAD");
+    want(CKR_OK, make_aes(32, &no, &key), "an AES key for multi-part encryption is made");
+    test_parts_of(&ecb, key, "AES-ECB encrypts in parts");
+    test_parts_of(&cbc, key, "AES-CBC encrypts in parts");
+    test_parts_of(&pad, key, "AES-CBC-PAD encrypts in parts");
     CK_RV rv = p11->C_EncryptInit(session, &cbc, key);
     rv = rv != CKR_OK ? rv : p11->C_EncryptUpdate(session, parts_data, 15, parts_back, &got);
     got = 16;
     want(CKR_DATA_LEN_RANGE, rv != CKR_OK ? rv : p11->C_EncryptFinal(session, parts_back, &got),
-         "parts: half a block has no end");
+         "AES-CBC: C_EncryptFinal refuses a partial block");
 }
 
-/* Java leaves leading zeros of both numbers out. */
+/* Java strips leading zeros from r and s, so verification must accept such shorter signatures. */
 static void test_short_signature(void)
 {
     CK_OBJECT_HANDLE public_key = 0, private_key = 0;
@@ -440,12 +440,12 @@ static void test_short_signature(void)
     memmove(s, s + 1, 65);
     memmove(s + 65, s + 67, 65);
     want(CKR_OK, rv != CKR_OK ? rv : verify(&m, public_key, data, sizeof(data), s, 130),
-         "a P-521 signature without leading zeros");
+         "a P-521 signature without leading zeros verifies");
     want(CKR_SIGNATURE_LEN_RANGE, verify(&m, public_key, data, sizeof(data), s, 129),
-         "of an odd size it is none");
+         "an ECDSA signature of odd length is refused");
     s[64] ^= 1;
     want(CKR_SIGNATURE_INVALID, verify(&m, public_key, data, sizeof(data), s, 130),
-         "changed it is wrong");
+         "a shortened signature with a flipped bit is invalid");
 }
 
 static void test_oaep_and_pss(void)
@@ -460,7 +460,7 @@ static void test_oaep_and_pss(void)
     CK_BYTE sealed[1024];
     CK_ULONG size = sizeof(sealed);
     want(CKR_OK, make_pair(&pairs[0], &yes, &public_key, &private_key),
-         "RSA pair for OAEP and PSS");
+         "an RSA key pair is made");
     want(CKR_OK, crypt_both(&oaep, public_key, private_key, data, sizeof(data), sealed, &size),
          "RSA-OAEP round trip");
     size = sizeof(sealed);
@@ -477,10 +477,10 @@ static void test_oaep_and_pss(void)
         CK_RV rv = p11->C_DecryptInit(session, &pkcs, private_key);
         want(CKR_OK,
              rv != CKR_OK ? rv : p11->C_Decrypt(session, sealed, size, answers[i], &answer_size[i]),
-             "RSA PKCS#1 v1.5: a wrong ciphertext is not told from a right one");
+             "RSA PKCS#1 v1.5: a corrupted ciphertext gives no error");
     }
     report(answer_size[0] == answer_size[1] && memcmp(answers[0], answers[1], answer_size[0]) == 0,
-           "RSA PKCS#1 v1.5: and has the same answer each time", answer_size[0]);
+           "RSA PKCS#1 v1.5: implicit rejection is deterministic", answer_size[0]);
     CK_BYTE value[512];
     CK_ATTRIBUTE secret = { CKA_PRIVATE_EXPONENT, value, sizeof(value) };
     want(CKR_ATTRIBUTE_SENSITIVE, p11->C_GetAttributeValue(session, private_key, &secret, 1),
@@ -497,17 +497,17 @@ static void test_lengths(void)
     CK_BYTE data[32] = { 1 };
     CK_BYTE signature[64];
     CK_ULONG size = 0;
-    want(CKR_OK, make_pair(&pairs[3], &no, &public_key, &private_key), "a pair of session objects");
+    want(CKR_OK, make_pair(&pairs[3], &no, &public_key, &private_key), "a session key pair is made");
     (void)p11->C_SignInit(session, &m, private_key);
     CK_RV rv = p11->C_Sign(session, data, sizeof(data), NULL, &size);
     report(rv == CKR_OK && size == 64, "a length query is answered and keeps the operation", rv);
     size = 10;
     want(CKR_BUFFER_TOO_SMALL, p11->C_Sign(session, data, sizeof(data), signature, &size),
-         "a short buffer is said and keeps the operation");
+         "a short buffer is reported and keeps the operation");
     size = sizeof(signature);
-    want(CKR_OK, p11->C_Sign(session, data, sizeof(data), signature, &size), "then it signs");
+    want(CKR_OK, p11->C_Sign(session, data, sizeof(data), signature, &size), "C_Sign succeeds after a short buffer");
     want(CKR_OPERATION_NOT_INITIALIZED, p11->C_Sign(session, data, sizeof(data), signature, &size),
-         "and the operation is over");
+         "a successful C_Sign ends the operation");
     want(CKR_OK, p11->C_DestroyObject(session, private_key), "a session object is destroyed");
 }
 
@@ -540,9 +540,9 @@ static void test_fork(void)
     (void)waitpid(child, &status, 0);
     report(status == 0, "a forked child starts clean", (CK_RV)status);
     CK_SESSION_INFO info;
-    want(CKR_OK, p11->C_GetSessionInfo(session, &info), "and the parent goes on");
+    want(CKR_OK, p11->C_GetSessionInfo(session, &info), "the parent's session survives a fork");
     CK_BYTE random[16];
-    want(CKR_OK, p11->C_GenerateRandom(session, random, sizeof(random)), "with its own connection");
+    want(CKR_OK, p11->C_GenerateRandom(session, random, sizeof(random)), "the parent's connection survives a fork");
 }
 
 static int start(const char *module, const char *path)
@@ -562,19 +562,19 @@ static int start(const char *module, const char *path)
         return 1;
     }
     want(CKR_CRYPTOKI_ALREADY_INITIALIZED, p11->C_Initialize(NULL),
-         "a second initialisation is said");
-    want(CKR_OK, p11->C_GetSlotList(CK_TRUE, &slot, &count), "one slot");
+         "a second C_Initialize is refused");
+    want(CKR_OK, p11->C_GetSlotList(CK_TRUE, &slot, &count), "C_GetSlotList returns one slot");
     want(CKR_OK,
          p11->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session),
-         "session");
-    want(CKR_PIN_INCORRECT, p11->C_Login(session, CKU_USER, wrong, 11), "a wrong PIN");
+         "a session opens");
+    want(CKR_PIN_INCORRECT, p11->C_Login(session, CKU_USER, wrong, 11), "a wrong PIN is refused");
     CK_BBOOL token = CK_TRUE;
     CK_ATTRIBUTE list[] = { { CKA_TOKEN, &token, 1 } };
     CK_OBJECT_HANDLE key = 0;
     want(CKR_USER_NOT_LOGGED_IN,
          p11->C_GenerateKey(session, &(CK_MECHANISM){ CKM_AES_KEY_GEN, NULL, 0 }, list, 1, &key),
-         "no key without a login");
-    want(CKR_OK, p11->C_Login(session, CKU_USER, (CK_BYTE *)pin, strlen(pin)), "login");
+         "key generation needs a login");
+    want(CKR_OK, p11->C_Login(session, CKU_USER, (CK_BYTE *)pin, strlen(pin)), "the user logs in");
     return 0;
 }
 
@@ -594,8 +594,8 @@ int main(int argc, char **argv)
     test_lengths();
     test_find();
     test_fork();
-    want(CKR_OK, p11->C_Logout(session), "logout");
-    want(CKR_OK, p11->C_CloseSession(session), "close");
-    want(CKR_OK, p11->C_Finalize(NULL), "finalize");
+    want(CKR_OK, p11->C_Logout(session), "C_Logout succeeds");
+    want(CKR_OK, p11->C_CloseSession(session), "C_CloseSession succeeds");
+    want(CKR_OK, p11->C_Finalize(NULL), "C_Finalize succeeds");
     return failed;
 }

@@ -96,77 +96,77 @@ static void the_so(const char *so)
 {
     CK_SESSION_INFO info;
     CK_SESSION_HANDLE only = 0;
-    want(CKR_USER_NOT_LOGGED_IN, init_pin(FIRST), "C_InitPIN without a login");
+    want(CKR_USER_NOT_LOGGED_IN, init_pin(FIRST), "C_InitPIN needs a login");
     want(CKR_OK, p11->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &only),
-         "a read-only session");
-    want(CKR_SESSION_READ_ONLY_EXISTS, login(CKU_SO, so), "keeps the SO out");
-    want(CKR_OK, p11->C_CloseSession(only), "it closes");
-    want(CKR_PIN_INCORRECT, login(CKU_SO, "not the password"), "a wrong SO PIN");
-    flag(CKF_SO_PIN_COUNT_LOW, 1, "shows in the token's flags");
+         "a read-only session opens");
+    want(CKR_SESSION_READ_ONLY_EXISTS, login(CKU_SO, so), "a read-only session blocks the SO login");
+    want(CKR_OK, p11->C_CloseSession(only), "the read-only session closes");
+    want(CKR_PIN_INCORRECT, login(CKU_SO, "not the password"), "a wrong SO PIN is refused");
+    flag(CKF_SO_PIN_COUNT_LOW, 1, "a wrong SO PIN sets CKF_SO_PIN_COUNT_LOW");
     want(CKR_OK, login(CKU_SO, so), "the SO logs in");
-    want(CKR_OK, p11->C_GetSessionInfo(session, &info), "session info");
-    want(CKS_RW_SO_FUNCTIONS, info.state, "SO state");
-    flag(CKF_SO_PIN_COUNT_LOW, 0, "the flag is gone");
-    want(CKR_USER_ALREADY_LOGGED_IN, login(CKU_SO, so), "the SO twice");
-    want(CKR_USER_ANOTHER_ALREADY_LOGGED_IN, login(CKU_USER, OWN), "the user beside it");
-    want(CKR_USER_NOT_LOGGED_IN, make_key(), "the SO makes no key");
-    want(CKR_PIN_LEN_RANGE, init_pin("short"), "a short PIN");
-    want(CKR_ARGUMENTS_BAD, p11->C_InitPIN(session, NULL, 9), "no PIN");
+    want(CKR_OK, p11->C_GetSessionInfo(session, &info), "C_GetSessionInfo succeeds");
+    want(CKS_RW_SO_FUNCTIONS, info.state, "the SO's session is in CKS_RW_SO_FUNCTIONS");
+    flag(CKF_SO_PIN_COUNT_LOW, 0, "an SO login clears CKF_SO_PIN_COUNT_LOW");
+    want(CKR_USER_ALREADY_LOGGED_IN, login(CKU_SO, so), "the SO cannot log in twice");
+    want(CKR_USER_ANOTHER_ALREADY_LOGGED_IN, login(CKU_USER, OWN), "an SO login blocks the user's");
+    want(CKR_USER_NOT_LOGGED_IN, make_key(), "the SO cannot generate a key");
+    want(CKR_PIN_LEN_RANGE, init_pin("short"), "C_InitPIN refuses a short PIN");
+    want(CKR_ARGUMENTS_BAD, p11->C_InitPIN(session, NULL, 9), "C_InitPIN refuses a NULL PIN");
     want(CKR_OK, init_pin(FIRST), "C_InitPIN makes the user");
     want(CKR_OK, p11->C_Logout(session), "the SO logs out");
 }
 
 static void the_user(void)
 {
-    flag(CKF_USER_PIN_TO_BE_CHANGED, 1, "its PIN is to be changed");
-    want(CKR_PIN_EXPIRED, login(CKU_USER, FIRST), "a first PIN opens nothing");
-    want(CKR_PIN_INCORRECT, set_pin("not the password", OWN), "a change with a wrong old PIN");
-    want(CKR_PIN_LEN_RANGE, set_pin(FIRST, "short"), "a change to a short one");
+    flag(CKF_USER_PIN_TO_BE_CHANGED, 1, "a new user has CKF_USER_PIN_TO_BE_CHANGED");
+    want(CKR_PIN_EXPIRED, login(CKU_USER, FIRST), "the initial PIN cannot log in");
+    want(CKR_PIN_INCORRECT, set_pin("not the password", OWN), "C_SetPIN refuses a wrong old PIN");
+    want(CKR_PIN_LEN_RANGE, set_pin(FIRST, "short"), "C_SetPIN refuses a short new PIN");
     want(CKR_PIN_LEN_RANGE, set_pin("not the password", "short\r\n\r\n"),
-         "line ends make it no longer");
+         "line endings do not count toward a PIN's length");
     want(CKR_PIN_INVALID, set_pin("not the password", "with a\ttab in it"),
-         "nor may it have a tab");
-    want(CKR_OK, set_pin(FIRST, OWN), "C_SetPIN in a public session is the user's");
-    want(CKR_PIN_INVALID, set_pin(OWN, OWN), "a change to the same");
-    want(CKR_PIN_INCORRECT, login(CKU_USER, "not the password"), "a wrong PIN");
+         "a PIN may not contain a tab");
+    want(CKR_OK, set_pin(FIRST, OWN), "C_SetPIN without a login changes the user's PIN");
+    want(CKR_PIN_INVALID, set_pin(OWN, OWN), "C_SetPIN refuses an unchanged PIN");
+    want(CKR_PIN_INCORRECT, login(CKU_USER, "not the password"), "a wrong user PIN is refused");
     want(CKR_OK, login(CKU_USER, OWN "\r\n"),
-         "the user logs in with a file's line end, as libp11 has it");
-    flag(CKF_USER_PIN_COUNT_LOW, 0, "no wrong PIN is left in the flags");
-    want(CKR_USER_NOT_LOGGED_IN, init_pin(FIRST), "the user sets nobody");
-    want(CKR_OK, make_key(), "and makes a key");
-    want(CKR_OK, p11->C_Logout(session), "logs out");
-    want(CKR_USER_PIN_NOT_INITIALIZED, login(USER_CU, OWN), "there is no CU");
-    want(CKR_USER_TYPE_INVALID, login(99, OWN), "no such user type");
+         "a PIN with a line ending, as libp11 sends it, logs in");
+    flag(CKF_USER_PIN_COUNT_LOW, 0, "a login clears CKF_USER_PIN_COUNT_LOW");
+    want(CKR_USER_NOT_LOGGED_IN, init_pin(FIRST), "the user cannot call C_InitPIN");
+    want(CKR_OK, make_key(), "the user generates a key");
+    want(CKR_OK, p11->C_Logout(session), "C_Logout succeeds");
+    want(CKR_USER_PIN_NOT_INITIALIZED, login(USER_CU, OWN), "an uninitialized CU cannot log in");
+    want(CKR_USER_TYPE_INVALID, login(99, OWN), "an unknown user type is refused");
 }
 
 static void the_token(const char *so)
 {
-    want(CKR_SESSION_EXISTS, init_token(so, "any"), "C_InitToken with a session open");
-    want(CKR_OK, p11->C_CloseAllSessions(slot), "all close");
-    want(CKR_PIN_INCORRECT, init_token("not the password", "any"), "C_InitToken with a wrong PIN");
-    want(CKR_TOKEN_WRITE_PROTECTED, init_token(so, "any"), "C_InitToken without policy 51");
+    want(CKR_SESSION_EXISTS, init_token(so, "any"), "C_InitToken fails with a session open");
+    want(CKR_OK, p11->C_CloseAllSessions(slot), "C_CloseAllSessions succeeds");
+    want(CKR_PIN_INCORRECT, init_token("not the password", "any"), "C_InitToken checks the PIN");
+    want(CKR_TOKEN_WRITE_PROTECTED, init_token(so, "any"), "C_InitToken fails without policy 51");
     want(CKR_SLOT_ID_INVALID,
          p11->C_InitToken(0xffff, (CK_BYTE *)(unsigned long)so, strlen(so),
                           (CK_BYTE *)(unsigned long)so),
-         "no such slot");
+         "C_InitToken refuses an unknown slot");
 }
 
 static void restart(const char *so, const char *label)
 {
-    want(CKR_OK, p11->C_CloseAllSessions(slot), "all close");
-    want(CKR_OK, init_token(so, label), "C_InitToken with policy 51");
+    want(CKR_OK, p11->C_CloseAllSessions(slot), "C_CloseAllSessions succeeds");
+    want(CKR_OK, init_token(so, label), "C_InitToken succeeds with policy 51");
     want(CKR_OK,
          p11->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session),
-         "a session");
-    want(CKR_USER_PIN_NOT_INITIALIZED, login(CKU_USER, OWN), "the user is gone");
-    want(CKR_OK, login(CKU_SO, so), "the SO stays");
-    want(CKR_OK, init_pin(FIRST), "and makes another");
-    want(CKR_OK, p11->C_Logout(session), "logs out");
-    want(CKR_OK, set_pin(FIRST, OWN), "who chooses a PIN");
-    want(CKR_OK, login(CKU_USER, OWN), "logs in");
+         "a session opens");
+    want(CKR_USER_PIN_NOT_INITIALIZED, login(CKU_USER, OWN), "C_InitToken removes the user");
+    want(CKR_OK, login(CKU_SO, so), "the SO logs in after C_InitToken");
+    want(CKR_OK, init_pin(FIRST), "the SO creates a new user after C_InitToken");
+    want(CKR_OK, p11->C_Logout(session), "C_Logout succeeds");
+    want(CKR_OK, set_pin(FIRST, OWN), "the new user replaces the initial PIN");
+    want(CKR_OK, login(CKU_USER, OWN), "the new user logs in");
     want(CKR_OK, set_pin(OWN, "another-pin-of-the-user"),
-         "changes it: the empty token gets another key");
-    want(CKR_OK, make_key(), "and makes a key in the same session");
+         "a logged-in user changes the PIN of an empty token");
+    want(CKR_OK, make_key(), "the session still generates a key after a PIN change");
 }
 
 int main(int argc, char **argv)
@@ -183,11 +183,11 @@ int main(int argc, char **argv)
         fprintf(stderr, "p11_roles: %s\n", dlerror());
         return 2;
     }
-    want(CKR_OK, p11->C_Initialize(NULL), "C_Initialize");
-    want(CKR_OK, find_slot(argv[2]), "the keyring's slot");
+    want(CKR_OK, p11->C_Initialize(NULL), "C_Initialize succeeds");
+    want(CKR_OK, find_slot(argv[2]), "the keyring has a slot");
     want(CKR_OK,
          p11->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session),
-         "a session");
+         "a session opens");
     if (argc > 4) {
         restart(argv[3], argv[2]);
     } else {
@@ -195,6 +195,6 @@ int main(int argc, char **argv)
         the_user();
         the_token(argv[3]);
     }
-    want(CKR_OK, p11->C_Finalize(NULL), "C_Finalize");
+    want(CKR_OK, p11->C_Finalize(NULL), "C_Finalize succeeds");
     return failed;
 }

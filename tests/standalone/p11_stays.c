@@ -65,13 +65,13 @@ static CK_RV sign(void)
     return sign_in(session);
 }
 
-/* -- in parts ----------------------------------------------------------------------- */
+/* -- multi-part operations -- */
 
-#define PART 50000u /* two of them are more than one request takes */
+#define PART 50000u /* two parts exceed the size of one request */
 #define TAGGED 8000u
 #define PARTS 5u
 
-static CK_SESSION_HANDLE other; /* for the second encryption */
+static CK_SESSION_HANDLE other; /* a second session, for the GCM encryption */
 static CK_BYTE text[PARTS * PART], sealed[PARTS * PART], tagged[PARTS * TAGGED + 16],
     one_call[PARTS * PART + 16];
 static CK_BYTE iv[16] = { 7 }, signature[64];
@@ -128,7 +128,7 @@ static CK_RV begin_parts(void)
     return first(rv, more());
 }
 
-/* CKR_GENERAL_ERROR where one call gives something else. */
+/* Encrypts in a single call, and returns CKR_GENERAL_ERROR if the result differs from `got`. */
 static CK_RV same(CK_MECHANISM *m, CK_ULONG size, const CK_BYTE *got, CK_ULONG got_size)
 {
     CK_ULONG room = sizeof one_call;

@@ -88,7 +88,7 @@ static int make_secret(void)
                              list.data, list.size, NULL, 0, true, on_secret, NULL);
 }
 
-/* -- parts ---------------------------------------------------------------------------- */
+/* -- multi-part operations -- */
 
 static int more(bool with_key)
 {
@@ -161,7 +161,7 @@ static bool refuses(const struct ringkeep_use *use, const struct ringkeep_parts 
            (int)ERR_CONTINUATION;
 }
 
-/* The key, then the operation, then a bit of what is sealed. */
+/* Checks that a sealed state is refused if modified, or if it is another operation's or key's. */
 static int tamper(void)
 {
     struct ringkeep_use use = { .operation = RINGKEEP_SIGN,
@@ -180,7 +180,7 @@ static int tamper(void)
     return good ? (int)ERR_OK : (int)ERR_BAD_CONTENT;
 }
 
-/* -- long keys ---------------------------------------------------------------------------- */
+/* -- slow key generation -- */
 
 static int signs(long seconds)
 {

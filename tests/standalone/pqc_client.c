@@ -51,7 +51,7 @@ static int make(const struct pqc_row *row)
                              NULL);
 }
 
-/* Signed by the private key, verified by `verifier`. */
+/* Signs, then checks that `verifier` accepts the signature and rejects a corrupted one. */
 static int sign(uint64_t mechanism, const uint8_t *verifier)
 {
     static uint8_t signature[LIMIT_SIGNATURE];
@@ -139,7 +139,7 @@ static int agree(void)
     return memcmp(block[0], block[1], 16) == 0 ? ERR_OK : ERR_FAULT;
 }
 
-/* -- words ------------------------------------------------------------------------------- */
+/* -- command-line arguments -- */
 
 static int obey(const char *word)
 {

@@ -30,7 +30,7 @@ static void path_of(unsigned member, const char *name, char out[300])
     (void)snprintf(out, 300, "%s/raft/%s", net.nodes[member].dir, name);
 }
 
-/* The first or the last file of the log whose name begins so. */
+/* Finds the first or last file, in name order, of a member's Raft directory with prefix `start`. */
 static void find_file(unsigned member, const char *start, bool last, char out[300])
 {
     char dir[300], best[256] = "";
@@ -50,7 +50,7 @@ static void find_file(unsigned member, const char *start, bool last, char out[30
 
 /* -- B5: a flipped byte, with acknowledged entries behind it ------------------------------- */
 
-/* In the middle of what is written there. */
+/* Flips a bit in the middle of the file's data, ignoring its preallocated zeros. */
 static void flip_byte(const char *path)
 {
     static uint8_t data[8u << 20];
@@ -75,7 +75,7 @@ static bool has_stored(struct raft_net *n, void *arg)
     return raft_net_status(n, 0).visible_index >= last;
 }
 
-/* The store has it all: what it tells the fence. */
+/* The store has applied every entry, which lets the workaround see that the log is too short. */
 static enum end b5_lost_end(void)
 {
     char path[300];
@@ -87,13 +87,13 @@ static enum end b5_lost_end(void)
     last = raft_net_status(&net, 0).last_index;
     need_later(has_stored);
     raft_net_kill(&net, 0);
-    find_file(0, "open-", false, path); /* the others wait to be used */
+    find_file(0, "open-", false, path); /* the later open segments are still empty */
     flip_byte(path);
     raft_net_start(&net, 0, false);
     return raft_net_status(&net, 0).last_index < last ? LOST : KEPT;
 }
 
-/* -- B7: writes that fail, and nobody is told ------------------------------------------------ */
+/* -- B7: a failed write that libraft ignores -- */
 
 static struct raft_net_answer answer;
 
@@ -104,8 +104,8 @@ static bool is_answered(struct raft_net *n, void *arg)
     return answer.calls > 0;
 }
 
-/* The kernel refuses what lies behind 1 MiB in a file: the log gets there first, since the
- * same object is created again and again. */
+/* Limits files to 1 MiB. Only the log reaches the limit, because every command creates the same
+ * object, so the store does not grow. */
 static enum end b7_failed_write(void)
 {
     const struct rlimit limit = { 1u << 20, RLIM_INFINITY },
@@ -126,8 +126,7 @@ static enum end b7_failed_write(void)
     return KEPT;
 }
 
-/* -- B7: a truncation that fails ----------------------------------------------------------------
- */
+/* B7: a failed truncation */
 
 static unsigned old;
 static uint64_t end;
@@ -149,8 +148,8 @@ static bool another_leads(struct raft_net *n, void *arg)
     return false;
 }
 
-/* A leader that was cut off comes back with entries that nobody else has. The name that the
- * shortened file of its log would get is taken. */
+/* A partitioned leader returns with uncommitted entries. Truncating them fails, because a directory
+ * occupies the name of the shortened segment. */
 static enum end b7_failed_truncation(void)
 {
     static struct raft_net_answer mine[4];
@@ -174,13 +173,13 @@ static enum end b7_failed_truncation(void)
     raft_net_isolate(&net, old, false);
     raft_net_settle(&net);
     create(MINE + 10, 100);
-    raft_net_settle(&net); /* it has acknowledged that, too */
+    raft_net_settle(&net); /* the old leader acknowledges this entry too */
     raft_net_kill(&net, old);
     raft_net_start(&net, old, false);
     return KEPT;
 }
 
-/* -- B7: an engine that gave up --------------------------------------------------------------- */
+/* -- B7: libraft becomes RAFT_UNAVAILABLE -- */
 
 static bool no_memory, starved;
 
@@ -253,7 +252,7 @@ static bool follows(struct raft_net *n, void *arg)
     return raft_net_status(n, old).visible_index >= end;
 }
 
-/* A follower has no memory for the entries of one message. */
+/* A follower runs out of memory while it receives entries. */
 static enum end b7_gave_up(void)
 {
     provoke_prepare(MEMBERS, use_scarce);
@@ -280,7 +279,7 @@ static bool no_snapshot_is_due(struct raft_net *n, void *arg)
     return s.last_index < s.snapshot_index + n->threshold;
 }
 
-/* One member is away until the others have cut what it needs from their logs. */
+/* Kills or isolates a follower until it needs a snapshot to catch up. Returns the leader. */
 static unsigned leave_one_behind(bool dead)
 {
     provoke_prepare(MEMBERS, NULL);
@@ -317,11 +316,9 @@ static enum end b9_unreadable_snapshot(void)
     return caught_up ? KEPT : STUCK;
 }
 
-/* -- B9, B10: an install that fails, an election in the middle of one
- * ------------------------------------------------
- */
+/* B9, B10: a failed snapshot installation, and an election during one */
 
-/* A snapshot that is on disk, and nobody has heard of it yet. */
+/* An intercepted snapshot write, whose callback the test can withhold from libraft. */
 static struct {
     struct raft_io_snapshot_put mine, *original;
     raft_io_snapshot_put_cb cb;
@@ -363,9 +360,9 @@ static bool campaigns(struct raft_net *n, void *arg)
     return raft_net_status(n, old).role == REPLICA_CANDIDATE;
 }
 
-static uint64_t before_fetch, claimed; /* last entry, last acknowledged one */
+static uint64_t before_fetch, claimed; /* the follower's last index at start, and highest acknowledged */
 
-/* B9: the name of its file is taken. */
+/* Makes one snapshot write fail, by creating a directory with its metadata file's name (B9). */
 static int put_in_vain(struct raft_io *io,
                        unsigned trailing,
                        struct raft_io_snapshot_put *req,
@@ -410,8 +407,7 @@ static enum end b9_failed_install(void)
     return raft_net_status(&net, old).last_index < claimed ? LOST : KEPT;
 }
 
-/* -- B6: an install that did not come to its end -------------------------------------------------
- */
+/* B6: an interrupted snapshot installation */
 
 static char tail_file[300];
 
@@ -423,7 +419,7 @@ static void copy(const char *from, const char *to)
     assert(rc == 0);
 }
 
-/* A file of the log as it is before the install, which removes it at its end. */
+/* Saves a copy of the open segment, which the installation removes as its last step. */
 static int put_and_keep(struct raft_io *io,
                         unsigned trailing,
                         struct raft_io_snapshot_put *req,
@@ -444,7 +440,7 @@ static bool is_installed(struct raft_net *n, void *arg)
     return tail_file[0] != '\0' && n->nodes[old].replica->raft.snapshot.put.data == NULL;
 }
 
-/* It dies between the two: the snapshot is there, the old tail is, too. */
+/* Simulates a crash after the snapshot is written, but before the old segment is removed. */
 static enum end b6_old_tail(void)
 {
     char aside[300];
@@ -469,7 +465,7 @@ static enum end b6_old_tail(void)
     return right ? KEPT : LOST;
 }
 
-/* Its leader goes silent while the snapshot is written; then the answer is sent. */
+/* A follower loses its leader while writing a snapshot, and replies after its election timeout. */
 static enum end b10_candidate(void)
 {
     (void)leave_one_behind(true);
@@ -487,8 +483,7 @@ static enum end b10_candidate(void)
     return raft_net_until(&net, 5000, follows, NULL) ? KEPT : STUCK;
 }
 
-/* -- B15: what is queued for a server that takes nothing
- * -------------------------------------------- */
+/* B15: the send queue for a server that reads nothing */
 
 static size_t heap_size;
 
@@ -542,8 +537,8 @@ static bool is_bounded(struct raft_net *n, void *arg)
     return heap_size < *before + 2 * LIMIT_PEER_SEND_QUEUE;
 }
 
-/* Three times the bound is written while one member is stopped. All logs are cut meanwhile: what
- * is still in memory is what waits for it. */
+/* Writes three times the queue's limit while one member is frozen. The logs are compacted
+ * meanwhile, so any entries still in memory are queued for that member. */
 static enum end b15_queue(void)
 {
     enum { CHUNK = 60000, CHUNKS = 3 * LIMIT_PEER_SEND_QUEUE / CHUNK };

@@ -13,12 +13,12 @@
 #include "tests/lib/raft/raft_junk.h"
 #include "tests/lib/raft/raft_sample.h"
 
-enum { MEMBERS = 5, MINE = 100, THEIRS = 200, PART = 256 /* entries of a message: SPLIT */ };
+enum { MEMBERS = 5, MINE = 100, THEIRS = 200, PART = 256 /* entries per message (workaround SPLIT) */ };
 
-/* -- a disk whose writes are done before anybody hears of it --------------------------- */
+/* -- a disk that withholds the completion of its writes -- */
 
 struct held {
-    struct raft_io_append mine; /* raft_uv's; the original is the fences' */
+    struct raft_io_append mine; /* passed to raft_uv instead of the original request */
     struct held *next;
     struct raft_io_append *original;
     raft_io_append_cb cb;
@@ -96,7 +96,7 @@ static void disk_is_back(void)
     report_written();
 }
 
-/* -- a heap that knows what is free ------------------------------------------------------- */
+/* -- a heap that detects use after free -- */
 
 enum { LIVE = 0x1ee7, GONE = 0xdead };
 struct block {
@@ -112,7 +112,7 @@ static void *watch_malloc(void *data, size_t size)
     return b + 1;
 }
 
-/* What is freed is not used again, so that its mark stays. */
+/* Marks the block as freed but never releases it, so that the mark stays readable. */
 static void watch_free(void *data, void *p)
 {
     (void)data;
@@ -159,12 +159,12 @@ static void watch_heap(void)
     raft_heap_set(&heap);
 }
 
-/* -- the scene -------------------------------------------------------------------------- */
+/* -- the common setup -- */
 
-/* `old` leads and is cut off with `slow`, which alone gets its last entries and whose disk
- * may be slow; then old stops. `end`: of the log before. */
+/* The leader `old` can reach only `slow`, whose disk may be slow. Both store `tail` uncommitted
+ * entries after index `end`, and then `old` is frozen. */
 struct scene {
-    unsigned old, slow, fresh; /* fresh: leads next, once it does */
+    unsigned old, slow, fresh; /* fresh is the next leader, once elected */
     uint64_t term, end, tail;
     void (*heap)(void);
     struct raft_net_answer mine[PART], theirs[4];
@@ -228,7 +228,7 @@ static bool another_leads(struct raft_net *n, void *arg)
     return false;
 }
 
-/* The next leader, its barrier not sent yet; it reaches nobody but the slow one. */
+/* Waits for the next leader, and cuts it off from all but `slow` before it sends its barrier. */
 static void cut_fresh_off(void)
 {
     need_later(another_leads);
@@ -239,7 +239,8 @@ static void cut_fresh_off(void)
     }
 }
 
-/* Fresh stops, old goes on and finds the two that have neither's entries. */
+/* Freezes `fresh` and resumes `old`, which now reaches the two members that have neither's
+ * entries. */
 static void old_goes_on(void)
 {
     net.nodes[scene.fresh].frozen = true;
@@ -257,8 +258,8 @@ static bool barrier_is_stored(struct raft_net *n, void *arg)
     return has_stored(scene.fresh, scene.end + 1);
 }
 
-/* The two others have all of the tail and not the barrier behind it, which comes in a
- * message of its own: each is cut off once it has answered. */
+/* Freezes and cuts off each of the two other members once it has stored the tail, before the next
+ * message brings the barrier. Returns true when both have. */
 static bool two_have_tail(struct raft_net *n, void *arg)
 {
     unsigned have = 0;
@@ -281,7 +282,7 @@ static void on_shown(void *arg, enum err error, uint64_t index)
     *outcome = error;
 }
 
-/* A reader waits for it, so that its store commits at once. */
+/* Returns whether the tail becomes visible at `old`. A waiting reader makes the store commit. */
 static bool old_shows_tail(void)
 {
     enum err outcome = ERR_BUSY;
@@ -291,8 +292,8 @@ static bool old_shows_tail(void)
     return outcome == ERR_OK;
 }
 
-/* Old dies, three of five go on: fresh, whose last term is the newest, leads them. Another
- * one does if old's barrier reached it after all, before it was cut off. */
+/* Kills `old` and `slow`, and returns whether the tail is lost under `fresh`, whose last term is
+ * the newest. If old's barrier got through, another member leads and the run is repeated. */
 static bool tail_is_lost(void)
 {
     raft_net_kill(&net, scene.old);
@@ -322,7 +323,7 @@ static enum end b1_early_ack(void)
 
 /* -- B3: a write that ends after the term changed --------------------------------------- */
 
-/* Heard of the next leader, but got none of its entries yet. */
+/* Freezes `slow` once it knows the next leader, before it receives any of that leader's entries. */
 static bool slow_follows(struct raft_net *n, void *arg)
 {
     (void)arg;
@@ -361,7 +362,7 @@ static bool theirs_are_answered(struct raft_net *n, void *arg)
     return answered;
 }
 
-/* The two that had the entries die with the one that claimed to; three of five are up. */
+/* Kills both holders of the entries and restarts `slow`. Returns whether the entries are lost. */
 static bool is_lost(unsigned second)
 {
     raft_net_kill(&net, scene.fresh);
@@ -390,7 +391,7 @@ static enum end b3_stale_ack(void)
             rest[count++] = i;
         }
     }
-    raft_net_cut(&net, scene.fresh, rest[1], true); /* frozen it would read what was sent */
+    raft_net_cut(&net, scene.fresh, rest[1], true); /* if only frozen, it would receive them later */
     for (unsigned k = 0; k + 1 < scene.tail; k++) {
         raft_net_propose(&net, scene.fresh, THEIRS + k, 100, &scene.theirs[k]);
     }
@@ -401,7 +402,7 @@ static enum end b3_stale_ack(void)
     return answered && is_lost(rest[0]) ? LOST : KEPT;
 }
 
-/* -- B7: a leader whose disk answers nothing ------------------------------------------------ */
+/* -- B7: a leader whose disk stalls -- */
 
 static enum end b7_late_disk(void)
 {
@@ -412,14 +413,14 @@ static enum end b7_late_disk(void)
     slow_down(&net.nodes[scene.old]);
     raft_net_propose(&net, scene.old, MINE, 100, &scene.mine[0]);
     if (!raft_net_until(&net, LIMIT_DISK_STALL_MS - 1000, another_leads, NULL)) {
-        return STUCK; /* until the process ends */
+        return STUCK; /* until the stall limit ends the process */
     }
     disk_is_back();
     raft_net_settle(&net);
     return KEPT;
 }
 
-/* -- B18: an entry that a write still holds comes back ----------------------------------- */
+/* -- B18: a truncated entry returns while a write still references it -- */
 
 static bool tail_is_replaced(struct raft_net *n, void *arg)
 {
@@ -435,13 +436,13 @@ static bool old_leads_again(struct raft_net *n, void *arg)
     return s.leader_ready && s.term > scene.term + 1;
 }
 
-/* Libraft's log has an entry there whose bytes it has given back. */
+/* Returns true if the log of `slow` holds the old entry, but libraft has freed its data. */
 static bool tail_is_gone(void)
 {
     const struct raft *r = &net.nodes[scene.slow].replica->raft;
     const struct raft_entry *e = workarounds_entry(r, scene.end + 1);
     const bool held = e != NULL && e->term == scene.term;
-    return held && ((const struct block *)e->buf.base - 1)->mark == GONE; /* libraft's own copy */
+    return held && ((const struct block *)e->buf.base - 1)->mark == GONE;
 }
 
 static enum end b18_reference(void)
@@ -463,9 +464,9 @@ static enum end b18_reference(void)
     return raft_sample_has(net.nodes[scene.slow].store, MINE) ? KEPT : LOST;
 }
 
-/* -- B19: bytes of the heap ------------------------------------------------------------------ */
+/* -- B19: uninitialized heap bytes in the log -- */
 
-/* Bytes that libraft's heap hands out and nobody has written. */
+/* Returns true if the file contains the fill pattern of uninitialized memory (raft_junk.h). */
 static bool has_junk(const char *dir, const char *name)
 {
     static uint8_t data[16u << 20];
@@ -485,7 +486,7 @@ static enum end b19_stamp(void)
     char dir[160];
     bool leaked = false;
     provoke_prepare(1, raft_junk_use);
-    /* A length that leaves seven bytes of padding behind the first configuration. */
+    /* This address's length leaves seven bytes of padding after the first configuration. */
     (void)snprintf(net.nodes[0].address, sizeof net.nodes[0].address, "member-0.example:17930");
     provoke_open();
     raft_net_stop(&net, 0);
@@ -499,8 +500,7 @@ static enum end b19_stamp(void)
     return leaked ? LEAKED : KEPT;
 }
 
-/* -- the runs ------------------------------------------------------------------------------------
- */
+/* the tests */
 
 static const struct fault faults[] = {
     { "b1_no_ack_counts_before_the_own_barrier_is_stored",

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The applier on a thread of its own, for TSan (MODE=tsan): proposals, readers and
- * a stop while it works. */
+/* Tests proposals, reads and a leader's restart with the applier on its own thread, so that TSan
+ * (MODE=tsan) can find races. */
 #include <assert.h>
 #include <stdio.h>
 
@@ -35,7 +35,7 @@ int main(void)
     raft_net_open(&n, 3, true);
     propose_and_read(&n, raft_net_leader(&n));
     raft_net_settle(&n);
-    printf("ok proposals and readers beside the applier's thread\n");
+    printf("ok proposals and reads succeed with the applier on its own thread\n");
     raft_net_stop(&n, raft_net_leader(&n));
     (void)raft_net_leader(&n);
     for (unsigned i = 0; i < n.count; i++) {
@@ -47,7 +47,7 @@ int main(void)
     for (unsigned i = 0; i < n.count; i++) {
         assert(raft_sample_objects(n.nodes[i].store) == COUNT);
     }
-    printf("ok a leader stops and comes back\n");
+    printf("ok every member has all objects after the leader restarts\n");
     raft_net_close(&n);
     return 0;
 }

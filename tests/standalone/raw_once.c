@@ -32,7 +32,7 @@
 struct creation {
     uint8_t request_id[ID_SIZE], object_id[2][ID_SIZE]; /* private, public */
     uint64_t base_index;
-    bool known; /* answered once: made is what the answer said */
+    bool known; /* a reply was received, and `made` is its digest */
     uint8_t made[DIGEST_SIZE];
 };
 
@@ -138,8 +138,8 @@ static void fill(struct request *r, const struct creation *x, const struct line 
     m->write = &r->write;
 }
 
-/* Sends and cuts off: after `wait_ms`, by FIN or by RST; half: only half of the
- * request, so that this member never gets it. */
+/* Sends a creation and disconnects after `wait_ms`, by RST if `reset` is set. With `half`, only
+ * half of the request is sent, so the member never processes it. */
 static enum err send_and_cut(
     unsigned member, const struct creation *x, uint64_t wait_ms, bool reset, bool half)
 {
@@ -165,7 +165,7 @@ static enum err send_and_cut(
     return e;
 }
 
-/* What an answer says was made: ids, handles, attributes with the public key. */
+/* Hashes the key pair in a reply: its ids, handles and attributes, which include the public key. */
 static enum err digest_made(const Ringkeep__Reply *reply,
                             const struct creation *x,
                             uint8_t out[DIGEST_SIZE])
@@ -210,7 +210,7 @@ static enum err ask_once(struct ringkeep_client *c,
     return e;
 }
 
-/* At this member alone, until it answers for good. */
+/* Sends a creation to one member, and retries there until the reply is final or time runs out. */
 static enum err ask(unsigned member, const struct creation *x, uint8_t made[DIGEST_SIZE])
 {
     const uint64_t end = client_now_ms() + PATIENCE_MS;
@@ -234,7 +234,7 @@ static struct creation *new_creation(void)
     return x;
 }
 
-/* Asks this member for these creations: ok, and what was answered before. */
+/* Resends creations from..to-1 to a member. Each must succeed and match any earlier reply. */
 static void ask_range(unsigned member, unsigned from, unsigned to, const char *name)
 {
     char more[160] = "";
@@ -255,8 +255,8 @@ static void ask_range(unsigned member, unsigned from, unsigned to, const char *n
     report(wrong == 0, name, more);
 }
 
-/* Every eighth request only half arrives; the others are cut 0 to 30 ms after they
- * were sent. */
+/* Sends new creations and disconnects 0 to 30 ms later; every eighth is only half sent. With
+ * `retried`, repeats each at the next member. */
 static void cut_range(unsigned creations_wanted, bool retried)
 {
     unsigned unsent = 0;
@@ -272,7 +272,7 @@ static void cut_range(unsigned creations_wanted, bool retried)
                 x->known = true;
                 memcpy(x->made, made, DIGEST_SIZE);
             } else {
-                report(false, "a retry elsewhere", err_name(e));
+                report(false, "a retry at another member succeeds", err_name(e));
             }
         }
     }
@@ -296,7 +296,7 @@ static unsigned wait_for_death(void)
     return MEMBERS;
 }
 
-/* Every fourth creation once more at each member, changed in one way. */
+/* Resends every fourth creation after `change`, to the members in turn, and expects `wanted`. */
 static void expect_refusal(struct ringkeep_client *c,
                            enum err wanted,
                            void (*change)(struct creation *x),
@@ -329,7 +329,7 @@ static void change_request(struct creation *x)
 {
     x->request_id[0] ^= 1;
 }
-/* A request of its own that claims to have seen what no member has. */
+/* Makes a new request whose base index is beyond every member's log. */
 static void change_base(struct creation *x)
 {
     x->request_id[1] ^= 1;
@@ -345,9 +345,9 @@ static void expect_refusals(void)
     expect_refusal(other, ERR_REFUSED, change_nothing,
                    "the same request id of another client is refused");
     expect_refusal(client, ERR_EXISTS, change_request,
-                   "another request for the same object exists");
+                   "a new request for an existing object is refused");
     expect_refusal(client, ERR_TOO_OLD, change_base,
-                   "a base index that is not there yet is refused");
+                   "a base index beyond the log is refused");
 }
 
 /* -- start -------------------------------------------------------------------------- */
@@ -393,7 +393,7 @@ static void run(unsigned wanted)
 {
     const unsigned first = wanted * 2 / 3;
     cut_range(first, true);
-    ask_range(2, 0, first, "a third member knows each of them");
+    ask_range(2, 0, first, "the third member answers each retry with the same keys");
     cut_range(wanted - first, false);
     const unsigned dead = wait_for_death();
     if (dead == MEMBERS) {
@@ -402,8 +402,8 @@ static void run(unsigned wanted)
     }
     ask_range((dead + 1) % MEMBERS, 0, count,
               "after the leader's death a survivor answers each retry");
-    ask_range((dead + 2) % MEMBERS, 0, count, "and the other one with the same keys");
-    ask_range(dead, 0, count, "and the killed one, once it is back");
+    ask_range((dead + 2) % MEMBERS, 0, count, "the second survivor returns the same keys");
+    ask_range(dead, 0, count, "the restarted former leader returns the same keys");
     expect_refusals();
     ask_range(0, 0, count, "after the refusals each retry is still answered");
     for (unsigned i = 0; i < count; i++) {

@@ -32,8 +32,8 @@
 static struct worker_fixture fixture;
 static struct ring *listener, *worker;
 static uint8_t *slots;
-static atomic_size_t target, reach; /* where the thread flips, and how far */
-static atomic_uint rest;            /* steps from flip to flip, at most */
+static atomic_size_t target, reach; /* offset and size of the range in which bits flip */
+static atomic_uint rest;            /* maximum spin steps between two flips */
 static atomic_bool stop;
 static uint64_t accepted, refused, wrong;
 
@@ -174,14 +174,14 @@ static void run(uint64_t operations)
     }
 }
 
-/* -- the control: in place ----------------------------------------------------------------- */
+/* -- the positive control, which reads the slots without copying -- */
 
 static EVP_CIPHER_CTX *ctx;
 static const uint8_t key[32] = { 3 }, iv[12] = { 4 }, plain[CONTROL_DATA];
 static uint8_t cipher[CONTROL_DATA + 16];
 
-/* Before the thread begins: a flip that it takes back after the text was laid over it
- * would change the text for good, and no decryption could succeed any more. */
+/* Must run before the flipping thread starts. Undoing a flip after the ciphertext was copied over
+ * it would corrupt the ciphertext permanently. */
 static void control_begin(void)
 {
     int n = 0;
@@ -206,8 +206,8 @@ static bool decrypt_in_place(uint8_t *out)
     return EVP_DecryptFinal_ex(ctx, out + n, &n) == 1;
 }
 
-/* Checks, and then reads what it checked once more. Ends with the first wrong one; gives
- * the operations. */
+/* Verifies the ciphertext, then reads it again to decrypt it, until a wrong plaintext is accepted
+ * or time runs out. Returns the number of operations. */
 static uint64_t control(uint64_t seconds)
 {
     static uint8_t out[CONTROL_DATA];

@@ -20,7 +20,7 @@
 #include "tests/lib/fixture/client.h"
 
 #define MOST 100000u
-#define SPARE 2000u /* rounds that may not count */
+#define SPARE 2000u /* extra rounds, to replace those that do not count */
 
 static struct client_fixture here, there;
 
@@ -78,7 +78,7 @@ static bool on_found(void *arg, const struct ringkeep_object *object)
     return !w->found;
 }
 
-/* As one program tells another: the index and the key's id. */
+/* Passes the first client's log index to the second, as one application would to another. */
 static void report_index(void)
 {
     client_lock(here.client);
@@ -89,7 +89,7 @@ static void report_index(void)
     client_unlock(there.client);
 }
 
-/* Every other round finds first: a find waits for the catalogue, a use for the store. */
+/* Rounds alternate between searching and signing first: one awaits the catalog, one the store. */
 static int round_of(unsigned number, unsigned *misses)
 {
     uint8_t id[ID_SIZE];
@@ -120,7 +120,7 @@ static bool sync_block(int fd)
 /* -- the clients --------------------------------------------------------------------------------
  */
 
-/* The member of its affinity group, and how many signatures that has answered. */
+/* Returns the client's state, including the request count, of the member in its affinity group. */
 static struct client_member own_member(struct ringkeep_client *c)
 {
     struct client_member own = { .name = "nobody" };
@@ -132,8 +132,7 @@ static struct client_member own_member(struct ringkeep_client *c)
     return own;
 }
 
-/* A client leaves a member that is slow for a while. Such a round does not count, but a miss in it
- * does. */
+/* A client may fail over from a slow member. Such a round is not counted, but its misses are. */
 static int counted_round(unsigned *done, unsigned *misses)
 {
     const uint64_t at_here = own_member(here.client).requests,

@@ -31,7 +31,7 @@
 
 struct held {
     uint8_t id[16];
-    bool there, doubtful; /* its destruction has no known outcome */
+    bool there, doubtful; /* doubtful means that a destroy had no known outcome */
 };
 struct writer {
     pthread_t thread;
@@ -51,7 +51,7 @@ static void raise_to(atomic_ulong *most, unsigned long value)
     }
 }
 
-/* One more success: how long there was none. */
+/* Records a success, and updates the longest gap between successes. */
 static void note(atomic_ulong *at_ms, atomic_ulong *gap_ms)
 {
     const unsigned long now = clock_mono_ms(clock_system());
@@ -59,7 +59,7 @@ static void note(atomic_ulong *at_ms, atomic_ulong *gap_ms)
     raise_to(gap_ms, now > before ? now - before : 0);
 }
 
-/* False: it did nothing, or nobody knows. */
+/* Counts a write's result. Returns false if it failed or its outcome is unknown. */
 static bool was_written(int error)
 {
     if (error == ERR_OK) {
@@ -78,7 +78,7 @@ static void *run_writer(void *arg)
         struct held *k = &w->key[turn % HELD];
         if (k->there) {
             const int error = ringkeep_destroy(fixture.client, fixture.keyring_id, k->id);
-            const bool gone = error == ERR_NOTFOUND && k->doubtful; /* by the last try */
+            const bool gone = error == ERR_NOTFOUND && k->doubtful; /* the last attempt succeeded */
             k->doubtful = !gone && !was_written(error);
             k->there = k->doubtful;
         }
@@ -128,7 +128,7 @@ static void answer_lines(void)
     }
 }
 
-/* -- the end -------------------------------------------------------------------------------- */
+/* -- the final comparison -- */
 
 struct count {
     uint8_t (*id)[16];
@@ -152,7 +152,7 @@ static bool on_listed(void *arg, const struct ringkeep_object *o)
 static bool compare(unsigned long *lost, unsigned long *back)
 {
     struct count c = { .capacity = 4u * WRITERS * HELD };
-    size_t known = 1; /* the signer's */
+    size_t known = 1; /* the signer's key */
     c.id = calloc(c.capacity, sizeof *c.id);
     if (c.id == NULL ||
         ringkeep_find_linearizable(fixture.client, fixture.keyring_id, on_listed, &c) != ERR_OK) {
@@ -165,7 +165,7 @@ static bool compare(unsigned long *lost, unsigned long *back)
         *lost += k->there && !k->doubtful && !is_there;
         known += is_there;
     }
-    /* Creations without an answer may be there, and nobody knows their ids. */
+    /* Each unacknowledged creation may have left a key whose id is unknown. */
     const size_t most = known + atomic_load(&unknown) + atomic_load(&errors);
     *back = c.size > most ? c.size - most : 0;
     free(c.id);

@@ -19,15 +19,15 @@
 #define LONG (10 * CHUNK) /* enough for GCM's parallel segments */
 #define CAPACITY (LONG + 1024)
 #define CANARY 0xee
-#define CIPHER_ROUNDS 12u /* for each round of a signature */
+#define CIPHER_ROUNDS 12u /* cipher rounds per signature round */
 #define ONE_OF(...)                                                                                \
     ((const size_t[]){                                                                             \
         __VA_ARGS__ })[below(sizeof((const size_t[]){ __VA_ARGS__ }) / sizeof(size_t))]
 
-/* One for each value of the table's column `does`. */
+/* Describes each mechanism family, that is, each value of the column `does` in mechanism.def. */
 static const struct family {
     const char *does, *name;
-    size_t minimum, maximum, step; /* of the input, unless the row has a hash */
+    size_t minimum, maximum, step; /* input sizes, unless the mechanism hashes its input */
     int padding;
 } families[] = {
     { "ecb", "ECB", 0, LONG, 16, 0 },
@@ -87,7 +87,7 @@ static union {
         CK_ULONG context_size, hash;
     } hash_signing;
 } parameter;
-static size_t fixed_piece; /* 0: pieces have random sizes */
+static size_t fixed_piece; /* size of each part, or 0 for random sizes */
 static unsigned short generator[3];
 
 /* -- random choices -- */
@@ -104,7 +104,7 @@ static void fill(uint8_t *out, size_t size)
     }
 }
 
-/* Favors the boundaries of blocks and requests. */
+/* Returns a random size, favoring the boundaries of blocks and requests. */
 static size_t any_size(void)
 {
     const size_t chunks = CHUNK * ONE_OF(1, 1, 1, 2, 3);
@@ -123,7 +123,7 @@ static size_t next_piece(size_t left)
     return size <= left ? size : fixed_piece > 0 || below(2) == 0 ? left : below(left + 1);
 }
 
-/* The first rounds take the extremes. */
+/* Chooses an input size. The first rounds use the family's limits and the request size. */
 static size_t message_size(unsigned round)
 {
     const size_t first[] = { family.maximum, family.minimum, CHUNK, CHUNK - 1 };
@@ -249,7 +249,7 @@ static bool use_pair(CK_KEY_TYPE type)
 
 /* -- calls -- */
 
-/* A function that returns output. Exactly one is set. */
+/* A PKCS#11 function that returns output. Exactly one of the pointers is set. */
 struct function {
     CK_C_Encrypt with_input;
     CK_C_EncryptFinal final;

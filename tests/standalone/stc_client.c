@@ -97,7 +97,7 @@ static int hedged(void)
     return counters.hedges > 0 ? ERR_OK : ERR_NOTFOUND;
 }
 
-/* For a refusal that is retried until the deadline. */
+/* Signs with a short deadline, for refusals that the library would retry until it expires. */
 static int sign_briefly(void)
 {
     ringkeep_set_call_ms(f.client, 1000);

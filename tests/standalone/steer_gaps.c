@@ -22,7 +22,7 @@
 
 #define THREADS_MAX 64u
 #define QUEUE_DEPTH 8u
-#define PAUSE_US 2000 /* some 4,000 calls a second, not all that the processors can do */
+#define PAUSE_US 2000 /* about 4,000 calls a second, which leaves processor time free */
 
 static struct client_fixture fixture;
 static uint8_t key_id[16];
@@ -110,7 +110,8 @@ static void report_figures(void)
     (void)fflush(stdout);
 }
 
-/* Where requests went since the last time, and what is known of the members. */
+/* Prints each member's requests since the last call, and whether it is down or outside the
+ * group. */
 static void report_members(void)
 {
     static uint64_t before[64];

@@ -40,7 +40,7 @@ static bool is_private(struct bytes row)
     return is;
 }
 
-/* The first object; at: the byte that breaks. */
+/* Reads the first (private) object's row into `value`, and a corrupted copy into `broken`. */
 static void read_first(struct store *s, bool in_head, bool private)
 {
     STORE_VIEW_SCOPED *v = NULL;
@@ -58,7 +58,7 @@ static void read_first(struct store *s, bool in_head, bool private)
     memcpy(broken, row.data, row.size);
     key_size = k.size;
     value_size = row.size;
-    /* The keyring's id stands in the head of the blob, the rest is sealed. */
+    /* Finds the blob's plaintext header by the keyring id, which also starts the row's key. */
     const uint8_t *head = memmem(value, value_size, key, ID_SIZE);
     must(head != NULL, "the keyring's id in its blob");
     broken[in_head ? (size_t)(head - value) : value_size - BLOB_OVERHEAD / 2] ^= 0x10u;
@@ -74,7 +74,7 @@ static void apply(struct store *s)
          "a transaction");
 }
 
-/* Every copy of the row, also those in pages that are free. */
+/* Corrupts every copy of the row in the file, including free pages. Returns their number. */
 static unsigned rot(const char *path)
 {
     struct stat st;

@@ -37,8 +37,8 @@ static void object_id_of(uint64_t number, uint8_t out[ID_SIZE])
     rows_put_be64(out + 8, number);
 }
 
-/* Each copy of the store is checked: private objects lie under their keyring's key. A
- * keyring that never held one has none yet (zeros): its row gets one with the objects. */
+/* Uses the keyring's key id, because state transfer checks that private objects carry it. A keyring
+ * that has none yet (all zeros) gets a made-up id, which put_group stores. */
 static void take_kk_id(const struct store_view *v)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
@@ -94,7 +94,7 @@ static void put_object(struct store_txn *t, uint64_t number, uint64_t handle)
     }
 }
 
-/* Objects from..to of the keyring, in one transaction. */
+/* Adds the objects numbered from..to-1 in one transaction. */
 static void put_group(struct store *s, uint64_t from, uint64_t to)
 {
     struct store_txn *t = NULL;

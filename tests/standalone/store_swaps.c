@@ -26,7 +26,7 @@ static void must(enum err e, const char *what)
     }
 }
 
-/* What a signature reads: a view, rows through it, the index that goes with them. */
+/* Reads all objects through one view. Checks their count, and that the index has not decreased. */
 static void read_once(uint64_t *last)
 {
     STORE_VIEW_SCOPED *v = NULL;
@@ -55,7 +55,8 @@ static void rest(long ms)
     (void)nanosleep(&(struct timespec){ 0, ms * 1000000 }, NULL);
 }
 
-/* Without a pause while a state is swapped; what is made ready before gets the processors. */
+/* Reads continuously during a swap, and otherwise pauses so that the next copy is prepared
+ * quickly. */
 static void *reader(void *arg)
 {
     uint64_t last = 0;
@@ -110,7 +111,7 @@ int main(int argc, char **argv)
     pthread_t threads[THREADS_MAX];
     assert(count <= THREADS_MAX);
     fixture_keyring(&source, 0);
-    fixture_commit(&source); /* one writer at a time, so that TSan sees no order of their locks */
+    fixture_commit(&source); /* never hold both write locks, or TSan infers a lock order */
     fixture_keyring(&target, 0);
     fixture_commit(&target);
     for (unsigned i = 1; i <= OBJECTS; i++) {
@@ -128,7 +129,7 @@ int main(int argc, char **argv)
     for (unsigned i = 0; i < count; i++) {
         (void)pthread_join(threads[i], NULL);
     }
-    (void)printf("ok %u swaps under %u readers (%lu reads)\n", swaps, count, atomic_load(&reads));
+    (void)printf("ok %u state swaps keep %u readers consistent (%lu reads)\n", swaps, count, atomic_load(&reads));
     fixture_close(&source);
     fixture_close(&target);
     return 0;

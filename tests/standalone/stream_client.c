@@ -33,7 +33,7 @@ static CK_ULONG mac_size = 10;
 static struct mode {
     const char *name;
     CK_MECHANISM m;
-    size_t tag, most; /* no most: a MAC */
+    size_t tag, most; /* max_size is 0 for a MAC */
     uint8_t id[ID_SIZE];
 } modes[] = {
     { "AES-256-CTR", { CKM_AES_CTR, &ctr, sizeof ctr }, 0, LIMIT_DATA_STREAM, "" },
@@ -144,7 +144,7 @@ static void library_cipher(void)
         IS(operate(RINGKEEP_DECRYPT, right, right_size, &got), ERR_DATA_INVALID);
         IS(bytes_all_zero(bytes_of(out, size)), true);
     }
-    if (mode->m.mechanism == CKM_AES_GCM) { /* with an IV of the core */
+    if (mode->m.mechanism == CKM_AES_GCM) { /* again, with an IV that the core generates */
         gcm.ulIvLen = 0;
         got = CAPACITY;
         OK(operate(RINGKEEP_ENCRYPT, plain, size, &got));
@@ -165,7 +165,7 @@ static void library(const char *only)
     }
 }
 
-/* Returns the bytes for which the counter lasts. */
+/* Selects CTR with a 13-bit counter, and returns how many bytes it covers before it wraps. */
 static size_t shorten_counter(void)
 {
     mode = modes;

@@ -24,13 +24,13 @@
 
 static struct client_fixture clients[CLIENTS];
 static int count;
-static pid_t stopped; /* 0: none */
+static pid_t stopped; /* the process to pause, or 0 */
 
 struct tally {
     unsigned stale, races, refused, other;
 };
 
-/* A child of ours goes on with it, since we wait for its answer. */
+/* Resumes the paused process after 100 ms, from a child, because the caller blocks on its reply. */
 static void go_on_later(void)
 {
     static const struct timespec pause = { 0, 100000000 };
@@ -48,7 +48,7 @@ static int race(struct tally *t)
     TRY((enum err)client_fixture_make_p256(&clients[0], key_id));
     for (int i = 1; i < count; i++) {
         (void)client_fixture_sign(&clients[i],
-                                  key_id); /* may come too early where nothing is confirmed */
+                                  key_id); /* may fail if the member does not have the key yet */
     }
     if (stopped != 0) {
         (void)kill(stopped, SIGSTOP);
@@ -84,7 +84,7 @@ int main(int argc, char **argv)
     stopped = *end == ':' ? (pid_t)strtol(end + 1, NULL, 10) : 0;
     int error = ERR_OK;
     while (t.races < wanted && in_a_row < 100) {
-        const int e = race(&t); /* fails at an election: the outcome is not known */
+        const int e = race(&t); /* may fail during an election, with an unknown outcome */
         failed += e == ERR_OK ? 0 : 1;
         in_a_row = e == ERR_OK ? 0 : in_a_row + 1;
         error = e == ERR_OK ? error : e;

@@ -70,7 +70,7 @@ static struct bytes flipped(struct bytes data)
 /* -- towards the core ----------------------------------------------------------------------- */
 
 struct call {
-    core_reply_cb cb; /* NULL: a replay */
+    core_reply_cb cb; /* NULL for a replayed request */
     void *arg;
     struct core_request request;
     uint8_t frame[];

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives.cmac import CMAC
 
 
 def half_key(counter: int) -> bytes:
-    """Of XAES-256-GCM."""
+    """Returns one half of the key that XAES-256-GCM derives."""
     mac = CMAC(algorithms.AES(bytes(32)))
     mac.update(bytes([0, counter]) + b"X\0" + bytes(12))
     return mac.finalize()

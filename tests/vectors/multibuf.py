@@ -83,7 +83,7 @@ CURVES = [
 ]
 
 
-# -- RSA: primes so little below a power of two -------------------------------------------
+# -- RSA: each prime is given by its distance below a power of two --
 def rsa(bits, below):
     primes = [2 ** (bits // 2) - b for b in below]
     n = primes[0] * primes[1]

@@ -9,7 +9,7 @@
 #include <string.h>
 
 struct runner_entry {
-    const char *suite, *name; /* no name: the suite's settings */
+    const char *suite, *name; /* name is NULL in a suite's settings entry */
     void (*run)(void), (*init)(void), (*fini)(void);
     unsigned timeout;
     struct runner_entry *next;

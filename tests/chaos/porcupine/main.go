@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Checks a history of `make chaos` for linearizability, each object by itself: one JSON
-// line a call (tests/chaos/check.py). A write of unknown outcome may take effect at any
-// time after its start, or never: it returns at the end of time. Last line: what was
-// checked; exit 1 names the objects whose history has no order.
+// Checks each object's history from `make chaos` for linearizability. The input has one JSON line
+// per call (tests/chaos/check.py). A write with an unknown outcome may take effect at any time
+// after its start, or never, so it returns at infinity. Prints the objects that are not
+// linearizable, then a summary, and exits 1 if there are any.
 package main
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-const patience = 60 * time.Second // for one object
+const timeout = 60 * time.Second // for one object
 
 type call struct {
 	Op      string `json:"op"`
@@ -30,11 +30,11 @@ type call struct {
 }
 
 type object struct {
-	stage int // 0 not made, 1 there, 2 destroyed
+	stage int // 0 not created, 1 exists, 2 destroyed
 	value uint64
 }
 
-// effect is what a call does where it took place.
+// effect returns the object's state after the call takes effect.
 func effect(o object, c call) object {
 	switch {
 	case c.Op == "create" && o.stage == 0:
@@ -107,12 +107,12 @@ func main() {
 	sort.Strings(names)
 	wrong := 0
 	for _, name := range names {
-		switch porcupine.CheckOperationsTimeout(model, objects[name], patience) {
+		switch porcupine.CheckOperationsTimeout(model, objects[name], timeout) {
 		case porcupine.Illegal:
 			fmt.Println("error: not linearizable:", name)
 			wrong++
 		case porcupine.Unknown:
-			fmt.Println("error: not decided in", patience, name)
+			fmt.Println("error: not decided in", timeout, name)
 			wrong++
 		}
 	}

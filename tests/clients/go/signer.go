@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// signer MODULE TOKEN PIN_FILE check: what a program in Go does with a token, one
-// "ok NAME" or "not ok NAME" a check.
-// signer MODULE TOKEN PIN_FILE loop SECONDS: four goroutines sign and verify with a key
-// of the token, and with one that they make and destroy; prints counts at the end.
+// signer MODULE TOKEN PIN_FILE check: runs typical PKCS#11 calls, and prints "ok NAME" or "not ok
+// NAME" for each.
+// signer MODULE TOKEN PIN_FILE loop SECONDS: signs in four goroutines, one of which also creates
+// and destroys key pairs, and prints the counts at the end.
 package main
 
 import (
@@ -28,7 +28,7 @@ import (
 var p *pkcs11.Ctx
 var failed bool
 
-func say(name string, err error) {
+func report(name string, err error) {
 	if err != nil {
 		fmt.Println(err)
 		fmt.Println("not ok " + name)
@@ -82,7 +82,7 @@ func publicKey(s pkcs11.SessionHandle, o pkcs11.ObjectHandle) (*ecdsa.PublicKey,
 	return &ecdsa.PublicKey{Curve: elliptic.P256(), X: x, Y: y}, nil
 }
 
-// sign signs a digest and lets Go's own library judge.
+// sign signs a random digest and verifies the signature with Go's crypto/ecdsa.
 func sign(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, public *ecdsa.PublicKey) error {
 	digest := make([]byte, sha256.Size)
 	_, _ = rand.Read(digest)
@@ -181,32 +181,32 @@ func threads(slot uint, key pkcs11.ObjectHandle, public *ecdsa.PublicKey) error 
 
 func check(slot uint, s pkcs11.SessionHandle) {
 	public, private, err := pair(s, "go", true)
-	say("Go: a key pair", err)
+	report("Go: a key pair is generated", err)
 	judge, err := publicKey(s, public)
-	say("Go: its public key", err)
+	report("Go: the public key is read", err)
 	if err != nil {
 		return
 	}
-	say("Go: ECDSA", sign(s, private, judge))
-	say("Go: found by label", search(s, "go", 2))
-	say("Go: nothing found by another", search(s, "nobody", 0))
+	report("Go: an ECDSA signature verifies", sign(s, private, judge))
+	report("Go: both keys are found by label", search(s, "go", 2))
+	report("Go: an unknown label finds nothing", search(s, "nobody", 0))
 	key, err := aes(s)
-	say("Go: an AES key of the session", err)
-	say("Go: AES-GCM", gcm(s, key))
-	say("Go: SHA-256", digest(s))
+	report("Go: a session AES key is generated", err)
+	report("Go: AES-GCM encrypts and decrypts", gcm(s, key))
+	report("Go: the SHA-256 digest is correct", digest(s))
 	random, err := p.GenerateRandom(s, 100)
 	if err == nil && len(random) != 100 {
 		err = errors.New("too few bytes")
 	}
-	say("Go: random bytes", err)
-	say("Go: sixteen goroutines sign", threads(slot, private, judge))
-	say("Go: a second login is said to be one", expect(p.Login(s, pkcs11.CKU_USER, "any"), pkcs11.CKR_USER_ALREADY_LOGGED_IN))
+	report("Go: random bytes are generated", err)
+	report("Go: sixteen goroutines sign", threads(slot, private, judge))
+	report("Go: a second login gives CKR_USER_ALREADY_LOGGED_IN", expect(p.Login(s, pkcs11.CKU_USER, "any"), pkcs11.CKR_USER_ALREADY_LOGGED_IN))
 	err = p.DestroyObject(s, private)
 	if err == nil {
 		err = p.DestroyObject(s, public)
 	}
-	say("Go: destroyed", err)
-	say("Go: nothing found after", search(s, "go", 0))
+	report("Go: the key pair is destroyed", err)
+	report("Go: destroyed keys are not found", search(s, "go", 0))
 }
 
 func expect(err error, rv uint) error {
@@ -269,12 +269,12 @@ func work(slot uint, key pkcs11.ObjectHandle, public *ecdsa.PublicKey, end time.
 func loop(slot uint, s pkcs11.SessionHandle, seconds int) {
 	public, private, err := pair(s, "loop", true)
 	if err != nil {
-		say("Go: a key pair", err)
+		report("Go: a key pair is generated", err)
 		return
 	}
 	judge, err := publicKey(s, public)
 	if err != nil {
-		say("Go: its public key", err)
+		report("Go: the public key is read", err)
 		return
 	}
 	var c counts
@@ -304,7 +304,7 @@ func main() {
 		os.Exit(1)
 	}
 	if err := p.Initialize(); err != nil {
-		say("Go: C_Initialize", err)
+		report("Go: C_Initialize", err)
 		os.Exit(1)
 	}
 	slot, err := find(os.Args[2])
@@ -322,7 +322,7 @@ func main() {
 		}
 	}
 	if err != nil {
-		say("Go: a session with a login", err)
+		report("Go: a session with a login", err)
 	}
 	_ = p.Finalize()
 	p.Destroy()

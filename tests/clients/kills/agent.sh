@@ -10,7 +10,7 @@ ssh-agent -D -a "$SSH_AUTH_SOCK" -P "$MODULE" >agent.log 2>&1 </dev/null &
 pids+=($!)
 until_true test -S "$SSH_AUTH_SOCK" && within ssh-add -s "$MODULE" && within ssh-add -L >keys || exit 1
 grep '^ssh-rsa ' keys >rsa.pub && grep '^ecdsa-' keys >ec.pub || exit 1
-within_go "$1" || exit 1
+await_start_signal "$1" || exit 1
 end=$((SECONDS + KILLS_SECONDS)) done=0 errors=0
 while [ "$SECONDS" -lt "$end" ]; do
     for key in rsa ec; do

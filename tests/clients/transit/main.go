@@ -58,23 +58,23 @@ func autoUnseal(root *api.Client) {
 
 func keys(root *api.Client) {
 	logical := root.Logical()
-	check("Go client: health", !must(root.Sys().Health()).Sealed && must(root.Sys().SealStatus()).Initialized)
+	check("Go client: the gateway reports initialized and unsealed", !must(root.Sys().Health()).Sealed && must(root.Sys().SealStatus()).Initialized)
 	check("Go client: an unknown key reads as nothing", must(logical.Read("transit/keys/go")) == nil)
 	batch := []fields{{"plaintext": []byte("one")}, {"plaintext": []byte("two"), "reference": "<2>"}}
 	sealed := must(logical.Write("transit/encrypt/go", fields{"batch_input": batch})).Data["batch_results"]
 	opened := must(logical.Write("transit/decrypt/go", fields{"batch_input": sealed})).Data["batch_results"]
 	second := opened.([]any)[1].(fields)
-	check("Go client: batches", second["plaintext"] == "dHdv" && second["reference"] == "<2>")
-	check("Go client: errors", status(logical.Write("transit/decrypt/go", fields{"ciphertext": "x"})) == 400)
+	check("Go client: a batch is encrypted and decrypted", second["plaintext"] == "dHdv" && second["reference"] == "<2>")
+	check("Go client: a malformed ciphertext gives 400", status(logical.Write("transit/decrypt/go", fields{"ciphertext": "x"})) == 400)
 	must(logical.Write("transit/keys/go/config", fields{"deletion_allowed": true}))
 	must(logical.Delete("transit/keys/go"))
-	check("Go client: deletion", must(logical.Read("transit/keys/go")) == nil)
+	check("Go client: a deleted key cannot be read", must(logical.Read("transit/keys/go")) == nil)
 }
 
 func logins(root *api.Client) {
 	const rules = `path "transit/random" { capabilities = ["update"] }`
 	logical, user := root.Logical(), must(root.Clone())
-	check("Go client: policies", root.Sys().PutPolicy("go", rules) == nil && must(root.Sys().GetPolicy("go")) == rules)
+	check("Go client: a policy is stored and read back", root.Sys().PutPolicy("go", rules) == nil && must(root.Sys().GetPolicy("go")) == rules)
 	check("Go client: enables AppRole", root.Sys().EnableAuthWithOptions("approle", &api.EnableAuthOptions{Type: "approle"}) == nil)
 	created := must(root.Auth().Token().Create(&api.TokenCreateRequest{Policies: []string{"go"}, TTL: "1h"}))
 	check("Go client: creates a token", created.Auth.LeaseDuration == 3600)
@@ -86,16 +86,16 @@ func logins(root *api.Client) {
 	}))
 	user.SetToken(login.Auth.ClientToken)
 	must(user.Logical().Write("transit/random", nil))
-	check("Go client: a login is limited", status(user.Logical().List("transit/keys")) == 403)
+	check("Go client: an AppRole login is limited to its policy", status(user.Logical().List("transit/keys")) == 403)
 	tokens := user.Auth().Token()
-	check("Go client: renewal", must(tokens.RenewSelf(7200)).Auth.ClientToken == user.Token() &&
+	check("Go client: renewal extends a token's lifetime", must(tokens.RenewSelf(7200)).Auth.ClientToken == user.Token() &&
 		must(must(tokens.LookupSelf()).TokenTTL()).Hours() > 1)
-	check("Go client: revocation", tokens.RevokeSelf("") == nil && status(tokens.LookupSelf()) == 403)
+	check("Go client: a revoked token is refused", tokens.RevokeSelf("") == nil && status(tokens.LookupSelf()) == 403)
 }
 
 func main() {
 	root := must(api.NewClient(api.DefaultConfig()))
-	os.Unsetenv("VAULT_TOKEN") // the seal must work with its own
+	os.Unsetenv("VAULT_TOKEN") // the seal must use the token in its own settings
 	autoUnseal(root)
 	keys(root)
 	logins(root)

@@ -36,7 +36,7 @@ static size_t identities(struct fake_cluster *c, uint8_t out[ENVELOPE_IDENTITIES
     struct envelope_identities i = { 0 };
     i.membership_version = c->membership_version;
     i.count = (uint8_t)c->count;
-    for (unsigned n = 0; n < c->count; n++) { /* ids ascend by number */
+    for (unsigned n = 0; n < c->count; n++) { /* members are already sorted by id */
         memcpy(i.row[n].member_id, c->member[n].member_id, ID_SIZE);
         memcpy(i.row[n].id_pub, c->member[n].id_pub, 32);
     }
@@ -96,7 +96,7 @@ static void on_hello(struct fake_member *m, struct answer *a)
 static void on_challenge(struct fake_member *m, struct answer *a)
 {
     random_fill(random_system(), a->challenge, ID_SIZE);
-    memset(a->challenge, 0x5c, 4); /* so that LOGIN can tell a challenge of ours */
+    memset(a->challenge, 0x5c, 4); /* a recognizable prefix */
     statement(m, a->l);
     set(&a->reply.has_challenge, &a->reply.challenge, a->challenge, ID_SIZE);
     set(&a->reply.has_login_key, &a->reply.login_key, a->l, sizeof(a->l));
@@ -151,7 +151,7 @@ static enum err on_open(struct fake_cluster *c, const Ringkeep__Open *q, struct 
         return ERR_TICKET_EXPIRED;
     }
     a->reply.has_session = 1;
-    a->reply.session = ++c->next_session * 2 + (q->has_ticket ? 1 : 0); /* odd: logged in */
+    a->reply.session = ++c->next_session * 2 + (q->has_ticket ? 1 : 0); /* odd ids are logged in */
     return ERR_OK;
 }
 
@@ -191,7 +191,8 @@ static void on_find(struct fake_cluster *c, const Ringkeep__Find *q, struct answ
     }
 }
 
-/* At most once, as the store would. */
+/* Records a write, and executes it only once per request id, like the real store. Returns the
+ * object id of the first execution. */
 static const uint8_t *note_write(struct fake_cluster *c,
                                  const Ringkeep__Write *w,
                                  const uint8_t *object_id)
@@ -385,7 +386,8 @@ static void do_request(struct fake_member *m,
     free(a);
 }
 
-/* False: end the connection after what is in out. */
+/* Appends the reply to `out`, applying any scripted fault. Returns false if the connection must be
+ * closed after sending it. */
 static bool answer_request(struct fake_member *m, const struct frame *f, struct buf *out)
 {
     struct fake_cluster *c = m->cluster;
@@ -524,7 +526,7 @@ static void begin_serving(struct fake_member *m, int fd)
     s->member = m;
     s->fd = fd;
     (void)pthread_mutex_lock(&m->cluster->mutex);
-    if (m->stop) { /* nobody would end this connection */
+    if (m->stop) { /* accepted too late for fake_cluster_stop to close it */
         (void)pthread_mutex_unlock(&m->cluster->mutex);
         (void)close(fd);
         free(s);
@@ -588,7 +590,7 @@ void fake_cluster_start(struct fake_cluster *c, unsigned member)
     }
     m->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     (void)setsockopt(m->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    /* As a real member. An answer that waits for an acknowledgement would cost a second try. */
+    /* Like a real member. A reply delayed by Nagle's algorithm would trigger a hedged request. */
     (void)setsockopt(m->listener, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     int rc = bind(m->listener, (struct sockaddr *)&a, sizeof(a));
     assert(rc == 0);
@@ -635,8 +637,7 @@ void fake_cluster_stop(struct fake_cluster *c, unsigned member)
     m->up = false;
 }
 
-/* -- the whole ----------------------------------------------------------------------------------
- */
+/* the cluster */
 
 static void write_config(struct fake_cluster *c, unsigned seeds)
 {
@@ -683,7 +684,7 @@ static void make_member(struct fake_cluster *c, unsigned n)
     m->cluster = c;
     m->number = n;
     random_fill(random_system(), m->member_id, ID_SIZE);
-    m->member_id[0] = (uint8_t)(n + 1); /* ascending */
+    m->member_id[0] = (uint8_t)(n + 1); /* keeps the ids sorted */
     random_fill(random_system(), m->id_private, 32);
     const enum err e = ed25519_public(m->id_private, m->id_pub);
     assert(e == ERR_OK);

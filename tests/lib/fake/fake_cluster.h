@@ -25,9 +25,9 @@ enum fake_fault {
     FAKE_SILENT,   /* never answers */
     FAKE_GARBAGE,  /* sends a frame with an invalid payload */
     FAKE_NOISE,    /* sends bytes that are not a frame */
-    FAKE_WRONG_ID, /* the answer to another request */
+    FAKE_WRONG_ID, /* replies with another request's id */
     FAKE_WRONG_TYPE,
-    FAKE_TOO_LONG,  /* announces four gigabytes */
+    FAKE_TOO_LONG,  /* announces a frame of four gigabytes */
     FAKE_TRUNCATED, /* sends half a reply, then closes */
     FAKE_TWICE,     /* replies twice */
     FAKE_BARE,      /* executes, then sends an empty success reply */
@@ -38,7 +38,7 @@ enum fake_fault {
 struct fake_script {
     enum fake_fault fault;
     enum err error;
-    unsigned times; /* how often the fault applies; 0: always */
+    unsigned times; /* how often the fault applies, or 0 for always */
 };
 /* A fault for one request of a type, at whichever member receives it first. */
 struct fake_first {
@@ -57,8 +57,8 @@ struct fake_member {
     int listener;
     pthread_t thread;
     bool up, stop;
-    int fds[64]; /* open connections, -1 */
-    /* under the cluster's lock */
+    int fds[64]; /* open connections; unused slots are -1 */
+    /* The fields below are guarded by the cluster's mutex. */
     struct fake_script script[FAKE_TYPES];
     unsigned seen[FAKE_TYPES], answered[FAKE_TYPES], connections, open;
 };
@@ -70,7 +70,7 @@ struct fake_object {
 };
 
 struct fake_cluster {
-    char directory[64]; /* ca, server and client files, ringkeep.conf, login.state */
+    char directory[64]; /* holds the certificates, ringkeep.conf and login.state */
     pthread_mutex_t mutex;
     unsigned count;
     struct fake_member member[FAKE_MEMBERS];
@@ -78,7 +78,7 @@ struct fake_cluster {
     uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE], keyring_id[ID_SIZE], client_spki[32];
     uint8_t lk_private[32], lk_pub[32];
     uint64_t lk_version, membership_version, map_epoch, index, changed_index;
-    unsigned in_map; /* number of members in the map, from the first */
+    unsigned in_map; /* the member map lists the first in_map members */
     struct fake_first first;
     char password[64];
     uint8_t ticket[264];
@@ -89,17 +89,17 @@ struct fake_cluster {
     uint64_t next_session;
     struct fake_object object[FAKE_OBJECTS];
     unsigned object_count;
-    struct bytes attributes; /* of every object, unless empty; borrowed */
+    struct bytes attributes; /* if not empty, returned for every object; not owned */
     /* Optional hook that modifies a reply before it is sent; the reply is the last frame in
      * `out`. */
     void (*twist)(const struct frame *request, struct buf *out);
     enum err (*other)(unsigned type,
                       struct Ringkeep__Reply *reply); /* optional: handles other request types */
-    /* writes: request ids seen, in order, with what each asked for */
+    /* The id and base index of each write request, in order of arrival. */
     uint8_t request_id[64][ID_SIZE];
     uint64_t base_index[64];
-    unsigned request_count; /* all, with repeats */
-    unsigned write_count;   /* executed */
+    unsigned request_count; /* write requests received, including retries */
+    unsigned write_count;   /* write requests executed */
     uint8_t done_id[64][ID_SIZE], done_object[64][ID_SIZE];
 };
 
@@ -111,7 +111,7 @@ void fake_cluster_issue(struct fake_cluster *c,
                         const char *name,
                         const char *ca,
                         const char *usage);
-void fake_cluster_stop(struct fake_cluster *c, unsigned member); /* as kill -9 */
+void fake_cluster_stop(struct fake_cluster *c, unsigned member); /* like kill -9 */
 /* Simulates a pulled cable: incoming data is dropped unacknowledged, and no close is signaled. */
 void fake_cluster_cut(struct fake_cluster *c, unsigned member);
 void fake_cluster_start(struct fake_cluster *c, unsigned member); /* at its old address */
@@ -134,11 +134,11 @@ bool fake_cluster_await_seen(struct fake_cluster *c, unsigned type);
  * seconds. */
 bool fake_cluster_await(struct fake_cluster *c, unsigned member, unsigned type, unsigned answers);
 const char *fake_cluster_path(struct fake_cluster *c, const char *name);
-/* Writes pins that trust the first `members` at the present login key. */
+/* Writes the client's pins, trusting the first `members` members and the current login key. */
 void fake_cluster_pin(struct fake_cluster *c, unsigned members);
-void fake_cluster_rotate(struct fake_cluster *c); /* a new LK */
-/* In fake_list.c: what is signed with a challenge, and the command that a login envelope must
- * contain. */
+void fake_cluster_rotate(struct fake_cluster *c); /* replaces the login key */
+/* Defined in fake_list.c. fake_member_sign signs the membership list in a challenge reply, storing
+ * the signature in `buffer`. The other returns the command that a login envelope must contain. */
 void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint8_t *room);
 unsigned fake_cluster_login_command(const struct fake_cluster *c);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The replies that fake cores of release 2 add to those of release 1
+/* The behavior of fake cores that depends on fake_cluster.release_1
  * (tests/lib/fake/fake_cluster.h). */
 #include <assert.h>
 

@@ -39,7 +39,7 @@ unsigned fake_cluster_first(struct fake_cluster *c)
     return member;
 }
 
-/* Sleeps a millisecond. False once that has made ten seconds. */
+/* Sleeps for a millisecond. Returns false once the sleeps add up to ten seconds. */
 static bool nap(unsigned *naps)
 {
     (void)usleep(1000);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyrings in memory for an HA group. This header compiles the group's code against them instead of
- * the client library, so it must come first, and in one file only. The first byte of a keyring's id
+/* In-memory keyrings for HA group tests. This header compiles the HA code against them instead of
+ * the client library, so include it first, and in one file only. The first byte of a keyring's id
  * is its index in `keyrings`. */
 #ifndef RINGKEEP_TESTS_LIB_FAKE_HA_KEYRINGS_H
 #define RINGKEEP_TESTS_LIB_FAKE_HA_KEYRINGS_H
@@ -42,20 +42,20 @@ enum { FAKE_KEYRINGS = 3, FAKE_OBJECTS = LIMIT_HA_BATCH + 16 };
 
 struct fake_object {
     uint8_t id[ID_SIZE];
-    uint64_t revision; /* 0: destroyed */
-    const char *space; /* of a record that the table of kinds lists */
+    uint64_t revision; /* 0 once the object is destroyed */
+    const char *space; /* a record's namespace from stored.def, or NULL */
     uint64_t changed;  /* index of its last change */
     struct buf attributes, value;
-    enum err refusal; /* of cloning, changing and destroying it */
+    enum err refusal; /* error for reading, cloning, changing or destroying it */
 };
 
 static struct fake_keyring {
     uint8_t id[ID_SIZE];
-    enum err outage;            /* the result of every call */
-    void (*before_clone)(void); /* runs once, while copies are on their way here */
+    enum err outage;            /* unless ERR_OK, calls fail with this error */
+    void (*before_clone)(void); /* called once, before a clone into this keyring */
     uint64_t history_start;
     bool confirmed; /* the last comparison was linearizable */
-    bool hides_ids; /* of destroyed objects, as 0.4.0 does */
+    bool hides_ids; /* the history omits destroyed objects' ids, as in 0.4.0 */
     size_t count;
     struct fake_object object[FAKE_OBJECTS];
 } keyrings[FAKE_KEYRINGS];

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Waiting for libuv's pool of threads; see pool.h. */
+/* Waits for libuv's thread pool to drain; see pool.h. */
 #include "tests/lib/raft/pool.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-enum { USUAL_THREADS = 4, MOST_THREADS = 1024 }; /* as libuv has them */
+enum { USUAL_THREADS = 4, MOST_THREADS = 1024 }; /* libuv's values */
 
-/* Stays with the dead loop. A loop of its own would take descriptors, which TSan reports as a race
- * with the members that go on. */
+/* Queued on the stopped member's loop and never freed. A separate loop would open file descriptors,
+ * which TSan reports as a race with the running members. */
 struct meeting {
     uv_barrier_t all;
     uv_work_t work[];
@@ -26,7 +26,8 @@ static void meet(uv_work_t *work)
     (void)uv_barrier_wait(work->data);
 }
 
-/* The pool takes work in its order. Once all its threads meet, none has anything older. */
+/* The pool runs work in submission order, so all earlier work has finished once every thread
+ * reaches the barrier. */
 void pool_wait(uv_loop_t *dead)
 {
     const unsigned threads = count_threads();

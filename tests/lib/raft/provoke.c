@@ -18,10 +18,10 @@ enum { ATTEMPTS = 8, REASON_SIZE = 256 };
 #define DISK_STALL "raft: the disk is not responding"
 
 struct raft_net net;
-/* What a run leaves for its parent. */
+/* Shared memory through which a run reports to its parent process. */
 static struct {
     char directory[sizeof net.dir];
-    char reason[REASON_SIZE]; /* for MISSED and FATAL */
+    char reason[REASON_SIZE]; /* why the run ended as MISSED or FATAL */
 } * shared;
 
 static void keep_reason(const char *reason)
@@ -62,11 +62,11 @@ static void remove_directory(void)
     shared->directory[0] = '\0';
 }
 
-/* A disk stall comes from a slow machine, so it does not count as an expected fatal error either.
- */
+/* Classifies a run's wait status. A disk stall means a slow machine, so it counts as MISSED even if
+ * the test expects a fatal error. */
 static enum end end_of(int status)
 {
-    if (WIFSIGNALED(status)) { /* an assertion is one of ours: libraft has none */
+    if (WIFSIGNALED(status)) { /* an abort is ours: libraft is built without assertions */
         return WTERMSIG(status) == SIGSEGV ? CRASHED : BROKEN;
     }
     const int code = WEXITSTATUS(status);
@@ -77,7 +77,7 @@ static enum end end_of(int status)
                                                                                 : BROKEN;
 }
 
-/* One run in a process of its own. */
+/* Runs the scenario once, in a child process. */
 static enum end run_once(const struct fault *f, bool without)
 {
     keep_reason("");
@@ -88,7 +88,7 @@ static enum end run_once(const struct fault *f, bool without)
         (void)setrlimit(RLIMIT_CORE, &none);
         if (without) {
             (void)signal(SIGSEGV,
-                         SIG_DFL); /* ASan would make a report of the crash that is meant */
+                         SIG_DFL); /* keeps ASan from reporting the intended crash */
         }
         if (getenv("PROVOKE_LOG") == NULL) {
             (void)!freopen("/dev/null", "w", stderr);

@@ -11,15 +11,16 @@
 #include "tests/lib/raft/workaround_switch.h"
 #include "tests/lib/raft/raft_net.h"
 
-/* How a run ended. BROKEN means in an unexpected way. */
+/* How a run ended. KEPT means that no harm was done, MISSED that the required order of events did
+ * not occur, and BROKEN that the run ended unexpectedly. */
 enum end {
     KEPT = 20,
-    LOST,         /* acknowledged or visible data */
-    LEAKED,       /* heap memory */
-    FREED_IN_USE, /* memory */
+    LOST,         /* acknowledged or visible data was lost */
+    LEAKED,       /* heap memory leaked */
+    FREED_IN_USE, /* memory was freed while in use */
     SWOLLEN,      /* unbounded memory growth */
     STUCK,        /* hangs without reporting it */
-    CRASHED,      /* by a memory fault */
+    CRASHED,      /* segmentation fault */
     MISSED,
     BROKEN,
     FATAL = RAFT_NET_FATAL,    /* the member stopped itself */
@@ -29,11 +30,11 @@ enum end {
 struct fault {
     const char *name, *without; /* test names with the workaround, and without it */
     enum workaround workaround;
-    enum end harm, saved; /* without it, and with it */
+    enum end harm, saved; /* expected result without the workaround, and with it */
     enum end (*run)(void);
 };
 
-extern struct raft_net net; /* of this run */
+extern struct raft_net net; /* the current run's members */
 
 /* Prints a line for each test; returns 0 if all ended as expected. */
 int provoke_all(const struct fault *faults, size_t count);

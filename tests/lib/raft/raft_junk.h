@@ -4,7 +4,7 @@
 #ifndef RINGKEEP_TESTS_LIB_RAFT_RAFT_JUNK_H
 #define RINGKEEP_TESTS_LIB_RAFT_RAFT_JUNK_H
 
-/* For the whole process, before the first use of libraft. */
+/* Installs the heap for the entire process. Call it before the first use of libraft. */
 void raft_junk_use(void);
 
 #endif

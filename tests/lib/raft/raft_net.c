@@ -20,7 +20,7 @@
 #include "tests/lib/raft/raft_sample.h"
 #include "tests/lib/retried.h"
 
-#define GIB_4 ((size_t)1 << 32) /* TSan has no room for 1 TiB */
+#define GIB_4 ((size_t)1 << 32) /* TSan cannot map 1 TiB */
 
 enum {
     ELECTION_MS = 200,
@@ -51,7 +51,7 @@ static void nap_ms(unsigned ms)
     (void)nanosleep(&t, NULL);
 }
 
-/* -- the applier's executor, run at the member's turn ---------------------------------- */
+/* -- the applier's executor, which runs when its member is stepped -- */
 
 static enum err post_job(void *impl, executor_work_cb work, executor_done_cb done, void *arg)
 {
@@ -237,7 +237,7 @@ static void on_role(void *arg, enum replica_role role)
 static void on_applied(void *arg, uint64_t index)
 {
     struct raft_net_node *node = arg;
-    assert(index > node->visible); /* never back inside one life */
+    assert(index > node->visible); /* the index only grows between restarts */
     node->visible = index;
 }
 
@@ -255,8 +255,8 @@ static uint64_t real_ns(void)
     return clock_system()->mono_ns(clock_system()->impl);
 }
 
-/* While the one thread stands still, so does the members' time: else a busy machine would depose
- * their leader. */
+/* The members' clock advances by at most MAX_STEP_NS per reading. Otherwise a stall of the test's
+ * thread on a busy machine would depose the leader. */
 static uint64_t mono_ns(void *impl)
 {
     struct raft_net *n = impl;
@@ -271,7 +271,7 @@ static uint64_t wall_s(void *impl)
     return ((struct raft_net *)impl)->wall_s;
 }
 
-/* -- questions for a term ---------------------------------------------------------------- */
+/* -- term queries -- */
 
 struct raft_net_term {
     struct raft_net_term *next;
@@ -293,7 +293,8 @@ static void ask_term(void *arg, uint64_t raft_id, uint64_t round)
     node->net->terms_asked++;
 }
 
-/* One hop a turn; false: it is at its end. */
+/* Delivers a term query or its reply, one per step. Returns false once it is finished or
+ * dropped. */
 static bool carry_term(struct raft_net *n, struct raft_net_term *t)
 {
     struct raft_net_node *to = node_of(n, t->to_id);
@@ -320,7 +321,7 @@ static bool carry_term(struct raft_net *n, struct raft_net_term *t)
 static void carry_terms(struct raft_net *n)
 {
     struct raft_net_term *t = n->terms;
-    n->terms = NULL; /* an answer may lead to the next question */
+    n->terms = NULL; /* a reply may queue another query */
     while (t != NULL) {
         struct raft_net_term *next = t->next;
         if (carry_term(n, t)) {
@@ -413,7 +414,8 @@ void raft_net_start(struct raft_net *n, unsigned i, bool bootstrap)
     }
 }
 
-/* The rest of a killed member: its files closed, its memory left. */
+/* Disconnects a stopped or killed member and closes its store. Its loop and replica stay
+ * allocated. */
 static void lay_down(struct raft_net *n, struct raft_net_node *node)
 {
     node->up = false;
@@ -431,7 +433,7 @@ static void lay_down(struct raft_net *n, struct raft_net_node *node)
     graveyard_keep(node->loop);
     graveyard_keep(node->replica);
     pool_wait(node->loop);
-    nap_ms(QUIET_MS); /* a write that the kernel has may still land */
+    nap_ms(QUIET_MS); /* a write already submitted to the kernel may still complete */
     store_close(node->store);
     node->store = NULL;
     node->replica = NULL;
@@ -458,8 +460,7 @@ void raft_net_stop(struct raft_net *n, unsigned i)
     lay_down(n, node);
 }
 
-/* -- time ----------------------------------------------------------------------------------------
- */
+/* stepping and waiting */
 
 static void copy_file(const char *from, const char *to)
 {

@@ -23,7 +23,7 @@ struct raft_net_job;
 
 struct raft_net_node {
     struct raft_net *net;
-    unsigned number; /* raft id is number + 1 + 100 * life of the id */
+    unsigned number; /* index in the network's nodes */
     uint64_t raft_id;
     char dir[128], address[LIMIT_ADDRESS];
     bool up;
@@ -33,8 +33,8 @@ struct raft_net_node {
     struct executor executor;
     struct executor_thread *thread;
     struct raft_net_job *jobs, **jobs_end;
-    bool hold;   /* run no jobs of the applier: it falls behind */
-    bool frozen; /* not stepped, as a process that was stopped */
+    bool hold;   /* suspends the applier's jobs, so that it falls behind */
+    bool frozen; /* not stepped, like a process after SIGSTOP */
     replica_accepted_cb accept;
     void *accept_arg;
     struct replica_transport transport;
@@ -44,36 +44,36 @@ struct raft_net_node {
     uint64_t source;
     struct replica_manifest manifest;
     unsigned roles;   /* calls of on_role */
-    uint64_t visible; /* last on_applied */
+    uint64_t visible; /* index of the last on_applied call */
 };
 
 struct raft_net {
     char dir[64];
     unsigned count;
     bool threads;
-    unsigned threshold, trailing; /* for snapshots; 0: the default */
+    unsigned threshold, trailing; /* snapshot settings; 0 for the defaults */
     size_t log_bytes;             /* size limit of each log; 0: the default */
-    size_t map_size;              /* of each store; 0: 4 GiB */
-    unsigned election_ms;         /* 0: a short one */
-    enum err bootstrap;           /* what the next bootstrap must answer */
+    size_t map_size;              /* LMDB map size of each store; 0 for 4 GiB */
+    unsigned election_ms;         /* election timeout; 0 for 200 ms */
+    enum err bootstrap;           /* expected result of the next bootstrap */
     void (*use_heap)(void);       /* the test's heap for libraft; a bootstrap resets the heap */
     void (*on_fatal)(const char *reason); /* optional; called before the process exits */
     struct raft_net_node nodes[RAFT_NET_NODES];
     bool cut[RAFT_NET_NODES][RAFT_NET_NODES];
     struct raft_net_stream {
-        int fd; /* our copy of one end; -1 unused */
+        int fd; /* a duplicate of one end, or -1 if unused */
         unsigned from, to;
     } streams[RAFT_NET_STREAMS];
     struct raft_net_dial *dials;
     struct raft_net_term *terms; /* term queries, answered one step later */
-    bool hold_terms;             /* their answers are kept back */
+    bool hold_terms;             /* withholds the replies to term queries */
     unsigned terms_asked;
-    struct clock clock; /* of all members and all waits; only the stepping thread reads it */
-    uint64_t now_ns, looked_ns; /* its last reading, and the real time of that reading */
+    struct clock clock; /* shared by members and waits; only the stepping thread reads it */
+    uint64_t now_ns, looked_ns; /* the clock's last reading, and the real time then */
     uint64_t wall_s;            /* wall-clock time of all members */
 };
 
-/* The result of a call. */
+/* The result of an asynchronous replica call. */
 struct raft_net_answer {
     unsigned calls;
     enum err error;
@@ -83,18 +83,18 @@ struct raft_net_answer {
 
 typedef bool (*raft_net_check_cb)(struct raft_net *n, void *arg);
 
-/* `count` members; the first is bootstrapped, the others join as voters; a cluster
- * and a keyring exist. */
+/* Starts `count` members: bootstraps the first, creates a cluster and a keyring, and adds the
+ * others as voters. */
 void raft_net_open(struct raft_net *n, unsigned count, bool threads);
-/* The same without threads, with snapshots after `threshold` entries. */
+/* Like raft_net_open without threads, but takes a snapshot every `threshold` entries. */
 void raft_net_open_small(struct raft_net *n, unsigned count, unsigned threshold, unsigned trailing);
-/* After raft_net_prepare and what the caller set. */
+/* Like raft_net_open, for a caller that has run raft_net_prepare and changed settings. */
 void raft_net_open_prepared(struct raft_net *n, unsigned count);
 /* Creates a cluster and a keyring while one member is running. */
 void raft_net_make_world(struct raft_net *n);
-/* Starts the next member and makes it a voter. */
+/* Starts member i and makes it a voter. */
 void raft_net_join(struct raft_net *n, unsigned i);
-/* Members without a cluster yet. */
+/* Initializes the network and its directory without starting any member. */
 void raft_net_prepare(struct raft_net *n, unsigned count, bool threads);
 void raft_net_start(struct raft_net *n, unsigned i, bool bootstrap);
 /* Simulates a power failure: nothing is committed or sent. */
@@ -106,20 +106,20 @@ void raft_net_isolate(struct raft_net *n, unsigned i, bool cut);
 /* Kills all members and removes the directory. */
 void raft_net_close(struct raft_net *n);
 
-/* Steps all until check holds; false after ms. */
+/* Steps all members until `check` returns true. Returns false after `ms` milliseconds. */
 bool raft_net_until(struct raft_net *n, unsigned ms, raft_net_check_cb check, void *arg);
 void raft_net_run(struct raft_net *n, unsigned ms);
-/* The ready leader of the highest term; waits for one. Asserts. */
+/* Waits for a ready leader in the highest term and returns its index. Aborts on timeout. */
 unsigned raft_net_leader(struct raft_net *n);
-/* Waits until all that are up have the same visible index and role, then compares
- * digests. Asserts. */
+/* Waits until all running members know a leader and have applied the same complete log, then
+ * asserts that their state digests are equal. */
 void raft_net_settle(struct raft_net *n);
 struct replica_status raft_net_status(struct raft_net *n, unsigned i);
 
-/* Starts a proposal of `object` with filler, and asserts that it is accepted. */
+/* Proposes a sample object at member i without waiting, and asserts that the call is accepted. */
 void raft_net_propose(
     struct raft_net *n, unsigned i, uint32_t object, size_t filler, struct raft_net_answer *a);
-/* Proposes wherever the leader is, with the same request, until it has an outcome. */
+/* Proposes a sample object at the leader, and retries the same request until it has an outcome. */
 void raft_net_create(struct raft_net *n, uint32_t object, size_t filler, struct raft_net_answer *a);
 void raft_net_wait(struct raft_net *n, struct raft_net_answer *a);
 /* Performs member i's state transfer now. Returns false if its source is down or partitioned. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Commands that apply accepts; see raft_sample.h. */
+/* Sample log commands; see raft_sample.h. */
 #include "tests/lib/raft/raft_sample.h"
 
 #include <assert.h>

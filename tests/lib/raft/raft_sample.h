@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Commands that apply accepts, without a core: sealed parts are filler, since apply
- * looks at clear headers only. One cluster, one keyring, any number of objects. */
+/* Builds valid log commands without a core, for one cluster, one keyring and any number of objects.
+ * Sealed parts are filler, because the state machine reads only plaintext headers. */
 #ifndef RINGKEEP_TESTS_LIB_RAFT_RAFT_SAMPLE_H
 #define RINGKEEP_TESTS_LIB_RAFT_RAFT_SAMPLE_H
 
@@ -9,12 +9,12 @@
 
 void raft_sample_cluster(struct buf *out);
 void raft_sample_keyring(struct buf *out);
-/* Creates object `number`; its request id, hash and object id follow from it.
- * `filler` bytes of attributes make commands of odd sizes. */
+/* Builds the command that creates object `number`, from which the request id, hash and object id
+ * are derived. `filler` is the size of the attributes, which varies the command's size. */
 void raft_sample_object(struct buf *out, uint32_t number, size_t filler);
-/* The sample member's lease; seconds 0 ends it. */
+/* Builds a state transfer lease for the sample member. Zero seconds ends the lease. */
 void raft_sample_lease(struct buf *out, unsigned seconds, uint64_t entries);
-/* Objects in the keyring, from its row and by counting: both must agree. */
+/* Counts the keyring's objects, and asserts that the count in the keyring's row agrees. */
 uint64_t raft_sample_objects(struct store *s);
 bool raft_sample_has(struct store *s, uint32_t number);
 

@@ -7,7 +7,7 @@ enum { GRAVES = 1024 };
 
 void graveyard_keep(const void *remains)
 {
-    static const void *volatile graves[GRAVES] __attribute__((used)); /* only ASan reads them */
+    static const void *volatile graves[GRAVES] __attribute__((used)); /* read only by ASan */
     static unsigned count;
     assert(count < GRAVES);
     graves[count++] = remains;

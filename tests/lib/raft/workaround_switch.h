@@ -7,7 +7,7 @@
 
 #include "raft-glue/workarounds/workarounds.h"
 
-/* WORKAROUND_COUNT: none. */
+/* Disables the given workaround and enables all others. WORKAROUND_COUNT enables all. */
 void workaround_take_out(enum workaround which);
 bool workaround_is_out(enum workaround which);
 

@@ -14,7 +14,7 @@
 
 #include <peer.pb-c.h>
 
-#define FILL 2u /* bytes in a field of bytes: no handler takes it for more than it is */
+#define FILL 2u /* size of every bytes field: too short to be a valid id or envelope */
 
 /* -- messages of any type ------------------------------------------------------------ */
 
@@ -33,7 +33,7 @@ static void *take(size_t size)
 
 static ProtobufCMessage *fill(const ProtobufCMessageDescriptor *type, uint64_t session);
 
-/* The value of a required field; `session` where it is the session's. */
+/* Fills a field with a dummy value, or with `session` if it is the session field. */
 static void fill_field(const ProtobufCFieldDescriptor *f, uint8_t *at, uint64_t session)
 {
     const uint64_t wide = strcmp(f->name, "session") == 0 ? session : 1;
@@ -77,7 +77,7 @@ static ProtobufCMessage *fill(const ProtobufCMessageDescriptor *type, uint64_t s
     return m;
 }
 
-/* -- the client door --------------------------------------------------------------------- */
+/* -- the client listener -- */
 
 static uint64_t open_as(struct appliance_fixture *k, unsigned role)
 {
@@ -96,7 +96,7 @@ static uint64_t open_as(struct appliance_fixture *k, unsigned role)
 static enum err try_cell(struct appliance_fixture *k, unsigned type, uint64_t session)
 {
     ProtobufCMessage *m = fill(types[type], session);
-    k->now_ms += 1000; /* so many lines a second */
+    k->now_ms += 1000; /* stays below the log's rate limit */
     const enum err e = err_from_wire(fixture_ask(k, type, m)->error);
     protobuf_c_message_free_unpacked(m, NULL);
     return e;
@@ -111,7 +111,7 @@ Test(access, every_cell_of_the_client_listener_is_as_its_row_says, .timeout = 12
     fixture_connect(k, true);
     for (unsigned role = ROLE_PUBLIC; role < ROLE_COUNT; role++) {
         if (role != ROLE_PUBLIC && role < ROLE_KRSO) {
-            continue; /* no ticket has it */
+            continue; /* tickets carry only keyring roles */
         }
         for (unsigned type = 0; type < DISPATCH_TYPES; type++) {
             const struct op_row *row = dispatch_find(type);
@@ -140,17 +140,17 @@ Test(access, every_cell_of_the_client_listener_is_as_its_row_says, .timeout = 12
     }
     cr_expect_gt(allowed, 30);
     cr_expect_gt(refused, 15);
-    /* No client comes as far as a login of the HSM SO: its wrong passwords destroy the core's
-     * keys. */
+    /* No client request may reach an HSM SO login, because wrong SO passwords zeroize the core. */
     cr_expect_eq(k->calls[CORE_LOGIN_CORE], 0);
     cr_expect_eq(k->calls[CORE_ROLE_PASSWORD], 0);
     cr_expect_eq(k->calls[CORE_ZEROIZE], 0);
     cr_expect_eq(k->calls[CORE_AUDITOR_INIT], 0);
 }
 
-/* -- the admin door ------------------------------------------------------------------------- */
+/* -- the admin listener -- */
 
-/* Of "purpose:role:act ..": the first whose password is compared; 0: none. */
+/* Returns the first role in "purpose:role:action ..." whose password is checked, or 0 if none
+ * is. */
 static unsigned first_login(const char *logins)
 {
     for (const char *at = logins; *at != '\0'; at += strcspn(at, " "), at += strspn(at, " ")) {
@@ -208,7 +208,7 @@ static struct bytes sample_module(void)
     return buf_bytes(&file);
 }
 
-/* What a verb wants besides, before it asks for a password; state 0: an authorized member. */
+/* The extra argument and core state (0 for authorized) that a command needs to reach its login. */
 static const struct need {
     const char *command;
     const char *name, *value;
@@ -260,7 +260,7 @@ static const char *sample_token(void)
     return text;
 }
 
-/* That says aloud what the verb destroys. */
+/* Returns the confirmation word that a destructive command requires. */
 static const char *word_of(const char *command)
 {
     return strstr(command, "factory") != NULL   ? "factory-reset"
@@ -355,7 +355,7 @@ static enum err ask_admin(struct appliance_fixture *k, struct admin_ask *a)
     return err_from_wire(reply->error);
 }
 
-/* The daemon knows its core's state from the last time that it asked. */
+/* Sets the fake core's state, and runs "status" so that the daemon refreshes its cached copy. */
 static void be_in(struct appliance_fixture *k, enum core_state state)
 {
     struct admin_ask a;
@@ -365,7 +365,8 @@ static void be_in(struct appliance_fixture *k, enum core_state state)
     cr_assert_eq(ask_admin(k, &a), ERR_OK);
 }
 
-/* The group that verbs about groups want; there already, or taken away by the one before. */
+/* Creates the affinity group "team" unless it exists, since an earlier command may have deleted
+ * it. */
 static void make_group(struct appliance_fixture *k)
 {
     static const struct need team = { "affinity create", "group", "team", 0 };
@@ -377,7 +378,7 @@ static void make_group(struct appliance_fixture *k)
     cr_assert(e == ERR_OK || e == ERR_EXISTS, "%s", err_name(e));
 }
 
-/* One password at one verb, right for this role alone. */
+/* Runs a command with the password of `role`, which must be refused unless that role is `own`. */
 static void try_password(struct appliance_fixture *k,
                          const struct admin_row *row,
                          unsigned own,
@@ -399,7 +400,7 @@ static void try_password(struct appliance_fixture *k,
     cr_expect_gt(
         k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD] + k->calls[CORE_PED_CHANGE], 0,
         "%s by %s never asked for a password: %s", row->command, role_name(role), err_name(e));
-    if (role == own && strcmp(row->logins, "po:3:login co:4:login") != 0) { /* that takes both */
+    if (role == own && strcmp(row->logins, "po:3:login co:4:login") != 0) { /* one of two passwords is not enough */
         cr_expect_neq(e, ERR_PIN_INCORRECT, "%s by %s", row->command, role_name(role));
     } else {
         cr_expect_eq(e, ERR_PIN_INCORRECT, "%s by %s: %s", row->command, role_name(role),
@@ -498,7 +499,7 @@ Test(access, a_change_of_attributes_without_a_write_part_ended_the_daemon, .time
     cr_expect_eq(try_cell(k, FRAME_SLOTS, session), ERR_OK);
 }
 
-/* An object whose row cannot be read at this member. */
+/* Overwrites an object's row so that it cannot be unpacked. */
 static void damage(struct appliance_fixture *k, const uint8_t object_id[ID_SIZE])
 {
     static const uint8_t nothing[] = { 0xff };
@@ -513,7 +514,7 @@ static void damage(struct appliance_fixture *k, const uint8_t object_id[ID_SIZE]
     cr_assert_eq(store_commit(&t), ERR_OK);
 }
 
-/* After any failure of the store the core was not asked whether the object may go. */
+/* A store error must not bypass the core's check of whether the object may be destroyed. */
 Test(access, an_object_that_cannot_be_read_is_not_destroyed_unasked, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;

@@ -25,7 +25,7 @@ static char *text(const char *t)
     return (char *)(uintptr_t)t;
 }
 
-/* `words`: names and values of arguments in turn, to a NULL. With the PO's password, as sealed. */
+/* Runs a command with a dummy PO envelope. `words` alternates names and values, up to a NULL. */
 static const Ringkeep__AdminReply *ask(struct appliance_fixture *k,
                                        const char *command,
                                        const char *const *words)
@@ -61,7 +61,7 @@ static const Ringkeep__AdminReply *ask(struct appliance_fixture *k,
                      reply_->text == NULL ? "" : reply_->text);                                    \
     } while (0)
 
-/* From now on this account asks, by a door that another thread opened for it. */
+/* Reconnects as `account`, in the way that the HTTPS thread does. */
 static void become(struct appliance_fixture *k, const char *account)
 {
     struct admin_who who = { .origin = "https 192.0.2.7", .kind = ADMIN_HTTPS };
@@ -82,9 +82,9 @@ static const char *field(const Ringkeep__AdminReply *reply, const char *name)
     return "";
 }
 
-/* -- the table ------------------------------------------------------------------------------ */
+/* -- permissions by role -- */
 
-/* What stands here is written by hand: a verb in the wrong column of admin.def is found. */
+/* These lists are independent of admin.def, so that a wrong permission there fails the test. */
 static const char *const read_only[] = {
     "partition list",  "partition show",  "status",           "challenge",
     "whoami",          "member list",     "domain list",      "module list",
@@ -96,7 +96,7 @@ static const char *const read_only[] = {
 };
 static const char *const audits[] = { "auditor init",  "auditor password", "auditor status",
                                       "audit classes", "audit rotate",     "audit read" };
-/* What opens backups, what takes them away, and keyrings that leave or come. */
+/* Commands denied to operators, because they expose, replace or delete keys, backups or modules. */
 static const char *const governs[] = { "backup key",
                                        "backup delete",
                                        "backup put",
@@ -173,7 +173,7 @@ Test(accounts, every_cell_of_role_by_command_is_as_it_should_be_at_the_listener,
     const struct admin_row *rows = admin_listener_rows(&count);
     for (unsigned role = 0; role < ACCOUNT_ROLES; role++) {
         const char *name = account_role_name((enum account_role)role);
-        become(k, "root"); /* by this door root is an account that there is not */
+        become(k, "root"); /* over HTTPS, "root" is just an unknown account */
         EXPECT(ERR_IDENTITY, "status", NULL);
         fixture_disconnect(k);
         fixture_pair(k, admin_listener_server(k->a.admins));
@@ -201,7 +201,7 @@ Test(accounts, a_made_role_may_what_it_names_and_what_that_needs, .timeout = 60)
     EXPECT(ERR_OK, "account create", "account", "ci", "role", "maker");
     EXPECT(ERR_REFUSED, "account delete-role", "role", "maker");
     become(k, "ci");
-    EXPECT(ERR_USAGE, "keyring create", NULL); /* it came to its arguments */
+    EXPECT(ERR_USAGE, "keyring create", NULL); /* allowed, but it lacks its arguments */
     EXPECT(ERR_USAGE, "keyring batch", NULL);
     EXPECT(ERR_OK, "challenge", NULL);
     EXPECT(ERR_OK, "affinity list", NULL);
@@ -225,7 +225,7 @@ Test(accounts, a_role_takes_both_names_of_a_renamed_command, .timeout = 60)
     EXPECT(ERR_ROLE, "cluster inherit", NULL);
 }
 
-/* The commands ask these besides, and nobody can name them. */
+/* Backup and migration commands use these internal steps, which a role's definition cannot name. */
 Test(accounts, a_made_role_may_end_the_backups_and_moves_that_it_begins, .timeout = 60)
 {
     static const char *const asked[] = { "backup progress", "backup read", "backup put",
@@ -239,7 +239,7 @@ Test(accounts, a_made_role_may_end_the_backups_and_moves_that_it_begins, .timeou
         { "taker", "keyring import", { true, false, true, false } },
         { "keeper",
           "status,keyring",
-          { false, false, false, false } }, /* of docs/operations/accounts.md */
+          { false, false, false, false } }, /* the example in docs/operations/accounts.md */
         { "mover", "keyring,keyring export,keyring import", { true, true, true, false } },
         { "restorer", "backup restore", { true, false, true, true } },
         { "looker", "backup list", { false, false, false, false } },
@@ -256,11 +256,11 @@ Test(accounts, a_made_role_may_end_the_backups_and_moves_that_it_begins, .timeou
             cr_expect_eq(reply->error != ERR_ROLE, rows[i].may[j], "%s, %s: %s", rows[i].role,
                          asked[j], err_name(err_from_wire(reply->error)));
         }
-        EXPECT(ERR_ROLE, "backup delete", NULL); /* what takes backups away is named */
+        EXPECT(ERR_ROLE, "backup delete", NULL); /* must be granted explicitly */
     }
 }
 
-/* Who exports a keyring reads its file, and not those of the whole cluster, which lie beside it. */
+/* Keyring exports and cluster backups share a directory, but exporters may read only exports. */
 Test(accounts, a_made_role_that_exports_keyrings_reads_no_backup_of_the_cluster, .timeout = 60)
 {
     static const struct {
@@ -279,7 +279,7 @@ Test(accounts, a_made_role_that_exports_keyrings_reads_no_backup_of_the_cluster,
     }
     EXPECT(ERR_OK, "account create", "account", "olga", "role", "operator");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        become(k, rows[i].role); /* this member has no folder: who may read comes as far as that */
+        become(k, rows[i].role); /* with no backup directory, an allowed read is UNSUPPORTED */
         EXPECT(rows[i].whole ? ERR_UNSUPPORTED : ERR_ROLE, "backup read", "backup",
                "20260101-000000-00000000.rkbackup");
         EXPECT(ERR_UNSUPPORTED, "backup read", "backup", "20260101-000000-00000000.rkkeyring");
@@ -324,7 +324,8 @@ Test(accounts, the_words_of_a_role_give_what_they_say, .timeout = 60)
     }
 }
 
-/* As release 4db5461 stored it: `verbs` separated by commas. */
+/* Stores a role as release 4db5461 did, and creates an account with it. Commas separate
+ * `commands`. */
 static void store_old_role(struct appliance_fixture *k, const char *name, const char *commands)
 {
     char copy[512], *list[16], *rest = copy;
@@ -386,7 +387,7 @@ Test(accounts, stored_roles_keep_their_rights_and_status_names_those_to_review, 
     cr_expect_not(status_says(k, "review the role keeper"), "the same rights, now confirmed");
 }
 
-/* -- of this moment --------------------------------------------------------------------------- */
+/* -- open connections -- */
 
 Test(accounts, a_role_that_changes_binds_with_the_next_request_and_one_that_ends, .timeout = 60)
 {
@@ -429,7 +430,7 @@ Test(accounts, one_account_takes_its_share_of_the_connections_and_root_has_its_o
     int more = -1;
     cr_assert_eq(admin_listener_connect(k->a.admins, &who, &more), ERR_OK);
     fixture_spin(k);
-    cr_expect_eq(recv(more, &byte, 1, MSG_DONTWAIT), 0, "one more is ended");
+    cr_expect_eq(recv(more, &byte, 1, MSG_DONTWAIT), 0, "a connection over the limit is closed");
     k->fd = fds[LIMIT_ADMIN_SHARE - 1];
     (void)fcntl(k->fd, F_SETFL, O_NONBLOCK);
     EXPECT(ERR_OK, "status", NULL);
@@ -456,7 +457,7 @@ static bool is_closed(int fd)
     return recv(fd, &byte, 1, MSG_DONTWAIT) == 0;
 }
 
-/* Account number n, with an SSH key of its own. */
+/* Creates a monitor account with its own SSH key, and returns its identity as account number n. */
 static struct admin_who ssh_account(struct appliance_fixture *k, const char *name, unsigned n)
 {
     struct admin_who who = { .origin = "ssh", .kind = ADMIN_SSH, .number = n };
@@ -517,8 +518,7 @@ Test(accounts, an_open_connection_does_not_pass_to_a_new_account_of_its_name, .t
     (void)close(fd);
 }
 
-/* -- what proves an account ---------------------------------------------------------------------
- */
+/* account credentials */
 
 static enum err prove(struct appliance_fixture *k,
                       enum account_proof kind,
@@ -556,7 +556,7 @@ Test(accounts, keys_certificates_and_tokens_prove_one_account_until_they_end, .t
     digest_sha256(&whole, 1, token);
     const uint64_t now = k->f.sample.stamp_s;
     cr_expect_eq(prove(k, ACCOUNT_TOKEN, token, now + 2 * 86400 - 1), ERR_OK);
-    cr_expect_eq(prove(k, ACCOUNT_TOKEN, token, now + 2 * 86400), ERR_NOTFOUND, "its time is over");
+    cr_expect_eq(prove(k, ACCOUNT_TOKEN, token, now + 2 * 86400), ERR_NOTFOUND, "expired");
     reply = ASK("account keys", "account", "ci");
     cr_expect_eq(reply->n_rows, 3);
     cr_expect_str_eq(reply->rows[0]->fields[2]->text, "ci@build");
@@ -580,8 +580,7 @@ Test(accounts, a_uid_is_one_account_and_never_another, .timeout = 60)
     cr_expect_eq(accounts_by_uid(view, 1000, account), ERR_NOTFOUND);
 }
 
-/* -- what it says
- * -------------------------------------------------------------------------------------- */
+/* error messages */
 
 #define NOBODY "account", "nobody"
 #define ALICE "account", "alice"
@@ -702,7 +701,7 @@ Test(accounts, many_clients_get_a_keyring_behind_one_password, .timeout = 60)
     cr_expect_str_eq(reply->rows[0]->fields[0]->text, "one");
 }
 
-/* Its assignments stay, so that it can be taken back with them. */
+/* A soft-deleted keyring keeps its assignments for an undelete, so the listing must skip them. */
 Test(accounts, a_deleted_keyring_hides_none_behind_it, .timeout = 60)
 {
     FIXTURE;
@@ -719,8 +718,7 @@ Test(accounts, a_deleted_keyring_hides_none_behind_it, .timeout = 60)
     cr_expect_str_eq(reply->rows[0]->fields[0]->text, "two");
 }
 
-/* -- certificates that end
- * ---------------------------------------------------------------------------------- */
+/* expiring certificates */
 
 static struct bytes real_certificate;
 static void with_certificate(void *message)
@@ -752,7 +750,7 @@ Test(accounts, certificates_are_spoken_of_before_they_end, .timeout = 60)
     cr_expect_str_eq(e.last.first, "soon");
     cr_expect_eq(e.last.first_s, 10 * 86400);
     cr_expect_eq(ASK("client list", "ending", "9")->n_rows, 1,
-                 "the other one's is no certificate: it is told, too");
+                 "a client with an unparsable certificate is always listed");
     cr_expect_eq(ASK("client list", "ending", "11")->n_rows, 2);
     cr_expect_eq(ASK("client list", NULL)->n_rows, 2);
 }

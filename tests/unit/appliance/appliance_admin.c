@@ -163,7 +163,7 @@ static void make_keyring(struct ask *a, const char *label, const uint8_t id[ID_S
     seal(a, "password", ENVELOPE_PIN);
 }
 
-/* Policy 15 can be had without a loss only before each of these: they say what holds. */
+/* Changing policy 15 (so_reset) later is destructive, so both commands report its value. */
 Test(admin, what_decides_about_resets_says_so_before_it_is_too_late, .timeout = 60)
 {
     for (unsigned on = 0; on < 2; on++) {
@@ -260,7 +260,7 @@ static void add_keyring(struct ask *a, const char *label, unsigned number)
     seal(a, "password", ENVELOPE_PIN);
 }
 
-/* One login for all; what is there stays, so that the same command goes on. */
+/* Existing keyrings are skipped, so that an interrupted batch can simply be repeated. */
 Test(admin, many_keyrings_are_made_in_one_act_that_can_go_on, .timeout = 60)
 {
     FIXTURE;
@@ -279,15 +279,15 @@ Test(admin, many_keyrings_are_made_in_one_act_that_can_go_on, .timeout = 60)
     add_keyring(&a, "three", 1);
     k->answer[CORE_KEYRING_CREATE] = ERR_POLICY;
     reply = run(k, &a);
-    cr_assert_eq(reply->error, ERR_OK, "what is made is told");
+    cr_assert_eq(reply->error, ERR_OK, "a partial result is reported");
     cr_expect_eq(field_number(reply, "error"), ERR_POLICY);
     cr_expect_str_eq(row_text(reply, 2, "state"), "not made");
     a.m.n_envelopes--;
     cr_expect_eq(run(k, &a)->error, ERR_USAGE, "a password for each");
 }
 
-/* Its time only rises; one command of an officer sets it back, and says so where there is
- * nothing to do. */
+/* The cluster's time never decreases by itself, so an officer must undo a forward jump. The command
+ * fails if there is no jump to undo. */
 Test(admin, the_time_of_a_jump_forward_is_set_back_by_po_or_co, .timeout = 60)
 {
     static const char *const officers[] = { "po", "co" };
@@ -311,7 +311,7 @@ Test(admin, the_time_of_a_jump_forward_is_set_back_by_po_or_co, .timeout = 60)
     }
 }
 
-/* "choose another name" is no advice for these. */
+/* The generic advice for ERR_EXISTS, "choose another name", would be wrong for these commands. */
 Test(admin, what_exists_already_is_said_for_each_command, .timeout = 60)
 {
     FIXTURE;
@@ -354,7 +354,7 @@ Test(admin, a_revocation_says_who_has_confirmed_it, .timeout = 60)
     cr_expect_str_eq(row_text(run(k, &a), 0, "state"), "revoked");
 }
 
-/* What it says of a member that has not heard of it. */
+/* Revokes a client while a member lags. Returns the text on when that member stops serving it. */
 static const char *when_it_stops(struct appliance_fixture *k)
 {
     struct ask a;
@@ -390,8 +390,8 @@ static void for_ever(void *message)
     m->max_stale = LIMIT_STALE_FOR_EVER;
 }
 
-/* Keyring 1, the client's first, is on the shelf, and keyring 2 is what counts; or the other way
- * round. */
+/* Assigns the client a second keyring with no staleness limit, and soft-deletes one of the two.
+ * Either way, a lagging member may serve the revoked client indefinitely. */
 static void revoke_with_one_on_the_soft_deleted(unsigned soft_deleted)
 {
     FIXTURE;
@@ -496,7 +496,7 @@ Test(admin, a_frame_of_another_listener_ends_the_connection, .timeout = 60)
     cr_expect_null(fixture_receive(k, &ringkeep__admin_reply__descriptor, 20));
 }
 
-/* -- duties -------------------------------------------------------------------------- */
+/* -- periodic tasks -- */
 
 static void rounds(struct appliance_fixture *k, unsigned count)
 {
@@ -546,7 +546,7 @@ static uint64_t rows_in(struct appliance_fixture *k, enum store_table table)
     return store_count(view, table);
 }
 
-/* 300 objects: ten times what the command that deletes takes away by itself. */
+/* 300 objects are ten times as many as the delete command itself removes. */
 Test(periodic, sweep_what_a_deleted_keyring_left_though_nobody_writes, .timeout = 60)
 {
     FIXTURE;
@@ -598,8 +598,8 @@ Test(periodic, a_delayed_sweep_spares_a_keyring_that_has_returned, .timeout = 60
     periodic_close(k->a.periodic);
 }
 
-/* What is freed is overwritten, so that an answer that still finds its way there fails
- * without a sanitizer, too. */
+/* M_PERTURB overwrites freed memory, so that a late reply's use after free fails even without a
+ * sanitizer. */
 Test(periodic, close_under_way_waits_for_the_core_s_answers, .timeout = 60)
 {
     FIXTURE;
@@ -611,7 +611,7 @@ Test(periodic, close_under_way_waits_for_the_core_s_answers, .timeout = 60)
     periodic_close(k->a.periodic);
     k->a.periodic = NULL;
     for (unsigned i = 0; i < 5; i++) {
-        fixture_spin(k); /* its handles close */
+        fixture_spin(k); /* lets libuv close the handles */
     }
     const unsigned asked = k->calls[CORE_SIGNED_HEARTBEAT];
     k->hold_core = false;
@@ -632,7 +632,7 @@ Test(periodic, the_leader_expires_reservations_that_nobody_resolved, .timeout = 
     uint8_t key[ID_SIZE + 1];
     cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
     sample_id(key, 'A', 1);
-    memcpy(k->a.run, key, APPLIANCE_RUN); /* of this process */
+    memcpy(k->a.run, key, APPLIANCE_RUN); /* marks the attempt as this process's */
     sample_no_request(&k->f.sample);
     sample_login_reserve(&k->f.command, &k->f.sample, 1, 6, 1, 1);
     fixture_apply_command(k);
@@ -665,7 +665,7 @@ static unsigned failed_of(struct appliance_fixture *k, size_t *pending)
     return ((Ringkeep__LoginRow *)row)->failed;
 }
 
-/* Killed between count and comparison: the role was busy for a minute, and the try counts. */
+/* The daemon died during a login. Waiting for its reservation to expire would block the role. */
 Test(periodic, an_earlier_process_s_reservation_counts_as_failed_at_once, .timeout = 60)
 {
     FIXTURE;
@@ -676,14 +676,14 @@ Test(periodic, an_earlier_process_s_reservation_counts_as_failed_at_once, .timeo
     sample_login_reserve(&k->f.command, &k->f.sample, 1, 6, 1, 1);
     fixture_apply_command(k);
     sample_id(attempt, 'M', 1);
-    cr_assert_eq(memcmp(own, attempt, ID_SIZE), 0, "the kit's member");
+    cr_assert_eq(memcmp(own, attempt, ID_SIZE), 0, "the fixture's member");
     cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
     sample_id(attempt, 'A', 1);
-    memcpy(k->a.run, attempt, APPLIANCE_RUN); /* ours: under way */
+    memcpy(k->a.run, attempt, APPLIANCE_RUN); /* this process's attempt, still in progress */
     rounds(k, 6);
     cr_expect_eq(failed_of(k, &pending), 0);
     cr_expect_eq(pending, 1);
-    k->a.run[0] ^= 1; /* of another process */
+    k->a.run[0] ^= 1; /* now the attempt is an earlier process's */
     rounds(k, 6);
     cr_expect_eq(failed_of(k, &pending), 1);
     cr_expect_eq(pending, 0);
@@ -725,7 +725,7 @@ Test(recovered, a_core_that_was_not_renewed_is_asked_nothing_of_an_authorized_on
     core_port_refresh(k->a.port, NULL, NULL);
     fixture_spin(k);
     const struct cluster_core *core = core_port_cluster(k->a.port);
-    cr_expect_not(core->authorized(core->impl), "though its core is");
+    cr_expect_not(core->authorized(core->impl), "although the core itself is authorized");
     cr_expect_eq(appliance_state_check(&k->a, CORE_AUTHORIZED), ERR_SEALED);
     size_t count = 0;
     const struct core_command_row *row = core_command_rows(&count);
@@ -762,7 +762,7 @@ Test(recovered, the_officer_renews_once_and_then_all_is_served, .timeout = 60)
     cr_expect_eq(k->renewed, 0u);
     k->answer[CORE_LOGIN_CORE] = ERR_OK;
     k->renew_fails = ERR_IO;
-    cr_expect_eq(authorize(k)->error, ERR_IO, "what is not written is done again");
+    cr_expect_eq(authorize(k)->error, ERR_IO, "a failed renewal must be repeated");
     cr_expect(core_port_holds(k->a.port));
     k->renew_fails = ERR_OK;
     const Ringkeep__AdminReply *reply = authorize(k);

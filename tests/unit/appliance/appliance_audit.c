@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The dispatch records every changing command of admin.def, against a scripted core; and the files
- * of the exported log are never truncated. */
+/* Tests, against a scripted core, that every modifying command of admin.def is audited, and that
+ * the files of the exported audit log are never truncated. */
 #include <criterion/criterion.h>
 
 #include "tests/lib/fixture/appliance.h"

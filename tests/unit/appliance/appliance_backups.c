@@ -30,9 +30,9 @@ static void close_backups(struct appliance_fixture *k)
     k->a.backups = NULL;
 }
 
-/* -- a stop ---------------------------------------------------------------------------------- */
+/* -- shutdown during a restore -- */
 
-/* A keyring comes back, and the last command about it is on its way. */
+/* Starts a keyring restore, and leaves its final command proposed but unanswered. */
 static void begin_restore(struct appliance_fixture *k)
 {
     struct restore *x = calloc(1, sizeof *x);
@@ -49,12 +49,11 @@ static void begin_restore(struct appliance_fixture *k)
     cr_assert_eq(k->proposals, 1);
 }
 
-/* The cluster answers all that was asked when it stops, after the backups were closed. What is
- * freed is overwritten, so that an answer that still finds its way there fails without a sanitizer,
- * too. */
+/* At shutdown, the cluster completes pending proposals after backups_close. M_PERTURB overwrites
+ * freed memory, so that a use after free fails even without a sanitizer. */
 static void stop_in_a_restore(bool turns)
 {
-    static struct backups *b; /* the process's, where the loop has turned before the answer */
+    static struct backups *b; /* static, because it is never freed if the loop runs before the reply */
     FIXTURE;
     (void)mallopt(M_PERTURB, 0x5a);
     b = k->a.backups;
@@ -82,10 +81,10 @@ Test(backups, and_from_what_answers_in_the_last_turn_of_the_loop, .timeout = 60)
     stop_in_a_restore(true);
 }
 
-/* -- a folder that does not answer ------------------------------------------------------------- */
+/* -- an unresponsive backup directory -- */
 
-/* Whoever opens this file waits until somebody writes to it: so does who looks at a mount that is
- * gone. */
+/* Creates a FIFO with a backup's name. Opening it blocks until a writer appears, which simulates a
+ * hung mount. */
 static void hang(const struct appliance_fixture *k, char path[128])
 {
     fixture_tls_path(k, "20260101-000000-00000000.rkbackup", path);
@@ -100,7 +99,7 @@ static void answer(const char *path)
     (void)close(fd);
 }
 
-/* With a keyring, and a password of each role that is asked for one. */
+/* Sends a command with a dummy CO envelope, without waiting for the reply. */
 static void ask(struct appliance_fixture *k, const char *command)
 {
     static uint8_t filler[ENVELOPE_PIN];
@@ -121,7 +120,8 @@ static void ask(struct appliance_fixture *k, const char *command)
     fixture_send(k, FRAME_ADMIN, &m);
 }
 
-/* Other threads have their part in it: it takes as long as it takes. */
+/* Waits for a reply with error `e`. Other threads do the work, so only the test's timeout
+ * applies. */
 static const Ringkeep__AdminReply *hear_error(struct appliance_fixture *k, enum err e)
 {
     const Ringkeep__AdminReply *reply = NULL;
@@ -139,7 +139,7 @@ static const Ringkeep__AdminReply *hear(struct appliance_fixture *k)
     return hear_error(k, ERR_OK);
 }
 
-/* Whoever asks this has no answer yet, and others have theirs. */
+/* Sends a command that must block, and checks that another connection is still served. */
 static void ask_in_vain(struct appliance_fixture *k, const char *command)
 {
     fixture_pair(k, admin_listener_server(k->a.admins));
@@ -169,7 +169,7 @@ static void wait_for(void *arg)
     uv_sem_wait(arg);
 }
 
-/* What was sent lies in the folder, too. */
+/* Makes the uploaded file hang, and checks that only `command` blocks. */
 static void wait_alone(const char *command)
 {
     FIXTURE;
@@ -178,7 +178,7 @@ static void wait_alone(const char *command)
     cr_assert_eq(mkfifo(path, 0600), 0);
     ask_in_vain(k, command);
     answer(path);
-    (void)hear_error(k, ERR_USAGE); /* nothing was sent */
+    (void)hear_error(k, ERR_USAGE); /* the upload is empty */
     fixture_disconnect(k);
     close_backups(k);
 }
@@ -193,7 +193,7 @@ Test(backups, an_import_waits_alone_for_a_directory_that_hangs, .timeout = 60)
     wait_alone("keyring import");
 }
 
-/* Where a FIFO does not hold up who removes a file or looks for room, the threads do. */
+/* A FIFO does not block unlink or a free-space query, so this test blocks the threads directly. */
 Test(backups, a_backup_and_an_export_wait_alone_for_a_directory_that_hangs, .timeout = 60)
 {
     static const struct {
@@ -201,7 +201,7 @@ Test(backups, a_backup_and_an_export_wait_alone_for_a_directory_that_hangs, .tim
         enum err then;
     } rows[] = {
         { "backup create", ERR_NOTFOUND }, /* there is no recovery key */
-        { "keyring export", ERR_USAGE },   /* no request of another cluster was given */
+        { "keyring export", ERR_USAGE },   /* the target cluster's request is missing */
     };
     FIXTURE;
     uv_sem_t answers;
@@ -233,8 +233,8 @@ Test(backups, a_list_does_not_wait_for_the_backup_that_is_being_made, .timeout =
     uv_sem_destroy(&made);
 }
 
-/* The loop turns while the timer has the folder looked at; a backup begins when that has answered.
- */
+/* The loop keeps running while the schedule scans the directory. The backup starts after the
+ * scan. */
 Test(backups, the_schedule_waits_for_the_directory_and_no_client_does, .timeout = 60)
 {
     FIXTURE;
@@ -242,7 +242,7 @@ Test(backups, the_schedule_waits_for_the_directory_and_no_client_does, .timeout 
     int fd = -1;
     k->settings.backup_every_h = 1;
     hang(k, path);
-    while (fd < 0) { /* until somebody has it open */
+    while (fd < 0) { /* until the scan has opened the FIFO */
         fixture_spin(k);
         (void)usleep(1000);
         fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
@@ -267,7 +267,7 @@ static struct rows_key tombstone(uint64_t stamp, const uint8_t *keyring, const u
     return rows_key_order(stamp, rows_key_bytes(&id));
 }
 
-/* A member that is cut off dates its backup long after a key was destroyed elsewhere. */
+/* A partitioned member's backup may be dated after a destruction that it has not seen. */
 Test(appliance_backups, a_tombstone_counts_whatever_its_time_unless_the_backup_has_it)
 {
     FIXTURE;
@@ -287,7 +287,7 @@ Test(appliance_backups, a_tombstone_counts_whatever_its_time_unless_the_backup_h
     cr_assert_eq(restore_destroyed_load(&x), ERR_OK);
     cr_expect(restore_is_destroyed(&x, kept), "the keyring was reset after the backup");
     restore_destroyed_cancel(&x, rows_key_bytes(&keys[0]));
-    cr_expect_not(restore_is_destroyed(&x, kept), "or before it");
+    cr_expect_not(restore_is_destroyed(&x, kept), "the reset preceded the backup");
     restore_destroyed_cancel(&x, rows_key_bytes(&keys[1]));
     cr_expect(restore_is_destroyed(&x, gone), "revived, backed up, and destroyed again");
     restore_destroyed_cancel(&x, rows_key_bytes(&keys[2]));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A deleted keyring is due for purging only after its grace period by both clocks. */
+/* Tests that a deleted keyring is purged only after its grace period, by wall and boot clock. */
 #include <criterion/criterion.h>
 
 #include "appliance/periodic/grace.h"
@@ -30,7 +30,7 @@ static void count_due(void *arg, const uint8_t keyring_id[ID_SIZE])
     ++*(unsigned *)arg;
 }
 
-/* Lets real time pass; returns how many keyrings are due. */
+/* Advances both clocks, and returns how many keyrings are due for purging. */
 static unsigned pass(struct keyring_fixture *f, uint64_t seconds)
 {
     unsigned due = 0;

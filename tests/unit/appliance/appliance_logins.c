@@ -30,7 +30,8 @@ static void send_login(struct appliance_fixture *k)
     fixture_send(k, FRAME_LOGIN, &m);
 }
 
-/* All wait before the first is compared. */
+/* Sends `count` logins while the core is held, so that all are queued before the first is
+ * checked. */
 static void send_together(struct appliance_fixture *k, unsigned count)
 {
     k->hold_core = true;
@@ -41,7 +42,7 @@ static void send_together(struct appliance_fixture *k, unsigned count)
     k->hold_core = false;
 }
 
-/* How many of the answers say this. */
+/* Receives `count` replies, and returns how many have the result `e`. */
 static unsigned count_answers(struct appliance_fixture *k, unsigned count, enum err e)
 {
     unsigned said = 0;
@@ -90,9 +91,9 @@ Test(appliance_logins, a_wrong_one_spends_the_reservation_and_is_counted)
     k->answer[CORE_LOGIN] = ERR_PIN_INCORRECT;
     send_together(k, 6);
     cr_expect_eq(count_answers(k, 6, ERR_PIN_INCORRECT), 3);
-    /* reserve, three right, one wrong: count it, resolve; then two alone. */
+    /* The first four logins take three proposals (reserve, count, resolve), the others two each. */
     cr_expect_eq(k->proposals - before, 3 + 2 + 2);
-    cr_expect_eq(failed(k, &pending), 2, "those behind the last right one");
+    cr_expect_eq(failed(k, &pending), 2, "the two failures after the shared reservation");
     cr_expect_eq(pending, 0);
 }
 
@@ -119,7 +120,8 @@ Test(appliance_logins, what_the_core_did_not_compare_ends_a_round_and_costs_noth
     cr_expect_eq(pending, 0);
 }
 
-/* A core that saw a wrong password counts for itself until it is shown a right one. */
+/* A core keeps its own failure count until it sees a correct password, so that count may be
+ * stale. */
 Test(appliance_logins, a_wrong_try_at_another_member_survived_a_right_login)
 {
     FIXTURE;
@@ -142,7 +144,7 @@ Test(appliance_logins, a_wrong_try_at_another_member_survived_a_right_login)
         cr_assert_eq(query_keyring(view, id, &keyring), ERR_OK);
         cr_assert_eq(roles_info(view, keyring, bytes_of(row, sizeof row), 0, fact, &count), ERR_OK);
         cr_expect_eq(fact[0].tried, wrong == 1);
-        cr_expect_eq(fact[0].tries_left, 7, "that core takes no more");
+        cr_expect_eq(fact[0].tries_left, 7, "the core's own count still limits the attempts");
         store_view_close(view);
         view = NULL;
     }
@@ -156,7 +158,7 @@ Test(appliance_logins, the_core_hears_for_whom_a_challenge_is)
     sample_id(id, 'K', 1);
     m.keyring_id = fixture_data(id, sizeof id);
     cr_assert_eq(fixture_ask(k, FRAME_CHALLENGE, &m)->error, (uint32_t)ERR_OK);
-    cr_expect_neq(k->challenge_number, 0, "0 is the local door");
+    cr_expect_neq(k->challenge_number, 0, "0 means the admin socket");
 }
 
 /* -- a key's own authorization data ------------------------------------------------------ */
@@ -173,7 +175,7 @@ static uint32_t failed_at_key(struct appliance_fixture *k, bool *pending)
     return row->failed;
 }
 
-/* A core that was busy had compared nothing, and the try counted all the same. */
+/* A busy core has checked nothing, so the attempt must not count as failed. */
 Test(appliance_logins, a_try_at_a_key_that_the_core_did_not_take_was_counted_as_wrong)
 {
     FIXTURE;
@@ -200,10 +202,10 @@ Test(appliance_logins, a_try_at_a_key_that_the_core_did_not_take_was_counted_as_
     k->full = 0;
     k->answer[CORE_KEY_AUTH] = ERR_PIN_INCORRECT;
     cr_expect_eq(fixture_ask(k, FRAME_KEY_AUTHORIZE, &m)->error, ERR_PIN_INCORRECT);
-    cr_expect_eq(failed_at_key(k, &pending), 1, "a wrong one is");
+    cr_expect_eq(failed_at_key(k, &pending), 1, "wrong authorization data is counted");
 }
 
-/* -- shares --------------------------------------------------------------------------- */
+/* -- fairness between clients -- */
 
 struct turn {
     struct logins_turn t;
@@ -286,7 +288,7 @@ Test(appliance_logins, a_reservation_is_handed_on_by_turns_and_to_its_role_alone
     cr_assert_eq(enter(l, &elsewhere, 2, 3), ERR_OK);
     again.t.joins = false;
     cr_expect_eq(logins_next(l, &first.t), &other.t);
-    cr_expect_null(logins_next(l, &other.t), "a change of password wants its own");
+    cr_expect_null(logins_next(l, &other.t), "a password change needs its own reservation");
     logins_leave(l, &first.t);
     cr_expect_eq(again.calls, 0, "the round goes on");
     logins_leave(l, &other.t);

@@ -25,7 +25,7 @@ static uint64_t open_session(struct appliance_fixture *k, bool login)
     return reply->session;
 }
 
-/* Private objects first .. first + count - 1; handles as the numbers, from 1. */
+/* Creates `count` private objects numbered from `first`. Their handles equal their numbers. */
 static void create(struct appliance_fixture *k, unsigned first, unsigned count)
 {
     sample_no_request(&k->f.sample);
@@ -55,7 +55,7 @@ static Ringkeep__Find find_of(uint64_t session)
     return find;
 }
 
-/* As a client asks that has seen everything up to now. */
+/* Builds an incremental search, as sent by a client that has seen every change so far. */
 static Ringkeep__Find news_of(struct appliance_fixture *k, uint64_t session)
 {
     Ringkeep__Find find = find_of(session);
@@ -65,8 +65,8 @@ static Ringkeep__Find news_of(struct appliance_fixture *k, uint64_t session)
     return find;
 }
 
-/* No second member is asked beside this one: a program that searches for what it has just made
- * stood still for five seconds. */
+/* Searches are not hedged to a second member, so a lagging member must refuse quickly. Otherwise an
+ * application that searches for a key it has just created would stall. */
 Test(op_find, a_search_does_not_wait_long_for_a_member_that_lags, .timeout = 60)
 {
     FIXTURE;
@@ -82,7 +82,7 @@ Test(op_find, a_search_does_not_wait_long_for_a_member_that_lags, .timeout = 60)
     cr_expect_eq(k->reads, 0, "no majority is asked before that");
 }
 
-/* Another member is asked beside this one (client/link/hedge.h). */
+/* Waiting is harmless here, because the client hedges to another member (client/link/hedge.h). */
 Test(op, a_signature_may_wait_for_a_member_that_lags, .timeout = 60)
 {
     FIXTURE;
@@ -96,7 +96,7 @@ Test(op, a_signature_may_wait_for_a_member_that_lags, .timeout = 60)
     cr_expect_gt(k->visible_ms, LIMIT_HEDGE_LAST_MS);
 }
 
-/* Any change had a search read all 45,000 objects again, for up to three seconds. */
+/* Rereading a large keyring after every change would take seconds. */
 Test(op_find, one_change_had_the_whole_keyring_read_again, .timeout = 60)
 {
     FIXTURE;
@@ -125,7 +125,7 @@ Test(op_find, one_change_had_the_whole_keyring_read_again, .timeout = 60)
     cr_expect_eq(fixture_ask(k, FRAME_FIND, &find)->n_objects, 0);
 }
 
-/* Calls that the core has and does not answer. */
+/* Counts the core calls whose replies the fixture is withholding. */
 static unsigned held(const struct appliance_fixture *k)
 {
     unsigned count = 0;
@@ -135,8 +135,8 @@ static unsigned held(const struct appliance_fixture *k)
     return count;
 }
 
-/* Its attributes are asked for after those of the first LIMIT_FIND_IN_FLIGHT. Neither among the
- * objects nor among what is gone, it stayed with the client as it was before it changed. */
+/* The last object is destroyed while the search awaits the first LIMIT_FIND_IN_FLIGHT objects.
+ * Unless it is reported as gone, the client keeps its outdated copy. */
 Test(op_find, what_was_changed_and_destroyed_during_a_search_was_shown_as_before, .timeout = 60)
 {
     FIXTURE;
@@ -149,7 +149,7 @@ Test(op_find, what_was_changed_and_destroyed_during_a_search_was_shown_as_before
     k->hold_core = true;
     fixture_send(k, FRAME_FIND, &find);
     for (unsigned i = 0; i < 2000 && held(k) < LIMIT_FIND_IN_FLIGHT; i++) {
-        if (held(k) == 1) { /* which keys are trusted is asked first */
+        if (held(k) == 1) { /* the search first asks which keys are trusted */
             k->hold_core = false;
             fixture_run_jobs(k);
             k->hold_core = true;
@@ -191,7 +191,7 @@ Test(op_find, many_changes_come_in_pages, .timeout = 60)
     cr_expect_eq(find.changes_after, k->f.index);
 }
 
-/* A page without objects that says "more" breaks the protocol: no member could list the keyring. */
+/* An empty page with `more` set violates the protocol, and would make the keyring unlistable. */
 Test(op_find, a_whole_page_of_objects_that_do_not_open_hid_the_others, .timeout = 60)
 {
     FIXTURE;
@@ -215,7 +215,7 @@ Test(op_find, what_is_not_remembered_comes_as_a_whole, .timeout = 60)
     create(k, 1, 3);
     Ringkeep__Find find = news_of(k, open_session(k, true));
     Ringkeep__Find other = find;
-    other.known_record++; /* a key may be trusted now that was not */
+    other.known_record++; /* another record version may trust other keys */
     const Ringkeep__Reply *reply = fixture_ask(k, FRAME_FIND, &other);
     cr_expect_not(reply->has_changes_until);
     cr_expect_eq(reply->n_objects, 3);
@@ -244,7 +244,7 @@ Test(op_find, who_has_no_ticket_hears_of_no_private_change, .timeout = 60)
 
 /* -- filters ------------------------------------------------------------------------------ */
 
-/* As the kit's core tags a label that ends with this letter. */
+/* Creates objects with the search tag that the fake core gives a label ending in `letter`. */
 static void create_labelled(struct appliance_fixture *k,
                             unsigned first,
                             unsigned count,
@@ -338,7 +338,7 @@ Test(op_find, one_object_by_handle_or_object_id_needs_no_index, .timeout = 60)
                  "nothing to look for");
 }
 
-/* Each look at the clock costs 20 us. */
+/* A clock that advances by 20 us at every reading. */
 static uint64_t slow_clock(void *impl)
 {
     static uint64_t ns = UINT64_C(2000000000);
@@ -347,7 +347,7 @@ static uint64_t slow_clock(void *impl)
     return ns;
 }
 
-/* 2,048 objects in one turn of the loop, and nobody was served meanwhile. */
+/* Scanning all objects in one loop iteration would stall every other client. */
 Test(op_find, a_search_took_the_loop_from_all_others, .timeout = 60)
 {
     FIXTURE;
@@ -394,7 +394,7 @@ static uint64_t number_of(const Ringkeep__AdminRow *row, const char *name)
     return UINT64_MAX;
 }
 
-/* The list walked through all clients once for each group, in one turn of the loop. */
+/* Scanning all clients once per group in one loop iteration would stall the event loop. */
 Test(affinity, clients_are_counted_in_chunks_for_all_groups_at_once, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;

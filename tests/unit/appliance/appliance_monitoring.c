@@ -65,8 +65,8 @@ Test(metrics, a_label_stays_text, .timeout = 60)
         { "Z\xc3\xbcrich \xe2\x82\xac \xf0\x9f\x94\x91",
           "Z\xc3\xbcrich \xe2\x82\xac \xf0\x9f\x94\x91" },
         { "cut \xe2\x82", "cut \\\\xe2\\\\x82" },
-        { "\xc0\xae", "\\\\xc0\\\\xae" },            /* a longer way to write a dot */
-        { "\xed\xa0\x80", "\\\\xed\\\\xa0\\\\x80" }, /* half a character of UTF-16 */
+        { "\xc0\xae", "\\\\xc0\\\\xae" },            /* an overlong encoding of a dot */
+        { "\xed\xa0\x80", "\\\\xed\\\\xa0\\\\x80" }, /* a UTF-16 surrogate */
         { "\xf4\x90\x80\x80", "\\\\xf4\\\\x90\\\\x80\\\\x80" },
     };
     char out[MONITORING_LABEL];
@@ -81,7 +81,7 @@ Test(metrics, a_label_stays_text, .timeout = 60)
     cr_expect_lt(strlen(out), MONITORING_LABEL);
 }
 
-/* -- a member that is watched --------------------------------------------------------------- */
+/* -- a member with monitoring enabled -- */
 
 static void begin(struct appliance_fixture *k, struct monitoring **w)
 {
@@ -132,7 +132,7 @@ Test(metrics, answered_requests_are_counted_by_kind_and_result, .timeout = 60)
     monitoring_close(w);
 }
 
-/* It came at no known time, and counted as if it had taken as long as the machine runs. */
+/* Such a request has no start time, so its duration would be recorded as the machine's uptime. */
 Test(metrics, a_request_from_before_the_watch_is_not_counted, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
@@ -148,7 +148,7 @@ Test(metrics, a_request_from_before_the_watch_is_not_counted, .timeout = 60)
     while (fixture.calls[CORE_RANDOM] == 0) {
         cr_assert(fixture_read(&fixture));
     }
-    fixture.a.counts = counts; /* as after SIGHUP */
+    fixture.a.counts = counts; /* enables monitoring, as a SIGHUP may */
     fixture.hold_core = false;
     cr_assert_not_null(fixture_receive(&fixture, &ringkeep__reply__descriptor, 60));
     cr_expect_eq(counts_answered(counts, FRAME_RANDOM, 0), 0);
@@ -171,7 +171,7 @@ Test(metrics, a_session_counts_for_its_keyring, .timeout = 60)
     counts_request(&fixture.a, &r);
     r.result = ERR_KEY_USAGE;
     counts_request(&fixture.a, &r);
-    sample_id(id, 'K', 77); /* deleted since */
+    sample_id(id, 'K', 77); /* a keyring that no longer exists */
     counts_request(&fixture.a, &r);
     char *text = text_of(w, &f);
     EXPECT_LINE(text, "ringkeep_keyring_requests_total{keyring=\"one\",result=\"ok\"} 1");
@@ -196,7 +196,7 @@ Test(metrics, more_keyrings_than_there_may_be_are_not_reported_apart, .timeout =
     const struct counted r = { .kind = FRAME_SIGN, .arrived_ns = 1, .keyring_id = id };
     begin(&fixture, &w);
     for (uint64_t i = 0; i < LIMIT_KEYRINGS + 10; i++) {
-        put_u64(id, i * COUNTS_KEYRINGS); /* all want the same place */
+        put_u64(id, i * COUNTS_KEYRINGS); /* all ids hash to the same slot */
         counts_request(&fixture.a, &r);
     }
     cr_expect_eq(fixture.a.counts->keyrings_used, LIMIT_KEYRINGS);
@@ -204,7 +204,7 @@ Test(metrics, more_keyrings_than_there_may_be_are_not_reported_apart, .timeout =
     monitoring_close(w);
 }
 
-/* The fixture's certificates are no certificates: none ends, and each row is looked at. */
+/* The fixture's certificates are dummies, so none counts as expiring, but every row is scanned. */
 Test(metrics, clients_are_looked_through_in_chunks, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
@@ -258,7 +258,7 @@ Test(metrics, a_client_whose_certificate_ends_is_named, .timeout = 60)
     char *text = text_of(w, &f);
     EXPECT_LINE(text, "ringkeep_client_certificates_ending 0");
     free(text);
-    fixture.f.sample.stamp_s = (uint64_t)ends_s - 86400; /* also the kit's clock */
+    fixture.f.sample.stamp_s = (uint64_t)ends_s - 86400; /* also sets the fixture's wall clock */
     text = text_of(w, &f);
     EXPECT_LINE(text, "ringkeep_client_certificates_ending 1");
     EXPECT_LINE(text, "ringkeep_client_certificate_seconds{client=\"edge\"} 86400");
@@ -283,7 +283,7 @@ Test(metrics, a_member_of_no_cluster_raises_no_alert_of_one, .timeout = 60)
     monitoring_close(w);
 }
 
-Test(ready, says_what_is_missing, .timeout = 60)
+Test(ready, the_readiness_check_names_what_is_missing, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     fixture_start(&fixture);
@@ -311,7 +311,7 @@ static enum err read_watch(const char *lines, struct settings *s, char *error, s
     return e;
 }
 
-Test(watch_settings, others_than_this_machine_must_say_who_they_are, .timeout = 60)
+Test(monitoring_settings, others_than_this_machine_must_say_who_they_are, .timeout = 60)
 {
     static const struct {
         const char *lines;
@@ -341,7 +341,7 @@ Test(watch_settings, others_than_this_machine_must_say_who_they_are, .timeout = 
     }
 }
 
-Test(watch_settings, the_listener_does_not_open_without_the_ca_of_its_readers, .timeout = 60)
+Test(monitoring_settings, the_listener_does_not_open_without_the_ca_of_its_readers, .timeout = 60)
 {
     static struct settings s;
     char directory[] = "/tmp/ringkeep-watch-XXXXXX", key[64], cert[64];

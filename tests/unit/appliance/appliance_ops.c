@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests of a client through the whole daemon, with a scripted core and commands
- * applied at once. */
+/* Tests client requests through the complete daemon, with a scripted core and a log that applies
+ * commands at once. */
 #include <criterion/criterion.h>
 
 #include "appliance/limits.h"
@@ -15,7 +15,7 @@
 
 static const uint8_t filler[ENVELOPE_PIN];
 
-/* The keyring key of the scripted core's records (tests/lib/fixture/appliance.h). */
+/* Sets an object's keyring key id to that of the scripted core (tests/lib/fixture/appliance.h). */
 static void fixture_edit_key(void *message)
 {
     Ringkeep__ObjectsCreate *m = message;
@@ -85,8 +85,8 @@ Test(op, a_client_ahead_of_this_member_is_reported_so, .timeout = 60)
     cr_expect_eq(fixture_ask(k, FRAME_SLOTS, &m)->error, ERR_OK);
 }
 
-/* A signature stood still for five seconds: its session was opened at a member that lacked what
- * the client had seen, while the others had it. */
+/* A lagging member must refuse quickly, so that the client opens its session at another member
+ * instead of stalling. */
 Test(op, a_session_does_not_wait_long_for_a_member_that_lags, .timeout = 60)
 {
     FIXTURE;
@@ -108,7 +108,7 @@ Test(op, absent_and_not_yours_are_one_answer, .timeout = 60)
     sample_no_request(&k->f.sample);
     sample_keyring_put(&k->f.command, &k->f.sample, 2, "two", 1, 1);
     fixture_apply_command(k);
-    for (unsigned n = 2; n <= 3; n++) { /* there, not ours; not there */
+    for (unsigned n = 2; n <= 3; n++) { /* keyring 2 is not assigned, and 3 does not exist */
         keyring(id, n);
         m.keyring_id = fixture_data(id, sizeof id);
         const Ringkeep__Reply *reply = fixture_ask(k, FRAME_OPEN, &m);
@@ -125,7 +125,7 @@ Test(op, an_assignment_that_ends_ends_open_sessions_too, .timeout = 60)
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     m.session = session;
     cr_expect_eq(fixture_ask(k, FRAME_FIND, &m)->error, ERR_OK);
-    k->f.sample.edit = fixture_edit_assign; /* the same fields as Unassign */
+    k->f.sample.edit = fixture_edit_assign; /* Assign and Unassign have the same fields */
     sample_no_request(&k->f.sample);
     sample_unassign(&k->f.command, &k->f.sample, 1, 9);
     fixture_apply_command(k);
@@ -133,7 +133,7 @@ Test(op, an_assignment_that_ends_ends_open_sessions_too, .timeout = 60)
     Ringkeep__Close end = RINGKEEP__CLOSE__INIT;
     end.session = session;
     cr_expect_eq(fixture_ask(k, FRAME_CLOSE, &end)->error, ERR_OK);
-    cr_expect_eq(sessions_count(k->a.sessions), 0, "its place is free for another");
+    cr_expect_eq(sessions_count(k->a.sessions), 0, "the session's slot is released");
 }
 
 static void edit_revoke(void *message)
@@ -176,7 +176,7 @@ Test(op, the_connection_of_a_revoked_client_closes_at_once, .timeout = 60)
         (void)usleep(10000);
         open = fixture_read(k);
     }
-    cr_expect_not(open, "it asked for nothing");
+    cr_expect_not(open, "the connection closes without a request");
     periodic_close(k->a.periodic);
 }
 
@@ -309,7 +309,7 @@ Test(op_login, any_other_failure_of_the_core_counts_too, .timeout = 60)
     cr_expect_eq(pending, 0);
 }
 
-/* Time passes: pauses between tries are on libuv's own clock. */
+/* Logs in while real time passes, because the pauses between retries use libuv's clock. */
 static enum err slow_login(struct appliance_fixture *k)
 {
     uint8_t id[ID_SIZE];
@@ -332,8 +332,8 @@ static enum err slow_login(struct appliance_fixture *k)
     return ERR_COUNT;
 }
 
-/* Sixty-four right logins at once locked a busy cluster: what had reserved and then met a
- * member that lagged was counted as wrong, though no core had been asked. */
+/* No core has checked the password, so counting the attempt would let correct logins lock the role
+ * on a busy cluster. */
 Test(op_login, a_right_login_at_a_member_that_lags_was_counted_as_wrong, .timeout = 60)
 {
     FIXTURE;
@@ -347,7 +347,7 @@ Test(op_login, a_right_login_at_a_member_that_lags_was_counted_as_wrong, .timeou
     cr_expect_eq(login(k, FRAME_LOGIN), ERR_OK);
 }
 
-/* A program did not start: the member that it logged in at had a full disk. */
+/* A member that applies nothing, for example with a full disk, must let the client fail over. */
 Test(op_login, a_login_waited_for_ever_at_a_member_that_took_nothing, .timeout = 60)
 {
     FIXTURE;
@@ -356,8 +356,8 @@ Test(op_login, a_login_waited_for_ever_at_a_member_that_took_nothing, .timeout =
     cr_expect_leq(k->visible_ms, LIMIT_RESERVED_MS);
 }
 
-/* Who waited long for his turn had a second left: the core's answer came too late and his
- * right password counted as wrong. */
+/* If the check had only the rest of the client's deadline, it could time out after a long wait in
+ * the queue, and a correct password would count as wrong. */
 Test(op_login, a_comparison_had_only_the_rest_of_the_clients_time, .timeout = 60)
 {
     FIXTURE;
@@ -381,7 +381,7 @@ Test(op_login, an_answer_lost_on_the_way_is_counted_once, .timeout = 60)
     size_t pending = 0;
     k->propose_error = ERR_UNKNOWN_OUTCOME;
     k->lose_answer = true;
-    k->refusals = 1; /* of the reservation */
+    k->refusals = 1; /* only the reservation's reply is lost */
     k->answer[CORE_LOGIN] = ERR_PIN_INCORRECT;
     cr_expect_eq(slow_login(k), ERR_PIN_INCORRECT);
     cr_expect_eq(failed(k, &pending), 1);
@@ -402,12 +402,12 @@ Test(op_login, a_change_of_password_stores_the_new_record, .timeout = 60)
     cr_expect_eq(row->version, 3);
 }
 
-/* The core may give an empty keyring another key only where apply knows the present one. */
+/* The core may replace an empty keyring's key only if the store records the current key's id. */
 Test(op_login, the_core_hears_whether_the_keyring_is_empty, .timeout = 60)
 {
     FIXTURE;
     cr_expect_eq(login(k, FRAME_PASSWORD), ERR_OK);
-    cr_expect_eq(k->login_number & KEYMGR_EMPTY, 0, "the row of before said no key");
+    cr_expect_eq(k->login_number & KEYMGR_EMPTY, 0, "the old row has no key id");
     (void)login(k, FRAME_PASSWORD);
     cr_expect_neq(k->login_number & KEYMGR_EMPTY, 0);
     sample_no_request(&k->f.sample);
@@ -415,7 +415,7 @@ Test(op_login, the_core_hears_whether_the_keyring_is_empty, .timeout = 60)
     sample_objects_create(&k->f.command, &k->f.sample, 1, 1, 1);
     fixture_apply_command(k);
     (void)login(k, FRAME_PASSWORD);
-    cr_expect_eq(k->login_number & KEYMGR_EMPTY, 0, "an object lies under it");
+    cr_expect_eq(k->login_number & KEYMGR_EMPTY, 0, "the keyring holds an object");
 }
 
 /* -- keys ------------------------------------------------------------------------------- */
@@ -473,14 +473,14 @@ Test(op_key, a_pair_is_stored_and_found_private_first, .timeout = 60)
     cr_expect(fixture_ask(k, FRAME_FIND, &find)->unchanged);
 }
 
-/* This member's core still held the key of before a change elsewhere: the client must hear that
- * its login is over, not OK. */
+/* The core seals with the keyring key from before a password change. The client must learn that its
+ * login has expired. */
 Test(op_key, a_key_under_the_keyring_key_of_before_is_no_success, .timeout = 60)
 {
     FIXTURE;
     struct made g;
     const uint64_t session = open_session(k, true, ERR_OK);
-    cr_expect_eq(login(k, FRAME_PASSWORD), ERR_OK); /* the row has another key now */
+    cr_expect_eq(login(k, FRAME_PASSWORD), ERR_OK); /* replaces the empty keyring's key */
     fill_generate(k, &g, 1, false, session);
     cr_expect_eq(fixture_ask(k, FRAME_GENERATE, &g.m)->error, ERR_TICKET_EXPIRED);
 }
@@ -495,7 +495,7 @@ Test(op_find, a_linearizable_find_sees_what_a_majority_confirmed_or_nothing, .ti
     Ringkeep__Find find = RINGKEEP__FIND__INIT;
     find.session = session;
     cr_expect_eq(fixture_ask(k, FRAME_FIND, &find)->n_objects, 2);
-    cr_expect_eq(k->reads, 0, "not asked for: no question to anybody");
+    cr_expect_eq(k->reads, 0, "an ordinary search requests no read index");
     find.has_linearizable = find.linearizable = 1;
     cr_expect_eq(fixture_ask(k, FRAME_FIND, &find)->n_objects, 2);
     cr_expect_eq(k->reads, 1);
@@ -539,7 +539,7 @@ Test(op_key, a_retry_gets_the_first_key_whatever_this_core_made, .timeout = 60)
     k->refusals = 1;
     cr_expect_eq(fixture_ask(k, FRAME_GENERATE, &g.m)->error, ERR_UNKNOWN_OUTCOME);
     const uint64_t index = k->f.index;
-    /* At this member the store knows: the core is not asked for another key. */
+    /* The store remembers the first outcome, so the core does not generate a second key. */
     const unsigned made = k->calls[CORE_GENERATE_KEY];
     const Ringkeep__Reply *reply = fixture_ask(k, FRAME_GENERATE, &g.m);
     cr_assert_eq(reply->error, ERR_OK);
@@ -553,14 +553,15 @@ Test(op_key, a_retry_gets_the_first_key_whatever_this_core_made, .timeout = 60)
     cr_expect_eq(fixture_ask(k, FRAME_GENERATE, &g.m)->error, ERR_REFUSED);
 }
 
-/* The store's commit may come later: what is in the log and applied is done. */
+/* An applied command is final before the store commits. Only a retry must read it from the
+ * store. */
 Test(op_key, a_creation_is_answered_before_this_member_sees_it_and_a_retry_is_not, .timeout = 60)
 {
     FIXTURE;
     struct made g;
     const uint64_t session = open_session(k, true, ERR_OK);
     fill_generate(k, &g, 1, true, session);
-    k->lag = k->f.index; /* whoever waits for more waits in vain */
+    k->lag = k->f.index; /* later indexes never become visible */
     const Ringkeep__Reply *reply = fixture_ask(k, FRAME_GENERATE, &g.m);
     cr_assert_eq(reply->error, ERR_OK);
     cr_assert_eq(reply->n_objects, 2);
@@ -600,14 +601,14 @@ Test(op_key, session_objects_come_back_and_nothing_is_stored, .timeout = 60)
     fill_generate(k, &g, 1, false, session);
     g.m.token = 0;
     cr_expect_eq(fixture_ask(k, FRAME_GENERATE, &g.m)->error, ERR_MALFORMED,
-                 "a write that is none");
+                 "a session key with a write field");
     g.m.write = NULL;
     const Ringkeep__Reply *reply = fixture_ask(k, FRAME_GENERATE, &g.m);
     cr_assert_eq(reply->error, ERR_OK);
     cr_assert_eq(reply->n_blobs, 1);
     cr_expect_eq(reply->blobs[0].data[4], BLOB_SESSION);
     cr_expect_eq(k->f.index, index);
-    /* It is used by its blob; a stored kind is taken from nobody. */
+    /* A client may send a session key's blob, but never a token key's. */
     uint8_t blob[512];
     const size_t size = reply->blobs[0].len;
     memcpy(blob, reply->blobs[0].data, size);
@@ -693,7 +694,7 @@ Test(op_change, attributes_make_a_new_generation_and_a_destroyed_key_is_gone, .t
     fill_generate(k, &g, 1, false, session);
     const Ringkeep__Reply *made = fixture_ask(k, FRAME_GENERATE, &g.m);
     cr_assert_eq(made->error, ERR_OK);
-    g.write.base_index = made->index; /* what a client has seen, its changes are made to */
+    g.write.base_index = made->index; /* the change must see the creation */
     fixture_list(4, "renamed", &list);
     Ringkeep__SetAttributes set = RINGKEEP__SET_ATTRIBUTES__INIT;
     sample_id(request, 'R', 50);
@@ -742,7 +743,7 @@ Test(op_find, pages_go_by_handle_and_ask_the_core_for_each_row_once, .timeout = 
     cr_expect_eq(k->calls[CORE_ATTRIBUTES], 100);
 }
 
-/* The core has one word for all that may be wrong with a blob. */
+/* The core reports every defect of a blob as ERR_REFUSED. */
 Test(op_find, an_object_that_does_not_open_hides_no_other_and_can_be_destroyed, .timeout = 60)
 {
     FIXTURE;
@@ -793,5 +794,5 @@ Test(op_change, a_session_key_comes_back_changed_to_its_holder, .timeout = 60)
     blob[4] = BLOB_TOKEN;
     memset(blob + 72, 0, 16);
     cr_expect_eq(fixture_ask(k, FRAME_SET_ATTRIBUTES, &set)->error, ERR_REFUSED,
-                 "a stored kind is taken from nobody");
+                 "a client may not send a token key's blob");
 }

@@ -29,7 +29,8 @@ static uint64_t open_session(struct appliance_fixture *k)
     return reply->session;
 }
 
-/* A change is answered a second later: workers keep a session's policies so long. */
+/* Sends a policy change and waits. The reply takes a second, until workers' cached policies
+ * expire. */
 static const Ringkeep__Reply *ask_patiently(struct appliance_fixture *k,
                                             const Ringkeep__PolicySet *m)
 {
@@ -142,7 +143,7 @@ Test(op_policy, a_destructive_change_takes_the_objects_in_the_same_command, .tim
     k->policy_number = CORE_DESTROYS | CORE_DELAYS;
     const Ringkeep__Reply *reply = set(k, session, false, 1);
     cr_assert_eq(reply->error, ERR_OK, "%s", err_name((enum err)reply->error));
-    cr_expect_eq(reply->object_count, 2, "what there was");
+    cr_expect_eq(reply->object_count, 2, "the count before the change");
     cr_expect_eq(k->f.index, index + 1, "one command");
     ROW_SCOPED Ringkeep__KeyringRow *row = row_of(k);
     cr_expect_eq(row->object_count, 0);
@@ -172,7 +173,7 @@ Test(op_policy, what_the_core_refuses_is_not_proposed, .timeout = 60)
     cr_expect_eq(set(k, session, false, 2)->error, ERR_OK);
 }
 
-/* The timer of 20 ms is the loop's own. */
+/* Returns whether the core is told of a record. Waits in real time, for a 20 ms libuv timer. */
 static bool reported(struct appliance_fixture *k, unsigned before)
 {
     for (unsigned i = 0; i < 200 && k->calls[CORE_RECORD_SEEN] == before; i++) {
@@ -182,8 +183,8 @@ static bool reported(struct appliance_fixture *k, unsigned before)
     return k->calls[CORE_RECORD_SEEN] > before;
 }
 
-/* A round of the duties' own timer may have asked in the last spin, and its answer is still to
- * come. */
+/* Returns whether a periodic round tells the core of a record. Tries several rounds, because a call
+ * from the timer's own round may still be pending. */
 static bool reported_by_a_round(struct appliance_fixture *k)
 {
     for (unsigned i = 0; i < 4; i++) {
@@ -214,7 +215,7 @@ Test(periodic, report_the_core_of_a_record_that_another_member_changed, .timeout
         fixture_spin(k);
     }
     (void)open_session(k);
-    (void)reported(k, k->calls[CORE_RECORD_SEEN]); /* the first look at this keyring */
+    (void)reported(k, k->calls[CORE_RECORD_SEEN]); /* the keyring's initial report */
     unsigned before = k->calls[CORE_RECORD_SEEN];
     change_elsewhere(k, 3);
     cr_expect(reported(k, before), "at once, not with the next round");
@@ -224,15 +225,15 @@ Test(periodic, report_the_core_of_a_record_that_another_member_changed, .timeout
     k->answer[CORE_RECORD_SEEN] = ERR_BUSY;
     change_elsewhere(k, 4);
     cr_expect(reported(k, before));
-    cr_expect(reported_by_a_round(k), "again, where the core did not take it");
+    cr_expect(reported_by_a_round(k), "the report is repeated if the core was busy");
     k->answer[CORE_RECORD_SEEN] = ERR_OK;
     for (unsigned i = 0; i < 10; i++) {
-        fixture_spin(k); /* no answer is left when it goes */
+        fixture_spin(k); /* drains pending replies before closing */
     }
     periodic_close(k->a.periodic);
 }
 
-/* -- policy 52 ------------------------------------------------------------------------- */
+/* -- policy 52 (strict) -- */
 
 static enum err find(struct appliance_fixture *k, uint64_t session)
 {
@@ -289,7 +290,7 @@ static void put_lease(void *message)
     m->strict = POLICY_STRICT_LEASE;
 }
 
-/* As another member's administrator would make it. */
+/* Sets the keyring to strict=lease directly in the store, as if another member had changed it. */
 static void become_leased(struct appliance_fixture *k)
 {
     sample_no_request(&k->f.sample);
@@ -298,7 +299,7 @@ static void become_leased(struct appliance_fixture *k)
     fixture_apply_command(k);
 }
 
-/* It waited for every member, as if the first try had taken something away. */
+/* A creation revokes nothing, so its retry must not wait for other members' leases. */
 Test(op_strict, a_creation_that_is_asked_for_again_settles_nothing, .timeout = 60)
 {
     FIXTURE;
@@ -357,7 +358,8 @@ Test(op_strict, a_destroy_that_commits_after_its_keyring_became_strict_is_settle
     cr_expect_eq(k->settled, 1u);
 }
 
-/* A timer of libuv counts from the beginning of the loop's turn, which may be long ago. */
+/* A libuv timer counts from the start of the loop iteration, so it may fire before leases
+ * expire. */
 Test(op_strict, where_members_cannot_be_asked_the_clock_decides_and_no_timer, .timeout = 60)
 {
     FIXTURE;
@@ -383,8 +385,8 @@ Test(op_strict, where_members_cannot_be_asked_the_clock_decides_and_no_timer, .t
     cr_expect_eq(reply->error, ERR_OK, "%s", err_name((enum err)reply->error));
 }
 
-/* The simulator's seeds 86, 120 and 129: the store of a member that had just started did
- * not have the keyring's policy (again), and its destroys were answered at once. */
+/* A member that has just started may not have applied the keyring's strict policy yet, so it must
+ * assume that other members hold leases. */
 Test(op_strict, who_may_not_know_yet_that_a_keyring_is_strict_waits_for_its_leases, .timeout = 60)
 {
     FIXTURE;
@@ -422,7 +424,7 @@ Test(op_strict, a_member_that_is_cut_off_for_longer_than_max_stale_refuses_uses,
     FIXTURE;
     const uint64_t session = open_session(k);
     k->stale_s = 24 * 3600;
-    cr_expect_eq(find(k, session), ERR_OK, "a day where nothing is said");
+    cr_expect_eq(find(k, session), ERR_OK, "the default limit is one day");
     k->stale_s = 24 * 3600 + 1;
     cr_expect_eq(find(k, session), ERR_STALE);
     k->stale_s = 0;
@@ -453,7 +455,7 @@ Test(op_strict, a_use_waits_for_the_core_to_know_the_record_and_for_the_workers,
     make_strict(k, session);
     cr_assert_eq(find(k, session), ERR_OK);
     sample_no_request(&k->f.sample);
-    sample_keyring_activate(&k->f.command, &k->f.sample, 1, version_of(k) + 1, 1); /* elsewhere */
+    sample_keyring_activate(&k->f.command, &k->f.sample, 1, version_of(k) + 1, 1); /* by another member */
     fixture_apply_command(k);
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     m.session = session;
@@ -473,7 +475,7 @@ Test(op_strict, a_use_waits_for_the_core_to_know_the_record_and_for_the_workers,
     cr_expect_eq(reply->error, ERR_OK);
 }
 
-/* With members that say nothing for a while, or (times_out) for good. */
+/* Makes the keyring strict while a member lags, briefly or, with `times_out`, past the deadline. */
 static enum err become_strict(struct appliance_fixture *k, unsigned times_out)
 {
     const uint64_t session = open_session(k);

@@ -96,7 +96,7 @@ Test(server, bytes_that_are_no_tls_end_the_connection, .timeout = 60)
 {
     FIXTURE;
     uint8_t junk[512];
-    fixture_connect(k, true); /* gives the door a certificate */
+    fixture_connect(k, true); /* gives the listener a certificate */
     fixture_disconnect(k);
     memset(junk, 0x41, sizeof junk);
     fixture_pair(k, client_listener_server(k->a.clients));
@@ -195,7 +195,7 @@ Test(server, a_client_registered_while_it_waits_is_served, .timeout = 60)
     cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK);
 }
 
-/* The sweep runs on libuv's own timer: real time, once. */
+/* Waits in real time for the server's timeout sweep, which runs on a libuv timer. */
 static void sweep(struct appliance_fixture *k)
 {
     for (unsigned i = 0; i < 40; i++) {
@@ -222,7 +222,7 @@ Test(server, a_silent_unknown_connection_has_its_time_and_a_known_one_any, .time
     k->conn = conn;
 }
 
-/* A connection that is open beside the kit's own. */
+/* A connection that stays open while the fixture uses another. */
 struct aside {
     int fd;
     struct tls_context *context;
@@ -253,7 +253,7 @@ static void end_aside(struct aside *a)
     (void)close(a->fd);
 }
 
-/* Who connects next is another client. */
+/* Deletes the client's key and certificate, so that the next connection has a new identity. */
 static void forget_key(const struct appliance_fixture *k)
 {
     char path[128];
@@ -263,7 +263,7 @@ static void forget_key(const struct appliance_fixture *k)
     cr_assert_eq(unlink(path), 0);
 }
 
-/* A client that was registered could hold half a frame, and its memory, for ever. */
+/* Otherwise a registered client could hold a partial frame, and its memory, indefinitely. */
 Test(server, a_frame_that_begins_must_end, .timeout = 60)
 {
     FIXTURE;
@@ -274,7 +274,7 @@ Test(server, a_frame_that_begins_must_end, .timeout = 60)
     fixture_connect(k, true);
     send_raw(k, frame.data, 1);
     (void)fixture_pump(k);
-    for (unsigned i = 1; i < 4; i++) { /* a byte every ten seconds does not help */
+    for (unsigned i = 1; i < 4; i++) { /* trickling bytes does not extend the deadline */
         k->now_ms += LIMIT_FRAME_MS / 3;
         sweep(k);
         cr_expect_eq(client_listener_connections(k->a.clients), 1, "%u thirds", i);
@@ -289,7 +289,7 @@ Test(server, a_frame_that_begins_must_end, .timeout = 60)
 Test(server, a_tls_record_that_begins_must_end, .timeout = 60)
 {
     FIXTURE;
-    const uint8_t part[] = { 23, 3, 3, 0, 64, 1 }; /* of 64 bytes the first */
+    const uint8_t part[] = { 23, 3, 3, 0, 64, 1 }; /* a TLS record header, and 1 of its 64 bytes */
     fixture_connect(k, true);
     cr_assert_eq(send(k->fd, part, sizeof part, MSG_NOSIGNAL), sizeof part);
     fixture_spin(k);
@@ -315,8 +315,8 @@ Test(server, a_client_between_its_frames_has_any_time, .timeout = 60)
     cr_expect_eq(client_listener_connections(k->a.clients), 1);
 }
 
-/* With 100 descriptors the door has 50 places: 10 for strangers, 40 for clients, 10 of
- * them for each. */
+/* With 100 file descriptors, the listener has 50 slots: 10 for unidentified connections, and 40 for
+ * clients, of which each may use 10. */
 #define FEW_FILES 100u
 #define SHARE 10u
 
@@ -328,7 +328,6 @@ static void allow_few_files(void)
     cr_assert_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
 }
 
-/* One client, or strangers for ten seconds each, shut out every new client. */
 Test(server, one_client_does_not_take_all_places, .timeout = 60)
 {
     struct aside greedy[SHARE];
@@ -342,19 +341,19 @@ Test(server, one_client_does_not_take_all_places, .timeout = 60)
         greedy[i] = put_aside(k);
     }
     fixture_connect(k, false);
-    cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_BUSY, "one too many is told so");
+    cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_BUSY, "over the client's limit");
     fixture_disconnect(k);
     forget_key(k);
     fixture_connect(k, false);
     fixture_register(k, "another");
-    cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK, "another client has a place");
+    cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK, "another client gets a slot");
     fixture_disconnect(k);
     for (unsigned i = 0; i < SHARE; i++) {
         end_aside(&greedy[i]);
     }
 }
 
-/* Written to the socket, not yet looked at by the daemon. */
+/* Writes the pending TLS output to the socket without running the daemon's loop. */
 static void push_all(struct tls_conn *conn, int fd)
 {
     const struct bytes pending = tls_pending(conn);
@@ -362,7 +361,8 @@ static void push_all(struct tls_conn *conn, int fd)
     tls_sent(conn, pending.size);
 }
 
-/* A client with four connections full of requests had 240 of them taken before another's one. */
+/* Otherwise one client's 240 requests on four connections would all precede another client's
+ * one. */
 Test(server, a_clients_many_connections_are_one_turn, .timeout = 60)
 {
     enum { CONNECTIONS = 4, EACH = 60 };
@@ -439,8 +439,8 @@ static void ask_ahead(struct appliance_fixture *k, const struct aside *from, uns
     push_all(from->conn, from->fd);
 }
 
-/* Until so many wait for an index, or `from` has an answer. None ends while no job of the kit runs.
- */
+/* Runs the loop until `count` requests wait for an index or `from` has a reply, and returns how
+ * many wait. No wait completes, because the fixture's jobs are not run. */
 static unsigned wait_for_waits(struct appliance_fixture *k,
                                const struct aside *from,
                                unsigned count)
@@ -457,8 +457,8 @@ static unsigned wait_for_waits(struct appliance_fixture *k,
     return waits;
 }
 
-/* A client that names an index of the future had all places of those who wait for one. Logins of
- * others were told "busy", and administrators that their acts had failed. */
+/* Otherwise a client that requests a future index could occupy every waiter slot, and other
+ * clients' logins and admin commands would fail as busy. */
 Test(server, one_client_does_not_take_all_places_of_those_who_wait_for_an_index, .timeout = 60)
 {
     enum {
@@ -479,14 +479,14 @@ Test(server, one_client_does_not_take_all_places_of_those_who_wait_for_an_index,
     ask_ahead(k, one_more, 1);
     cr_expect_eq(wait_for_waits(k, one_more, MOST + 1), MOST, "one too many is answered at once");
     ask_ahead(k, &other, 1);
-    cr_expect_eq(wait_for_waits(k, &other, MOST + 1), MOST + 1, "another client has a place");
+    cr_expect_eq(wait_for_waits(k, &other, MOST + 1), MOST + 1, "another client gets a slot");
     take_back(k, one_more);
     const Ringkeep__Reply *reply = fixture_receive(k, &ringkeep__reply__descriptor, 60);
     cr_assert_not_null(reply);
     cr_expect_eq(reply->error, ERR_LAGGING, "which sends it to another member");
     k->visible_ms = 0;
     cr_expect_eq(fixture_ask(k, FRAME_SLOTS, &ahead)->error, ERR_LAGGING);
-    cr_expect_neq(k->visible_ms, 0, "it waited: those that have ended gave their places back");
+    cr_expect_neq(k->visible_ms, 0, "it waited, so finished waits released their slots");
     for (unsigned i = 0; i < CONNECTIONS; i++) {
         end_aside(&greedy[i]);
     }
@@ -508,7 +508,7 @@ Test(server, strangers_make_room_for_each_other_and_not_for_clients, .timeout = 
         strangers[i] = put_aside(k);
     }
     cr_expect_eq(client_listener_connections(k->a.clients), SHARE + 1);
-    fixture_connect(k, false); /* registered above: a newcomer's handshake ends in time */
+    fixture_connect(k, false); /* the registered client can still connect */
     cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK);
     fixture_disconnect(k);
     take_back(k, &known);
@@ -571,7 +571,7 @@ static unsigned count_of(const char *text, const char *part)
     return count;
 }
 
-/* Each had a line in the log, and the thread that serves all wrote it. */
+/* The serving thread writes the log, so one line per frame would let a client stall it. */
 Test(server, frames_of_unknown_type_have_as_few_lines_as_refusals, .timeout = 60)
 {
     enum { FRAMES = 100, UNKNOWN = 58 }; /* no frame has this number */
@@ -629,7 +629,8 @@ Test(server, the_admin_socket_is_for_its_owner_alone, .timeout = 60)
     cr_expect_eq(access(path, F_OK), -1);
 }
 
-/* libuv's, but for the calls that a test lets fail: a bit each, the next one's is the lowest. */
+/* Bit mask of the coming uv_pipe_init calls that the wrapper below fails; bit 0 is the next
+ * call. */
 static unsigned pipe_fails;
 
 int uv_pipe_init(uv_loop_t *loop, uv_pipe_t *handle, int ipc)
@@ -647,7 +648,7 @@ static bool has_ended(int fd)
     return recv(fd, &byte, 1, MSG_DONTWAIT) >= 0 || errno != EAGAIN;
 }
 
-Test(server, one_that_nothing_can_be_made_for_keeps_no_other_out, .timeout = 60)
+Test(server, a_failed_accept_does_not_block_later_connections, .timeout = 60)
 {
     FIXTURE;
     struct sockaddr_un at = { .sun_family = AF_UNIX };
@@ -661,7 +662,7 @@ Test(server, one_that_nothing_can_be_made_for_keeps_no_other_out, .timeout = 60)
         fd[i] = socket(AF_UNIX, SOCK_STREAM, 0);
         cr_assert_eq(connect(fd[i], (struct sockaddr *)&at, sizeof at), 0);
     }
-    pipe_fails = 5; /* the first two connections; between them is the place where one is closed */
+    pipe_fails = 5; /* fails the first two connections, but not the handle that closes the first */
     while (server_connections(admin_listener_server(listener)) == 0 || !has_ended(fd[1])) {
         fixture_spin(k);
     }
@@ -674,7 +675,6 @@ Test(server, one_that_nothing_can_be_made_for_keeps_no_other_out, .timeout = 60)
     fixture_spin(k);
 }
 
-/* The second try after a taken port was an assertion that ended the daemon. */
 Test(server, a_taken_port_is_tried_again_until_it_is_free, .timeout = 60)
 {
     struct sockaddr_in at = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };

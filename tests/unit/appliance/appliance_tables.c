@@ -31,7 +31,7 @@ Test(dispatch, every_client_frame_has_a_row_and_no_other_number_has_one, .timeou
     cr_expect_null(dispatch_find(FRAME_HELLO | FRAME_REPLY));
 }
 
-/* Whoever is told of trouble that may pass hears what to do. */
+/* Every error that the caller did not cause must come with advice on what to do. */
 Test(advice, every_error_that_is_no_mistake_of_the_caller_has_one, .timeout = 60)
 {
     for (unsigned n = 1; n < ERR_COUNT; n++) {
@@ -193,7 +193,7 @@ Test(settings, addresses_are_split_at_the_last_colon, .timeout = 60)
 static void name(uint8_t id[ID_SIZE], unsigned n)
 {
     sample_id(id, 'O', n);
-    id[1] = (uint8_t)n; /* spreads over the buckets */
+    id[1] = (uint8_t)n; /* spreads the ids over the hash buckets */
 }
 
 Test(catalogue, stays_below_its_bound_and_drops_the_least_recently_used, .timeout = 60)
@@ -289,7 +289,7 @@ Test(sessions, are_bounded_and_close_their_handles, .timeout = 60)
     catalogue_close(c);
 }
 
-/* -- turns of logins --------------------------------------------------------------------------- */
+/* -- login queue -- */
 
 struct turn {
     struct logins_turn t;
@@ -369,7 +369,7 @@ Test(poison, three_deaths_pause_one_client_for_a_minute, .timeout = 60)
     cr_expect_not(poison_paused(&p, bad, 1001 + LIMIT_QUARANTINE_MS));
 }
 
-/* A killed worker with a dozen calls of one client once locked that client out. */
+/* One worker crash fails all of a client's pending calls, and must not lock that client out. */
 Test(poison, one_death_with_many_calls_counts_once, .timeout = 60)
 {
     static struct poison p;

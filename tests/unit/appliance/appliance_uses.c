@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Use counts: POLICY_COUNT_USES. */
+/* Tests the per-key usage counters that POLICY_COUNT_USES enables. */
 #include <criterion/criterion.h>
 
 #include "appliance/limits.h"

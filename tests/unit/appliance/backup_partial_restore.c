@@ -31,7 +31,8 @@ static bool is_there(const char *directory, const char *name)
     return access(path, F_OK) == 0;
 }
 
-/* A store with a cluster and a log, and a mark beside them. */
+/* Creates a store with a cluster, and Raft log files. Unless `mark` is NULL, also writes a marker
+ * file of that name, containing `text`. */
 static void begin(struct half_way *h, const char *mark, const char *text)
 {
     fixture_cluster(&h->f, 0);
@@ -48,7 +49,7 @@ static void begin(struct half_way *h, const char *mark, const char *text)
     }
 }
 
-/* Removes the fixture, whose store has or has not its cluster yet. */
+/* Checks that the store and the Raft log were kept or erased, then removes the fixture. */
 static void end(struct half_way *h, bool kept)
 {
     cr_expect_eq(is_there(h->s.raft, "open-1"), kept);
@@ -65,7 +66,7 @@ static const char *recovery_epoch_of(char hex[2 * ID_SIZE + 1])
     return hex_from(bytes_of(s.origin.recovery_epoch, ID_SIZE), hex);
 }
 
-Test(half, without_a_mark_all_stays, .timeout = 60)
+Test(partial_restore, without_a_mark_all_stays, .timeout = 60)
 {
     struct half_way h = { 0 };
     begin(&h, NULL, NULL);
@@ -73,7 +74,7 @@ Test(half, without_a_mark_all_stays, .timeout = 60)
     end(&h, true);
 }
 
-Test(half, rows_of_the_restore_that_the_mark_names_go, .timeout = 60)
+Test(partial_restore, rows_of_the_restore_that_the_mark_names_go, .timeout = 60)
 {
     char hex[2 * ID_SIZE + 1];
     struct half_way h = { 0 };
@@ -93,17 +94,17 @@ static void expect_only_the_mark_goes(const char *text)
     end(&h, true);
 }
 
-Test(half, data_of_another_history_stay_and_the_mark_goes, .timeout = 60)
+Test(partial_restore, data_of_another_history_stay_and_the_mark_goes, .timeout = 60)
 {
     expect_only_the_mark_goes("00112233445566778899aabbccddeeff");
 }
 
-Test(half, a_mark_that_was_cut_off_says_nothing, .timeout = 60)
+Test(partial_restore, a_mark_that_was_cut_off_says_nothing, .timeout = 60)
 {
     expect_only_the_mark_goes("0011");
 }
 
-Test(half, whole_rows_wait_for_the_word_of_the_core, .timeout = 60)
+Test(partial_restore, whole_rows_wait_for_the_word_of_the_core, .timeout = 60)
 {
     char hex[2 * ID_SIZE + 1];
     struct half_way h = { 0 };
@@ -113,7 +114,7 @@ Test(half, whole_rows_wait_for_the_word_of_the_core, .timeout = 60)
     end(&h, true);
 }
 
-Test(half, a_removal_that_was_cut_off_goes_on, .timeout = 60)
+Test(partial_restore, a_removal_that_was_cut_off_goes_on, .timeout = 60)
 {
     char path[600];
     struct half_way h = { 0 };

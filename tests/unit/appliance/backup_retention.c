@@ -39,7 +39,8 @@ static void start(struct appliance_fixture *k)
 
 enum kind { MANUAL, SCHEDULED, CUT_OFF /* scheduled, without a majority */, EXPORT };
 
-/* A head and a signed end, which is all that the directory code reads. */
+/* Writes a backup file with only a header and a signed trailer, which is all that the retention
+ * code reads. */
 static struct file put(const struct appliance_fixture *k,
                        const struct backup_owner *owner,
                        enum kind kind,
@@ -181,7 +182,7 @@ Test(retention, a_clock_jump_suspends_deleting_and_postpones_no_backup, .timeout
     FIXTURE;
     static struct backups b;
     b.a = &k->a;
-    b.busy = true; /* no proposal leaves */
+    b.busy = true; /* keeps the schedule from proposing a backup */
     b.known.scheduled_s = NOW_S;
     k->settings.backup_every_h = 24;
     backup_schedule_open(&b);

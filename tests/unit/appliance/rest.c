@@ -33,7 +33,7 @@ static enum err fill(const char *words,
     return form_frame(&v, &body, frame, wrong);
 }
 
-/* As the admin door reads it. */
+/* Parses a frame in the same way as the admin listener. */
 static const Ringkeep__AdminRequest *read_frame(const struct buf *frame,
                                                 struct message_arena **arena)
 {
@@ -64,7 +64,7 @@ static const struct {
     { "policy set", "{\"changes\": {\"33\": 10}, \"dry_run\": true}" },
 };
 
-/* What `ringkeep seal` prints of a request, REST makes the same request of. */
+/* REST must turn the JSON that `ringkeep seal` prints back into the same request. */
 Test(rest, a_body_becomes_a_request_and_a_request_a_body, .timeout = 60)
 {
     for (size_t i = 0; i < sizeof whole / sizeof whole[0]; i++) {

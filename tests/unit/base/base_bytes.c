@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bytes, buffers, secrets, hex and little-endian numbers. */
+/* Tests byte strings, buffers, secrets, hex encoding and little-endian integers. */
 #include <criterion/criterion.h>
 
 #include <pthread.h>
@@ -170,7 +170,7 @@ Test(numbers, are_little_endian, .timeout = 20)
     cr_expect_eq(get_u64(at), 0x11223344ffffffffu);
 }
 
-Test(hex, goes_both_ways, .timeout = 20)
+Test(hex, encoding_and_decoding_round_trip, .timeout = 20)
 {
     char text[9];
     uint8_t out[4] = { 0 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The configuration parser: what it reads, and that each broken rule names its
- * file and line. */
+/* Tests the configuration parser: the syntax that it accepts, and that each error names the file
+ * and line. */
 #include <criterion/criterion.h>
 
 #include <stdbool.h>
@@ -69,7 +69,7 @@ static void remove_file(void)
 
 TestSuite(config, .init = make_file, .fini = remove_file, .timeout = 20);
 
-Test(config, reads_each_kind, .timeout = 20)
+Test(config, reads_every_value_type, .timeout = 20)
 {
     struct target t = { .peer_count = 2 };
     const enum err e = read_text(&t, "# a comment\n"
@@ -186,7 +186,8 @@ Test(config, semicolon_comments_and_single_quotes, .timeout = 20)
     expect_error("[member]\nname = ; none\n", 2, "has no value");
 }
 
-/* An earlier release took the comment for a part of the path, and stored data there. */
+/* An earlier release read a semicolon comment as part of the path, so data may be stored under that
+ * path. */
 Test(config, an_existing_path_keeps_its_semicolon, .timeout = 20)
 {
     struct target t = { 0 };

@@ -18,7 +18,7 @@ TestSuite(base_copied, .timeout = 120);
 
 static bool stands;
 
-/* OpenSSL's calls come here too. */
+/* Overrides libc's getpid, for OpenSSL's calls too. */
 __attribute__((visibility("default"))) pid_t getpid(void)
 {
     return stands ? 4711 : (pid_t)syscall(SYS_getpid);
@@ -83,7 +83,7 @@ static enum err rsa_pair(uint8_t out[GENERATED])
     return ERR_OK;
 }
 
-/* What a copy of this process draws. */
+/* Runs `generate` in a forked copy of this process, and returns its output in `out`. */
 static void generate_in_copy(generate_cb generate, uint8_t out[GENERATED])
 {
     int ends[2];

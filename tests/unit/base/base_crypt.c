@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The primitives against tests/vectors/suite1-vectors.json and the RFCs. */
+/* Tests the cryptographic primitives against tests/vectors/suite1-vectors.json and the RFCs. */
 #include <criterion/criterion.h>
 
 #include <jansson.h>
@@ -26,7 +26,7 @@ static void drop_vectors(void)
     json_decref(vectors);
 }
 
-/* Bytes of a hex text, in room that the caller gives. */
+/* Decodes hex text into the caller's buffer. */
 static struct bytes unhex(const char *text, uint8_t room[ROOM])
 {
     const size_t size = strlen(text) / 2;
@@ -49,7 +49,7 @@ static bool same(const void *out, struct bytes expected)
 
 TestSuite(vectors, .init = load_vectors, .fini = drop_vectors, .timeout = 20);
 
-Test(vectors, hk, .timeout = 20)
+Test(vectors, labeled_hkdf_matches_the_vectors, .timeout = 20)
 {
     static uint8_t key[ROOM], salt[ROOM], ctx[ROOM], want[ROOM];
     const json_t *cases = json_object_get(vectors, "hk");
@@ -100,7 +100,7 @@ static void check_xaes(const json_t *c, size_t number)
     xaes_close(x);
 }
 
-Test(vectors, xaes, .timeout = 20)
+Test(vectors, xaes_matches_the_vectors, .timeout = 20)
 {
     const json_t *cases = json_object_get(vectors, "xaes");
     cr_assert_gt(json_array_size(cases), 0);
@@ -109,7 +109,7 @@ Test(vectors, xaes, .timeout = 20)
     }
 }
 
-Test(vectors, nonce_mix, .timeout = 20)
+Test(vectors, mixing_the_time_into_a_nonce_matches_the_vector, .timeout = 20)
 {
     static uint8_t nonce[ROOM], want[ROOM];
     const json_t *c = json_object_get(vectors, "nonce_mix");
@@ -181,7 +181,7 @@ Test(xaes, sections_of_one_seal_share_a_derived_key, .timeout = 20)
     xaes_close(x);
 }
 
-/* SP 800-38D revised, AES-256, case 14 and its empty sibling 13. */
+/* Test cases 13 (empty plaintext) and 14 of the GCM specification, for AES-256. */
 Test(gcm, known_answers, .timeout = 20)
 {
     const uint8_t zeros[32] = { 0 };
@@ -236,7 +236,7 @@ Test(hkdf, info_has_a_bound, .timeout = 20)
         ERR_TOO_LARGE);
 }
 
-/* RFC 4231, case 2; and the empty key, FIPS 198. */
+/* RFC 4231, test case 2, followed by an empty key with an empty message. */
 Test(hmac, known_answers, .timeout = 20)
 {
     uint8_t out[32];
@@ -324,7 +324,8 @@ Test(ed25519, rfc_8032, .timeout = 20)
     }
 }
 
-/* RFC 7914, 12, the case with r = 8 and p = 1 that is no gigabyte. */
+/* RFC 7914, section 12: the vector with N = 16384, r = 8 and p = 1. The next one needs a gigabyte
+ * of memory. */
 Test(scrypt, rfc_7914, .timeout = 20)
 {
     uint8_t out[64];
@@ -337,7 +338,7 @@ Test(scrypt, rfc_7914, .timeout = 20)
                      "d5432955613f0fcf62d49705242a9af9e61e85dc0d651e40dfcf017b45575887");
 }
 
-Test(scrypt, bounds, .timeout = 20)
+Test(scrypt, an_out_of_range_cost_is_refused, .timeout = 20)
 {
     uint8_t out[32];
     const struct bytes salt = bytes_of_text("0123456789abcdef");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The error table: texts, names, classes, numbers from the wire. */
+/* Tests the error table: texts, names, classes, and decoding of error numbers from the wire. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -35,7 +35,7 @@ Test(err, a_number_outside_the_table_is_a_broken_protocol, .timeout = 20)
     cr_expect_eq(err_class_of((enum err)4711), ERR_CLASS_CALLER);
 }
 
-/* The security log once had a list of its own, which forgot wrapping, throttling and more. */
+/* The security log relies on err_is_refusal to select the errors that it records. */
 Test(err, every_no_is_a_refusal_and_what_passes_is_none, .timeout = 20)
 {
     static const enum err no[] = { ERR_REFUSED,       ERR_WRAPPED_KEY,   ERR_THROTTLED,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Both executors: inline, and the thread with completions on the loop. */
+/* Tests the inline executor, and the thread executor whose completions run on the event loop. */
 #include <criterion/criterion.h>
 
 #include <pthread.h>
@@ -18,7 +18,7 @@ struct scene {
     int worked;      /* on the executor's thread */
     int completed;   /* on the loop thread */
     int done;        /* on the loop thread */
-    int wrong_place; /* callbacks on a wrong thread or out of order */
+    int wrong_place; /* callbacks on the wrong thread or out of order */
 };
 
 struct job {
@@ -38,7 +38,7 @@ static void on_complete(void *arg)
 {
     struct job *j = arg;
     struct scene *s = j->scene;
-    /* the completion that the job itself posted comes before its own end */
+    /* A completion that the job posts must run before the job's on_done callback. */
     s->wrong_place += s->done != j->number || !pthread_equal(pthread_self(), s->loop_thread);
     s->completed++;
 }

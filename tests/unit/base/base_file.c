@@ -96,7 +96,7 @@ Test(file, one_is_replaced_whole, .init = begin, .fini = end)
     cr_expect_neq(access(fresh, F_OK), 0);
 }
 
-/* A link at the name beside it is removed, and what it shows stays as it is. */
+/* A symlink at the temporary file's name is removed, not followed. */
 Test(file, what_an_earlier_run_left_is_no_hindrance, .init = begin, .fini = end)
 {
     cr_assert_eq(file_replace(path, bytes_of("first", 5), 0600), ERR_OK);

@@ -24,7 +24,7 @@ static void begin(void)
     (void)close(ends[1]);
 }
 
-/* What was written since begin, in `line`. */
+/* Restores stderr, and stores everything written since begin() in `line`. */
 static void finish(void)
 {
     size_t size = 0;
@@ -196,7 +196,7 @@ Test(log, long_text_is_cut_and_stays_json, .timeout = 20)
     json_decref(parse());
 }
 
-/* systemd's journal takes the priority from the line, and other files get none. */
+/* Lines get a priority prefix only when stderr is systemd's journal. */
 Test(log, the_journal_gets_priorities, .timeout = 20)
 {
     char stream[64];

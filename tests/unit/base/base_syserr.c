@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The recorded cause of a failed system call, and which modes keep a file secret. */
+/* Tests the recorded cause of a failed system call, and which file modes count as private. */
 #include <criterion/criterion.h>
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Text files as editors save them, and what is read from them. */
+/* Tests the normalization of text files with various encodings and line endings. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,7 +14,7 @@ TestSuite(text, .timeout = 20);
 struct saved {
     const char *bytes;
     size_t size;
-    const char *text; /* NULL: refused */
+    const char *text; /* expected result, or NULL if the input is refused */
 };
 #define SAVED(bytes, text)                                                                         \
     {                                                                                              \
@@ -90,7 +90,7 @@ Test(text, it_may_not_grow_past_its_limit)
 
 static char path[] = "/tmp/base_text.XXXXXX";
 
-/* The member's address, or the message. */
+/* Parses `bytes` as a configuration file. Returns the member's address, or the error message. */
 static const char *read_member(const char *bytes, size_t size)
 {
     static char member[LIMIT_ADDRESS], error[256];

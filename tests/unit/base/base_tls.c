@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Two TLS connections in memory: both kinds of trust, and what must fail. The
- * test makes its own little CA with OpenSSL. */
+/* Tests TLS between two in-memory endpoints, with pinned keys and with a CA, including the
+ * handshakes that must fail. The test creates its own CA with OpenSSL. */
 #include <criterion/criterion.h>
 
 #include <openssl/err.h>
@@ -22,7 +22,7 @@ struct pair {
     struct tls_conn *client, *server;
 };
 
-/* A path in the folder; four may be used at once. */
+/* Returns a path in the test directory. The last eight results stay valid. */
 static const char *in_directory(const char *name)
 {
     static char paths[8][64];
@@ -59,7 +59,7 @@ static void add_extension(X509 *cert, X509 *issuer, int nid, const char *value)
 
 static long starts_in_days = -30;
 
-/* A certificate in folder/NAME.{crt,key}. No issuer: a CA. usage NULL: no EKU. */
+/* Writes NAME.crt and NAME.key. A NULL `ca` creates a CA, and a NULL `usage` omits the EKU. */
 static void issue(const char *name, const char *ca, const char *usage, long days)
 {
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
@@ -124,7 +124,7 @@ static void remove_directory(void)
 
 TestSuite(tls, .init = make_directory, .fini = remove_directory, .timeout = 20);
 
-/* ca and identity are names in the folder, NULL for none. */
+/* `ca` and `identity` are base names of files in the test directory, or NULL for none. */
 static struct tls_context *open_context(bool server,
                                         enum tls_trust trust,
                                         const char *ca,
@@ -153,7 +153,7 @@ static void open_pair(struct pair *p, struct tls_context *client, struct tls_con
 
 static void close_pair(struct pair *p)
 {
-    tls_context_close(p->client_context); /* connections outlive it */
+    tls_context_close(p->client_context); /* connections may outlive their context */
     tls_context_close(p->server_context);
     tls_conn_close(p->client);
     tls_conn_close(p->server);
@@ -161,7 +161,7 @@ static void close_pair(struct pair *p)
     tls_context_close(NULL);
 }
 
-/* All that is pending, in pieces of an odd size. */
+/* Delivers all pending output of `from` to `to`, in odd-sized chunks. */
 static void carry(struct tls_conn *from, struct tls_conn *to)
 {
     for (;;) {
@@ -176,8 +176,8 @@ static void carry(struct tls_conn *from, struct tls_conn *to)
     }
 }
 
-/* The first error of either side, with a read after the handshake so that a
- * refusal by the server reaches the client. */
+/* Runs the handshake and returns the first error of either side. Each side reads afterwards, so
+ * that the server's refusal reaches the client. */
 static enum err shake(struct pair *p)
 {
     bool client_done = false, server_done = false, closed = false;
@@ -459,7 +459,7 @@ Test(tls, certificates_of_a_clock_that_was_ahead_are_accepted, .timeout = 20)
               open_context(true, TLS_TRUST_CA, "ca", "server"));
     cr_expect_eq(shake(&p), ERR_OK, "%s / %s", tls_reason(p.client), tls_reason(p.server));
     close_pair(&p);
-    expect_refusal("ca", "server", "ca", "server"); /* all else is still checked */
+    expect_refusal("ca", "server", "ca", "server"); /* the other checks still apply */
     expect_refusal("other-ca", "client", "ca", "server");
 }
 
@@ -500,7 +500,7 @@ Test(tls, ml_kem_is_in_the_key_exchange_where_both_sides_have_it, .timeout = 20)
 {
     const bool library = OPENSSL_version_major() > 3 || OPENSSL_version_minor() >= 5;
     make_identities();
-    for (unsigned lacks = 0; lacks < 4; lacks++) { /* bit 0: the client, bit 1: the server */
+    for (unsigned lacks = 0; lacks < 4; lacks++) { /* lacks ML-KEM: bit 0 client, bit 1 server */
         struct pair p;
         const char *expected = library && lacks == 0 ? "X25519MLKEM768" : "X25519";
         open_pair(&p, open_grouped(false, (lacks & 1) != 0), open_grouped(true, (lacks & 2) != 0));
@@ -533,7 +533,7 @@ static struct tls_context *open_resuming(bool server, const char *identity)
     return out;
 }
 
-/* One more connection of these contexts, with this session; gives the next one. */
+/* Connects with the session `with`, checks whether it was resumed, and returns the new session. */
 static struct tls_session *connect_once(struct tls_context *client,
                                         struct tls_context *server,
                                         struct tls_session *with,
@@ -545,7 +545,7 @@ static struct tls_session *connect_once(struct tls_context *client,
     tls_conn_resume(p.client, with);
     cr_assert_eq(shake(&p), ERR_OK, "%s", tls_reason(p.client));
     cr_expect_eq(tls_conn_resumed(p.client), resumed);
-    expect_peer(p.client, "server"); /* who it is is known all the same */
+    expect_peer(p.client, "server"); /* the peer's key is known after resumption too */
     expect_peer(p.server, "client");
     struct tls_session *next = tls_conn_session(p.client);
     cr_expect_null(tls_conn_session(p.client), "it is given once");
@@ -565,7 +565,7 @@ Test(tls, a_client_goes_on_with_its_session_and_both_know_who_is_there, .timeout
     cr_assert_not_null(s);
     s = connect_once(client, server, s, true);
     cr_assert_not_null(s);
-    s = connect_once(client, restarted, s, false); /* the key is of the process */
+    s = connect_once(client, restarted, s, false); /* a restart changes the ticket key */
     cr_assert_not_null(s);
     s = connect_once(client, silent, s, false);
     cr_expect_null(s, "a server that does not want it gives none");

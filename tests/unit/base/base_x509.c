@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Identities and certificates on disk. */
+/* Tests creating, reading and writing identity keys and certificates. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* libringkeep against scripted members over loopback TLS: failover, retries with
- * the same request id, broken and hostile answers, sessions, threads, fork. */
+/* Tests libringkeep against scripted members over loopback TLS: failover, retries with the same
+ * request id, malformed replies, sessions, threads and fork. */
 #include <criterion/criterion.h>
 #include <signal.h>
 #include <stdio.h>
@@ -62,8 +62,8 @@ static int generate(bool token)
                              NULL);
 }
 
-/* All members are stopped. A call whose time ends within a try says ERR_TIMEOUT, and is made anew.
- */
+/* Expects ERR_UNREACHABLE while all members are stopped. A call whose deadline expires during an
+ * attempt returns ERR_TIMEOUT instead, and is repeated. */
 static void expect_unreachable(int (*call)(void))
 {
     int e = ERR_TIMEOUT;
@@ -82,7 +82,7 @@ static void timed_sign(struct in_time *t)
     (void)in_time_stop(t);
 }
 
-/* -- the usual ------------------------------------------------------------------------ */
+/* -- normal operation -- */
 
 Test(client_call, a_login_serves_every_member, .timeout = 60)
 {
@@ -98,7 +98,7 @@ Test(client_call, a_login_serves_every_member, .timeout = 60)
     cr_expect(ringkeep_logged_in(c, f.keyring_id));
     cr_expect_eq(ringkeep_login_role(c, f.keyring_id), RINGKEEP_ROLE_KRCO);
     cr_expect_eq(sign(), ERR_OK);
-    for (unsigned i = 0; i < 2; i++) { /* the members it did not know before */
+    for (unsigned i = 0; i < 2; i++) { /* fail over to members learned from the cluster */
         fake_cluster_stop(&f, i);
         cr_expect_eq(sign(), ERR_OK);
     }
@@ -166,18 +166,18 @@ Test(client_call, members_that_a_map_named_are_remembered_for_the_next_start, .t
     cr_assert_eq(login(), ERR_OK);
     cr_assert_eq(sign(), ERR_OK);
     ringkeep_close(c);
-    fake_cluster_stop(&f, 0); /* the only one that the configuration names */
+    fake_cluster_stop(&f, 0); /* the only configured member */
     cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK);
     cr_expect_eq(login(), ERR_OK, "%s", ringkeep_last_text());
     cr_expect_eq(sign(), ERR_OK);
     ringkeep_close(c);
-    (void)unlink(fake_cluster_path(&f, "login.state.members")); /* without its memory */
+    (void)unlink(fake_cluster_path(&f, "login.state.members")); /* forget the learned members */
     cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK);
     expect_unreachable(login);
     close_all();
 }
 
-static void stop_one_that_signed(unsigned *alive) /* a bit for each member */
+static void stop_one_that_signed(unsigned *alive) /* `alive` has one bit per member */
 {
     for (unsigned i = 0; i < f.count; i++) {
         if ((*alive & 1u << i) != 0 && fake_cluster_seen(&f, i, FRAME_SIGN) > 0) {
@@ -210,8 +210,8 @@ Test(client_call, a_dead_member_is_passed_at_once, .timeout = 60)
     } while (in_time_again(&t));
 }
 
-/* Signs while one of two members is cut off, and the client does ask that one first: on a busy
- * machine it has set it aside at times, and all begins anew. */
+/* Signs while the client's preferred member is cut off, which forces a hedged request. On a busy
+ * machine the client may prefer the other member by then, so the setup is repeated. */
 static void sign_past_a_cut_member(struct in_time *t)
 {
     struct ringkeep_counters earlier, counters;
@@ -292,7 +292,7 @@ Test(client_call, errors_that_pass_are_waited_for, .timeout = 60)
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 3);
         cr_expect_eq(sign(), ERR_OK);
         ringkeep_counters(
-            c, &counters); /* a second try, on a busy machine, may meet the first good answer */
+            c, &counters); /* on a busy machine, hedging adds requests */
         cr_expect_geq(fake_cluster_seen_all(&f, FRAME_SIGN), 4);
         cr_expect_leq(fake_cluster_seen_all(&f, FRAME_SIGN), 7 + counters.hedges);
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 0);
@@ -305,7 +305,8 @@ Test(client_call, errors_that_pass_are_waited_for, .timeout = 60)
     } while (in_time_again(&t));
 }
 
-/* All members answer `e`. One that is late costs further requests, and then all begins anew. */
+/* Makes all members reply with `e`, and expects one signature to take `times` requests. Repeats the
+ * test if a slow reply caused extra requests. */
 static void expect_asked(unsigned members, enum err e, unsigned times)
 {
     unsigned seen = times + 1;
@@ -404,8 +405,8 @@ Test(client_call, a_silent_member_is_answered_for_by_another, .timeout = 60)
     } while (in_time_again(&t));
 }
 
-/* Signatures stood still for up to two seconds beside packet loss at one member: the second
- * try was for the signature alone, not for the session that it needs. */
+/* Hedging must also cover opening the session. Otherwise packet loss at one member stalls
+ * signatures for up to two seconds. */
 Test(client_call, a_session_that_was_slow_to_open_held_a_signature_up, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 1000 };
@@ -419,8 +420,8 @@ Test(client_call, a_session_that_was_slow_to_open_held_a_signature_up, .timeout 
     } while (in_time_again(&t));
 }
 
-/* Returns the member that is slow to open. On a busy machine it is in time after all, and all
- * begins anew. */
+/* Signs while one member is slow to open a session, and returns that member. Repeats the setup if
+ * the member was used anyway, as can happen on a busy machine. */
 static unsigned sign_past_a_slow_member(void)
 {
     for (unsigned attempts = 0; attempts < 10; attempts++) {
@@ -444,7 +445,7 @@ Test(client_call, a_session_that_opened_late_is_used, .timeout = 60)
 {
     const unsigned slow = sign_past_a_slow_member();
     cr_assert(fake_cluster_await(&f, slow, FRAME_OPEN, 1));
-    cr_expect_eq(sign(), ERR_OK); /* its answer is read meanwhile */
+    cr_expect_eq(sign(), ERR_OK); /* this call reads the late OPEN reply */
     for (unsigned i = 0; i < f.count; i++) {
         if (i != slow) {
             fake_cluster_stop(&f, i);
@@ -476,14 +477,14 @@ Test(client_call, a_fresh_ticket_and_a_new_map_are_not_waited_for, .timeout = 60
     } while (in_time_again(&t));
 }
 
-/* The answer to a hello brings a map, a map has the next member looked at, and that was a hello. */
+/* A HELLO reply carries a member map, which must not trigger further HELLOs endlessly. */
 Test(client_call, members_were_greeted_for_ever, .timeout = 60)
 {
     open_all(3, 3);
     cr_assert_eq(login(), ERR_OK);
     for (unsigned i = 0; i < 100; i++) {
         cr_assert_eq(sign(), ERR_OK);
-        (void)usleep(2000); /* a second connection is made meanwhile */
+        (void)usleep(2000); /* leaves time to open a second connection */
     }
     cr_expect_leq(fake_cluster_seen_all(&f, FRAME_HELLO), 6);
     close_all();
@@ -580,7 +581,7 @@ Test(client_call, hostile_answers_are_clean_errors, .timeout = 60)
         cr_expect_eq(sign(), ERR_PROTOCOL, "fault %d: %s", (int)hostile[i], ringkeep_last_text());
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
         cr_expect_eq(sign(), ERR_OK);
-        fake_cluster_script(&f, 0, FRAME_SIGN, hostile[i], ERR_OK, 0); /* one liar among two */
+        fake_cluster_script(&f, 0, FRAME_SIGN, hostile[i], ERR_OK, 0); /* only member 0 is faulty */
         cr_expect_eq(sign(), ERR_OK);
         cr_expect_eq(sign(), ERR_OK);
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
@@ -688,7 +689,7 @@ Test(client_call, the_ticket_is_renewed_at_half_life, .timeout = 60)
     close_all();
 }
 
-/* -- the map, the index --------------------------------------------------------------------- */
+/* -- member map and log index -- */
 
 Test(client_call, the_map_is_fetched_when_its_epoch_changes, .timeout = 60)
 {
@@ -700,10 +701,10 @@ Test(client_call, the_map_is_fetched_when_its_epoch_changes, .timeout = 60)
     cr_assert_eq(sign(), ERR_OK);
     f.in_map = 3;
     c->members[1].map_reported = c->members[1].map_taken =
-        f.map_epoch + 100; /* each counts by itself */
+        f.map_epoch + 100; /* map epochs are tracked per member */
     f.map_epoch++;
-    cr_assert_eq(sign(), ERR_OK); /* learns that there is a newer one */
-    cr_assert_eq(sign(), ERR_OK); /* asks for it */
+    cr_assert_eq(sign(), ERR_OK); /* learns that a newer map exists */
+    cr_assert_eq(sign(), ERR_OK); /* requests the new map */
     fake_cluster_stop(&f, 0);
     cr_expect_eq(sign(), ERR_OK);
     close_all();

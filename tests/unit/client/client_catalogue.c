@@ -10,7 +10,7 @@
 #define HANDLES 600u
 
 struct model {
-    unsigned version[HANDLES]; /* 0: not there */
+    unsigned version[HANDLES]; /* 0 if the object does not exist */
 };
 
 static uint64_t seed;
@@ -52,7 +52,7 @@ static void take(void *arg, uint64_t handle)
     ((struct model *)arg)->version[handle] = 0;
 }
 
-/* So many changes, some of one object twice. */
+/* Applies `count` random changes to the model and records them in `c`. Objects may repeat. */
 static void change(struct model *m, struct client_changes *c, unsigned count)
 {
     char text[32];
@@ -92,7 +92,7 @@ Test(client_catalogue, is_what_its_changes_make_it, .timeout = 60)
     client_catalogue_drop(now);
 }
 
-/* One new key among 300,000 had all of them copied, and handed out again. */
+/* Unchanged pages are shared, so that one change does not copy a large keyring's entire list. */
 Test(client_catalogue, one_change_copies_one_page, .timeout = 60)
 {
     char text[32];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One client of several clusters, against scripted members. */
+/* Tests a client that uses several clusters, against scripted members. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -30,7 +30,7 @@ static int sign_at(const struct fake_cluster *at)
                             out, &size);
 }
 
-/* The first one's file with the second as [cluster 3]. */
+/* Starts two clusters, and opens a client whose configuration has the second as [cluster 3]. */
 static void open_two(struct fake_cluster *second)
 {
     char hex[33];
@@ -47,8 +47,8 @@ static void open_two(struct fake_cluster *second)
                  text);
 }
 
-/* A call that asks a cluster which is down may use all its time. One that the machine held up is
- * made anew. */
+/* Returns whether `want` slots are listed within `call_ms`. A cluster that is down may use up the
+ * entire timeout, so a call that a busy machine delayed is repeated. */
 static bool has_slots_within(unsigned call_ms, size_t want)
 {
     struct ringkeep_slot slots[4];
@@ -80,7 +80,7 @@ Test(client_clusters, keyrings_of_two_clusters_are_slots_of_one_client, .timeout
     cr_expect_eq(sign_at(&f), ERR_OK);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_SIGN), 2, "one of them refused");
     cr_expect_geq(fake_cluster_seen(&second, 0, FRAME_SIGN), 1);
-    fake_cluster_stop(&second, 0); /* the other one goes on, and its slots stay */
+    fake_cluster_stop(&second, 0); /* the first cluster still works; both slots stay listed */
     struct in_time t = { .limit_ms = 500 };
     do {
         in_time_start(&t);

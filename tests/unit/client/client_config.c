@@ -173,7 +173,7 @@ Test(client_pins, survive_the_file_with_its_rights, .timeout = 60)
     (void)unlink(path);
 }
 
-/* In a folder for everybody, as /tmp: its owner chooses who gets our passwords. */
+/* In a shared directory such as /tmp, another user could plant pins and receive our passwords. */
 Test(client_pins, of_another_user_are_not_taken, .timeout = 60)
 {
     const struct envelope_pinned p = some_pins(5, 6);
@@ -189,7 +189,7 @@ Test(client_pins, of_another_user_are_not_taken, .timeout = 60)
     (void)unlink(path);
 }
 
-Test(client_pins, never_go_back, .timeout = 60)
+Test(client_pins, older_pins_never_replace_newer_ones, .timeout = 60)
 {
     struct envelope_pinned newer = some_pins(5, 6), older = some_pins(4, 6), back;
     write_text("");

@@ -79,7 +79,8 @@ Test(client_login, a_password_can_be_changed, .timeout = 60)
     close_all();
 }
 
-/* Of an empty keyring: its new key ended the login that C_SetPIN was called in. */
+/* Changing the password of an empty keyring replaces its key, which invalidates the ticket. The
+ * client must log in again by itself, so that C_SetPIN does not end the login. */
 Test(client_login, who_changes_a_password_stays_logged_in, .timeout = 60)
 {
     open_all(1);
@@ -192,7 +193,7 @@ static uint64_t pinned_membership(void)
     return pins.identities.membership_version;
 }
 
-/* Who has the pinned login key alone, a removed member, could name whom it likes. */
+/* A removed member still holds the pinned login key, so that key cannot vouch for a member list. */
 Test(client_login, a_list_of_members_that_nobody_signed_changes_no_pins, .timeout = 60)
 {
     open_all(3);
@@ -214,7 +215,7 @@ Test(client_login, one_member_of_three_changes_no_list_alone, .timeout = 60)
     open_all(3);
     const uint64_t before = f.membership_version++;
     for (unsigned i = 1; i < 3; i++) {
-        random_fill(random_system(), f.member[i].id_private, 32); /* others than were pinned */
+        random_fill(random_system(), f.member[i].id_private, 32); /* not the pinned identity keys */
     }
     cr_assert_eq(login_with(f.password), ERR_OK, "%s", ringkeep_last_text());
     cr_expect_eq(pinned_membership(), before);
@@ -225,7 +226,7 @@ Test(client_login, a_stranger_s_login_key_gets_no_password, .timeout = 60)
 {
     open_all(1);
     fake_cluster_rotate(&f);
-    random_fill(random_system(), f.member[0].id_private, 32); /* another ID signs */
+    random_fill(random_system(), f.member[0].id_private, 32); /* signs with an unpinned identity */
     cr_expect_eq(login_with(f.password), ERR_IDENTITY);
     cr_expect_eq(fake_cluster_seen_all(&f, FRAME_LOGIN), 0);
     close_all();
@@ -255,7 +256,7 @@ Test(client_login, a_login_reply_that_is_not_the_core_s_is_dropped, .timeout = 6
     close_all();
 }
 
-/* As when a member joins between challenge and answer. */
+/* Verification also fails harmlessly when a member joins between the challenge and the reply. */
 Test(client_login, an_answer_that_does_not_fit_is_asked_for_once_more, .timeout = 60)
 {
     open_all(1);
@@ -382,7 +383,7 @@ static bool stop_at_once(void *arg, const struct ringkeep_object *o)
     return false;
 }
 
-/* cb may call back: no lock is held, and what it looks at stays. */
+/* Re-enters ringkeep_find from its callback. No lock may be held, and `o` must stay valid. */
 static bool calls_back(void *arg, const struct ringkeep_object *o)
 {
     unsigned inner = 0;

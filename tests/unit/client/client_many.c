@@ -35,7 +35,7 @@ static void close_all(void)
 #define KEYRINGS 600u
 #define THREADS 12u
 
-/* Of the one connection, as a member counts them; under the fake cluster's lock. */
+/* The member's session counts for the single connection. Protected by the fake cluster's lock. */
 static unsigned open_sessions, most_sessions, refused;
 
 static void answer_error(const struct frame *request, enum err e, struct buf *out)
@@ -48,7 +48,8 @@ static void answer_error(const struct frame *request, enum err e, struct buf *ou
                  ERR_OK);
 }
 
-/* A member takes no more than LIMIT_SESSIONS_PER_CONNECTION. */
+/* Counts open sessions, and refuses more than LIMIT_SESSIONS_PER_CONNECTION as a real member
+ * does. */
 static void count_sessions(const struct frame *request, struct buf *out)
 {
     open_sessions -= request->type == FRAME_CLOSE ? 1 : 0;
@@ -142,11 +143,11 @@ Test(client_many, a_session_with_a_request_under_way_is_not_closed_for_another)
     free(conn.sessions);
 }
 
-/* -- entries that others wrote --------------------------------------------------------- */
+/* -- writes after a long idle period -- */
 
 static uint8_t asked_id[8][ID_SIZE];
 static uint64_t asked_base[8];
-static unsigned asked, old_from; /* so many are executed; 0: all */
+static unsigned asked, old_from; /* writes after the first `old_from` fail; 0 disables this */
 
 static void note_write(const struct frame *request, struct buf *out)
 {
@@ -173,7 +174,7 @@ static int generate(void)
                              NULL);
 }
 
-/* The next write is the first after others wrote more than an outcome is kept for. */
+/* Logs in, then advances the log beyond the window in which members remember write outcomes. */
 static void open_idle(void)
 {
     open_all(1);
@@ -243,9 +244,10 @@ Test(client_many, a_write_that_may_have_been_done_is_never_made_another_write, .
     close_all();
 }
 
-/* -- members that do not know ------------------------------------------------------------ */
+/* -- unknown outcomes -- */
 
-/* The first one asked does not know whether it was done, the next have no majority, or no room. */
+/* These two hooks answer the first write with ERR_UNKNOWN_OUTCOME, and later ones with
+ * ERR_NO_QUORUM or ERR_FULL. */
 static void lose_majority(const struct frame *request, struct buf *out)
 {
     if (request->type == FRAME_GENERATE) {
@@ -294,7 +296,7 @@ Test(client_many, an_unknown_outcome_was_lost_behind_later_errors, .timeout = 60
     close_all();
 }
 
-/* -- programs ---------------------------------------------------------------------------- */
+/* -- many applications -- */
 
 Test(client_many, programs_that_began_at_once_all_chose_the_first_member, .timeout = 60)
 {

@@ -59,7 +59,7 @@ static void on_signed(void *arg, const struct ringkeep_result *r)
         good += right;
         wrong += !right;
     }
-    if (again > 0) { /* a callback may submit */
+    if (again > 0) { /* a callback may submit another call */
         again--;
         cr_expect_eq(submit(0), ERR_OK);
     }
@@ -101,7 +101,8 @@ static void sign_all(void)
     drain();
 }
 
-/* Where the queue opened its session. A few calls all go there, unless that member was late. */
+/* Returns the member at which the queue opened its session. A small batch of calls goes entirely to
+ * that member, unless it replies late. */
 static unsigned first_choice(void)
 {
     unsigned member = 0;
@@ -127,11 +128,11 @@ static uint64_t second_attempts(void)
     return counters.hedges;
 }
 
-/* Returns how many rounds it took. */
+/* Signs in rounds until every member has received a request. Returns the number of rounds. */
 static unsigned sign_until_all_have(void)
 {
     unsigned rounds = 0;
-    do { /* by who is least busy: one that is slow to begin with gets none */
+    do { /* calls go to the least busy member, so a slow starter may get none in a round */
         sign_all();
         rounds++;
     } while (!all_have_signed() && rounds < 100);
@@ -146,13 +147,13 @@ Test(client_queue, every_call_gets_its_own_answer, .timeout = 60)
     const unsigned rounds = sign_until_all_have();
     cr_expect_eq(good, CALLS * rounds);
     ringkeep_counters(
-        c, &counters); /* a call that moves on may leave a session that was slow to open */
+        c, &counters); /* each hedge or failover may open another session */
     cr_expect_lt(fake_cluster_seen_all(&f, FRAME_OPEN), 10 + counters.hedges + counters.failovers,
                  "a session is a lane's, not a call's");
     close_all();
 }
 
-/* Signs all. True where one member got every request but the second tries. */
+/* Signs one round. Returns true if one member received every request except the hedged ones. */
 static bool one_signs_all(void)
 {
     unsigned before[FAKE_MEMBERS] = { 0 }, sum = 0, most = 0;
@@ -171,14 +172,14 @@ static bool one_signs_all(void)
     return sum - most <= second_attempts() - earlier;
 }
 
-/* Calls move away from a late member, and one member may get a whole round by chance. So the
- * test asks for a few rounds in a row, out of many. */
+/* Calls move away from a slow member, and one member may get an entire round by chance. The test
+ * therefore requires several consecutive single-member rounds out of many. */
 Test(client_queue, one_member_where_one_was_asked_for, .timeout = 60)
 {
     const unsigned wanted = 4;
     unsigned in_a_row = 0;
     open_all(3, 64, 0);
-    (void)sign_until_all_have(); /* each is ready to take calls */
+    (void)sign_until_all_have(); /* connects to every member */
     ringkeep_queue_close(q);
     cr_assert_eq(ringkeep_queue_open(c, f.keyring_id, 64, 1, &q), ERR_OK);
     for (unsigned rounds = 0; rounds < 60 && in_a_row < wanted; rounds++) {
@@ -271,7 +272,7 @@ Test(client_queue, a_session_that_is_gone_is_opened_again, .timeout = 60)
 
 Test(client_queue, a_dead_member_is_left_and_taken_back, .timeout = 60)
 {
-    open_all(2, 128, 0); /* more than one member gets at once */
+    open_all(2, 128, 0); /* deeper than one member's share of calls */
     fake_cluster_stop(&f, 0);
     sign_all();
     cr_expect_eq(good, CALLS);
@@ -287,7 +288,7 @@ Test(client_queue, a_dead_member_is_left_and_taken_back, .timeout = 60)
     close_all();
 }
 
-/* -- members that keep silent ------------------------------------------------------------ */
+/* -- unresponsive members -- */
 
 Test(client_queue, a_silent_member_s_calls_go_on_at_another, .timeout = 60)
 {
@@ -310,8 +311,8 @@ Test(client_queue, a_silent_member_s_calls_go_on_at_another, .timeout = 60)
     cr_expect(asked, "the silent member was never asked");
 }
 
-/* A queue of a client whose group has one active member had one lane: when that member was
- * paused, its calls waited until the queue next looked for members, up to a second. */
+/* When a queue's only member stops responding, its calls must move to another member without
+ * waiting for the periodic member check, which takes up to a second. */
 Test(client_queue, a_silent_member_s_calls_waited_where_no_other_job_was_open, .timeout = 60)
 {
     struct in_time t = { .limit_ms = LIMIT_SILENCE_MS / 2 };
@@ -367,7 +368,7 @@ Test(client_queue, its_descriptor_reports_of_an_answer, .timeout = 60)
     close_all();
 }
 
-/* -- beside other calls ------------------------------------------------------------------ */
+/* -- sharing with synchronous calls -- */
 
 static int sign(void)
 {
@@ -414,10 +415,10 @@ Test(client_queue, its_descriptor_reports_of_an_answer_that_another_call_read, .
 {
     open_all(1, 8, 0);
     struct pollfd fd = { ringkeep_queue_fd(q), POLLIN, 0 };
-    fake_cluster_script(&f, 0, FRAME_SIGN, FAKE_SLOW, ERR_OK, 1); /* no poll of ours reads it */
+    fake_cluster_script(&f, 0, FRAME_SIGN, FAKE_SLOW, ERR_OK, 1); /* too late for the next poll */
     cr_assert_eq(submit(0), ERR_OK);
     cr_assert_eq(ringkeep_queue_poll(q, 0), 0);
-    cr_expect_eq(sign(), ERR_OK); /* answered behind it */
+    cr_expect_eq(sign(), ERR_OK); /* also reads the queued call's reply */
     cr_expect_eq(poll(&fd, 1, 0), 1);
     cr_expect_eq(ringkeep_queue_poll(q, 0), 1);
     cr_expect_eq(good, 1);
@@ -455,7 +456,6 @@ Test(client_queue, threads_and_a_queue_lose_no_call_while_members_die, .timeout 
     close_all();
 }
 
-/* A queue had sessions of its own, which a logout did not end. */
 Test(client_queue, it_signed_after_a_logout, .timeout = 60)
 {
     open_all(2, 8, 0);
@@ -517,7 +517,7 @@ Test(client_queue, a_write_that_is_redone_is_the_same_write, .timeout = 60)
     }
 }
 
-/* Without a majority a write waits for one, and nobody else waits for that write. */
+/* A write that waits for quorum must not block the queue's other calls. */
 Test(client_queue, a_write_that_must_wait_holds_nobody_up, .timeout = 60)
 {
     open_all(3, 8, 0);
@@ -552,7 +552,7 @@ Test(client_queue, a_write_without_an_answer_is_in_divergence, .timeout = 60)
     close_all();
 }
 
-/* What makes session objects had as long as a signature, and was asked for again. */
+/* Generating a session key can take longer than a signature, so LIMIT_REQUEST_MS must not apply. */
 Test(client_queue, a_session_key_was_cut_off_after_five_seconds, .timeout = 60)
 {
     open_all(1, 8, 0);

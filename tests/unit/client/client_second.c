@@ -12,7 +12,7 @@
 static struct fake_cluster f;
 static struct ringkeep_client *c;
 
-/* The connection seems alive until something is written to it. */
+/* Replaces the connection's socket with one that appears healthy until it is written to. */
 static void break_writes(const struct client_conn *conn)
 {
     int pair[2];
@@ -22,7 +22,7 @@ static void break_writes(const struct client_conn *conn)
     (void)close(pair[0]);
 }
 
-/* All members have a connection; of all but the first choice's the writes fail. */
+/* Connects to every member, then breaks writes to all but the preferred one. */
 static void connect_and_break(void)
 {
     uint64_t tried = 0;

@@ -22,8 +22,8 @@ static void close_all(void)
     fake_cluster_close(&f);
 }
 
-/* A core computes many at once, and one member that is awake does more than three that are woken.
- */
+/* A core batches concurrent requests, so one busy member is more efficient than three that must
+ * each wake up. */
 Test(client_steering, short_calls_keep_together, .timeout = 60)
 {
     unsigned at[64] = { 0 }, members = 0;
@@ -58,7 +58,7 @@ Test(client_steering, the_member_with_the_fewest_requests_is_chosen, .timeout = 
     client_pool_release(c, b);
     tried = 0;
     cr_expect_eq(client_pool_choose(c, &tried), b);
-    client_pool_failed(c, b); /* set aside: others first, itself last */
+    client_pool_failed(c, b); /* a failed member is chosen last */
     client_pool_release(c, b);
     tried = 0;
     cr_expect_neq(client_pool_choose(c, &tried), b);

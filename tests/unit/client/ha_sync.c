@@ -442,7 +442,8 @@ static void write_entry(unsigned bit, char value)
     cr_assert_eq(fake_record_put(NULL, member(bit)->id, &entry, &value, 1), ERR_OK);
 }
 
-/* One character for each member. */
+/* Synchronizes, and returns the record's value at each member as one character, or '-' if
+ * absent. */
 static const char *synchronized_entries(void)
 {
     static char values[FAKE_KEYRINGS + 1];

@@ -53,7 +53,7 @@ Test(cluster_abilities, the_log_knows_what_a_member_can_do_that_is_away)
     cluster_fixture_up(&k, 2);
     report(2);
     cr_assert(cluster_fixture_until(&k, is_known, &none, 30000));
-    able[2] = UINT32_MAX; /* its core does not answer: nothing new is known */
+    able[2] = UINT32_MAX; /* the core does not respond, so the record is unchanged */
     cluster_fixture_run(&k, 1500);
     cr_expect(is_known(&none));
     able[2] = PQC_ALL;

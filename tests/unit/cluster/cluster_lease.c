@@ -19,7 +19,7 @@ Test(cluster_lease, it_counts_from_the_note_and_not_from_the_answer)
 {
     struct use_lease l = { 0 };
     cr_expect_not(use_lease_holds(&l, 10));
-    /* Asked at 1000; the answer lay in a socket for a minute. */
+    /* The lease was requested at 1000. A reply that is delayed by a minute must not extend it. */
     use_lease_grant(&l, 1000, 7);
     cr_expect(use_lease_holds(&l, 1000));
     cr_expect(use_lease_holds(&l, 1000 + D - 2));
@@ -27,7 +27,7 @@ Test(cluster_lease, it_counts_from_the_note_and_not_from_the_answer)
     cr_expect_not(use_lease_holds(&l, 61000));
 }
 
-/* A view that was opened before the lease came lacks what the lease promises. */
+/* A view opened before the lease was granted may lack entries up to the lease's index. */
 Test(cluster_lease, it_covers_no_view_that_is_older_than_it)
 {
     struct use_lease l = { 0 };
@@ -48,13 +48,13 @@ Test(cluster_lease, an_answer_to_an_earlier_question_renews_nothing)
     cr_expect(use_lease_is_due(&l, 5000 + D / 2));
 }
 
-/* The member's clock runs at `rate` thousandths of the one that waits: whatever the
- * moments, it uses nothing after the wait is over. */
+/* The lease holder's clock runs at `rate` thousandths of the writer's. Whenever the lease was
+ * requested, it must have expired when the writer's wait ends. */
 Test(cluster_lease, no_use_outlives_the_wait_at_rates_within_the_bound)
 {
     for (unsigned rate = 980; rate <= 1020; rate++) {
         for (uint64_t asked = 0; asked <= 3000; asked += 7) {
-            const uint64_t committed = asked; /* the first moment that the lease may not know of */
+            const uint64_t committed = asked; /* the earliest commit that the lease can miss */
             const uint64_t end = committed + use_lease_wait_ms();
             struct use_lease l = { 0 };
             use_lease_grant(&l, asked * rate / 1000, 1);
@@ -97,7 +97,7 @@ static void three(struct cluster_fixture *k)
     cluster_fixture_must_be_three(k);
 }
 
-/* How long it takes to settle, by the machine's clock. */
+/* Returns how many milliseconds of real time cluster_settle takes for `index` at member `i`. */
 static uint64_t settle(struct cluster_fixture *k, unsigned i, uint64_t index)
 {
     const uint64_t begun = clock_boot_ms(clock_system());
@@ -143,7 +143,7 @@ Test(cluster_lease, a_command_is_settled_when_all_show_it_or_after_the_wait)
     three(&k);
     cr_expect_geq(settle(&k, 1, cluster_fixture_must_write(&k, 1, 1)), 0u);
     cluster_fixture_run(&k, (unsigned)use_lease_wait_ms() +
-                                200); /* since the directories were complete */
+                                200); /* outlasts the wait that follows a membership change */
     uint64_t least = UINT64_MAX;
     for (unsigned n = 0; n < 5; n++) {
         const uint64_t took = settle(&k, n % 3, cluster_fixture_must_write(&k, n % 3, 2 + n));
@@ -182,7 +182,8 @@ Test(cluster_lease, a_reader_has_no_lease_and_nobody_waits_for_it)
     cluster_fixture_close(&k);
 }
 
-/* Nobody waits for a reader's lease, so it must know that it is one before it takes the next. */
+/* Writers do not wait for non-voting members, so a member must learn of its demotion before it can
+ * obtain another lease. */
 Test(cluster_lease, who_slept_through_becoming_a_reader_gets_no_lease)
 {
     static struct cluster_fixture k;

@@ -116,7 +116,7 @@ static uint64_t deadline(void)
     return clock_mono_ms(clock_system()) + 20000;
 }
 
-/* One more turn. False where the time is up. */
+/* Runs one loop iteration. Returns false once `end_ms` has passed. */
 static bool turn_by(struct pair *p, uint64_t end_ms)
 {
     turn(p);
@@ -131,7 +131,7 @@ static bool until(struct pair *p, const bool *flag)
     return *flag;
 }
 
-/* A mark follows the expected frames, so one too many is counted as well. */
+/* Waits for `frames` frames and then for a marker frame, so that any extra frame is counted too. */
 static void await_frames(struct pair *p, struct side *from, struct side *to, unsigned frames)
 {
     const Ringkeep__PeerPropose mark = RINGKEEP__PEER_PROPOSE__INIT;
@@ -290,7 +290,7 @@ Test(cluster_link, an_end_lets_the_last_frame_out)
     close_pair(&p);
 }
 
-Test(cluster_link, a_deadline_closes)
+Test(cluster_link, a_link_closes_at_its_deadline)
 {
     static struct pair p;
     struct in_time t = { .limit_ms = 1000 };

@@ -23,7 +23,7 @@
 
 TestSuite(cluster_listeners, .timeout = 90);
 
-/* -- a visitor: our own link code, on its own loop, with any key ------------------------ */
+/* -- a test peer that uses the product's link code, on its own loop, with any key -- */
 
 struct visitor {
     struct cluster_fixture *fixture;
@@ -32,7 +32,7 @@ struct visitor {
     struct link *link;
     bool ready, closed;
     unsigned frames, type;
-    uint32_t error; /* of the last reply */
+    uint32_t error; /* error code of the last reply */
     char text[128];
 };
 
@@ -96,7 +96,8 @@ static bool wait_frames(struct visitor *v, unsigned frames, unsigned ms)
     return v->frames >= frames;
 }
 
-/* dir: folder with member.key and member.crt; NULL: no certificate. */
+/* Connects to `address` with member.key and member.crt from `dir`, or without a certificate if
+ * `dir` is NULL. */
 static void visit(struct visitor *v,
                   struct cluster_fixture *k,
                   const char *dir,
@@ -159,7 +160,7 @@ static void one(struct cluster_fixture *k)
     cluster_fixture_must_create(k, 0);
 }
 
-/* The second member is gone, its key is the test's. */
+/* Creates a cluster of two and stops member 1, so that the test can connect with its key. */
 static void two(struct cluster_fixture *k)
 {
     one(k);
@@ -189,7 +190,7 @@ static void hello_of(struct cluster_fixture *k, unsigned i, Ringkeep__PeerHello 
     }
 }
 
-/* -- the peer door -------------------------------------------------------------------------- */
+/* -- peer listener -- */
 
 Test(cluster_listeners, a_stranger_at_the_peer_listener_is_closed)
 {
@@ -255,7 +256,7 @@ Test(cluster_listeners, noise_and_silence_end)
     cluster_fixture_close(&k);
 }
 
-/* OpenSSL's, but for the calls that a test lets fail. */
+/* The number of upcoming SSL_new calls that the wrapper below will fail. */
 static unsigned ssl_fails;
 
 SSL *SSL_new(SSL_CTX *context)
@@ -316,7 +317,7 @@ Test(cluster_listeners, a_hello_must_fit_its_key)
     static uint8_t other[ID_SIZE] = { 1 };
     Ringkeep__PeerHello h, own;
     two(&k);
-    hello_of(&k, 0, &h); /* member 0's name under member 1's key */
+    hello_of(&k, 0, &h); /* member 0's identity with member 1's key */
     refused_hello(&k, &h, ERR_IDENTITY);
     hello_of(&k, 1, &own);
     h = own;
@@ -328,7 +329,7 @@ Test(cluster_listeners, a_hello_must_fit_its_key)
     h = own;
     h.recovery_epoch.data = other;
     refused_hello(&k, &h, ERR_INCARNATION);
-    h = own; /* its data uuid is zero: another directory under the same key */
+    h = own; /* a zero data UUID: right key, wrong data directory */
     refused_hello(&k, &h, ERR_IDENTITY);
     h = own;
     h.major++;
@@ -337,7 +338,7 @@ Test(cluster_listeners, a_hello_must_fit_its_key)
     cluster_fixture_close(&k);
 }
 
-/* Else no member of a next release could talk to one of this. */
+/* Otherwise a member of a later release could not connect to this one. */
 Test(cluster_listeners, a_hello_that_reports_more_than_we_know_is_taken)
 {
     static struct cluster_fixture k;
@@ -408,7 +409,7 @@ Test(cluster_listeners, broken_frames_end_their_connection_only)
     cluster_fixture_close(&k);
 }
 
-/* -- the join door ----------------------------------------------------------------------------- */
+/* -- join listener -- */
 
 Test(cluster_listeners, the_join_listener_takes_few_at_a_time)
 {
@@ -530,7 +531,7 @@ Test(cluster_listeners, other_addresses_are_tried)
     cr_expect_eq(join_at(&k, 1, &v, nobody, NULL), ERR_UNREACHABLE);
     cr_expect_eq(join_at(&k, 1, &v, nobody, k.member[0].join), ERR_OK);
     cluster_fixture_must_invite(&k, 0, &v);
-    /* a member that belongs to no cluster sends the joiner on */
+    /* The first address belongs to no cluster, so the joiner tries the next one. */
     cluster_fixture_up(&k, 3);
     cr_expect_eq(join_at(&k, 2, &v, k.member[3].join, k.member[0].join), ERR_OK);
     cluster_fixture_close(&k);
@@ -606,7 +607,7 @@ Test(cluster_listeners, a_stop_ends_everything_that_waits)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_listeners, addresses_are_numbers)
+Test(cluster_listeners, the_address_parser_accepts_only_an_ip_address_with_a_valid_port)
 {
     struct sockaddr_storage a;
     cr_expect_eq(link_parse_address("127.0.0.1:1793", &a), ERR_OK);

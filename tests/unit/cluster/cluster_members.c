@@ -53,7 +53,8 @@ static bool sees_three_ok(void *arg)
     return ok;
 }
 
-/* It comes to that, and stays so for a while. */
+/* Waits until member `i` sees these numbers of voters and standbys, and checks them again two
+ * seconds later. */
 static void expect_votes(struct cluster_fixture *k, unsigned i, unsigned voters, unsigned standbys)
 {
     struct on_member voting = { .k = k, .i = i, .vote = REPLICA_VOTER, .wanted = voters };
@@ -114,7 +115,8 @@ Test(cluster_members, barriers_and_waits_work_at_every_member)
     cluster_fixture_close(&k);
 }
 
-/* Every member has every entry of the log, barriers (of no digest) among them. */
+/* Returns true once all members have applied the entire log. Comparing state digests would miss
+ * barrier entries. */
 static bool logs_equal(void *arg)
 {
     struct cluster_fixture *k = arg;
@@ -154,7 +156,7 @@ Test(cluster_members, a_read_index_at_every_member_covers_what_was_written_and_w
             cr_expect_geq(read[at].index, index);
         }
         cluster_replica_status(k.member[i].cluster, &after);
-        const bool elected = before.term != after.term; /* a slow machine; it writes a barrier */
+        const bool elected = before.term != after.term; /* a new leader appends a barrier */
         cr_expect(elected || before.last_index == after.last_index);
     }
     cluster_fixture_close(&k);
@@ -219,8 +221,8 @@ Test(cluster_members, a_frozen_leader_is_left_behind)
     cluster_fixture_close(&k);
 }
 
-/* The leader may have logged it: that the next one takes nothing is no answer. One of the two asks
- * the next leader from afar, whoever that is. */
+/* The old leader may have logged the write, so a refusal by the new one proves nothing. Both
+ * followers write, so that one write is forwarded whichever of them is elected. */
 Test(cluster_members, a_write_in_divergence_stays_so_when_the_next_leader_refuses)
 {
     static struct cluster_fixture k;
@@ -296,8 +298,8 @@ Test(cluster_members, all_restart_sealed_and_one_officer_is_enough)
     cluster_fixture_close(&k);
 }
 
-/* What gives power needs a quorum, since a removed member may meet one that has not heard of
- * its removal (docs/internals/replication.md 13). */
+/* Unsealing a peer requires a quorum, because a removed member could otherwise ask a member that
+ * has not learned of the removal (docs/internals/replication.md 13). */
 Test(cluster_members, nobody_inherits_from_a_minority)
 {
     static struct cluster_fixture k;
@@ -344,7 +346,7 @@ Test(cluster_members, a_pair_has_one_voter_and_four_have_three)
     cluster_fixture_close(&k);
 }
 
-/* -- readers --------------------------------------------------------------------------- */
+/* -- non-voting members -- */
 
 static enum replica_vote vote_of(struct cluster_fixture *k,
                                  unsigned i,
@@ -401,11 +403,11 @@ Test(cluster_members, a_reader_answers_reads_forwards_writes_and_never_votes)
                  ERR_OK);
     cr_assert(cluster_fixture_until(&k, cluster_fixture_answered, &read, 6000));
     cr_expect_eq(read.error, ERR_OK);
-    expect_votes(&k, 0, 3, 2); /* a reader and a standby beside three */
+    expect_votes(&k, 0, 3, 2); /* Raft counts the non-voting member as a standby */
     cr_expect(stands(&non_voting));
     struct standing standby = { &k, 0, 4, REPLICA_STANDBY, false };
     cr_expect(stands(&standby));
-    /* Of its voters a majority is gone: the reader and the standby are none. */
+    /* Stop two of the three voters. The other two members do not count toward quorum. */
     cluster_fixture_down(&k, 1);
     cluster_fixture_down(&k, 2);
     cluster_fixture_write(&k, 3, 2, true, 3000, &read);
@@ -510,7 +512,8 @@ static bool has_two_rows(void *arg)
     return cluster_members(k->member[0].cluster, member, LIMIT_MEMBERS) == 2;
 }
 
-/* From M4 on the joiner's core has the SMK: the roster must say so. */
+/* After message M4 of the join protocol, the joiner's core holds the SMK, so the membership list
+ * must include it. */
 Test(cluster_members, a_joiner_that_dies_after_m4_is_in_the_membership)
 {
     static struct cluster_fixture k;
@@ -523,7 +526,7 @@ Test(cluster_members, a_joiner_that_dies_after_m4_is_in_the_membership)
     k.member[0].hold_core = true;
     cluster_fixture_down(&k, 1);
     cr_expect_eq(cluster_fixture_join_end(j), ERR_CANCELLED);
-    cluster_fixture_run(&k, 500); /* the donor sees the link end */
+    cluster_fixture_run(&k, 500); /* member 0 sees the link close */
     k.member[0].hold_core = false;
     cr_expect(cluster_fixture_until(&k, has_two_rows, &k, 5000));
     cluster_fixture_close(&k);
@@ -536,7 +539,7 @@ static void ignore_index(void *arg, enum err e, uint64_t index)
     (void)index;
 }
 
-/* Raft takes no second server at an address: that of a member whose row is gone leaves first. */
+/* Raft allows one server per address, so the server of a deleted member must be removed first. */
 Test(cluster_members, a_machine_that_takes_a_lost_one_s_address_becomes_a_member)
 {
     static struct cluster_fixture k;
@@ -544,7 +547,7 @@ Test(cluster_members, a_machine_that_takes_a_lost_one_s_address_becomes_a_member
     cluster_fixture_up(&k, 0);
     cluster_fixture_must_create(&k, 0);
     struct cluster *c = k.member[0].cluster;
-    c->health->membership.busy = true; /* no change while the scene is set */
+    c->health->membership.busy = true; /* suspends configuration changes during setup */
     cluster_fixture_up(&k, 1);
     cr_assert_eq(replica_add(c->replica, 99, k.member[1].peer, ignore_index, NULL), ERR_OK);
     struct cluster_fixture_join_under_way *join = cluster_fixture_join_begin(&k, 1, 0);
@@ -598,7 +601,7 @@ static void set_pair(struct cluster_fixture *k, bool pair)
     cr_assert_eq(a.error, ERR_OK, "%s", err_name(a.error));
 }
 
-/* A majority of two is both. */
+/* With two voters, every write needs both. */
 Test(cluster_members, a_pair_votes_together_where_it_is_asked_for)
 {
     static struct cluster_fixture k;
@@ -645,7 +648,7 @@ Test(cluster_members, a_pair_is_given_up_again)
     cluster_fixture_close(&k);
 }
 
-/* -- room -------------------------------------------------------------------------------- */
+/* -- disk space -- */
 
 static bool is_low(void *arg)
 {
@@ -654,14 +657,14 @@ static bool is_low(void *arg)
     return cluster_members(k->member[0].cluster, &m, 1) == 1 && m.space == CLUSTER_SPACE_LOW;
 }
 
-/* A file system of this process alone, of 64 MiB. */
+/* Mounts a 64 MiB tmpfs at `dir`, visible only to this process. */
 static bool mount_small(const char *dir)
 {
     return unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
            mount("ringkeep-test", dir, "tmpfs", 0, "size=64m") == 0;
 }
 
-/* The log may have room where the store has none. */
+/* The store's disk may be nearly full while the Raft log's disk is not. */
 Test(cluster_members, a_store_on_a_small_disk_of_its_own_is_seen)
 {
     static struct cluster_fixture k;
@@ -731,7 +734,7 @@ Test(cluster_members, one_with_new_addresses_reports_the_others_and_serves)
     cluster_fixture_close(&k);
 }
 
-/* The place that it left is free for another, in raft's configuration, too. */
+/* The old address must also be released in the Raft configuration. */
 Test(cluster_members, a_new_one_joins_where_a_moved_one_was)
 {
     static struct cluster_fixture k;
@@ -750,7 +753,7 @@ Test(cluster_members, a_new_one_joins_where_a_moved_one_was)
     cluster_fixture_close(&k);
 }
 
-/* The majority needs the member that moves, and the one that was down knows neither address. */
+/* Quorum requires the member that moves, and the stopped member knows neither new address. */
 Test(cluster_members, members_move_while_another_is_down)
 {
     static struct cluster_fixture k;
@@ -767,7 +770,8 @@ Test(cluster_members, members_move_while_another_is_down)
     cluster_fixture_close(&k);
 }
 
-/* Nobody can say it in the log: one is told where the others are, and all else follows. */
+/* Without a quorum, no address change can be logged. Each member is told the others' new addresses,
+ * after which the log is updated automatically. */
 Test(cluster_members, all_move_at_once_and_find_each_other)
 {
     static struct cluster_fixture k;

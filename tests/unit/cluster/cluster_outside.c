@@ -16,7 +16,7 @@ static void three(struct cluster_fixture *k)
     cluster_fixture_must_be_three(k);
 }
 
-/* However long one program's search takes, no heartbeat waits for it. */
+/* A long client request, such as a search, must not delay heartbeats. */
 Test(cluster_outside, a_leader_whose_clients_loop_is_busy_for_long_goes_on_leading)
 {
     static struct cluster_fixture k;
@@ -25,9 +25,9 @@ Test(cluster_outside, a_leader_whose_clients_loop_is_busy_for_long_goes_on_leadi
     const unsigned leader = cluster_fixture_leader(&k), other = (leader + 1) % 3;
     (void)cluster_fixture_must_write(&k, other, 1);
     cluster_replica_status(k.member[other].cluster, &before);
-    k.member[leader].frozen = true; /* of it only the clients' loop is the kit's to stop */
+    k.member[leader].frozen = true; /* freezes only the client loop, not consensus */
     cluster_fixture_run(&k, 5 * k.election_ms);
-    (void)cluster_fixture_must_write(&k, other, 2); /* forwarded to it, and committed */
+    (void)cluster_fixture_must_write(&k, other, 2); /* forwarded to the frozen leader */
     cluster_replica_status(k.member[other].cluster, &after);
     cr_expect_eq(after.term, before.term, "no election");
     cr_expect_eq(after.leader_id, before.leader_id);
@@ -87,7 +87,7 @@ static bool is_covered(void *arg)
     return cluster_may_use_keys(l->c, POLICY_STRICT_LEASE, l->shown);
 }
 
-/* The lease may come between a view and the question whether it covers it. */
+/* A lease may arrive after a view is opened but before the view is checked against it. */
 Test(cluster_outside, a_lease_covers_views_that_have_its_index_and_no_others)
 {
     static struct cluster_fixture k;

@@ -43,8 +43,8 @@ Test(cluster_renew, a_member_that_was_never_recovered_renews_nothing)
     drop(directory);
 }
 
-/* The mark is first: a crash before the facts leaves a member of its old cluster, whose
- * ticket key must stay that of the others. */
+/* The marker is written before the new recovery epoch is stored. After a crash in between, the
+ * member still belongs to its old cluster and must keep the shared ticket key. */
 Test(cluster_renew, it_counts_once_the_facts_name_the_new_recovery_epoch)
 {
     const char *directory = make_directory();

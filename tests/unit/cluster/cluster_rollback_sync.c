@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the rollback detection file, raft/past: what had to be on disk first is retained however
- * far the applier lags. */
+/* Tests the rollback detection file, raft/past. A record that was written synchronously must
+ * survive, however late the applier writes an older one. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -9,7 +9,7 @@
 
 TestSuite(cluster_rollback_sync, .timeout = 60);
 
-/* An applier that is busy: it holds its job until the test lets it go. */
+/* Simulates a busy applier, which holds one job until the test runs it. */
 struct held {
     executor_work_cb work;
     executor_done_cb done;
@@ -58,7 +58,7 @@ Test(cluster_rollback_sync, a_job_that_comes_late_takes_no_newer_ones_place)
     rollback_sync_tick(&c);
     cr_assert_not_null(job.work);
     rollback_sync_save(&c, bytes_of_text("second"), true);
-    rollback_sync_save(&c, bytes_of_text("third"), true); /* in the slot that the job is for */
+    rollback_sync_save(&c, bytes_of_text("third"), true); /* reuses the held job's file slot */
     let_go(&job);
     must_find(dir, "third");
     rollback_sync_save(&c, bytes_of_text("fourth"), false);

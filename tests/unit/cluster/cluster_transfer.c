@@ -83,7 +83,8 @@ static bool log_has_room(void *arg)
     return a->k->log_bytes == 0 || status_of(a->k, a->i).log_bytes <= a->k->log_bytes;
 }
 
-/* A full log answers "busy" until its snapshot is on the disk, so each write waits for room. */
+/* Writes the clients numbered `from` to `to`. A full log returns ERR_BUSY until its snapshot is on
+ * disk, so this waits for free space after each write. */
 static void must_write(struct cluster_fixture *k, unsigned i, unsigned from, unsigned to)
 {
     struct at at = { .k = k, .i = i };
@@ -93,7 +94,7 @@ static void must_write(struct cluster_fixture *k, unsigned i, unsigned from, uns
     }
 }
 
-/* One member whose log begins after entry 100. */
+/* Creates a single member whose log is compacted by a snapshot at index 100 or later. */
 static void one_with_a_cut_log(struct cluster_fixture *k)
 {
     k->snapshot_threshold = THRESHOLD;
@@ -122,7 +123,8 @@ Test(cluster_transfer, a_member_joins_behind_a_cut_log)
     cluster_fixture_close(&k);
 }
 
-/* Three members. Member 2 is down, and the others have cut from their logs what it lacks. */
+/* Creates three members, stops member 2, and writes until the others have compacted away entries
+ * that it needs. Returns member 2's id in `id`. */
 static void leave_one_behind(struct cluster_fixture *k, uint8_t id[ID_SIZE])
 {
     cluster_fixture_open(k);
@@ -136,7 +138,7 @@ static void leave_one_behind(struct cluster_fixture *k, uint8_t id[ID_SIZE])
         struct at cut = { .k = k, .i = i, .bytes = 100 };
         cr_assert(cluster_fixture_until(k, log_was_cut, &cut, 20000));
     }
-    cluster_fixture_run(k, 1500); /* heartbeats push older entries out of libraft's queue for it */
+    cluster_fixture_run(k, 1500); /* heartbeats displace the entries queued for member 2 */
 }
 
 Test(cluster_transfer, a_member_comes_back_behind_a_cut_log_as_itself)
@@ -149,7 +151,7 @@ Test(cluster_transfer, a_member_comes_back_behind_a_cut_log_as_itself)
     cr_assert(cluster_fixture_until(&k, has_client, &there, 20000));
     cr_expect_eq(status_of(&k, 2).fetches, 1);
     cluster_member_id(k.member[2].cluster, back);
-    cr_expect_eq(memcmp(id, back, ID_SIZE), 0); /* not the source's facts */
+    cr_expect_eq(memcmp(id, back, ID_SIZE), 0); /* it did not adopt the source's identity */
     cluster_fixture_down(&k, 2);
     cluster_fixture_up(&k, 2);
     cluster_member_id(k.member[2].cluster, back);
@@ -157,7 +159,8 @@ Test(cluster_transfer, a_member_comes_back_behind_a_cut_log_as_itself)
     cluster_fixture_close(&k);
 }
 
-/* Member 1 is gone, so nothing is committed before member 2 has the state: no lease either. */
+/* Restarts member 2 and expects it to fetch the state. With member 1 down, nothing can be committed
+ * until then, not even a lease for the transfer. */
 static void must_make_a_majority_again(struct cluster_fixture *k)
 {
     struct at there = { .k = k, .i = 2, .number = 200 };
@@ -235,7 +238,7 @@ Test(cluster_transfer, a_state_in_divergence_is_not_given_without_a_lease)
     cluster_fixture_close(&k);
 }
 
-/* Shuts our sockets at this local port down, as a broken network would. */
+/* Shuts down this process's connected sockets on a local port, and returns their number. */
 static unsigned break_connections(unsigned port)
 {
     unsigned broken = 0;
@@ -264,7 +267,8 @@ static unsigned transfer_port(struct cluster_fixture *k, unsigned i)
     return (unsigned)strtoul(strrchr(address, ':') + 1, NULL, 10) + 1;
 }
 
-/* What a target reads after a break may be of the old connection: there need be no new one yet. */
+/* Polled, because the target may still be reading from the old connection and not yet have
+ * reconnected. */
 static bool broke_a_transfer(void *fixture)
 {
     return break_connections(transfer_port(fixture, 0)) > 0;
@@ -284,7 +288,7 @@ Test(cluster_transfer, goes_on_where_it_was_after_a_broken_connection)
         const uint64_t before = transfer_of(&k, 1).received;
         cr_assert(cluster_fixture_until(&k, broke_a_transfer, &k, 20000));
         cluster_fixture_run(&k, 200);
-        cr_expect_geq(transfer_of(&k, 1).received, before); /* it keeps what it has */
+        cr_expect_geq(transfer_of(&k, 1).received, before); /* received data is kept */
         some.bytes = before + 1;
     }
     struct at there = { .k = &k, .i = 1, .number = 150 };
@@ -317,8 +321,8 @@ Test(cluster_transfer, one_that_is_too_slow_is_given_up_and_writes_go_on)
     cluster_fixture_close(&k);
 }
 
-/* The same where few entries are many bytes: at that bound every member cuts its log, and
- * the rest of the stream would be in vain. */
+/* With large entries, the log's byte limit is reached first. Every member then compacts its log,
+ * which makes the rest of the transfer useless. */
 Test(cluster_transfer, one_that_is_too_slow_for_heavy_writes_is_given_up)
 {
     static struct cluster_fixture k;
@@ -331,15 +335,15 @@ Test(cluster_transfer, one_that_is_too_slow_for_heavy_writes_is_given_up)
     (void)cluster_fixture_join_begin(&k, 1, 0);
     struct at at = { .k = &k, .i = 1, .bytes = 1 };
     cr_assert(cluster_fixture_until(&k, has_received, &at, 20000));
-    must_write(&k, 0, 151, 250); /* 800,000 bytes, less entries than a lease allows */
+    must_write(&k, 0, 151, 250); /* exceeds the byte limit, but not the lease's entry limit */
     cr_assert(cluster_fixture_until(&k, is_given_up, &at, 20000), "%s", transfer_of(&k, 1).text);
     cr_expect(strstr(transfer_of(&k, 1).text, "bytes per second") != NULL);
     cr_expect_leq(status_of(&k, 0).log_bytes, k.log_bytes);
     cluster_fixture_close(&k);
 }
 
-/* Nobody says any more when such a target has caught up: its source must not keep everybody's log
- * until then. */
+/* A target that stalls after fetching never reports that it has caught up. The source must not
+ * block log compaction while waiting for that. */
 Test(cluster_transfer, one_that_goes_away_with_all_it_fetched_holds_no_log)
 {
     static struct cluster_fixture k;
@@ -351,7 +355,7 @@ Test(cluster_transfer, one_that_goes_away_with_all_it_fetched_holds_no_log)
     (void)cluster_fixture_join_begin(&k, 1, 0);
     struct at at = { .k = &k, .i = 1, .bytes = 1 };
     cr_assert(cluster_fixture_until(&k, has_received, &at, 20000));
-    k.member[1].frozen = true; /* its thread goes on and gets the rest */
+    k.member[1].frozen = true; /* its transfer thread still fetches the rest */
     must_write(&k, 0, 151, 350);
     struct at cut = { .k = &k, .i = 0, .bytes = 300 };
     cr_assert(cluster_fixture_until(&k, log_was_cut, &cut, 60000));
@@ -369,7 +373,8 @@ static uint64_t room(void)
     return (uint64_t)st.f_bavail * st.f_frsize;
 }
 
-/* It is, and has heard that the other one has come to the index in `bytes`. */
+/* Returns true once member `i` sees one member low on disk, and its peer at index `bytes` or
+ * later. */
 static bool is_low(void *arg)
 {
     const struct at *a = arg;
@@ -383,7 +388,7 @@ static bool is_low(void *arg)
     return low == 1 && enough == 1;
 }
 
-/* A copy needs room, too: the source would fill its own disk. */
+/* The source copies its store for a transfer, which could fill its own disk. */
 Test(cluster_transfer, a_member_low_on_disk_leaves_it_to_another)
 {
     static struct cluster_fixture k;
@@ -394,8 +399,8 @@ Test(cluster_transfer, a_member_low_on_disk_leaves_it_to_another)
     cluster_fixture_up(&k, 1);
     cluster_fixture_must_join(&k, 1, 0);
     must_write(&k, 0, 151, 250);
-    /* Up to a new snapshot, so that the join brings no newer one that the other may lack. Slowly:
-     * the log is kept for the other one until it is seen to have caught up. */
+    /* Write until a new snapshot is taken, so that the join triggers no newer one that member 1 may
+     * lack. Write slowly, because the log is retained until member 1 is seen to have caught up. */
     const uint64_t cut = status_of(&k, 0).snapshot_index;
     struct at at = { .k = &k, .i = 0, .number = 250 };
     while (status_of(&k, 0).snapshot_index == cut) {
@@ -441,13 +446,14 @@ static bool is_renewed(void *arg)
     return !store_is_damaged(a->k->member[a->i].store) && has_client(arg);
 }
 
-/* Only once the member shows the last client that was written, so that no write undoes it. */
+/* Corrupts the row of client `number` at member `i`. Waits for client `last` first, so that no
+ * pending write repairs the row. */
 static void rot_client(struct cluster_fixture *k, unsigned i, unsigned number, unsigned last)
 {
     uint8_t hash[32];
     struct at at = { .k = k, .i = i, .number = last };
     cr_assert(cluster_fixture_until(k, has_client, &at, 20000));
-    cr_assert(cluster_fixture_until(k, was_walked, &at, 20000)); /* the next walk is minutes away */
+    cr_assert(cluster_fixture_until(k, was_walked, &at, 20000)); /* the next scrub is minutes away */
     cluster_fixture_client_hash(number, hash);
     rot_row(k->member[i].store, STORE_CLIENTS, bytes_of(hash, sizeof hash), 0, 1);
 }
@@ -462,7 +468,7 @@ static void must_come_back_consistent(struct cluster_fixture *k, unsigned i, uns
     cr_expect(cluster_fixture_until(k, cluster_fixture_digests_equal, k, 20000));
 }
 
-/* After a restart the log would bring the same command again. */
+/* A restart alone would replay the same command, so the member must fetch a new state. */
 Test(cluster_transfer, a_command_that_meets_a_damaged_row_leads_to_a_consistent_state)
 {
     static struct cluster_fixture k;
@@ -485,7 +491,8 @@ Test(cluster_transfer, a_command_that_meets_a_damaged_row_leads_to_a_consistent_
     cluster_fixture_close(&k);
 }
 
-/* As by a fault of the program: the command is to blame then, and no state is given up. */
+/* If every member fails, as with a software bug, the command is at fault and no state is
+ * discarded. */
 Test(cluster_transfer, a_command_that_nobody_can_apply_costs_no_state)
 {
     static struct cluster_fixture k;
@@ -509,7 +516,8 @@ Test(cluster_transfer, a_command_that_nobody_can_apply_costs_no_state)
     cluster_fixture_close(&k);
 }
 
-/* What a member needs to find the others is in the state that is damaged. */
+/* Corrupts a row that member 1 needs to find its peers, and checks that it still fetches a new
+ * state. */
 static void renew_without(enum store_table table, unsigned whose)
 {
     static struct cluster_fixture k;
@@ -549,7 +557,7 @@ static enum err dial_address(const char *address, const _Atomic bool *stop, int 
     return wire_connect(&at, stop, fd);
 }
 
-/* -- other ends of the wire ------------------------------------------------------------- */
+/* -- misbehaving peers -- */
 
 static const _Atomic bool never_stop;
 
@@ -559,11 +567,11 @@ static int dial(struct cluster_fixture *k, unsigned i)
     int fd = -1;
     (void)snprintf(address, sizeof address, "127.0.0.1:%u", transfer_port(k, i));
     cr_assert_eq(dial_address(address, &never_stop, &fd), ERR_OK);
-    cluster_fixture_run(k, 100); /* it accepts, its thread shakes hands */
+    cluster_fixture_run(k, 100); /* lets the source accept the connection */
     return fd;
 }
 
-/* Strangers that begin a handshake and go on with a byte now and then, for hours. */
+/* Unauthenticated peers that start a TLS handshake and then send one byte every half second. */
 struct dribblers {
     struct at joined;
     int fd[LIMIT_TRANSFERS];
@@ -647,7 +655,8 @@ static void send_open(struct cluster_fixture *k, struct wire *w)
     cr_assert_eq(wire_send_frame(w, FRAME_TRANSFER_OPEN, &open), ERR_OK);
 }
 
-/* The source turns it away while transfers that are ending still hold all its places. */
+/* Connects to member 0's transfer listener as member 1. Retries while closing transfers still
+ * occupy all connection slots. */
 static struct wire *member_wire(struct cluster_fixture *k)
 {
     uint8_t hash[X509_SPKI_HASH];
@@ -675,7 +684,7 @@ static bool is_served(void *arg)
     return transfer_of(a->k, 0).serving > 0;
 }
 
-/* What an offer says of the file, and what comes. */
+/* Receives an offer and its file, and returns whether the file matches the offered SHA-256. */
 static bool offer_is_true(struct wire *w)
 {
     MESSAGE_SCOPED *arena = NULL;
@@ -699,8 +708,8 @@ static bool offer_is_true(struct wire *w)
     return memcmp(sha256, o->sha256.data, sizeof sha256) == 0;
 }
 
-/* A target that restarts asks anew while its source still reads the copy for the first time. With
- * half a digest all that comes of that copy would be thrown away. */
+/* A restarted target sends a new request while the source is still hashing its copy. If the source
+ * offered the partial digest, the target would discard the entire transfer. */
 Test(cluster_transfer, a_copy_that_was_not_read_to_its_end_is_not_offered)
 {
     static struct cluster_fixture k;
@@ -750,7 +759,7 @@ Test(cluster_transfer, a_stranger_gets_nothing)
     cr_assert_eq(tls_context_open(&o, &tls), ERR_OK);
     (void)snprintf(address, sizeof address, "127.0.0.1:%u", transfer_port(&k, 0));
     cr_assert_eq(dial_address(address, &stop, &fd), ERR_OK);
-    cluster_fixture_run(&k, 100); /* it accepts, its thread shakes hands */
+    cluster_fixture_run(&k, 100); /* lets the source accept the connection */
     cr_assert_eq(wire_open(fd, tls, &stop, hash, &w), ERR_OK);
     cr_expect_eq(wire_receive(w, &byte, 1), ERR_UNREACHABLE);
     cr_expect_eq(transfer_of(&k, 0).serving, 0);

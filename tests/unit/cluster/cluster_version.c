@@ -12,7 +12,7 @@
 
 TestSuite(cluster_version, .timeout = 120);
 
-#define NEXT 99u /* SAMPLE_NEXT */
+#define NEXT 99u /* a future cluster version, equal to SAMPLE_NEXT */
 
 struct expected {
     struct cluster_fixture *k;
@@ -39,7 +39,7 @@ static bool has_version(void *arg)
     return cluster_version(x->k->member[x->observer].cluster) == x->version;
 }
 
-/* A command of the next release, from member i. */
+/* Proposes a command of the next release at member `i`, and returns the result. */
 static enum err try_next(struct cluster_fixture *k, unsigned i)
 {
     const Ringkeep__Trial trial = RINGKEEP__TRIAL__INIT;
@@ -83,7 +83,7 @@ Test(cluster_version, it_rises_with_the_last_member_and_not_before)
         cr_expect(cluster_fixture_until(&k, has_version, &x, 20000), "at m%u", i);
     }
     for (unsigned i = 0; i < 3;
-         i++) { /* the leader judges, and its store may be the last to show it */
+         i++) { /* only now, since the leader decides and may apply the version last */
         cr_expect_eq(try_next(&k, i), ERR_OK);
     }
     cluster_fixture_close(&k);
@@ -98,7 +98,7 @@ Test(cluster_version, who_is_away_holds_it_back)
     cluster_fixture_down(&k, 2);
     struct expected away = { &k, 0, 2, 0 }, next = { &k, 0, 0, NEXT };
     cr_assert(cluster_fixture_until(&k, is_known, &away, 20000));
-    cluster_fixture_run(&k, 3000); /* some looks of the leader's */
+    cluster_fixture_run(&k, 3000); /* several of the leader's version checks */
     cr_expect_eq(cluster_version(k.member[0].cluster), 1u);
     k.member[2].knows = NEXT;
     cluster_fixture_up(&k, 2);

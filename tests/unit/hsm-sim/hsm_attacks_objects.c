@@ -139,7 +139,7 @@ static void oaep(struct buf *out)
     cr_assert_eq(mechanism_oaep_append(out, &p), ERR_OK);
 }
 
-/* A pair that wraps and unwraps. */
+/* Generates an RSA-3072 pair whose public key wraps and whose private key unwraps. */
 static void wrapping_pair(struct buf blob[2], struct buf a[2])
 {
     BUF_SCOPED public = { 0 };
@@ -473,7 +473,7 @@ ATTACK(attempts_at_a_key_are_counted_by_the_core_itself)
     open_key(&second);
     assign(&second, &fresh);
     IS(authorize(&fresh.blob, secret_text, grant), ERR_OK);
-    fixture.request.mechanism = LIMIT_MAX_FAIL; /* what the replicated count says */
+    fixture.request.mechanism = LIMIT_MAX_FAIL; /* this field carries the replicated failure count */
     IS(worker_fixture_answer(&fixture), ERR_PIN_LOCKED);
 }
 
@@ -488,7 +488,7 @@ ATTACK(lco_deletes_only_with_the_keys_own_secret)
     IS(may_destroy(&key.blob, FIXTURE_LIMITED, none), ERR_KEY_AUTH);
     IS(authorize(&key.blob, secret_text, grant), ERR_OK);
     IS(may_destroy(&key.blob, FIXTURE_LIMITED, bytes_of(grant, ID_SIZE)), ERR_KEY_AUTH);
-    fixture.as = FIXTURE_LIMITED; /* now by itself */
+    fixture.as = FIXTURE_LIMITED; /* the LCO now authorizes the key itself */
     IS(authorize(&key.blob, secret_text, grant), ERR_OK);
     IS(may_destroy(&key.blob, FIXTURE_LIMITED, bytes_of(grant, ID_SIZE)), ERR_OK);
     worker_fixture_request(&fixture, CORE_DESTROY_CHECK, FIXTURE_USER);
@@ -548,7 +548,7 @@ static enum err sign_with(const struct buf *blob, struct bytes authorization)
     return worker_fixture_answer(&fixture);
 }
 
-/* What CONTEXT gives after the password was right once more. */
+/* Creates the single-use grant that CORE_CONTEXT returns after a context-specific login. */
 static void login_grant(const struct buf *blob, uint8_t grant[ID_SIZE])
 {
     static const uint8_t core[ID_SIZE] = { 7 }, family[ID_SIZE] = { 1 };

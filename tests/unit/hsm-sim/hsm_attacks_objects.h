@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the attack tests of objects and of wrapping share: templates in one line, one
- * kit per test. Included by those test programs alone. */
+/* Helpers for hsm_attacks_objects.c and hsm_attacks_wrapping.c: one-line templates, and a fresh
+ * worker fixture for each test. */
 #ifndef RINGKEEP_TESTS_UNIT_HSM_SIM_HSM_ATTACKS_OBJECTS_H
 #define RINGKEEP_TESTS_UNIT_HSM_SIM_HSM_ATTACKS_OBJECTS_H
 
@@ -20,7 +20,7 @@
 static struct worker_fixture fixture;
 static const struct bytes none;
 
-/* The worker's log; a test's stderr. */
+/* Captures stderr, to which the worker logs. */
 static int log_fd;
 
 static void open_fixture(void)
@@ -36,7 +36,7 @@ static void close_fixture(void)
 #define ATTACK(name)                                                                               \
     Test(attacks, name, .init = open_fixture, .fini = close_fixture, .timeout = 120)
 
-/* Pairs of a boolean CKA_ and its value, up to 0xffff. */
+/* Terminates a list of (boolean attribute, value) pairs. */
 #define END 0xffffu
 static inline void say(struct buf *t, const uint32_t *pairs)
 {
@@ -46,8 +46,8 @@ static inline void say(struct buf *t, const uint32_t *pairs)
 }
 #define BOOLS(...) ((const uint32_t[]){ __VA_ARGS__, END, 0 })
 #define MADE FIXTURE_MADE_SCOPED
-/* The last line is of the security log and gives this reason. The next one may come: lines
- * are bounded by the second. */
+/* Returns whether the last log line records a refusal with error `e`. Advances the clock by a
+ * second, so that rate limiting does not suppress the next line. */
 static inline bool was_logged(enum err e)
 {
     char text[257] = "", reason[64];
@@ -57,12 +57,12 @@ static inline bool was_logged(enum err e)
     cr_assert_gt(pread(log_fd, text, 256, from), 0);
     (void)snprintf(reason, sizeof reason, "class=\"refused\" who=\"worker\" code=\"%s\"",
                    err_name(e));
-    text[strlen(text) - 1] = 0; /* the end of the last line */
+    text[strlen(text) - 1] = 0; /* strips the final newline */
     const char *line = strrchr(text, '\n');
     fixture.mono_ms += 1000;
     return strstr(line == NULL ? text : line, reason) != NULL;
 }
-/* What the worker answers; a refusal is in its log. */
+/* Expects the result `want`, and that any refusal was logged. */
 #define IS(e, want)                                                                                \
     do {                                                                                           \
         const enum err is_got = (e);                                                               \
@@ -70,7 +70,7 @@ static inline bool was_logged(enum err e)
         cr_expect(is_got == ERR_OK || was_logged(is_got), "%s left no line", err_name(is_got));    \
     } while (0)
 
-/* An AES key of 32 bytes with these booleans. */
+/* Generates an AES-256 key with the given boolean attributes. */
 static inline enum err aes(const uint32_t *pairs, struct worker_fixture_made *out)
 {
     BUF_SCOPED t = { 0 };
@@ -85,7 +85,7 @@ static inline void open_key(struct worker_fixture_made *out)
 {
     cr_assert_eq(aes(BOOLS(CKA_EXTRACTABLE, 1), out), ERR_OK);
 }
-/* Class, type and booleans, for unwrap, derive and import. */
+/* Builds a template of class, key type and boolean attributes, for unwrap, derive and import. */
 static inline void ask_for(struct buf *t, uint64_t class, uint64_t type, const uint32_t *pairs)
 {
     cr_assert_eq(template_put_u64(t, CKA_CLASS, class), ERR_OK);

@@ -5,7 +5,7 @@
 #include "sks/attributes.h"
 #include "tests/unit/hsm-sim/hsm_attacks_objects.h"
 
-/* A KEK of this size. */
+/* Generates an AES key-encryption key of `size` bytes. */
 static void kek_of(size_t size, struct worker_fixture_made *out)
 {
     BUF_SCOPED t = { 0 };
@@ -13,7 +13,7 @@ static void kek_of(size_t size, struct worker_fixture_made *out)
     cr_assert_eq(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, size, &t, out), ERR_OK);
 }
 
-/* k wraps target: what comes out. */
+/* Wraps `target` with `k` into `out`, and expects success. */
 static void wrapped_by(const struct worker_fixture_made *k,
                        uint64_t mechanism,
                        const struct buf *target,
@@ -88,7 +88,8 @@ ATTACK(row_17_key_type_confusion)
        ERR_TEMPLATE);
 }
 
-/* One wrapping key, one type: a key for HMAC keys says so in its templates. */
+/* A wrapping key serves one key type. To wrap HMAC keys, it must name that type in its
+ * templates. */
 ATTACK(row_17_a_wrapping_key_of_another_type)
 {
     BUF_SCOPED list = { 0 };
@@ -235,7 +236,8 @@ ATTACK(row_19_weaker_wrapping_key)
     }
 }
 
-/* By strength, whatever the type: 2,048 bits of RSA are 112, 4,096 are more than 128. */
+/* Keys of different types compare by security strength: 112 bits for RSA-2048, and more than 128
+ * for RSA-4096. */
 ATTACK(row_19_weaker_by_strength_across_types)
 {
     struct buf rsa[2] = { 0 }, a[2] = { 0 };
@@ -316,7 +318,7 @@ ATTACK(row_20_derive_to_read_the_secret)
     cr_expect(flag(&legal.a, CKA_SENSITIVE) && !flag(&legal.a, CKA_EXTRACTABLE));
     IS(worker_fixture_reveal(&fixture, &legal.blob, &value), ERR_SENSITIVE);
     worker_fixture_policy(&fixture, POLICY_READABLE_DERIVED, 1);
-    fixture.mono_ms += 2000; /* asked for anew */
+    fixture.mono_ms += 2000; /* makes the worker reload the policy */
     IS(derive(&one[1], &two_a[0], 0, readable, BLOB_TOKEN, &out), ERR_TEMPLATE);
     IS(derive(&one[1], &two_a[0], 0, readable, BLOB_SESSION, &out), ERR_OK);
     IS(worker_fixture_reveal(&fixture, &out.blob, &value), ERR_OK);
@@ -458,8 +460,8 @@ static enum err decrypt_padded(const struct buf *key,
     return worker_fixture_answer(&fixture);
 }
 
-/* Vaudenay's attack on one block: the last bytes of the IV are tried until the padding is
- * right. The worker used to answer as often as it was asked. */
+/* Runs Vaudenay's padding oracle attack on one block, varying the IV's last bytes until the padding
+ * is valid. The worker must throttle the guessing login, and no other. */
 ATTACK(row_36_a_padding_guessed_byte_by_byte)
 {
     MADE key = { 0 };
@@ -471,7 +473,7 @@ ATTACK(row_36_a_padding_guessed_byte_by_byte)
     memcpy(block, fixture.reply.section[0].data, sizeof block);
     for (; e != ERR_THROTTLED && known < 16; known++) {
         for (unsigned i = 0; i < known; i++) {
-            iv[15 - i] ^= (uint8_t)(known ^ (known + 1)); /* from one padding to the next */
+            iv[15 - i] ^= (uint8_t)(known ^ (known + 1)); /* adjusts known bytes to the next padding length */
         }
         do {
             iv[15 - known]++;
@@ -486,15 +488,15 @@ ATTACK(row_36_a_padding_guessed_byte_by_byte)
     IS(decrypt_padded(&key.blob, FIXTURE_OTHER_LOGIN, bytes_of(zeros, 16), bytes_of(block, 16)),
        ERR_DATA_INVALID);
     IS(encrypt(&key.blob), ERR_OK);
-    BUF_SCOPED whole = worker_fixture_take(&fixture, 0);
-    const struct bytes right = buf_bytes(&whole), own = bytes_of(zeros, 16);
+    BUF_SCOPED ciphertext = worker_fixture_take(&fixture, 0);
+    const struct bytes right = buf_bytes(&ciphertext), own = bytes_of(zeros, 16);
     IS(decrypt_padded(&key.blob, FIXTURE_OTHER_LOGIN, own, right), ERR_OK);
     IS(decrypt_padded(&key.blob, FIXTURE_USER, own, right), ERR_THROTTLED);
     fixture.mono_ms += LIMIT_GUESS_WAIT_MS;
     IS(decrypt_padded(&key.blob, FIXTURE_USER, own, right), ERR_OK);
 }
 
-/* Damaged data now and then is no attack. */
+/* Occasional corrupt ciphertext must not be treated as an attack. */
 ATTACK(row_36_a_failure_in_ten_minutes_slows_nobody)
 {
     MADE key = { 0 };
@@ -536,7 +538,7 @@ ATTACK(wrapped_bytes_with_a_bit_flipped_or_cut)
     }
 }
 
-/* One error for whatever is wrong, at every verb that takes a blob; nothing changes. */
+/* Sends `command` for `blob` as the logged-in user, with otherwise valid arguments. */
 static enum err use(unsigned command, struct bytes blob)
 {
     static const uint8_t block[16], block_id[ID_SIZE] = { 6 };
@@ -554,8 +556,8 @@ static enum err use(unsigned command, struct bytes blob)
     return worker_fixture_answer(&fixture);
 }
 
-/* An operation opens K alone, a look at attributes A alone; whoever makes or changes
- * something opens both. */
+/* Encrypting unseals only the key section (K), and reading attributes only the attribute section
+ * (A). Copying or modifying an object unseals both. */
 ATTACK(row_59_every_bit_and_every_length_of_a_blob)
 {
     static const struct {
@@ -618,7 +620,7 @@ ATTACK(h05_a_session_key_belongs_to_one_login)
     IS(worker_fixture_answer(&fixture), ERR_REFUSED);
 }
 
-/* Who is not logged in, and a security officer, sees no private object at any verb. */
+/* Neither a public session nor a security officer may access a private object. */
 ATTACK(row_29_private_objects_without_the_right_login)
 {
     static const unsigned commands[] = { CORE_ATTRIBUTES, CORE_ENCRYPT, CORE_COPY,
@@ -638,8 +640,9 @@ ATTACK(row_29_private_objects_without_the_right_login)
     }
 }
 
-/* Row 61: off-board blobs are not taken, and a stored blob comes from the store alone (what a
- * daemon that lies can do with an old one is in docs/concepts/security-model.md). */
+/* Row 61: key operations refuse externally stored (off-board) blobs, so token blobs come only from
+ * the store. docs/concepts/security-model.md covers a compromised daemon that replays an old
+ * one. */
 ATTACK(row_61_off_board_blobs_are_not_taken)
 {
     MADE m = { 0 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which objects the audit log treats as Ringkeep's own records, for every kind of stored.def. */
+/* Tests audit events, including which objects count as Ringkeep's own records for each kind in
+ * stored.def. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>

@@ -17,7 +17,7 @@
 
 struct person {
     uint8_t id[32];
-    unsigned answered, died, refused, others; /* calls by how they ended */
+    unsigned answered, died, refused, others; /* number of calls by outcome */
 };
 
 static uv_loop_t loop;
@@ -75,7 +75,8 @@ static void finish(void)
     }
 }
 
-/* As appliance/request/request.c counts. */
+/* Counts the outcome, and charges a worker's death to the client as appliance/request/request.c
+ * does. */
 static void on_reply(void *arg, enum err e, const struct core_reply *reply)
 {
     struct person *p = arg;
@@ -100,7 +101,8 @@ static void ask(struct person *p, unsigned command, uint64_t number)
     p->refused += e == ERR_QUARANTINED;
 }
 
-/* The worker answers; it holds at a request with this number (0: none), and says so. */
+/* Makes a worker answer its requests. Returns true, without answering, on reaching the request
+ * `number` (0 matches none). */
 static bool work_until(unsigned index, uint64_t number)
 {
     unsigned token = 0;
@@ -136,7 +138,7 @@ static void end_worker(unsigned index, enum ring_end how)
     turn();
 }
 
-/* The request comes to some worker, which ends of it. How many ended until nobody has it. */
+/* Kills and restarts every worker that takes the request `number`. Returns how many died. */
 static unsigned end_by(uint64_t number, enum ring_end how)
 {
     unsigned ended = 0;
@@ -153,7 +155,7 @@ static unsigned end_by(uint64_t number, enum ring_end how)
     return ended;
 }
 
-/* An out-of-memory killer at night had all busy clients refused for a minute. */
+/* A kill from outside, as by the OOM killer, must not be blamed on the clients that were busy. */
 Test(hsm_deaths, workers_killed_from_outside_cost_nobody_more_than_a_wait, TIMEOUT)
 {
     uint64_t number = 0;
@@ -166,7 +168,7 @@ Test(hsm_deaths, workers_killed_from_outside_cost_nobody_more_than_a_wait, TIMEO
         size_t size = 0;
         cr_assert_eq(ring_take(worker[kill % WORKERS], room, &size, &token), ERR_OK);
         end_worker(kill % WORKERS, RING_END_OTHERWISE);
-        (void)work_until((kill + 1) % WORKERS, 0); /* the other has them before the next comes */
+        (void)work_until((kill + 1) % WORKERS, 0); /* the other worker takes over before the restart */
         turn();
         ring_worker_start(worker[kill % WORKERS]);
         work_all();
@@ -204,7 +206,7 @@ Test(hsm_deaths, a_request_that_ends_workers_ends_one_and_its_client_is_paused_a
     finish();
 }
 
-/* Copies that waited already went on to end one worker after the other. */
+/* Queued copies of the fatal request would otherwise crash one worker after another. */
 Test(hsm_deaths, copies_of_a_request_that_ended_a_worker_are_refused_though_they_wait, TIMEOUT)
 {
     begin();
@@ -219,7 +221,7 @@ Test(hsm_deaths, copies_of_a_request_that_ended_a_worker_are_refused_though_they
     finish();
 }
 
-/* As one that takes all memory, so that the kernel ends its worker. */
+/* An example is a request that exhausts memory, so that the kernel kills its worker. */
 Test(hsm_deaths, a_request_whose_workers_are_killed_each_time_is_tried_twice, TIMEOUT)
 {
     begin();
@@ -262,9 +264,9 @@ Test(hsm_deaths, what_counts_once_is_not_tried_again, TIMEOUT)
                  CORE_FATE_BLAMED);
 }
 
-/* -- workers that say what they began ------------------------------------------------------- */
+/* -- workers that mark the request in progress -- */
 
-/* Of what is not known a worker gets one at a time. */
+/* Completes one call, because the daemon sends calls of unknown cost to a worker one at a time. */
 static void learn_cost(void)
 {
     const struct core_reply answer = { 0 };
@@ -279,11 +281,12 @@ static void learn_cost(void)
     turn();
 }
 
-/* One worker has all of eight requests: the third is marked so, the first two as set aside. */
+/* Crashes and restarts a worker that holds eight requests. The first two are marked as set aside
+ * for a batch, the third with `third`, and the rest as not begun. */
 static void hold_eight(enum ring_mark third)
 {
     begin();
-    ring_report_end(fds[1], RING_END_OTHERWISE); /* so that the other has them all */
+    ring_report_end(fds[1], RING_END_OTHERWISE); /* so that worker 0 gets all requests */
     turn();
     ring_report_multibuf(worker[0], 8);
     learn_cost();

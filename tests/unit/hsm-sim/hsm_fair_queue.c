@@ -19,7 +19,7 @@
 #define MS UINT32_C(1000000)
 #define CLIENTS 8u
 
-enum { RSA = 1, EC = 2 }; /* mechanisms, for the worker played here */
+enum { RSA = 1, EC = 2 }; /* mechanisms of the fake worker */
 
 static uint8_t room[LIMIT_RING_LARGE];
 
@@ -28,12 +28,12 @@ struct bed {
     struct core_rings *rings;
     struct ring *worker[2];
     unsigned workers;
-    uint64_t served_ns[CLIENTS]; /* by client */
+    uint64_t served_ns[CLIENTS]; /* worker time spent on each client */
     unsigned served[CLIENTS], answered[CLIENTS];
-    unsigned order[64], ordered; /* who was served, first calls only */
+    unsigned order[64], ordered; /* clients of the first calls served, in order */
 };
 
-static struct bed *bed; /* of the test that runs */
+static struct bed *bed; /* the running test's fixture */
 
 static struct ring *attach(const int fds[3])
 {
@@ -86,7 +86,7 @@ static void on_reply(void *arg, enum err e, const struct core_reply *reply)
     bed->answered[client]++;
 }
 
-/* The handle tells the worker whose it is. Client 0 is the member itself. */
+/* Submits a call, with the client's number as the handle. Client 0 is the daemon itself. */
 static enum err call(unsigned client, unsigned command, uint64_t mechanism, struct bytes first)
 {
     const struct core_request r = { .command = command,
@@ -104,7 +104,8 @@ static void sign(unsigned client, uint64_t mechanism, unsigned count)
     }
 }
 
-/* The worker does its next call. False: it has none. */
+/* Makes a worker answer its next call and report the given cost. Returns false if it has no
+ * call. */
 static bool work(unsigned worker, uint32_t rsa_ns, uint32_t ec_ns)
 {
     unsigned token = 0;
@@ -128,7 +129,7 @@ static bool work(unsigned worker, uint32_t rsa_ns, uint32_t ec_ns)
     return true;
 }
 
-/* Each client keeps `deep` calls under way until the workers have done so much. */
+/* Keeps `deep` calls of each client in flight until the worker has spent `until_ns` in total. */
 static void keep_busy(const uint64_t *mechanism, unsigned clients, unsigned deep, uint64_t until_ns)
 {
     uint64_t all = 0;
@@ -148,8 +149,8 @@ static void keep_busy(const uint64_t *mechanism, unsigned clients, unsigned deep
     }
 }
 
-/* 180 RSA calls of one client cut another's P-256 signatures from 18,158 to 53 a second: each
- * call was one turn, though one costs as much as 200 others. */
+/* Scheduling must share time and not calls, because one RSA call can cost as much as 200 P-256
+ * calls. */
 Test(hsm_fair_queue, one_clients_slow_calls_took_anothers_share_of_the_core, TIMEOUT)
 {
     struct bed b;
@@ -176,13 +177,13 @@ Test(hsm_fair_queue, each_of_five_clients_has_a_fifth_whatever_it_asks, TIMEOUT)
     close_bed(&b);
 }
 
-/* The queue decides who is next, not what lies in the ring already. */
+/* Calls in the ring cannot be reordered, so most must wait in the daemon's queue. */
 Test(hsm_fair_queue, a_newcomer_waited_behind_all_that_another_had_sent, TIMEOUT)
 {
     struct bed b;
     open_bed(&b, 1);
     sign(1, RSA, 1);
-    cr_assert(work(0, 5 * MS, 1)); /* what it costs is known from here on */
+    cr_assert(work(0, 5 * MS, 1)); /* the daemon learns the cost */
     turn();
     sign(1, RSA, 100);
     sign(2, EC, 1);
@@ -209,7 +210,7 @@ Test(hsm_fair_queue, an_administrators_call_waited_behind_a_clients_thousand, TI
     close_bed(&b);
 }
 
-/* 64 signatures in flight keep two workers busy without a word from the daemon. */
+/* All 64 calls must reach the two workers without another iteration of the daemon's loop. */
 Test(hsm_fair_queue, one_client_alone_fills_the_rings, TIMEOUT)
 {
     struct bed b;
@@ -226,8 +227,8 @@ Test(hsm_fair_queue, one_client_alone_fills_the_rings, TIMEOUT)
     close_bed(&b);
 }
 
-/* How many calls of client 1 and another one, or itself again, lie in the ring of a worker at once.
- */
+/* Submits 20 calls each for client 1 and client `other`, which may also be 1. Returns how many
+ * enter the worker's ring at once. */
 static unsigned count_company(unsigned multibuf, uint32_t cost_ns, unsigned other)
 {
     struct bed b;
@@ -250,14 +251,15 @@ static unsigned count_company(unsigned multibuf, uint32_t cost_ns, unsigned othe
     return there;
 }
 
-/* Signatures with P-384 of several clients came one by one, though eight cost less than one. */
+/* A multi-buffer worker must receive a full batch even of slow calls, since a batch costs little
+ * more than one call. */
 Test(hsm_fair_queue, what_is_computed_together_lies_there_together, TIMEOUT)
 {
     cr_expect_leq(count_company(1, 5 * MS, 2), 2);
     cr_expect_eq(count_company(8, 5 * MS, 2), 8);
 }
 
-/* A worker that begins before the daemon has filled its ring again computes with empty lanes. */
+/* Otherwise the worker would start a partly empty batch before the daemon refills its ring. */
 Test(hsm_fair_queue, a_client_alone_fills_the_next_computation_too, TIMEOUT)
 {
     cr_expect_eq(count_company(8, MS / 10 * 9, 1), 16);
@@ -270,7 +272,7 @@ static void rsa_template(struct buf *out, uint64_t bits)
     cr_assert_eq(template_put_u64(out, CKA_MODULUS_BITS, bits), ERR_OK);
 }
 
-/* Both workers made one client's RSA keys while all others waited. */
+/* One client's RSA key generation must not occupy every worker while other clients are active. */
 Test(hsm_fair_queue, keys_that_take_long_leave_a_worker_to_others, TIMEOUT)
 {
     struct bed b;
@@ -288,7 +290,7 @@ Test(hsm_fair_queue, keys_that_take_long_leave_a_worker_to_others, TIMEOUT)
     }
     const unsigned first = work(0, 80 * MS, 1), second = work(1, 80 * MS, 1);
     cr_expect_eq(first + second, 1, "one worker is free");
-    while (b.answered[1] < 6) { /* alone again, it has both */
+    while (b.answered[1] < 6) { /* finish the remaining key generations */
         (void)work(0, 80 * MS, 1);
         (void)work(1, 80 * MS, 1);
         turn();
@@ -296,7 +298,6 @@ Test(hsm_fair_queue, keys_that_take_long_leave_a_worker_to_others, TIMEOUT)
     close_bed(&b);
 }
 
-/* Eight of one client's long keys in the queue, and everybody else was told BUSY. */
 /* These replace base/clock.c. Once a test sets stepped_ns, time advances by a microsecond per
  * reading, so a busy machine causes no pause between calls. */
 static uint64_t stepped_ns;
@@ -325,8 +326,7 @@ const struct clock *clock_system(void)
     return &replacement;
 }
 
-/* Counts the long calls that the second worker serves between 1,000 short ones of another client.
- */
+/* Counts the slow calls that the second worker serves among 1,000 short calls of another client. */
 static unsigned count_between(void)
 {
     struct bed b;
@@ -335,7 +335,7 @@ static unsigned count_between(void)
     open_bed(&b, 2);
     sign(1, RSA, 1);
     sign(2, EC, 1);
-    while (b.answered[1] + b.answered[2] < 2) { /* what they cost is known then */
+    while (b.answered[1] + b.answered[2] < 2) { /* the daemon learns both costs */
         (void)work(0, MS / 2, MS / 40);
         (void)work(1, MS / 2, MS / 40);
         turn();
@@ -349,7 +349,7 @@ static unsigned count_between(void)
             turn();
         }
         between += b.served[1] - before;
-        if (i % 20 == 0) { /* the first worker is at them all the time */
+        if (i % 20 == 0) { /* the first worker keeps serving the slow calls */
             (void)work(0, MS / 2, MS / 40);
         }
         turn();
@@ -361,14 +361,15 @@ static unsigned count_between(void)
     return between;
 }
 
-/* Behind each short call stood a long one of another client, however short its own turn was:
- * signatures with P-256 went at a quarter of their speed beside RSA. */
+/* If slow calls filled the gaps between another client's short calls, each short call would wait
+ * for a slow one. */
 Test(hsm_fair_queue, rsa_leaves_a_worker_to_short_calls_that_follow_each_other, TIMEOUT)
 {
     const unsigned between = count_between();
     cr_expect_lt(between, 10, "%u long calls came between 1,000 short ones", between);
 }
 
+/* One client's queued key generations must not cause ERR_BUSY for the others. */
 Test(hsm_fair_queue, long_keys_are_made_for_each_client_in_turn, TIMEOUT)
 {
     struct bed b;

@@ -71,7 +71,7 @@ static void say(size_t total, size_t cut, uint8_t out[40])
     }
 }
 
-/* Encrypts in two pieces; the result in *out. */
+/* Encrypts `total` bytes in two chunks, split at `cut`, and appends the result to `out`. */
 static void encrypt_in_two(
     const struct buf *key, struct bytes parameter, size_t total, size_t cut, struct buf *out)
 {
@@ -212,7 +212,8 @@ static struct buf rsa_blob(EVP_PKEY *key, bool private, uint32_t usage)
     return worker_fixture_seal(&fixture, &info);
 }
 
-/* The first block opened by libcrypto's OAEP, the rest by its key wrap with padding. */
+/* Unwraps with libcrypto: OAEP for the first RSA block, and AES-KWP for the rest. Returns the key's
+ * size. */
 static size_t open_by_libcrypto(EVP_PKEY *key, const struct buf *wrapped, uint8_t *out)
 {
     uint8_t aes[384];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the thread that generates large RSA keys (hsm-sim/core/worker/generator.h): one key at a
- * time, the deadline, and what it leaves behind. */
+/* Tests the thread that generates large RSA keys (hsm-sim/core/worker/generator.h): one key at a time,
+ * the deadline, validation of imported keys, and wiping. */
 #include <criterion/criterion.h>
 #include <poll.h>
 #include <string.h>
@@ -33,7 +33,7 @@ static void wait_done(void)
     cr_assert(worker_generator_done(generator));
 }
 
-/* n and e of the first bytes, checked as an imported key is. */
+/* Checks that `key` passes the validation of an imported RSA private key. */
 static void expect_key(unsigned bits)
 {
     struct key_info info = { .class = SEAL_CLASS_PRIVATE,
@@ -67,7 +67,7 @@ Test(hsm_generator, while_one_is_made_another_is_busy)
     cr_assert(worker_generator_began(generator));
     cr_expect_eq(worker_generator_rsa(generator, 4096, E, key), ERR_BUSY);
     cr_expect_not(worker_generator_began(generator));
-    /* Closing gives up: the test ends long before 8,192 bits are made, mostly. */
+    /* Closing the generator aborts the 8192-bit generation, so the test does not wait for it. */
 }
 
 Test(hsm_generator, past_its_deadline_a_key_ends_with_an_error_and_the_next_is_made)

@@ -12,7 +12,7 @@
 #include "tests/unit/hsm-sim/hsm_templates.h"
 
 static struct worker_fixture fixture;
-static struct buf blob[2], a[2]; /* public, private; or one in [0] */
+static struct buf blob[2], a[2]; /* blobs and attributes: [0] public or only key, [1] private key */
 static const struct bytes none;
 
 static void begin(void)
@@ -155,7 +155,7 @@ Test(hsm_import, imported_aes_key_is_that_key)
     cr_expect_eq(import(&t, bytes_of(key, 0), false), ERR_KEY_SIZE);
 }
 
-/* The envelope is bound to the template that its owner asked for. */
+/* The import envelope is bound to the template that the sender specified. */
 Test(hsm_import, import_under_another_template_is_refused)
 {
     uint8_t key[32] = { 9 };
@@ -223,7 +223,7 @@ Test(hsm_import, imported_rsa_key_is_checked_part_by_part)
     cr_expect_eq(worker_fixture_operate(&fixture, CORE_SIGN, CKM_SHA256_RSA_PKCS, &b, none,
                                         bytes_of_text("x"), none),
                  ERR_OK);
-    /* n e d p q dp dq qi */
+    /* One byte offset inside each of n, e, d, p, q, dp, dq and qi. */
     static const unsigned at[] = { 10, 263, 300, 600, 700, 850, 950, 1100 };
     for (unsigned i = 0; i < 8; i++) {
         memcpy(copy, m.data, m.size);

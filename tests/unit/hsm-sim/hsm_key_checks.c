@@ -36,7 +36,7 @@ TestSuite(hsm_key_checks, .init = begin, .fini = end, .timeout = 120);
 
 static uint8_t material[FASTKEY_RSA_MATERIAL];
 
-/* Everything that follows from p, q and e. False where e has no inverse. */
+/* Builds a complete RSA private key from p, q and e. Returns false if e has no inverse. */
 static bool key_of(const BIGNUM *p, const BIGNUM *q, unsigned e, struct key_info *out)
 {
     BIGNUM *n = BN_new(), *be = BN_new(), *d = BN_new(), *p1 = BN_dup(p), *q1 = BN_dup(q),
@@ -110,7 +110,8 @@ Test(hsm_key_checks, private_rsa_keys_that_are_weak_are_refused)
     BN_free(near);
 }
 
-/* n = 65537^a modulo the product of many small primes: CVE-2017-15361's form. */
+/* Returns a modulus with the ROCA fingerprint (CVE-2017-15361): a power of 65537 modulo the product
+ * of many small primes. */
 static BIGNUM *roca(void)
 {
     static const unsigned small[] = { 3,   5,   7,   11,  13,  17,  19,  23,  29,  31,
@@ -123,7 +124,7 @@ static BIGNUM *roca(void)
         cr_assert(BN_mul_word(m, small[i]));
     }
     cr_assert(BN_mod_exp(g, g, e, m, ctx));
-    for (bool again = true; again;) { /* odd, no small factor, 2048 bits */
+    for (bool again = true; again;) { /* until n has 2048 bits and no small factor */
         cr_assert(BN_rand(k, 2049 - BN_num_bits(m), BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY));
         cr_assert(BN_mul(n, k, m, ctx) && BN_add(n, n, g));
         again = !BN_is_odd(n) || BN_num_bits(n) != 2048;
@@ -262,7 +263,8 @@ Test(hsm_key_checks, every_curve_is_made_by_its_own_mechanism_alone)
     }
 }
 
-/* What real programs send for the curves of RFC 8410 is kept as they said it. */
+/* Applications name the RFC 8410 curves in several ways. CKA_EC_PARAMS keeps the form that was
+ * given. */
 Test(hsm_key_checks, other_names_of_edwards_curves)
 {
     static const struct {
@@ -300,7 +302,7 @@ Test(hsm_key_checks, other_names_of_edwards_curves)
     }
 }
 
-/* Attack 38: a curve by its numbers, as CVE-2020-0601 had it. */
+/* Attack 38: a curve given by explicit parameters, as in CVE-2020-0601. */
 Test(hsm_key_checks, explicit_curves_are_refused)
 {
     uint8_t der[200] = { 0x30, 0x81, 197, 0x02, 0x01, 0x01, 0x30, 0x2c };
@@ -337,7 +339,7 @@ Test(hsm_key_checks, fips_refuses_what_it_does_not_approve)
                  ERR_POLICY);
 }
 
-/* GCM there: the core's IV encrypts, the caller's does not; either decrypts. */
+/* In FIPS mode or with POLICY_CORE_GCM_IV, GCM encryption refuses an IV from the caller. */
 Test(hsm_key_checks, fips_wants_the_cores_iv)
 {
     static const uint8_t key[32] = { 1 }, iv[12] = { 2 };

@@ -11,7 +11,8 @@
 static struct lingering l;
 static uint64_t now = 1000000 * US;
 
-/* So many calls come after a pause, and are done: does it stay awake? */
+/* Simulates `calls` calls after an idle time of `pause`, and returns whether the worker then
+ * spins. */
 static bool stays_after(uint64_t pause, unsigned calls)
 {
     now += pause;

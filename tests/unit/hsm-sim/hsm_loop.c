@@ -91,7 +91,8 @@ static unsigned submit(unsigned command, uint64_t number)
 #define SOON_MS 3000u
 #define LONG_KEY_MS 240000u
 
-/* The next reply. Each call of `wait` takes a millisecond. */
+/* Reads the next reply into `reply` and returns its slot. Each call of `wait` takes a
+ * millisecond. */
 static unsigned complete_within(unsigned ms, void (*wait)(void))
 {
     unsigned slot = 0;
@@ -199,7 +200,7 @@ Test(hsm_loop, question_of_the_worker_waits_while_other_answers_pass)
     cr_expect_eq(reply.error, ERR_LOGIN_REQUIRED);
 }
 
-/* One login, as the keeper answers it. */
+/* Answers the worker's CORE_KEYS request with a session's keys, as the key manager would. */
 static void give_keys(const struct asked *question)
 {
     static const struct keymgr_keys keys = { .keyring_id = { 1 },
@@ -240,7 +241,7 @@ static unsigned submit_pair(uint64_t bits)
     return slot;
 }
 
-/* A worker asks for the keys of a login anew after LIMIT_KEY_CHECK_MS. */
+/* Answers a pending CORE_KEYS request, which the worker repeats after LIMIT_KEY_CHECK_MS. */
 static void serve_keys(void)
 {
     static struct asked question;
@@ -251,8 +252,8 @@ static void serve_keys(void)
     }
 }
 
-/* Of 8,192 bits: the others are answered long before, a second one is told so at once,
- * and the worker that is stopped gives it up. */
+/* While an 8192-bit key is generated, other calls complete and a second large key gets ERR_BUSY.
+ * Stopping the worker aborts the generation. */
 Test(hsm_loop, a_long_key_holds_up_nobody)
 {
     static struct asked question;
@@ -269,7 +270,8 @@ Test(hsm_loop, a_long_key_holds_up_nobody)
     cr_expect_eq(reply.error, ERR_BUSY);
 }
 
-/* The pair of 4,096 bits is made on the thread, sealed and answered in its slot. */
+/* The generator thread creates the 4096-bit pair, and the reply arrives in the request's ring
+ * slot. */
 Test(hsm_loop, a_long_key_is_answered_in_its_slot, .timeout = 300)
 {
     const unsigned pair = submit_pair(4096);

@@ -15,7 +15,7 @@
 #include "tests/lib/fixture/worker.h"
 
 static struct worker_fixture fixture;
-static struct buf blob[2], a[2]; /* public, private */
+static struct buf blob[2], a[2]; /* blobs and attributes: [0] public key, [1] private key */
 static const struct bytes none;
 
 static void begin(void)
@@ -127,7 +127,8 @@ static const struct {
 };
 #define HASH_ROWS (sizeof hash_rows / sizeof hash_rows[0])
 
-/* Both blobs verify it, EVP too; one bit less and nobody does. */
+/* Signs, then verifies with both blobs and, if `key` is given, with EVP. The worker must refuse a
+ * modified or truncated signature. */
 static void check_signature(uint64_t mechanism,
                             struct bytes parameter,
                             EVP_PKEY *key,
@@ -163,7 +164,7 @@ Test(hsm_mechanisms, rsa_signatures_are_evps)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
     EVP_PKEY *key = rsa_key(&a[0]);
-    for (unsigned i = 1; i < HASH_ROWS; i++) { /* over SHA-1 they are verified alone */
+    for (unsigned i = 1; i < HASH_ROWS; i++) { /* skips SHA-1, which may only verify */
         check_signature(hash_rows[i].pkcs, none, key, hash_rows[i].md, false, 0);
         BUF_SCOPED p = pss(hash_rows[i].hash, hash_rows[i].mgf, (uint64_t)hash_rows[i].size);
         check_signature(hash_rows[i].pss, buf_bytes(&p), key, hash_rows[i].md, true,
@@ -242,7 +243,7 @@ Test(hsm_mechanisms, pss_parameters_are_checked)
                  ERR_MECHANISM_PARAM);
 }
 
-/* policy KEYRING 55 is off. */
+/* Keyring policy 55, which allows signing with SHA-1, is off by default. */
 Test(hsm_mechanisms, sha1_is_verified_and_not_signed)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
@@ -347,7 +348,7 @@ Test(hsm_mechanisms, ecdsa_signatures_are_evps)
     for (unsigned c = 0; c < 3; c++) {
         worker_fixture_ec_pair(&fixture, curves[c], blob, a);
         EVP_PKEY *key = ec_key(&a[0], curves[c]);
-        for (unsigned i = 1; i < HASH_ROWS; i++) { /* over SHA-1 they are verified alone */
+        for (unsigned i = 1; i < HASH_ROWS; i++) { /* skips SHA-1, which may only verify */
             cr_assert_eq(worker_fixture_operate(&fixture, CORE_SIGN, hash_rows[i].ecdsa, &blob[1],
                                                 none, text(), none),
                          ERR_OK);
@@ -363,7 +364,7 @@ Test(hsm_mechanisms, ecdsa_signatures_are_evps)
     }
 }
 
-/* A zero r or s, or one past the order, is not a signature. */
+/* A signature is invalid if r or s is zero or exceeds the group order. */
 Test(hsm_mechanisms, ecdsa_absurd_signatures_do_not_match)
 {
     uint8_t sig[64];
@@ -473,7 +474,7 @@ Test(hsm_mechanisms, gcm_parameters_are_checked)
                  { 127, 12, ERR_MECHANISM_PARAM },
                  { 136, 12, ERR_MECHANISM_PARAM },
                  { 0, 12, ERR_MECHANISM_PARAM },
-                 { 128, 0, ERR_OK }, /* the core's own IV */
+                 { 128, 0, ERR_OK }, /* the core generates the IV */
                  { 128, 256, ERR_OK },
                  { 88, 256, ERR_MECHANISM_PARAM },
                  { 128, 12, ERR_OK } };
@@ -579,7 +580,7 @@ Test(hsm_mechanisms, key_of_another_type_is_refused)
         ERR_MECHANISM);
 }
 
-/* Keys of RSA whose second prime is the larger one, and other exponents. */
+/* Swaps p and q with their CRT values, since either prime of an imported key may be the larger. */
 Test(hsm_mechanisms, rsa_with_swapped_primes_signs_right)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
@@ -621,7 +622,7 @@ Test(hsm_mechanisms, rsa_with_swapped_primes_signs_right)
     BN_CTX_free(ctx);
 }
 
-/* A key whose CRT half is wrong: no faulty signature leaves the core. */
+/* A signature with a faulty CRT half would reveal the key, so it must never leave the core. */
 Test(hsm_mechanisms, faulty_crt_half_gives_no_wrong_signature)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
@@ -633,7 +634,7 @@ Test(hsm_mechanisms, faulty_crt_half_gives_no_wrong_signature)
                  ERR_OK);
     for (unsigned part = 0; part < 6; part++) {
         struct key_info info = opened.info;
-        static const unsigned at[] = { 300, 600, 700, 850, 950, 1100 }; /* d p q dp dq qi */
+        static const unsigned at[] = { 300, 600, 700, 850, 950, 1100 }; /* offsets in d, p, q, dp, dq, qi */
         memcpy(broken, opened.info.material.data, sizeof broken);
         broken[at[part]] ^= 0x10;
         info.material = bytes_of(broken, sizeof broken);
@@ -641,7 +642,7 @@ Test(hsm_mechanisms, faulty_crt_half_gives_no_wrong_signature)
         BUF_SCOPED bad = worker_fixture_seal(&fixture, &info);
         enum err e = worker_fixture_operate(&fixture, CORE_SIGN, CKM_SHA256_RSA_PKCS, &bad, none,
                                             text(), none);
-        if (e == ERR_OK) { /* OpenSSL repaired it without CRT: then it is right */
+        if (e == ERR_OK) { /* OpenSSL recomputed it without CRT, so it must be valid */
             BUF_SCOPED sig = worker_fixture_take(&fixture, 0);
             e = worker_fixture_operate(&fixture, CORE_VERIFY, CKM_SHA256_RSA_PKCS, &blob[0], none,
                                        text(), buf_bytes(&sig));

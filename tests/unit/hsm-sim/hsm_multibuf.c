@@ -50,8 +50,8 @@ static const struct curve {
 };
 #define CURVES_ (sizeof curves / sizeof curves[0])
 
-/* Below `most`. Kinds 0 to 7: one and two, `most` less one and two, a run of ones, one bit, so
- * much less than `most`; others by chance. */
+/* Writes a number below `bound`. Kinds 0, 2, 4 and 6 give 1, 2, a single bit and a run of ones.
+ * Kinds 1, 3, 5 and 7 give `bound` minus those values. Other kinds give a random number. */
 static void number(unsigned kind, struct bytes most, uint8_t *out)
 {
     const int n = (int)most.size;
@@ -93,12 +93,12 @@ static struct bytes point_of(const struct curve *c, const struct pair *p)
     return bytes_of(p->material + c->size, 2 * c->size + 1);
 }
 
-/* -- eight at once --------------------------------------------------------------------------- */
+/* -- batches of eight -- */
 
 static uint8_t out[MULTIBUF_WIDTH][OUT];
 static enum err error[MULTIBUF_WIDTH];
 
-/* The same questions twice, with the arithmetic in between. */
+/* Runs a batch: submits each request, computes, and repeats each request to collect its result. */
 static void ask(const struct multibuf_request *q, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
@@ -157,7 +157,7 @@ Test(hsm_multibuf, a_nonce_never_comes_again)
                                               false };
         }
         ask(q, MULTIBUF_WIDTH);
-        for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) { /* r tells the nonce */
+        for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) { /* equal nonces would give equal r */
             memcpy(seen[round * MULTIBUF_WIDTH + i], out[i], 32);
         }
     }
@@ -199,7 +199,8 @@ Test(hsm_multibuf, only_right_ecdsa_signatures_pass)
     }
 }
 
-/* One private number next to the order is not for the library. */
+/* Compares one batch of ECDH with OpenSSL. The batch must decline private keys just below the
+ * order. */
 static void agree_round(const struct curve *c, unsigned round)
 {
     static struct pair mine[MULTIBUF_WIDTH], other[MULTIBUF_WIDTH];
@@ -261,8 +262,8 @@ static bool goes_on(void *arg)
     return true;
 }
 
-/* The signatures of eight messages are OpenSSL's, and give the messages back. Decryption is the
- * same function, also in a batch that is not full. */
+/* Batched signatures must equal OpenSSL's and recover to their messages. Decryption uses the same
+ * private-key operation, and is also tested with partial batches. */
 Test(hsm_multibuf, rsa_gives_what_openssl_gives)
 {
     static uint8_t material[FASTKEY_RSA_MATERIAL], message[MULTIBUF_WIDTH][256],
@@ -306,7 +307,7 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
     }
 }
 
-/* -- what is left ---------------------------------------------------------------------------- */
+/* -- requests that are not batched -- */
 
 Test(hsm_multibuf, what_is_not_theirs_is_computed_alone)
 {
@@ -320,7 +321,7 @@ Test(hsm_multibuf, what_is_not_theirs_is_computed_alone)
                                                 .material = bytes_of(rsa, sizeof rsa) };
     other.bits = SEAL_CURVE_SECP256K1;
     memset(rsa, 0xff, 256);
-    rsa[256 + 7] = 3; /* e */
+    rsa[256 + 7] = 3; /* public exponent */
     const struct multibuf_request lone = { MULTIBUF_SIGN, &pair.key, bytes_of(digest, 32), none,
                                            false };
     const struct multibuf_request others[] = {

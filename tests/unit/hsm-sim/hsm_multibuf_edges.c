@@ -14,9 +14,9 @@
 #include "hsm-sim/core/mechanism/mechanism.h"
 #include "tests/lib/fixture/multibuf.h"
 
-#define LIMB 52    /* bits, in the library */
-#define NEAR 20    /* how far values lie from 0 and from the modulus */
-#define EDGES 400u /* at most, of one modulus */
+#define LIMB 52    /* bits per limb in crypto-mb */
+#define NEAR 20    /* largest distance of edge values from 0 and the modulus */
+#define EDGES 400u /* maximum number of edge values per modulus */
 #define OK(call) cr_assert_eq((call), 1)
 
 static struct multibuf *multibuf;
@@ -65,7 +65,8 @@ static void add_edge(struct edges *e, const BIGNUM *m, int bit, int offset)
     e->value[e->count++] = n;
 }
 
-/* `step` thins out the limb boundaries of a long modulus. */
+/* Collects the edge values modulo `m`, also in Montgomery form. Only every `step`th limb boundary
+ * is used. */
 static void make_edges(const BIGNUM *m, int step, struct edges *e)
 {
     const int bits = BN_num_bits(m);
@@ -107,7 +108,7 @@ struct item {
     size_t expected_size;
     struct key_info key;
     struct multibuf_request question;
-    const BIGNUM *generated; /* stands for the random nonce or private key */
+    const BIGNUM *generated; /* replaces the random nonce or private key */
     bool invalid;            /* the batch must not accept it */
 };
 static struct item items[MULTIBUF_WIDTH];
@@ -166,7 +167,8 @@ static struct item *next_item(enum multibuf_op op, uint16_t type, unsigned bits)
     return x;
 }
 
-/* OpenSSL gets what the batch declines; `percent` of the valid inputs at most. */
+/* Runs the last batch, and checks that at most `percent` of the valid inputs were left to
+ * OpenSSL. */
 static void finish(const char *what, unsigned percent)
 {
     run_batch();
@@ -227,7 +229,7 @@ static BIGNUM *x_of(const struct curve *c, const EC_POINT *p)
     return x;
 }
 
-/* c->a becomes a point with edge coordinate number i; false if there is none. */
+/* Sets c->a to a point whose x is edge coordinate `i`. Returns false if no such point exists. */
 static bool lift(const struct curve *c, unsigned i)
 {
     return EC_POINT_set_compressed_coordinates(c->group, c->a, c->coordinates.value[i],
@@ -248,7 +250,7 @@ static void agreements(struct curve *c)
     BIGNUM *inverse = fresh();
     for (unsigned i = 0; i < c->coordinates.count; i++) {
         const BIGNUM *key = nonzero(&c->scalars, 7 * i);
-        if (lift(c, i)) { /* as the peer's key, then as the result */
+        if (lift(c, i)) { /* use the point as the peer's key, then as the result */
             add_agreement(c, key, c->a);
             cr_assert_not_null(BN_mod_inverse(inverse, key, c->order, ctx));
             OK(EC_POINT_mul(c->group, c->a, NULL, c->a, inverse, ctx));
@@ -260,8 +262,8 @@ static void agreements(struct curve *c)
     }
 }
 
-/* Keys next to the order are not for the library. */
-Test(batch_edges, ecdh)
+/* Up to 20% may be declined, because the batch does not take private keys close to the order. */
+Test(batch_edges, ecdh_matches_openssl_at_edge_values)
 {
     each_curve(agreements, 20);
 }
@@ -277,7 +279,7 @@ static void pairs(struct curve *c)
     }
 }
 
-Test(batch_edges, key_pairs)
+Test(batch_edges, key_pairs_match_openssl_at_edge_values)
 {
     each_curve(pairs, 0);
 }
@@ -314,13 +316,13 @@ static void signatures(struct curve *c)
 }
 
 /* The library declines a digest that is zero or not below the order. */
-Test(batch_edges, ecdsa_signatures)
+Test(batch_edges, ecdsa_signing_matches_openssl_at_edge_values)
 {
     each_curve(signatures, 30);
 }
 
-/* The signature for which verifying computes u1 G + u2 Q, with Q in c->a; and the same with r
- * changed by one. If that sum is the point at infinity, neither is valid. */
+/* Queues a signature whose verification computes u1 G + u2 Q, with Q in c->a, and a copy with one
+ * bit of r flipped. If that sum is the point at infinity, neither is valid. */
 static void add_verification(const struct curve *c, const BIGNUM *u1, const BIGNUM *u2)
 {
     BIGNUM *s = fresh(), *z = fresh();
@@ -349,7 +351,7 @@ static void verifications(struct curve *c)
 {
     BIGNUM *negative = fresh();
     for (unsigned i = 0; i < c->coordinates.count; i++) {
-        if (lift(c, i)) { /* as the public key, then as the point whose x is r */
+        if (lift(c, i)) { /* use the point as the public key, then as the point R */
             add_verification(c, c->scalars.value[3 * i % c->scalars.count],
                              nonzero(&c->scalars, i));
             OK(BN_sub(negative, c->order, nonzero(&c->scalars, i)) &&
@@ -358,7 +360,7 @@ static void verifications(struct curve *c)
         }
     }
     OK(EC_POINT_copy(c->a, EC_GROUP_get0_generator(c->group)));
-    for (unsigned i = 0; i < c->scalars.count; i += 5) { /* the two halves are equal, or cancel */
+    for (unsigned i = 0; i < c->scalars.count; i += 5) { /* u1 G and u2 Q are equal, or cancel */
         const BIGNUM *u = nonzero(&c->scalars, i);
         OK(BN_sub(negative, c->order, u));
         add_verification(c, u, u);
@@ -366,7 +368,7 @@ static void verifications(struct curve *c)
     }
 }
 
-Test(batch_edges, ecdsa_verifications)
+Test(batch_edges, ecdsa_verification_is_correct_at_edge_values)
 {
     each_curve(verifications, 20);
 }
@@ -412,7 +414,7 @@ static void rsa(unsigned bits, unsigned below_p, unsigned below_q, enum multibuf
     add_rsa(bits, material, n, q, op);
 }
 
-Test(batch_edges, rsa)
+Test(batch_edges, rsa_matches_openssl_at_edge_values)
 {
     static const unsigned below[][3] = { { 2048, 105, 179 },
                                          { 3072, 3453, 4977 },

@@ -120,11 +120,11 @@ Test(hsm_multibuf_worker, one_bad_request_spoils_no_other)
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         r[i] = request(CORE_SIGN, CKM_ECDSA, &ec[1], bytes_of(digest, 32));
     }
-    r[1].section[0] = bytes_of(junk, sizeof junk); /* no sealed key */
-    r[2].section[0] = buf_bytes(&ec[0]);           /* a public one */
+    r[1].section[0] = bytes_of(junk, sizeof junk); /* not a sealed key */
+    r[2].section[0] = buf_bytes(&ec[0]);           /* a public key */
     r[3].section[2] = none;                        /* nothing to sign */
     r[4].handle = 99;                              /* no login */
-    r[5].section[1] = bytes_of(digest, 4);         /* a parameter where none belongs */
+    r[5].section[1] = bytes_of(digest, 4);         /* an unexpected parameter */
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         worker_answer(fixture.worker, &r[i], out[i], sizeof out[i], &alone[i]);
     }
@@ -140,8 +140,8 @@ Test(hsm_multibuf_worker, one_bad_request_spoils_no_other)
     }
 }
 
-/* Curves and moduli may be mixed: each kind is a computation of its own, and who is alone in his
- * is computed alone. */
+/* Each curve and modulus size forms its own batch. A request that is the only one of its kind is
+ * computed individually. */
 Test(hsm_multibuf_worker, kinds_may_be_mixed)
 {
     struct core_request r[MULTIBUF_WIDTH];
@@ -158,7 +158,7 @@ Test(hsm_multibuf_worker, kinds_may_be_mixed)
     }
 }
 
-/* PSS draws its salt twice, and the one that was signed is the one that counts. */
+/* A batched request runs twice, so PSS generates two salts. The result must use the signed one. */
 Test(hsm_multibuf_worker, rsa_signs_and_verifies)
 {
     struct core_request r[MULTIBUF_WIDTH];
@@ -190,7 +190,8 @@ Test(hsm_multibuf_worker, rsa_signs_and_verifies)
     worker_fixture_drop(signature, MULTIBUF_WIDTH);
 }
 
-/* Each padding with a valid and a damaged ciphertext, one that is too short, and one above n. */
+/* Tries each padding with a valid, a corrupt and a short ciphertext, and one larger than the
+ * modulus. */
 Test(hsm_multibuf_worker, rsa_decrypts_as_it_does_alone)
 {
     static uint8_t cipher[MULTIBUF_WIDTH][256];
@@ -221,7 +222,8 @@ Test(hsm_multibuf_worker, rsa_decrypts_as_it_does_alone)
     }
 }
 
-/* policy HSM 43 bounds policy KEYRING 58: with either off each key is in clear alone. */
+/* Batching needs both policy HSM 43 and policy KEYRING 58. With either off, only one key is in
+ * plaintext at a time. */
 Test(hsm_multibuf_worker, a_policy_keeps_keys_apart)
 {
     static const struct {
@@ -244,7 +246,7 @@ Test(hsm_multibuf_worker, a_policy_keeps_keys_apart)
     }
 }
 
-Test(hsm_multibuf_worker, new_pairs_sign)
+Test(hsm_multibuf_worker, key_pairs_generated_in_a_batch_can_sign)
 {
     BUF_SCOPED public = { 0 };
     struct core_request r[MULTIBUF_WIDTH];
@@ -301,7 +303,7 @@ Test(hsm_multibuf_worker, new_pairs_share_one_audit_report_and_fail_with_it)
     cr_expect_eq(reply[0].error, ERR_AUDIT_FULL, "a single request is not deferred");
 }
 
-/* Whether two derived keys are the same shows in what they sign. */
+/* Computes an HMAC with a derived key, so that keys can be compared without reading them. */
 static void mac_of(struct bytes blob, uint8_t mac[32])
 {
     struct core_request r = { .command = CORE_SIGN,
@@ -350,7 +352,7 @@ Test(hsm_multibuf_worker, derived_keys_are_the_same)
     }
 }
 
-/* -- who is next ------------------------------------------------------------------------------- */
+/* -- request order -- */
 
 static void submit(struct ring *listener, const struct core_request *r)
 {
@@ -360,7 +362,8 @@ static void submit(struct ring *listener, const struct core_request *r)
     cr_assert_eq(ring_submit(listener, bytes_of(bytes, core_request_size(r)), &slot), ERR_OK);
 }
 
-/* Letters are families; x has none. */
+/* Checks the batches that gather_next returns. Each letter is a request: equal letters can share a
+ * batch, except x, which is never batched. */
 static void expect_turns(struct gather *g, struct ring *worker, const char *const *turns)
 {
     for (; *turns != NULL; turns++) {

@@ -17,7 +17,7 @@
 #define ALLOWED 0x40000600u
 
 static struct worker_fixture fixture;
-static struct buf blob[2], a[2]; /* public, private; or one in [0] */
+static struct buf blob[2], a[2]; /* blobs and attributes: [0] public or only key, [1] private key */
 static const struct bytes none;
 
 static void begin(void)
@@ -101,7 +101,7 @@ Test(hsm_objects, bare_aes_template_works_and_reports_everything)
     cr_expect(bytes_equal(unique, bytes_of_text(hex_from(bytes_of(h.object_id, 16), hex))));
 }
 
-Test(hsm_objects, bare_pairs_work)
+Test(hsm_objects, minimal_pair_templates_get_the_default_attributes)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
     cr_expect(says_bool(&a[1], CKA_SIGN) && says_bool(&a[1], CKA_DECRYPT) &&
@@ -141,7 +141,7 @@ Test(hsm_objects, wrong_secret_templates_are_refused)
 {
     static const struct {
         uint32_t type;
-        uint64_t value; /* one byte where size is 1 */
+        uint64_t value; /* truncated to `size` bytes */
         uint8_t size;
         enum err want;
     } rows[] = {
@@ -293,12 +293,12 @@ Test(hsm_objects, pair_sizes_and_exponents)
                  ERR_TEMPLATE);
     cr_expect_eq(worker_fixture_pair(&fixture, CKM_EC_KEY_PAIR_GEN, &empty, NULL, blob, a),
                  ERR_TEMPLATE);
-    put_text(&empty, CKA_EC_PARAMS, "\x06\x05\x2b\x81\x04\x01\x0a"); /* secp256k1 and no DER */
+    put_text(&empty, CKA_EC_PARAMS, "\x06\x05\x2b\x81\x04\x01\x0a"); /* an unknown curve OID */
     cr_expect_eq(worker_fixture_pair(&fixture, CKM_EC_KEY_PAIR_GEN, &empty, NULL, blob, a),
                  ERR_CURVE);
 }
 
-Test(hsm_objects, who_may_make)
+Test(hsm_objects, key_generation_requires_a_permitted_role_and_blob_kind)
 {
     static const struct {
         uint64_t handle;
@@ -372,11 +372,11 @@ Test(hsm_objects, session_pair_has_no_public_blob)
     cr_expect_eq(sign(&blob[1]), ERR_OK);
 }
 
-Test(hsm_objects, dates_bind)
+Test(hsm_objects, start_and_end_dates_are_enforced)
 {
     BUF_SCOPED t = aes_template();
-    put_text(&t, CKA_START_DATE, "20270110"); /* 1799539200 */
-    put_text(&t, CKA_END_DATE, "20270120");   /* ends 1800489599 */
+    put_text(&t, CKA_START_DATE, "20270110"); /* starts at Unix time 1799539200 */
+    put_text(&t, CKA_END_DATE, "20270120");   /* ends at Unix time 1800489599 */
     cr_assert_eq(worker_fixture_generate(&fixture, CKM_AES_KEY_GEN, &t, &blob[0], &a[0]), ERR_OK);
     static const struct {
         uint64_t now;
@@ -387,7 +387,7 @@ Test(hsm_objects, dates_bind)
                  { 1800489600, ERR_KEY_DATE } };
     for (unsigned i = 0; i < 4; i++) {
         fixture.wall_s = rows[i].now;
-        fixture.mono_ms += LIMIT_KEY_CHECK_MS; /* the keeper is asked anew */
+        fixture.mono_ms += LIMIT_KEY_CHECK_MS; /* the worker queries the key manager again */
         cr_expect_eq(cbc(&blob[0], CORE_ENCRYPT), rows[i].want, "row %u", i);
     }
     put_text(&t, CKA_START_DATE, "20270121");
@@ -398,11 +398,11 @@ Test(hsm_objects, dates_bind)
                  ERR_ATTRIBUTE);
 }
 
-/* Workers asked the wall clock alone. */
+/* The worker must also use the key manager's time, because the wall clock can be set back. */
 Test(hsm_objects, a_clock_set_back_let_an_expired_key_sign)
 {
     BUF_SCOPED t = aes_template();
-    put_text(&t, CKA_END_DATE, "20270120"); /* ends 1800489599 */
+    put_text(&t, CKA_END_DATE, "20270120"); /* ends at Unix time 1800489599 */
     cr_assert_eq(worker_fixture_generate(&fixture, CKM_AES_KEY_GEN, &t, &blob[0], &a[0]), ERR_OK);
     fixture.keymgr_s = 1800489598;
     fixture.wall_s = 1800000000;
@@ -429,7 +429,7 @@ Test(hsm_objects, days_are_counted_right)
     }
 }
 
-Test(hsm_objects, mechanism_list_binds)
+Test(hsm_objects, allowed_mechanisms_are_enforced)
 {
     uint8_t list[16];
     BUF_SCOPED t = aes_template();
@@ -448,7 +448,6 @@ Test(hsm_objects, mechanism_list_binds)
                  ERR_TEMPLATE);
 }
 
-/* Public objects: one screen, no login needed to use them. */
 Test(hsm_objects, public_key_works_without_login)
 {
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
@@ -467,7 +466,7 @@ Test(hsm_objects, public_key_works_without_login)
     cr_expect_eq(worker_fixture_answer(&fixture), ERR_OK);
 }
 
-/* -- blobs from elsewhere --------------------------------------------------------------------- */
+/* -- tampered blobs -- */
 
 Test(hsm_objects, every_flipped_bit_of_a_blob_is_refused)
 {
@@ -591,8 +590,7 @@ Test(hsm_objects, what_may_not_change_does_not)
     cr_expect_eq(change(&blob[1], &label), ERR_ATTRIBUTE_READ_ONLY);
 }
 
-/* -- the cache of keys
- * ------------------------------------------------------------------------------------ */
+/* session key cache */
 
 Test(hsm_objects, keys_are_asked_for_again_after_a_while)
 {
@@ -614,10 +612,9 @@ Test(hsm_objects, keys_are_asked_for_again_after_a_while)
     cr_expect_eq(sign(&blob[1]), ERR_TICKET_EXPIRED);
 }
 
-/* -- chance and the table
- * --------------------------------------------------------------------------------- */
+/* random numbers and the operation table */
 
-Test(hsm_objects, random_is_bounded)
+Test(hsm_objects, random_requests_are_limited_to_64_kib)
 {
     static const struct {
         uint64_t size;
@@ -649,7 +646,7 @@ Test(hsm_objects, keymgr_commands_and_unknown_ones_are_not_the_workers)
 
 /* -- search tags ---------------------------------------------------------------------- */
 
-/* Does a search of this session for the label name this tag? */
+/* Returns whether the search tags that session `handle` computes for `label` include `tag`. */
 static bool label_has_tag(uint64_t handle, const char *label, const uint8_t *tag)
 {
     BUF_SCOPED t = { 0 };
@@ -693,7 +690,7 @@ Test(hsm_objects, only_a_session_that_opens_an_object_can_compute_its_tags)
     cr_expect_not(label_has_tag(FIXTURE_SECURITY_OFFICER, "web", hidden));
 }
 
-/* -- what a drill asks ---------------------------------------------------------------- */
+/* -- the check used by backup drills -- */
 
 static enum err opens(uint64_t handle)
 {
@@ -702,7 +699,7 @@ static enum err opens(uint64_t handle)
     return worker_fixture_answer(&fixture);
 }
 
-/* Its attributes open still: they are sealed by themselves. */
+/* The attributes are sealed separately, so they remain readable. */
 Test(hsm_objects, a_key_with_a_changed_byte_does_not_open)
 {
     BUF_SCOPED t = aes_template();

@@ -13,9 +13,9 @@
 #include "sks/continuation.h"
 #include "tests/lib/fixture/worker.h"
 
-/* Two members: the same login, another worker. */
+/* Two workers that share a login, standing in for two members. */
 static struct worker_fixture fixture[2];
-static struct buf blob[2], a[2]; /* public, private */
+static struct buf blob[2], a[2]; /* blobs and attributes: [0] public key, [1] private key */
 static const struct bytes none;
 
 static void begin(void)
@@ -71,7 +71,7 @@ static enum err add(unsigned member,
     return ask(member, FIXTURE_USER, operation, mechanism, key, data, p);
 }
 
-/* The end: *signature is made or checked. */
+/* Sends the final part. CORE_SIGN stores the result in `signature`, and CORE_VERIFY checks it. */
 static enum err finish_as(uint64_t handle,
                           unsigned member,
                           unsigned command,
@@ -121,8 +121,7 @@ static void fill_text(void)
     }
 }
 
-/* In parts at both members in turn, against one verification of the whole text, and the
- * other way round. */
+/* Signs in parts that alternate between the members, then verifies in one part and in several. */
 static void round_trip(uint64_t mechanism, struct bytes parameter)
 {
     BUF_SCOPED signature = { 0 };
@@ -213,7 +212,7 @@ static const struct {
 #include "base/crypt/digest.def"
 };
 #define HASHES (sizeof hashes / sizeof hashes[0])
-#define KEEPS 5u /* the first ones keep their state */
+#define KEEPS 5u /* the first five hashes (SHA-1, SHA-2) support continuations */
 
 static bool is_digest(const struct buf *got, unsigned hash, struct bytes whole)
 {
@@ -243,7 +242,7 @@ Test(hsm_parts, digests_of_every_split_are_openssl_s)
     }
 }
 
-/* A secret key of 40 known bytes, of this type and usage. */
+/* Seals a generic secret key of 40 known bytes, which are returned in `material`. */
 static struct buf known_key(uint32_t usage, uint32_t flags, uint8_t material[40])
 {
     struct key_info info = { .class = SEAL_CLASS_SECRET,
@@ -289,7 +288,8 @@ Test(hsm_parts, a_key_s_value_is_digested_where_policy_9_allows)
     }
 }
 
-/* The bytes of a key that wait for a block lie in the state: not in clear. */
+/* The hash state buffers an incomplete block of key bytes, so the continuation must be
+ * encrypted. */
 Test(hsm_parts, no_byte_of_a_key_is_seen_in_a_continuation)
 {
     uint8_t material[40], pattern[8];
@@ -419,8 +419,8 @@ Test(hsm_parts, a_continuation_fits_no_other_key_mechanism_operation_or_login)
     worker_fixture_drop(more, 2);
 }
 
-/* A digest over a key must not become a signature's state, nor the other way: with policy
- * 29 off the core signs what it hashed itself. */
+/* A digest's continuation must not be usable for signing. With policy 29 off, the core signs only
+ * data that it hashed for that signature. */
 Test(hsm_parts, the_state_of_a_digest_signs_nothing)
 {
     struct parts p = { .size = 0 };
@@ -446,7 +446,7 @@ Test(hsm_parts, with_policy_29_off_parts_are_signed_and_hashes_of_others_are_not
                  ERR_POLICY);
 }
 
-/* Shown twice it makes two signatures, of two texts that the login may sign. */
+/* Reusing a continuation is harmless, because the login could sign both messages anyway. */
 Test(hsm_parts, a_fork_is_two_legal_signatures)
 {
     struct parts p = { .size = 0 };
@@ -467,7 +467,7 @@ Test(hsm_parts, a_fork_is_two_legal_signatures)
                  ERR_OK);
 }
 
-/* The authorization of such a key is spent by the end alone, which wants it. */
+/* Only the final part requires and consumes the key's authorization. */
 Test(hsm_parts, an_always_authenticate_key_is_asked_for_at_the_end)
 {
     struct key_info info = { .class = SEAL_CLASS_SECRET };
@@ -497,7 +497,7 @@ Test(hsm_parts, an_always_authenticate_key_is_asked_for_at_the_end)
                  ERR_KEY_AUTH);
 }
 
-/* What the end would refuse the beginning refuses. */
+/* The first part already gets the errors that the final part would. */
 Test(hsm_parts, what_may_not_be_signed_does_not_begin)
 {
     struct parts p = { .size = 0 };

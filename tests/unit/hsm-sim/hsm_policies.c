@@ -47,7 +47,7 @@ static enum err make_aes(const uint32_t *yes, unsigned count, struct buf *blob)
 
 static unsigned curve = SEAL_CURVE_P256;
 
-/* Private key in *blob; the public one is dropped. */
+/* Generates an EC pair, and returns only the private key, in `blob`. */
 static enum err make_ec(const uint32_t *yes, unsigned count, struct buf *blob)
 {
     struct buf public = { 0 }, private = template_of(yes, count), blobs[2] = { 0 }, a[2] = { 0 };
@@ -74,7 +74,7 @@ static struct buf rsa(void)
     return out;
 }
 
-/* -- acts: each makes what it needs under the policies of a new keyring ------------------ */
+/* -- setup functions (need_*) and operations for the table -- */
 
 static enum err wrap_with(struct buf *wrapper, struct buf *key)
 {
@@ -329,7 +329,7 @@ static enum err encrypt_gcm_core_iv(void)
     return e;
 }
 
-/* A session secret that was made to be told. */
+/* Seals an extractable, non-sensitive secret key. */
 static void need_readable(void)
 {
     struct key_info info = hmac_key();
@@ -360,11 +360,11 @@ static enum err digest_key(void)
 
 static const struct row {
     enum policy policy;
-    uint32_t allows; /* this value; the other one refuses */
+    uint32_t allows; /* the policy value that allows `act` */
     enum err refusal;
     void (*need)(void);
     enum err (*act)(void);
-    enum err (*still)(void); /* goes with either value; may be NULL */
+    enum err (*still)(void); /* must succeed with either value; may be NULL */
 } table[] = {
     { POLICY_PRIVATE_WRAP, 1, ERR_POLICY, need_private, wrap, sign_ecdsa },
     { POLICY_PRIVATE_UNWRAP, 1, ERR_POLICY, need_wrapped_private, unwrap_private, sign_ecdsa },
@@ -423,7 +423,7 @@ Test(hsm_policies, one_value_allows_and_the_other_refuses)
     }
 }
 
-/* policy KEYRING 54 is hsm_mechanisms'; what else has a rule is in the table. */
+/* Every keyring policy that worker_policy_reads reports must have a row in the table above. */
 Test(hsm_policies, every_rule_of_the_worker_has_its_row)
 {
     size_t count = 0;

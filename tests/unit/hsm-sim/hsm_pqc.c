@@ -38,7 +38,7 @@ static void expect_signatures(const struct pqc_row *row, struct buf blob[2])
     }
     cr_expect(!bytes_equal(buf_bytes(&signature[0]), buf_bytes(&signature[1])), "%s: hedged",
               row->name);
-    for (unsigned i = 0; i < 2; i++) { /* by the public and by the private key */
+    for (unsigned i = 0; i < 2; i++) { /* verify with the public and the private key's blob */
         cr_expect_eq(verify(&blob[i], row, none, TEXT, &signature[0]), ERR_OK, "%s", row->name);
         cr_expect_eq(verify(&blob[i], row, none, bytes_of_text("else"), &signature[0]),
                      ERR_SIGNATURE_INVALID);
@@ -79,7 +79,8 @@ static struct buf encrypted(const struct buf *key)
     return worker_fixture_take(&fixture, 0);
 }
 
-/* Both sides have the same AES key, another ciphertext another one. */
+/* Checks that encapsulation and decapsulation give the same AES key, and that a modified ciphertext
+ * gives a different one. */
 static void expect_secrets(const struct pqc_row *row, struct buf blob[2])
 {
     struct buf key[3] = { 0 }, block[3] = { 0 };
@@ -111,7 +112,7 @@ Test(hsm_pqc, every_set_is_made_and_used)
         uint64_t said = 0;
         struct bytes value;
         if (rows[i].name[strlen(rows[i].name) - 1] == 's' && i % 4 != 2) {
-            continue; /* those take seconds, and differ in numbers alone */
+            continue; /* skip most of the slow SLH-DSA sets, which differ only in parameters */
         }
         cr_assert_eq(pair(&rows[i], blob, a), ERR_OK, "%s", rows[i].name);
         cr_expect_lt(blob[1].size, 1024, "%s: %zu bytes", rows[i].name, blob[1].size);
@@ -126,7 +127,7 @@ Test(hsm_pqc, every_set_is_made_and_used)
     }
 }
 
-/* -- other ways in, and out ------------------------------------------------------------------ */
+/* -- import and wrapping -- */
 
 Test(hsm_pqc, a_public_key_comes_alone)
 {
@@ -173,7 +174,8 @@ static enum err wrapped(uint64_t mechanism,
     return worker_fixture_wrap(&fixture, mechanism, by, key, none, out);
 }
 
-/* One of each type: out as PKCS#8 and with all that K says, and back as the same key. */
+/* Wraps one key of each type, as PKCS#8 and in Ringkeep's own format, and checks that the unwrapped
+ * key matches the original public key. */
 Test(hsm_pqc, keys_leave_wrapped_and_come_back)
 {
     static const struct {
@@ -209,7 +211,7 @@ Test(hsm_pqc, keys_leave_wrapped_and_come_back)
     }
 }
 
-/* What OpenSSL writes by default: the seed and the key that it makes. */
+/* By default, OpenSSL writes both the seed and the expanded key. */
 Test(hsm_pqc, pkcs8_is_read_in_the_forms_that_have_a_seed)
 {
     uint8_t der[160] = { 0x30, 0x81, 0x00, 2, 1,    0, 0x30, 0x0b, 6,  9,
@@ -218,7 +220,7 @@ Test(hsm_pqc, pkcs8_is_read_in_the_forms_that_have_a_seed)
     struct wrapping_private found;
     size_t size = 0;
     uint8_t *at = der + 20;
-    const uint8_t both[] = { 0x81, 0x82, 0x30, 0x80, 4, 32 }; /* lengths of what follows */
+    const uint8_t both[] = { 0x81, 0x82, 0x30, 0x80, 4, 32 }; /* tags and lengths, overwritten below */
     memcpy(at, both, sizeof both);
     at[1] = 0x2a + 4;
     der[20] = 0x2e;
@@ -270,7 +272,7 @@ Test(hsm_pqc, what_does_not_fit_is_refused)
     worker_fixture_drop(a, 2);
 }
 
-/* A key that was there before this member came, or before its OpenSSL went back. */
+/* Such a key can exist if it predates the member's join or a downgrade of its OpenSSL. */
 Test(hsm_pqc, a_core_without_them_says_so)
 {
     const uint8_t seed[32] = { 1 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the tests of ML-KEM, ML-DSA and SLH-DSA share: one worker, and keys by their verbs. A test
- * program includes it once. */
+/* Helpers for the ML-KEM, ML-DSA and SLH-DSA tests: a worker fixture, key import and key
+ * generation. Include it only once per test program. */
 #ifndef RINGKEEP_TESTS_UNIT_HSM_SIM_HSM_PQC_H
 #define RINGKEEP_TESTS_UNIT_HSM_SIM_HSM_PQC_H
 
@@ -56,7 +56,8 @@ static inline enum err import(const struct buf *t, struct bytes material, struct
     return e;
 }
 
-/* Public, private; made by the set of this row. */
+/* Generates a key pair with the row's parameter set. Index 0 is the public key, 1 the private
+ * key. */
 static inline enum err pair(const struct pqc_row *row, struct buf blob[2], struct buf a[2])
 {
     static const struct {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Regression tests for valid application input that the core once rejected. Each test is named
- * after the bug it guards against. */
+/* Tests unusual but valid input from applications: large objects, incomplete RSA keys, uncommon key
+ * sizes and types, and check values. */
 #include <criterion/criterion.h>
 #include <openssl/bn.h>
 #include <openssl/evp.h>
@@ -60,8 +60,8 @@ static enum err create(uint64_t class, size_t size, struct worker_fixture_made *
     return ERR_OK;
 }
 
-/* A writer's template passed the limit once the core had put its own attributes to it: no reader
- * took the list of objects any more. */
+/* The limit must include the attributes that the core adds. Otherwise one oversized object would
+ * make clients reject the entire object list. */
 Test(hsm_programs, what_is_stored_fits_the_lists_that_readers_take)
 {
     FIXTURE_MADE_SCOPED made = { 0 };
@@ -82,7 +82,7 @@ Test(hsm_programs, what_is_stored_fits_the_lists_that_readers_take)
     cr_expect_eq(worker_fixture_change(&fixture, &made.blob, &label, &changed), ERR_OK);
 }
 
-/* An earlier release stored such objects: they are read, made shorter and destroyed. */
+/* An earlier release stored such objects. They must remain readable, shrinkable and destroyable. */
 Test(hsm_programs, what_an_earlier_release_stored_too_long_can_be_read_and_go)
 {
     static uint8_t value[LIMIT_TEMPLATE - 100], out[LIMIT_BLOB];
@@ -140,7 +140,7 @@ static const char *const names[PARTS] = { "n",
                                           "rsa-exponent2",
                                           "rsa-coefficient1" };
 
-/* As IMPORT wants it, with the parts of this set alone. */
+/* Encodes `key` for CORE_IMPORT, with zeros for the components not in the bit mask `parts`. */
 static size_t material_of(EVP_PKEY *key, unsigned bits, unsigned parts, uint8_t *out)
 {
     const size_t k = (bits + 7u) / 8u, h = (k + 1) / 2, sizes[PARTS] = { k, 8, k, h, h, h, h, h };

@@ -19,7 +19,8 @@ static void end(void)
 }
 TestSuite(hsm_reply_sizes, .init = begin, .fini = end, .timeout = 60);
 
-/* Allowed mechanisms grow a reply the most, because section K repeats them. */
+/* Adds `count` allowed mechanisms. They enlarge a reply the most, because the blob's key section
+ * repeats them. */
 static void allow(struct buf *template, size_t count)
 {
     uint8_t list[8 * SEAL_MECHANISMS];
@@ -38,7 +39,7 @@ static void expect_fit(bool small)
     cr_assert(!small || bound <= LIMIT_RING_SMALL);
 }
 
-Test(hsm_reply_sizes, a_pair_fits)
+Test(hsm_reply_sizes, an_ec_pair_fits_the_estimated_reply_size)
 {
     BUF_SCOPED t = { 0 };
     cr_assert_eq(template_put(&t, CKA_EC_PARAMS, worker_fixture_curve(SEAL_CURVE_P521)), ERR_OK);

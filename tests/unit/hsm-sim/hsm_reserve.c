@@ -10,7 +10,8 @@
 static struct core_reserve r;
 static uint64_t now = 10000000 * US;
 
-/* The percentage of a client's pauses in which others are held back. */
+/* Simulates a client that pauses between calls. Returns the percentage of its pauses during which a
+ * worker stays reserved for it. */
 static unsigned reserved(uint64_t pause_us, unsigned workers, unsigned backlogged)
 {
     unsigned held = 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When the launcher reports that a process keeps restarting, and when it stops. */
+/* Tests when the launcher starts and stops reporting that a process keeps restarting. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <sys/wait.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The ring, both sides in one process, and core_client over it. */
+/* Tests the ring buffer between daemon and worker within one process, and core_client on top of
+ * it. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -161,7 +162,7 @@ Test(hsm_ring, same_slot_twice_ends_the_worker)
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
     cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &other), ERR_OK);
-    /* epochs of worker and daemon are 1 here */
+    /* Forge an entry for the first slot. The worker's and the daemon's epochs are both 1. */
     ring_test_break_entry(listener, 1ull << 32 | 1u << 16 | slot);
     cr_expect_eq(ring_take(worker, room, &size, &token), ERR_PROTOCOL);
 }
@@ -192,7 +193,7 @@ Test(hsm_ring, new_worker_is_noticed_once_and_all_slots_are_free)
     ring_detach(second);
 }
 
-/* The daemon gives work before it has seen that the worker is another. */
+/* The daemon submits a request before it notices that the worker was replaced. */
 Test(hsm_ring, request_meant_for_the_dead_worker_is_not_done)
 {
     unsigned slot = 0, token = 0;
@@ -354,7 +355,7 @@ Test(hsm_ring, deferred_requests_share_a_wake_up_and_it_is_not_lost_before)
     cr_expect_eq(ring_lost_wakeups(worker), 0);
 }
 
-Test(hsm_ring, wait_is_bounded)
+Test(hsm_ring, waiting_on_an_empty_ring_times_out)
 {
     for (unsigned i = 0; i < 3; i++) {
         ring_wait(worker);
@@ -539,7 +540,7 @@ Test(hsm_client, death_blames_the_oldest_request_alone, TIMEOUT)
     cr_assert_eq(core_call(core_rings_core(c.rings), &status, 5000, on_reply, &relayed), ERR_OK);
     cr_assert_eq(core_call(core_rings_core(c.rings), &bad, 5000, on_reply, &poison), ERR_OK);
     cr_assert_eq(core_call(core_rings_core(c.rings), &good, 5000, on_reply, &later), ERR_OK);
-    ring_worker_start(c.worker); /* as its successor does */
+    ring_worker_start(c.worker); /* simulates a replacement worker */
     turn(&c);
     cr_expect_eq(poison.last, ERR_WORKER_DIED);
     cr_expect_eq(later.count + relayed.count, 0, "the others go to the next worker");
@@ -562,8 +563,8 @@ Test(hsm_client, death_blames_the_oldest_request_alone, TIMEOUT)
     client_close(&c);
 }
 
-/* A keeper that was killed while the daemon asked for its state left the member without a
- * core in the daemon's eyes for a minute. */
+/* If CORE_STATUS were quarantined after a crash, the daemon would consider its core unavailable for
+ * a minute. */
 Test(hsm_client, the_question_for_the_cores_state_was_quarantined, TIMEOUT)
 {
     struct client c;
@@ -572,7 +573,7 @@ Test(hsm_client, the_question_for_the_cores_state_was_quarantined, TIMEOUT)
     client_open(&c, true);
     turn(&c);
     cr_assert_eq(core_call(core_rings_core(c.rings), &status, 5000, on_reply, &seen), ERR_OK);
-    ring_worker_start(c.worker); /* as its successor does */
+    ring_worker_start(c.worker); /* simulates a replacement worker */
     turn(&c);
     cr_expect_eq(seen.count, 0, "it is asked once more");
     ring_worker_start(c.worker);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's sandbox (hsm-sim/core/sandbox/sandbox.h). */
+/* Tests the core's sandbox (hsm-sim/core/sandbox/sandbox.h). */
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <sched.h>
@@ -15,7 +15,8 @@ static void *begin(void *arg)
     return arg;
 }
 
-/* On one processor a thread begins once its maker waits. */
+/* Creates a thread and seals the sandbox before it runs. Pinned to one CPU, the thread usually
+ * starts only when its creator blocks. */
 static int seal_first(void)
 {
     pthread_t thread;

@@ -20,7 +20,8 @@ static uint8_t text[4096], whole[4200], states[LIMIT_STREAM_SEGMENTS][STATE];
 static struct buf key, parameter;
 static uint64_t mechanism;
 
-/* All keys have the same object id. */
+/* Selects the mechanism `with` and a key whose value depends on `which`. All keys share one object
+ * id. */
 static void use_key(uint64_t with, size_t size, size_t which)
 {
     const bool xts = with == CKM_AES_XTS;
@@ -232,7 +233,7 @@ Test(hsm_streams, gcm_in_segments_is_gcm)
 Test(hsm_streams, a_join_takes_all_finished_segments_of_one_message)
 {
     static const uint64_t sizes[] = { 0, 16, 100, 208, UINT64_C(1) << 63 };
-    uint8_t wrong[4][STATE]; /* another message's, unfinished, the first, the third */
+    uint8_t wrong[4][STATE]; /* states of: another message, an unfinished segment, segments 0 and 2 */
     use_key(CKM_AES_GCM, 32, 0);
     use_iv(12, 0, 16);
     for (size_t i = 0; i < 5; i++) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Secure transport mode against the known answers of tests/lib/core_state.py, including a crash
- * between the two slots, the parsers of control messages and of the TPM's file, and erasure while
- * the audit log fails. */
+/* Tests secure transport mode against the known answers of tests/lib/core_state.py, including a
+ * crash between writing the two state slots. Also tests the parsers of control messages and of the
+ * TPM's file, and erasure while the audit log fails. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <string.h>
@@ -20,7 +20,8 @@
 
 TestSuite(hsm_tamper, .timeout = 60);
 
-/* Bit i of in_transport: the i-th write is under the transport key. */
+/* Writes both state slots and recovers. Bit i of `in_transport` puts write i under the transport
+ * key. */
 static void recover_from(unsigned in_transport)
 {
     static const uint8_t event[] = { 1, 7, 0, 0, 0, 0, 0, 0, 0, 'l', 'i', 'd' };

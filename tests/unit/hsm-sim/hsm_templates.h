@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the tests of a worker's objects put into templates and read from attributes. */
+/* Helpers that build templates and read attributes in the tests of a worker's objects. */
 #ifndef RINGKEEP_TESTS_UNIT_HSM_SIM_HSM_TEMPLATES_H
 #define RINGKEEP_TESTS_UNIT_HSM_SIM_HSM_TEMPLATES_H
 

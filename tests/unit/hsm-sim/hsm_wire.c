@@ -30,7 +30,7 @@ static size_t sample_reply(void)
     return core_reply_size(&r);
 }
 
-Test(hsm_wire, request_comes_back, TIMEOUT)
+Test(hsm_wire, a_request_round_trips, TIMEOUT)
 {
     struct core_request r;
     size_t size = sample();
@@ -58,7 +58,7 @@ Test(hsm_wire, every_other_length_is_the_daemons_fault, TIMEOUT)
     }
 }
 
-/* Each of the head's words, each with each wrong value, and with the total adapted. */
+/* Sets each section size in the header to values that contradict the frame's length. */
 Test(hsm_wire, every_size_word_is_checked, TIMEOUT)
 {
     static const uint32_t wrong[] = { 1, 5, 0x7fffffff, 0x80000000, 0xffffffff, 0xfffffff0 };
@@ -148,7 +148,7 @@ Test(hsm_wire, head_alone_is_the_head_of_the_whole, TIMEOUT)
     cr_expect(bytes_equal(bytes_of(head, sizeof head), bytes_of(frame, sizeof head)));
 }
 
-/* Nothing that may leave the core is a plaintext key. */
+/* Only internal operations may return keys, so that no plaintext key leaves the core. */
 Test(hsm_wire, table_is_whole, TIMEOUT)
 {
     size_t count = 0;
@@ -164,7 +164,7 @@ Test(hsm_wire, table_is_whole, TIMEOUT)
     cr_expect_null(core_command_find(CORE_COMMAND_NUMBERS - 1));
 }
 
-Test(hsm_wire, status_comes_back, TIMEOUT)
+Test(hsm_wire, the_core_status_round_trips, TIMEOUT)
 {
     uint8_t bytes[CORE_STATUS_SIZE];
     struct core_status s = { .state = CORE_AUTHORIZED,

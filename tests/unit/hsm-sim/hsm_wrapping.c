@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The forms of wrapped keys by themselves (hsm-sim/core/object/wrapping.h). */
+/* Tests the encodings of wrapped keys without a worker (hsm-sim/core/object/wrapping.h). */
 #include <criterion/criterion.h>
 #include <string.h>
 
 #include "hsm-sim/core/object/wrapping.h"
 
-/* Found by fuzz_sealed: zero bytes behind the padding were no part of what was decoded. */
+/* Extra zero bytes after the padding must be refused, so that each key has only one encoding. */
 Test(hsm_wrapping, a_whole_key_has_one_encoding, .timeout = 10)
 {
     static const uint8_t value[32] = { 1 };

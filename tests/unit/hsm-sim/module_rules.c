@@ -122,7 +122,7 @@ Test(module_rules, state_is_not_forged_read_destroyed_or_occupied)
     IS(work(CORE_CREATE_PUBLIC, 0, 0, buf_bytes(&data), worker_fixture_id(&k), none), ERR_OK);
     IS(work(CORE_CREATE_PUBLIC, 0, 0, buf_bytes(&data), reserved, none), ERR_ATTRIBUTE);
     IS(work(CORE_COPY, 0, BLOB_TOKEN, seal(value, &info, room), none, reserved), ERR_PROHIBITED);
-    IS(open_state(seal(id, &info, room)), ERR_REFUSED); /* as a client of 0.3.0 could create it */
+    IS(open_state(seal(id, &info, room)), ERR_REFUSED); /* forged, as a 0.3.0 client could */
     info.flags = SEAL_MODULE;
     IS(open_state(seal(other, &info, room)), ERR_REFUSED);
     const struct bytes state = seal(id, &info, room);

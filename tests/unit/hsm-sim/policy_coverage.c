@@ -15,7 +15,8 @@ TestSuite(policy_coverage, .timeout = 60);
 #define HSM POLICY_OF_HSM
 #define KEYRING POLICY_OF_KEYRING
 
-/* The test's file has "policy SCOPE number" or POLICY_NAME in it. */
+/* Maps each enforced policy to its test. A unit test must contain "policy SCOPE number" or
+ * POLICY_NAME. */
 static const struct {
     enum policy_scope scope;
     unsigned number;
@@ -103,7 +104,7 @@ static char *read_all(const char *path)
     return text;
 }
 
-/* The name as a whole word. */
+/* Returns whether `text` contains `name`, not followed by another identifier character. */
 static bool names(const char *text, const char *name)
 {
     const size_t size = strlen(name);

@@ -113,7 +113,8 @@ static enum err with_claims(const char *claims)
     return verify();
 }
 
-/* Signs in one way under the name of each algorithm. Only `right` may be accepted. */
+/* Signs with one key, hash and padding, claiming each algorithm in turn in the header. Only the
+ * algorithm `right` may be accepted. */
 static void expect_only(const char *right, const char *hash, bool pss)
 {
     static const char *const names[] = { "RS256", "RS384", "RS512", "PS256", "PS384",

@@ -59,7 +59,7 @@ Test(abilities, a_key_comes_once_every_member_can_use_it, .timeout = 60)
     cr_expect_eq(common(&f), 0);
     cr_expect_eq(create(&f, 50), ERR_ABILITY);
     DO(objects_create, 1, 50, 1);
-    SAY(ERR_OK); /* of other types as ever */
+    SAY(ERR_OK); /* a key that needs no ability is unaffected */
     cr_expect_eq(say_able(&f, 1, PQC_ALL), ERR_OK);
     cr_expect_eq(say_able(&f, 2, PQC_ALL), ERR_OK);
     cr_expect_eq(create(&f, 51), ERR_ABILITY, "member 3 has never said it");
@@ -73,8 +73,6 @@ Test(abilities, a_key_comes_once_every_member_can_use_it, .timeout = 60)
     cr_expect_eq(say_able(&f, 9, PQC_ALL), ERR_NOTFOUND);
 }
 
-/* What it says of itself otherwise leaves the row's word alone; who joins has said nothing, who is
- * removed counts no more. */
 Test(abilities, they_stay_with_the_member, .timeout = 60)
 {
     F;

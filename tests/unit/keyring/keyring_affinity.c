@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Affinity groups in the replicated state: names, members, clients that prefer them. */
+/* Tests affinity groups in the replicated state: names, members and client preferences. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>
@@ -14,8 +14,8 @@
     cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
 #define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
 
-/* The state below is these bytes for ever, since members of two releases must come to the same
- * (docs/internals/replication.md 8). */
+/* The state digest that the last test expects. It must never change, because members of different
+ * releases must reach the same state (docs/internals/replication.md 8). */
 static const char recorded[] = "0e55664f5775c618fabb74933f644bcb413be093c618ef524a538e2c836f05e9";
 
 static uint64_t changed_at(struct keyring_fixture *f)
@@ -104,7 +104,7 @@ Test(affinity, members_come_and_go, .timeout = 60)
     SAY(ERR_OK);
     DO(affinity_add, 1, 1, false);
     SAY(ERR_OK);
-    DO(affinity_add, 1, 1, true); /* a standby from now on */
+    DO(affinity_add, 1, 1, true); /* makes the member a group standby */
     SAY(ERR_OK);
     cr_expect_eq(member_count(&f, 1), 1);
     DO(affinity_add, 1, 99, false);
@@ -132,7 +132,7 @@ Test(affinity, a_client_prefers_a_group_that_is_there, .timeout = 60)
     SAY(ERR_OK);
     cr_expect_eq(preferred_by(&f, 1), 1);
     cr_expect_eq(changed_at(&f), f.index);
-    DO(client_put, 1, "web-1"); /* a new name keeps it */
+    DO(client_put, 1, "web-1"); /* renaming the client keeps its preference */
     SAY(ERR_OK);
     cr_expect_eq(preferred_by(&f, 1), 1);
     DO(client_affinity, 1, 0);

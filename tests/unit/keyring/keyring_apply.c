@@ -118,7 +118,7 @@ Test(apply, unknown_version_command_or_field_is_a_local_failure, .timeout = 60)
     Ringkeep__Command c = RINGKEEP__COMMAND__INIT;
     fixture_cluster(&f, 0);
     c.version = COMMAND_VERSION;
-    cr_assert_eq(message_pack(&f.command, &c, LIMIT_COMMAND), ERR_OK); /* no verb */
+    cr_assert_eq(message_pack(&f.command, &c, LIMIT_COMMAND), ERR_OK); /* has no operation */
     cr_expect_eq(fixture_try(&f, f.index + 1), ERR_VERSION);
     DO(keyring_delete, 1);
     cr_assert_eq(f.command.data[0], 0x08); /* field 1, version */
@@ -126,7 +126,7 @@ Test(apply, unknown_version_command_or_field_is_a_local_failure, .timeout = 60)
     cr_expect_eq(fixture_try(&f, f.index + 1), ERR_VERSION);
     DO(keyring_delete, 1);
     cr_assert_eq(buf_append(&f.command, bytes_of("\xf8\x07\x01", 3), LIMIT_COMMAND), ERR_OK);
-    cr_expect_eq(fixture_try(&f, f.index + 1), ERR_VERSION); /* field 127 */
+    cr_expect_eq(fixture_try(&f, f.index + 1), ERR_VERSION); /* the appended field 127 is unknown */
     cr_expect_str_eq(apply_command_name(buf_bytes(&f.command)), "unknown");
     cr_expect_eq(store_txn_index(f.txn), f.index);
     DO(keyring_delete, 1);
@@ -158,7 +158,7 @@ Test(apply, builders_refuse_a_command_under_another_field, .timeout = 60)
     cr_expect_eq(command_build(&out, NULL, RINGKEEP__COMMAND__OP_KEYRING_DELETE, &op), ERR_OK);
 }
 
-/* -- members and roster ---------------------------------------------------------------- */
+/* -- members and the membership list -- */
 
 static void steal_name(void *op)
 {
@@ -202,7 +202,7 @@ Test(apply, member_rows_say_what_the_membership_says, .timeout = 60)
         DO(member_put, 2);
         cr_expect_eq(fixture_apply(&f), rows[i].error, "row %zu: %s", i, err_name(f.last.error));
     }
-    DO(member_put, 4); /* not in the roster */
+    DO(member_put, 4); /* not in the membership list */
     SAY(ERR_REFUSED);
     DO(member_put, 2);
     SAY(ERR_OK);
@@ -228,7 +228,7 @@ Test(apply, a_member_is_made_a_reader_and_back_and_the_last_voter_is_not, .timeo
     DO(member_non_voting, 2, true);
     SAY(ERR_OK);
     cr_expect(is_non_voting(&f, 2) && !is_non_voting(&f, 1));
-    DO(member_put, 2); /* says nothing of it */
+    DO(member_put, 2); /* must not change the voting status */
     SAY(ERR_OK);
     cr_expect(is_non_voting(&f, 2));
     DO(member_non_voting, 3, true);
@@ -253,9 +253,9 @@ Test(apply, a_recovery_renames_the_history_and_what_was_asked_before_is_refused,
     SAY(ERR_INCARNATION);
     DO(cluster_recover, 0, 50);
     SAY(ERR_OK);
-    DO(cluster_recover, 0, 50); /* again after a crash */
+    DO(cluster_recover, 0, 50); /* repeated, as after a crash */
     SAY(ERR_EXISTS);
-    DO(member_put, 2); /* of the old incarnation */
+    DO(member_put, 2); /* still carries the old recovery epoch */
     SAY(ERR_INCARNATION);
     sample_id(f.sample.origin.recovery_epoch, 'I', 50);
     DO(member_put, 2);
@@ -316,13 +316,13 @@ Test(apply, membership_goes_up_by_one_and_takes_removed_members_away, .timeout =
     SAY(ERR_REFUSED);
     DO(membership_put, 3, 7, 0, 0);
     SAY(ERR_REFUSED);
-    DO(membership_put, 2, 15, 0, 4); /* a join */
+    DO(membership_put, 2, 15, 0, 4); /* member 4 joins */
     SAY(ERR_OK);
     cr_expect_eq(f.last.number, 2);
     cr_expect(member_known(&f, 4));
-    DO(membership_put, 3, 15, 0, 5); /* its row is not in the roster */
+    DO(membership_put, 3, 15, 0, 5); /* the joiner, member 5, is not in the list */
     SAY(ERR_REFUSED);
-    DO(membership_put, 3, 13, 2, 0); /* removed: 2 */
+    DO(membership_put, 3, 13, 2, 0); /* removes member 2 */
     SAY(ERR_OK);
     cr_expect(!member_known(&f, 2));
     cr_expect(member_known(&f, 1) && member_known(&f, 3) && member_known(&f, 4));
@@ -337,7 +337,7 @@ static void another_cluster(void *op)
 }
 static void another_tls_key(void *op)
 {
-    ((Ringkeep__MembershipPut *)op)->membership.data[56 + 80] ^= 1; /* of row 0 */
+    ((Ringkeep__MembershipPut *)op)->membership.data[56 + 80] ^= 1; /* the TLS key hash in row 0 */
 }
 
 Test(apply, membership_of_another_cluster_is_refused_and_a_new_tls_key_is_followed, .timeout = 60)
@@ -397,7 +397,7 @@ Test(apply, invite_is_spent_once_and_not_after_its_expiry, .timeout = 60)
     SAY(ERR_OK);
     DO(invite_put, 3, now); /* expired already */
     SAY(ERR_REFUSED);
-    DO(invite_put, 3, now + LIMIT_INVITE_S + 301); /* longer than invites live */
+    DO(invite_put, 3, now + LIMIT_INVITE_S + 301); /* exceeds the maximum lifetime */
     SAY(ERR_REFUSED);
     f.sample.edit = other_invite;
     DO(invite_put, 3, now + 100);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The replicated approval requests: races, votes and limits. */
+/* Tests replicated approval requests: races, votes and limits. */
 #include <criterion/criterion.h>
 
 #include "keyring/limits.h"

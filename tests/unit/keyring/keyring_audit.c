@@ -38,13 +38,13 @@ Test(heads, go_on_from_each_other_or_are_refused, .timeout = 60)
     SAY(ERR_OK);
     cr_expect_eq(count_of(&f, false), 9);
     HEAD("log", 5, 9);
-    SAY(ERR_REFUSED); /* said twice, from what is not the last any more */
+    SAY(ERR_REFUSED); /* a repeat, which extends an outdated head */
     HEAD("log", 9, 9);
     SAY(ERR_OK);
     HEAD("log", 0, 7);
-    SAY(ERR_REFUSED); /* its disk was put back */
+    SAY(ERR_REFUSED); /* a shorter log, as after a disk rollback */
     HEAD("lie", 9, 12);
-    SAY(ERR_REFUSED); /* the same log's name over another past */
+    SAY(ERR_REFUSED); /* the same log id with different earlier records */
     cr_expect_eq(count_of(&f, false), 9);
     HEAD("anew", 0, 2);
     SAY(ERR_OK);

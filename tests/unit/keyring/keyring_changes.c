@@ -91,7 +91,7 @@ Test(changes, a_reset_and_a_deletion_leave_nothing_to_read, .timeout = 60)
     cr_expect_eq(look(&f, before, &s), ERR_TOO_OLD);
     cr_expect_eq(look(&f, f.index, &s), ERR_OK);
     DO(keyring_delete, 1);
-    DO(client_put, 20, "a"); /* each command takes some away */
+    DO(client_put, 20, "a"); /* any command purges some rows */
     DO(client_put, 21, "b");
     struct store_view *v = fixture_view(&f);
     cr_expect_eq(store_count(v, STORE_CHANGES), 0, "%llu rows are left",
@@ -99,7 +99,7 @@ Test(changes, a_reset_and_a_deletion_leave_nothing_to_read, .timeout = 60)
     store_view_close(v);
 }
 
-/* The rows of before take several commands to go; those of after stay. */
+/* Purging the deleted keyring's changes takes several commands, and must spare newer changes. */
 Test(changes, a_keyring_that_was_destroyed_and_is_back_hides_nothing_new, .timeout = 60)
 {
     F;
@@ -139,15 +139,15 @@ static void write_as_an_older_release(const struct keyring_fixture *f)
     cr_assert_eq(mdb_get(txn, meta, &key, &value), 0);
     cr_assert_eq(value.mv_size, sizeof state);
     memcpy(state, value.mv_data, sizeof state);
-    put_u64(state, get_u64(state) + 1); /* a barrier, or a command without a trace here */
+    put_u64(state, get_u64(state) + 1); /* advances the index without recording changes */
     value.mv_data = state;
     cr_assert_eq(mdb_put(txn, meta, &key, &value, 0), 0);
     cr_assert_eq(mdb_txn_commit(txn), 0);
     mdb_env_close(env);
 }
 
-/* While a cluster is updated a member may go back to the release of before, which knows nothing
- * of this table, and then come again. */
+/* During an upgrade, a member may return for a while to an older release that does not maintain
+ * this table. The table is then incomplete. */
 Test(changes, what_an_older_release_wrote_is_not_passed_over, .timeout = 60)
 {
     F;

@@ -46,13 +46,13 @@ Test(clock, a_jump_forward_has_a_way_back, .timeout = 60)
     fixture_keyring(&f, 0);
     const uint64_t now = f.sample.stamp_s;
     DO(cluster_clock, now);
-    SAY(ERR_REFUSED); /* it is no later */
+    SAY(ERR_REFUSED); /* the replicated timestamp is not ahead */
     f.sample.stamp_s = now + JUMP;
     DO(keyring_put, 2, "two", 1, 1);
     SAY(ERR_OK);
     f.sample.stamp_s = now + 5;
     DO(invite_put, 1, now + 3600);
-    SAY(ERR_REFUSED); /* over already, by the stamp */
+    SAY(ERR_REFUSED); /* already expired by the replicated timestamp */
     cr_expect_eq(stamp(&f), now + JUMP);
     DO(cluster_clock, now + 5);
     SAY(ERR_OK);
@@ -148,7 +148,7 @@ static void apply_op(struct keyring_fixture *f, unsigned field, const void *op)
     cr_assert_eq(fixture_apply(f), ERR_OK);
 }
 
-/* Adds a token that lasts a day; returns how many the account has then. */
+/* Adds a token that is valid for a day, and returns the account's number of credentials. */
 static size_t add_token(struct keyring_fixture *f, char *account, unsigned number)
 {
     Ringkeep__AccountKeyPut put = RINGKEEP__ACCOUNT_KEY_PUT__INIT;

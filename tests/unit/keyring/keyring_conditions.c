@@ -21,7 +21,8 @@ static void guard_destroy(void *op)
     ((Ringkeep__ObjectDestroy *)op)->condition = &condition;
 }
 
-/* Creates `count` objects, or with 0 destroys one, if object 1 has this handle. */
+/* Creates `count` objects, or destroys `object` if `count` is 0, on condition that object 1 has
+ * `handle`. */
 static enum err write_if(struct keyring_fixture *f,
                          uint64_t handle,
                          unsigned object,

@@ -23,7 +23,7 @@ TestSuite(keyring_copy, .timeout = 60);
 
 enum { CRASHED = 99 };
 
-/* `count` objects on top of a cluster with a keyring. */
+/* Creates a cluster with one keyring that holds `count` objects. */
 static void fill(struct keyring_fixture *f, unsigned count)
 {
     fixture_keyring(f, 0);
@@ -95,7 +95,8 @@ Test(keyring_copy, has_the_index_and_digest_of_the_state)
     cr_expect_neq(stat(copy.path, &st), 0);
 }
 
-/* LMDB's, but for the codes that a test wants: of a compacting copy, half written, and of any. */
+/* Errors that the LMDB wrapper below returns after a partial write, for a compacting copy and for a
+ * plain copy. With 0, it calls LMDB. */
 static int compact_fails, copy_fails;
 
 int mdb_env_copyfd2(MDB_env *env, mdb_filehandle_t fd, unsigned flags)
@@ -117,7 +118,7 @@ Test(keyring_copy, is_made_where_lmdb_cannot_compact)
     F target;
     fill(&source, 50);
     fill(&target, 1);
-    compact_fails = MDB_INCOMPATIBLE; /* "page leak or corrupt DB" */
+    compact_fails = MDB_INCOMPATIBLE; /* LMDB's "page leak or corrupt DB" */
     struct store_staged *g = stage(&source, &target);
     cr_expect_eq(store_stage_index(g), source.index);
     cr_assert_eq(store_adopt(target.store, &g), ERR_OK);
@@ -161,7 +162,7 @@ Test(keyring_copy, is_adopted_with_the_target_s_own_facts)
     expect_local(target.store, "target");
 }
 
-/* A copy is ahead of the log that it comes to. */
+/* An adopted copy contains entries that the target's own Raft log never held. */
 Test(keyring_copy, counts_as_logged_only_what_came_after_it)
 {
     F source;
@@ -207,7 +208,7 @@ Test(keyring_copy, one_that_is_not_ahead_is_refused)
     cr_expect_eq(objects(target.store), 5);
 }
 
-/* Where an object's blob has its nonce, as sample_blob makes it. */
+/* Returns the file offset of the first blob's nonce, which sample_blob fills with 0x9e. */
 static off_t find_blob(int fd, uint64_t size)
 {
     uint8_t nonce[16], *all = malloc(size);
@@ -246,8 +247,8 @@ Test(keyring_copy, a_flipped_byte_is_found)
     cr_expect_eq(objects(target.store), 1);
 }
 
-/* A process that ends at each step in turn; what is there afterwards is the one
- * state or the other, with the member's own facts, and nothing is left over. */
+/* A child process exits at each step in turn. The store must then hold the old or the new state,
+ * with the member's local data and no leftover files. */
 Test(keyring_copy, a_crash_at_any_step_leaves_one_whole_store)
 {
     for (unsigned step = 1; step <= STORE_ADOPT_STEPS; step++) {
@@ -268,7 +269,7 @@ Test(keyring_copy, a_crash_at_any_step_leaves_one_whole_store)
         int status = 0;
         cr_assert_eq(waitpid(pid, &status, 0), pid);
         cr_assert(WIFEXITED(status) && WEXITSTATUS(status) == CRASHED, "step %u", step);
-        store_close(target.store); /* ours is the state before, as it was opened */
+        store_close(target.store); /* this process still has the old state open */
         target.store = NULL;
         cr_assert_eq(store_open_test(target.dir, &target.options, &target.store), ERR_OK);
         const uint64_t found = objects(target.store);
@@ -276,7 +277,7 @@ Test(keyring_copy, a_crash_at_any_step_leaves_one_whole_store)
         expect_local(target.store, "target");
         cr_expect_eq(store_check(target.store, text, sizeof(text)), ERR_OK, "%s", text);
         (void)snprintf(command, sizeof(command), "test $(ls %s | wc -l) -eq 2", target.dir);
-        cr_expect_eq(system(command), 0, "step %u", step); /* CURRENT and one folder */
+        cr_expect_eq(system(command), 0, "step %u", step); /* CURRENT and one directory */
         target.txn = NULL;
     }
 }
@@ -292,7 +293,7 @@ Test(keyring_copy, a_half_finished_transfer_is_swept_at_the_next_start)
     fill(&target, 1);
     cr_assert_eq(store_copy_make(target.store, &copy), ERR_OK);
     cr_assert_eq(store_stage_begin(target.store, 1, &g), ERR_OK);
-    fixture_reopen(&target); /* nobody dropped them */
+    fixture_reopen(&target); /* without dropping the copy or the staged store */
     (void)snprintf(command, sizeof(command), "test $(ls %s | wc -l) -eq 2", target.dir);
     cr_expect_eq(system(command), 0);
     cr_expect_eq(objects(target.store), 1);

@@ -17,7 +17,7 @@
 
 #define DEPTH_MAX 3u
 #define GOLDEN_MAX 2048u
-#define VERSION_2 200u /* the number that its fields begin with */
+#define VERSION_2 200u /* the first field number of command version 2 */
 
 static const struct {
     const ProtobufCMessageDescriptor *type;
@@ -28,7 +28,8 @@ static const struct {
 #undef GOLDEN
 };
 
-/* Version, stamp, request id, client, hash, base, incarnation, verb 22. */
+/* The expected Command: version, timestamp, request id, client, request hash, base index, recovery
+ * epoch and operation 22. */
 static const char envelope[] =
     "0801109af1d9a2a302"
     "1a10726571756573742d6964000000000000"
@@ -49,7 +50,7 @@ static uint8_t *bytes_for(unsigned number)
     return data;
 }
 
-/* One value at `at`, by the field's type. */
+/* Writes at `at` a value of the field's type that is derived from the field's number. */
 static void fill_value(const ProtobufCFieldDescriptor *field, void *at, unsigned depth)
 {
     const uint64_t wide = 0x100000000ull + field->id;
@@ -142,7 +143,8 @@ static const char *expected_of(const ProtobufCMessageDescriptor *type)
     return "no constant for this message";
 }
 
-/* A verb alone or a row. RINGKEEP_GOLDEN=1 prints lines for keyring_golden.def. */
+/* Compares a filled operation or row with its constant. RINGKEEP_GOLDEN=1 prints the encoding for
+ * keyring_golden.def. */
 static void expect_golden(const ProtobufCMessageDescriptor *type)
 {
     char hex[2 * GOLDEN_MAX + 1];
@@ -186,7 +188,6 @@ Test(golden, every_row_of_the_store, .timeout = 60)
     }
 }
 
-/* The envelope, as command_build and command_stamp make it. */
 Test(golden, the_command_around_a_command, .timeout = 60)
 {
     Ringkeep__KeyringDelete op = RINGKEEP__KEYRING_DELETE__INIT;

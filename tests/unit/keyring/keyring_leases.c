@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests state transfer leases. They are granted to members, limited in duration, log entries and
- * number, and never extended beyond the first grant. */
+/* Tests state transfer leases. They are granted to members, and limited in duration, log entries
+ * and number. A renewal never raises the entry limit of the first grant. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>
@@ -75,7 +75,7 @@ Test(leases, a_used_up_one_is_given_again_only_after_its_expiry, .timeout = 60)
     DO(transfer_lease, 2, LIMIT_LEASE_S, 1);
     SAY(ERR_OK);
     DO(transfer_lease, 2, LIMIT_LEASE_S, 1);
-    SAY(ERR_OK); /* its last entry */
+    SAY(ERR_OK); /* this renewal is the last entry that the lease covers */
     DO(transfer_lease, 2, LIMIT_LEASE_S, 1);
     SAY(ERR_FULL);
     f.sample.stamp_s += LIMIT_LEASE_S;
@@ -116,11 +116,11 @@ Test(leases, few_at_a_time, .timeout = 60)
     }
     DO(transfer_lease, 6, LIMIT_LEASE_S, ENTRIES);
     SAY(ERR_FULL);
-    DO(transfer_lease, 1, LIMIT_LEASE_S, ENTRIES); /* a renewal takes no room */
+    DO(transfer_lease, 1, LIMIT_LEASE_S, ENTRIES); /* a renewal needs no free slot */
     SAY(ERR_OK);
     f.sample.stamp_s += LIMIT_LEASE_S;
     DO(transfer_lease, 6, LIMIT_LEASE_S, ENTRIES);
     SAY(ERR_OK);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
-    cr_expect_eq(store_count(v, STORE_LEASES), 1); /* the expired ones are gone */
+    cr_expect_eq(store_count(v, STORE_LEASES), 1); /* the expired leases were removed */
 }

@@ -106,7 +106,8 @@ static bool contains(struct bytes b, struct bytes part)
     return b.size >= part.size && memmem(b.data, b.size, part.data, part.size) != NULL;
 }
 
-/* The rows whose key or value contains this id of sample_id. Letter 0 counts all rows. */
+/* Counts the rows whose key or value contains sample_id(letter, n), or all rows if `letter` is
+ * 0. */
 static unsigned rows_with(struct keyring_fixture *f,
                           enum store_table table,
                           char letter,
@@ -210,7 +211,8 @@ static void from_backup(void *op)
     ((Ringkeep__ClusterInit *)op)->restored = &restored;
 }
 
-/* arg: NULL for a cluster's rows, or else the address for the keyring's row. */
+/* Export callback that applies a row to `target`. `arg` is NULL for a cluster restore. For a
+ * keyring import, it receives the unpacked keyring row. */
 static enum err send_row(void *arg, unsigned table, struct bytes key, struct bytes value)
 {
     Ringkeep__RestoredRow row = RINGKEEP__RESTORED_ROW__INIT, *list = &row;
@@ -266,7 +268,7 @@ Test(keyring_lifecycle, a_restored_cluster_has_the_tables_of_the_backup)
     fixture_close(&target);
 }
 
-/* Copies and restored keyrings arrive by the same commands. */
+/* Keyring copies and restores use the same commands, so this test covers them too. */
 Test(keyring_lifecycle, an_imported_keyring_has_the_tables_of_its_objects)
 {
     STORE_VIEW_SCOPED *view = fixture_view(&source);

@@ -25,8 +25,8 @@
 
 /* -- recording ------------------------------------------------------------------------- */
 
-/* What the sample log of the other tests does not say: its last members are 1 and 3, of
- * roster 4, its keyring is 1. */
+/* Defines a function that builds one command of the recorded log. These commands follow sample_log,
+ * which ends with members 1 and 3, membership version 4 and keyring 1. */
 #define ENTRY(name, call)                                                                          \
     static void name(struct buf *o, struct sample *s)                                              \
     {                                                                                              \
@@ -102,7 +102,7 @@ ENTRY(joiner, EDIT(edit_joiner, sample_membership_put(o, s, 5, 13, 2, 4)))
 ENTRY(recover, sample_cluster_recover(o, s, 0, 2))
 ENTRY(cut_off, sample_keyring_delete(o, s, 1))
 
-/* Version 2, in the history that `recover` began. */
+/* Version 2. From here on, commands carry the recovery epoch that `recover` started. */
 #define RECOVERED(call) (sample_id(s->origin.recovery_epoch, 'I', 2), (call))
 ENTRY(raise_2, RECOVERED(sample_cluster_raise(o, s, 2, 5)))
 ENTRY(clock_back, RECOVERED(sample_cluster_clock(o, s, s->stamp_s - 100)))
@@ -174,7 +174,7 @@ static void put_account(struct buf *o, struct sample *s, bool create, const char
     m.create = create;
     pack_account(o, s, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m);
 }
-/* Version 5: with an instance id. */
+/* Version 5: creates an account with an instance id of `size` bytes. */
 static void put_account_instance(struct buf *o, struct sample *s, size_t size)
 {
     static char role[] = "monitor";
@@ -244,7 +244,7 @@ ENTRY(account_instance, put_account_instance(o, s, ID_SIZE))
 ENTRY(account_role, put_account(o, s, false, "maker"))
 ENTRY(ssh_key, put_account_key(o, s, 1))
 ENTRY(certificate, put_account_key(o, s, 2))
-ENTRY(token, put_account_key(o, s, 3))         /* is over when the next command comes */
+ENTRY(token, put_account_key(o, s, 3))         /* expires before the next command */
 ENTRY(oidc_identity, put_account_key(o, s, 4)) /* version 6 */
 /* Version 4: heads of audit logs. */
 ENTRY(audit_head, RECOVERED(sample_audit_head(o, s, 1, "a log", 0, 5)))
@@ -324,7 +324,7 @@ static void edit_active(void *op)
     Ringkeep__KeyringPut *put = op;
     put->has_active = put->active = 1;
 }
-/* The bounds are those of policy HSM 62 and policy HSM 63. */
+/* The maximum count and total size stand for the values of policy HSM 62 and policy HSM 63. */
 static Ringkeep__PartitionLimits *limits_of(uint64_t quota)
 {
     static Ringkeep__PartitionLimits m = RINGKEEP__PARTITION_LIMITS__INIT;
@@ -495,7 +495,7 @@ static void (*const more[])(struct buf *, struct sample *) = {
     backup_made,
     audit_classes,
     audit_classes_older,
-    oidc_identity, /* too early */
+    oidc_identity, /* refused before version 6 */
     raise_6,
     oidc_identity,
     partition_made,
@@ -507,7 +507,7 @@ static void (*const more[])(struct buf *, struct sample *) = {
     records_keyring,
     record_created,
     record_replaced,
-    record_replaced, /* a conflict */
+    record_replaced, /* the repeat fails its condition */
     record_deleted,
     approval_opened,
     approval_voted,
@@ -557,7 +557,7 @@ static void record(const char *path)
     for (unsigned i = 0; i < SAMPLE_LOG + MORE + SAMPLE_STEPS; i++) {
         if (i < SAMPLE_LOG + MORE) {
             make(&f.command, i);
-        } else { /* last, since every other entry is sealed under the first SMK */
+        } else { /* rollover steps come last, because all other entries use the first SMK */
             STORE_VIEW_SCOPED *v = fixture_view(&f);
             cr_assert(sample_rollover(&f.command, &f.sample, v,
                                       (enum sample_step)(i - SAMPLE_LOG - MORE)));
@@ -574,12 +574,12 @@ static void record(const char *path)
 
 /* -- replay ------------------------------------------------------------------------------- */
 
-static bool seen[COMMANDS_MAX]; /* verbs of all logs */
+static bool seen[COMMANDS_MAX]; /* the operations that occur in any replayed log */
 
 struct replay {
     struct keyring_fixture *f;
     unsigned count;
-    uint32_t version; /* of the log */
+    uint32_t version; /* the log's command version */
     bool ended;
 };
 
@@ -635,7 +635,7 @@ static void take_line(struct replay *r, char *line)
     take_command(r, second, hex);
 }
 
-/* False: there is no log of this version. */
+/* Replays the recorded log of `version` and checks the results. Returns false if it is missing. */
 static bool replay(uint32_t version)
 {
     char *line = malloc(LINE), text[200], path[64];

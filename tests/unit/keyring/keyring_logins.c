@@ -117,7 +117,7 @@ Test(logins, failures_lock_and_only_at_the_limit, .timeout = 60)
     }
     DO(login_reserve, 1, KRCO, 9, 2);
     SAY(ERR_PIN_LOCKED);
-    DO(login_reserve, 1, KRCO + 1, 9, 2); /* another role is not */
+    DO(login_reserve, 1, KRCO + 1, 9, 2); /* another role is not locked */
     SAY(ERR_OK);
     DO(keyring_activate, 1, 4, 2); /* a new record leaves the counter alone */
     SAY(ERR_OK);
@@ -137,16 +137,16 @@ Test(logins, open_attempts_make_others_wait_and_never_lock, .timeout = 60)
     SAY(ERR_OK);
     DO(login_reserve, 1, KRCO, 2, 2);
     SAY(ERR_EXISTS);
-    DO(login_reserve, 1, KRCO, 3, 1); /* one a member */
+    DO(login_reserve, 1, KRCO, 3, 1); /* one pending attempt per member */
     SAY(ERR_BUSY);
     DO(login_reserve, 1, KRCO, 3, 2);
     SAY(ERR_OK);
-    DO(login_reserve, 1, KRCO, 4, 3); /* 1 failed + 2 open = the limit */
+    DO(login_reserve, 1, KRCO, 4, 3); /* one failed and two pending attempts reach the limit */
     SAY(ERR_BUSY);
     COUNTS(1, 2);
     DO(login_resolve, 1, KRCO, 3, true);
     SAY(ERR_OK);
-    COUNTS(0, 1); /* member 1's goes on */
+    COUNTS(0, 1); /* member 1's attempt is still pending */
     DO(login_reserve, 1, KRCO, 4, 3);
     SAY(ERR_OK);
 }
@@ -160,9 +160,9 @@ Test(logins, an_expired_attempt_counts_and_clears_nothing, .timeout = 60)
     f.sample.stamp_s += LIMIT_RESERVATION_S;
     DO(login_expire, 1, KRCO);
     SAY(ERR_OK);
-    COUNTS(0, 1); /* not older than 60 s yet */
+    COUNTS(0, 1); /* the attempt is not yet older than 60 s */
     f.sample.stamp_s += 1;
-    DO(login_resolve, 1, KRCO, 1, true); /* expired by the stamp, though nobody wrote it down */
+    DO(login_resolve, 1, KRCO, 1, true); /* expired, although not yet recorded as such */
     SAY(ERR_TIMEOUT);
     DO(login_expire, 1, KRCO);
     SAY(ERR_OK);
@@ -171,7 +171,7 @@ Test(logins, an_expired_attempt_counts_and_clears_nothing, .timeout = 60)
     DO(login_resolve, 1, KRCO, 1, true);
     SAY(ERR_TIMEOUT);
     COUNTS(1, 0);
-    DO(login_resolve, 1, KRCO, 1, false); /* counts again */
+    DO(login_resolve, 1, KRCO, 1, false); /* a late failure is counted a second time */
     SAY(ERR_OK);
     COUNTS(2, 0);
 }
@@ -185,7 +185,7 @@ Test(logins, a_stamp_that_goes_back_revives_no_attempt, .timeout = 60)
     f.sample.stamp_s += LIMIT_RESERVATION_S + 1;
     DO(signed_heartbeat_put, 1);
     SAY(ERR_OK);
-    f.sample.stamp_s -= LIMIT_RESERVATION_S; /* another leader, its clock behind */
+    f.sample.stamp_s -= LIMIT_RESERVATION_S; /* as from a new leader whose clock is behind */
     DO(login_resolve, 1, KRCO, 1, true);
     SAY(ERR_TIMEOUT);
 }
@@ -242,7 +242,7 @@ Test(logins, are_for_keyring_roles_of_known_keyrings_by_members, .timeout = 60)
     SAY(ERR_OK);
 }
 
-/* -- pauses, one counter, cleared counters ------------------------------------------------- */
+/* -- delays, shared counters and counter resets -- */
 
 static void three_and_delay(void *op)
 {
@@ -279,7 +279,7 @@ Test(logins, where_a_full_counter_delays_each_wrong_try_waits_longer_by_the_stam
         f.sample.stamp_s += 1;
         DO(login_reserve, 1, KRCO, attempt, 2);
         SAY(ERR_OK);
-        DO(login_reserve, 1, KRCO, 1000 + attempt, 3); /* one at a time */
+        DO(login_reserve, 1, KRCO, 1000 + attempt, 3); /* only one attempt may be pending now */
         SAY(ERR_BUSY);
         DO(login_resolve, 1, KRCO, attempt, false);
         SAY(ERR_OK);
@@ -303,7 +303,7 @@ Test(logins, a_try_that_was_never_resolved_pauses_from_its_own_time, .timeout = 
         DO(login_reserve, 1, KRCO, i, i);
         SAY(ERR_OK);
     }
-    f.sample.stamp_s += LIMIT_RESERVATION_S + 1; /* longer than the pause of their failure */
+    f.sample.stamp_s += LIMIT_RESERVATION_S + 1; /* longer than the resulting delay */
     DO(login_reserve, 1, KRCO, 9, 1);
     SAY(ERR_OK);
     COUNTS(LIMIT_HERE, 1);
@@ -345,7 +345,7 @@ static void clear_krco(void *op)
 {
     Ringkeep__KeyringPut *put = op;
     put->n_clear_roles = 1;
-    put->clear_roles = malloc(sizeof *put->clear_roles); /* freed with the message */
+    put->clear_roles = malloc(sizeof *put->clear_roles);
     cr_assert_not_null(put->clear_roles);
     put->clear_roles[0] = cleared[0];
 }

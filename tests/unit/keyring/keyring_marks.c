@@ -28,7 +28,7 @@ static void open_marked(struct keyring_fixture *f)
     fixture_reopen(f);
 }
 
-/* `count` commands at indexes that follow. */
+/* Applies and commits `count` commands at log indexes that are `step` apart. */
 static void run(struct keyring_fixture *f, unsigned count, unsigned step)
 {
     for (unsigned i = 0; i < count; i++) {
@@ -46,13 +46,13 @@ Test(keyring_marks, the_digest_at_a_multiple_is_that_of_the_last_command_at_or_b
     open_marked(&f);
     cr_assert_lt(f.index, 10);
     cr_expect_eq(marks_of(&f, mark), 0);
-    run(&f, 1, (unsigned)(9 - f.index)); /* at 9 */
+    run(&f, 1, (unsigned)(9 - f.index)); /* at index 9 */
     fixture_digest(&f, digest);
-    run(&f, 1, 3); /* 10 is a barrier's */
+    run(&f, 1, 3); /* skips index 10, as if it held a barrier */
     cr_assert_eq(marks_of(&f, mark), 1);
     cr_expect_eq(mark[0].index, 10);
     cr_expect_arr_eq(mark[0].digest, digest, DIGEST_SIZE);
-    run(&f, 1, 8); /* at 20 */
+    run(&f, 1, 8); /* at index 20 */
     fixture_digest(&f, digest);
     cr_expect_eq(marks_of(&f, mark), 1, "20 is not passed yet");
     run(&f, 1, 1);

@@ -76,7 +76,7 @@ Test(keyrings, creation_checks_the_record_and_the_label, .timeout = 60)
     SAY(ERR_OK);
     DO(keyring_put, 2, "one", 1, 1);
     SAY(ERR_EXISTS);
-    DO(keyring_put, 1, "two", 1, 1); /* exists: version 1 is no change */
+    DO(keyring_put, 1, "two", 1, 1); /* the keyring already has record version 1 */
     SAY(ERR_REFUSED);
     WHOLE();
 }
@@ -149,7 +149,7 @@ Test(keyrings, deletion_is_at_once_for_readers_and_bounded_for_the_rows, .timeou
     cr_expect_eq(seen, 0);
     cr_expect_eq(store_count(v, STORE_OBJECTS), 100 - 32);
     WHOLE();
-    DO(keyring_put, 1, "one", 1, 1); /* its rows are not gone yet */
+    DO(keyring_put, 1, "one", 1, 1); /* the id is taken until its rows are purged */
     SAY(ERR_EXISTS);
     DO(keyring_put, 2, "one", 1, 1); /* the label is free at once */
     SAY(ERR_OK);
@@ -225,7 +225,7 @@ Test(clients, slot_numbers_are_stable_and_never_used_again, .timeout = 60)
     SAY(ERR_NOTFOUND);
     DO(assign, 3, 1);
     SAY(ERR_OK);
-    cr_expect_eq(f.last.number, 2); /* not 1 */
+    cr_expect_eq(f.last.number, 2); /* slot 1 is not reused */
     DO(assign, 2, 1);
     SAY(ERR_OK);
     cr_expect_eq(f.last.number, 3);
@@ -234,7 +234,7 @@ Test(clients, slot_numbers_are_stable_and_never_used_again, .timeout = 60)
     DO(assign, 4, 1);
     SAY(ERR_OK);
     cr_expect_eq(f.last.number, 4);
-    DO(client_put, 1, "again"); /* keeps the count */
+    DO(client_put, 1, "again"); /* a rename keeps the slot counter */
     SAY(ERR_OK);
     DO(unassign, 4, 1);
     SAY(ERR_OK);
@@ -308,17 +308,17 @@ Test(objects, creation_checks_every_blob_before_the_first_put, .timeout = 60)
     SAY(ERR_NOTFOUND);
     DO(keyring_put, 2, "two", 1, 1);
     SAY(ERR_OK);
-    DO(objects_create, 2, 1, 1); /* not active yet */
+    DO(objects_create, 2, 1, 1); /* keyring 2 is not active yet */
     SAY(ERR_WRONG_STATE);
     DO(objects_create, 1, 1, 2);
     SAY(ERR_OK);
-    DO(objects_create, 1, 2, 2); /* the first of the two exists */
+    DO(objects_create, 1, 2, 2); /* the first of the two objects already exists */
     SAY(ERR_EXISTS);
     cr_expect_eq(store_count(store_txn_view(f.txn), STORE_OBJECTS), 2);
     WHOLE();
 }
 
-/* A million rows would take minutes: the keyring's row says that so many are there. */
+/* Fakes the keyring's object count, because creating a million objects would take minutes. */
 static void claim_objects(struct keyring_fixture *f, uint64_t count)
 {
     uint8_t id[ID_SIZE];
@@ -336,7 +336,7 @@ Test(objects, a_keyring_that_is_full_takes_no_more, .timeout = 60)
     DO(objects_create, 1, 1, 1);
     SAY(ERR_OK);
     claim_objects(&f, LIMIT_OBJECTS_PER_KEYRING - 1);
-    DO(objects_create, 1, 2, 2); /* a pair, and there is room for one */
+    DO(objects_create, 1, 2, 2); /* two objects, but only one fits */
     SAY(ERR_FULL);
     DO(objects_create, 1, 2, 1);
     SAY(ERR_OK);
@@ -364,7 +364,7 @@ static enum err on_found(void *arg,
     found->handles[found->count++] = handle;
     cr_assert_eq(blob_parse(blob, &h), ERR_OK);
     cr_expect_eq(memcmp(h.object_id, object_id, ID_SIZE), 0);
-    return handle == 6 ? ERR_NOTFOUND : ERR_OK; /* "enough" */
+    return handle == 6 ? ERR_NOTFOUND : ERR_OK; /* ERR_NOTFOUND stops the iteration */
 }
 
 Test(objects, handles_are_stable_and_never_used_again, .timeout = 60)
@@ -383,7 +383,7 @@ Test(objects, handles_are_stable_and_never_used_again, .timeout = 60)
     cr_expect_eq(f.last.number, 2);
     DO(objects_create, 1, 3, 1);
     SAY(ERR_OK);
-    cr_expect_eq(f.last.number, 3); /* not 2 */
+    cr_expect_eq(f.last.number, 3); /* handle 2 is not reused */
     DO(object_update, 1, 1, 2);
     SAY(ERR_OK);
     DO(objects_create, 1, 4, 2);
@@ -399,7 +399,7 @@ Test(objects, handles_are_stable_and_never_used_again, .timeout = 60)
     found.count = 0;
     cr_expect_eq(query_objects_by_handle(v, keyring, 4, 8, on_found, &found), ERR_OK);
     cr_expect(found.count == 2 && found.handles[0] == 5 &&
-              found.handles[1] == 6); /* stopped at 6 */
+              found.handles[1] == 6); /* on_found stopped at handle 6 */
     found.count = 0;
     cr_expect_eq(query_objects_by_handle(v, keyring, UINT64_MAX, 8, on_found, &found), ERR_OK);
     cr_expect_eq(found.count, 0);
@@ -447,7 +447,7 @@ Test(objects, update_goes_up_by_one_generation_of_the_same_kind, .timeout = 60)
     SAY(ERR_OK);
     cr_expect_eq(f.last.number, 2);
     const uint64_t changed = f.last.index;
-    DO(object_update, 1, 1, 2); /* the same once more */
+    DO(object_update, 1, 1, 2); /* repeats the same generation */
     SAY(ERR_REFUSED);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     sample_id(keyring, 'K', 1);
@@ -494,7 +494,7 @@ Test(keyrings, a_reset_takes_objects_counters_and_label_and_keeps_id_and_clients
     SAY(ERR_OK);
     DO(keyring_put, 2, "two", 1, 1);
     SAY(ERR_OK);
-    DO(keyring_reset, 1, "two", 3, 2); /* another's label */
+    DO(keyring_reset, 1, "two", 3, 2); /* the label of another keyring */
     SAY(ERR_EXISTS);
     DO(keyring_reset, 1, "fresh", 4, 2);
     SAY(ERR_REFUSED);
@@ -532,7 +532,7 @@ static void half_an_id(void *op)
     ((Ringkeep__KeyringPut *)op)->kk_id.len = 8;
 }
 
-/* A keyring whose record says which key it has: version 3, key 1. */
+/* Creates a keyring whose row has record version 3 and names keyring key 1. */
 static void keyring_with_key(struct keyring_fixture *f)
 {
     fixture_keyring(f, 0);
@@ -541,8 +541,8 @@ static void keyring_with_key(struct keyring_fixture *f)
     cr_assert_eq(fixture_apply(f), ERR_OK);
 }
 
-/* A policy was changed destructively at one member; another one, behind, sealed a new key under
- * the key of before. The client heard OK, and no core could ever open what it had made. */
+/* A lagging member may still seal objects under the keyring key that a destructive policy change
+ * replaced. No core could ever open them. */
 Test(keyring_key, a_late_member_sealed_a_key_that_nobody_could_open, .timeout = 60)
 {
     F;
@@ -565,7 +565,7 @@ Test(keyring_key, a_late_member_sealed_a_key_that_nobody_could_open, .timeout = 
     WHOLE();
 }
 
-/* The other order: the key is there when the record of a core that saw none arrives. */
+/* A core replaces the keyring key because it saw no objects, but an object is committed first. */
 Test(keyring_key, a_keyring_with_objects_keeps_its_key, .timeout = 60)
 {
     F;
@@ -576,7 +576,7 @@ Test(keyring_key, a_keyring_with_objects_keeps_its_key, .timeout = 60)
     DO(keyring_put, 1, "one", 4, 2);
     SAY(ERR_REFUSED);
     f.sample.key = 1;
-    DO(keyring_put, 1, "one", 4, 2); /* the same password change, tried again */
+    DO(keyring_put, 1, "one", 4, 2); /* the password change, retried with the old key */
     SAY(ERR_OK);
     DO(object_destroy, 1, 1);
     SAY(ERR_OK);
@@ -606,7 +606,7 @@ Test(keyring_key, a_first_key_comes_whatever_lies_there_and_its_id_has_sixteen_b
     WHOLE();
 }
 
-/* Rows of before the field: nothing is known of their key, nothing is refused for it. */
+/* Rows written by older releases have no key id, so there is nothing to check against. */
 Test(keyring_key, a_row_that_never_said_its_key_takes_what_comes, .timeout = 60)
 {
     F;
@@ -617,7 +617,7 @@ Test(keyring_key, a_row_that_never_said_its_key_takes_what_comes, .timeout = 60)
     DO(keyring_put, 1, "one", 3, 1);
     SAY(ERR_OK);
     f.sample.key = 0;
-    DO(keyring_activate, 1, 4, 1); /* says nothing: the row keeps what it knows */
+    DO(keyring_activate, 1, 4, 1); /* names no key, so the row keeps key 7 */
     SAY(ERR_OK);
     DO(objects_create, 1, 2, 1);
     SAY(ERR_TICKET_EXPIRED);

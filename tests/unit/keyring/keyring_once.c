@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* At most once (docs/internals/replication.md 7), with W = 64. */
+/* Tests at-most-once execution (docs/internals/replication.md 7) with a window of 64 entries. */
 #include <criterion/criterion.h>
 
 #include <string.h>
@@ -38,7 +38,7 @@ Test(once, a_repeat_gets_the_first_outcome_with_its_index_and_object, .timeout =
     const struct outcome first = f.last;
     pass_time(&f, 5);
     sample_request(&f.sample, 1, 1, first.index - 1);
-    DO(objects_create, 1, 7, 1); /* another member's core made another key */
+    DO(objects_create, 1, 7, 1); /* the retry generated a different key */
     SAY(ERR_OK);
     cr_expect_eq(f.last.index, first.index);
     cr_expect_eq(f.last.number, first.number);
@@ -59,7 +59,7 @@ Test(once, a_refusal_is_remembered_too, .timeout = 60)
     DO(objects_create, 1, 1, 1);
     SAY(ERR_OK);
     sample_request(&f.sample, 1, 1, index - 1);
-    DO(object_destroy, 1, 1); /* the late copy must not destroy it */
+    DO(object_destroy, 1, 1); /* the late duplicate must not destroy the new object */
     SAY(ERR_NOTFOUND);
     cr_expect_eq(f.last.index, index);
     cr_expect_eq(objects(&f), 1);
@@ -81,7 +81,7 @@ Test(once, another_client_or_request_under_the_same_id_is_refused, .timeout = 60
     DO(objects_create, 1, 2, 1);
     SAY(ERR_REFUSED);
     sample_request(&f.sample, 1, 1, first.index - 1);
-    DO(objects_create, 1, 1, 1); /* the true one is still remembered */
+    DO(objects_create, 1, 1, 1); /* the original request keeps its outcome */
     SAY(ERR_OK);
     cr_expect_eq(f.last.index, first.index);
     cr_expect_eq(objects(&f), 1);
@@ -96,7 +96,7 @@ Test(once, what_is_forgotten_is_too_old_for_ever, .timeout = 60)
     DO(objects_create, 1, 1, 1);
     SAY(ERR_OK);
     const uint64_t first = f.last.index;
-    /* At every age it happens at most once: remembered, or refused as too old. */
+    /* A repeat never runs again: it gets the stored outcome, or is refused as too old. */
     for (unsigned age = 1; age < WINDOW + 20; age++) {
         sample_request(&f.sample, 1, 1, base);
         DO(objects_create, 1, 2, 1);
@@ -206,7 +206,7 @@ Test(once, the_table_is_bounded_by_the_window, .timeout = 60)
         cr_expect_leq(store_count(store_txn_view(f.txn), STORE_OUTCOMES), WINDOW + 1);
     }
     cr_expect_eq(fixture_check(&f, text, sizeof(text)), ERR_OK, "%s", text);
-    /* Raft's own entries moved the index far: two a command catch up. */
+    /* After Raft's own entries advance the index, each command purges two expired outcomes. */
     cr_assert_eq(store_begin(f.store, &f.txn), ERR_OK);
     store_txn_note_index(f.txn, f.index + 10 * WINDOW, 0);
     f.index += 10 * WINDOW;

@@ -25,7 +25,7 @@ static void whole(struct keyring_fixture *f)
     cr_expect_eq(fixture_check(f, text, sizeof text), ERR_OK, "%s", text);
 }
 
-/* The sheet of a recovery key: backups may be made. */
+/* Adds a recovery key's share manifest, which means that backups may exist from now on. */
 static void with_key(void *op)
 {
     static uint8_t share_manifest[] = "sheet";
@@ -138,7 +138,7 @@ Test(keyring_restore, a_cluster_has_the_same_rows_again)
     f.sample.edit = from_backup;
     DO(init, 1);
     SAY(ERR_OK);
-    put_rows(&f, before.list + 1, 2, false); /* the first is the cluster's own */
+    put_rows(&f, before.list + 1, 2, false); /* skips the cluster row, which comes first */
     SAY(ERR_OK);
     put_rows(&f, before.list + 3, before.count - 3, true);
     SAY(ERR_OK);
@@ -225,7 +225,7 @@ Test(keyring_restore, a_keyring_is_there_with_all_its_objects_or_not_at_all)
     SAY(ERR_EXISTS);
     DO(keyring_stage, 9, 1, 2);
     SAY(ERR_OK);
-    DO(keyring_stage, 9, 2, 2); /* one of them again: a member that sent it twice */
+    DO(keyring_stage, 9, 2, 2); /* stages object 2 again, as after a resend */
     SAY(ERR_OK);
     cr_expect_eq(f.last.number, 3u);
     whole(&f);
@@ -247,7 +247,6 @@ Test(keyring_restore, a_keyring_is_there_with_all_its_objects_or_not_at_all)
     SAY(ERR_EXISTS);
 }
 
-/* Whoever restored it stopped half-way. */
 Test(keyring_restore, objects_without_their_keyring_go_after_an_hour)
 {
     F;
@@ -270,8 +269,7 @@ Test(keyring_restore, objects_without_their_keyring_go_after_an_hour)
     SAY(ERR_OK);
 }
 
-/* -- what was destroyed
- * -------------------------------------------------------------------------------------- */
+/* tombstones */
 
 static uint64_t marks(struct keyring_fixture *f)
 {
@@ -340,8 +338,8 @@ Test(keyring_restore, a_destroyed_object_returns_once_and_loses_its_tombstone)
     cr_expect_eq(row->failed, 2);
 }
 
-/* Destroys objects 29 down to 10 around a clock jump. Returns how many tombstones are at their
- * place in log order; a full table drops its first one. */
+/* Destroys objects 29 down to 10 across a clock reset, and returns how many tombstones are stored
+ * in log order. The order matters because a full table drops its first row. */
 static unsigned tombstones_in_log_order(bool raised)
 {
     F;
@@ -399,7 +397,7 @@ static uint64_t assignments_after_restore(bool revoke)
     whole(&f);
     const uint64_t count = f.last.number;
     cr_expect_eq(rows_in(&f, STORE_ASSIGNMENTS), count);
-    if (!revoke) { /* as scripts do after a restore */
+    if (!revoke) { /* scripts assign again after a restore, so one repeat succeeds */
         DO(assign, 1, 1);
         SAY(ERR_OK);
         DO(assign, 1, 1);

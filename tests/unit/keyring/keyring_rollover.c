@@ -77,7 +77,7 @@ Test(rollover, a_member_that_joins_before_the_switch_must_confirm)
 Test(rollover, nothing_under_the_old_smk_commits_after_the_end_and_a_retry_succeeds)
 {
     switch_smk();
-    DO(1, ERR_OK, objects_create, 1, 3, 1); /* a worker that has not switched yet */
+    DO(1, ERR_OK, objects_create, 1, 3, 1); /* from a worker that still uses the old SMK */
     STEP(CENSUS, ERR_OK);
     STEP(RECORD, ERR_OK);
     STEP(END, ERR_OK);

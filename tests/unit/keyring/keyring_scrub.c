@@ -26,7 +26,7 @@ static void fill(struct keyring_fixture *f)
     fixture_commit(f);
 }
 
-/* Pieces until the walk ends; returns how many. */
+/* Runs one complete scrub pass, and returns the number of chunks that it took. */
 static unsigned walk(struct keyring_fixture *f, struct scrub *g)
 {
     unsigned chunks = 0;
@@ -64,11 +64,11 @@ Test(keyring_scrub, what_is_written_during_a_walk_is_no_damage)
             cr_assert_eq(g.damaged, 0);
             walks++;
         }
-        DO(&f, objects_create, 1, ++number, 1); /* before, behind and at the place of the walk */
+        DO(&f, objects_create, 1, ++number, 1); /* lands before, at or after the scrub cursor */
         cr_assert_eq(fixture_apply(&f), ERR_OK);
         if (number % 3 == 0) {
             DO(&f, object_destroy, 1, number / 2);
-            (void)fixture_apply(&f); /* also one that is gone: a refusal, with its outcome */
+            (void)fixture_apply(&f); /* refused if the object is already gone */
         }
         if (number % 5 == 0) {
             fixture_commit(&f);
@@ -77,7 +77,7 @@ Test(keyring_scrub, what_is_written_during_a_walk_is_no_damage)
     fixture_commit(&f);
 }
 
-/* The row of the n-th object, broken at `at` bytes from its end. */
+/* Flips a bit in the n-th object's blob, in its header or its sealed part, bypassing the store. */
 static void break_object(struct keyring_fixture *f, unsigned n, bool in_head)
 {
     uint8_t key[STORE_KEY_MAX], row[4096];
@@ -142,7 +142,7 @@ Test(keyring_scrub, a_damaged_row_is_still_seen_after_it_was_written_over_behind
     cr_expect(g.differs, "its digest stays in the sum for ever");
 }
 
-/* The tag of a field becomes another's: an update of the packages would not help. */
+/* The flip produces an unknown protobuf field. ERR_VERSION would wrongly suggest an upgrade. */
 Test(keyring_scrub, a_flipped_tag_is_damage_and_no_newer_release)
 {
     F f = { 0 };

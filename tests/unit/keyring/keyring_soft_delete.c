@@ -133,7 +133,7 @@ Test(soft_deleted, the_keyring_says_how_long)
     SAY(ERR_OK);
     DO(keyring_soft_delete, 1);
     SAY(ERR_OK);
-    DO(keyring_end, 1, true); /* an officer wants it now */
+    DO(keyring_end, 1, true); /* forced, before the grace period ends */
     SAY(ERR_OK);
     WHOLE();
 }
@@ -149,7 +149,7 @@ Test(soft_deleted, wrong_passwords_are_not_forgotten_on_it)
     SAY(ERR_OK);
     DO(login_resolve, 1, ROLE_KRCO, 1, false);
     SAY(ERR_OK);
-    DO(login_reserve, 1, ROLE_KRCO, 2, 1); /* under way when it is deleted */
+    DO(login_reserve, 1, ROLE_KRCO, 2, 1); /* still pending at the deletion */
     SAY(ERR_OK);
     DO(keyring_soft_delete, 1);
     SAY(ERR_OK);
@@ -167,7 +167,7 @@ Test(soft_deleted, a_clock_that_is_set_back_leaves_no_longer_time_than_the_polic
 {
     F;
     begin(&f);
-    f.sample.stamp_s += 1000 * DAY; /* the clocks stand in the future */
+    f.sample.stamp_s += 1000 * DAY; /* the clocks are set in the future */
     DO(keyring_soft_delete, 1);
     SAY(ERR_OK);
     f.sample.stamp_s -= 1000 * DAY;

@@ -21,11 +21,11 @@
     cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
 #define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
 
-/* The state that sample_log makes under the rules of command version 1 and store format 1. It
- * changes only with a new command version (docs/internals/replication.md 8). */
+/* The digest of the state that sample_log produces with command version 1 and store format 1.
+ * Released commands must keep their meaning (docs/internals/replication.md 8). */
 static const char log_digest[] = "eb3bbe0e7ffa39a6b9013d4c168a5b1044cd4763f8caf048341e1ae7ddb27468";
 
-/* What the entries of sample_log come to. */
+/* The expected outcome of each entry of sample_log. */
 static const enum err log_errors[SAMPLE_LOG] = {
     [1] = ERR_EXISTS,  [7] = ERR_REFUSED,  [13] = ERR_EXISTS,  [16] = ERR_REFUSED,
     [27] = ERR_EXISTS, [29] = ERR_REFUSED, [36] = ERR_TIMEOUT, [42] = ERR_NOTFOUND,
@@ -59,7 +59,7 @@ static void expect_whole(struct keyring_fixture *f)
     cr_expect_eq(fixture_check(f, text, sizeof(text)), ERR_OK, "%s", text);
 }
 
-/* -- the folder -------------------------------------------------------------------------- */
+/* -- the store directory -- */
 
 static void write_text(const char *dir, const char *name, const char *text)
 {
@@ -97,9 +97,9 @@ Test(store, current_names_a_directory_and_only_a_whole_one, .timeout = 60)
     }
     snprintf(path, sizeof(path), "%s/CURRENT", f.dir);
     cr_assert_eq(unlink(path), 0);
-    cr_expect_eq(try_open(&f), ERR_CORRUPT); /* state without a name */
+    cr_expect_eq(try_open(&f), ERR_CORRUPT); /* the store has data but no CURRENT file */
     write_text(f.dir, "CURRENT", "7\n");
-    cr_expect_neq(try_open(&f), ERR_OK); /* a folder that is not there */
+    cr_expect_neq(try_open(&f), ERR_OK); /* CURRENT names a missing directory */
     write_text(f.dir, "CURRENT", "1\n");
     cr_assert_eq(try_open(&f), ERR_OK);
     fixture_reopen(&f);
@@ -190,7 +190,7 @@ Test(store, readers_keep_their_snapshot_while_the_writer_goes_on, .timeout = 60)
         fixture_commit(&f);
     }
     DO(objects_create, 1, 50, 1);
-    SAY(ERR_OK); /* not committed: nobody sees it */
+    SAY(ERR_OK); /* not committed, so no view sees it */
     cr_expect_eq(store_view_index(old), index);
     cr_expect_eq(store_count(old, STORE_OBJECTS), 0);
     cr_assert_eq(pthread_create(&thread, NULL, count_in_thread, &f), 0);
@@ -269,7 +269,7 @@ Test(store, cursors_keep_to_their_prefix_and_start, .timeout = 60)
     cr_expect_str_eq(seen, "a1a3a5");
     cr_expect_eq(walk(v, "a", "a2", seen), 2);
     cr_expect_str_eq(seen, "a3a5");
-    cr_expect_eq(walk(v, "b", "a2", seen), 2); /* from before the prefix */
+    cr_expect_eq(walk(v, "b", "a2", seen), 2); /* the start key sorts before the prefix */
     cr_expect_eq(walk(v, "", "b2", seen), 1);
     cr_expect_eq(walk(v, "c", "", seen), 0);
     cr_expect_eq(walk(v, "a", "b", seen), 0);
@@ -373,7 +373,7 @@ Test(replay, after_a_crash_at_any_entry_ends_equal, .timeout = 60)
         fixture_open(&other, 0);
         apply_log(&other, 0, crash / 2, again);
         fixture_commit(&other);
-        apply_log(&other, crash / 2, crash, again); /* answered, then lost */
+        apply_log(&other, crash / 2, crash, again); /* applied, but never committed */
         fixture_reopen(&other);
         cr_expect_eq(other.index, crash / 2);
         apply_log(&other, 0, SAMPLE_LOG, again);
@@ -462,7 +462,7 @@ Test(replay, a_full_map_is_a_local_failure, .timeout = 60)
     expect_whole(&f);
 }
 
-/* -- the full walk --------------------------------------------------------------------------- */
+/* -- the full consistency check -- */
 
 struct ids {
     uint8_t keyring[ID_SIZE], object[ID_SIZE], spki[32];
@@ -573,7 +573,7 @@ static void garbage_row(struct store_txn *t, const struct ids *ids)
         store_txn_put(t, STORE_MEMBERS, bytes_of(ids->object, ID_SIZE), bytes_of_text("\xff\xff")),
         ERR_OK);
 }
-/* Past the digest, as bit rot does. */
+/* Flips a bit of an object's row without updating the digest, as bit rot would. */
 static void rot(struct store_txn *t, const struct ids *ids)
 {
     struct bytes value;

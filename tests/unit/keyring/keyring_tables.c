@@ -32,7 +32,7 @@ static struct bytes key_of(enum store_table table)
     return bytes_of(some_key, kind != NULL ? kind->key_max : ID_SIZE);
 }
 
-/* Leaves a transaction open in which the table has one row, whose value is no message. */
+/* Returns an open transaction that has added one unparsable row to `table`. */
 static struct store_txn *with_bad_row(struct keyring_fixture *f, enum store_table table)
 {
     struct store_txn *t = NULL;
@@ -80,7 +80,7 @@ Test(keyring_tables, a_backup_reads_exactly_the_declared_tables)
         struct store_txn *t = with_bad_row(&f, table);
         unsigned seen = 0;
         const enum err e = export_rows(store_txn_view(t), note_number, &seen);
-        /* A table with a filter unpacks the row, and so reports it. */
+        /* A table with an export filter unpacks the row, and so fails with ERR_CORRUPT. */
         const bool reported = e == ERR_CORRUPT && declared[table].backup != 0;
         cr_expect(reported || (e == ERR_OK && seen == declared[table].backup), "%s",
                   store_table_name(table));

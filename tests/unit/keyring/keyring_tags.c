@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The search index in the store: a search finds what a full scan finds, whatever was applied. */
+/* Tests the store's search index. After any commands, a search must agree with a full scan. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -12,9 +12,10 @@ enum { OBJECTS = 300, VALUES = 4 };
 
 static struct keyring_fixture f;
 static uint8_t keyring[ID_SIZE], tags[SEARCH_TAGS];
-/* By handle, which is also the object's number. Value 0: the attribute is absent. */
+/* The expected objects, indexed by handle, which equals the object's number. A value of 0 means
+ * that the attribute is absent. */
 static struct {
-    uint64_t generation; /* 0: no such object */
+    uint64_t generation; /* 0 if the object does not exist */
     uint8_t value[SEARCH_ATTRIBUTES];
     bool indexed;
 } model[OBJECTS + 1];
@@ -50,7 +51,7 @@ static void tag_of(unsigned attribute, unsigned value, uint8_t *out)
     memset(out, value == 0 ? 0 : (int)(attribute * 16 + value), SEARCH_TAG);
 }
 
-/* The next command carries the object's tags, or none. */
+/* Makes the next command carry object n's search tags if `tagged`, and no tags otherwise. */
 static void send_tags(unsigned n, bool tagged)
 {
     for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
@@ -87,14 +88,14 @@ static uint64_t cursor(void)
     return at;
 }
 
-/* Returns the steps that it took. */
+/* Marks the search's candidates in `found`, and returns the number of index steps. */
 static unsigned search(const uint8_t wanted[SEARCH_ATTRIBUTES], bool found[OBJECTS + 1])
 {
     struct tags_query q = { 0 };
     struct tags_step step = { 0 };
     unsigned steps = 0;
     for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
-        memset(q.tag[i][0], 0xee, SEARCH_TAG); /* under another sealing key */
+        memset(q.tag[i][0], 0xee, SEARCH_TAG); /* the value's tag under another sealing key */
         tag_of(i, wanted[i], q.tag[i][1]);
         q.count[i] = wanted[i] == 0 ? 0 : 2;
     }
@@ -180,8 +181,8 @@ Test(keyring_tags, the_resealer_loses_against_a_change)
     write_object(1, false);
     write_object(1, false);
     send_tags(1, true);
-    APPLY(objects_reseal, 1, 1, 1, 1); /* the generation before */
-    APPLY(objects_reseal, 1, 1, 2, 2); /* another handle */
+    APPLY(objects_reseal, 1, 1, 1, 1); /* an outdated generation */
+    APPLY(objects_reseal, 1, 1, 2, 2); /* the wrong handle */
     APPLY(objects_reseal, 1, 2, 2, 1); /* no such object */
     cr_expect_eq(store_count(store_txn_view(f.txn), STORE_TAGS), 0);
     write_object(2, true);

@@ -42,11 +42,11 @@ Test(version, a_command_is_of_the_lowest_version_that_has_all_it_holds, .timeout
     cr_expect_eq(stamped(&f.command), 1);
     DO(trial);
     cr_expect_eq(stamped(&f.command), SAMPLE_NEXT);
-    f.command.data[1] = 1; /* whatever its maker says */
+    f.command.data[1] = 1; /* the version that the sender claims is ignored */
     cr_expect_eq(stamped(&f.command), SAMPLE_NEXT);
 }
 
-/* Field 250 of a command of the next version, which is nothing that this build has ever seen. */
+/* The appended field 250 is unknown to this build. */
 Test(version, an_older_leader_says_that_the_cluster_is_not_updated, .timeout = 60)
 {
     F;
@@ -97,7 +97,7 @@ Test(version, it_does_not_rise_over_a_member_that_joined_meanwhile, .timeout = 6
     know(&f, SAMPLE_NEXT);
     DO(membership_put, 2, 15, 0, 4);
     SAY(ERR_OK);
-    DO(cluster_raise, 2, 1); /* whoever proposed it looked at the roster before */
+    DO(cluster_raise, 2, 1); /* proposed for the previous membership list */
     SAY(ERR_REFUSED);
     cr_expect_eq(cluster_version(&f), 1);
 }
@@ -121,7 +121,7 @@ Test(version, an_older_joiner_is_refused_after_the_raise, .timeout = 60)
     f.sample.edit = know_two;
     DO(membership_put, 2, 15, 0, 4);
     SAY(ERR_OK);
-    DO(membership_put, 3, 7, 8, 0); /* one that goes needs nothing */
+    DO(membership_put, 3, 7, 8, 0); /* a removal needs no version check */
     SAY(ERR_OK);
 }
 

@@ -20,7 +20,7 @@ static void begin(void)
 {
     worker_fixture_open(&fixture);
     fixture_keyring(&store, 0);
-    fixture_commit(&store); /* its transaction would keep put() waiting */
+    fixture_commit(&store); /* the open transaction would block put() */
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
 }
 
@@ -38,7 +38,7 @@ static void put(struct bytes changed)
     Ringkeep__ObjectRow row = RINGKEEP__OBJECT_ROW__INIT;
     BUF_SCOPED packed = { 0 };
     struct store_txn *t = NULL;
-    /* protobuf-c only reads what it packs. */
+    /* Casting away const is safe, because packing only reads the data. */
     row.blob = (ProtobufCBinaryData){ changed.size, (uint8_t *)(uintptr_t)changed.data };
     row.handle = 1;
     cr_assert_eq(message_pack(&packed, &row, LIMIT_COMMAND), ERR_OK);
@@ -74,8 +74,8 @@ Test(store_blobs, an_untouched_blob_works)
     cr_expect_eq(use(CORE_ATTRIBUTES), ERR_OK);
 }
 
-/* Section A is opened by ATTRIBUTES alone, so that is where a flip in it shows; a
- * flip anywhere else shows at the use. */
+/* Only CORE_ATTRIBUTES opens the attribute section, so only it detects a flip there. Signing
+ * detects a flip anywhere else. */
 Test(store_blobs, every_flipped_bit_is_refused)
 {
     const size_t a_begin = 128;
@@ -114,8 +114,8 @@ Test(store_blobs, sections_of_two_seals_are_refused)
     worker_fixture_drop(other_a, 2);
 }
 
-/* The same key material, sealed as another keyring's core would seal it: with its own
- * ids it is not this login's, with this keyring's ids its tags do not fit. */
+/* With its own keyring id, the blob does not belong to this login. With this keyring's id patched
+ * in, it fails authentication. */
 Test(store_blobs, a_blob_of_another_keyring_is_refused)
 {
     static const uint8_t theirs[ID_SIZE] = { 99 };

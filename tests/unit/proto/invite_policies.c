@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The HSM policies in an invite token, and tokens that have none. */
+/* Tests the HSM policies in an invite token, and older tokens that carry none. */
 #include <criterion/criterion.h>
 #include <string.h>
 
 #include "proto/invite_policies.h"
 
-/* In the format of release 4db5461. */
+/* An invite token in the format of release 4db5461. */
 #define OLD_TOKEN                                                                                  \
     "rk1-aaaqeayeaudaocajbifqydiob4ibceqtcqkrmfyydenbwha5dypsaijcemsckjrhfausukzmfuxc"             \
     "6mbrgiztinjwg44dsor3hq6t4p2aifbegrcfizduqskkjnge2tspaehdcmrxfyyc4mboge5dcnzzgu"

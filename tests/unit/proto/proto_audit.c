@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks the audit log's Merkle tree against an independent, recursive implementation of RFC 9162.
- * Also tests inclusion proofs and seals. */
+/* Checks the audit log's Merkle tree and consistency proofs against an independent, recursive
+ * implementation of RFC 9162. Also tests the parsing of dates and audit classes. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +19,7 @@ static void leaf_of(unsigned i, uint8_t out[AUDIT_HASH])
     audit_leaf(bytes_of_text(text), out);
 }
 
-/* MTH of the leaves from a to b, as the RFC says it. */
+/* Computes the Merkle tree hash of leaves [a, b), as RFC 9162 defines it. */
 static void tree_hash(unsigned a, unsigned b, uint8_t out[AUDIT_HASH])
 {
     uint8_t both[1 + 2 * AUDIT_HASH] = { 1 };
@@ -82,7 +82,7 @@ Test(proto_audit, a_tree_goes_on_by_what_was_added_and_by_nothing_else)
     }
 }
 
-/* SUBPROOF(m, D[a:b], whole) as the RFC defines it. */
+/* Computes SUBPROOF(m, D[a:b], complete), as RFC 9162 defines it. */
 static void subproof(unsigned m, unsigned a, unsigned b, bool whole, struct audit_consistency *out)
 {
     unsigned k = 1;

@@ -17,7 +17,7 @@ TestSuite(audit_order, .timeout = 60);
 #define RECORDS (FILES * 3u)
 
 static const uint8_t key[32] = { 5 };
-/* Two cores whose records are the same, byte for byte. */
+/* The logs of two cores. Their records are identical, and only their seals differ. */
 static char logs[2][LINES][LIMIT_AUDIT_LINE];
 
 static void write_seal(struct audit_seal *s, const struct audit_tree *t, bool mark, char *line)
@@ -191,7 +191,7 @@ Test(audit_order, edits_swaps_and_insertions_are_named, .init = write_logs)
             in.count = 8;
             in.line[in.count++] = k == 2 ? logs[0][7] : edited;
             add(&in, 0, 8, LINES);
-        } else { /* in a second copy of the log */
+        } else { /* the edit is in a second copy of the log */
             add(&in, 0, 0, LINES);
             in.line[LINES + 7] = edited;
         }

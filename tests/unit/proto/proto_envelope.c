@@ -311,7 +311,7 @@ Test(proto_envelope, which_login_key_a_client_takes)
     }
 }
 
-/* Three members of our own making. */
+/* Three test members: their private identity keys, a client's pins and the encoded list. */
 struct three {
     uint8_t id[3][32];
     struct envelope_pinned pinned;
@@ -428,7 +428,7 @@ Test(proto_envelope, what_a_client_pins_after_a_login)
     cr_expect_eq(envelope_login_reply_seal(ts, id, l, bytes_of(list.data, 15), out), ERR_MALFORMED);
 }
 
-/* ---- Texts ---- */
+/* -- Text encodings -- */
 
 static struct envelope_token some_token(unsigned count)
 {
@@ -454,7 +454,7 @@ Test(proto_envelope, an_invite_token_comes_back_as_it_was)
     }
 }
 
-/* Any one letter changed to any other: an error, or another token, never the same. */
+/* Changing any one character must give an error or a different token. */
 Test(proto_envelope, a_mistyped_token_is_never_taken_for_the_right_one)
 {
     char text[ENVELOPE_TOKEN_TEXT];

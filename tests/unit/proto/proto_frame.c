@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Frames, templates and mechanism parameters. */
+/* Tests frames, attribute templates and mechanism parameters. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -77,12 +77,12 @@ Test(frame, unknown_fields_and_flags_are_malformed, .timeout = 10)
     cr_expect_null(arena);
 }
 
-/* What the next release tells besides must not cut off this one. */
+/* Fields that a newer release adds to a message must not break this release's connection. */
 Test(frame, what_a_newer_release_reports_besides_is_left_out, .timeout = 10)
 {
     const uint8_t more[] = {
         0x08, 1, 0x10, 7, 0xd0, 0x0f, 1, 0xda, 0x0f, 2, 'o', 'k'
-    }; /* 250, 251 */
+    }; /* adds fields 250 and 251 */
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     cr_assert_eq(message_unpack_lenient(&ringkeep__hello__descriptor, bytes_of(more, sizeof(more)),
@@ -113,7 +113,7 @@ Test(frame, a_dropped_message_leaves_nothing_in_the_pool, .timeout = 10)
         cr_assert_eq(message_unpack(reply.base.descriptor, buf_bytes(&packed), &arena, &message),
                      ERR_OK);
         message_drop(&arena);
-        for (size_t block = 1024; block <= 16384; block *= 2) { /* one of these was the arena */
+        for (size_t block = 1024; block <= 16384; block *= 2) { /* one of these sizes reuses the arena */
             SECRET_SCOPED reused = { 0 };
             cr_assert_eq(secret_alloc(&reused, block - 16), ERR_OK);
             cr_assert(bytes_all_zero(bytes_of(reused.data, reused.size)));

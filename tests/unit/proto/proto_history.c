@@ -26,7 +26,7 @@ static void sign(uint64_t version, const char *members, const char *signers)
     uint8_t encoded[ENVELOPE_IDENTITIES_MAX], signature[ENVELOPE_IDENTITIES_SIGNATURE];
     const struct bytes i = bytes_of(encoded, envelope_identities_encode(&list, encoded));
     for (; *signers != '\0'; signers++) {
-        const uint8_t secret[32] = { (uint8_t)*signers }; /* and its id */
+        const uint8_t secret[32] = { (uint8_t)*signers }; /* also serves as the member id */
         struct buf next = { 0 };
         cr_assert_eq(envelope_identities_sign(i, cluster, secret, signature), ERR_OK);
         cr_assert_eq(history_add(buf_bytes(&history), i, secret,

@@ -35,7 +35,7 @@ Test(proto_policy, a_value_is_set_only_where_the_row_allows_it, TIMEOUT)
     cr_expect_eq(policy_check(POLICY_OF_HSM, POLICY_HSM_SO_RESET, 1, NULL), ERR_OK);
 }
 
-Test(proto_policy, a_keyring_is_never_looser_than_its_core, TIMEOUT)
+Test(proto_policy, an_hsm_policy_limits_the_matching_keyring_policy, TIMEOUT)
 {
     struct policy_set hsm, keyring;
     policy_set_initial(POLICY_OF_HSM, &hsm);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the recognition of records, and the merge of every pair of small key states. */
+/* Tests how named records are told from other objects, and merges all pairs of small key states. */
 #include <criterion/criterion.h>
 #include <string.h>
 #include <sys/param.h>
@@ -17,7 +17,7 @@ static uint32_t digit(unsigned *n, unsigned base)
     return value;
 }
 
-/* False if the nth combination of settings is invalid. */
+/* Fills `k` with the n-th combination of settings. Returns false if that is not a valid state. */
 static bool candidate(unsigned n, struct key_state *k)
 {
     static const uint64_t times[3];

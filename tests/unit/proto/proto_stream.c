@@ -11,7 +11,7 @@
 #define FRAMES 5u
 #define LIMIT 4096u
 
-/* Frame n: request n, n * 100 bytes of n. */
+/* Appends FRAMES frames. Frame n has request id n and a payload of n * 100 bytes of value n. */
 static void append_frames(struct buf *out)
 {
     for (unsigned n = 1; n <= FRAMES; n++) {

@@ -18,14 +18,14 @@ TestSuite(log_check, .timeout = 120);
 
 enum { OBJECTS = 60, THRESHOLD = 25, TRAILING = 10 };
 
-/* A manifest's cluster is judged by that of the other. */
+/* The check needs two snapshots, because it compares the cluster ids of their manifests. */
 static bool has_two_snapshots(struct raft_net *n, void *arg)
 {
     (void)arg;
     return raft_net_status(n, 0).snapshot_index >= 2 * THRESHOLD;
 }
 
-/* The log of a member that was killed; n stays open for its folder. */
+/* Writes a Raft log at `path` and kills its member. `n` stays open to keep the directory. */
 static void make_log(struct raft_net *n, char path[160])
 {
     struct raft_net_answer a;
@@ -69,7 +69,7 @@ static void flip(const char *path, long at)
     close(fd);
 }
 
-/* How many bytes of the file hold anything. */
+/* Returns the file's size without trailing zero bytes. */
 static long used_of(const char *path)
 {
     static uint8_t data[1 << 24];
@@ -83,7 +83,8 @@ static long used_of(const char *path)
     return size;
 }
 
-/* A manifest has no sum: what it says of the store's index is not judged here. */
+/* Returns whether the check covers this byte. A snapshot manifest has no checksum, so a changed
+ * store index, from byte 48 on, goes unnoticed. */
 static bool is_evaluated(const char *name, long at)
 {
     const size_t size = strlen(name);
@@ -91,7 +92,7 @@ static bool is_evaluated(const char *name, long at)
     return !manifest || at < 48;
 }
 
-/* Bytes of every segment and snapshot, one at a time. */
+/* Flips up to 60 evenly spaced bytes of each file, one at a time. */
 Test(log_check, a_flipped_byte_is_found_wherever_it_lies)
 {
     struct raft_net n;

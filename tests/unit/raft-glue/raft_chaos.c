@@ -16,8 +16,8 @@ enum { MEMBERS = 3, OBJECTS = 4000, FLIGHT = 24, RUN_MS = 8000 };
 struct client {
     struct raft_net *net;
     struct raft_net_answer flight[FLIGHT];
-    uint32_t number[FLIGHT]; /* object of the flight; 0 none */
-    unsigned owner[FLIGHT];  /* member that was asked */
+    uint32_t number[FLIGHT]; /* the object that each proposal creates; 0 if the slot is free */
+    unsigned owner[FLIGHT];  /* the member that received each proposal */
     bool acknowledged[OBJECTS];
     uint32_t next;
     unsigned acks, unknown;
@@ -47,7 +47,7 @@ static void settle_flight(struct client *c, unsigned k)
     c->number[k] = 0;
 }
 
-/* Some proposals go to members that only believe that they lead. */
+/* Sends proposals to a random member, which may be a deposed leader that does not know it yet. */
 static void propose_some(struct client *c)
 {
     const unsigned at = (unsigned)generate(c, MEMBERS);
@@ -68,7 +68,7 @@ static void propose_some(struct client *c)
     }
 }
 
-/* What a killed member owed will not come. */
+/* Abandons the proposals pending at a killed member, which will never answer them. */
 static void forget_flights(struct client *c, unsigned owner)
 {
     for (unsigned k = 0; k < FLIGHT; k++) {

@@ -30,7 +30,7 @@ Test(raft_log_files, checksums_are_libraft_s_at_every_size_and_place)
     }
 }
 
-/* The second size is none for a write past the cache. */
+/* The second size is not block-aligned, so it cannot be written with O_DIRECT. */
 Test(raft_log_files, a_file_is_filled_and_its_descriptor_stays_as_it_was)
 {
     static const off_t sizes[] = { (off_t)3 * 1024 * 1024 + 4096, 70001 };

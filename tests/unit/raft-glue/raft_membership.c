@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Barriers, waiting for an index, and changes of the membership. */
+/* Tests barriers, waiting for an index, membership changes and leadership transfer. */
 #include <criterion/criterion.h>
 
 #include <string.h>
@@ -73,7 +73,7 @@ Test(raft_membership, an_idle_cluster_appends_nothing_and_runs_nothing)
     raft_net_open(&n, 3, false);
     const unsigned leader = raft_net_leader(&n);
     const struct replica_status before = raft_net_status(&n, leader);
-    unsigned busy = 0; /* a tick may just be due */
+    unsigned busy = 0; /* some samples may catch a timer that is just due */
     for (unsigned k = 0; k < 60; k++) {
         raft_net_run(&n, 7);
         for (unsigned i = 0; i < 3; i++) {
@@ -229,7 +229,8 @@ Test(raft_membership, the_last_voter_stays)
     raft_net_close(&n);
 }
 
-/* It leads and has applied its log before anything else is asked of it. */
+/* A sole voter becomes leader and applies its log during startup, so its newest configuration must
+ * not remain marked as uncommitted. */
 Test(raft_membership, b12_an_only_voter_that_starts_again_takes_new_members)
 {
     struct raft_net n;
@@ -270,7 +271,7 @@ Test(raft_membership, a_change_at_a_cut_off_leader_has_an_unknown_outcome)
     cr_assert_eq(replica_add(n.nodes[old].replica, 55, "far:1", raft_net_index, &a), ERR_OK);
     raft_net_wait(&n, &a);
     cr_assert_eq(a.error, ERR_UNKNOWN_OUTCOME);
-    raft_net_create(&n, 1, 1, &a); /* by the others: the change is rolled back */
+    raft_net_create(&n, 1, 1, &a); /* the new leader's entries will replace the change */
     raft_net_isolate(&n, old, false);
     raft_net_settle(&n);
     cr_assert_eq(raft_net_status(&n, old).servers, 3);
@@ -283,7 +284,7 @@ static bool has_stored_all(struct raft_net *n, void *arg)
     return n->nodes[i].replica->workarounds.appends == NULL;
 }
 
-/* B12: libraft forgets at a restart that its newest configuration may be undone. */
+/* B12: after a restart, libraft forgets that its newest configuration may be uncommitted. */
 Test(raft_membership, b12_a_change_that_was_never_committed_is_rolled_back_after_a_restart)
 {
     struct raft_net n;
@@ -316,7 +317,7 @@ Test(raft_membership, bootstrap_only_once)
     raft_net_close(&n);
 }
 
-/* A member, and a moment. */
+/* The argument of has_heard_since: a member's index and a monotonic time. */
 struct since {
     unsigned member;
     uint64_t ms;
@@ -328,11 +329,11 @@ static bool has_heard_since(struct raft_net *n, void *arg)
     return clock_mono_ms(&n->clock) - raft_net_status(n, s->member).contact_ms > s->ms;
 }
 
-/* All members share a thread, and none has a reason for an election: a short time for one
- * would only measure the machine. */
+/* The election timeout is long because all members share one thread. A short one would cause
+ * needless elections on a slow machine. */
 Test(raft_membership, a_follower_whose_applier_is_behind_keeps_its_leader_and_its_bound)
 {
-    enum { COUNT = 700 }; /* of 64 KB: more than LIMIT_APPLY_QUEUE */
+    enum { COUNT = 700 }; /* at 64 KB each, more than LIMIT_APPLY_QUEUE */
     struct raft_net n;
     struct raft_net_answer a;
     raft_net_prepare(&n, 3, false);

@@ -73,7 +73,7 @@ Test(raft_payload, an_entry_with_another_index_ends_the_member, .exit_code = 70)
     (void)r->fsm.apply(&r->fsm, &b, &result);
 }
 
-/* A log written by libraft alone, whose entry 2 claims to be `index`. */
+/* A libraft instance without workarounds, used to write a log entry that claims a wrong index. */
 struct plain {
     uv_loop_t loop;
     struct raft_uv_transport streams;
@@ -191,7 +191,7 @@ Test(raft_payload, a_log_shorter_than_the_store_does_not_start)
     raft_net_kill(&n, 0);
     (void)snprintf(raft_dir, sizeof(raft_dir), "%s/raft", n.nodes[0].dir);
     (void)snprintf(store_dir, sizeof(store_dir), "%s/store", n.nodes[0].dir);
-    /* The first segment, with the configuration alone, stays; the open ones go. */
+    /* Delete the open segments. Only the first segment, which holds the configuration, remains. */
     (void)snprintf(command, sizeof(command), "cd %s && ls && rm -f open-* && ls", raft_dir);
     cr_assert_eq(system(command), 0);
     const enum err e = start_on(raft_dir, store_dir, text, sizeof(text));

@@ -9,7 +9,7 @@
 #include "tests/lib/raft/provoke.h"
 
 static const char *reason;
-static int marker; /* its offset counts the runs, which are separate processes */
+static int marker; /* a file whose offset counts the runs, which are separate processes */
 static char reported[256];
 
 static enum end die_once(void)

@@ -72,7 +72,7 @@ Test(raft_reads, all_of_a_turn_share_a_round_and_later_ones_wait_for_the_next)
     raft_net_close(&n);
 }
 
-/* Scenario b: the old leader and one follower are cut off and go on for a while. */
+/* The old leader and one follower are partitioned from the other three, but keep running. */
 Test(raft_reads, a_leader_that_lost_its_majority_confirms_nothing)
 {
     struct raft_net n;
@@ -105,8 +105,7 @@ static bool follows(struct raft_net *n, void *arg)
     return raft_net_status(n, *(unsigned *)arg).role != REPLICA_LEADER;
 }
 
-/* Answers that lay in the way since before another leader's commit confirm nothing:
- * their term is no longer this member's. */
+/* The confirmations are held back until another leader has committed a write. */
 Test(raft_reads, answers_of_an_earlier_leadership_confirm_nothing)
 {
     struct raft_net n;
@@ -159,9 +158,8 @@ Test(raft_reads, one_voter_of_three_may_be_away_and_followers_are_refused)
     raft_net_close(&n);
 }
 
-/* A leader hung for ever, at the join of a third member: who asked in the turn in which a
- * change began could not be served before it was over, and the turn asked for another one
- * at once, which libuv before 1.45 runs before it looks at any file. */
+/* The read has to wait for the change. If it kept rescheduling itself, the leader would hang,
+ * because libuv before 1.45 runs such a callback again before it polls for I/O. */
 Test(raft_reads, a_change_that_begins_after_the_question_does_not_hang_the_loop)
 {
     struct raft_net n;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Replicas against real raft_uv and LMDB: proposals, restarts, loss of leaders. */
+/* Tests replicas with real raft_uv and LMDB: proposals, restarts and the loss of a leader. */
 #include <criterion/criterion.h>
 
 #include "raft-glue/internal.h"
@@ -51,7 +51,7 @@ Test(raft_replica, entries_gather_behind_an_append_unless_that_takes_long)
     cr_expect_not(proposals_ready(&p, 2000));
 }
 
-/* Followers hold back the last command to share a job, and no further one comes. */
+/* Followers delay a command to group it with later ones. They must apply it even if none follow. */
 Test(raft_replica, the_end_of_a_burst_reaches_every_store)
 {
     enum { BURST = 2 * LIMIT_GROUP_COMMIT_MANY };
@@ -252,7 +252,7 @@ Test(raft_replica, a_cut_off_leader_leaves_its_proposals_with_an_unknown_outcome
     }
     cr_assert_eq(raft_net_status(&n, old).proposals, 0);
     for (uint32_t k = 0; k < 20; k++) {
-        raft_net_create(&n, k, 10, &a); /* by the others, over the stale tail */
+        raft_net_create(&n, k, 10, &a); /* the new leader's entries will replace the old tail */
     }
     raft_net_isolate(&n, old, false);
     raft_net_settle(&n);
@@ -336,9 +336,9 @@ static void beat_every(struct raft_net *n, unsigned heartbeat_ms, unsigned elect
     }
 }
 
-/* They heard of a commit with the next heartbeat: so long waited who asked another member
- * for the key that was just made. Here the next one comes in a minute. On a busy machine a
- * message may be lost, which only a heartbeat mends: then another commit shows it. */
+/* Otherwise a client that asks a follower for a new key would wait for the next heartbeat, which
+ * here is a minute away. A busy machine may lose the message, so the test retries with a new
+ * commit. */
 Test(raft_replica, followers_hear_of_a_commit_without_a_heartbeat_s_wait)
 {
     struct raft_net n;
@@ -370,8 +370,8 @@ static bool another_knows(struct raft_net *n, void *arg)
     return false;
 }
 
-/* While other writes were under way they were not told: a client that had its answer and
- * lost the leader waited at the others until there was a new one. */
+/* This must hold even while other writes are in flight. Otherwise a client that gets its reply and
+ * then loses the leader would wait at the followers until an election. */
 Test(raft_replica, who_was_answered_need_not_wait_for_the_next_leader)
 {
     enum { ROUNDS = 40 };
@@ -382,7 +382,7 @@ Test(raft_replica, who_was_answered_need_not_wait_for_the_next_leader)
     beat_every(&n, 60000, 120000);
     raft_net_propose(&n, leader, 0, 0, &a[0]);
     for (uint32_t k = 0; k < ROUNDS; k++) {
-        raft_net_run(&n, 1); /* on its way when the next one comes */
+        raft_net_run(&n, 1); /* puts this proposal in flight before the next */
         raft_net_propose(&n, leader, k + 1, 0, &a[k + 1]);
         raft_net_wait(&n, &a[k]);
         n.nodes[leader].frozen = true;
@@ -394,7 +394,7 @@ Test(raft_replica, who_was_answered_need_not_wait_for_the_next_leader)
 
 /* -- a damaged row ------------------------------------------------------------------------- */
 
-/* A row that each new object needs. */
+/* Corrupts the keyring's row, which every object creation reads. */
 static void rot_keyring(struct raft_net_node *node)
 {
     uint8_t id[ID_SIZE];
@@ -421,7 +421,8 @@ static bool has_stored(struct raft_net *n, void *arg)
     return raft_net_status(n, i).last_index == raft_net_status(n, raft_net_leader(n)).last_index;
 }
 
-/* It would meet the same row after each restart: it waits for its owner to judge instead. */
+/* Exiting would not help, because it would hit the same row after each restart. The replica stops
+ * applying and reports the index instead. */
 Test(raft_replica, a_follower_that_meets_a_damaged_row_keeps_its_log_and_its_vote)
 {
     struct raft_net n;
@@ -436,18 +437,18 @@ Test(raft_replica, a_follower_that_meets_a_damaged_row_keeps_its_log_and_its_vot
     const struct replica_status s = raft_net_status(&n, bad);
     cr_expect_eq(s.stuck_index, index);
     cr_expect_lt(s.visible_index, index);
-    raft_net_kill(&n, other); /* its vote is needed from now on */
+    raft_net_kill(&n, other); /* the majority now needs the damaged member */
     raft_net_create(&n, 2, 10, &a);
     cr_expect_eq(a.outcome.error, ERR_OK);
     cr_expect(raft_net_until(&n, 20000, has_stored, &bad));
     raft_net_stop(&n, bad);
-    raft_net_start(&n, bad, false); /* its log still has all that its store lacks */
+    raft_net_start(&n, bad, false); /* its log still holds the unapplied entries */
     cr_expect(raft_net_until(&n, 20000, is_stuck, &bad));
     cr_expect_eq(raft_net_status(&n, bad).stuck_index, index);
     raft_net_close(&n);
 }
 
-/* Its clients hear that nobody knows; the same requests have an outcome under the next leader. */
+/* The next leader answers the repeated requests. */
 Test(raft_replica, a_leader_that_meets_a_damaged_row_answers_nobody_and_hands_over)
 {
     struct raft_net n;
@@ -473,7 +474,7 @@ Test(raft_replica, a_leader_that_meets_a_damaged_row_answers_nobody_and_hands_ov
     raft_net_wait(&n, &over);
     cr_expect_eq(over.error, ERR_OK);
     for (unsigned i = 0; i < 3; i++) {
-        raft_net_create(&n, i + 1, 10, &a[i]); /* the same requests */
+        raft_net_create(&n, i + 1, 10, &a[i]); /* repeats the same requests */
         cr_expect_eq(a[i].outcome.error, ERR_OK);
     }
     raft_net_close(&n);

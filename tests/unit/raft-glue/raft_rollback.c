@@ -38,7 +38,7 @@ Test(raft_rollback, less_of_anything_is_a_way_back)
     cr_expect(!rollback_lost_state(&had, &c), "a later term has its own vote");
 }
 
-/* Crash between the cut of a stale tail and the write of what replaces it. */
+/* The member crashed after truncating a stale tail, but before writing its replacement. */
 Test(raft_rollback, a_cut_by_a_newer_leader_is_no_way_back)
 {
     struct rollback_claim c = later(2);
@@ -60,7 +60,7 @@ Test(raft_rollback, quarantine_ends_with_the_entries_and_a_later_term)
     struct rollback_claim c = later(1);
     cr_assert_eq(rollback_process_claim(&p, row, &c, 7), ROLLBACK_NOTHING);
     cr_expect(rollback_may_vote(row, 8));
-    c = (struct rollback_claim){ 2, 4, 0, { 4, 60 }, { 0, 0 } }; /* yesterday's disk */
+    c = (struct rollback_claim){ 2, 4, 0, { 4, 60 }, { 0, 0 } }; /* restarted from an old disk image */
     cr_assert_eq(rollback_process_claim(&p, row, &c, 8), ROLLBACK_DETECTED);
     cr_expect(p.dirty);
     cr_expect(!rollback_may_vote(row, 9), "the entries are missing");
@@ -85,7 +85,7 @@ Test(raft_rollback, claims_of_one_process_may_overtake_each_other)
     cr_assert_eq(rollback_process_claim(&p, row, &second, 7), ROLLBACK_NOTHING);
     cr_assert_eq(rollback_process_claim(&p, row, &first, 7), ROLLBACK_NOTHING);
     cr_expect_eq(row->last.stored.index, second.stored.index);
-    /* The new process's own progress, told by another member before its hello came. */
+    /* Another member relays the new process's progress before that process's own hello arrives. */
     struct rollback_claim news = second;
     news.run = 2;
     news.stored.index += 50;
@@ -118,7 +118,7 @@ Test(raft_rollback, a_member_believes_what_others_know_of_it)
     cr_expect(rollback_may_vote(self, 5));
     cr_assert_eq(rollback_reported(&p, self, &had), ROLLBACK_DETECTED);
     cr_assert_eq(rollback_reported(&p, self, &had), ROLLBACK_NOTHING, "once");
-    now.term = 9; /* it follows a leader; what it does from here on it remembers */
+    now.term = 9; /* learned from a leader after the rollback */
     rollback_update_self(&p, self, &now);
     cr_assert_eq(rollback_reported(&p, self, &had), ROLLBACK_NOTHING);
     cr_expect_eq(self->return_term, 7);

@@ -14,7 +14,7 @@
 TestSuite(raft_snapshots, .timeout = 120);
 
 enum { THRESHOLD = 40, TRAILING = 15, ROUND = 10 };
-enum { DISK_MS = 20000 }; /* for a snapshot to get onto a slow disk */
+enum { DISK_MS = 20000 }; /* the time allowed for writing a snapshot to a slow disk */
 
 static enum err propose(
     struct raft_net *n, unsigned leader, uint32_t number, size_t size, struct raft_net_answer *a)
@@ -25,8 +25,7 @@ static enum err propose(
     return replica_propose(n->nodes[leader].replica, buf_bytes(&c), raft_net_outcome, a);
 }
 
-/* Objects from..to with so many bytes each, a few at a time; proposers may be pushed
- * back. */
+/* Creates objects from..to of `size` bytes in small batches, and retries refused proposals. */
 static void create_large(struct raft_net *n, uint32_t from, uint32_t to, size_t size)
 {
     struct raft_net_answer a[ROUND];
@@ -91,17 +90,17 @@ static bool leader_has_newer(struct raft_net *n, void *index)
     return raft_net_status(n, raft_net_leader(n)).snapshot_index > *(uint64_t *)index;
 }
 
-/* Objects from..to. Returns when all that run have cut away what came before them, which takes a
- * snapshot on the disk: who lacks them can then only fetch the state. */
+/* Creates objects from..to, and waits until all running members have compacted the earlier log. A
+ * member that lacks those entries must then fetch the state. */
 static void create_and_cut(struct raft_net *n, uint32_t from, uint32_t to)
 {
     uint64_t beyond = last_of(n) + THRESHOLD + TRAILING;
     create_some(n, from, to);
     cr_assert(raft_net_until(n, DISK_MS, all_have, &beyond));
-    raft_net_run(n, 500); /* heartbeats push older entries out of libraft's queue for the absent */
+    raft_net_run(n, 500); /* lets heartbeats displace entries queued for a stopped member */
 }
 
-/* The log that each member keeps, the largest. */
+/* Returns the largest number of log entries that any running member keeps. */
 static uint64_t longest_log(struct raft_net *n)
 {
     uint64_t most = 0;
@@ -157,14 +156,14 @@ Test(raft_snapshots, c5_none_is_taken_before_the_store_has_everything_on_disk)
     cr_expect_leq(snapshot, raft_net_status(&n, late).visible_index);
     cr_expect(raft_net_until(&n, DISK_MS, leader_has_newer, &snapshot));
     raft_net_kill(&n, late);
-    raft_net_start(&n, late, false); /* would not start with a hole */
+    raft_net_start(&n, late, false); /* fails if the log starts beyond the store */
     create_some(&n, 151, 160);
     raft_net_settle(&n);
     cr_expect_eq(raft_sample_objects(n.nodes[late].store), 160);
     raft_net_close(&n);
 }
 
-/* Leaves a snapshot due and the store committed. Returns the store's index. */
+/* Commits enough entries to the store to make a snapshot due, and returns the store's index. */
 static uint64_t make_due(struct raft_net *n)
 {
     create_some(n, 1, THRESHOLD);
@@ -236,7 +235,7 @@ Test(raft_snapshots, b9_a_member_that_was_away_fetches_then_accepts)
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     const uint64_t before = raft_net_status(&n, away).log_entries;
-    raft_net_run(&n, 3000); /* offered several times: nothing is installed */
+    raft_net_run(&n, 3000); /* the snapshot is offered repeatedly, but not installed */
     cr_expect(n.nodes[away].wants);
     cr_expect_eq(raft_net_status(&n, away).log_entries, before);
     cr_expect_eq(raft_net_status(&n, away).fetches, 1);
@@ -248,7 +247,7 @@ Test(raft_snapshots, b9_a_member_that_was_away_fetches_then_accepts)
     raft_net_close(&n);
 }
 
-/* A copy is ahead of the log that it comes to: no lost end. */
+/* A fetched store is ahead of the member's own log, which must not look like lost entries. */
 Test(raft_snapshots, a_crash_between_fetching_and_accepting_is_no_lost_log)
 {
     struct raft_net n;
@@ -318,8 +317,8 @@ static bool has_committed(struct raft_net *n, void *arg)
     return raft_net_status(n, i).commit_index == last_of(n);
 }
 
-/* The log was faster than the copy. What the applier had open is committed before the copy is
- * looked at, and nothing else may come for a long time that would show it. */
+/* The applier commits its open transaction before it examines the outdated copy. That commit must
+ * become visible at once, because no further entry may arrive for a long time. */
 Test(raft_snapshots, a_copy_that_is_refused_hides_nothing)
 {
     struct raft_net n;
@@ -329,7 +328,7 @@ Test(raft_snapshots, a_copy_that_is_refused_hides_nothing)
     node->hold = true;
     create_some(&n, 1, 1);
     cr_assert(raft_net_until(&n, 5000, has_committed, &behind));
-    node->source = node->raft_id; /* its own state, which is older than its log */
+    node->source = node->raft_id; /* fetches its own state, which is older than its log */
     node->wants = true;
     cr_assert(raft_net_fetch(&n, behind));
     node->hold = false;
@@ -349,7 +348,7 @@ Test(raft_snapshots, a_lease_keeps_the_log_on_every_member_until_it_expires)
         cr_expect_leq(raft_net_status(&n, i).snapshot_index, from);
         cr_expect_geq(raft_net_status(&n, i).log_entries, 200);
     }
-    raft_net_kill(&n, raft_net_leader(&n)); /* the next leader honours it too */
+    raft_net_kill(&n, raft_net_leader(&n)); /* the next leader must honor the lease too */
     create_some(&n, 201, 250);
     cr_expect_leq(raft_net_status(&n, raft_net_leader(&n)).snapshot_index, from);
     n.wall_s += LIMIT_LEASE_S + 1;
@@ -381,15 +380,15 @@ static uint64_t largest_log(struct raft_net *n)
     return most;
 }
 
-/* A member that had to wait for a processor cuts its log a little later. */
+/* Tests poll this, because a member on a busy machine compacts its log a little late. */
 static bool all_within_bytes(struct raft_net *n, void *arg)
 {
     (void)arg;
     return largest_log(n) <= n->log_bytes;
 }
 
-/* Growth in bytes (docs/internals/replication.md 21): the threshold counts entries and would not
- * stop it before 4 MB. */
+/* The entry threshold is never reached here, so only the byte limit can trigger a snapshot
+ * (docs/internals/replication.md 21). */
 Test(raft_snapshots, the_log_is_bounded_in_bytes_where_few_entries_are_large)
 {
     struct raft_net n;
@@ -440,7 +439,7 @@ Test(raft_snapshots, proposers_are_pushed_back_while_the_log_cannot_be_cut)
     const unsigned leader = raft_net_leader(&n);
     struct raft_net_answer *a = calloc(MANY, sizeof(*a));
     unsigned taken = 0;
-    n.nodes[leader].hold = true; /* its applier: no snapshot is to be had */
+    n.nodes[leader].hold = true; /* pauses the applier, which prevents snapshots */
     while (taken < MANY && propose(&n, leader, taken + 1, 60000, &a[taken]) == ERR_OK) {
         taken++;
         raft_net_run(&n, 2);
@@ -455,13 +454,13 @@ Test(raft_snapshots, proposers_are_pushed_back_while_the_log_cannot_be_cut)
         const bool lost = a[i].error == ERR_UNKNOWN_OUTCOME || a[i].error == ERR_NOT_LEADER;
         cr_expect(a[i].error == ERR_OK || lost, "a busy machine may elect another leader");
     }
-    create_large(&n, 1000, 1010, 60000); /* and goes on */
+    create_large(&n, 1000, 1010, 60000); /* proposals are accepted again */
     cr_expect_leq(largest_log(&n), n.log_bytes + LIMIT_PROPOSAL_BATCH_SIZE);
     raft_net_close(&n);
     free(a);
 }
 
-/* Without a lease the member would run after a snapshot that moves on with the writes. */
+/* Without a lease, newer snapshots would keep overtaking the state that the member fetches. */
 Test(raft_snapshots, with_a_lease_one_fetch_is_enough_under_writes)
 {
     struct raft_net n;
@@ -476,15 +475,15 @@ Test(raft_snapshots, with_a_lease_one_fetch_is_enough_under_writes)
     lease(&n, LIMIT_LEASE_S, 5000);
     n.nodes[away].hold = true;
     cr_assert(raft_net_fetch(&n, away));
-    create_some(&n, 201, 400); /* ten thresholds while the copy is on its way */
+    create_some(&n, 201, 400); /* several snapshot thresholds pass during the transfer */
     n.nodes[away].hold = n.nodes[away].hold_fetch = false;
     raft_net_settle(&n);
     cr_expect_eq(raft_net_status(&n, away).fetches, 1);
     raft_net_close(&n);
 }
 
-/* Outcomes come before the store's commit, and only commits count as used: the quarter
- * that a real map keeps free holds any number of them, this small one does not. */
+/* Waits until the store has committed `index`. Only committed data counts as used space, and the
+ * free quarter of this test's small map cannot hold many uncommitted writes. */
 static void wait_visible(struct raft_net *n, uint64_t index)
 {
     struct raft_net_answer a = { 0 };
@@ -494,8 +493,8 @@ static void wait_visible(struct raft_net *n, uint64_t index)
     cr_assert_eq(a.error, ERR_OK);
 }
 
-/* A map is never resized, so a leader takes nothing that grows it once it is three
- * quarters full; a full map would end every member at the same entry. */
+/* The LMDB map is never resized, and a full map would stop every member at the same entry. So the
+ * leader refuses commands that grow the store once it is three quarters full. */
 Test(raft_snapshots, a_nearly_full_store_takes_no_new_objects_and_everything_else)
 {
     struct raft_net n;
@@ -522,7 +521,7 @@ Test(raft_snapshots, a_nearly_full_store_takes_no_new_objects_and_everything_els
     raft_net_close(&n);
 }
 
-/* -- the bytes ------------------------------------------------------------------------- */
+/* -- manifest encoding -- */
 
 Test(raft_snapshots, a_manifest_reads_back_and_nothing_else_does)
 {

@@ -20,8 +20,7 @@ static void on_reported(void *arg, enum err e, uint64_t index)
     t->index = index;
 }
 
-/* A read index was answered with TIMEOUT whenever the cluster's tick fell between the
- * question and its answer, 5 s too early. */
+/* A read index request waits with index 0. A tick before its deadline must not expire it. */
 Test(raft_waiters, a_reader_that_waits_for_no_index_is_not_late_before_its_time)
 {
     struct waiters w;

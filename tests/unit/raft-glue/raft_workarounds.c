@@ -7,7 +7,7 @@
 
 TestSuite(raft_workarounds, .timeout = 60);
 
-Test(raft_workarounds, b1_no_ack_counts_before_the_own_barrier_is_stored)
+Test(raft_workarounds, b1_no_ack_counts_before_a_new_leader_has_stored_its_barrier)
 {
     start(5);
     become_leader();
@@ -78,11 +78,11 @@ Test(raft_workarounds, b2_a_rejection_keeps_its_hint)
     cr_assert_eq(m->append_entries_result.last_log_index, 5);
 }
 
-Test(raft_workarounds, b3_a_write_of_an_old_term_is_no_answer_to_a_new_leader)
+Test(raft_workarounds, b3_a_write_of_an_old_term_is_not_acknowledged_to_a_new_leader)
 {
     start(5);
     receive_entries(OTHER, 2, 5, 1, 2, 2, 0);
-    receive_entries(THIRD, 3, 5, 1, 0, 0, 0); /* a new leader, before the write ends */
+    receive_entries(THIRD, 3, 5, 1, 0, 0, 0); /* a new leader, before the write completes */
     const unsigned before = s.sent_count;
     complete_appends();
     cr_assert_eq(count_sent(RAFT_IO_APPEND_ENTRIES_RESULT, before), 0);
@@ -111,7 +111,7 @@ Test(raft_workarounds, b4_one_vote_a_term)
     request_vote(THIRD, THIRD, 7);
     cr_assert_eq(s.raft.voted_for, OTHER);
     cr_assert_eq(s.sent_count, before);
-    request_vote(OTHER, OTHER, 7); /* the same once more is answered */
+    request_vote(OTHER, OTHER, 7); /* the same candidate gets an answer again */
     cr_assert_eq(s.sent_count, before + 1);
     request_vote(THIRD, THIRD, 8);
     cr_assert_eq(s.raft.voted_for, THIRD);
@@ -132,8 +132,7 @@ Test(raft_workarounds, b4_a_second_vote_on_disk_is_fatal)
     EXPECT_FATAL((void)s.workarounds.io.set_vote(&s.workarounds.io, THIRD), "second vote");
 }
 
-/* -- B6, B5, B19: the load
- * ------------------------------------------------------------------------------- */
+/* B6, B5, B19: loading the log */
 
 Test(raft_workarounds, b6_a_renumbered_command_is_found_at_load)
 {
@@ -177,7 +176,8 @@ Test(raft_workarounds, b19_no_heap_bytes_leave_in_barriers_and_configurations)
     complete_appends();
     receive_ack(OTHER, 6);
     cr_assert_eq(raft_add(&s.raft, &change, 9, "nine9", NULL), 0);
-    /* Encoded: u8, u64, then per server u64, text and its zero, u8. */
+    /* The encoding is a u8 version and a u64 count, then per server a u64 id, a NUL-terminated
+     * address and a u8 role. */
     const size_t used = 1 + 8 + 4 * (8 + 1 + 1) + 3 + 3 + 5 + 5;
     cr_assert_gt(s.change.len, used);
     const uint8_t *data = s.change.base;
@@ -185,8 +185,7 @@ Test(raft_workarounds, b19_no_heap_bytes_leave_in_barriers_and_configurations)
     cr_assert(bytes_all_zero(bytes_of(data + used, s.change.len - used)));
 }
 
-/* -- B7: what is not survived
- * --------------------------------------------------------------------------- */
+/* B7: fatal disk errors */
 
 Test(raft_workarounds, b7_a_failed_write_is_fatal)
 {
@@ -195,11 +194,11 @@ Test(raft_workarounds, b7_a_failed_write_is_fatal)
     EXPECT_FATAL(s.appends[0].cb(s.appends[0].req, RAFT_IOERR), "write to the log failed");
 }
 
-/* A truncation that failed left its stale tail; libraft hears nothing of it. */
+/* A failed truncation leaves the stale tail on disk, and libraft is not told. */
 Test(raft_workarounds, b7_a_truncation_that_failed_is_fatal_with_the_next_write)
 {
     start(8);
-    receive_entries(OTHER, 2, 5, 1, 1, 2, 0); /* 6 to 8 are cut off */
+    receive_entries(OTHER, 2, 5, 1, 1, 2, 0); /* truncates entries 6 to 8 */
     complete_appends();
     cr_expect_eq(s.cut, 6);
     cr_expect(!s.workarounds.truncating);
@@ -208,11 +207,11 @@ Test(raft_workarounds, b7_a_truncation_that_failed_is_fatal_with_the_next_write)
     EXPECT_FATAL(complete_appends(), "could not be truncated");
 }
 
-/* Its followers answer each heartbeat: nothing but its own silence ends its term. */
+/* The followers answer every heartbeat, so the leader steps down only if it stops sending. */
 Test(raft_workarounds, a_leader_whose_disk_is_late_falls_silent_and_steps_down)
 {
     start(5);
-    become_leader(); /* its barrier is being written */
+    become_leader(); /* the write of its barrier stays pending */
     unsigned answered = 0;
     for (unsigned ms = 0; ms < LIMIT_DISK_LATE_MS + 500; ms += 20) {
         tick(20);
@@ -255,7 +254,7 @@ Test(raft_workarounds, a_stalled_disk_is_fatal_after_its_limit)
     EXPECT_FATAL(tick(1), "disk is not responding");
 }
 
-/* After SIGSTOP or a container's pause the first tick comes before the ends of the writes. */
+/* After SIGSTOP or a container pause, the first tick arrives before the write completions. */
 Test(raft_workarounds, a_process_that_was_frozen_does_not_blame_its_disk)
 {
     start(5);
@@ -287,8 +286,7 @@ Test(raft_workarounds, an_engine_that_gave_up_is_fatal)
     EXPECT_FATAL(tick(1), "became unavailable");
 }
 
-/* -- B8, B11: no candidate with a tail that is not on disk
- * --------------------------------------------------- */
+/* B8, B11: no election with unwritten entries */
 
 Test(raft_workarounds, b11_no_election_while_a_write_is_in_flight)
 {
@@ -337,7 +335,8 @@ Test(raft_workarounds, b15_a_probed_server_gets_one_bounded_part)
     cr_assert_leq(a->leader_commit, a->prev_log_index + a->n_entries);
 }
 
-/* Acknowledges the first part, so that the rest follows in the pipeline. */
+/* Acknowledges entries up to `last`, so that the leader pipelines the rest. Returns the position of
+ * the first new message in s.sent. */
 static unsigned pipeline(raft_index last)
 {
     complete_sends(0);
@@ -363,7 +362,7 @@ Test(raft_workarounds, b15_a_long_tail_is_split_with_its_own_commit_in_each_part
     start(2000);
     become_leader();
     make_pipeline(2000);
-    s.raft.commit_index = 2000; /* far above what a part brings */
+    s.raft.commit_index = 2000; /* far beyond the end of the first parts */
     const unsigned from = pipeline(257);
     raft_index next = 257;
     unsigned parts = 0;
@@ -429,7 +428,7 @@ static size_t bytes_sent(raft_id to, unsigned from)
     return bytes;
 }
 
-/* The bound was looked at before a tail only, and the tail was the whole log. */
+/* The queue limit must be checked for each part, because one tail can be the entire log. */
 Test(raft_workarounds, b15_one_long_tail_keeps_to_the_bound_and_goes_on_later)
 {
     enum { MOST = LIMIT_PEER_SEND_QUEUE + LIMIT_PROPOSAL_BATCH_SIZE };
@@ -450,8 +449,7 @@ Test(raft_workarounds, b15_one_long_tail_keeps_to_the_bound_and_goes_on_later)
     cr_expect_eq(last, 201);
 }
 
-/* -- C21, C25 ii, B18
- * -------------------------------------------------------------------------------------------- */
+/* C21, C25, B18: receiving entries */
 
 Test(raft_workarounds, c21_a_follower_behind_keeps_contact_and_takes_no_entries)
 {
@@ -474,7 +472,7 @@ Test(raft_workarounds, c21_a_follower_behind_keeps_contact_and_takes_no_entries)
 Test(raft_workarounds, c25_a_heartbeat_commits_no_stale_tail)
 {
     start(8);
-    receive_entries(OTHER, 2, 5, 1, 0, 0, 8); /* a sender that forgot the clamp */
+    receive_entries(OTHER, 2, 5, 1, 0, 0, 8); /* the sender did not cap the commit index */
     cr_assert_eq(s.raft.commit_index, 5);
     cr_assert_eq(s.applied, 4);
 }
@@ -484,7 +482,7 @@ Test(raft_workarounds, entries_with_another_index_are_not_appended)
     struct raft_message m = { .type = RAFT_IO_APPEND_ENTRIES };
     start(5);
     struct raft_entry *e = raft_calloc(1, sizeof(*e));
-    *e = make_command(2, 7, 8); /* at 6 */
+    *e = make_command(2, 7, 8); /* claims index 7, but is sent as entry 6 */
     e->batch = e->buf.base;
     m.append_entries = (struct raft_append_entries){
         .term = 2, .prev_log_index = 5, .prev_log_term = 1, .entries = e, .n_entries = 1
@@ -497,9 +495,9 @@ Test(raft_workarounds, entries_with_another_index_are_not_appended)
 Test(raft_workarounds, b18_an_entry_still_held_by_a_write_is_not_appended_again)
 {
     start(5);
-    receive_entries(OTHER, 2, 5, 1, 1, 2, 0); /* 6 of term 2, being written */
-    receive_entries(THIRD, 3, 5, 1, 1, 3, 0); /* 6 of term 3 takes its place */
-    receive_entries(OTHER, 4, 5, 1, 1, 2, 0); /* 6 of term 2 once more */
+    receive_entries(OTHER, 2, 5, 1, 1, 2, 0); /* entry 6 of term 2 is being written */
+    receive_entries(THIRD, 3, 5, 1, 1, 3, 0); /* entry 6 of term 3 replaces it */
+    receive_entries(OTHER, 4, 5, 1, 1, 2, 0); /* entry 6 of term 2 arrives again */
     cr_assert_eq(s.append_count, 2);
     complete_appends();
     receive_entries(OTHER, 4, 5, 1, 1, 2, 0);
@@ -527,7 +525,7 @@ Test(raft_workarounds, b9_a_snapshot_is_shown_only_once_the_store_is_there)
     cr_expect_eq(raft_last_applied(&s.raft), 50);
     cr_expect_eq(last_sent(RAFT_IO_APPEND_ENTRIES_RESULT)->append_entries_result.last_log_index,
                  50);
-    receive_entries(OTHER, 2, 50, 1, 3, 2, 53); /* the log goes on behind it, on disk too */
+    receive_entries(OTHER, 2, 50, 1, 3, 2, 53); /* the log continues after the snapshot */
     complete_appends();
     cr_expect_eq(raft_last_applied(&s.raft), 53);
 }
@@ -549,7 +547,7 @@ Test(raft_workarounds, b9_a_snapshot_that_cannot_be_written_is_fatal)
     EXPECT_FATAL(complete_put(RAFT_IOERR), "could not be written");
 }
 
-/* A follower behind the start of its log needs the snapshot. */
+/* The follower is behind the start of the leader's log, so the leader has to read its snapshot. */
 Test(raft_workarounds, b9_a_snapshot_that_cannot_be_read_is_fatal)
 {
     start_cut(20, 15, 22);
@@ -569,7 +567,7 @@ Test(raft_workarounds, b9_an_answer_to_a_snapshot_speaks_for_no_tail)
 {
     start(9);
     s.admit = true;
-    receive_snapshot(6, 2); /* entry 6 is here; 7 to 9 may be stale */
+    receive_snapshot(6, 2); /* the log has entry 6, but 7 to 9 may be stale */
     cr_expect_null(s.put);
     cr_expect_eq(last_sent(RAFT_IO_APPEND_ENTRIES_RESULT)->append_entries_result.last_log_index, 6);
 }
@@ -595,8 +593,8 @@ Test(raft_workarounds, b10_no_candidate_and_no_vote_in_the_middle_of_an_install)
     cr_expect_eq(s.raft.state, RAFT_CANDIDATE);
 }
 
-/* A crash in the middle of an install: the old tail is numbered anew behind the
- * snapshot (#373). */
+/* After a crash during a snapshot install, libraft renumbers the old tail to follow the snapshot
+ * (#373). */
 Test(raft_workarounds, b6_an_old_tail_behind_a_snapshot_is_found_at_load)
 {
     set_cut_log(20, 21, 23);
@@ -625,7 +623,7 @@ Test(raft_workarounds, b14_a_log_is_not_truncated_beside_a_snapshot)
     s.due = WORKAROUNDS_READY;
     receive_entries(OTHER, 2, 5, 1, 0, 0, 5);
     cr_assert_not_null(s.put);
-    receive_entries(OTHER, 2, 5, 1, 3, 2, 5); /* 6 to 8 of another term */
+    receive_entries(OTHER, 2, 5, 1, 3, 2, 5); /* conflicts with entries 6 to 8 */
     cr_expect_eq(s.append_count, 0);
     cr_expect_eq(raft_last_index(&s.raft), 9);
     s.due = WORKAROUNDS_NOT_DUE;
@@ -647,7 +645,7 @@ Test(raft_workarounds, b17_entries_below_a_cut_log_are_taken_out)
 {
     start_cut(20, 15, 22);
     cr_assert_eq(raft_last_index(&s.raft), 22);
-    receive_entries(OTHER, 2, 5, 1, 6, 1, 11); /* 6..11: all older than what is kept */
+    receive_entries(OTHER, 2, 5, 1, 6, 1, 11); /* entries 6..11 precede the start of the log */
     complete_appends();
     cr_expect_eq(raft_last_index(&s.raft), 22);
     cr_expect_eq(s.append_count, 0);
@@ -671,9 +669,9 @@ Test(raft_workarounds, c5_a_follower_that_owes_a_snapshot_takes_no_more)
     cr_expect_eq(s.taken, 0);
     cr_expect_neq(s.workarounds.contact_ms, 0);
     s.due = WORKAROUNDS_READY;
-    receive_entries(OTHER, 2, 5, 1, 0, 0, 9); /* a heartbeat is enough */
+    receive_entries(OTHER, 2, 5, 1, 0, 0, 9); /* a heartbeat triggers the snapshot */
     cr_expect_eq(s.taken, 1);
-    cr_expect_eq(s.applied, applied + 1); /* the last one, once more */
+    cr_expect_eq(s.applied, applied + 1); /* libraft applies the last entry again */
     cr_expect_eq(raft_last_applied(&s.raft), 5);
     cr_assert_not_null(s.put);
     s.due = WORKAROUNDS_NOT_DUE;
@@ -689,7 +687,7 @@ Test(raft_workarounds, c5_an_answer_that_did_not_come_leaves_the_indexes)
     start(5);
     receive_entries(OTHER, 2, 5, 1, 0, 0, 5);
     s.due = WORKAROUNDS_READY;
-    receive_entries(OTHER, 2, 9, 2, 0, 0, 9); /* does not match: refused */
+    receive_entries(OTHER, 2, 9, 2, 0, 0, 9); /* rejected, because the log has no entry 9 */
     cr_expect_eq(s.taken, 0);
     cr_expect_eq(raft_last_applied(&s.raft), 5);
     cr_expect_eq(s.raft.commit_index, 5);
@@ -697,8 +695,8 @@ Test(raft_workarounds, c5_an_answer_that_did_not_come_leaves_the_indexes)
 
 /* -- found by the simulator ------------------------------------------------------------------ */
 
-/* A new leader that knows a lower commit index waited for a follower that took no
- * entries until it knew a higher one. */
+/* Otherwise they deadlock: the leader cannot commit without the follower, which accepts no entries
+ * until it has taken its snapshot. */
 Test(raft_workarounds,
      c5_a_follower_that_owes_a_snapshot_does_not_wait_for_a_leader_that_knows_less)
 {
@@ -706,7 +704,7 @@ Test(raft_workarounds,
     raft_set_snapshot_threshold(&s.raft, 3);
     receive_entries(OTHER, 2, 5, 1, 0, 0, 5);
     s.due = WORKAROUNDS_READY;
-    receive_entries(THIRD, 3, 5, 1, 2, 3, 2); /* its term is news */
+    receive_entries(THIRD, 3, 5, 1, 2, 3, 2); /* announces the new term */
     receive_entries(THIRD, 3, 5, 1, 2, 3, 2);
     cr_expect_eq(s.taken, 1);
     cr_expect_eq(raft_last_applied(&s.raft), 5);
@@ -716,12 +714,12 @@ Test(raft_workarounds,
     cr_expect_eq(s.append_count, 1);
 }
 
-/* A promotion was committed without the promoted server, a voter was lost, and the
- * rest could elect nobody. */
+/* A promotion can commit before the promoted server has the entry. If a voter then fails, an
+ * election needs that server's vote. */
 Test(raft_workarounds, b20_a_server_that_does_not_know_of_its_promotion_votes)
 {
     start(5);
-    s.raft.configuration.servers[0].role = RAFT_STANDBY; /* ME, as far as its log says */
+    s.raft.configuration.servers[0].role = RAFT_STANDBY; /* this member's role in its own log */
     ask_for_vote(OTHER, 7, false, 6);
     cr_expect(last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
     cr_expect_eq(s.votes, 1);
@@ -730,8 +728,8 @@ Test(raft_workarounds, b20_a_server_that_does_not_know_of_its_promotion_votes)
     cr_expect_eq(s.votes, 1);
 }
 
-/* Attack 65. Who has a leader gives no vote and goes to no other term, however often and with
- * whatever log it is asked. */
+/* Attack 65: a follower that has a leader neither votes nor changes its term, whatever term and log
+ * a candidate claims. */
 Test(raft_workarounds, a_flood_of_vote_requests_moves_nobody_who_has_a_leader)
 {
     start(5);
@@ -741,12 +739,12 @@ Test(raft_workarounds, a_flood_of_vote_requests_moves_nobody_who_has_a_leader)
     }
     cr_expect_eq(s.raft.current_term, 6);
     cr_expect_eq(s.votes, 0);
-    request_vote(THIRD, THIRD, 7); /* the leader hands over to it */
+    request_vote(THIRD, THIRD, 7); /* a leadership transfer still gets the vote */
     cr_expect_eq(s.votes, 1);
 }
 
-/* One edited disk, or one member that lies, took the cluster to the last term, after which
- * nobody can be elected. */
+/* An edited disk or a malicious member could otherwise raise the cluster to the maximum term, after
+ * which no election is possible. */
 Test(raft_workarounds, b23_no_message_leads_to_the_last_term)
 {
     static const raft_term last = UINT64_MAX;
@@ -771,7 +769,8 @@ Test(raft_workarounds, b23_an_edited_term_is_found_at_load)
     cr_assert_not_null(strstr(s.workarounds.text, "is implausibly high"), "%s", s.workarounds.text);
 }
 
-/* It has no election timer: its old leader would be the reason to refuse for ever. */
+/* A non-voter has no election timer, so it would otherwise keep its old leader and refuse
+ * candidates forever. */
 Test(raft_workarounds, b20_a_server_without_a_vote_forgets_its_leader)
 {
     start(5);
@@ -784,13 +783,12 @@ Test(raft_workarounds, b20_a_server_without_a_vote_forgets_its_leader)
     cr_expect(last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
 }
 
-/* The one with the longer log stayed in an older term for ever, the one of the newer
- * term refused it and was refused. */
+/* Otherwise a member with the longer log and one with the newer term refuse each other forever. */
 Test(raft_workarounds, b21_a_candidate_of_an_older_term_learns_of_the_newer)
 {
     start(5);
     receive_entries(OTHER, 9, 5, 1, 0, 0, 5);
-    s.now_ms += 1000; /* that leader is gone */
+    s.now_ms += 1000; /* the leader has gone silent */
     ask_for_vote(THIRD, 4, true, 8);
     const struct raft_request_vote_result *v =
         &last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result;

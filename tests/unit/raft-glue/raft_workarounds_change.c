@@ -5,7 +5,7 @@
 
 TestSuite(raft_workarounds_change, .timeout = 60);
 
-/* Entry 21 of term 2: this server alone. */
+/* Delivers entry 21 of term 2, a configuration that contains only this member. */
 static void receive_change(void)
 {
     struct raft_message m = { .type = RAFT_IO_APPEND_ENTRIES };
@@ -25,7 +25,7 @@ static void receive_change(void)
     complete_appends();
 }
 
-/* libraft would decode the entry of the configuration before, which was cut. */
+/* To undo a change, libraft decodes the previous configuration's entry, which is compacted here. */
 Test(raft_workarounds_change, b12_a_change_is_undone_though_the_one_before_was_cut)
 {
     start_cut(20, 15, 20);
@@ -33,15 +33,15 @@ Test(raft_workarounds_change, b12_a_change_is_undone_though_the_one_before_was_c
     receive_change();
     cr_assert_eq(s.raft.configuration.n, 1);
     cr_assert_eq(s.raft.configuration_uncommitted_index, 21);
-    receive_entries(THIRD, 3, 20, 1, 2, 3, 20); /* another leader never had it */
+    receive_entries(THIRD, 3, 20, 1, 2, 3, 20); /* a new leader overwrites the change */
     complete_appends();
     cr_expect_eq(s.raft.configuration.n, 3);
     cr_expect_eq(s.raft.configuration_uncommitted_index, 0);
     cr_expect_eq(raft_last_index(&s.raft), 22);
 }
 
-/* Seed 937 of the simulator: libraft went on doubting a change that a snapshot had
- * brought, so that this server as leader took no other change and no snapshot, ever. */
+/* Otherwise libraft keeps treating the change as uncommitted, and as leader this member could never
+ * make another change or snapshot (simulator seed 937). */
 Test(raft_workarounds_change, b12_a_change_that_a_snapshot_covers_is_committed)
 {
     start_cut(20, 15, 20);
@@ -56,8 +56,7 @@ Test(raft_workarounds_change, b12_a_change_that_a_snapshot_covers_is_committed)
     cr_expect_eq(s.raft.configuration.n, 3);
 }
 
-/* -- B22: an only voter
- * ------------------------------------------------------------------------------------- */
+/* B22: a sole voter */
 
 Test(raft_workarounds_change, b22_an_only_voter_begins_a_term_of_its_own)
 {

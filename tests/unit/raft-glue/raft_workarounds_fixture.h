@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* For raft_workarounds.c: one member's real libraft over a raft_io of this file that
- * keeps what is sent and completes writes when told. */
+/* Fixture for the raft_workarounds tests. It runs one real libraft instance over a mock raft_io,
+ * which records sent messages and completes writes only on request. */
 #ifndef RINGKEEP_TESTS_UNIT_RAFT_GLUE_RAFT_WORKAROUNDS_FIXTURE_H
 #define RINGKEEP_TESTS_UNIT_RAFT_GLUE_RAFT_WORKAROUNDS_FIXTURE_H
 
@@ -17,7 +17,7 @@ enum { SENT = 4096, APPENDS = 64, ME = 1, OTHER = 2, THIRD = 3 };
 
 struct sent {
     struct raft_message m;
-    size_t bytes; /* of its entries */
+    size_t bytes; /* total size of the message's entries */
     struct raft_io_send *req;
     raft_io_send_cb cb;
 };
@@ -27,7 +27,7 @@ struct append {
     raft_io_append_cb cb;
 };
 
-/* One member and the world as it sees it. */
+/* The member under test and the state of its mocked environment. */
 static struct scene {
     struct workarounds workarounds;
     struct raft raft;
@@ -46,20 +46,20 @@ static struct scene {
     struct raft_buffer change; /* last configuration that was appended */
     unsigned votes, applied;
     raft_term term;
-    struct raft_entry *entries; /* what load finds */
+    struct raft_entry *entries; /* the log that io_load returns */
     size_t count;
-    raft_index first;               /* of entries; 0: 1 */
-    struct raft_snapshot *snapshot; /* what load finds */
-    bool misfit;                    /* the store lies behind the loaded snapshot */
-    bool admit;                     /* the store is where the snapshot needs it */
+    raft_index first;               /* index of entries[0]; 0 means 1 */
+    struct raft_snapshot *snapshot; /* the snapshot that io_load returns */
+    bool misfit;                    /* the store is behind the loaded snapshot */
+    bool admit;                     /* the store has reached an offered snapshot */
     unsigned offers, restored, taken;
     enum workarounds_due due;
-    struct raft_io_snapshot_put *put; /* under way */
+    struct raft_io_snapshot_put *put; /* the pending snapshot write */
     raft_io_snapshot_put_cb put_cb;
     struct raft_io_snapshot_get *get;
     raft_io_snapshot_get_cb get_cb;
-    raft_index cut;  /* of the last truncation */
-    bool stale_tail; /* it failed */
+    raft_index cut;  /* index of the last truncation */
+    bool stale_tail; /* simulates that the last truncation failed */
     jmp_buf died;
     bool may_die;
     char reason[160];
@@ -290,7 +290,7 @@ static bool is_overloaded(void *arg)
     return s.overloaded;
 }
 
-/* -- building ------------------------------------------------------------------------------- */
+/* -- setup -- */
 
 static void make_configuration(struct raft_configuration *c)
 {
@@ -310,7 +310,7 @@ static struct raft_entry make_change(raft_term term)
     return e;
 }
 
-/* A command of `size` bytes in its own buffer. */
+/* Builds a log entry with a command of `size` zero bytes, in a newly allocated buffer. */
 static struct raft_entry make_command(raft_term term, raft_index index, size_t size)
 {
     static const uint8_t zeros[300000];
@@ -322,7 +322,7 @@ static struct raft_entry make_command(raft_term term, raft_index index, size_t s
     return e;
 }
 
-/* Entry 1 is the configuration; commands of term 1 follow up to `last`. */
+/* Sets the log to load: the configuration, then commands of term 1 up to index `last`. */
 static void set_log(raft_index last, size_t size)
 {
     s.entries = raft_calloc(last, sizeof(*s.entries));
@@ -372,8 +372,8 @@ static void prepare(void)
     raft_set_snapshot_threshold(&s.raft, 1000000);
 }
 
-/* As after a snapshot at `snapshot` with configuration entry 1, of which entries
- * from first on are kept, all of term 1. */
+/* Sets a compacted log to load: a snapshot at index `snapshot`, and entries first..last of term
+ * 1. */
 static void set_cut_log(raft_index snapshot, raft_index first, raft_index last)
 {
     const raft_index count = last - first + 1;
@@ -418,7 +418,7 @@ __attribute__((unused)) static void start(raft_index last)
     start_with(last, 8);
 }
 
-/* -- driving ---------------------------------------------------------------------------------- */
+/* -- events -- */
 
 static void complete_appends(void)
 {
@@ -445,8 +445,8 @@ static void receive(struct raft_message *m, raft_id from)
     s.recv(&s.workarounds.io, m);
 }
 
-/* AppendEntries with `n` commands of `entry_term` after prev; one batch, as raft_uv
- * decodes them. */
+/* Delivers an AppendEntries message with `n` commands of `entry_term` after index `prev`. The
+ * entries share one allocation, as when raft_uv decodes them. */
 static void receive_entries(raft_id from,
                             raft_term term,
                             raft_index prev,
@@ -510,7 +510,7 @@ static void tick(uint64_t ms)
     s.tick(&s.workarounds.io);
 }
 
-/* As a process that runs has them. */
+/* Advances time in ticks of at most 100 ms, so that it does not look like a process pause. */
 __attribute__((unused)) static void tick_through(uint64_t ms)
 {
     for (; ms > 100; ms -= 100) {

@@ -5,13 +5,13 @@
 
 TestSuite(raft_workarounds_leader, .timeout = 60);
 
-/* The election waited for the slower of two timers, up to 1.2 s, though both voters had seen
- * the leader's connections end. */
+/* Otherwise an election would wait for the slower of two timers, although both voters have seen the
+ * leader's connections close. */
 Test(raft_workarounds_leader, a_lost_leader_is_no_reason_to_refuse_a_candidate)
 {
     start(5);
     receive_entries(OTHER, 6, 5, 1, 0, 0, 5);
-    workarounds_lost(&s.workarounds, THIRD); /* who does not lead */
+    workarounds_lost(&s.workarounds, THIRD); /* not the leader, so it has no effect */
     ask_for_vote(THIRD, 7, true, 6);
     cr_expect(!last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
     workarounds_lost(&s.workarounds, OTHER);
@@ -42,7 +42,7 @@ Test(raft_workarounds_leader, a_leader_that_is_heard_again_is_the_leader)
     cr_expect(!last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
 }
 
-/* libraft addressed it to server 0 at no address, which raft_uv copies. */
+/* libraft would send the reply to server 0 with a NULL address, which raft_uv tries to copy. */
 Test(raft_workarounds_leader, a_write_that_ends_without_a_leader_is_answered_to_nobody)
 {
     start(5);
@@ -54,7 +54,7 @@ Test(raft_workarounds_leader, a_write_that_ends_without_a_leader_is_answered_to_
     cr_expect_eq(s.raft.last_stored, 7);
 }
 
-/* Their first answers do not count (B1), and the next ones waited for two heartbeats. */
+/* The followers' earlier acknowledgements do not count (B1), and waiting for heartbeats is slow. */
 Test(raft_workarounds_leader, a_new_leader_asks_again_once_its_barrier_is_stored)
 {
     start(5);

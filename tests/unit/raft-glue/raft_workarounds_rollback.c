@@ -13,7 +13,7 @@ static void keep_rollback(void *arg)
     kept++;
 }
 
-/* This member has entries up to `last` of term 1. */
+/* Starts the member with entries up to `last` of term 1. `kept` counts rollback table saves. */
 static void start_kept(raft_index last)
 {
     s.workarounds.keep_rollback = keep_rollback;
@@ -31,7 +31,7 @@ static void report(const struct rollback_claim *most)
     (void)workarounds_reported(&s.workarounds, most, OTHER);
 }
 
-/* A candidate with a longer log than ours. */
+/* Delivers a vote request from a candidate whose log ends at index 100 of term 1. */
 static void request_vote(raft_id from, raft_term term)
 {
     struct raft_message m = { .type = RAFT_IO_REQUEST_VOTE };
@@ -86,7 +86,7 @@ Test(raft_workarounds_rollback, c12_who_went_back_gives_no_vote_before_it_has_it
     cr_expect_eq(s.votes, 0);
     cr_expect_eq(s.raft.current_term, 7);
     cr_expect_eq(last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted, false);
-    receive_entries(OTHER, 7, 5, 1, 3, 7, 0); /* up to 8 */
+    receive_entries(OTHER, 7, 5, 1, 3, 7, 0); /* catches up to index 8 */
     request_vote(THIRD, 8);
     cr_expect_eq(s.votes, 0, "they are not on disk yet");
     complete_appends();
@@ -116,7 +116,7 @@ Test(raft_workarounds_rollback, c12_a_forgotten_vote_is_not_given_again_in_its_t
     cr_expect_eq(s.votes, 1);
 }
 
-/* What it promised in that term: it would help an older leader to commit otherwise. */
+/* Its forgotten vote in term 6 was a promise not to help older leaders commit. */
 Test(raft_workarounds_rollback, c12_entries_of_an_older_leader_are_not_taken_any_more)
 {
     const struct rollback_claim most = had(6, THIRD, 1, 5);
@@ -190,7 +190,7 @@ Test(raft_workarounds_rollback, c12_the_vote_of_who_went_back_is_not_asked_and_n
     cr_expect_eq(count_sent(RAFT_IO_REQUEST_VOTE, 0), 1);
     receive_vote(OTHER, true);
     cr_expect_eq(s.votes, 0, "still before the election proper");
-    receive_vote(THIRD, true); /* an honest majority goes on without it */
+    receive_vote(THIRD, true); /* the other two members are a majority */
     receive_vote(OTHER, false);
     cr_expect_eq(s.raft.state, RAFT_CANDIDATE);
     receive_vote(THIRD, false);
@@ -207,8 +207,7 @@ Test(raft_workarounds_rollback, c12_who_went_back_is_not_voted_for)
     cr_expect_eq(s.votes, 1);
 }
 
-/* Four acknowledged 6, one of them lost it: three are left, which is a majority of five
- * no more where two of these lose it, too. */
+/* Otherwise entries that a follower acknowledged and then lost would count toward a majority. */
 Test(raft_workarounds_rollback, c12_a_leader_does_not_count_on_what_is_gone)
 {
     start_kept(5);
@@ -254,7 +253,7 @@ Test(raft_workarounds_rollback, acknowledgements_and_votes_are_remembered)
 Test(raft_workarounds_rollback, c12_what_this_member_itself_kept_finds_it_out)
 {
     struct rollback_row *self = rollback_row(&s.workarounds.rollback, ME);
-    self->highest = had(1, 0, 1, 9); /* the log lost its end since */
+    self->highest = had(1, 0, 1, 9); /* it once had 9 entries, but starts with 5 */
     start_kept(5);
     cr_expect(self->quarantined);
     cr_expect_eq(kept, 1);
@@ -266,7 +265,7 @@ Test(raft_workarounds_rollback, c12_a_cut_is_kept_before_it_is_made)
 {
     struct rollback_claim c;
     start_kept(9);
-    receive_entries(OTHER, 2, 5, 1, 1, 2, 0); /* 6 of another term */
+    receive_entries(OTHER, 2, 5, 1, 1, 2, 0); /* conflicts with entry 6 */
     cr_expect_eq(kept, 1);
     workarounds_claim(&s.workarounds, &c);
     cr_expect_eq(c.truncation.term, 2);
@@ -277,7 +276,8 @@ Test(raft_workarounds_rollback, c12_a_cut_is_kept_before_it_is_made)
     cr_expect(!rollback_find(&s.workarounds.rollback, ME)->quarantined, "nothing is lost");
 }
 
-/* An only voter leads its first term without a vote: its restart is no way back. */
+/* A sole voter leads its first term without voting, so assuming a vote would make its restart look
+ * like a rollback. */
 Test(raft_workarounds_rollback, a_leader_is_not_known_to_have_voted_for_itself)
 {
     start_kept(5);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The annex of a record: known answers from the second implementation, and editing. */
+/* Tests a record's annex: editing, and known answers from tests/vectors/annex.py. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -14,7 +14,7 @@ static struct record r = {
 static uint8_t sealed[LIMIT_RECORD];
 static size_t size;
 
-Test(sks_annex, known_answers, .timeout = 60)
+Test(sks_annex, records_with_an_annex_match_the_known_answers, .timeout = 60)
 {
     static const struct {
         enum err error;

@@ -49,7 +49,8 @@ static const struct seal_ring *ring_for(struct bytes blob)
     return blob.size > 4 && blob.data[4] == BLOB_SYSTEM ? &cluster : &keyring;
 }
 
-/* Where a case says the blob came from; the defaults are blob_context's. */
+/* Returns the blob's origin for test case `c`. Missing fields default to those of
+ * "blob_context". */
 static struct seal_source source_of(json_t *c, struct bytes blob)
 {
     json_t *context = vector_section("blob_context");
@@ -105,7 +106,7 @@ static struct bytes find_blob(const char *name, struct seal_source *s)
     return bytes_of(NULL, 0);
 }
 
-/* Seals what was opened once more with the same header: the same bytes. */
+/* Checks that resealing the opened blob with the same header and nonce gives the same bytes. */
 static void expect_same_seal(struct bytes blob, const struct seal_opened *o)
 {
     struct seal_ring r = *ring_for(blob);
@@ -116,7 +117,7 @@ static void expect_same_seal(struct bytes blob, const struct seal_opened *o)
                             .info = o->has_info ? &o->info : NULL };
     memcpy(d.object_id, o->header.object_id, ID_SIZE);
     memcpy(d.bind, o->header.bind, ID_SIZE);
-    r.key[0] = *o->key; /* also what lies under the old SMK */
+    r.key[0] = *o->key; /* the key that opened it, even under the old SMK */
     r.key[0].retired = 0;
     r.count = 1;
     cr_assert_eq(seal_make_with(&r, &d, o->header.nonce, blob_out, sizeof(blob_out), &size),
@@ -249,7 +250,7 @@ Test(sks_blob, resealing_raises_the_generation_and_changes_the_smk)
     }
 }
 
-Test(sks_blob, every_negative_case_gets_its_verdict)
+Test(sks_blob, every_negative_blob_vector_gives_its_expected_result)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -305,7 +306,7 @@ Test(sks_blob, every_flipped_bit_and_every_truncation_is_refused)
     cr_expect_eq(open_as(bytes_of(copy, blob.size), &s, SEAL_A | SEAL_K, &o), ERR_OK);
 }
 
-/* Two seals of one object: the same lengths, each its own nonce. */
+/* Sealing one object twice gives blobs of equal lengths but with different nonces. */
 Test(sks_blob, sections_of_two_seals_never_fit_together)
 {
     struct seal_source s;
@@ -318,7 +319,7 @@ Test(sks_blob, sections_of_two_seals_never_fit_together)
     cr_assert_eq(seal_again(&keyring, &o, other, sizeof(other), &size), ERR_OK);
     cr_assert_eq(size, blob.size);
     const size_t cut[] = { 104, BLOB_HEADER, BLOB_HEADER + o.header.len_a + BLOB_TAG, size };
-    for (unsigned mask = 1; mask < 7; mask++) { /* header nonce, A, K from one or the other */
+    for (unsigned mask = 1; mask < 7; mask++) { /* each bit swaps the nonce, attributes or key */
         uint8_t mixed[1024];
         memcpy(mixed, blob.data, size);
         for (unsigned part = 0; part < 3; part++) {
@@ -358,13 +359,13 @@ Test(sks_blob, what_breaks_a_rule_is_not_sealed)
     cr_assert_eq(open_as(blob, &s, SEAL_A | SEAL_K, &o), ERR_OK);
     struct seal_draft d = { .kind = BLOB_TOKEN, .generation = 1, .a = o.a, .info = &o.info };
     cr_expect_eq(seal_make(&keyring, &d, blob_out, sizeof(blob_out), &size), ERR_OK);
-    o.info.usage &= ~(uint32_t)SEAL_ENCRYPT; /* A says otherwise */
+    o.info.usage &= ~(uint32_t)SEAL_ENCRYPT; /* contradicts the attributes */
     cr_expect_eq(seal_make(&keyring, &d, blob_out, sizeof(blob_out), &size), ERR_BAD_CONTENT);
     o.info.usage |= SEAL_ENCRYPT;
     o.info.material.size--;
     cr_expect_eq(seal_make(&keyring, &d, blob_out, sizeof(blob_out), &size), ERR_BAD_CONTENT);
     o.info.material.size++;
-    d.kind = BLOB_SESSION; /* CKA_TOKEN=true */
+    d.kind = BLOB_SESSION; /* contradicts CKA_TOKEN=true */
     cr_expect_eq(seal_make(&keyring, &d, blob_out, sizeof(blob_out), &size), ERR_BAD_CONTENT);
     d.kind = BLOB_TOKEN;
     d.generation = 0;

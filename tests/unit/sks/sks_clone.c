@@ -9,7 +9,7 @@ struct known {
     json_t *c;
     struct clone_params params;
     struct clone_own own;
-    struct membership membership; /* at P's version */
+    struct membership membership; /* the version that `params` names */
     struct clone_key_set key_set;
     struct smk_set set;
     const uint8_t *donor_id, *joiner_id, *dk, *invite;
@@ -39,7 +39,7 @@ static struct clone_own own_of(const struct clone_params *p)
     return own;
 }
 
-/* The sealed roster and cluster record that a run carries. */
+/* Fills in what the donor sends in M3: the keys, the membership list and the cluster record. */
 static void fill_key_set(struct known *k)
 {
     k->key_set.cuk = vector_key("CUK");
@@ -103,7 +103,7 @@ static void joiner_begin(const struct known *k,
         ERR_OK);
 }
 
-/* Both sides up to M3. */
+/* Runs the handshake until the donor has written M3 to m3_made. */
 static void run_to_m3(const struct known *k, struct clone_donor *d, struct clone_joiner *j)
 {
     uint8_t m1[CLONE_M1], m2[CLONE_M2];
@@ -194,7 +194,7 @@ Test(sks_clone, a_push_gives_the_known_messages)
     expect_known_run("push");
 }
 
-/* J's own fields and copy of the roster as a case of M1_cases gives them. */
+/* Reads the joiner's own fields from a test case of "M1_cases". */
 static struct clone_own own_of_case(json_t *o)
 {
     struct clone_own own = { .purpose = (uint8_t)vector_number(o, "purpose") };
@@ -240,7 +240,7 @@ Test(sks_clone, a_joiner_answers_only_a_right_m1)
     }
 }
 
-/* Negative cases are changes of the join run. */
+/* Runs the known join with the one modification that case `c` describes, and returns the error. */
 static enum err evaluate_negative(const struct known *k, json_t *c)
 {
     struct clone_donor d = { 0 };
@@ -264,7 +264,7 @@ static enum err evaluate_negative(const struct known *k, json_t *c)
         memcpy(m3_made, known.data, known.size);
         if (cut == 0) {
             const size_t at = vector_number(c, "M3_flip_at");
-            /* "byte 100 of the ciphertext" begins behind sigD and macD */
+            /* Ciphertext offsets start after the donor's signature and MAC, which take 96 bytes. */
             m3_made[strstr(vector_name(c), "ciphertext") != NULL ? 96 + at : at] ^= 1;
         }
         e = clone_joiner_take_m3(&j, bytes_of(m3_made, sizeof(m3_made) - cut), NULL, &taken);
@@ -274,7 +274,7 @@ static enum err evaluate_negative(const struct known *k, json_t *c)
     return e;
 }
 
-Test(sks_clone, every_negative_case_gets_its_verdict)
+Test(sks_clone, every_negative_handshake_vector_gives_its_expected_result)
 {
     struct known k;
     json_t *c = NULL;
@@ -322,7 +322,7 @@ Test(sks_clone, each_message_with_a_byte_changed_ends_the_run)
     }
 }
 
-/* The donor's rules on a run whose M2 was right. */
+/* Runs a handshake through a valid M2, and returns the result of the donor's admission check. */
 static enum err rules_with(const struct known *k,
                            const struct membership *r,
                            uint64_t signed_heartbeat,
@@ -402,7 +402,7 @@ Test(sks_clone, a_run_knows_its_order)
     joiner_begin(&k, m1, &j, m2);
     cr_assert_eq(clone_donor_check_m2(&d, bytes_of(m2, sizeof(m2)), k.dk, k.invite), ERR_OK);
     cr_expect_eq(clone_donor_make_m3(&d, k.donor_id, &k.key_set, m3_made),
-                 ERR_WRONG_STATE); /* rules unseen */
+                 ERR_WRONG_STATE); /* the rules were not checked */
     cr_expect(wiped(&d.run));
     run_to_m3(&k, &d, &j);
     cr_assert_eq(clone_joiner_take_m3(&j, bytes_of(m3_made, CLONE_M3), NULL, &taken), ERR_OK);

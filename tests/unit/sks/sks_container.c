@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Containers, masking keys and domains against the known answers of tests/lib/blobs.py. */
+/* Tests containers, masking keys and domains against the known answers of tests/lib/blobs.py. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -32,7 +32,7 @@ static void begin(void)
 }
 TestSuite(container, .init = begin, .timeout = 60);
 
-/* `which` has one digit for each password. */
+/* Opens a container with the passwords that the digits of `which` select, and checks its body. */
 static enum err open_with(struct bytes sealed, const char *which)
 {
     static const char *const texts[] = { "password-0", "password-1", "password-2", "password-3" };

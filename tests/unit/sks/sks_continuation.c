@@ -43,7 +43,7 @@ static enum err open_it(struct bytes b)
     return e;
 }
 
-/* The bytes as python3-cryptography makes them from the words of docs/internals/formats.md 9. */
+/* The answers were computed with python3-cryptography from docs/internals/formats.md 9. */
 Test(sks_continuation, the_known_one_is_made_to_the_byte)
 {
 #include "tests/vectors/continuation.inc"
@@ -109,7 +109,6 @@ Test(sks_continuation, what_it_is_bound_to_has_a_verdict_each)
     cr_expect_eq(open_it(bytes_of(sealed, sizeof sealed)), ERR_BAD_TAG);
 }
 
-/* A digest names no key, the others do. */
 Test(sks_continuation, a_key_is_named_exactly_where_there_is_one)
 {
     of.operation = CONTINUATION_DIGEST;
@@ -123,7 +122,6 @@ Test(sks_continuation, a_key_is_named_exactly_where_there_is_one)
     cr_expect_eq(open_it(bytes_of(sealed, sizeof sealed)), ERR_MALFORMED);
 }
 
-/* Each part of what makes the key of a login makes another key. */
 Test(sks_continuation, another_login_epoch_role_or_client_has_another_key)
 {
     struct ticket t = { .role = 6, .epoch = 1 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every top-level section of the known answers is read by a test that names it. */
+/* Checks that some test reads each top-level section of tests/vectors/suite1-vectors.json. */
 #include "sks_vectors.h"
 
 #include <stdio.h>
@@ -8,7 +8,7 @@
 TestSuite(sks_coverage, .timeout = 60);
 
 static const struct {
-    const char *section, *test; /* tests/unit/<test>.c; NULL: describes no code */
+    const char *section, *test; /* the unit test's name; NULL if no code uses the section */
 } covered[] = {
     { "about", NULL },
     { "hk", "base_crypt" },
@@ -24,7 +24,7 @@ static const struct {
     { "blob_largest", "sks_blob" },
     { "blob_reseal", "sks_blob" },
     { "share_cases", "sks_blob" },
-    { "rollover_cases", NULL }, /* no confirmation lets a core drop a share that is needed */
+    { "rollover_cases", NULL }, /* unused: a core never drops a share that is needed */
     { "blob_context", "sks_blob" },
     { "blob_negative", "sks_blob" },
     { "keyring_record", "sks_record" },
@@ -75,7 +75,7 @@ Test(sks_coverage, no_section_of_the_known_answers_is_left_out)
     cr_expect_eq(json_object_size(vector_root()), COVERED);
 }
 
-/* The row is true: the named test has the section's name in quotes. */
+/* A test counts as reading a section if its source contains the section's name in quotes. */
 Test(sks_coverage, the_named_tests_read_the_section)
 {
     static char text[262144];

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Suite 2 against the known answers of tests/lib/hybrid.py. Without ML-KEM, it must fail closed. */
+/* Tests suite 2 (X25519 with ML-KEM) against the known answers of tests/lib/hybrid.py. Without
+ * ML-KEM, it must fail closed. */
 #include <criterion/criterion.h>
 #include <string.h>
 

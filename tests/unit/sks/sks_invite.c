@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sealed invites and when one is spent. */
+/* Tests sealed invites, and the rules for spending one. */
 #include "sks_vectors.h"
 
 #include "sks/membership/invite.h"

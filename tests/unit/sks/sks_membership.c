@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the membership list, the signed heartbeat and the statement that announces a new TLS
- * key. */
+/* Tests the membership list and the signed heartbeat. */
 #include "sks_vectors.h"
 
 #include "sks/membership/membership.h"
@@ -51,7 +50,7 @@ Test(sks_membership, known_rosters_open_and_seal_to_the_same_bytes)
     cr_expect_eq(open_ours(bytes_of(out, size), &r), ERR_OK);
 }
 
-Test(sks_membership, every_negative_case_gets_its_verdict)
+Test(sks_membership, every_negative_membership_vector_gives_its_expected_result)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -92,14 +91,14 @@ Test(sks_membership, rows_stay_in_order_up_to_32)
                                            .suite = 1 };
         row.member_id[0] = (uint8_t)(i * 37u + 1u);
         cr_assert_eq(membership_put(&r, &row), ERR_OK);
-        cr_assert_eq(membership_put(&r, &row), ERR_OK); /* replaces */
+        cr_assert_eq(membership_put(&r, &row), ERR_OK); /* replaces the row */
     }
     struct blob_membership_row late = { .member_id = { 0 }, .state = BLOB_MEMBERSHIP_ACTIVE };
     cr_expect_eq(membership_put(&r, &late), ERR_FULL);
     cr_assert_eq(membership_seal(&r, &opener, out, &size), ERR_OK);
     cr_expect_eq(size, LIMIT_MEMBERSHIP);
     cr_assert_eq(open_ours(bytes_of(out, size), &back), ERR_OK);
-    late.member_id[0] = 38; /* i == 1: removed */
+    late.member_id[0] = 38; /* the id of the removed member with i == 1 */
     cr_expect_not_null(membership_find(&back, late.member_id));
     cr_expect_null(membership_find_active(&back, late.member_id));
     cr_assert_eq(membership_identities(&back, &ids), ERR_OK);

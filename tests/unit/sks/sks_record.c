@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyring and cluster records, role rows and passwords. */
+/* Tests keyring and cluster records, role rows and passwords. */
 #include "sks_vectors.h"
 
 #include "sks/record.h"
@@ -10,7 +10,7 @@
 static struct smk_opener records, cluster_records;
 static uint8_t out[LIMIT_RECORD];
 
-/* Only the primary SMK: the vectors' "other smk_id" is the old one. */
+/* Loads only the primary SMK, because the vectors use the old one as their unknown SMK id. */
 static void setup(void)
 {
     struct smk_set s = { 0 };
@@ -85,7 +85,7 @@ Test(sks_record, known_records_open_and_seal_to_the_same_bytes)
     }
 }
 
-Test(sks_record, every_negative_case_gets_its_verdict)
+Test(sks_record, every_negative_record_vector_gives_its_expected_result)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -140,7 +140,7 @@ Test(sks_record, passwords_are_compared_with_role_and_keyring)
         cr_assert_eq(record_row_set_with(&made, r.owner_id, r.kk_id, password, NULL, row.salt),
                      ERR_OK);
         cr_expect(vector_same(vector_hex(c, "check"), made.check, 16), "%s", vector_name(c));
-        /* Against the record's own row of KRCO. */
+        /* Compare the password with the record's KRCO row, relabeled with the case's role. */
         struct record_row against = *record_row_of(&r, RECORD_KRCO);
         against.role = (uint8_t)role;
         cr_assert_eq(record_derive(&against, r.owner_id, password, dk), ERR_OK);
@@ -262,7 +262,7 @@ Test(sks_record, editing_keeps_the_order_and_the_bounds)
     size_t size = 0;
     memcpy(r.owner_id, vector_key("keyring_id"), ID_SIZE);
     for (unsigned i = 0; i < RECORD_TRUSTED; i++) {
-        id[0] = (uint8_t)(i * 37u); /* not in order */
+        id[0] = (uint8_t)(i * 37u); /* inserts the ids out of order */
         cr_assert_eq(record_trusted_put(&r, id), ERR_OK);
         cr_assert_eq(record_policy_put(&r, (i * 37u) % 256u, i), ERR_OK);
     }
@@ -276,7 +276,7 @@ Test(sks_record, editing_keeps_the_order_and_the_bounds)
         row.role = (uint8_t)role;
         cr_assert_eq(record_row_put(&r, &row), ERR_OK);
     }
-    for (unsigned i = 0; i < 5; i++) { /* a fifth rollover drops the oldest */
+    for (unsigned i = 0; i < 5; i++) { /* the fifth share evicts the one retired first */
         const struct record_share share = { .smk_id = { (uint8_t)(i + 1) },
                                             .retired = i == 3 ? 1 : 1000 + i };
         record_share_put(&r, &share);

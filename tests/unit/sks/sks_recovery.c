@@ -18,7 +18,6 @@ static void begin(void)
     cr_assert_eq(crypt_init(), ERR_OK);
 }
 
-/* Each set of `needed` shares gives the secret, and none of fewer. */
 Test(sks_recovery, any_shares_that_suffice_give_the_secret, .init = begin)
 {
     uint8_t secret[32], back[32];
@@ -46,8 +45,8 @@ Test(sks_recovery, any_shares_that_suffice_give_the_secret, .init = begin)
     cr_expect_eq(shamir_join(some, 1, back), ERR_MALFORMED, "a share that is the secret");
 }
 
-/* secret 0..31, coefficients 0x53 and 0xca: (s + 53 x + ca x^2) for x = 1, 2, 3 at bytes 0 and 31
- */
+/* The secret's bytes are 0..31, and the polynomial is s + 0x53 x + 0xca x^2 over GF(256). The test
+ * checks bytes 0 and 31 for x = 1, 2, 3. */
 Test(sks_recovery, shares_have_known_values, .init = begin)
 {
     uint8_t secret[32], randomness[2][32];
@@ -75,7 +74,7 @@ Test(sks_recovery, the_key_hangs_on_cluster_and_smk, .init = begin)
     cr_expect_arr_neq(a.id_pub, b.id_pub, 32);
 }
 
-/* -- words ------------------------------------------------------------------------------------ */
+/* -- shares as text -- */
 
 static struct backup_share a_share(void)
 {
@@ -103,7 +102,7 @@ Test(sks_recovery, words_are_read_as_ssh_users_give_them, .init = begin)
     cr_expect_arr_eq(back.y, s.y, 32);
 }
 
-/* A letter for another that words have, too. */
+/* Replaces each letter with another that is valid there, so only the checksum can detect it. */
 Test(sks_recovery, each_wrong_message_is_found, .init = begin)
 {
     const struct backup_share s = a_share();
@@ -137,8 +136,7 @@ Test(sks_recovery, a_pin_covers_a_share, .init = begin)
     cr_expect_arr_eq(s.y, plain.y, 32);
 }
 
-/* -- the roster's row ----------------------------------------------------------------------------
- */
+/* the recovery key's row in the membership list */
 
 static void put_member(struct membership *r, uint8_t id, unsigned state)
 {

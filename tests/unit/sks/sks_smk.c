@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Key hierarchy, SMK set and state slots against the known answers. */
+/* Tests the key hierarchy, the SMK set and state slots against the known answers. */
 #include "sks_vectors.h"
 
 #include "sks/smk/smk.h"

@@ -54,7 +54,7 @@ Test(sks_smk_box, a_file_of_another_implementation_opens)
     cr_expect_eq(keys.set.lk_version, 7u);
     cr_assert_eq(smk_id(keys.set.primary, id), ERR_OK);
     cr_expect_arr_eq(id, said.smk_id, ID_SIZE);
-    /* And this one makes the same bytes. */
+    /* Sealing the same contents must reproduce the file exactly. */
     smk_backup_head_write(&said, again);
     cr_assert_eq(smk_box_lock(&keys, cuk, again, box.inner), ERR_OK);
     cr_assert_eq(smk_box_seal(&box, dk, again, again + SMK_BACKUP_HEAD), ERR_OK);
@@ -78,14 +78,14 @@ Test(sks_smk_box, what_is_no_such_file)
         uint8_t value;
         enum err error;
     } rows[] = {
-        { 0, 'X', ERR_MALFORMED }, /* no magic */
-        { 4, 40, ERR_MALFORMED },  /* a whole backup */
-        { 2, 2, ERR_UNSUPPORTED }, /* another format */
-        { 3, 2, ERR_UNSUPPORTED }, /* another suite */
+        { 0, 'X', ERR_MALFORMED }, /* wrong magic */
+        { 4, 40, ERR_MALFORMED },  /* the kind of a full backup */
+        { 2, 2, ERR_UNSUPPORTED }, /* unknown format */
+        { 3, 2, ERR_UNSUPPORTED }, /* unknown suite */
         { 7, 1, ERR_UNSUPPORTED },
-        { 130, '\n', ERR_MALFORMED }, /* a label that would write on a terminal */
-        { 128, 0, ERR_MALFORMED },    /* an empty one */
-        { 191, 'x', ERR_MALFORMED },  /* something behind its end */
+        { 130, '\n', ERR_MALFORMED }, /* a control character in a label */
+        { 128, 0, ERR_MALFORMED },    /* an empty label */
+        { 191, 'x', ERR_MALFORMED },  /* nonzero padding after a label */
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         load(file);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tickets: known answers, verdicts, rules, refresh. */
+/* Tests login tickets: known answers, invalid tickets, validity rules and refresh. */
 #include "sks_vectors.h"
 
 #include "sks/membership/ticket.h"
@@ -11,7 +11,7 @@ static enum err open_ours(struct bytes sealed, struct ticket *t)
     return ticket_open(sealed, vector_key("TK"), vector_key("keyring_id"), t);
 }
 
-/* The defaults of ticket.open_with, changed by what a case gives. */
+/* Returns the rules for test case `c`. Missing fields default to those of "ticket.open_with". */
 static struct ticket_rules rules_of(json_t *c)
 {
     json_t *d = json_object_get(vector_section("ticket"), "open_with");
@@ -34,7 +34,7 @@ static enum err evaluate(json_t *c, struct bytes sealed, struct ticket *t)
 {
     const struct ticket_rules r = rules_of(c);
     TRY(open_ours(sealed, t));
-    return ticket_reason(t, &r) == ERR_OK ? ERR_OK : ERR_REFUSED; /* the vectors give no reason */
+    return ticket_reason(t, &r) == ERR_OK ? ERR_OK : ERR_REFUSED; /* the vectors expect only REFUSED */
 }
 
 Test(sks_ticket, the_known_ticket_opens_and_seals_to_the_same_bytes)
@@ -58,7 +58,7 @@ Test(sks_ticket, the_known_ticket_opens_and_seals_to_the_same_bytes)
     cr_expect(bytes_all_zero(bytes_of(&t, sizeof(t))));
 }
 
-Test(sks_ticket, every_negative_case_gets_its_verdict)
+Test(sks_ticket, every_negative_ticket_vector_gives_its_expected_result)
 {
     json_t *c = NULL;
     size_t i = 0;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Known answers for the tests of sks/ and proto/envelope: the JSON file, hex
- * into one arena, verdict names. Every Criterion test is a process of its own,
- * so the arena is never given back. */
+/* Reads the JSON known answers for the tests of sks/ and proto/envelope. Decoded values live in an
+ * arena that is never freed, because every Criterion test runs in its own process. */
 #ifndef RINGKEEP_TESTS_UNIT_SKS_SKS_VECTORS_H
 #define RINGKEEP_TESTS_UNIT_SKS_SKS_VECTORS_H
 
@@ -29,7 +28,7 @@ static inline json_t *vector_root(void)
     return root;
 }
 
-/* A top-level section; it must be there. */
+/* Returns a top-level section, and fails the test if it is missing. */
 static inline json_t *vector_section(const char *name)
 {
     json_t *s = json_object_get(vector_root(), name);
@@ -69,7 +68,7 @@ static inline struct bytes vector_hex(json_t *object, const char *key)
     return vector_unhex(text);
 }
 
-/* Hex of exactly that size. */
+/* Decodes a hex field, and fails the test unless it has exactly `size` bytes. */
 static inline const uint8_t *vector_fixed(json_t *object, const char *key, size_t size)
 {
     const struct bytes b = vector_hex(object, key);
@@ -77,7 +76,7 @@ static inline const uint8_t *vector_fixed(json_t *object, const char *key, size_
     return b.data;
 }
 
-/* From the section "keys". */
+/* Decodes the named value of the section "keys". */
 static inline const uint8_t *vector_key(const char *name)
 {
     return vector_hex(vector_section("keys"), name).data;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command line's client commands against a fake cluster. */
+/* Tests the CLI's client commands against a fake cluster. */
 #include <criterion/criterion.h>
 #include <jansson.h>
 
@@ -14,12 +14,11 @@
 #include "tests/lib/fake/fake_cluster.h"
 #include "tests/unit/client/cli/cli_run.h"
 
-/* -- at a cluster
- * ------------------------------------------------------------------------------------- */
+/* key commands */
 
 static struct fake_cluster f;
 
-/* Objects of its keyring, by handle. */
+/* The objects of the fake keyring. An object's handle is its index plus one. */
 static struct {
     uint64_t class;
     const char *label;
@@ -33,7 +32,8 @@ static struct {
 };
 #define OBJECTS (sizeof(objects) / sizeof(objects[0]))
 
-/* Each object has attributes of its own, and the member is of this release. */
+/* Rewrites the fake member's replies to carry each object's attributes and the current protocol
+ * version. */
 static void refine(const struct frame *request, struct buf *out)
 {
     MESSAGE_SCOPED *arena = NULL;
@@ -124,7 +124,8 @@ Test(shell_key,
     cr_expect_eq(f.object_count, OBJECTS - 5);
 }
 
-/* The member's log names it. */
+/* An object that no core can unseal is not listed. The operator takes its id from the member's
+ * log. */
 Test(shell_key,
      what_no_core_can_open_could_not_be_destroyed,
      .init = open_cluster,
@@ -147,7 +148,7 @@ Test(shell_key,
                        "%s", err_text_said);
 }
 
-/* Another object's CKA_ID may be the same bytes. */
+/* An object id takes precedence over another object's CKA_ID with the same bytes. */
 Test(shell_key,
      an_object_id_is_of_one_object,
      .init = open_cluster,
@@ -163,7 +164,7 @@ Test(shell_key,
     cr_expect_eq(f.object[0].handle, 1);
 }
 
-/* One object, with a blob where it is the session's. */
+/* Answers ENCAPSULATE with a session object and a ciphertext, and COPY with a stored object. */
 static enum err answer_kem(unsigned type, Ringkeep__Reply *reply)
 {
     static Ringkeep__ObjectInfo made, *pointer = &made;
@@ -207,11 +208,10 @@ Test(shell_key,
                        err_text_said);
 }
 
-/* -- certificates that end
- * ------------------------------------------------------------------------------- */
+/* expiring certificates */
 
-static struct fake_cluster g; /* the second one of the file */
-static struct buf renewed[2]; /* of both clusters: the same certificates again */
+static struct fake_cluster g; /* the second cluster in ringkeep.conf */
+static struct buf renewed[2]; /* each cluster renews by returning the current certificate */
 
 static enum err answer_renewal(unsigned type, Ringkeep__Reply *reply, const struct buf *der)
 {
@@ -230,8 +230,8 @@ static enum err answer_second(unsigned type, Ringkeep__Reply *reply)
     return answer_renewal(type, reply, &renewed[1]);
 }
 
-/* What stands before a certificate in its file is no part of it, and goes when another is written.
- */
+/* Prepends a line to client.crt. PEM parsers ignore the line, and it disappears when the file is
+ * rewritten. */
 static void mark_old(struct fake_cluster *c, struct buf *der)
 {
     cr_assert_eq(x509_cert_read(fake_cluster_path(c, "client.crt"), der), ERR_OK);
@@ -282,7 +282,7 @@ Test(shell_client,
     fake_cluster_close(&g);
 }
 
-/* Those of the fake end in some days. */
+/* The fake cluster's certificates expire within days, so the doctor warns about both. */
 Test(shell_client,
      the_doctor_had_a_ca_renewed,
      .init = open_cluster,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command line without a daemon: tables, options, exit codes, password files, known cores and
+/* Tests the CLI without a daemon: tables, options, exit codes, password files, known cores and
  * local commands. */
 #include <criterion/criterion.h>
 #include <jansson.h>
@@ -22,14 +22,14 @@ Test(shell_exit, every_error_has_a_code, .timeout = 60)
     cr_expect_eq(cli_exit_code(ERR_OK), 0);
     for (unsigned e = 1; e < ERR_COUNT; e++) {
         if (err_from_wire(e) != (enum err)e) {
-            continue; /* a number that is nobody's */
+            continue; /* an unassigned error number */
         }
         bool known = false;
         for (size_t i = 0; i < sizeof(allowed) / sizeof(allowed[0]); i++) {
             known = known || cli_exit_code((enum err)e) == allowed[i];
         }
         cr_expect(known, "%s", err_name((enum err)e));
-        /* Internal must be meant: only these. */
+        /* Only these errors may map to exit code 70, which reports an internal error. */
         const bool internal = e == ERR_NOMEM || e == ERR_WORKER_DIED || e == ERR_IO ||
                               e == ERR_CORRUPT || e == ERR_CRYPTO || e == ERR_PROTOCOL;
         cr_expect_eq(cli_exit_code((enum err)e) == 70, internal, "%s", err_name((enum err)e));
@@ -70,7 +70,7 @@ Test(shell_table, every_row_can_be_read, .timeout = 60)
     cr_expect_geq(rows, 20);
 }
 
-/* A local verb around a daemon's row asks for the same passwords. */
+/* A local command that wraps a daemon command must require the same passwords. */
 Test(shell_table, local_rows_agree_with_admin_rows, .timeout = 60)
 {
     for (size_t n = 0; command_at(n) != NULL; n++) {
@@ -106,7 +106,7 @@ Test(shell_table, broken_rows_are_reported, .timeout = 60)
     cr_expect(argument[2].optional && !argument[1].optional);
 }
 
-/* -- the line ----------------------------------------------------------------------------- */
+/* -- command line -- */
 
 Test(cli_line, mistakes_are_usage_errors_with_words, .timeout = 60)
 {
@@ -234,7 +234,7 @@ Test(cli_password,
     }
 }
 
-Test(cli_password, descriptors_serve_too, .timeout = 60)
+Test(cli_password, a_password_can_be_read_from_a_file_descriptor, .timeout = 60)
 {
     struct cli s = quiet_shell();
     struct cli_password p;
@@ -296,7 +296,8 @@ Test(shell_cores,
     end_shell(&s);
 }
 
-/* As an editor saves it: each line ends in \r\n, each character has so many bytes. */
+/* Copies the file "cores" to `name` with byte order mark `mark`, CRLF line endings and `bytes`
+ * bytes per character. */
 static void save_as(const char *name, const char *mark, size_t bytes)
 {
     BUF_SCOPED saved = { 0 };
@@ -339,8 +340,7 @@ Test(shell_cores,
     end_shell(&s);
 }
 
-/* -- local verbs ----------------------------------------------------------------------------------
- */
+/* local commands */
 
 Test(shell_client,
      init_makes_a_key_once,
@@ -401,7 +401,7 @@ Test(shell_client,
     end_shell(&s);
 }
 
-/* After a restore the cluster has its id of before, and other machines. */
+/* A restored cluster keeps its id, but may run at different addresses. */
 Test(shell_client,
      a_client_registered_again_kept_only_dead_addresses,
      .init = make_directory,
@@ -432,7 +432,8 @@ Test(shell_client,
     end_shell(&s);
 }
 
-/* `setup` takes an address in digits and a name of 32 bytes; a configuration may have others. */
+/* `setup` accepts only numeric addresses and names of up to 32 bytes, but an existing configuration
+ * may have a host name or a longer name. */
 Test(cli_setup,
      a_valid_configuration_was_refused,
      .init = make_directory,
@@ -462,7 +463,7 @@ Test(cli_setup,
     end_shell(&s);
 }
 
-Test(shell_key, types_become_templates, .timeout = 60)
+Test(shell_key, valid_key_types_yield_templates_and_invalid_ones_are_refused, .timeout = 60)
 {
     static const char *const good[] = { "rsa:2048", "rsa:3072", "ec:P-256", "ec:P-384",
                                         "ec:P-521", "aes:128",  "aes:256" };

@@ -86,7 +86,7 @@ Test(cli_files, an_ecdsa_signature_was_no_sequence_of_r_and_s)
     cr_expect_eq(ecdsa_to_der(bytes_of(raw, 7), out), 0);
 }
 
-/* -- the command ------------------------------------------------------------------------------ */
+/* -- import commands -- */
 
 static char said[1024];
 
@@ -141,7 +141,7 @@ Test(cli_files, a_wrong_file_is_reported_why)
     }
 }
 
-/* -- where a result is written: all names in a folder of the test ------------------------------ */
+/* -- output files -- */
 
 static char directory[] = "/tmp/cli_files.XXXXXX";
 
@@ -199,7 +199,7 @@ Test(cli_files, a_pipe_and_a_link_stay_what_they_are)
     cr_expect_eq(rmdir(directory), 0, "nothing else is left there");
 }
 
-/* As --out /dev/stdout does behind >>. */
+/* This is the case of `--out /dev/stdout >>FILE`. */
 Test(cli_files, a_link_to_standard_output_adds_to_it)
 {
     cr_assert_not_null(mkdtemp(directory));
@@ -215,7 +215,7 @@ Test(cli_files, a_link_to_standard_output_adds_to_it)
     cr_expect_eq(rmdir(directory), 0);
 }
 
-/* --out /dev/stderr and /dev/fd/N put a new file in the place of the one behind them. */
+/* -- `--out /dev/stderr` and `--out /dev/fd/N` must write to the descriptor, not replace its file. -- */
 Test(cli_files, a_descriptor_by_name_adds_to_its_file)
 {
     struct cli s = { .out = tmpfile(), .err = tmpfile() };

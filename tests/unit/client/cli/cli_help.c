@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `help` in the command line and the shell, help.def, and the generated reference. */
+/* Tests `help` in the CLI and the shell, help.def, and the generated reference. */
 #include "client/cli/help.h"
 #include "tests/unit/client/cli/cli_member.h"
 
@@ -10,7 +10,8 @@ static bool shows(const char *words)
     return strstr(out_text, words) != NULL;
 }
 
-/* Runs the line, and returns how many lines of at most 80 columns it printed. */
+/* Runs a command line, checks that its output fits in 80 columns, and returns the number of
+ * lines. */
 static unsigned run_screen(const char *line)
 {
     unsigned lines = 0;
@@ -129,7 +130,7 @@ Test(help, the_reference_is_current_and_short)
     cr_expect_leq(words, 35 * commands, "%u words for %u commands", words, commands);
 }
 
-/* whoami, for an account that may use only `member list`. */
+/* Answers whoami for an account that may run only `member list`. */
 static void answer_rights(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     cr_expect_str_eq(request->command, "whoami");

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* For cli_replies.c and cli_secrets.c: a member that the test plays at a socket of its own, and
- * the command that asks it. */
+/* A fake member that serves a private admin socket, and a helper that runs the CLI against it. */
 #ifndef RINGKEEP_TESTS_UNIT_CLIENT_CLI_CLI_MEMBER_H
 #define RINGKEEP_TESTS_UNIT_CLIENT_CLI_CLI_MEMBER_H
 
@@ -21,7 +20,7 @@
 #define PAGE 512u
 #define FIELDS 24u
 
-/* -- a member ---------------------------------------------------------------------------- */
+/* -- fake member -- */
 
 struct reply {
     Ringkeep__AdminReply m;
@@ -62,7 +61,7 @@ static void say(struct reply *r, const char *name, const char *value, uint64_t n
     r->fields[r->m.n_fields++] = f;
 }
 
-/* One request. False: there was none, or none may follow. */
+/* Serves one request. Returns false if the client disconnected or the connection must be closed. */
 static bool serve(int fd)
 {
     static struct reply r;
@@ -135,7 +134,7 @@ static void close_member(void)
     (void)rmdir(member.directory);
 }
 
-/* -- the command ---------------------------------------------------------------------------- */
+/* -- running the CLI -- */
 
 static char out_text[1 << 20], err_said[8192];
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every command against every option, from the tables: no option is ignored silently. */
+/* Tries every option with every command, to check that no option is silently ignored. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +12,7 @@ TestSuite(options, .timeout = 120);
 
 static char said[2048];
 
-/* Parses the command's example with `more` behind it. */
+/* Parses the command's example with `more` appended. */
 static enum err parse(const struct cli_command *v, const char *more)
 {
     static char program[] = "ringkeep";

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Passwords from files as editors and shells save them. */
+/* Tests reading passwords from files with the encodings and line endings that editors produce. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +23,7 @@ static enum err get(
     const struct given *g, const char *purpose, bool is_new, struct cli_password *out, char *said)
 {
     struct cli s = { .out = tmpfile(), .err = tmpfile() };
-    FILE *file = tmpfile(); /* read where it stands: at its beginning */
+    FILE *file = tmpfile(); /* read from its current offset, hence the rewind */
     cr_assert_eq(fwrite(g->text, 1, g->size, file), g->size);
     cr_assert_eq(fflush(file), 0);
     rewind(file);

@@ -12,7 +12,7 @@ TestSuite(cli_policies, .timeout = 60);
 
 static char said[4096];
 
-/* The shell with these values of --policy, up to NULL, and of --value. */
+/* Parses the NULL-terminated --policy arguments `given`, with `values` as the --value argument. */
 static enum err parse(enum policy_scope scope,
                       const char *const *given,
                       const char *values,

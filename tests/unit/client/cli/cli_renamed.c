@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The names of docs/reference/renamed.md: both forms work, and members receive the former one. */
+/* Tests the renames in docs/reference/renamed.md: both names work, and members receive the old
+ * one. */
 #include "client/cli/command/policy_text.h"
 #include "client/cli/line.h"
 #include "client/ringkeep.h"

@@ -55,7 +55,8 @@ static unsigned count_of(const char *word)
 
 /* -- lists ------------------------------------------------------------------------------------- */
 
-/* As every member answers that has ever been released: by ADMIN_ROWS, after a key in hex. */
+/* Replies with one page of a list, as all releases do: up to ADMIN_ROWS rows that follow the hex
+ * key in the argument "after". */
 static void reply_with_list(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     unsigned from = 0;
@@ -104,7 +105,7 @@ static void put_member(struct reply *r, const char *name, bool alive)
     cell(r, "name", name, 0);
     cell(r, "alive", alive ? "yes" : "no", 0);
     cell(r, "state", alive ? "authorized" : "unknown", 0);
-    if (alive) { /* as members say it: nothing is known of a dead one */
+    if (alive) { /* real replies omit this field for a member that is down */
         cell(r, "knows_version", NULL, 2);
     }
     cell(r, "address", "10.0.0.1:1792", 0);
@@ -182,7 +183,7 @@ Test(replies, ssh_users_read_dates_and_steps_that_reach_the_same_member)
     close_member();
 }
 
-/* -- a backup of somebody who may not delete any ------------------------------------------ */
+/* -- backups by an account that may not delete them -- */
 
 static void answer_backup(const Ringkeep__AdminRequest *request, struct reply *r)
 {
@@ -305,7 +306,8 @@ static void answer_problem(const Ringkeep__AdminRequest *request, struct reply *
     answer_status(request, r);
 }
 
-/* What the lines of cli_errors.def name. `size`: filled up with the last letter. */
+/* Creates the files that cli_errors.def refers to. Files of over 1,000 bytes are filled with
+ * 'x'. */
 static void write_files(void)
 {
     static const struct {
@@ -354,7 +356,7 @@ static void write_files(void)
     }
 }
 
-/* A line's word: see cli_errors.def. */
+/* Expands the placeholders of cli_errors.def (@, LONG, HUGE and DOTS) in one argument. */
 static char *word_of(const char *word, char out[160])
 {
     static char filler[140001], dots[4090];
@@ -375,7 +377,7 @@ static char *word_of(const char *word, char out[160])
     return out;
 }
 
-/* MANY stands for one option too many. */
+/* Runs a line of cli_errors.def. MANY expands to one more --policy option than is allowed. */
 static int run_error(const char *line)
 {
     static char words[80][160], copy[256];
@@ -400,7 +402,7 @@ static int run_error(const char *line)
     return code;
 }
 
-/* What the last row left: a core that is known, a client's key. */
+/* Removes the pins and client files that the previous row left, and resets the fake member. */
 static void forget_last_row(void)
 {
     static const char *const made[] = { ".config/ringkeep/cores", "new/client.key",
@@ -428,7 +430,7 @@ static void begin_errors(void)
     cr_assert_not_null(mkdtemp(errors_directory));
     cr_assert_eq(setenv("HOME", errors_directory, 1), 0);
     write_files();
-    (void)setsid(); /* no terminal to ask at */
+    (void)setsid(); /* detach from the terminal, so that prompts fail */
 }
 
 static void end_errors(void)
@@ -488,11 +490,11 @@ Test(replies, what_its_surroundings_lack_is_named)
     end_errors();
 }
 
-/* -- the service that authorizes a member without a person ---------------------------------- */
+/* -- the ringkeep-authorize service -- */
 
 #define OF_SERVICE "/var/lib/ringkeep-authorize/cores"
 
-/* The service's folders, and none of this machine's own. */
+/* Creates the service's directories in a private mount namespace, leaving the host's untouched. */
 static bool make_machine(void)
 {
     return geteuid() == 0 && unshare(CLONE_NEWNS) == 0 &&
@@ -536,7 +538,7 @@ struct typist {
     const char *lines;
 };
 
-/* A line after each question. */
+/* Types one line in response to each prompt. */
 static void *type_lines(void *arg)
 {
     struct typist *x = arg;
@@ -544,7 +546,7 @@ static void *type_lines(void *arg)
     while (*x->lines != '\0' && read(x->fd, &seen, 1) == 1) {
         if (seen == ':') {
             const size_t size = strcspn(x->lines, "\n") + 1;
-            (void)usleep(50000); /* what is typed before the question is thrown away */
+            (void)usleep(50000); /* input that arrives before the prompt is ready is discarded */
             cr_assert_eq(write(x->fd, x->lines, size), (ssize_t)size);
             x->lines += size;
         }
@@ -557,7 +559,7 @@ static void expect_typed(const char *line, int code, const char *words, const ch
     struct typist x = { posix_openpt(O_RDWR | O_NOCTTY), typed };
     pthread_t thread;
     cr_assert(x.fd >= 0 && grantpt(x.fd) == 0 && unlockpt(x.fd) == 0);
-    const int terminal = open(ptsname(x.fd), O_RDWR); /* becomes this session's */
+    const int terminal = open(ptsname(x.fd), O_RDWR); /* becomes the controlling terminal */
     cr_assert(terminal >= 0);
     cr_assert_eq(pthread_create(&thread, NULL, type_lines, &x), 0);
     expect_error(line, code, words);
@@ -579,7 +581,7 @@ Test(replies, each_mistake_in_typing_is_named)
     end_errors();
 }
 
-/* -- errors of a member, by number ------------------------------------------------------- */
+/* -- error codes from a member -- */
 
 static enum err refusal;
 
@@ -603,10 +605,10 @@ Test(replies, each_error_of_a_member_has_its_words_and_exit_code)
     close_member();
 }
 
-/* -- what an account may, from afar -------------------------------------------------------- */
+/* -- permissions of remote accounts -- */
 
 static struct {
-    bool old, forgets; /* it knows no whoami; whoami does not name all that the account may */
+    bool old, forgets; /* whoami is unsupported; whoami omits permitted commands */
     char asked[256];
 } listener;
 
@@ -637,8 +639,8 @@ static void *serve_remote(void *arg)
     return NULL;
 }
 
-/* As through ssh: two cats stand for `ringkeep relay`. Not every sh knows descriptors of two
- * digits. */
+/* Runs a command with --via, as through ssh, with two `cat` processes instead of `ringkeep relay`.
+ * It uses bash because not every sh supports two-digit descriptors. */
 static void expect_remote(const char *line, int code, const char *words, const char *asked)
 {
     int ends[2];
@@ -674,7 +676,7 @@ static void expect_remote(const char *line, int code, const char *words, const c
 Test(replies, who_may_not_hears_it_before_a_password_is_asked_for)
 {
     member.answer = knows_a_helpdesk;
-    (void)setsid(); /* no terminal to ask at */
+    (void)setsid(); /* detach from the terminal, so that prompts fail */
     expect_remote("account delete x", 1, "ringkeep: account delete: " NOT_HIS "\n",
                   "whoami, account delete");
     expect_remote("account delete x --json", 1, "ringkeep: account delete: " NOT_HIS "\n",
@@ -715,7 +717,7 @@ Test(replies, nobody_is_asked_what_he_may_for_nothing)
 {
     begin_errors();
     open_member(knows_a_helpdesk);
-    expect_error("account delete x", 2, "without a terminal"); /* root at the local socket */
+    expect_error("account delete x", 2, "without a terminal"); /* no whoami on the local socket */
     cr_expect_str_eq(listener.asked, "");
     expect_error("account delete x --po-pin-file @/pin", 70, "lacks 'challenge'");
     cr_expect_str_eq(listener.asked, "challenge");
@@ -723,7 +725,7 @@ Test(replies, nobody_is_asked_what_he_may_for_nothing)
     end_errors();
 }
 
-/* -- words ------------------------------------------------------------------------------- */
+/* -- fingerprints -- */
 
 Test(replies, a_core_is_named_in_words_and_in_hex)
 {

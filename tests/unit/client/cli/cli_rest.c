@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests what is generated for REST from the command tables: the OpenAPI document and the web
- * page. */
+/* Tests what is generated for REST from the command tables: the OpenAPI document and
+ * docs/reference/rest-routes.md. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "client/cli/cli.h"
 #include "proto/openapi.h"
 
-/* What the command line asks a member, REST can, and nothing more. */
+/* REST must offer exactly the commands that the CLI sends to a member. */
 Test(rest, the_document_has_a_path_for_each_command, .timeout = 60)
 {
     json_t *document = openapi_document(), *paths = json_object_get(document, "paths");

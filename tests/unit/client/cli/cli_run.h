@@ -38,7 +38,7 @@ static inline void remove_directory(void)
 
 static char out_text[16384], err_text_said[4096];
 
-/* Runs the command with the words of one line. */
+/* Splits `line` at spaces, runs the CLI with it, captures the output and returns the exit code. */
 static inline int run(const char *line)
 {
     char copy[1024], *argv[32] = { NULL }, *rest = copy;

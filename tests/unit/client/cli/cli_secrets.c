@@ -19,7 +19,7 @@ static enum {
     REFUSES,
     HANGS_UP,
     DOUBTS
-} does; /* where it is asked for the secret */
+} does; /* how the fake member handles the command */
 static unsigned made;
 
 static const char *in_directory(const char *name)
@@ -34,7 +34,7 @@ static bool is_there(const char *name)
     return access(in_directory(name), F_OK) == 0;
 }
 
-/* "" where there is none. */
+/* Returns the file's content, or "" if the file does not exist. */
 static const char *content(const char *name)
 {
     static char was[1024];
@@ -58,8 +58,7 @@ static void write_pin(const char *name, mode_t mode)
     write_data(name, "a password 1\n", 13, mode);
 }
 
-/* -- a core that can be sealed to -----------------------------------------------------------------
- */
+/* a fake core that opens password envelopes */
 
 static const uint8_t ak_private[32] = { 8, 1 }, challenge[ID_SIZE] = { 1 },
                      request_id[ID_SIZE] = { 2 };
@@ -85,7 +84,7 @@ static void say_challenge(struct reply *r)
     say_bytes(r, "ak", ak, 32);
 }
 
-/* Three, sealed to who gave the PO's password. */
+/* Adds three shares to the reply, sealed to the sender of the PO password. */
 static void say_shares(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     static uint8_t sealed[3 * BACKUP_SHARE_SENT + ENVELOPE_REVEAL_OVERHEAD];
@@ -144,7 +143,7 @@ static void end(void)
     cr_expect_eq(system(line), 0);
 }
 
-/* @ in a line is the folder. */
+/* Runs a command line in which @ stands for the test directory. */
 static int ask(const char *line)
 {
     char whole[400];
@@ -218,7 +217,7 @@ Test(secrets, a_key_that_is_not_made_leaves_no_files)
     end();
 }
 
-/* Ctrl-C at the password leaves the files that were to take the shares. */
+/* Ctrl-C at the password prompt leaves zero-filled placeholders for the shares. */
 Test(secrets, a_key_command_that_was_ended_could_not_be_given_again)
 {
     static const uint8_t blank[512];

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The summary of `status` and its agreement with --check, against a scripted member. */
+/* Tests the summary of `status` and its agreement with --check, against a scripted member. */
 #include "tests/unit/client/cli/cli_member.h"
 
 TestSuite(status, .timeout = 60);
 
 #define CELLS 9u
 
-/* A letter for each member: o serves, x is silent, n was never heard, s is sealed, q is in
- * quarantine, f has a full disk, d has diverged, r is non-voting, R is non-voting and silent. */
+/* `members` has one letter per member: o serving, x unresponsive, n never contacted, s sealed, q in
+ * quarantine, f disk full, d diverged, r non-voting, R non-voting and unresponsive. */
 static const char *members, *own_field, *own_value;
 
 static void put_member(struct reply *r, size_t at, char kind)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The module's conversions: templates, attribute values, parameters, material. */
+/* Tests how the PKCS#11 module converts templates, attribute values, parameters and key
+ * material. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -95,7 +96,8 @@ Test(p11_attr, values_are_filled_as_the_standard_says, .timeout = 10)
     cr_expect_eq(a.ulValueLen, CK_UNAVAILABLE_INFORMATION);
 }
 
-/* First how many, then of which types and sizes, then the values. */
+/* A nested template is read in three calls: its length, then the types and sizes, then the
+ * values. */
 Test(p11_attr, a_template_of_a_key_is_read_back, .timeout = 10)
 {
     BUF_SCOPED list = { 0 };
@@ -159,7 +161,7 @@ Test(p11_param, a_short_structure_is_refused_unread, .timeout = 10)
 Test(p11_material, numbers_are_padded_to_the_key_and_never_cut, .timeout = 10)
 {
     CK_ULONG rsa = CKK_RSA;
-    CK_BYTE modulus[257] = { 0, 0x80 }; /* a leading zero, as DER has it */
+    CK_BYTE modulus[257] = { 0, 0x80 }; /* with a leading zero, as in DER */
     CK_BYTE small[] = { 1, 0, 1 };
     CK_BYTE half[129];
     memset(half, 0xff, sizeof(half));

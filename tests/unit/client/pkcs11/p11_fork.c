@@ -16,11 +16,11 @@ TestSuite(p11_fork, .timeout = 120);
 enum { ROUNDS = 8, ATTEMPTS = 40, EVERY = 13, LINGER_US = 200 };
 
 static struct p11_fake p;
-static _Thread_local bool watched; /* the fake members, too, use OpenSSL */
+static _Thread_local bool watched; /* per thread, because the fake members also use OpenSSL */
 static atomic_bool holding, over;
 static unsigned unlocks, rounds;
 
-/* OpenSSL lets go of its locks here. The watched thread keeps some of them a little longer. */
+/* Intercepts OpenSSL's unlock calls. The watched thread delays some of them, to widen the race. */
 __attribute__((visibility("default"))) int pthread_rwlock_unlock(pthread_rwlock_t *lock)
 {
     static _Thread_local int (*real)(pthread_rwlock_t *);
@@ -45,7 +45,8 @@ static CK_RV connect_and_work(void)
     return rv == CKR_OK ? p.f->C_Digest(p.session, data, sizeof(data), data, &size) : rv;
 }
 
-/* A round that the lingering made too slow for its deadlines does not count. */
+/* Repeatedly reinitializes and uses the module. A round that fails, as the delays can make it miss
+ * a deadline, does not count. */
 static void *work(void *ignored)
 {
     watched = true;

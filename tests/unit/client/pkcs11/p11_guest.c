@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the module inside an application that also uses OpenSSL, with its own providers and errors.
- * Each test is named after the bug it guards against. */
+/* Tests the module inside an application that also uses OpenSSL, with its own providers and
+ * errors. */
 #include <criterion/criterion.h>
 #include <openssl/conf.h>
 #include <openssl/core_dispatch.h>
@@ -21,9 +21,9 @@ TestSuite(p11_guest, .timeout = 60);
 
 static struct p11_fake p;
 
-/* -- a provider of the program -------------------------------------------------------- */
+/* -- the application's providers -- */
 
-/* By the thread that calls the module: the fake members, too, use OpenSSL. */
+/* Counts provider queries per thread, because the fake members also use OpenSSL. */
 static _Thread_local unsigned asked;
 static CK_RV began = CKR_GENERAL_ERROR;
 
@@ -31,7 +31,7 @@ static const OSSL_ALGORITHM *query(void *context, int operation, int *no_cache)
 {
     (void)context, (void)operation;
     asked++;
-    *no_cache = 1; /* asked each time */
+    *no_cache = 1; /* so that every fetch is counted */
     return NULL;
 }
 
@@ -67,7 +67,7 @@ static void use_all_of_it(void)
     cr_expect_eq(p.f->C_Logout(p.session), CKR_OK);
 }
 
-/* In OpenSSL's pkcs11 provider that question calls the module, which was just beginning. */
+/* A query of OpenSSL's pkcs11 provider would call back into the module while it initializes. */
 Test(p11_guest, the_module_asked_a_provider_of_the_program)
 {
     p11_fake_open(&p, bytes_of(NULL, 0), 1);
@@ -93,7 +93,7 @@ Test(p11_guest, the_module_asked_a_provider_of_the_program)
     cr_expect_eq(OSSL_PROVIDER_unload(spy), 1);
 }
 
-/* -- errors of the program ------------------------------------------------------------ */
+/* -- the application's error queue -- */
 
 Test(p11_guest, the_programs_errors_were_emptied_by_the_module)
 {
@@ -134,7 +134,7 @@ static void write_text(const char *path, const char *text)
     cr_assert_eq(fclose(file), 0);
 }
 
-/* By a child: this process has not begun with OpenSSL yet. */
+/* Creates the client identity in a child, so that OpenSSL stays uninitialized in this process. */
 static void make_identity(void)
 {
     int status = -1;

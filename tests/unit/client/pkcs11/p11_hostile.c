@@ -15,7 +15,7 @@ TestSuite(p11_hostile, .timeout = 60);
 
 static struct p11_fake p;
 
-/* The fake signs with one byte more than the data. */
+/* Signs `data_size` bytes. The fake member's signature is one byte longer than the data. */
 static CK_RV sign(CK_ULONG data_size, CK_BYTE out[128], CK_ULONG room)
 {
     CK_BYTE data[128] = { 0 };
@@ -96,8 +96,8 @@ static unsigned asked(void)
     return sum;
 }
 
-/* Sessions, states, digests, length queries and short buffers are answered here. */
-Test(p11_hostile, what_asks_nobody)
+/* The module handles sessions, digests, length queries and short buffers without the cluster. */
+Test(p11_hostile, local_calls_send_no_request)
 {
     CK_ULONG count = 1;
     CK_BYTE data[32] = { 0 }, out[64];
@@ -109,7 +109,7 @@ Test(p11_hostile, what_asks_nobody)
     cr_assert_eq(p.f->C_GetAttributeValue(p.session, 1, &a, 1), CKR_OK);
     cr_assert_eq(p.f->C_GetSlotList(CK_TRUE, &p.slot, &count), CKR_OK);
     cr_assert_eq(p.f->C_GetMechanismInfo(p.slot, CKM_ECDSA, &mechanism),
-                 CKR_OK); /* what policies leave */
+                 CKR_OK); /* caches the mechanisms that policies allow */
     const unsigned before = asked();
     for (unsigned i = 0; i < 10000; i++) {
         CK_SESSION_HANDLE s = 0;

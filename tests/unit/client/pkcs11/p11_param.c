@@ -20,7 +20,7 @@ static CK_RV encode(CK_MECHANISM_TYPE type, void *parameter, CK_ULONG size)
     return p11_param_encode(&m, &out);
 }
 
-/* The right length passes; one less, one more and NULL do not. */
+/* Checks that the exact size is accepted, and that one byte less, one more, or NULL is refused. */
 static void lengths(CK_MECHANISM_TYPE type, void *parameter, CK_ULONG size)
 {
     uint8_t room[256] = { 0 };
@@ -31,7 +31,7 @@ static void lengths(CK_MECHANISM_TYPE type, void *parameter, CK_ULONG size)
     cr_expect_eq(encode(type, room, size), CKR_OK, "%lx", type);
 }
 
-/* As OpenSSL's pkcs11 provider sends it for `pkeyutl -decrypt` without rsa_oaep_md. */
+/* OpenSSL's pkcs11 provider sends such parameters for `pkeyutl -decrypt` without rsa_oaep_md. */
 Test(p11_param, oaep_without_a_digest_was_refused)
 {
     CK_RSA_PKCS_OAEP_PARAMS p = { .source = CKZ_DATA_SPECIFIED };
@@ -77,7 +77,7 @@ Test(p11_param, gcm_in_both_lengths_of_its_structure)
     cr_expect_eq(p11_size_of_result(P11_ENCRYPT, CKM_AES_GCM, buf_bytes(&out), 100), 100 + 16 + 12);
 }
 
-Test(p11_param, plain_structures)
+Test(p11_param, ccm_ctr_xts_and_mac_parameters_are_validated_and_encoded)
 {
     CK_BYTE nonce[13] = { 1 }, aad[3] = { 2 }, iv[16] = { 3 };
     struct ck_ccm_params ccm = { 100, nonce, 13, aad, 3, 12 };
@@ -103,7 +103,7 @@ Test(p11_param, plain_structures)
     cr_expect_eq(p11_size_of_result(P11_SIGN, CKM_SHA512_HMAC, bytes_of(NULL, 0), 5), 64);
     size = 1UL << 32;
     cr_expect_eq(encode(CKM_AES_CMAC_GENERAL, &size, sizeof size), CKR_MECHANISM_PARAM_INVALID);
-    cr_expect_eq(encode(CKM_AES_CMAC, iv, sizeof iv), CKR_OK); /* it is not looked at */
+    cr_expect_eq(encode(CKM_AES_CMAC, iv, sizeof iv), CKR_OK); /* the parameter is ignored */
     cr_expect_eq(out.size, 0);
     cr_expect_eq(encode(CKM_AES_CMAC, NULL, 0), CKR_OK);
 }
@@ -128,7 +128,7 @@ Test(p11_param, eddsa_is_pure_unless_it_has_a_context_or_prehash)
     cr_expect_eq(encode(CKM_EDDSA, &p, 3), CKR_MECHANISM_PARAM_INVALID);
 }
 
-Test(p11_param, agreements_and_hkdf)
+Test(p11_param, ecdh_and_hkdf_parameters_are_validated_and_encoded)
 {
     CK_BYTE point[65] = { 4 }, shared[7] = { 5 }, salt[9] = { 6 }, info[8] = { 7 };
     CK_ECDH1_DERIVE_PARAMS p = { CKD_SHA256_KDF, 7, shared, 65, point };
@@ -157,7 +157,7 @@ Test(p11_param, agreements_and_hkdf)
     cr_expect_eq(encode(CKM_HKDF_DERIVE, &h, sizeof h), CKR_MECHANISM_PARAM_INVALID);
 }
 
-Test(p11_param, sp800_108_chunks)
+Test(p11_param, sp800_108_parameters_are_validated_and_encoded)
 {
     CK_BYTE label[5] = { 1 };
     struct ck_sp800_108_counter_format counter = { CK_FALSE, 32 };

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests what the module writes to stderr, and when. Each test is named after the bug it guards
- * against. */
+/* Tests what the module writes to stderr, and when. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <stdio.h>

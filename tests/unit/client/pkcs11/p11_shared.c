@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests what an application's threads share through the module: objects, the login and slots. Each
- * test is named after the bug it guards against. */
+/* Tests the state that an application's threads share through the module: objects, login and
+ * slots. */
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -71,7 +71,7 @@ static void *search_on(void *arg)
     const CK_SESSION_HANDLE s = open_session();
     while (*(atomic_bool *)arg) {
         (void)found_by(s);
-        p.cluster.changed_index = ++p.cluster.index; /* the list is read anew */
+        p.cluster.changed_index = ++p.cluster.index; /* forces a reload of the list */
     }
     return NULL;
 }
@@ -84,7 +84,7 @@ static bool is_there(CK_OBJECT_HANDLE object)
     return there;
 }
 
-/* Its list of before was still being taken in when the object went. */
+/* A search may still be merging an older object list when the object is destroyed. */
 Test(p11_shared, a_search_brought_destroyed_objects_back)
 {
     pthread_t thread[2];
@@ -199,8 +199,8 @@ static CK_RV sign(CK_OBJECT_HANDLE *made)
     return rv != CKR_OK ? rv : p.f->C_Sign(p.session, bytes, 16, out, &(CK_ULONG){ sizeof(out) });
 }
 
-/* Generation, import and so on said CKR_USER_NOT_LOGGED_IN for ever, C_Login
- * CKR_USER_ALREADY_LOGGED_IN. */
+/* Any call that finds the login lost must reset the module's login state. Otherwise calls keep
+ * returning CKR_USER_NOT_LOGGED_IN while C_Login returns CKR_USER_ALREADY_LOGGED_IN. */
 Test(p11_shared, a_lost_login_left_the_program_stuck)
 {
     static const struct {
@@ -248,7 +248,7 @@ static void *log_in(void *arg)
     return NULL;
 }
 
-/* Both did, and the first one's session keys were dead. */
+/* A second login would invalidate the session keys of the first. */
 Test(p11_shared, two_threads_logged_in_at_once)
 {
     pthread_t thread[2];
@@ -270,9 +270,9 @@ Test(p11_shared, two_threads_logged_in_at_once)
     p11_fake_close(&p);
 }
 
-/* -- a cluster that is away -------------------------------------------------------------- */
+/* -- an unreachable cluster -- */
 
-/* The user's password was wrong once. */
+/* Reports one failed login attempt for the KRCO. */
 static enum err report_roles(unsigned type, Ringkeep__Reply *reply)
 {
     static Ringkeep__RoleRow row, *rows[1] = { &row };
@@ -286,7 +286,7 @@ static enum err report_roles(unsigned type, Ringkeep__Reply *reply)
     return type == FRAME_ROLES ? ERR_OK : ERR_UNSUPPORTED;
 }
 
-/* 20 seconds for each question, for each of its tokens, while the program began. */
+/* Applications query every token at startup, and must not wait for a full timeout each time. */
 Test(p11_shared, a_dead_cluster_stalled_every_start)
 {
     CK_TOKEN_INFO before, info;
@@ -308,21 +308,21 @@ Test(p11_shared, a_dead_cluster_stalled_every_start)
     p11_fake_close(&p);
 }
 
-/* -- children ------------------------------------------------------------------------------ */
+/* -- fork -- */
 
 static bool child_begins(void)
 {
     int status = -1;
     const pid_t child = fork();
     if (child == 0) {
-        (void)alarm(60); /* one that hangs ends, and fails */
+        (void)alarm(60); /* kills a child that hangs */
         _exit(p.f->C_Initialize(NULL) == CKR_OK ? 0 : 1);
     }
     return child > 0 && waitpid(child, &status, 0) == child && status == 0;
 }
 
-#ifndef RINGKEEP_ASAN /* which has no pool of secrets */
-/* As the memory of each answer is taken and given back. */
+#ifndef RINGKEEP_ASAN /* ASan builds have no secret pool */
+/* Allocates and frees secrets in a loop, as processing replies does. */
 static void *take_secrets(void *arg)
 {
     enum err e = ERR_OK;
@@ -357,7 +357,7 @@ Test(p11_shared, a_child_waited_for_a_thread_that_only_its_parent_had)
 Test(p11_shared, a_child_freed_what_a_thread_of_its_parent_was_changing)
 {
     static uint8_t
-        freed[64]; /* not from malloc: as a buffer that grows and is not in its new place yet */
+        freed[64]; /* must not be freed, like a buffer in the middle of realloc */
     CK_RV rv = CKR_OK;
     p11_fake_open(&p, bytes_of(NULL, 0), 1);
     struct p11_session *s = p11_enter(p.session, &rv);
@@ -369,9 +369,9 @@ Test(p11_shared, a_child_freed_what_a_thread_of_its_parent_was_changing)
     p11_fake_close(&p);
 }
 
-/* -- C_Finalize among calls ------------------------------------------------------------------ */
+/* -- C_Finalize during other calls -- */
 
-/* What a call does that found the module running and got the lock when C_Finalize was through. */
+/* Simulates a call that saw the module initialized, but got the lock only after C_Finalize. */
 Test(p11_shared, a_call_went_on_after_the_end)
 {
     CK_SLOT_ID slot = 0;
@@ -407,7 +407,7 @@ static unsigned sessions_open(void)
     return count;
 }
 
-/* It read a slot that C_Finalize had freed. C_Initialize, too, freed what calls were using. */
+/* Neither C_Finalize nor C_Initialize may free state that a running call still uses. */
 Test(p11_shared, closing_all_sessions_outlived_the_end)
 {
     pthread_t closes, ends;
@@ -416,7 +416,7 @@ Test(p11_shared, closing_all_sessions_outlived_the_end)
     struct p11_session *busy = p11_enter(open_session(), &rv);
     cr_assert_not_null(busy);
     cr_assert_eq(pthread_create(&closes, NULL, close_all, &closed), 0);
-    while (sessions_open() > 1) { /* then it waits for the busy one */
+    while (sessions_open() > 1) { /* until only the busy session remains */
         (void)usleep(100);
     }
     cr_assert_eq(pthread_create(&ends, NULL, finalize, &ended), 0);

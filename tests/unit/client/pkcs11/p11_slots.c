@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests PKCS#11 slots that appear and disappear, and the application's choice of locking. Each test
- * is named after the bug it guards against. */
+/* Tests PKCS#11 slots that appear and disappear, and the application's choice of locking. */
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -17,7 +16,7 @@ TestSuite(p11_slots, .timeout = 120);
 #define MANY 300u
 
 static struct p11_fake p;
-/* What the cluster lists, from slot 7 on: the fake's own keyring is the first. */
+/* Number of slots that the cluster lists, starting at slot 7, which is the fake's own keyring. */
 static atomic_uint listed;
 
 static void list_slots(const struct frame *request, struct buf *out)
@@ -102,7 +101,7 @@ Test(p11_slots, a_program_got_no_further_than_its_256th_keyring)
     p11_fake_close(&p);
 }
 
-/* -- mutexes of the program -------------------------------------------------------------- */
+/* -- application-supplied mutexes -- */
 
 static pthread_mutex_t theirs = PTHREAD_MUTEX_INITIALIZER;
 static atomic_uint locked, alive;
@@ -175,7 +174,7 @@ static void *wait_for_slot(void *arg)
     return NULL;
 }
 
-/* Each call of another thread woke it, and it asked again. */
+/* Calls from other threads wake the waiting thread, which must not poll the cluster each time. */
 Test(p11_slots, a_thread_that_waited_for_slots_asked_the_cluster_without_pause)
 {
     pthread_t thread;

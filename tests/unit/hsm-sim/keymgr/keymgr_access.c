@@ -27,14 +27,14 @@ TestSuite(keymgr_access, .timeout = 120);
 
 #define FIRST "first-password"
 #define PIN "password-of-role"
-#define NOBODY ROLE_COUNT /* no handle at all */
+#define NOBODY ROLE_COUNT /* a caller without a session handle */
 
 struct world {
     struct fixture c;
     struct keymgr_fixture_keyring kr;
     struct worker *worker;
     uint64_t handle[ROLE_COUNT + 1];
-    int log; /* what stderr became */
+    int log; /* memfd that captures stderr */
 };
 
 /* -- a core with every role logged in --------------------------------------------- */
@@ -91,9 +91,10 @@ static void open_world(struct world *w)
     cr_assert(w->log >= 0 && dup2(w->log, STDERR_FILENO) >= 0);
 }
 
-/* -- what must not change, what must be said ------------------------------------------ */
+/* -- state and log checks -- */
 
-/* Both slots whole: a store would raise the sequence of one. */
+/* Hashes both state slots. Any write changes the hash, because it raises a slot's sequence
+ * number. */
 static uint64_t sum_state(const struct fixture *c)
 {
     static uint8_t data[1 << 20];
@@ -126,7 +127,7 @@ static enum err ask(struct world *w, const struct core_command_row *row, uint64_
     struct core_reply reply;
     struct fixture_reply r;
     if (row->runs == CORE_RUNS_WORKER) {
-        w->c.boot_ms += 1000; /* so many lines a second */
+        w->c.boot_ms += 1000; /* avoids the log's rate limit */
         worker_answer(w->worker, &q, out, sizeof out, &reply);
         return reply.error;
     }
@@ -151,7 +152,7 @@ Test(keymgr_access, every_cell_of_the_table_is_as_its_row_says)
         const struct core_command_row *row = &rows[i];
         for (unsigned role = ROLE_PUBLIC; role <= NOBODY; role++) {
             if (row->command == CORE_CLOSE) {
-                continue; /* it would end the handle; whoever knows one may */
+                continue; /* anyone may close a handle, and the test still needs it */
             }
             (void)log_names(&w, "");
             const uint64_t before = sum_state(&w.c);
@@ -176,9 +177,10 @@ Test(keymgr_access, every_cell_of_the_table_is_as_its_row_says)
     fixture_drop(&w.c);
 }
 
-/* -- one good request ------------------------------------------------------------------- */
+/* -- valid requests -- */
 
-/* What the requests below are about: templates and a parameter, then what is made of them. */
+/* Inputs of the requests below: first templates and a parameter, then the results of earlier
+ * requests. */
 struct goods {
     struct buf nothing, size, curve, label, wraps, leaves, derives, aes, agreed, point;
     struct buf secret, kek, leaver, wrapped, pair[2], signature, agree[2];
@@ -203,10 +205,10 @@ static enum err ask_ok(struct world *w,
 }
 
 #define AT(name) (offsetof(struct goods, name) + 1)
-#define TEXT 1000u /* sixteen bytes */
-/* Per verb: sections as members of struct goods; `only`: the object is such that other
- * roles that the row names are refused all the same; first, second: where make_goods keeps
- * the results, for the rows below it. */
+#define TEXT 1000u /* marks a section of 16 fixed bytes */
+/* Valid requests. `section` refers to members of struct goods. If `only` is set, the object limits
+ * the request to those roles, although core.def allows more. `first` and `second` are where
+ * make_goods stores the results for later rows. */
 static const struct good {
     unsigned command;
     uint64_t mechanism, number;
@@ -241,8 +243,7 @@ static const struct good {
     { CORE_DECRYPT, CKM_AES_CBC, 0, { AT(secret), TEXT, TEXT }, 0, 0, 0 },
     { CORE_SET_ATTRIBUTES, 0, 0, { AT(secret), AT(label) }, 0, 0, 0 },
     { CORE_COPY, 0, BLOB_TOKEN, { AT(secret), AT(label), TEXT }, 0, 0, 0 },
-    { CORE_DESTROY_CHECK, 0, 0, { AT(secret) }, UINT32_C(1) << ROLE_KRCO, 0, 0 }, /* an LCO: his own
-                                                                                   */
+    { CORE_DESTROY_CHECK, 0, 0, { AT(secret) }, UINT32_C(1) << ROLE_KRCO, 0, 0 }, /* an LCO needs key authorization */
     { CORE_PART, CKM_ECDSA_SHA256, CONTINUATION_VERIFY, { AT(pair[0]), TEXT }, 0, 0, 0 },
     { CORE_DIGEST, CKM_SHA256, WORKER_DIGEST_END, { TEXT }, 0, 0, 0 },
     { CORE_WRAP, CKM_AES_KEY_WRAP_KWP, 0, { AT(kek), AT(leaver) }, 0, AT(wrapped), 0 },
@@ -294,8 +295,7 @@ static void put_bools(struct buf *t, uint32_t first, uint32_t second)
     cr_assert_eq(template_put_bool(t, second, true), ERR_OK);
 }
 
-/* The other side's point: any of the curve will do, and this is its base point (SP
- * 800-186, 3.2.1.3). */
+/* The peer's ECDH key. Any point on P-256 will do; this is the base point (SP 800-186, 3.2.1.3). */
 static const uint8_t base_point[65] = { 0x04, 0x6b, 0x17, 0xd1, 0xf2, 0xe1, 0x2c, 0x42, 0x47, 0xf8,
                                         0xbc, 0xe6, 0xe5, 0x63, 0xa4, 0x40, 0xf2, 0x77, 0x03, 0x7d,
                                         0x81, 0x2d, 0xeb, 0x33, 0xa0, 0xf4, 0xa1, 0x39, 0x45, 0xd8,
@@ -341,8 +341,8 @@ static void make_goods(struct world *w, struct goods *g)
     }
 }
 
-/* An empty request came past the table, which is all that the test above can see: here
- * whoever a row names is served, and nobody else. */
+/* The test above shows only that empty requests pass the role check. This one checks that valid
+ * requests succeed for exactly the permitted roles. */
 Test(keymgr_access, a_good_request_is_served_to_whom_its_row_names)
 {
     struct world w;
@@ -505,7 +505,7 @@ static char *read_doc(void)
     return text;
 }
 
-/* RINGKEEP_ROLES=1 prints what belongs behind the line "## The tables". */
+/* With RINGKEEP_ROLES=1, prints the text that belongs after the heading "## The tables". */
 Test(keymgr_access, the_page_of_roles_says_what_the_rows_say)
 {
     char *tables = make_tables();

@@ -177,7 +177,7 @@ Test(keymgr_approval, quorum_counts_distinct_approvers)
     IS(present(collect("abc", APPROVAL_REJECT)), ERR_APPROVAL_INVALID);
     IS(invite(600), ERR_APPROVAL);
     struct votes v = collect("xacb", APPROVAL_APPROVE);
-    v.list[v.size - 1] ^= 1; /* a spoiled vote blocks nobody */
+    v.list[v.size - 1] ^= 1; /* one invalid signature does not void the others */
     IS(present(v), ERR_OK);
     IS(ask(CORE_INVITE_CREATE, 0, 600, NULL, 0), ERR_LOGIN_REQUIRED);
     IS(invite(600), ERR_OK);
@@ -363,7 +363,7 @@ static enum err destroy(const struct buf *key)
     return work(CORE_DESTROY_CHECK, 0, 0, buf_bytes(key), bytes_of(NULL, 0), bytes_of(NULL, 0));
 }
 
-/* For destroying the objects 1 to count, under the keyring's first rule. */
+/* Performs `step` of a grant to destroy objects 1 to `count`, under the keyring's first rule. */
 static enum err grant(enum approval_step step, size_t count)
 {
     static const uint8_t ids[][ID_SIZE] = { { 1 }, { 2 }, { 3 } };
@@ -410,7 +410,7 @@ Test(keymgr_approval, a_name_covers_versions_and_a_grant_only_its_list)
     IS(grant(APPROVAL_STEP_CHECK, 2), ERR_OK);
     IS(destroy(&hmac), ERR_APPROVAL);
     IS(grant(APPROVAL_STEP_START, 2), ERR_OK);
-    IS(grant(APPROVAL_STEP_START, 3), ERR_OK); /* taken for a retry */
+    IS(grant(APPROVAL_STEP_START, 3), ERR_OK); /* treated as a retry, so the list is not extended */
     IS(destroy(&first), ERR_OK);
     IS(destroy(&hmac), ERR_OK);
     IS(destroy(&later), ERR_APPROVAL);

@@ -28,7 +28,7 @@ TestSuite(keymgr_audit, .timeout = 120);
 struct text {
     char data[TEXT];
     size_t size;
-    char *line[LINES]; /* without their ends */
+    char *line[LINES]; /* without line terminators */
     unsigned count;
 };
 static struct text log_text;
@@ -95,7 +95,8 @@ static void wait_a_second(struct fixture *c)
     keymgr_tick(c->keymgr);
 }
 
-/* Three acts, then five refusals that one seal covers. */
+/* Fills the log: initializes the core, creates a cluster and a keyring, then causes five refusals
+ * that one signed seal covers. */
 static void make_world(struct fixture *c)
 {
     static const unsigned commands[] = { CORE_INVITE_CREATE, CORE_ZEROIZE, CORE_TRUST,
@@ -143,8 +144,7 @@ Test(keymgr_audit, a_wrong_password_is_on_disk_before_its_answer)
     fixture_drop(&c);
 }
 
-/* -- what was done to it
- * ------------------------------------------------------------------------------ */
+/* tamper detection */
 
 static uint64_t number_of(const struct text *t, unsigned line)
 {
@@ -219,7 +219,8 @@ static void copy_file(int from, int to)
     cr_assert(size > 0 && ftruncate(to, 0) == 0 && pwrite(to, data, (size_t)size, 0) == size);
 }
 
-/* What an auditor keeps of before, and what the core says after its disk was put back. */
+/* Joins an auditor's earlier copy of the log with what the core writes after its file is rolled
+ * back. */
 Test(keymgr_audit, a_log_that_forked_is_found_where_it_did)
 {
     struct fixture c;
@@ -312,7 +313,7 @@ Test(keymgr_audit, a_record_can_be_proved_alone)
  * ---------------------------------------------------------------------------------------------------
  */
 
-static int steps_left = -1; /* writes of this process before it ends in the middle of one */
+static int steps_left = -1; /* writes left before a simulated crash; -1 disables it */
 
 ssize_t pwrite(int fd, const void *data, size_t size, off_t at)
 {
@@ -328,12 +329,13 @@ ssize_t pwrite(int fd, const void *data, size_t size, off_t at)
     return real(fd, data, size, at);
 }
 
-/* A login of the HSM SO in a process that ends at its nth write. False: it came to its end. */
+/* Logs the HSM SO in, in a child that crashes halfway through write `n`. Returns false if the login
+ * finished first. */
 static bool crash_at(struct fixture *c, int n)
 {
     int status = 0;
     const pid_t child = fork();
-    if (child == 0) { /* says nothing to Criterion */
+    if (child == 0) { /* the child must not report to Criterion */
         uint64_t handle = 0;
         steps_left = n;
         (void)fixture_login_core(c, ROLE_HSM_SO, FIXTURE_SO, &handle);
@@ -362,7 +364,8 @@ Test(keymgr_audit, a_crash_at_any_step_leaves_a_whole_log)
     fixture_drop(&c);
 }
 
-/* The daemon says every second how far it has taken the log out; a message waits for longer. */
+/* The daemon releases the exported part of the log every second, possibly while a note is still
+ * buffered in the core. */
 Test(keymgr_audit, a_crash_after_a_release_leaves_no_gap)
 {
     struct fixture c;
@@ -370,7 +373,7 @@ Test(keymgr_audit, a_crash_after_a_release_leaves_no_gap)
     int status = 0;
     fixture_init(&c);
     fixture_must_initialise(&c);
-    struct fixture_reply mark; /* a file begins there */
+    struct fixture_reply mark; /* the start of a new log file */
     fixture_ask(&c, CORE_AUDIT_MARK, 0, 0, NULL, 0, &mark);
     cr_assert_eq(mark.error, ERR_OK);
     const pid_t child = fork();
@@ -411,8 +414,7 @@ Test(keymgr_audit, a_second_later_no_key_is_left_that_signed_anything)
     fixture_drop(&c);
 }
 
-/* -- full, put back, reset
- * ------------------------------------------------------------------------------------------ */
+/* full log, rollback and zeroization */
 
 static void fill(struct fixture *c)
 {
@@ -430,7 +432,7 @@ static void fill(struct fixture *c)
     cr_assert_eq(s.full, 1);
 }
 
-/* policy HSM 59 */
+/* Tests policy HSM 59, which decides whether a full log blocks operations or drops records. */
 Test(keymgr_audit, a_full_log_stops_what_the_policy_says_and_goes_on_once_it_is_released)
 {
     struct fixture c;
@@ -471,7 +473,7 @@ static void status_of(struct fixture *c, struct audit_status *out)
     cr_assert_eq(audit_status_decode(r.section[0], out), ERR_OK);
 }
 
-/* policy HSM 60 */
+/* Tests policy HSM 60, the size of the log. */
 Test(keymgr_audit, its_size_is_that_of_the_policy_once_nothing_waits_in_it)
 {
     struct fixture c;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's part in command records and in cluster-wide audit classes. */
+/* Tests how the core records administrative commands and applies cluster-wide audit classes. */
 #include <criterion/criterion.h>
 #include <string.h>
 #include <unistd.h>
@@ -42,7 +42,7 @@ static unsigned count_in_log(struct fixture *c, const char *words)
     return count;
 }
 
-/* The note is the longest that there can be: every byte needs an escape. */
+/* Sends an ADMIT or OUTCOME request with the longest possible note: every byte needs an escape. */
 static enum err command(
     struct fixture *c, unsigned command, const char *name, unsigned id, enum err e)
 {
@@ -205,7 +205,8 @@ Test(keymgr_audit_commands, another_auditor_only_adds_classes)
     fixture_drop(&b);
 }
 
-/* Classes of an earlier release stay, and its cores can read the slot until the version rises. */
+/* The audit slot keeps its old format until the cluster version rises, so that cores of the
+ * previous release can read it. The selected classes must survive in that format. */
 Test(keymgr_audit_commands, the_old_slot_form_and_its_classes_stay)
 {
     struct fixture a, b;

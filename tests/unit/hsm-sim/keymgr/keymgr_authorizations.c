@@ -30,7 +30,7 @@ static void open_world(struct world *w)
     cr_assert_eq(fixture_handle(&w->c, &w->kr, 5, OWN, &w->krso), ERR_OK);
 }
 
-/* CONTEXT: the password once more. */
+/* Performs a context-specific login for `object`, and returns the authorization in `grant`. */
 static enum err context(struct world *w,
                         uint64_t handle,
                         unsigned role,
@@ -189,7 +189,7 @@ Test(keymgr_authorizations, row_10_only_the_krso_trusts_a_key)
     const struct keymgr_fixture_keyring with = w.kr;
     cr_assert_eq(trust(&w, w.krso, 0), ERR_OK);
     cr_expect_eq(trusted(&w, bytes_of(w.kr.record, w.kr.size)), 0);
-    /* A record of before is not shown to this core any more once it saw the newer one. */
+    /* Once the core has seen the newer record, it refuses the older ones. */
     cr_assert_eq(trust(&w, w.krso, 0), ERR_OK);
     cr_expect_eq(trusted(&w, bytes_of(with.record, with.size)), UINT64_MAX);
     cr_expect_eq(trusted(&w, bytes_of(before.record, before.size)), UINT64_MAX);
@@ -251,7 +251,7 @@ Test(keymgr_authorizations, a_client_that_asked_for_many_challenges_made_others_
     fixture_drop(&w.c);
 }
 
-/* -- shares of the tables ---------------------------------------------------------------- */
+/* -- fair sharing of the authorization and attempt tables -- */
 
 #define LIMIT 10u
 
@@ -312,8 +312,8 @@ Test(keymgr_authorizations, attempts_at_4096_other_keys_gave_new_ones_at_the_fir
         const struct keymgr_grant_of more = grant_of(greedy, object);
         (void)!keymgr_grants_try(g, &more, LIMIT, 2000);
     }
-    cr_expect_eq(guesses_left(g, &of, 3000), 2, "another keyring's crowd");
-    cr_expect_leq(guesses_left(g, &own, 3000), 2, "its own: counted together, never forgotten");
+    cr_expect_eq(guesses_left(g, &of, 3000), 2, "another keyring flooded the table");
+    cr_expect_leq(guesses_left(g, &own, 3000), 2, "evicted attempts move to a shared count");
     cr_expect_eq(guesses_left(g, &of, 3001 + 1000 * LIMIT_GRANT_S), LIMIT, "an hour later");
     keymgr_grants_close(g);
 }
@@ -328,13 +328,13 @@ Test(keymgr_authorizations, a_right_one_takes_back_its_own_try_of_those_counted_
         const struct keymgr_grant_of more = grant_of(greedy, object);
         cr_assert_eq(keymgr_grants_try(g, &more, LIMIT, 1000 + i), ERR_OK);
     }
-    number_key(0, object); /* the oldest: its row went */
+    number_key(0, object); /* the oldest key, whose row was evicted */
     const struct keymgr_grant_of of = grant_of(greedy, object);
     for (unsigned i = 0; i < 3 * LIMIT; i++) {
         cr_assert_eq(keymgr_grants_try(g, &of, LIMIT, 9000), ERR_OK);
         keymgr_grants_succeeded(g, &of, 9000);
     }
-    cr_expect_eq(guesses_left(g, &of, 9000), LIMIT - 2, "two keys of those have a wrong try");
+    cr_expect_eq(guesses_left(g, &of, 9000), LIMIT - 2, "two evicted keys had one failure each");
     keymgr_grants_close(g);
 }
 

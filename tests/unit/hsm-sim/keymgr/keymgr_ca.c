@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests a CA rotation's known answers, and the rules that a core keeps whatever a daemon sends. */
+/* Tests CA rotation: known answers, and the rules that the core enforces against any daemon. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -64,7 +64,7 @@ static void start(enum ca_phase phase)
     commit(next.section[RECORD]);
 }
 
-/* A certificate for the key of `subject`. */
+/* Has `ca` issue a certificate for the public key in the certificate `subject`. */
 static enum err issue(const struct fixture_reply *ca,
                       unsigned kind,
                       struct bytes subject,
@@ -143,7 +143,7 @@ Test(keymgr_ca, for_cause_there_is_no_link_and_no_login_survives)
     cr_expect_eq(keymgr_fixture_open(&a, &kr, ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
 }
 
-Test(keymgr_ca, known_answers)
+Test(keymgr_ca, ca_rotation_matches_the_known_answers)
 {
     static struct annex cluster, keyring;
     struct ca_rotation rotation;

@@ -26,7 +26,7 @@ static void open_pair(struct fixture *d, struct fixture *j)
     fixture_must_join(d, j);
 }
 
-/* A join up to the donor's M1. */
+/* Runs a join up to the donor's first message, M1. */
 static void must_begin(struct fixture *d,
                        struct fixture *j,
                        struct fixture_invite *v,
@@ -86,8 +86,8 @@ Test(keymgr_clone, a_restarted_member_inherits_inside_the_window)
     cr_assert_eq(fixture_restart(&j), ERR_OK);
     d.wall_s += 1;
     cr_expect_eq(fixture_peer_unseal(&d, &j, bytes_of(signed_heartbeat, 128)), ERR_REFUSED,
-                 "beacon too old");
-    cr_expect_eq(fixture_peer_unseal(&d, &j, none), ERR_REFUSED, "no beacon");
+                 "heartbeat too old");
+    cr_expect_eq(fixture_peer_unseal(&d, &j, none), ERR_REFUSED, "no heartbeat");
     fixture_status(&j);
     cr_expect_eq(j.status.state, (unsigned)CORE_MEMBER);
     fixture_drop(&j);
@@ -147,7 +147,7 @@ Test(keymgr_clone, a_core_without_a_cluster_does_not_peer_unseal)
     fixture_drop(&j);
 }
 
-/* Puts a roster with j removed, made under the cluster's SMK, before both. */
+/* Replaces d's membership list with a valid newer one that marks j as removed. */
 static void remove_from_membership(struct fixture *d, const struct fixture *j)
 {
     struct membership membership = { 0 };
@@ -180,7 +180,7 @@ Test(keymgr_clone, a_removed_member_does_not_peer_unseal)
     remove_from_membership(&d, &j);
     cr_assert_eq(fixture_restart(&j), ERR_OK);
     cr_expect_eq(fixture_peer_unseal(&d, &j, bytes_of(signed_heartbeat, 128)), ERR_REFUSED);
-    /* An older roster is not taken either: this core has seen the newer. */
+    /* The donor has seen the newer membership list, so it refuses the older one. */
     memcpy(d.membership, old, old_size);
     d.membership_size = old_size;
     cr_expect_eq(fixture_peer_unseal(&d, &j, bytes_of(signed_heartbeat, 128)), ERR_REFUSED);
@@ -189,7 +189,7 @@ Test(keymgr_clone, a_removed_member_does_not_peer_unseal)
     fixture_drop(&d);
 }
 
-/* A history of one list: the one that this core has, with its signature. */
+/* Builds a membership history whose only entry is this core's current list and signature. */
 static void sign_history(struct fixture *c, struct buf *out)
 {
     struct fixture_reply r;
@@ -464,7 +464,7 @@ Test(keymgr_clone, every_flip_of_m2_is_refused)
         cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
         broken = r;
         broken.m2[bit / 8] ^= (uint8_t)(1u << (bit % 8));
-        /* The highest bit of an X25519 point is not read (RFC 7748), but th2 has it. */
+        /* X25519 ignores a point's top bit (RFC 7748), but the transcript hash th2 covers it. */
         cr_expect_eq(keymgr_fixture_check(&d, &broken), ERR_REFUSED, "bit %u", bit);
     }
     cr_expect_eq(keymgr_fixture_check(&d, &r), ERR_REFUSED, "the run is over");
@@ -561,7 +561,7 @@ Test(keymgr_clone, a_reflected_message_is_refused)
     fixture_signed_heartbeat(&j, signed_heartbeat[0]);
     fixture_signed_heartbeat(&d, signed_heartbeat[1]);
     cr_assert_eq(fixture_restart(&j), ERR_OK);
-    /* d's M1 for j, shown to a third that asked too: not its own ids. */
+    /* d makes an M1 for j, restarts, asks to be unsealed, and receives that M1 back. */
     cr_assert_eq(fixture_peer_unseal_begin(&j, &r), ERR_OK);
     cr_assert_eq(fixture_m1(&d, CLONE_PEER_UNSEAL, NULL, bytes_of(signed_heartbeat[0], 128), &r),
                  ERR_OK);

@@ -12,7 +12,7 @@ TestSuite(keymgr_delegate, .timeout = 120);
 
 static uint8_t alice[LIMIT_ACCOUNT] = "alice";
 
-/* Lent by this login; .error says whether. */
+/* Has the login `handle` issue a delegation token for alice. Fills `out` only on success. */
 static struct fixture_reply delegate(struct fixture *c,
                                      uint64_t handle,
                                      uint64_t life,
@@ -64,7 +64,7 @@ Test(keymgr_delegate, it_opens_what_the_password_does_for_its_account_and_role_a
     open_delegation(&c, ROLE_PO, FIXTURE_PO, delegation, &handle);
     struct fixture_reply r;
     fixture_ask(&c, CORE_SYS_KEY, handle, KEYMGR_SYS_CLIENT, NULL, 0,
-                &r); /* a client's certificate */
+                &r); /* CA key access */
     cr_expect(r.error == ERR_OK || r.error == ERR_PROTOCOL || r.error == ERR_UNSUPPORTED);
     cr_expect_eq(use(&c, ROLE_PO, delegation, "bob", &handle), ERR_IDENTITY);
     cr_expect_eq(use(&c, ROLE_CO, delegation, "alice", &handle), ERR_ROLE);

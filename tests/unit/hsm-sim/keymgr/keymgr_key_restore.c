@@ -22,8 +22,8 @@ struct world {
     struct fixture c;
     struct keymgr_fixture_keyring kr, copy;
     struct worker *worker;
-    uint64_t co, application; /* handles: of the CO, and of the KRCO through a client */
-    uint64_t source, target;  /* of the last log_in */
+    uint64_t co, application; /* login handles: the CO, and the KRCO through a client */
+    uint64_t source, target;  /* login handles that the last log_in opened */
     struct buf key, answer;
 };
 
@@ -77,7 +77,8 @@ static void close_world(struct world *w)
     fixture_drop(&w->c);
 }
 
-/* verb: LOGIN or KEYRING_COPY. */
+/* Logs the KRCO in with CORE_LOGIN or CORE_KEYRING_COPY. Sets w->source, and w->target for a
+ * copy. */
 static enum err log_in(struct world *w, unsigned command, const char *pin, const uint8_t spki[32])
 {
     static struct fixture_reply r;

@@ -27,7 +27,7 @@ static void open_core(struct world *w)
     fixture_must_found(&w->c);
 }
 
-/* The owner chose a password; the keyring is empty. */
+/* Creates a cluster and an empty keyring whose owner has changed the first password. */
 static void open_world(struct world *w)
 {
     open_core(w);
@@ -51,7 +51,7 @@ static bool same_key(const struct keymgr_keys *a, const struct keymgr_keys *b)
     return same;
 }
 
-/* Does the KRCO's change from `old` keep the key? */
+/* Changes the KRCO's password, and returns whether the keyring key stayed the same. */
 static bool change_keeps(struct world *w, const char *old, const char *fresh, unsigned flags)
 {
     const struct keymgr_keys before = keys_of(w, 6, old);
@@ -106,7 +106,7 @@ Test(keymgr_keyring_key, who_keeps_a_password_keeps_the_key_with_it)
     fixture_drop(&w.c);
 }
 
-/* No policy lets keys leave today; the rule is here before the first that does. */
+/* With masking allowed, clients may hold keys of a keyring that looks empty. */
 Test(keymgr_keyring_key, keys_that_lie_with_clients_hold_the_key)
 {
     static const enum policy policies[] = { POLICY_PRIVATE_MASKING, POLICY_SECRET_MASKING };
@@ -119,7 +119,7 @@ Test(keymgr_keyring_key, keys_that_lie_with_clients_hold_the_key)
     }
 }
 
-/* HSM policy 21 off: the first password stands, and whoever gave it knew the key. */
+/* With HSM policy 21 off, the first password is usable, so whoever set it had the keyring key. */
 Test(keymgr_keyring_key, a_first_password_that_stood_opens_nothing_after_the_owner_s_change)
 {
     struct world w;
@@ -132,7 +132,7 @@ Test(keymgr_keyring_key, a_first_password_that_stood_opens_nothing_after_the_own
 
 /* -- C_InitToken ------------------------------------------------------------------------ */
 
-/* It kept the key where the KRSO can reset the KRCO. */
+/* The key must be replaced even in a keyring whose KRSO can reset the KRCO. */
 Test(keymgr_keyring_key, a_token_begun_again_had_the_key_of_before)
 {
     struct world w;
@@ -159,7 +159,7 @@ Test(keymgr_keyring_key, a_token_begun_again_had_the_key_of_before)
     fixture_drop(&w.c);
 }
 
-/* -- what an old record is good for ------------------------------------------------------- */
+/* -- replay of an old keyring record -- */
 
 static enum err ask_worker(struct fixture *c,
                            const struct core_request *q,
@@ -176,8 +176,8 @@ static enum err ask_worker(struct fixture *c,
     return reply.error;
 }
 
-/* A core that has just joined has no floor: it takes the record of yesterday, and the password
- * that fits it. The key that was made since does not open with what that gives. */
+/* A newly joined core knows no minimum record version, so it accepts an old record with its old
+ * password. The keyring key in that record must not open a key that was created later. */
 Test(keymgr_keyring_key, a_saved_record_with_its_password_opens_no_later_key_on_a_fresh_core)
 {
     static uint8_t made[LIMIT_RING_LARGE], shown[LIMIT_RING_LARGE];
@@ -207,7 +207,7 @@ Test(keymgr_keyring_key, a_saved_record_with_its_password_opens_no_later_key_on_
     cr_expect_eq(keymgr_fixture_open(&fresh, &saved, ticket, fixture_spki, &handle),
                  ERR_TICKET_LATE, "a member that is behind sends the client on");
     cr_assert_eq(fixture_handle(&fresh, &saved, 6, OWN, &handle), ERR_OK,
-                 "nothing tells it better");
+                 "no newer record was seen");
     q = (struct core_request){ .command = CORE_ATTRIBUTES, .handle = handle, .section = { blob } };
     cr_expect_eq(ask_worker(&fresh, &q, shown, &attributes), ERR_REFUSED);
     cr_assert_eq(fixture_handle(&fresh, &w.kr, 6, NEXT, &handle), ERR_OK);

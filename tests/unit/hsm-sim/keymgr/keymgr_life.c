@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests a core's lifecycle: initialization, cluster creation, restart and authorization; state
- * slots that are corrupted, truncated or missing their MTK; and the core's own roles and how they
- * end. */
+ * slots that are corrupted, truncated or missing their MTK; and logins of the core's own roles. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -172,7 +171,7 @@ Test(keymgr_life, three_wrong_passwords_of_the_hsm_so_end_the_core)
     cr_expect_arr_neq(id, c.status.core_id, 16);
     cr_assert_eq(fixture_restart(&c), ERR_OK);
     cr_expect_eq(c.status.state, (unsigned)CORE_UNINITIALISED);
-    /* Neither slot holds the old core any more. */
+    /* Zeroization must have overwritten both state slots. */
     cr_assert_eq(ftruncate(c.fd[0], 0), 0);
     cr_assert_eq(fixture_restart(&c), ERR_OK);
     cr_expect_arr_neq(id, c.status.core_id, 16);
@@ -322,9 +321,9 @@ Test(keymgr_life, a_set_by_another_login_is_refused)
     fixture_drop(&c);
 }
 
-/* -- slots ------------------------------------------------------------------ */
+/* -- state slots -- */
 
-/* Both slots as they are, so that each flip starts anew. */
+/* A copy of both state slots, used to undo each corruption. */
 struct image {
     uint8_t *data[2];
     size_t size[2];

@@ -202,7 +202,7 @@ Test(keymgr_lifecycle, reinitialization_follows_the_table)
     expect(&core, sealed(), ANNEX_ON_REINITIALIZE);
 }
 
-/* A valid masking key would prevent the replacement. */
+/* Does not call fill(), because a valid masking key would prevent replacing the keyring key. */
 Test(keymgr_lifecycle, key_replacement_follows_the_table)
 {
     add_samples(sealed());

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests keyring logins in a core: counting an attempt before checking the password, envelope
- * binding, changing initial passwords, opening tickets, keeping floors, and clock checks. */
+ * binding, changing initial passwords, opening tickets, refusing old records, and clock checks. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -123,7 +123,7 @@ Test(keymgr_login, wrong_passwords_count_on_disk_and_lock)
     fixture_drop(&w.c);
 }
 
-/* Two hundred guesses, ten for each version that another role's user made. */
+/* Otherwise anyone who can change the record, such as by setting a policy, gains new guesses. */
 Test(keymgr_login, any_new_version_of_the_record_gave_ten_new_guesses)
 {
     struct world w;
@@ -162,8 +162,8 @@ Test(keymgr_login, a_new_password_gives_new_attempts)
     fixture_drop(&w.c);
 }
 
-/* A scrypt thread that stands still: what a crash between count and comparison
- * leaves is what the next keeper finds. */
+/* A scrypt job that is held back, so that a test can restart the key manager after it counted an
+ * attempt but before it compared the password. */
 struct held {
     executor_work_cb work;
     executor_done_cb done;
@@ -222,7 +222,7 @@ Test(keymgr_login, the_count_is_on_disk_before_the_comparison)
         cr_expect_eq(answered, ERR_PIN_INCORRECT);
         answered = ERR_COUNT;
     }
-    /* Two counts were on disk: one more ends the core. */
+    /* Both attempts were stored, so a third failure zeroizes the core. */
     cr_expect_eq(fixture_login_core(&c, 1, "wrong-password", &handle), ERR_PIN_INCORRECT);
     fixture_status(&c);
     cr_expect_eq(c.status.state, (unsigned)CORE_UNINITIALISED);
@@ -230,7 +230,7 @@ Test(keymgr_login, the_count_is_on_disk_before_the_comparison)
     fixture_drop(&c);
 }
 
-/* Many scrypt threads that stand still until the test lets them go. */
+/* Scrypt jobs that wait until the test runs them. */
 struct queue {
     struct held job[8];
     unsigned count;
@@ -450,7 +450,7 @@ Test(keymgr_login, a_ticket_opens_for_its_client_until_it_expires)
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_LOGIN_REQUIRED);
     cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
                  ERR_TICKET_EXPIRED);
-    /* Putting the clock back does not bring it back. */
+    /* Setting the clock back does not revive the expired ticket. */
     w.c.wall_s -= 86400;
     cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
                  ERR_TICKET_EXPIRED);
@@ -458,7 +458,7 @@ Test(keymgr_login, a_ticket_opens_for_its_client_until_it_expires)
     fixture_drop(&w.c);
 }
 
-/* A program that is idle for longer than 12 hours was logged out, and no policy let it be. */
+/* The policy lets an application stay idle for longer than the default of 12 hours. */
 Test(keymgr_login, policy_56_says_how_long_a_ticket_lives)
 {
     struct world w;
@@ -482,7 +482,7 @@ Test(keymgr_login, policy_56_says_how_long_a_ticket_lives)
     fixture_drop(&w.c);
 }
 
-/* The latest time seen stood still with the clock, and tickets with it. */
+/* The core also advances its time by the boot clock, so a stopped wall clock extends nothing. */
 Test(keymgr_login, a_clock_that_was_held_back_kept_a_ticket_alive)
 {
     struct world w;
@@ -507,9 +507,9 @@ Test(keymgr_login, a_clock_that_is_set_back_a_little_every_hour_stays_good)
     uint8_t signed_heartbeat[128];
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
     for (unsigned hour = 0; hour < 1000; hour++) {
-        w.c.boot_ms += 3602 * UINT64_C(1000); /* two seconds an hour fast */
+        w.c.boot_ms += 3602 * UINT64_C(1000); /* the boot clock gains 2 s per hour */
         w.c.wall_s += 3600;
-        fixture_signed_heartbeat(&w.c, signed_heartbeat); /* looks at the time */
+        fixture_signed_heartbeat(&w.c, signed_heartbeat); /* makes the core read its clocks */
     }
     cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
     fixture_drop(&w.c);
@@ -524,7 +524,7 @@ static enum err accept_clock(struct fixture *c)
     return r.error;
 }
 
-/* Once in the future, for an hour: no login until real time came as far. */
+/* After the clock jumps ahead and back, logins fail until the HSM SO accepts the current time. */
 Test(keymgr_login, one_jump_of_the_clock_spoiled_a_core_for_good)
 {
     const uint64_t year = 365 * UINT64_C(86400);
@@ -755,7 +755,7 @@ Test(keymgr_login, the_smk_without_the_password_opens_nothing)
     fixture_ask(&w.c, CORE_OPEN_PUBLIC, 0, 0, s, 2, &r);
     cr_assert_eq(fixture_keys(&w.c, r.number, &keys), ERR_OK);
     cr_expect_eq(keys.has_bk, 0u);
-    /* Nor does a ticket go together with another keyring's record. */
+    /* A ticket is refused with another keyring's record. */
     struct keymgr_fixture_keyring other;
     uint64_t handle = 0;
     fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &other);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rules for blobs and cloning that the core must enforce whatever its daemon sends. */
+/* Tests the masking and key cloning rules that the core must enforce whatever its daemon sends. */
 #include <criterion/criterion.h>
 #include <p11-kit/pkcs11.h>
 #include <string.h>
@@ -24,11 +24,11 @@ struct side {
 static struct fixture c;
 static struct worker *worker;
 static struct side a, b;
-static struct buf keys[2]; /* lists of one private and of one secret key, in `a` */
+static struct buf keys[2]; /* blob lists of `a`: one private key, and one secret key */
 static struct core_reply reply;
 static char secret[DOMAIN_SECRET_TEXT + 1];
 
-/* Replies stay valid for the whole test. */
+/* Runs a request in the worker or key manager. The reply's data stays valid for the whole test. */
 static enum err work(const struct core_request *q)
 {
     static uint8_t room[128][8192];
@@ -207,7 +207,8 @@ Test(masking, another_key_with_the_same_id_authorizes_nothing)
     }
 }
 
-/* The ticket is that of `role` in the keyring `by`. ts NULL: another party sealed the secret. */
+/* Adds a cloning domain to `s`, with a ticket of `role` in the keyring `by`. A NULL `ts` simulates
+ * a secret sealed by someone other than the logged-in CO. */
 static enum err add(
     struct side *s, const char *label, const struct side *by, unsigned role, const uint8_t *ts)
 {

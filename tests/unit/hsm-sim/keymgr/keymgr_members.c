@@ -25,7 +25,7 @@ static void must_join(struct fixture *d, struct fixture *j)
     fixture_must_join(d, j);
 }
 
-/* The roster after this one without the member, as a core makes it; nobody has seen it yet. */
+/* Has `d` seal the next membership list, without member `id`, into `out`. Does not commit it. */
 static enum err removal_with(struct fixture *d,
                              const uint8_t id[16],
                              uint64_t number,
@@ -62,7 +62,7 @@ static enum err peer_unseal(struct fixture *d, struct fixture *j)
     return fixture_peer_unseal(d, j, bytes_of(signed_heartbeat, 128));
 }
 
-/* -- one version, one content -------------------------------------------------- */
+/* -- conflicting contents for one version -- */
 
 Test(keymgr_members, a_removed_member_does_not_come_back_by_another_membership_of_that_version)
 {
@@ -72,7 +72,7 @@ Test(keymgr_members, a_removed_member_does_not_come_back_by_another_membership_o
     fixture_must_found(&d);
     must_join(&d, &thief);
     must_join(&d, &third);
-    /* Two successors of one version, both sealed by a core: the second is committed. */
+    /* The core seals two successors of the same version, but only the second is committed. */
     cr_assert_eq(removal(&d, third.status.core_id, &never), ERR_OK);
     must_remove(&d, thief.status.core_id);
     cr_expect_eq(fixture_membership_seen(&d, &never), ERR_REFUSED, "the thief is active in it");
@@ -101,7 +101,7 @@ Test(keymgr_members, a_member_inherits_no_other_membership_of_the_version_it_saw
     cr_expect_eq(fixture_membership_seen(&j, &at_j), ERR_OK);
     cr_expect_eq(fixture_membership_seen(&j, &never), ERR_OK,
                  "the same members, sealed by another core");
-    /* A donor that was shown what was never committed. */
+    /* Give the donor a different list with the same version. */
     struct smk_opener opener;
     struct membership other = { 0 };
     keymgr_test_opener(d.keymgr, SMK_MEMBERSHIP, &opener);
@@ -170,7 +170,7 @@ Test(keymgr_members, another_cluster_record_of_the_version_seen_is_refused)
     cr_assert_eq(record_seal(&r, &opener, other, &size), ERR_OK);
     const struct bytes s[] = { bytes_of(other, size) };
     fixture_ask(&c, CORE_CLUSTER_RECORD_SEEN, 0, 0, s, 1, &reply);
-    cr_expect_eq(reply.error, ERR_OK, "a donor seals anew what it has at home");
+    cr_expect_eq(reply.error, ERR_OK, "the same content, resealed");
     record_row_find(&r, RECORD_PO)->salt[0] ^= 1;
     cr_assert_eq(record_seal(&r, &opener, other, &size), ERR_OK);
     fixture_ask(&c, CORE_CLUSTER_RECORD_SEEN, 0, 0, s, 1, &reply);
@@ -178,7 +178,7 @@ Test(keymgr_members, another_cluster_record_of_the_version_seen_is_refused)
     fixture_drop(&c);
 }
 
-/* The state as it lies on the disk of a core that is down. */
+/* Loads the core's state from its slot files. The caller frees the result. */
 static struct keymgr_state *load_state(struct fixture *c, struct keymgr_slots *slots)
 {
     struct keymgr_state *s = calloc(1, sizeof *s);
@@ -216,9 +216,9 @@ Test(keymgr_members, a_core_can_go_back_to_release_1_until_every_member_has_the_
     fixture_drop(&c);
 }
 
-/* -- for cause ------------------------------------------------------------------- */
+/* -- removal for cause -- */
 
-/* The same without a restart: an authorized core takes newer keys. */
+/* Runs a peer unseal without restarting `j`. This is how an authorized core fetches newer keys. */
 static enum err peer_unseal_awake(struct fixture *d, struct fixture *j)
 {
     uint8_t signed_heartbeat[128];
@@ -235,7 +235,7 @@ Test(keymgr_members, a_second_one_removed_for_cause_does_not_hide_the_first)
     must_join(&d, &second);
     const uint64_t version = d.status.lk_version;
     cr_assert_eq(removal_with(&d, first.status.core_id, KEYMGR_RENEW, &d), ERR_OK);
-    /* That roster holds. The next one, made before the core was told of it, never does. */
+    /* The first removal is committed below. The second is sealed before that, and never is. */
     cr_assert_eq(removal_with(&d, second.status.core_id, KEYMGR_RENEW, &never), ERR_OK);
     cr_assert_eq(fixture_membership_seen(&d, &d), ERR_OK);
     fixture_status(&d);
@@ -304,7 +304,7 @@ Test(keymgr_members, who_is_removed_for_cause_reads_no_password_of_later)
     fixture_drop(&d);
 }
 
-/* -- lives ---------------------------------------------------------------------- */
+/* -- many member replacements -- */
 
 #define LIVES 100u
 
@@ -322,9 +322,9 @@ Test(keymgr_members, the_hundredth_member_joins_and_none_of_those_before_comes_b
     static struct fixture gone[LIVES];
     struct fixture d, away;
     fixture_must_found(&d);
-    keymgr_test_policy(d.keymgr, POLICY_HSM_AUDIT_FULL, 0); /* nobody copies its audit log */
+    keymgr_test_policy(d.keymgr, POLICY_HSM_AUDIT_FULL, 0); /* the audit log is not drained */
     must_join(&d, &away);
-    must_remove(&d, away.status.core_id); /* it hears of it when its row has long gone */
+    must_remove(&d, away.status.core_id); /* `away` is not told of its removal */
     for (unsigned i = 0; i < LIVES; i++) {
         must_join(&d, &gone[i]);
         must_remove(&d, gone[i].status.core_id);

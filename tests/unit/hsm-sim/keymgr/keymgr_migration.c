@@ -40,7 +40,7 @@ static uint64_t login_co(struct fixture *c)
     return co;
 }
 
-/* said: what the CO has confirmed. */
+/* Seals the keyring for `request`. The CO's proof covers `confirmed`, which may differ from it. */
 static enum err seal_as(struct migration *h,
                         uint64_t handle,
                         struct bytes request,
@@ -66,7 +66,7 @@ static enum err seal(struct migration *h)
     return seal_as(h, login_co(h->here), request, request);
 }
 
-/* The end of a file without rows. */
+/* Signs the trailer of a migration file that has no rows. */
 static void sign(struct migration *h)
 {
     struct backup_head head;
@@ -136,7 +136,8 @@ static void move(struct migration *h, struct keymgr_fixture_keyring *out)
     cr_assert_eq(take(h->there, run, out), ERR_OK);
 }
 
-/* What a worker gets: its keys, and those under other SMKs. */
+/* Fetches a session's keys as a worker does. Returns the size of `previous`, which receives the
+ * keys derived from earlier SMKs. */
 static size_t ask_keys(struct fixture *c,
                        uint64_t handle,
                        struct keymgr_keys *keys,
@@ -191,7 +192,7 @@ Test(keymgr_migration, a_file_is_good_once_also_after_a_restart)
     cr_assert_eq(seal(&h), ERR_OK);
     sign(&h);
     cr_assert_eq(open_at(h.there, &h, &run), ERR_OK);
-    cr_assert_eq(open_at(h.there, &h, &run), ERR_OK, "nothing is spent before the rows wait");
+    cr_assert_eq(open_at(h.there, &h, &run), ERR_OK, "opening does not consume the file");
     cr_expect_eq(take(h.there, run + 1, &moved), ERR_NOTFOUND);
     cr_expect_eq(take(h.there, run, &moved), ERR_OK);
     cr_expect_eq(take(h.there, run, &moved), ERR_NOTFOUND);
@@ -273,7 +274,7 @@ Test(keymgr_migration, both_policies_let_a_keyring_go)
     }
 }
 
-/* There and back: what was made here opens by this SMK again, what was made there by a share. */
+/* After the round trip, the first blob key is current again, and the second remains available. */
 Test(keymgr_migration, a_keyring_comes_back)
 {
     MIGRATION_SCOPED h = { .front_size = 0 };

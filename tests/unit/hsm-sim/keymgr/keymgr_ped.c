@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Multifactor quorum authentication in the core, with the test as its daemon, and the known answers
- * of tests/vectors/ped.py. Holder i has the private key filled(i + 1). */
+/* Tests multifactor quorum authentication in the core, with the test acting as the daemon, and the
+ * known answers of tests/vectors/ped.py. Holder i has the private key filled(i + 1). */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -69,7 +69,7 @@ static enum err ask(unsigned command, uint64_t handle, uint64_t number, struct b
     return reply.error;
 }
 
-/* Reads the last request that has no share yet. */
+/* Loads into `request` the last quorum request for which no share has been presented. */
 static void fetch(void)
 {
     uint8_t id[ID_SIZE] = { 0 };
@@ -154,7 +154,8 @@ static enum err change(enum ped_action action, unsigned role, const char *old, c
     return ERR_OK;
 }
 
-/* password NULL: by the present holders. */
+/* Performs `action`, and grants each quorum request that it raises. If `password` is NULL, the
+ * role's current key holders authenticate instead. */
 static void agree(enum ped_action action, unsigned role, const char *password, const char *fresh)
 {
     char own[sizeof credential];
@@ -218,7 +219,7 @@ static void activate(void)
     IS(application(), OK);
 }
 
-Test(ped, known_answers)
+Test(ped, request_answer_and_key_file_match_the_known_answers)
 {
     BUF_SCOPED encoded = { 0 };
     BUF_SCOPED file = { 0 };
@@ -252,7 +253,7 @@ Test(ped, shares_of_a_saboteur_are_named_and_block_nobody)
         IS(send_share(0), PED_SHARE);
     }
     IS(send_share(7), PED_HOLDER);
-    memcpy(answer.holder_key, plan.holder[2].key, 32); /* a stranger cannot frame a holder */
+    memcpy(answer.holder_key, plan.holder[2].key, 32); /* an outsider poses as holder 2 */
     IS(deliver(&answer), BAD_TAG);
     IS(present(1), OK);
     const struct ped_summary *s = (const void *)reply.section[0].data;
@@ -288,7 +289,7 @@ Test(ped, removed_holder_and_old_shares_fail)
     memcpy(old, share, sizeof old);
     plan.count = 2;
     enroll(ROLE_PO, NULL);
-    open_invite(); /* the earlier quorum is void */
+    open_invite(); /* enrolling again canceled the granted request */
     memcpy(share, old, sizeof old);
     IS(send_share(2), PED_HOLDER);
     IS(send_share(0), PED_SHARE);
@@ -325,7 +326,7 @@ Test(ped, scope_covers_the_policy_values)
     IS(ask(CORE_POLICY_CORE, handle, 0, bytes_of(other, policy_change_encode(&changes, other))),
        PED_SCOPE);
     IS(ask(CORE_POLICY_CORE, handle, 0, policies), OK);
-    IS(present(2), POLICY); /* this test is not local root */
+    IS(present(2), POLICY); /* remote PED is now off, and this caller is not local root */
 }
 
 Test(ped, every_operation_of_an_officer_has_a_scope)

@@ -17,10 +17,10 @@ TestSuite(keymgr_policies, .timeout = 120);
 struct world {
     struct fixture c;
     struct keymgr_fixture_keyring kr;
-    uint64_t krso, krco; /* handles */
+    uint64_t krso, krco; /* login handles */
 };
 
-/* "7=0 15=1" */
+/* Encodes policy changes that are written as NUMBER=VALUE pairs, such as "7=0 15=1". */
 static struct bytes changes_of(const char *text, uint8_t out[LIMIT_POLICY_CHANGES])
 {
     struct policy_changes c = { 0 };
@@ -99,7 +99,7 @@ static void show_record(struct world *w)
     cr_assert_eq(r.error, ERR_OK);
 }
 
-/* By the KRSO, and committed. */
+/* Sets keyring policies as the KRSO, and commits the new record on success. */
 static enum err set_keyring(struct world *w, const char *changes)
 {
     struct fixture_reply r;
@@ -134,7 +134,7 @@ static uint64_t version_of(const struct world *w)
     return get_u64(w->kr.record + 40);
 }
 
-/* -- the core's ------------------------------------------------------------------------ */
+/* -- HSM policies -- */
 
 Test(keymgr_policies, the_hsm_so_sets_several_at_once_and_nobody_else)
 {
@@ -192,7 +192,7 @@ Test(keymgr_policies, a_destructive_change_of_a_member_wants_the_word_and_zeroiz
     memcpy(word, dry.section[1].data, sizeof word);
     cr_expect_eq(values_of(&w, 0).value[15], 0, "a dry run changes nothing");
     ask_core(&w.c, "12=0", 0, bytes_of(word, sizeof word), &r);
-    cr_expect_eq(r.error, ERR_CONFIRM, "the word of another change");
+    cr_expect_eq(r.error, ERR_CONFIRM, "the code of another change");
     fixture_status(&w.c);
     cr_expect_eq(w.c.status.state, (unsigned)CORE_AUTHORIZED);
     ask_core(&w.c, "15=1", 0, bytes_of(word, sizeof word), &r);
@@ -244,8 +244,7 @@ Test(keymgr_policies, a_template_counts_from_the_initialisation_on)
     fixture_drop(&w.c);
 }
 
-/* policy HSM 33 */
-/* Otherwise `status` reports differing policies throughout a rolling upgrade. */
+/* If the digest changed, `status` would report differing policies during a rolling upgrade. */
 Test(keymgr_policies, the_defaults_have_the_digest_of_release_0_3_0)
 {
     const uint64_t released = UINT64_C(0xded9e38e2cba8365);
@@ -257,6 +256,7 @@ Test(keymgr_policies, the_defaults_have_the_digest_of_release_0_3_0)
     fixture_drop(&c);
 }
 
+/* policy HSM 33 */
 Test(keymgr_policies, no_keyring_is_made_past_the_number_of_policy_33)
 {
     struct fixture c;
@@ -319,7 +319,7 @@ Test(keymgr_policies, a_member_that_may_not_clone_does_not_peer_unseal)
     fixture_drop(&j);
 }
 
-/* -- a keyring's ------------------------------------------------------------------------- */
+/* -- keyring policies -- */
 
 Test(keymgr_policies, the_krso_sets_and_open_handles_follow_the_next_record)
 {
@@ -380,7 +380,7 @@ Test(keymgr_policies, a_destructive_change_leaves_no_key_that_opens_what_was)
     cr_assert_eq(dry.section[1].size, sizeof word);
     memcpy(word, dry.section[1].data, sizeof word);
     ask_keyring(&w, w.krso, "18=1 1=1", 0, bytes_of(word, sizeof word), &r);
-    cr_expect_eq(r.error, ERR_CONFIRM, "the word of another change");
+    cr_expect_eq(r.error, ERR_CONFIRM, "the code of another change");
     ask_keyring(&w, w.krso, "18=1", 0, bytes_of(word, sizeof word), &r);
     cr_assert_eq(r.error, ERR_OK);
     cr_expect_eq(r.number, CORE_DESTROYS | CORE_DELAYS | LIMIT_MAX_FAIL << 8 |
@@ -400,7 +400,7 @@ Test(keymgr_policies, a_destructive_change_leaves_no_key_that_opens_what_was)
     fixture_drop(&w.c);
 }
 
-/* With an officer of each kind, whose passwords are their own. */
+/* Creates a keyring with a separate KRSO and KRCO. `reset` lets the KRSO reset the KRCO. */
 static void open_dual(struct world *w, bool reset)
 {
     fixture_must_found(&w->c);
@@ -482,12 +482,12 @@ Test(keymgr_policies, the_strict_direction_destroys_nothing)
 }
 
 /* policy HSM 12 */
-Test(keymgr_policies, a_keyring_is_never_looser_than_its_core)
+Test(keymgr_policies, a_stricter_hsm_policy_overrides_the_keyring_policy)
 {
     struct world w = { 0 };
     struct policy_verdicts v;
     struct fixture_reply r;
-    open_world(&w); /* at a looser core */
+    open_world(&w); /* creates the keyring while non-FIPS mechanisms are allowed */
     cr_expect(bit_of(&w, w.krco, POLICY_NON_FIPS));
     keymgr_test_policy(w.c.keymgr, POLICY_HSM_NON_FIPS, 0);
     cr_expect_not(bit_of(&w, w.krco, POLICY_NON_FIPS), "43 is on, the core's 12 is off");
@@ -537,7 +537,7 @@ Test(keymgr_policies, a_keyring_begins_with_its_template)
     fixture_drop(&w.c);
 }
 
-/* Absent, it is off: keyrings of before keep what they have. */
+/* A record that lacks the policy has it off, so keyrings of older releases still lock out. */
 Test(keymgr_policies, a_keyring_may_begin_with_a_lock_and_one_that_says_nothing_has_it)
 {
     struct world w;
@@ -548,7 +548,7 @@ Test(keymgr_policies, a_keyring_may_begin_with_a_lock_and_one_that_says_nothing_
                  ERR_OK);
     set = values_of(&w, 1);
     cr_expect_eq(set.value[POLICY_DELAY_LOCKOUT], 0);
-    policy_set_initial(POLICY_OF_KEYRING, &set); /* over which a record's are laid */
+    policy_set_initial(POLICY_OF_KEYRING, &set); /* the values for policies that a record omits */
     cr_expect_eq(set.value[POLICY_DELAY_LOCKOUT], 0);
     fixture_drop(&w.c);
 }
@@ -616,7 +616,7 @@ Test(keymgr_policies, without_policy_23_no_ticket_of_before_the_start_opens)
     }
 }
 
-/* policy KEYRING 21, policy KEYRING 41, policy HSM 57: no value outside the range */
+/* policy KEYRING 21, policy KEYRING 41, policy HSM 57: values outside the range are refused. */
 Test(keymgr_policies, what_this_system_always_does_is_not_set_otherwise)
 {
     struct world w;

@@ -107,7 +107,7 @@ Test(keymgr_proof, ends_after_seconds_and_with_the_record_it_was_for)
     fixture_drop(&w.c);
 }
 
-/* -- bytes that nobody sees ------------------------------------------------------------- */
+/* -- invisible bytes in passwords -- */
 
 Test(keymgr_proof, a_line_end_behind_a_password_was_a_wrong_password)
 {
@@ -125,7 +125,7 @@ Test(keymgr_proof, a_line_end_behind_a_password_was_a_wrong_password)
     fixture_drop(&w.c);
 }
 
-/* As a release that stored them as they came would have. */
+/* Stores the KRCO's password without normalizing it, as older releases did. */
 static void store_as_given(struct world *w, const char *own)
 {
     struct smk_opener opener;
@@ -147,9 +147,9 @@ Test(keymgr_proof, old_passwords_with_such_bytes_open_and_cost_no_try)
     static const struct {
         const char *stored, *given;
     } rows[] = {
-        { OWN "\r", OWN "\r" },   /* the command line and a file with CRLF */
-        { OWN "\r", OWN "\r\n" }, /* the same file through libp11 */
-        { OWN "\n", OWN "\n" },   /* C_SetPIN and C_Login with a whole file */
+        { OWN "\r", OWN "\r" },   /* a CRLF file, read by the CLI */
+        { OWN "\r", OWN "\r\n" }, /* a CRLF file, read by libp11 */
+        { OWN "\n", OWN "\n" },   /* a file's contents, passed to C_SetPIN and C_Login */
         { "\xef\xbb\xbf" OWN, "\xef\xbb\xbf" OWN "\n" },
         { "tab\tbetween", "tab\tbetween" },
     };

@@ -19,7 +19,7 @@ TestSuite(keymgr_purpose, .timeout = 120);
 struct world {
     struct fixture c;
     struct keymgr_fixture_keyring kr;
-    uint64_t so, co; /* handles */
+    uint64_t so, co; /* login handles */
 };
 
 static void open_world(struct world *w)
@@ -37,7 +37,7 @@ static void open_world(struct world *w)
     cr_assert_eq(fixture_handle(c, &w->kr, ROLE_KRSO, PIN, &w->so), ERR_OK);
 }
 
-/* What the client sealed the password for; what the daemon then asks with it. */
+/* Seals the password for `purpose` like a client, then sends it with `command` like a daemon. */
 static enum err ask(struct world *w, unsigned purpose, const char *key, unsigned command)
 {
     const bool token = command == CORE_KEYRING_INIT_TOKEN;

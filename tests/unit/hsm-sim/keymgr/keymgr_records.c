@@ -44,7 +44,7 @@ static void open_world(struct world *w)
     fixture_status(c);
 }
 
-/* What a verb with a password wants beside its record. */
+/* The login handle and envelope contents for each operation that takes a password. */
 static const struct asked {
     unsigned command, handle_of, act, role;
     const char *pin, *new_pin;
@@ -80,7 +80,7 @@ static uint64_t handle_for(const struct world *w, const struct core_command_row 
     return 0;
 }
 
-/* Each section by its size in the table: all is right but, perhaps, the record. */
+/* Sends the operation with `record`, and picks the other inputs by their size limits. */
 static enum err ask(struct world *w, const struct core_command_row *row, struct bytes record)
 {
     struct fixture_envelope e = { .challenge = { 1 } };
@@ -159,7 +159,7 @@ static void try_row(struct world *w,
     refuse(w, row, alien, "is of another SMK");
     if (asked_of(row->command) != NULL) {
         const unsigned before = w->c.scrypts;
-        w->c.boot_ms += LIMIT_PROOF_MS; /* no equal login of just before */
+        w->c.boot_ms += LIMIT_PROOF_MS; /* expires any cached login */
         const enum err e = ask(w, row, good);
         cr_expect_eq(e, ERR_OK, "%s: %s", row->name, err_name(e));
         cr_expect_eq(w->c.scrypts, before + 1, "%s", row->name);

@@ -16,7 +16,7 @@ TestSuite(keymgr_recovery, .timeout = 120);
 #define HOLDERS 3u
 static const uint8_t rows_key[32] = "the daemon's key for the rows...", own_spki[32] = { 5 };
 
-/* What leaves a cluster before it is lost. */
+/* Everything needed to restore a lost cluster: a backup and the recovery key's shares. */
 struct saved {
     uint8_t share_manifest[LIMIT_BACKUP_SHARE_MANIFEST], front[LIMIT_BACKUP_FRONT], end[BACKUP_END];
     size_t share_manifest_size, front_size;
@@ -58,7 +58,7 @@ static enum err begin(struct fixture *c, struct saved *b)
     return r.error;
 }
 
-/* A backup without rows. */
+/* Creates and signs a backup that has no rows. */
 static void make_backup(struct fixture *c, struct saved *b)
 {
     struct backup_head head;
@@ -80,7 +80,7 @@ static void found(struct fixture *c, struct saved *b)
     make_backup(c, b);
 }
 
-/* -- the way back ----------------------------------------------------------------------------- */
+/* -- restore -- */
 
 static void seal_shares(struct fixture *c, struct bytes shares, struct fixture_envelope *out)
 {
@@ -183,7 +183,6 @@ Test(keymgr_recovery, a_wrong_share_is_named_and_nothing_changes)
     fixture_drop(&old);
 }
 
-/* Whoever has the file and writes into it. */
 Test(keymgr_recovery, no_byte_of_the_front_may_change)
 {
     struct fixture old, c;
@@ -203,7 +202,7 @@ Test(keymgr_recovery, no_byte_of_the_front_may_change)
     fixture_drop(&old);
 }
 
-/* A daemon that would like backups to be sealed to a key of its own. */
+/* A compromised daemon must not be able to choose the key that backups are sealed to. */
 Test(keymgr_recovery, only_the_recovery_key_of_the_newest_membership_counts)
 {
     struct fixture c;
@@ -215,10 +214,10 @@ Test(keymgr_recovery, only_the_recovery_key_of_the_newest_membership_counts)
     const size_t older_size = c.membership_size;
     memcpy(older, c.membership, older_size);
     make_key(&c, &second);
-    cr_expect_eq(begin(&c, &first), ERR_REFUSED, "the sheet of the one before");
+    cr_expect_eq(begin(&c, &first), ERR_REFUSED, "the previous key's share manifest");
     cr_expect_eq(begin(&c, &second), ERR_OK);
     memcpy(c.membership, older, older_size);
     c.membership_size = older_size;
-    cr_expect_neq(begin(&c, &first), ERR_OK, "the roster of before, too");
+    cr_expect_neq(begin(&c, &first), ERR_OK, "the previous membership list");
     fixture_drop(&c);
 }

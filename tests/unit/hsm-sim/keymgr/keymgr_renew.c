@@ -14,8 +14,8 @@ TestSuite(keymgr_renew, .timeout = 120);
 struct world {
     struct fixture c;
     struct keymgr_fixture_keyring kr;
-    uint8_t ticket[264]; /* of before */
-    uint64_t handle;     /* opened by it */
+    uint8_t ticket[264]; /* issued before the renewal */
+    uint64_t handle;     /* the session that `ticket` opened */
 };
 
 static void open_world(struct world *w)
@@ -28,7 +28,7 @@ static void open_world(struct world *w)
     fixture_status(&w->c);
 }
 
-/* Old tickets open nothing, a new login works, keys stay the same. */
+/* Checks that the old ticket has expired, and that a new login opens a session. */
 static void expect_renewed(struct world *w)
 {
     uint8_t fresh[264];
@@ -73,7 +73,7 @@ Test(keymgr_renew, without_the_flag_tickets_live_over_a_restart)
     fixture_drop(&w.c);
 }
 
-/* The daemon was recovered while its core went on. */
+/* This happens when the daemon is recovered while its core keeps running. */
 Test(keymgr_renew, a_core_that_was_authorized_ends_its_handles)
 {
     struct world w;
@@ -138,7 +138,7 @@ Test(keymgr_renew, who_joins_gets_the_new_key)
     fixture_drop(&w.c);
 }
 
-/* A run that began before would hand out what is void. */
+/* A cloning run that began before the renewal could hand out the revoked ticket key. */
 Test(keymgr_renew, a_clone_under_way_does_not_go_on)
 {
     struct world w;

@@ -20,7 +20,7 @@ TestSuite(keymgr_roles, .timeout = 120);
 struct world {
     struct fixture c;
     struct keymgr_fixture_keyring kr;
-    uint64_t so, co; /* handles */
+    uint64_t so, co; /* login handles */
 };
 
 static void open_core(struct world *w)
@@ -28,7 +28,7 @@ static void open_core(struct world *w)
     fixture_must_found(&w->c);
 }
 
-/* A keyring whose KRSO chose its password, and logged in. */
+/* Creates a dual-identity keyring, changes the KRSO's first password and logs the KRSO in. */
 static void open_dual(struct world *w, bool reset)
 {
     open_core(w);
@@ -38,7 +38,7 @@ static void open_dual(struct world *w, bool reset)
     cr_assert_eq(fixture_handle(&w->c, &w->kr, 5, SO, &w->so), ERR_OK);
 }
 
-/* And its KRCO, who chose its own. */
+/* Like open_dual, and also creates the KRCO, changes its first password and logs it in. */
 static void open_both(struct world *w, bool reset)
 {
     open_dual(w, reset);
@@ -293,7 +293,7 @@ Test(keymgr_roles, password_lengths_follow_the_keyrings_policies_and_cost_no_try
     fixture_drop(&w.c);
 }
 
-/* -- counters ------------------------------------------------------------------------- */
+/* -- failed login counters -- */
 
 Test(keymgr_roles, policy_20_lowers_the_attempts_and_the_last_wrong_answer_says_so)
 {
@@ -532,7 +532,7 @@ Test(keymgr_roles, a_change_of_the_co_password_takes_on_every_member_that_hears_
     fixture_must_join(&a, &b);
     cr_assert_eq(fixture_own_password(&a, 4, FIXTURE_CO, "co-second-password", 0), ERR_OK);
     cr_expect_eq(fixture_login_core(&a, 4, FIXTURE_CO, &handle), ERR_PIN_INCORRECT);
-    /* A member that was away: the old one still authorizes it, cold and alone. */
+    /* A member that has not seen the new record still accepts the old password after a restart. */
     cr_assert_eq(fixture_restart(&b), ERR_OK);
     cr_expect_eq(fixture_login_core(&b, 4, FIXTURE_CO, &handle), ERR_OK);
     memcpy(b.record, a.record, a.record_size);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests an SMK rollover's known answers, and the rules that cores keep whatever a daemon sends. */
+/* Tests SMK rollover: known answers, and the rules that cores enforce against any daemon. */
 #include <criterion/criterion.h>
 #include <string.h>
 #include <unistd.h>
@@ -42,7 +42,8 @@ static enum err as_officers(unsigned command, uint64_t number, struct fixture_re
     return ask(&a, &q, out);
 }
 
-/* Returns the core's phase. */
+/* Reports the cluster's rollover phase to the core, saves any confirmation that it signs, and
+ * returns the core's own phase. */
 static uint64_t see(struct fixture *c, uint64_t generation, enum rollover_phase phase)
 {
     const struct core_request q = { .command = CORE_ROLLOVER_SEEN,
@@ -110,7 +111,7 @@ static enum err reseal(struct keymgr_fixture_keyring *kr)
     return ERR_OK;
 }
 
-Test(keymgr_rollover, known_answers)
+Test(keymgr_rollover, smk_rollover_matches_the_known_answers)
 {
     struct smk_set s = {
         .count = 2, .generation = 0x01020304, .pending = true, .absent = 1, .lk_version = 5

@@ -12,7 +12,7 @@ TestSuite(keymgr_smk, .timeout = 120);
 
 static const uint8_t own_spki[32] = { 5 };
 
-/* With the new roster, as the cluster would commit it. */
+/* Creates an SMK backup, and commits the resulting membership list as the cluster would. */
 static enum err backup(struct fixture *c, const char *label, uint8_t file[SMK_BACKUP])
 {
     struct fixture_reply r;
@@ -32,7 +32,7 @@ static enum err backup(struct fixture *c, const char *label, uint8_t file[SMK_BA
     return r.error;
 }
 
-/* What somebody brings to a core, beside the data of `old`. */
+/* The backup file and the secrets that an operator supplies to restore an SMK. */
 struct brought {
     const uint8_t *file;
     size_t size;
@@ -118,7 +118,7 @@ Test(keymgr_smk, another_core_goes_on_with_the_data)
     fixture_drop(&old);
 }
 
-/* The data named this core already, then the machine lost power: the same core restores again. */
+/* Simulates a power loss after the new membership list was stored but before the core restored. */
 Test(keymgr_smk, a_restore_that_was_cut_off_goes_on)
 {
     struct fixture old, c, other;
@@ -147,7 +147,8 @@ Test(keymgr_smk, a_restore_that_was_cut_off_goes_on)
     fixture_drop(&old);
 }
 
-/* A client that knew the old members takes the new one, by the list that the file's key signed. */
+/* A client that pinned the old members accepts the new one, because the backup's key signs the
+ * successor list. */
 Test(keymgr_smk, clients_are_reported_who_comes_after)
 {
     struct fixture old, c;
@@ -229,7 +230,7 @@ Test(keymgr_smk, only_the_data_of_its_own_cluster)
     fresh_core(&c);
     cr_expect_eq(open_it(&c, &old, theirs), ERR_WRONG_KEY);
     cr_expect_eq(open_it(&c, &other, file), ERR_WRONG_KEY);
-    /* The record of one and the roster of the other. */
+    /* Combine the right membership list with the other cluster's record. */
     memcpy(other.membership, old.membership, old.membership_size);
     other.membership_size = old.membership_size;
     cr_expect_eq(open_it(&c, &other, file), ERR_WRONG_KEY);
@@ -238,7 +239,7 @@ Test(keymgr_smk, only_the_data_of_its_own_cluster)
     fixture_drop(&old);
 }
 
-/* Whose removal the data know gets nothing back by a file of before. */
+/* The backup predates the removal, but the supplied membership list records it. */
 Test(keymgr_smk, a_removed_core_stays_out)
 {
     struct fixture m1, m2;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests the encoding of a core's state: a round trip, truncation at every length and corruption of
- * every byte. Also tests the limits on floors and invites. */
+ * every byte. Also tests the limits on invites and floors (per-keyring minimum record versions). */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +20,7 @@ static struct record_row make_row(unsigned role)
     return row;
 }
 
-/* A member's state, as full as the counts say. */
+/* Builds a member's state with the given numbers of floors and invites. The caller frees it. */
 static struct keymgr_state *make_state(unsigned floors, unsigned invites)
 {
     struct keymgr_state *s = calloc(1, sizeof *s);
@@ -99,7 +99,7 @@ Test(keymgr_state, comes_back_as_it_was)
     round_trip(LIMIT_KEYRING_FLOORS, KEYMGR_INVITES);
 }
 
-/* The body that the core of release 1 writes for this state. */
+/* `released` is the SHA-256 of the encoding that release 1 writes for this state. */
 Test(keymgr_state, a_state_of_release_1_opens_and_stays_readable_to_it)
 {
     static const char released[] =
@@ -160,7 +160,7 @@ Test(keymgr_state, no_shorter_or_longer_body_is_read)
     SECRET_SCOPED body = { 0 };
     cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
     for (size_t size = 0; size < body.size; size++) {
-        /* A copy of that size, so that a sanitizer sees a byte too far. */
+        /* Use a short copy, so that a sanitizer can detect reads past its end. */
         uint8_t *cut = malloc(size + 1);
         memcpy(cut, body.data, size);
         memset(back, 0, sizeof *back);

@@ -54,7 +54,7 @@ static enum err ask(unsigned worker, const struct core_request *q, struct core_r
     return reply->error;
 }
 
-/* An HMAC key with this id. */
+/* Generates an HMAC key in w.blob[which]. Every byte of its id is which + 1. */
 static void make_key(unsigned which)
 {
     BUF_SCOPED t = { 0 };
@@ -111,7 +111,7 @@ static void open_world(unsigned choice)
     make_key(1);
 }
 
-/* The workers tell, the keeper writes. */
+/* Advances time, so that the workers report their key uses and the key manager logs them. */
 static void wait_a_second(void)
 {
     w.ns += UINT64_C(2000000) * LIMIT_AUDIT_MS;
@@ -192,7 +192,7 @@ Test(keymgr_uses, a_worker_that_ended_with_uses_in_hand_leaves_a_gap_that_shows)
     open_world(AUDIT_USAGE | BOTH);
     sign(0, 0, 1);
     sign(1, 0, 1);
-    worker_close(w.worker[0]); /* as a crash would: it tells nothing more */
+    worker_close(w.worker[0]); /* as in a crash, its pending uses are lost */
     w.worker[0] = NULL;
     for (unsigned i = 0; i < 12; i++) {
         wait_a_second();

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rules for loading a module that the core must enforce whatever its daemon sends. */
+/* Tests the rules for loading a module that the core must enforce whatever its daemon sends. */
 #include <criterion/criterion.h>
 #include <string.h>
 

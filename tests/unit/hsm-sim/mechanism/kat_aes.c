@@ -36,7 +36,7 @@ static struct buf blob_of(struct bytes key, unsigned type)
     return worker_fixture_seal(&fixture, &info);
 }
 
-/* in -> out by this verb, or this error. */
+/* Runs `command` on `in`, and checks that it returns `want` and, on success, produces `out`. */
 static void expect(unsigned command,
                    uint64_t mechanism,
                    const struct buf *key,
@@ -104,8 +104,8 @@ Test(kat_aes, cbc)
     block_files("CBC", CKM_AES_CBC);
 }
 
-/* A whole padding block behind NIST's plaintext is all that the padding adds: its
- * ciphertext is checked against libcrypto in hsm_mechanisms. */
+/* NIST's plaintexts are complete blocks, so padding only appends one block. hsm_mechanisms checks
+ * that block's ciphertext against libcrypto. */
 Test(kat_aes, cbc_pad_begins_as_cbc)
 {
     static const char *const ends[] = { "CIPHERTEXT", NULL };
@@ -151,14 +151,14 @@ Test(kat_aes, ctr)
     cr_assert_geq(count, 9);
 }
 
-/* Attack 41: a counter never begins anew. */
+/* Attack 41: a counter that wrapped would reuse the key stream. */
 Test(kat_aes, ctr_counter_does_not_wrap)
 {
     static const uint8_t key_bytes[16] = { 1 };
     static uint8_t data[4096];
     static const struct {
         uint32_t bits;
-        uint8_t last[3]; /* of the block */
+        uint8_t last[3]; /* the last bytes of the counter block */
         size_t blocks;
         enum err want;
     } rows[] = {
@@ -211,7 +211,7 @@ Test(kat_aes, xts)
                 if (vectors_text(&v, "PT") == NULL || vectors_text(&v, "CT") == NULL) {
                     continue;
                 }
-                if (vectors_size(&v, "DataUnitLen") % 8 == 0) { /* whole bytes alone */
+                if (vectors_size(&v, "DataUnitLen") % 8 == 0) { /* skips lengths with a partial byte */
                     BUF_SCOPED key = blob_of(vectors_hex(&v, "Key"), SEAL_KEY_AES_XTS);
                     both(CKM_AES_XTS, &key, vectors_hex(&v, "i"), vectors_hex(&v, "PT"),
                          vectors_hex(&v, "CT"));
@@ -279,7 +279,8 @@ Test(kat_aes, gcm)
     }
 }
 
-/* The core's IV is new each time and stands behind the tag; both ways it is one text. */
+/* The core generates a fresh IV and appends it after the tag. Decryption accepts the IV there or in
+ * the mechanism parameter. */
 Test(kat_aes, gcm_iv_made_by_the_core)
 {
     static const uint8_t key_bytes[32] = { 1 };
@@ -354,7 +355,7 @@ static void ccm_record(bool decrypt, unsigned *count)
     *count += want != ERR_MECHANISM_PARAM;
 }
 
-/* Sections of DVPT and VTT hold several "a = b" in one pair of brackets. */
+/* Splits a section header that holds several "a = b" pairs, as in the DVPT and VTT files. */
 static void ccm_section(void)
 {
     static const char *const names[] = { "Alen", "Plen", "Nlen", "Tlen" };
@@ -386,7 +387,7 @@ static unsigned ccm_file(const char *kind, unsigned size, bool decrypt)
         }
         bool fails = decrypt && strncmp(vectors_text(&v, "Result"), "Fail", 4) == 0;
         if (decrypt && !fails && vectors_text(&v, "Payload") == NULL) {
-            continue; /* the payload stands in the next line */
+            continue; /* the payload follows on the next line */
         }
         ccm_record(decrypt, &count);
         if (decrypt) {
@@ -506,7 +507,7 @@ Test(kat_aes, key_wrap)
     mech_close(&m);
 }
 
-/* Attack 4: what wraps keys is no cipher for data. */
+/* Attack 4: decrypting with a key wrap mechanism would reveal wrapped keys. */
 Test(kat_aes, key_wrap_is_no_cipher)
 {
     static const uint8_t key_bytes[16] = { 1 };

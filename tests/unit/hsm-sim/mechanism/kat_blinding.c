@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks RSA with kept blinding state against plain exponentiation, across OpenSSL's renewals of
+/* Checks RSA with cached blinding state against plain exponentiation, across OpenSSL's renewals of
  * the factor and across evictions, and checks that no factor is used twice. */
 #include <criterion/criterion.h>
 #include <openssl/bn.h>
@@ -10,7 +10,7 @@
 #include "hsm-sim/core/mechanism/selftest_key.h"
 
 #define K 256u
-#define USES 70u /* more than two renewals */
+#define USES 70u /* enough for OpenSSL to renew the blinding factor twice */
 
 static const struct key_info key = { .class = SEAL_CLASS_PRIVATE,
                                      .type = SEAL_KEY_RSA,
@@ -29,7 +29,7 @@ static void end(void)
 }
 TestSuite(kat_blinding, .init = begin, .fini = end, .timeout = 60);
 
-/* number^d mod n, without the primes or blinding. */
+/* Replaces `number` with number^d mod n, computed without the CRT or blinding. */
 static void power(uint8_t number[K])
 {
     BN_CTX *ctx = BN_CTX_new();
@@ -42,7 +42,7 @@ static void power(uint8_t number[K])
     BN_CTX_free(ctx);
 }
 
-/* Zero, one, n - 1, the prime p, and numbers of many lengths. */
+/* Writes test input `i`: zero, one, n - 1, the prime p, then numbers of decreasing length. */
 static void input(unsigned i, uint8_t out[K])
 {
     memset(out, 0, K);
@@ -90,7 +90,7 @@ Test(kat_blinding, no_factor_repeats)
     }
 }
 
-/* The other keys differ only in e, and their factors would not suit this key. */
+/* The other keys differ only in e, so using one of their factors would give a wrong result. */
 Test(kat_blinding, other_keys_and_eviction_do_not_disturb_a_result)
 {
     uint8_t wanted[K], number[K], inverse[K], other[K + 8], unused[2][K] = { { 0 } };

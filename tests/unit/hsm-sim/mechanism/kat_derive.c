@@ -212,7 +212,7 @@ Test(kat_derive, hkdf_of_rfc5869)
     cr_assert_geq(hkdf_file("KDF/rfc-5869-HKDF-SHA1.txt", CKM_SHA_1), 3);
 }
 
-/* RFC 5869, 2.3, by hand: T(1) | T(2).. = HMAC(PRK, T | info | i). */
+/* Computes the reference as in RFC 5869, 2.3: T(i) = HMAC(PRK, T(i-1) | info | i). */
 Test(kat_derive, hkdf_is_its_definition)
 {
     uint8_t prk[64], expected[256], in[64 + 5 + 1], mac[64];
@@ -282,7 +282,7 @@ Test(kat_derive, counter_kdf_of_nist)
         uint64_t prf = prf_of(vectors_text(&v, "PRF"));
         if (prf == 0 || strcmp(vectors_text(&v, "CTRLOCATION"), "BEFORE_FIXED") != 0 ||
             strcmp(vectors_text(&v, "RLEN"), "32_BITS") != 0) {
-            continue; /* TDES; a counter that OpenSSL's KBKDF does not make */
+            continue; /* skips TDES, and counter layouts that OpenSSL's KBKDF lacks */
         }
         seen++;
         struct bytes ko = vectors_hex(&v, "KO");
@@ -303,7 +303,7 @@ Test(kat_derive, counter_kdf_of_nist)
     vectors_close(&v);
 }
 
-/* SP 800-108, 4.2, by hand: K(i) = HMAC(K, K(i-1) | i | fixed | L). */
+/* Computes the reference as in SP 800-108, 4.2: K(i) = HMAC(K, K(i-1) | i | fixed | L). */
 Test(kat_derive, feedback_kdf_is_its_definition)
 {
     const struct key_info key =
@@ -345,7 +345,7 @@ Test(kat_derive, feedback_kdf_is_its_definition)
     }
 }
 
-/* Attack 21: no short secrets; and no shape that the KDF would not make. */
+/* Attack 21: a short derived secret could be found by exhaustive search. */
 Test(kat_derive, what_no_derivation_gives)
 {
     const struct key_info key =
@@ -372,7 +372,7 @@ Test(kat_derive, what_no_derivation_gives)
                  ERR_MECHANISM_PARAM);
     for (size_t n = 0; n < good.size; n++) {
         enum err e = derive(CKM_SP800_108_COUNTER_KDF, &key, bytes_of(good.data, n), 32, &out);
-        /* Whole pieces missing at the end are another, shorter input. */
+        /* A parameter that is cut at a chunk boundary can still be valid. */
         cr_expect(e == ERR_MECHANISM_PARAM || n == 12 + 12 || n == 12 + 12 + 12 + 5, "%zu %s", n,
                   err_name(e));
     }
@@ -384,7 +384,7 @@ Test(kat_derive, what_no_derivation_gives)
     cr_expect_eq(derive(CKM_HKDF_DERIVE, &key, buf_bytes(&odd), 32, &out), ERR_MECHANISM_PARAM);
 }
 
-/* Attacks 22 and 23: no row, no name in the list, no verb knows them. */
+/* Attacks 22 and 23: these mechanisms must be absent from both mechanism tables. */
 Test(kat_derive, related_key_derivations_do_not_exist)
 {
     static const uint64_t numbers[] = {
@@ -398,7 +398,7 @@ Test(kat_derive, related_key_derivations_do_not_exist)
     }
 }
 
-/* -- ECDH with a KDF of X9.63, by hand: H(Z | counter | shared) ------------------------------ */
+/* -- ECDH with the X9.63 KDF: H(Z | counter | shared) -- */
 
 static struct buf ecdh(uint64_t kdf, struct bytes shared, struct bytes point)
 {
@@ -460,7 +460,7 @@ Test(kat_derive, x963_is_its_definition)
                      hashes[i].md);
         cr_assert(bytes_equal(out, bytes_of(expected, 150)), "%s", hashes[i].md);
     }
-    /* Without a KDF the leading bytes go. */
+    /* Without a KDF, a shorter key drops the leading bytes of the shared secret. */
     cr_assert_eq(derive(CKM_ECDH1_DERIVE, &key, buf_bytes(&raw), 32, &out), ERR_OK);
     cr_expect(bytes_equal(out, bytes_of(z + 16, 32)));
     cr_expect_eq(derive(CKM_ECDH1_DERIVE, &key, buf_bytes(&raw), 49, &out), ERR_KEY_SIZE);

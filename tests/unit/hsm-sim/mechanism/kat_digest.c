@@ -24,9 +24,9 @@ static void end(void)
 TestSuite(kat_digest, .init = begin, .fini = end, .timeout = 120);
 
 static const struct hash {
-    const char *file; /* SHA2/SHA256 */
+    const char *file; /* prefix of the vector files, such as SHA2/SHA256 */
     uint64_t mechanism;
-    bool worker, parts; /* known to the worker; goes on from a continuation */
+    bool worker, parts; /* whether the worker supports it at all, and in multiple parts */
 } hashes[] = {
     { "SHA1/SHA1", CKM_SHA_1, true, true },
     { "SHA2/SHA224", CKM_SHA224, true, true },

@@ -56,7 +56,7 @@ static const struct {
 };
 #define HASHES (sizeof hashes / sizeof hashes[0])
 
-/* By the name that a section begins with; 0: not one of ours. */
+/* Returns the curve whose name is a prefix of `name`, or 0 if the curve is unsupported. */
 static unsigned curve_named(const char *name)
 {
     for (unsigned i = 0; i < CURVES_; i++) {
@@ -76,7 +76,7 @@ static struct bytes joined(struct bytes a, struct bytes b, const char *head, uin
     return bytes_of(room, n + a.size + b.size);
 }
 
-/* 04 | X | Y from two values of the record. */
+/* Builds the uncompressed point 04 | X | Y from the named fields of the current vector. */
 static struct bytes point_of(const char *x, const char *y, size_t n, uint8_t room[133])
 {
     return joined(vectors_number(&v, x, n), vectors_number(&v, y, n), "\x04", room);
@@ -115,7 +115,8 @@ static uint64_t hash_of_section(void)
 
 /* -- ECDSA --------------------------------------------------------------------------------- */
 
-/* verdicts: the file tells some to be wrong. */
+/* Verifies a file's signatures and returns their count. With `verdicts`, each record's Result field
+ * tells whether its signature is valid. */
 static unsigned ecdsa_file(const char *path, bool verdicts)
 {
     static const char *const result_ends[] = { "Result", NULL };
@@ -127,7 +128,7 @@ static unsigned ecdsa_file(const char *path, bool verdicts)
         uint64_t mechanism = hash_of_section();
         uint8_t point[133], sig[132];
         if (curve == 0 || mechanism == 0) {
-            continue; /* P-192, P-224, binary curves */
+            continue; /* skips P-192, P-224 and binary curves */
         }
         size_t n = seal_curve_private_size(curve);
         BUF_SCOPED key = public_blob(SEAL_KEY_EC, curve, point_of("Qx", "Qy", n, point));
@@ -184,8 +185,8 @@ static bool libcrypto_verifies(EVP_PKEY *key, const char *md, struct bytes text,
     return good == 1;
 }
 
-/* What we sign libcrypto accepts: every curve, every hash, and the raw mechanism. Attack
- * 42: no two signatures of one message have the same r. */
+/* Covers every curve, every hash that may sign, and the raw mechanism. Attack 42: consecutive
+ * signatures of one message must not share r. */
 Test(kat_ec, ecdsa_signatures_are_libcryptos)
 {
     struct bytes text = bytes_of_text("what is to be signed");
@@ -220,7 +221,7 @@ Test(kat_ec, ecdsa_signatures_are_libcryptos)
     }
 }
 
-/* With policy 54 on the signature is verified first: the same signatures come out. */
+/* With policy 54 on, the core verifies each signature before returning it. */
 Test(kat_ec, ecdsa_checked_before_release)
 {
     fixture.keyring_policy.value[POLICY_CHECK_ECDSA] = 1;
@@ -237,7 +238,7 @@ Test(kat_ec, ecdsa_checked_before_release)
     worker_fixture_drop(a, 2);
 }
 
-/* A pair whose halves do not belong together, as a fault would leave it: nothing comes out. */
+/* Simulates a fault with a public point that does not match the private scalar. */
 Test(kat_ec, ecdsa_of_a_broken_key_stays_inside)
 {
     uint8_t material[FASTKEY_EC_MATERIAL], other[FASTKEY_EC_MATERIAL];
@@ -251,7 +252,7 @@ Test(kat_ec, ecdsa_of_a_broken_key_stays_inside)
                  ERR_FAULT);
     cr_expect_eq(fixture.reply.section[0].size, 0);
     cr_expect(bytes_all_zero(bytes_of(fixture.out, 64)));
-    /* It is set aside: not even without the check. */
+    /* The faulty key stays blocked even after the check is turned off. */
     fixture.keyring_policy.value[POLICY_CHECK_ECDSA] = 0;
     fixture.mono_ms += 2 * LIMIT_KEY_CHECK_MS;
     cr_expect_eq(worker_fixture_operate(&fixture, CORE_SIGN, CKM_ECDSA_SHA256, &key, none,
@@ -296,7 +297,7 @@ Test(kat_ec, public_keys_of_private_ones)
     unsigned count = 0;
     vectors_open(&v, "asymmetric/ECDSA/FIPS_186-3/KeyPair.rsp");
     while (vectors_next(&v, ends)) {
-        unsigned curve = curve_named(v.outer); /* [P-256], then [B.4.2 ..] */
+        unsigned curve = curve_named(v.outer); /* the outer section names the curve */
         uint8_t point[133], made[133];
         if (curve == 0) {
             continue;
@@ -333,7 +334,8 @@ static enum err derive_by(uint64_t mechanism,
     return e;
 }
 
-/* Both mechanisms: the cofactor is 1, or the other one does not take the key. */
+/* Derives with plain and cofactor ECDH. They must agree for EC keys, whose cofactor is 1. Cofactor
+ * ECDH must refuse other key types. */
 static enum err derive(const struct key_info *key, struct bytes point, struct bytes *out)
 {
     uint8_t first[66];
@@ -364,9 +366,9 @@ static struct key_info ec_key(unsigned curve,
                               .material = bytes_of(material, 3 * n + 1) };
 }
 
-/* -- agreements ------------------------------------------------------------------------------- */
+/* -- key agreement -- */
 
-/* "ED - SHA384" in the sections of that file. */
+/* Returns the curve for a NIST KAS section name such as "ED - SHA384", or 0 if unsupported. */
 static unsigned kas_curve(void)
 {
     return strncmp(v.section, "EC", 2) == 0   ? SEAL_CURVE_P256
@@ -440,8 +442,7 @@ Test(kat_ec, ecdh_of_rfc7027)
     vectors_close(&v);
 }
 
-/* Both sides get the same, on every curve; the point also in its DER wrapping. Points that
- * are none are refused (attack 37). */
+/* Covers every curve, with raw and DER-wrapped points. Invalid points are attack 37. */
 Test(kat_ec, ecdh_both_sides_and_bad_points)
 {
     for (unsigned c = 0; c < CURVES_; c++) {
@@ -518,7 +519,7 @@ static void ed_is(
 
 Test(kat_ec, ed25519_of_its_authors)
 {
-    /* seed | public : public : message : signature | message : */
+    /* Each line is "seed | public : public : message : signature | message :" in hex. */
     FILE *f = fopen(
         "/usr/lib/python3/dist-packages/cryptography_vectors/asymmetric/Ed25519/sign.input", "r");
     static uint8_t bytes[4][4096];
@@ -556,7 +557,7 @@ Test(kat_ec, ed448_of_rfc8032)
     vectors_open(&v, "asymmetric/Ed448/rfc8032.txt");
     while (vectors_next(&v, ends)) {
         if (vectors_text(&v, "CONTEXT") != NULL) {
-            vectors_forget(&v, "CONTEXT"); /* pure alone */
+            vectors_forget(&v, "CONTEXT"); /* skips vectors that have a context */
             continue;
         }
         ed_is(SEAL_CURVE_ED448, vectors_hex(&v, "SECRET"), vectors_hex(&v, "PUBLIC"),
@@ -596,7 +597,7 @@ Test(kat_ec, x25519_and_x448_of_rfc7748)
     cr_assert_geq(x_file("asymmetric/X448/rfc7748.txt", SEAL_CURVE_X448), 3);
 }
 
-/* RFC 7748, 6: points of small order give zeros, which are no secret. */
+/* Points of small order give an all-zero shared secret (RFC 7748, section 6). */
 Test(kat_ec, x_points_of_small_order_are_refused)
 {
     static const unsigned both[] = { SEAL_CURVE_X25519, SEAL_CURVE_X448 };

@@ -78,7 +78,7 @@ Test(kat_pqc, ml_kem_of_its_authors)
     vectors_close(&v);
 }
 
-/* A private key holds its public one: one bit off, and it is refused. */
+/* An SLH-DSA private key contains its public key, and is refused if the two do not match. */
 Test(kat_pqc, slh_dsa_keys_of_nist)
 {
     static const char *const ends[] = { "whole", NULL };
@@ -136,7 +136,8 @@ static bool verifies(
 #define TEXT "what is signed"
 #define CONTEXT "a context"
 
-/* FIPS 204, algorithm 4; FIPS 205, algorithm 23. arc: the hash's below NIST's of hashes. */
+/* Builds the pre-hashed message of FIPS 204, algorithm 4, and FIPS 205, algorithm 23. `arc` is the
+ * last component of the hash's OID. */
 static struct buf prehashed(const char *hash, uint8_t arc, size_t size)
 {
     const uint8_t head[] = { 1, sizeof CONTEXT - 1 };
@@ -162,8 +163,8 @@ static struct buf prehashed(const char *hash, uint8_t arc, size_t size)
 static const struct {
     const char *name;
     uint8_t arc, size;
-    uint64_t mechanism[2]; /* of ML-DSA, SLH-DSA */
-    uint64_t digest;       /* 0: PKCS#11 has none */
+    uint64_t mechanism[2]; /* for ML-DSA and for SLH-DSA */
+    uint64_t digest;       /* 0 if PKCS#11 has no digest mechanism for the hash */
 } hashes[] = {
 #define HASH(name, text, arc, size, digest)                                                        \
     { text, arc, size, { CKM_HASH_ML_DSA_##name, CKM_HASH_SLH_DSA_##name }, digest },

@@ -88,7 +88,7 @@ static struct buf public_key(const char *n_name, const char *e_name)
     return worker_fixture_seal(&fixture, &info);
 }
 
-/* n e d p q of the record, the CRT values computed here. */
+/* Seals a private key from the named fields of the current vector, computing its CRT values. */
 static struct buf private_key(
     const char *n_name, const char *e_name, const char *d, const char *p, const char *q)
 {
@@ -138,7 +138,8 @@ static struct buf pss(uint64_t hash, uint64_t mgf, uint64_t salt)
 
 /* -- signatures ------------------------------------------------------------------------------ */
 
-/* Verdicts of NIST. A right PKCS#1 v1.5 signature we also make, bit for bit. */
+/* Checks verification against NIST's expected results, and returns the number of records. Also
+ * reproduces some of the valid PKCS#1 v1.5 signatures, which are deterministic. */
 static unsigned verdict_file(const char *path, bool is_pss)
 {
     static const char *const ends[] = { "Result", NULL };
@@ -182,7 +183,7 @@ Test(kat_rsa, pss_verdicts_of_nist)
     cr_assert_eq(verdict_file("asymmetric/RSA/FIPS_186-2/SigVerPSS_186-3.rsp", true), 450);
 }
 
-/* Attack 47: padding that a parser might let pass. */
+/* Attack 47: these signatures have padding errors that a lenient parser would accept. */
 Test(kat_rsa, pkcs_padding_that_is_not_right)
 {
     static const char *const ends[] = { "Result", NULL };
@@ -203,7 +204,7 @@ Test(kat_rsa, pkcs_padding_that_is_not_right)
 }
 
 static const unsigned sizes[] = { 2048, 3072, 4096 };
-static struct buf blob[2], a[2]; /* public, private */
+static struct buf blob[2], a[2]; /* blobs and attributes: [0] public key, [1] private key */
 
 static void pair(unsigned bits)
 {
@@ -250,7 +251,7 @@ static bool libcrypto_verifies(
     return good == 1;
 }
 
-/* Every hash, SHA-3 too, of three sizes; the raw PSS mechanism with the digest. */
+/* Covers three key sizes and every hash but SHA-1, with PKCS#1 v1.5, PSS, and PSS on a digest. */
 Test(kat_rsa, signatures_are_libcryptos)
 {
     struct bytes text = bytes_of_text("what is to be signed");
@@ -321,7 +322,7 @@ static unsigned oaep_file(const char *path, const struct hash *h, const struct h
     return count;
 }
 
-/* Hash and MGF hash may differ: each of the vectors' twenty combinations. */
+/* Covers all 25 combinations of five hashes for OAEP and for MGF1. */
 Test(kat_rsa, oaep_vectors)
 {
     unsigned files = 0;
@@ -330,7 +331,7 @@ Test(kat_rsa, oaep_vectors)
             static const char *const names[] = { "sha1", "sha224", "sha256", "sha384", "sha512" };
             char path[128];
             if (h == 0 && m == 0) {
-                continue; /* the next file */
+                continue; /* SHA-1 with SHA-1 is in oaep-vect.txt, below */
             }
             (void)snprintf(path, sizeof path, "asymmetric/RSA/oaep-custom/oaep-%s-%s.txt", names[m],
                            names[h]);
@@ -394,8 +395,7 @@ Test(kat_rsa, pkcs_and_raw_are_libcryptos)
     worker_fixture_drop(a, 2);
 }
 
-/* A raw signature opens to what was signed; numbers past n and empty ones are refused; and
- * the policy decides (18). */
+/* Also checks that an empty input and an input greater than the modulus are refused. */
 Test(kat_rsa, raw_signatures_and_their_policy)
 {
     pair(2048);
@@ -451,7 +451,7 @@ Test(kat_rsa, pkcs_decryption_vectors)
     vectors_close(&v);
 }
 
-/* Attack 33: a wrong ciphertext gives a message as well, and always the same. */
+/* Attack 33: a badly padded ciphertext yields a deterministic synthetic message, not an error. */
 Test(kat_rsa, implicit_rejection_is_the_drafts)
 {
     static const char *const ends[] = { "M", NULL };
@@ -471,7 +471,7 @@ Test(kat_rsa, implicit_rejection_is_the_drafts)
     vectors_close(&v);
 }
 
-/* Random ciphertexts below n: never an error, whatever they decrypt to. */
+/* Only a wrong length or a value above the modulus may cause an error. */
 Test(kat_rsa, mauled_ciphertexts_have_one_answer)
 {
     static const char *const ends[] = { "M", NULL };

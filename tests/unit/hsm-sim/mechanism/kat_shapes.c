@@ -69,7 +69,7 @@ Test(kat_shapes, ecdh_with_a_point_of_another_curve)
     cr_assert_eq(fastkey_ec_generate(m.ec, SEAL_CURVE_P256, peer), ERR_OK);
     memcpy(point, peer + 32, sizeof point);
     cr_expect_eq(agree(&m, own, point, sizeof point), ERR_OK);
-    for (unsigned form = 0; form < 8; form++) { /* 6, 7: hybrid */
+    for (unsigned form = 0; form < 8; form++) { /* 6 and 7 are the hybrid point encodings */
         point[0] = (uint8_t)form;
         cr_expect_eq(agree(&m, own, point, sizeof point), form == 4 ? ERR_OK : ERR_MECHANISM_PARAM,
                      "form %u", form);
@@ -91,8 +91,8 @@ static void expect_none(const uint8_t *signature, size_t size, const char *what)
     cr_expect(e == ERR_SIGNATURE_INVALID || e == ERR_SIGNATURE_LENGTH, "%s: %s", what, err_name(e));
 }
 
-/* BER in its variants belongs to other interfaces: PKCS#11 has r and s, each of the order's
- * size, and no second form of either. */
+/* A PKCS#11 signature is r and s, each exactly as long as the group order. DER, BER and padded
+ * encodings must be refused. */
 Test(kat_shapes, ecdsa_signatures_of_other_forms)
 {
     static const char order[] = "ffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551";
@@ -144,7 +144,7 @@ static struct buf pss(uint64_t salt)
     return p;
 }
 
-/* A salt has the size that the caller says, not whatever is found in the block. */
+/* Verification must use the caller's salt length, and not infer it from the signature. */
 Test(kat_shapes, pss_salts_of_odd_sizes)
 {
     static const uint64_t sizes[] = { 0, 1, 20, 31, 32, 33, 64, 222 };

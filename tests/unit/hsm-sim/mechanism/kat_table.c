@@ -24,7 +24,7 @@ static const struct known {
 };
 #define COUNT (sizeof known / sizeof known[0])
 
-/* Whole file; the caller frees it. Tests run at the root of the tree. */
+/* Returns a file's text, which the caller frees. `path` is relative to the repository root. */
 static char *text_of(const char *path)
 {
     FILE *f = fopen(path, "r");
@@ -87,12 +87,12 @@ Test(kat_table, a_number_finds_its_row)
     cr_expect_null(mechanism_find(CKM_RSA_PKCS | UINT64_C(1) << 32));
 }
 
-/* K has the mechanisms of a key that wraps in this order (hsm-sim/core/object/bounds.c). */
+/* A wrapping key's sealed mechanism list is built in table order (hsm-sim/core/object/bounds.c). */
 Test(kat_table, rows_that_wrap_ascend)
 {
     size_t count = 0;
     const struct mechanism_row *rows = mechanism_rows(&count);
-    uint64_t last[2] = { 0 }; /* of RSA, AES */
+    uint64_t last[2] = { 0 }; /* the previous RSA and AES mechanism numbers */
     for (size_t i = 0; i < count; i++) {
         uint64_t *before = &last[rows[i].key_type[0] == CKK_RSA ? 0 : 1];
         if ((rows[i].flags & CKF_WRAP) != 0) {
@@ -148,8 +148,7 @@ Test(kat_table, approval_looks_at_use_curve_and_size)
     }
 }
 
-/* -- the document --------------------------------------------------------------------------------
- */
+/* the reference page */
 
 static const struct {
     uint32_t flag;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* CKM_RINGKEEP_KEY_WRAP against its definition, undone with libcrypto's own AES key wrap. */
+/* Checks the format of CKM_RINGKEEP_KEY_WRAP by unwrapping its output with libcrypto. */
 #include <criterion/criterion.h>
 
 #include <openssl/evp.h>
